@@ -61,6 +61,8 @@ export interface LatestStates<Whole> {
   snapshot(version: Version): Promise<Whole | undefined>
   /** The same snapshot, as the bytes that are sent to other peers. */
   encoded(version: Version): Promise<Uint8Array | undefined>
+  /** The ledger of a received snapshot. @throws Error if the bytes are not a snapshot */
+  ledgerIn(bytes: Uint8Array): LedgerState
   /**
    * Replaces the current state with a received snapshot.
    *
@@ -260,9 +262,10 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
 
   async #install(bytes: Uint8Array, stateDigest: Hash, least: Index): Promise<void> {
     const { states, snapshots, dispatch } = this.parts
+    // Checked first, because after a failure the core continues from the state that it had.
+    const { index } = states.ledgerIn(bytes)
+    if (index < least) throw new Error(`it ends at entry ${index}, before the end of this peer's own`)
     const { ledger, digest } = await states.receive(bytes, stateDigest)
-    if (ledger.index < least)
-      throw new Error(`it ends at entry ${ledger.index}, before the end of this peer's own`)
     const snapshot = await states.snapshot(ledger.version)
     if (snapshot === undefined) throw new Error(`version ${ledger.version} is missing`)
     await snapshots.replaceBy(snapshot)

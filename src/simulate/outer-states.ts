@@ -129,6 +129,12 @@ export class VirtualStates implements LatestStates<Snapshot>, FetchedThetas, Giv
     return bytes
   }
 
+  ledgerIn(bytes: Uint8Array): LedgerState {
+    const given = givenAs.get(bytes)
+    if (given === undefined) throw new Error('it is not a snapshot')
+    return given.ledger
+  }
+
   receive(bytes: Uint8Array, stateDigest: Hash): Promise<{ readonly ledger: LedgerState } & StateDigests> {
     return this.#turns.take(async () => {
       const given = givenAs.get(bytes)

@@ -201,11 +201,12 @@ describe('A replica', () => {
     assert.deepEqual(await states.theta(0), theta)
   })
 
-  it('rejects a snapshot that ends before the start of its own log', async () => {
+  it('rejects a snapshot that ends before the start of its own log, and keeps its state', async () => {
     const { bytes, stateDigest } = snapshotElsewhere(5)
-    const { duties, events, path } = await dutiesOver({ fetch: () => Promise.resolve(bytes) })
+    const { duties, events, path, states } = await dutiesOver({ fetch: () => Promise.resolve(bytes) })
     duties.fetchSnapshot({ type: 'fetch-snapshot', version: 5, stateDigest, least: 51, donors: [bob] })
     assert.match((await events.next('snapshot-failed')).reason, /ends at entry 50/)
+    assert.equal((await states.snapshot(0))?.ledger.version, 0)
     assert.deepEqual(await readdir(path), [])
   })
 

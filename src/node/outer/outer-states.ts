@@ -111,6 +111,10 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
     return this.#turns.take(() => this.#install(outer, ledger, stateDigest))
   }
 
+  ledgerIn(bytes: Uint8Array): LedgerState {
+    return decodeSnapshot(bytes, 'views').ledger
+  }
+
   /**
    * Like `install`, for a snapshot in the form that `encoded` returns.
    *

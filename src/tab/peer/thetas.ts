@@ -8,9 +8,10 @@ type States = ReplicaStore<StorableSnapshot>['states']
 /** The version it trains from, and the newest. */
 const kept = 2
 
-const notHere = async (): Promise<never> => {
+function holdsNoState(): never {
   throw new Error('A tab holds no state of the run.')
 }
+const notHere = async (): Promise<never> => holdsNoState()
 
 export interface HeldTheta {
   readonly version: Version
@@ -22,6 +23,7 @@ export class Thetas implements States {
   readonly #all = new Map<Version, Float32Array>()
   readonly next = notHere
   readonly report = notHere
+  readonly ledgerIn = holdsNoState
   readonly receive = notHere
 
   holdsTheta(version: Version): boolean {
