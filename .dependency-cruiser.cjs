@@ -3,7 +3,7 @@ const pure = '^src/(base|core|inner|outer|tensor|wire|swarmfile|ports)/'
 const adapters = '^src/(network|engine|model|data|store)/'
 const composition = '^src/(runtime|node|simulate)/'
 const leaves = '^src/(cli|observe|page|tab|lab|report|bench|faults)/'
-const purePackages = 'zod|msgpackr|yaml|fastest-levenshtein'
+const purePackages = 'zod|msgpackr|multiformats|yaml|fastest-levenshtein'
 const toolPackages =
   '@biomejs|c8|dependency-cruiser|esbuild|fast-check|hyparquet-writer|mocha|playwright-core|typedoc|typescript|typescript-native'
 const npm = ['npm', 'npm-dev', 'npm-optional', 'npm-peer', 'npm-no-pkg', 'npm-unknown']

@@ -1,6 +1,7 @@
 // The virtual clock: executes scheduled events in order of time, or in the order of
 // scheduling if times are equal.
 import { setImmediate } from 'node:timers/promises'
+import TinyQueue from 'tinyqueue'
 import { UserError } from '../base/user-error.js'
 
 interface ScheduledEvent {
@@ -19,7 +20,7 @@ const promisesAreDone = (): Promise<void> => new Promise((resolve) => process.ne
 export class VirtualClock {
   #now = 0
   #order = 0
-  readonly #heap: ScheduledEvent[] = []
+  readonly #queue = new TinyQueue<ScheduledEvent>([], (a, b) => a.at - b.at || a.order - b.order)
   /** Operations that may take real time. */
   readonly #awaited: (() => Promise<void>)[] = []
 
@@ -36,7 +37,7 @@ export class VirtualClock {
       run,
       cancelled: false,
     }
-    this.#push(event)
+    this.#queue.push(event)
     return () => {
       event.cancelled = true
     }
@@ -78,8 +79,9 @@ export class VirtualClock {
 
   /** Executes the next event. Returns false if there is none up to `untilMs`. */
   advance(untilMs = Number.POSITIVE_INFINITY): boolean {
-    while (this.#heap.length > 0 && this.#heap[0].at <= untilMs) {
-      const event = this.#pop()
+    for (let event = this.#queue.peek(); event !== undefined; event = this.#queue.peek()) {
+      if (event.at > untilMs) break
+      this.#queue.pop()
       if (event.cancelled) continue
       this.#now = event.at
       event.run()
@@ -124,39 +126,4 @@ export class VirtualClock {
   skipTo(atMs: number): void {
     this.#now = Math.max(this.#now, atMs)
   }
-
-  #push(event: ScheduledEvent): void {
-    const heap = this.#heap
-    let child = heap.push(event) - 1
-    while (child > 0) {
-      const parent = (child - 1) >> 1
-      if (!before(heap[child], heap[parent])) break
-      ;[heap[child], heap[parent]] = [heap[parent], heap[child]]
-      child = parent
-    }
-  }
-
-  #pop(): ScheduledEvent {
-    const heap = this.#heap
-    const top = heap[0]
-    const last = heap.pop()
-    if (last !== undefined && heap.length > 0) {
-      heap[0] = last
-      let parent = 0
-      for (;;) {
-        const left = 2 * parent + 1
-        const right = left + 1
-        let least = parent
-        if (left < heap.length && before(heap[left], heap[least])) least = left
-        if (right < heap.length && before(heap[right], heap[least])) least = right
-        if (least === parent) break
-        ;[heap[parent], heap[least]] = [heap[least], heap[parent]]
-        parent = least
-      }
-    }
-    return top
-  }
 }
-
-const before = (a: ScheduledEvent, b: ScheduledEvent): boolean =>
-  a.at < b.at || (a.at === b.at && a.order < b.order)

@@ -131,4 +131,8 @@ describe('Base 58', () => {
   it('encodes a known example', () => {
     assert.equal(toBase58(new TextEncoder().encode('Hello World!')), '2NEpo7TZRRrLZSi2U')
   })
+
+  it('rejects every character outside its alphabet', () => {
+    for (const other of '0OIl é…а\n') assert.equal(fromBase58(`2N${other}`), null, other)
+  })
 })
