@@ -165,8 +165,9 @@ export class VirtualNetwork {
     const payload = bulk * this.lines.scale
     this.#count(from, to, 'gossip', bytes + payload)
     if (this.model.loss > 0 && this.roll() < this.model.loss) return []
-    const copies = this.model.duplication > 0 && this.roll() < this.model.duplication ? 2 : 1
-    return Array.from({ length: copies }, () => this.#delayMs(from, to) + this.#bulkMs(from, to, payload))
+    const isDuplicated = this.model.duplication > 0 && this.roll() < this.model.duplication
+    const delayMs = () => this.#delayMs(from, to) + this.#bulkMs(from, to, payload)
+    return isDuplicated ? [delayMs(), delayMs()] : [delayMs()]
   }
 
   /** Time to fetch data: a round trip plus the transfer. */

@@ -30,8 +30,6 @@ export function topk(density: number): Codec {
   }
   const whole = plan(block)
   const planFor = (values: number): Plan => (values === block ? whole : plan(values))
-  // One extra element, as the search writes one position past the kept ones.
-  const places = new Uint16Array(block + 1)
 
   return blockCodec({
     name: 'topk',
@@ -40,7 +38,7 @@ export function topk(density: number): Codec {
 
     encode(values, start, end, bytes, view, at) {
       const { kept, lower, fieldBits } = planFor(end - start)
-      const peak = choose(values, start, end, kept, places)
+      const peak = choose(values, start, end, kept)
       const scale = scaleFor(peak, most)
       view.setFloat32(at, scale, true)
       const field = (at + scaleBytes) * 8
@@ -120,6 +118,8 @@ const magnitudes = new Int32Array(block)
 const candidates = new Uint16Array(block)
 /** Magnitudes that match the threshold in all digits found so far. */
 const undecided = new Int32Array(block)
+/** Positions of the kept values, and one more, as the search writes one position past them. */
+const places = new Uint16Array(block + 1)
 const asBits = new Int32Array(1)
 const asFloat = new Float32Array(asBits.buffer)
 
@@ -131,7 +131,7 @@ const asFloat = new Float32Array(asBits.buffer)
  *
  * @returns the largest magnitude
  */
-function choose(values: Float32Array, start: number, end: number, kept: number, places: Uint16Array): number {
+function choose(values: Float32Array, start: number, end: number, kept: number): number {
   const bits = new Int32Array(values.buffer, values.byteOffset + 4 * start, end - start)
   let count = above(guess(bits, kept), bits)
   if (count < kept) count = above(0, bits)
@@ -140,8 +140,8 @@ function choose(values: Float32Array, start: number, end: number, kept: number, 
   // larger values do.
   let border = 0
   for (let equal = kept - larger; equal > 0; border++) if (magnitudes[border] === least) equal--
-  const found = reaching(least, 0, border, places, 0)
-  reaching(least + 1, border, count, places, found)
+  const found = reaching(least, 0, border, 0)
+  reaching(least + 1, border, count, found)
   let peak = 0
   for (let i = 0; i < count; i++) if (magnitudes[i] > peak) peak = magnitudes[i]
   asBits[0] = peak
@@ -152,7 +152,7 @@ function choose(values: Float32Array, start: number, end: number, kept: number, 
  * Appends the positions of the candidates [from, to) that reach `least` to the first `count`. @returns the
  * new number of positions
  */
-function reaching(least: number, from: number, to: number, places: Uint16Array, count: number): number {
+function reaching(least: number, from: number, to: number, count: number): number {
   let next = count
   for (let i = from; i < to; i++) {
     places[next] = candidates[i]
