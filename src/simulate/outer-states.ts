@@ -20,8 +20,6 @@ import type { OuterSteps } from './outer-steps.js'
 
 /** Duration of an outer step of the toy, which is short compared to a round. */
 const outerStepMs = 1
-/** Number of versions kept, so that tests can inspect old ones. */
-const kept = 16
 
 /** The snapshot that a byte array represents. */
 const givenAs = new WeakMap<Uint8Array, Snapshot>()
@@ -76,7 +74,7 @@ export class VirtualStates implements LatestStates<Snapshot>, FetchedThetas, Giv
   }
 
   async snapshot(version: Version): Promise<Snapshot | undefined> {
-    const held = this.held.get(version)
+    const held = this.#whole(version)
     if (held === undefined) this.parts.fail(new Error(`version ${version} was requested but is missing`))
     return held
   }
@@ -95,17 +93,17 @@ export class VirtualStates implements LatestStates<Snapshot>, FetchedThetas, Giv
     return undefined
   }
 
-  /** The version, if a real peer would still have it. */
-  #kept(version: Version): Snapshot | undefined {
-    return version > this.#newest - thetasKept ? this.held.get(version) : undefined
+  /** The version, if a real replica would still have all of its state, and not only theta. */
+  #whole(version: Version): Snapshot | undefined {
+    return version > this.#newest - statesKept ? this.held.get(version) : undefined
   }
 
   async theta(version: Version): Promise<Float32Array | undefined> {
-    return this.#kept(version)?.outer.theta
+    return this.held.get(version)?.outer.theta
   }
 
   async givenTheta(version: Version): Promise<Uint8Array | undefined> {
-    const held = this.#kept(version)
+    const held = this.held.get(version)
     if (held === undefined) return undefined
     const bytes = bytesUnder(held.outer.theta)
     givenAs.set(bytes, held)
@@ -116,11 +114,11 @@ export class VirtualStates implements LatestStates<Snapshot>, FetchedThetas, Giv
   #hold(snapshot: Snapshot): void {
     const { version } = snapshot.ledger
     this.held.set(version, snapshot)
-    for (const old of this.held.keys()) if (old <= version - kept) this.held.delete(old)
+    for (const old of this.held.keys()) if (old <= version - thetasKept) this.held.delete(old)
   }
 
   async encoded(version: Version): Promise<Uint8Array | undefined> {
-    const held = version > this.#newest - statesKept ? this.held.get(version) : undefined
+    const held = this.#whole(version)
     if (held === undefined) return undefined
     const { theta, slots } = held.outer
     const vectors = [theta, ...Object.values(slots)]

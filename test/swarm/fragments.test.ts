@@ -1,16 +1,12 @@
 // Swarms whose contributions cover one fragment of the parameters each. A worker's progress in the other
 // fragments is sent when it is their turn, and every fragment has its own outer cycle.
 import assert from 'node:assert/strict'
-import type { SimulatedSwarm } from '../../src/simulate/swarm.js'
 import { codecsOf } from '../../src/tensor/codec.js'
 import { fragmentAt, lengthOf } from '../../src/tensor/fragments.js'
-import { equals, outcomes, simulate, trio } from './swarms.js'
+import { equals, outcomes, simulate, thetaAt, trio } from './swarms.js'
 import { assertNothingIsLost, dimensions, type Trouble, troubled, Watched } from './troubled.js'
 
 const finished = { alice: 'finished', bob: 'finished', carol: 'finished' }
-
-const thetaAt = (swarm: SimulatedSwarm, peer: string, version: number): Float32Array =>
-  swarm.peer(peer).held(version)?.outer.theta ?? assert.fail(`${peer} does not hold version ${version}`)
 
 function assertClose(
   actual: ArrayLike<number>,
@@ -141,7 +137,7 @@ describe('Equal devices, half of which contribute each fragment in every round',
       m = m.map((value, i) => 0.9 * value + mean[i])
       theta = theta.map((value, i) => value - 0.7 * (mean[i] + 0.9 * m[i]))
       const version = k * (r + 1)
-      if (version > k * rounds - 16) assertClose(thetaAt(swarm, 'peer-0', version), theta, 1e-4, `round ${r}`)
+      assertClose(thetaAt(swarm, 'peer-0', version), theta, 1e-4, `round ${r}`)
     }
   })
 })

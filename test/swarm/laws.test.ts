@@ -2,7 +2,7 @@
 // compared with the plain algorithm, written down here once more.
 import assert from 'node:assert/strict'
 import type { SimulatedSwarm } from '../../src/simulate/swarm.js'
-import { equals, simulate, toyOf } from './swarms.js'
+import { equals, simulate, thetaAt, toyOf } from './swarms.js'
 
 /** Local gradient descent for one assigned round, starting from `theta`, in double precision. */
 function pseudoGradient(swarm: SimulatedSwarm, theta: readonly number[], round: Round): number[] {
@@ -27,10 +27,6 @@ interface Round {
   readonly shard: number
   readonly position: number
   readonly steps: number
-}
-
-function thetaOf(swarm: SimulatedSwarm, peer: string, version: number): Float32Array {
-  return swarm.peers.get(peer)?.held(version)?.outer.theta ?? assert.fail(`${peer} does not hold ${version}`)
 }
 
 /** Each value was rounded some dozen times with a relative error of 2^-24. */
@@ -80,7 +76,7 @@ describe('Equal devices, N = k, c = 0, one grace window per round', () => {
       m = m.map((value, i) => beta * value + mean[i])
       theta = theta.map((value, i) => value - epsilon * (mean[i] + beta * m[i]))
       const version = k * (r + 1)
-      if (version > k * rounds - 16) assertClose(thetaOf(swarm, 'peer-0', version), theta, `round ${r}`)
+      assertClose(thetaAt(swarm, 'peer-0', version), theta, `round ${r}`)
     }
   })
 })
@@ -112,7 +108,7 @@ function trained(outer: Record<string, unknown>, versions: number): Promise<Simu
 
 function assertVersions(swarm: SimulatedSwarm, thetas: readonly number[][], versions: number): void {
   for (let version = 1; version <= versions; version++)
-    assertClose(thetaOf(swarm, 'alice', version), thetas[version], `version ${version}`)
+    assertClose(thetaAt(swarm, 'alice', version), thetas[version], `version ${version}`)
 }
 
 for (const [what, method] of [

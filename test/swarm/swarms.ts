@@ -1,4 +1,5 @@
 // Ready-made simulated swarms for the tests.
+import assert from 'node:assert/strict'
 import type { Message } from '../../src/core/messages.js'
 import type { SimulationOptions, TraceLine } from '../../src/simulate/options.js'
 import { SimulatedSwarm } from '../../src/simulate/swarm.js'
@@ -34,8 +35,26 @@ export function simulate(
   options: Partial<SimulationOptions> & { changes?: Record<string, unknown> } = {},
 ): SimulatedSwarm {
   const { changes, ...rest } = options
-  return new SimulatedSwarm({ run: runConfig({ startPeers: 3, ...changes }), devices: trio, ...rest })
+  const thetas = new Map<string, Float32Array>()
+  const stepped: SimulationOptions['stepped'] = (peer, before, after) => {
+    const version = after.replica?.applied
+    if (version !== undefined && (version !== before.replica?.applied || !before.ready)) {
+      const held = peer.held(version)
+      if (held !== undefined) thetas.set(`${peer.name} ${version}`, held.outer.theta)
+    }
+    rest.stepped?.(peer, before, after)
+  }
+  const run = runConfig({ startPeers: 3, ...changes })
+  const swarm = new SimulatedSwarm({ run, devices: trio, ...rest, stepped })
+  histories.set(swarm, thetas)
+  return swarm
 }
+
+/** Every theta that the replicas of a swarm have held. They keep only the latest themselves. */
+const histories = new WeakMap<SimulatedSwarm, ReadonlyMap<string, Float32Array>>()
+
+export const thetaAt = (swarm: SimulatedSwarm, peer: string, version: number): Float32Array =>
+  histories.get(swarm)?.get(`${peer} ${version}`) ?? assert.fail(`${peer} never held version ${version}`)
 
 /** The toy task that a swarm trains on by default. */
 export function toyOf({ task }: SimulatedSwarm): QuadraticTask {
