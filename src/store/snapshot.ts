@@ -95,10 +95,9 @@ export async function loadSnapshot(
   )
 }
 
-/** Encodes a snapshot for the wire. The receiver compares its digest with the one announced. */
-export function encodeSnapshot(snapshot: Snapshot): Uint8Array {
-  return Buffer.concat(encodeSafetensors(tensorsOf(snapshot), metadataOf(snapshot)))
-}
+/** A snapshot for the wire: a header, and views of its vectors. The receiver checks its digest. */
+export const snapshotPieces = (snapshot: Snapshot): Uint8Array[] =>
+  encodeSafetensors(tensorsOf(snapshot), metadataOf(snapshot))
 
 /**
  * @param as see `decodeSafetensors`

@@ -4,9 +4,9 @@ import { emptyLedger } from '../../src/core/ledger/ledger.js'
 import { FirstVersion } from '../../src/node/trained/first-version.js'
 import { firstSnapshot } from '../../src/outer/snapshot.js'
 import { sha256 } from '../../src/platform/sha256.js'
-import { encodeSnapshot } from '../../src/store/snapshot.js'
 import { bytesUnder } from '../../src/tensor/vector.js'
 import { outerOptions } from '../paper/made.js'
+import { encodeSnapshot } from '../store/encoded.js'
 import { alice } from './fakes.js'
 
 describe('The first version of a run', () => {

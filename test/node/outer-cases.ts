@@ -69,7 +69,7 @@ export function outcomeOf(take: () => { readonly stateDigest: string }): string 
 export function deliver(steps: OuterSteps, g: Float32Array): Hash {
   const payload = codecs.fp32.encode(g)
   let start = 0
-  for (const part of steps.inbox ?? assert.fail('the vectors lie in a file')) {
+  for (const part of steps.inbox() ?? assert.fail('the vectors lie in a file')) {
     part.set(payload.subarray(start, start + part.length))
     start += part.length
   }

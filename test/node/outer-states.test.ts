@@ -21,7 +21,6 @@ import { sha256 } from '../../src/platform/sha256.js'
 import type { Content } from '../../src/store/safetensors.js'
 import {
   decodeSnapshot,
-  encodeSnapshot,
   loadSnapshot,
   type StorableSnapshot,
   saveSnapshot,
@@ -29,6 +28,7 @@ import {
 import { type CodecChoice, codecs } from '../../src/tensor/codec.js'
 import { fragmentAt } from '../../src/tensor/fragments.js'
 import { madeVectors, outerOptions } from '../paper/made.js'
+import { encodeSnapshot } from '../store/encoded.js'
 import { withFolder } from '../store/folders.js'
 import { alice, exact } from './fakes.js'
 

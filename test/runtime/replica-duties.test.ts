@@ -16,7 +16,7 @@ import { sha256 } from '../../src/platform/sha256.js'
 import type { Mesh } from '../../src/ports/mesh.js'
 import { Contributions } from '../../src/runtime/contributions.js'
 import { ReplicaDuties } from '../../src/runtime/replica-duties.js'
-import { encodeSnapshot, loadSnapshot } from '../../src/store/snapshot.js'
+import { loadSnapshot } from '../../src/store/snapshot.js'
 import {
   alice,
   bob,
@@ -30,6 +30,7 @@ import {
 } from '../node/fakes.js'
 import { folder, removeFolders } from '../node/folders.js'
 import { outerOptions } from '../paper/made.js'
+import { encodeSnapshot } from '../store/encoded.js'
 
 const theta = Float32Array.of(1, 2)
 const made = contributionOf([3, 4])

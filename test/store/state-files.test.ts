@@ -13,8 +13,9 @@ import {
 } from '../../src/store/checkpoints.js'
 import { encodeSafetensors } from '../../src/store/safetensors.js'
 import { writeSafetensors } from '../../src/store/safetensors-file.js'
-import { decodeSnapshot, encodeSnapshot, loadSnapshot, saveSnapshot } from '../../src/store/snapshot.js'
+import { decodeSnapshot, loadSnapshot, saveSnapshot } from '../../src/store/snapshot.js'
 import { layOut } from '../../src/tensor/layout.js'
+import { encodeSnapshot } from './encoded.js'
 import { flipBit, withFolder } from './folders.js'
 
 const ramp = (length: number, start = 0): Float32Array =>

@@ -1,5 +1,6 @@
 // Messages between a peer's main thread and its training thread: calls, answers, progress, errors.
-import { type ErrorKind, UserError } from '../../base/user-error.js'
+import { deserializeError, type SerializedError } from '../../base/serialized-error.js'
+import { UserError } from '../../base/user-error.js'
 import {
   type Coded,
   type EngineInfo,
@@ -70,33 +71,16 @@ export type Answer =
 
 export const START = 0
 
-/** An error as data, because messages between threads do not preserve its class. */
-export type SerializedError =
-  | { readonly is: 'aborted'; readonly message: string }
-  | { readonly is: 'user'; readonly kind: ErrorKind; readonly message: string; readonly remedy: string }
-  | { readonly is: 'other'; readonly message: string; readonly stack: string }
-
-export function serializeError(error: unknown): SerializedError {
-  if (error instanceof RoundAborted) return { is: 'aborted', message: error.message }
-  if (error instanceof UserError) {
-    return { is: 'user', kind: error.kind, message: error.message, remedy: error.remedy }
-  }
-  const { message, stack } = error instanceof Error ? error : new Error(String(error))
-  return { is: 'other', message, stack: stack ?? '' }
-}
-
-export function deserializeError(words: SerializedError): Error {
-  switch (words.is) {
-    case 'aborted':
-      return new RoundAborted(words.message)
-    case 'user':
-      return new UserError(words.kind, words.message, words.remedy)
-    case 'other':
-      return new UserError(
-        'engine',
-        `the training thread failed: ${words.message}`,
-        'try another engine with --engine; if it happens again, report it with the stack trace',
-        { cause: words.stack },
-      )
-  }
+/** The error of a call that failed. Unexpected ones get a remedy too. */
+export function failureOf(serialized: SerializedError): Error {
+  const { message, stack, fields } = serialized
+  if (fields.name === 'RoundAborted') return new RoundAborted(message)
+  const error = deserializeError(serialized)
+  if (error instanceof UserError) return error
+  return new UserError(
+    'engine',
+    `the training thread failed: ${message}`,
+    'try another engine with --engine; if it happens again, report it with the stack trace',
+    { cause: stack },
+  )
 }

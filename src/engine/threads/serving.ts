@@ -3,6 +3,7 @@ import { readlinkSync } from 'node:fs'
 import os from 'node:os'
 import { basename } from 'node:path'
 import { parentPort, workerData } from 'node:worker_threads'
+import { serializeError } from '../../base/serialized-error.js'
 import { modelOf } from '../../model/models.js'
 import { loadOwnModel } from '../../model/own/own-module.js'
 import type { EngineInfo } from '../../ports/trainer.js'
@@ -20,7 +21,6 @@ import {
   CLOSING,
   type Progress,
   START,
-  serializeError,
   type ThreadSetup,
 } from './calls.js'
 import { code } from './coding.js'

@@ -22,7 +22,7 @@ import {
   type Calls,
   CLOSE,
   CLOSING,
-  deserializeError,
+  failureOf,
   type Progress,
   START,
   type ThreadSetup,
@@ -242,7 +242,7 @@ class TrainingThread {
         this.warn(answer.warning)
         return
       case 'failed':
-        this.#settle(answer.id)?.reject(deserializeError(answer.error))
+        this.#settle(answer.id)?.reject(failureOf(answer.error))
         return
       case 'done': {
         const call = this.#settle(answer.id)

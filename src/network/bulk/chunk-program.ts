@@ -4,23 +4,13 @@ import { closeSync, openSync, writeSync } from 'node:fs'
 import { parentPort } from 'node:worker_threads'
 import type { Hash } from '../../base/ids.js'
 import { sha256 } from '../../platform/sha256.js'
-import { asError } from '../errors.js'
-import type { ChunkAnswer, ChunkCall, ChunkTask } from './chunk-thread.js'
+import { serve } from '../../platform/thread-calls.js'
+import type { ChunkTask, ChunkWriter } from './chunk-thread.js'
 
 /** Open files by path. */
 const files = new Map<string, number>()
 
-parentPort?.on('message', (call: ChunkCall) => {
-  if ('release' in call) return release(call.release)
-  const { id } = call
-  let answer: ChunkAnswer
-  try {
-    answer = { id, hash: take(call) }
-  } catch (error) {
-    answer = { id, error: asError(error) }
-  }
-  parentPort?.postMessage(answer)
-})
+serve<ChunkWriter>(parentPort, { take, release })
 
 function take({ chunk, expected, path, position }: ChunkTask): Hash {
   const hash = sha256(chunk)

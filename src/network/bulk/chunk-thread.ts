@@ -1,7 +1,7 @@
 // Runs a thread that verifies the chunks of large contents and writes them to disk. The network thread is
 // busy enough decrypting them.
-import { Worker } from 'node:worker_threads'
 import type { Hash } from '../../base/ids.js'
+import { ServiceThread } from '../../platform/thread-calls.js'
 import type { ChunkMemory } from './chunk-buffers.js'
 
 export interface ChunkTask {
@@ -12,77 +12,35 @@ export interface ChunkTask {
   readonly position: number
 }
 
-/** Sent to the thread: a chunk to verify, or a file to close. */
-export type ChunkCall = ({ readonly id: number } & ChunkTask) | { readonly release: string }
-
-export type ChunkAnswer = { readonly id: number } & ({ readonly hash: Hash } | { readonly error: Error })
-
-interface Pending {
-  resolve(hash: Hash): void
-  reject(error: Error): void
+/** What the thread does. */
+export interface ChunkWriter {
+  take(task: ChunkTask): Hash
+  release(path: string): void
 }
 
 const program = new URL('./chunk-program.js', import.meta.url)
+const died = (why: string, cause?: Error) =>
+  new Error(`the thread that verifies chunks died: ${why}`, { cause })
 
 export class ChunkThread {
-  #worker: Worker | null = null
-  readonly #pending = new Map<number, Pending>()
-  #lastId = 0
+  #thread: ServiceThread<ChunkWriter> | null = null
   #closed = false
 
   /** Hashes a chunk, and writes it if the hash is correct. Rejects if it cannot be written. */
   take(task: ChunkTask): Promise<Hash> {
-    const worker = this.#running()
-    this.#lastId += 1
-    const id = this.#lastId
-    // Keeps the process alive while a chunk is pending.
-    worker.ref()
-    return new Promise((resolve, reject) => {
-      this.#pending.set(id, { resolve, reject })
-      const call: ChunkCall = { id, ...task }
-      worker.postMessage(call)
-    })
+    if (this.#closed) throw new Error('the network is closed')
+    // Started on first use, as most peers never download anything large, and again if it ran out of memory.
+    if (this.#thread === null || this.#thread.hasEnded) this.#thread = new ServiceThread(program, { died })
+    return this.#thread.call('take', [task])
   }
 
-  /** Closes a file that is not written to any more. */
+  /** Closes a file that is not written to any more. A thread that has ended has none open. */
   release(path: string): void {
-    const call: ChunkCall = { release: path }
-    this.#worker?.postMessage(call)
+    this.#thread?.call('release', [path]).catch(() => {})
   }
 
   close(): void {
     this.#closed = true
-    this.#end(new Error('the network is closed'))
-    void this.#worker?.terminate()
-  }
-
-  /** Starts the thread on first use, as most peers never download anything large. */
-  #running(): Worker {
-    if (this.#closed) throw new Error('the network is closed')
-    if (this.#worker !== null) return this.#worker
-    const worker = new Worker(program)
-    worker.on('message', (answer: ChunkAnswer) => this.#receive(worker, answer))
-    worker.on('error', (error) => this.#end(error))
-    // The next chunk starts a new thread: this one may have run out of memory.
-    worker.on('exit', (code) => {
-      if (this.#worker === worker) this.#worker = null
-      this.#end(new Error(`the thread that verifies chunks exited with code ${code}`))
-    })
-    this.#worker = worker
-    return worker
-  }
-
-  #receive(worker: Worker, answer: ChunkAnswer): void {
-    const pending = this.#pending.get(answer.id)
-    this.#pending.delete(answer.id)
-    if (this.#pending.size === 0) worker.unref()
-    if ('error' in answer) pending?.reject(answer.error)
-    else pending?.resolve(answer.hash)
-  }
-
-  #end(error: Error): void {
-    const waiting = [...this.#pending.values()]
-    this.#pending.clear()
-    for (const { reject } of waiting) reject(error)
+    void this.#thread?.close(new Error('the network is closed'))
   }
 }

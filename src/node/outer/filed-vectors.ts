@@ -5,8 +5,8 @@ import { ContentHasher } from '../../platform/content-name.js'
 import type { VectorFile } from '../../store/vector-file.js'
 import type { Fragment } from '../../tensor/fragments.js'
 import { bytesUnder } from '../../tensor/vector.js'
-import type { KernelCompiler, StepVectors } from './outer-kernels.js'
-import { OuterVectors, type Place, type Vectors } from './outer-vectors.js'
+import type { KernelCompiler } from './outer-kernels.js'
+import { OuterVectors, type Place, type StepVectors, type Vectors } from './outer-vectors.js'
 
 /** Floats per piece. */
 const usualPieceLength = 2 ** 20

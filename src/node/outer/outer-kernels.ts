@@ -5,15 +5,14 @@ import type { Expression, Operator } from '../../outer/formulas.js'
 import type { Rule } from '../../outer/rule.js'
 import { openAssembler } from '../../platform/assembler.js'
 
-/** The vectors of a step, by their names in its rule; for kernels, byte offsets in multiples of 16. */
-export interface StepVectors {
-  readonly read: Readonly<Record<string, number>>
-  /** The vectors that the step changes. */
-  readonly written: Readonly<Record<string, number>>
-}
-
 /** Floats per SIMD vector; counts are multiples of it. */
 export const LANES = 4
+
+/**
+ * A module's export `step`. It takes the byte offsets of the rule's reads and writes, a count of floats, and the
+ * rule's scalars. It returns 0 if all results are finite.
+ */
+export type Kernel = (...values: number[]) => number
 
 /** Compiles a rule to a kernel, once per rule. */
 export type KernelCompiler = (rule: Rule) => WebAssembly.Module
@@ -27,42 +26,6 @@ export async function openKernelCompiler(): Promise<KernelCompiler> {
     const module = assemble('outer-kernel.wat', textOf(rule))
     compiled.set(rule, module)
     return module
-  }
-}
-
-/** The kernels of one memory. */
-export class OuterKernels {
-  readonly #steps = new Map<Rule, (...values: number[]) => number>()
-
-  constructor(
-    private readonly memory: WebAssembly.Memory,
-    private readonly compile: KernelCompiler,
-  ) {}
-
-  /** Applies a rule to `count` floats. @returns whether all results are finite */
-  take(
-    rule: Rule,
-    scalars: Readonly<Record<string, number>>,
-    { read, written }: StepVectors,
-    count: number,
-  ): boolean {
-    const values = [
-      ...rule.reads.map((name) => read[name]),
-      ...rule.writes.map((name) => written[name]),
-      count,
-      ...rule.scalars.map((name) => scalars[name]),
-    ]
-    if (values.includes(undefined as never)) throw new Error('the formulas use a name that has no value')
-    return this.#stepOf(rule)(...values) === 0
-  }
-
-  #stepOf(rule: Rule): (...values: number[]) => number {
-    const known = this.#steps.get(rule)
-    if (known !== undefined) return known
-    const { exports } = new WebAssembly.Instance(this.compile(rule), { host: { memory: this.memory } })
-    const step = exports.step as (...values: number[]) => number
-    this.#steps.set(rule, step)
-    return step
   }
 }
 

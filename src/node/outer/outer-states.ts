@@ -16,24 +16,23 @@ import type { CodedReport, LatestStates } from '../../runtime/replica-duties.js'
 import { inSlices } from '../../runtime/slices.js'
 import type { ReplicaPaths } from '../../store/run-paths.js'
 import type { Content } from '../../store/safetensors.js'
-import { decodeSnapshot, type StorableSnapshot } from '../../store/snapshot.js'
+import { decodeSnapshot, type StorableSnapshot, snapshotPieces } from '../../store/snapshot.js'
 import { VectorFile } from '../../store/vector-file.js'
 import { bytesUnder } from '../../tensor/vector.js'
 import { realWorld } from '../real-world.js'
 import { HeldThetas } from './held-thetas.js'
 import {
-  type Calls,
   type CodedPayload,
-  type Installed,
   type MadeVersion,
+  type MergeOrder,
   notHeld,
   type OuterSetup,
   type OwnVector,
   type StatePlaces,
 } from './outer-calls.js'
-import { OuterThread, outerProgram } from './outer-thread.js'
+import { type OuterThread, outerProgram, startOuterThread } from './outer-thread.js'
 import type { Place } from './outer-vectors.js'
-import { copiedBytes, copiedVector, copyInSlices, copyToParts, vectorOf } from './slices.js'
+import { copiedBytes, copiedVector, copyToParts, joined, vectorOf } from './slices.js'
 
 /**
  * Called with each version of the model once it is held. In a cluster's swarm these are the versions merged
@@ -122,13 +121,8 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
    */
   receive(bytes: Uint8Array, stateDigest: Hash): Promise<{ readonly ledger: LedgerState } & StateDigests> {
     return this.#turns.take(async () => {
-      if (this.large !== null) {
-        const { outer, ledger } = decodeSnapshot(bytes, 'views')
-        return { ledger, ...(await this.#install(outer, ledger, stateDigest)) }
-      }
-      const params = { bytes: await copiedBytes(bytes), expected: stateDigest }
-      const { ledger, ...installed } = await this.#running().call('receive', params, [params.bytes.buffer])
-      return { ledger, ...this.#begin(installed, ledger) }
+      const { outer, ledger } = decodeSnapshot(bytes, 'views')
+      return { ledger, ...(await this.#install(outer, ledger, stateDigest)) }
     })
   }
 
@@ -165,7 +159,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
         ...bases,
       }
       const transfer = [spare, coded?.bytes].flatMap((array) => (array ? [array.buffer as ArrayBuffer] : []))
-      return this.#hold(await this.#running().call('apply', params, transfer), ledger)
+      return this.#hold(await this.#running().call('apply', [params], transfer), ledger)
     })
   }
 
@@ -179,14 +173,14 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
   merge(
     ledger: LedgerState,
     above: Uint8Array,
-    rest: Pick<Calls['merge']['params'], 'sent' | 'afresh'>,
+    rest: Pick<MergeOrder, 'sent' | 'afresh'>,
   ): Promise<StateDigests> {
     return this.#turns.take(async () => {
       const { version } = ledger
       if (this.#newest !== version - 1) throw notHeld(version - 1)
       const params = { version, above: await vectorOf(above), ...rest }
       const transfer = [params.above.buffer]
-      const made = await this.#running().call('merge', params, transfer)
+      const made = await this.#running().call('merge', [params], transfer)
       if (ledger.parent !== null)
         this.onHeld(ledger.parent.version, async () => new Float32Array(above.slice().buffer))
       return this.#hold(made, ledger)
@@ -195,7 +189,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
 
   /** Encodes what a cluster has moved up to the newest version and not reported yet. */
   report(codec: CodecName): Promise<CodedReport> {
-    return this.#turns.take(() => this.#running().call('report', { codec }))
+    return this.#turns.take(() => this.#running().call('report', [codec]))
   }
 
   /** Adds a fetched theta without the rest of the outer state, as on a peer that is only a worker. */
@@ -238,17 +232,18 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
   async snapshot(version: Version): Promise<StorableSnapshot | undefined> {
     const held = this.#held.get(version)
     if (held === undefined) return undefined
-    const { phases, ledger, digest, stateDigest, places } = held
-    const rest = { ledger, digest, stateDigest }
-    if (places !== null) {
-      const slots = Object.entries(places.slots).map(([name, place]) => [name, this.#contentAt(held, place)])
-      const theta = this.#contentAt(held, places.theta)
-      return { outer: { theta, slots: Object.fromEntries(slots), phases }, ...rest }
-    }
-    const theta = await this.theta(version)
+    const { phases, places, ...rest } = held
+    if (places === null) return this.#copyOf(held)
+    const slots = Object.entries(places.slots).map(([name, place]) => [name, this.#contentAt(held, place)])
+    const theta = this.#contentAt(held, places.theta)
+    return { outer: { theta, slots: Object.fromEntries(slots), phases }, ...rest }
+  }
+
+  async #copyOf({ phases, ledger, digest, stateDigest }: Held): Promise<Snapshot | undefined> {
+    const theta = await this.theta(ledger.version)
     if (theta === undefined) return undefined
-    const slots = await this.#running().call('slots', { stateDigest })
-    return slots === null ? undefined : { outer: { theta, slots, phases }, ...rest }
+    const slots = await this.#running().call('slotsOf', [stateDigest])
+    return slots === null ? undefined : { outer: { theta, slots, phases }, ledger, digest, stateDigest }
   }
 
   #contentAt(held: Held, place: Place): Content {
@@ -266,20 +261,14 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
   /** Encodes a state in memory as the bytes that are sent to other peers. */
   async encoded(version: Version): Promise<Uint8Array | undefined> {
     const held = this.#held.get(version)
-    const theta = await this.theta(version)
-    if (held === undefined || theta === undefined) return undefined
-    const { places, ...rest } = held
-    const encoded = await this.#running().call('encode', rest)
-    if (encoded === null) return undefined
-    const { bytes, thetaAt } = encoded
-    await copyInSlices(bytesUnder(theta), bytes.subarray(thetaAt, thetaAt + theta.byteLength))
-    return bytes
+    const snapshot = held && (await this.#copyOf(held))
+    return snapshot && joined(snapshotPieces(snapshot))
   }
 
   /** Ends the thread, abandoning whatever it is doing. */
   async close(): Promise<void> {
     this.#closed = true
-    await this.#thread?.close()
+    await this.#thread?.close(new Error('the outer states were closed'))
     this.#file?.close()
     this.#file = null
   }
@@ -292,7 +281,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
   /** Started on first use, because workers that only train don't need the thread. */
   #running(): OuterThread {
     if (this.#closed) throw new Error('the outer states were closed')
-    this.#thread ??= new OuterThread({ setup: this.setup, file: this.#file?.opened ?? null }, this.entry)
+    this.#thread ??= startOuterThread({ setup: this.setup, file: this.#file?.opened ?? null }, this.entry)
     return this.#thread
   }
 
@@ -305,10 +294,11 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
     const theta = await copiedVector(outer.theta)
     const slots: Record<string, OwnVector> = {}
     for (const [name, values] of Object.entries(outer.slots)) slots[name] = await copiedVector(values)
-    const { version } = ledger
-    const params = { outer: { theta, slots, phases: outer.phases }, version, expected }
+    const state = { theta, slots, phases: outer.phases }
     const transfer = [theta, ...Object.values(slots)].map(({ buffer }) => buffer)
-    return this.#begin(await this.#running().call('install', params, transfer), ledger)
+    const made = await this.#running().call('install', [state, ledger.version, expected], transfer)
+    this.#inbox = await this.#running().call('inbox', [])
+    return this.#begin(made, ledger)
   }
 
   /** Writes a large state to the file, where the thread finds it. */
@@ -322,7 +312,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
     const file = this.#file
     const thread = this.#running()
     const vectors = [theta, ...Object.values(slots)]
-    const [first, ...others] = await thread.call('room', { count: vectors.length })
+    const [first, ...others] = await thread.call('room', [vectors.length])
     for (const [i, values] of vectors.entries()) {
       const place = [first, ...others][i]
       if (values.length !== parameters)
@@ -332,12 +322,11 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
     const named = Object.fromEntries(Object.keys(slots).map((name, i) => [name, others[i]]))
     const places = { theta: first, slots: named }
     const { version } = ledger
-    return this.#begin(await thread.call('adopt', { places, phases, version, expected }), ledger)
+    return this.#begin(await thread.call('adopt', [{ places, phases, version, expected }]), ledger)
   }
 
   /** Replaces everything held, which belongs to another history. */
-  #begin({ inbox, ...made }: Installed, ledger: LedgerState): StateDigests {
-    this.#inbox = inbox
+  #begin(made: MadeVersion, ledger: LedgerState): StateDigests {
     this.#held.clear()
     this.#thetas.beginAt(ledger.version)
     return this.#hold(made, ledger)

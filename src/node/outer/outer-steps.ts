@@ -29,12 +29,14 @@ import {
   zerosPlace,
 } from './held-states.js'
 import {
-  type Calls,
   type CodedPayload,
+  type FiledState,
   type MadeVersion,
+  type MergeOrder,
   notHeld,
   type OwnState,
   type OwnVector,
+  type StepOrder,
 } from './outer-calls.js'
 import type { KernelCompiler } from './outer-kernels.js'
 import { OuterVectors, type Place, type Vectors } from './outer-vectors.js'
@@ -67,7 +69,7 @@ export class OuterSteps {
   }
 
   /** Where to write the next pseudo-gradient, part by part, as fp32; null if the vectors are in a file. */
-  get inbox(): readonly Uint8Array[] | null {
+  inbox(): readonly Uint8Array[] | null {
     const { vectors } = this.#installed()
     return vectors instanceof OuterVectors ? vectors.views(inboxPlace).map(bytesUnder) : null
   }
@@ -117,7 +119,7 @@ export class OuterSteps {
    *
    * @throws like `install`
    */
-  adopt({ places, phases, version, expected }: Calls['adopt']['params']): MadeVersion {
+  adopt({ places, phases, version, expected }: FiledState): MadeVersion {
     if (this.file === null) throw new Error('the state is not in a file')
     this.#check(phases, Object.keys(places.slots))
     const vectors = this.#vectorsOf(this.file.length)
@@ -166,7 +168,7 @@ export class OuterSteps {
     bases,
     isApart,
     spare,
-  }: Calls['apply']['params']): MadeVersion {
+  }: StepOrder): MadeVersion {
     if (spare !== null) this.#spare.push(spare)
     const held = this.#installed()
     const { vectors, newest } = held
@@ -216,7 +218,7 @@ export class OuterSteps {
    *
    * @throws like `apply`
    */
-  merge({ version, above, sent, afresh }: Calls['merge']['params']): MadeVersion {
+  merge({ version, above, sent, afresh }: MergeOrder): MadeVersion {
     const held = this.#installed()
     const { vectors, newest } = held
     const { hierarchy } = this.rules
@@ -265,11 +267,6 @@ export class OuterSteps {
       slots: { [mergedSlot]: held.copyAt(merged.place) },
       phases: slots.phases,
     }
-  }
-
-  /** The number of floats in theta. */
-  get length(): number {
-    return this.#installed().vectors.length
   }
 
   /** Copies of a state's slots; null if they are no longer held. */

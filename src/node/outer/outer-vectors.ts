@@ -1,12 +1,11 @@
 // Vectors of the outer state, side by side in WebAssembly memory. Kernels process them in a single pass, both
 // threads can access them, and their places are reused because allocating memory costs more than the step.
 import type { Hash } from '../../base/ids.js'
-import { mapValues } from '../../base/records.js'
 import type { Rule } from '../../outer/rule.js'
 import { ContentHasher } from '../../platform/content-name.js'
 import type { Fragment } from '../../tensor/fragments.js'
 import { bytesUnder } from '../../tensor/vector.js'
-import { type KernelCompiler, LANES, OuterKernels, type StepVectors } from './outer-kernels.js'
+import { type Kernel, type KernelCompiler, LANES } from './outer-kernels.js'
 
 const floatBytes = Float32Array.BYTES_PER_ELEMENT
 const pageBytes = 65536
@@ -16,6 +15,12 @@ const usualPartLength = 2 ** 25
 
 /** The index of a vector. */
 export type Place = number
+
+/** The vectors of a step, by their names in its rule. */
+export interface StepVectors {
+  readonly read: Readonly<Record<string, Place>>
+  readonly written: Readonly<Record<string, Place>>
+}
 
 /** The vectors of an outer state, and the operations on them. */
 export type Vectors = Pick<
@@ -131,18 +136,17 @@ class Part {
   /** Floats that kernels process. Those after `length` are always zeros. */
   readonly #padded: number
   readonly #memory: WebAssembly.Memory
-  readonly #kernels: OuterKernels
+  readonly #kernels = new Map<Rule, Kernel>()
 
   constructor(
     readonly length: number,
     places: number,
-    compile: KernelCompiler,
+    private readonly compile: KernelCompiler,
   ) {
     this.#padded = Math.ceil(length / LANES) * LANES
     const pages = Math.ceil((places * this.#padded * floatBytes) / pageBytes)
     const limits = { initial: pages, maximum: pages, shared: true }
     this.#memory = new WebAssembly.Memory(limits)
-    this.#kernels = new OuterKernels(this.#memory, compile)
   }
 
   view(place: Place): Float32Array {
@@ -156,10 +160,21 @@ class Part {
     from: number,
     to: number,
   ): boolean {
-    const pointers = (places: Readonly<Record<string, Place>>) =>
-      mapValues(places, (place) => this.#pointer(place) + from * floatBytes)
-    const vectors = { read: pointers(read), written: pointers(written) }
-    return this.#kernels.take(rule, scalars, vectors, Math.ceil((to - from) / LANES) * LANES)
+    const places = [...rule.reads.map((name) => read[name]), ...rule.writes.map((name) => written[name])]
+    const values = rule.scalars.map((name) => scalars[name])
+    if ([...places, ...values].includes(undefined as never))
+      throw new Error('the formulas use a name that has no value')
+    const pointers = places.map((place) => this.#pointer(place) + from * floatBytes)
+    return this.#kernelOf(rule)(...pointers, Math.ceil((to - from) / LANES) * LANES, ...values) === 0
+  }
+
+  #kernelOf(rule: Rule): Kernel {
+    const imports = { host: { memory: this.#memory } }
+    const kernel =
+      this.#kernels.get(rule) ??
+      (new WebAssembly.Instance(this.compile(rule), imports).exports.step as Kernel)
+    this.#kernels.set(rule, kernel)
+    return kernel
   }
 
   #pointer(place: Place): number {

@@ -13,12 +13,18 @@ export async function copyInSlices(from: Uint8Array, to: Uint8Array): Promise<vo
   }
 }
 
-/** A copy of the bytes in a buffer of its own. They must not change until the promise resolves. */
-export async function copiedBytes(bytes: Uint8Array): Promise<Uint8Array<ArrayBuffer>> {
-  const copy = new Uint8Array(bytes.length)
-  await copyInSlices(bytes, copy)
-  return copy
+/** The pieces one after another, in a buffer of their own. They must not change until the promise resolves. */
+export async function joined(pieces: readonly Uint8Array[]): Promise<Uint8Array<ArrayBuffer>> {
+  const all = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0))
+  let start = 0
+  for (const piece of pieces) {
+    await copyInSlices(piece, all.subarray(start, start + piece.length))
+    start += piece.length
+  }
+  return all
 }
+
+export const copiedBytes = (bytes: Uint8Array): Promise<Uint8Array<ArrayBuffer>> => joined([bytes])
 
 /** A copy of the values in a buffer of its own. They must not change until the promise resolves. */
 export async function copiedVector(values: Float32Array): Promise<Float32Array<ArrayBuffer>> {

@@ -1,10 +1,10 @@
 // The entry point of a thread that reads the run's initial model. Decoding it takes seconds, which would
 // block the network on the main thread.
 import { parentPort, workerData } from 'node:worker_threads'
+import { type SerializedError, serializeError } from '../../base/serialized-error.js'
 import { architectureOf, type DataShape } from '../../model/kinds.js'
 import { loadOwnModel } from '../../model/own/own-module.js'
 import type { ModelChoice } from '../../swarmfile/run-schema.js'
-import { type SerializedError, serializeError } from '../outer/outer-calls.js'
 import { initialParameters } from './warm-start.js'
 
 /** What to read, and for which model. */

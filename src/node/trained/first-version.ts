@@ -1,11 +1,11 @@
 // The run's initial parameters, made or found on this machine, which saves early members a download.
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
+import { deserializeError } from '../../base/serialized-error.js'
 import { outerOptimizer } from '../../outer/optimizer.js'
 import type { BulkName, FetchOptions } from '../../ports/mesh.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import { bytesUnder } from '../../tensor/vector.js'
-import { deserializeError } from '../outer/outer-calls.js'
 import { copyInSlices } from '../outer/slices.js'
 import type { FirstAnswer, FirstModel } from './first-program.js'
 
