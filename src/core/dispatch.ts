@@ -3,15 +3,9 @@
 import type { PeerId } from '../base/ids.js'
 import { onAskVote, onNewerTerm, onTakeOver, onVote } from './election.js'
 import { onDigestOf, onHeal, onVersionAnnounced, onWantDigest } from './following/agreement.js'
+import { acceptFromLeader } from './following/leader-claims.js'
 import { fetchModelBeforeLeaving, leaveIfFree } from './following/leaving.js'
-import {
-  acceptFromLeader,
-  onEntries,
-  onEntriesAppended,
-  onHeartbeat,
-  onRedirect,
-  onWelcome,
-} from './following/member.js'
+import { onEntries, onEntriesAppended, onHeartbeat, onRedirect, onWelcome } from './following/member.js'
 import { isUnsettled, publish } from './following/offering.js'
 import { onSettled } from './following/worker.js'
 import { onJoin } from './leading/admission.js'

@@ -43,7 +43,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a leader of an older term is refused',
     seed: 191,
-    file: 'following/member.js',
+    file: 'following/leader-claims.js',
     code: 'if (epoch === state.epoch && term < state.term)',
     instead: 'if (false)',
   },

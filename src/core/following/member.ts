@@ -3,42 +3,28 @@
 import type { Hash, PeerId, Version } from '../../base/ids.js'
 import { keysOf } from '../../base/records.js'
 import { heartbeatMs, silenceMs } from '../deadlines.js'
-import { beginFinish, concludeIfReady, restartConclusion } from '../leading/conclusion.js'
+import { beginFinish, concludeIfReady } from '../leading/conclusion.js'
 import { nameOf } from '../leading/proposals.js'
 import { reportConnections } from '../leading/reaching.js'
 import { askToShutOut } from '../leading/shutting-out.js'
 import { askForRule, dropRule } from '../leading/stop.js'
-import { reportLatestLoss, validateIfDue } from '../leading/validator.js'
+import { validateIfDue } from '../leading/validator.js'
 import { isVoter } from '../ledger/configuration.js'
 import type { Entry } from '../ledger/entries.js'
 import type { LedgerState } from '../ledger/ledger.js'
 import { lastPoint } from '../ledger/log.js'
-import type {
-  Address,
-  Append,
-  Entries,
-  Heartbeat,
-  Join,
-  LeaderMessage,
-  Redirect,
-  Topic,
-  Welcome,
-} from '../messages.js'
+import type { Address, Append, Entries, Heartbeat, Join, Redirect, Topic, Welcome } from '../messages.js'
 import type { PeerState } from '../state.js'
-import { beginTerm, forgetTerm, mayLead, persistTerm, restartElectionTimer } from '../terms.js'
+import { forgetTerm, mayLead, persistTerm, restartElectionTimer } from '../terms.js'
 import { change, emit, refuse, report, send, type Turn, toLeader } from '../turn.js'
 import { trainApartIfDue } from './apart.js'
 import { dialReplicas } from './dialing.js'
 import { donorsOf } from './donors.js'
 import { commitUpTo, onAppend } from './following.js'
-import { announceLeaving } from './leaving.js'
-import { offerSoon } from './offering.js'
 import { assignmentsOf, pulse } from './pulse.js'
-import { abandonReplica, fetchSnapshot, installSnapshot, logEnd, startNextStep } from './replica.js'
+import { fetchSnapshot, installSnapshot, logEnd, startNextStep } from './replica.js'
 import { getBaseVersion, rejoinIfEvicted, workerOnEntry } from './worker.js'
 
-/** Number of intervals between signs of life from the leader that are kept. */
-const gapsKept = 16
 /** Most replicas kept from what others reported. */
 const maxReplicas = 64
 
@@ -78,7 +64,8 @@ function joinOf(state: PeerState): Join {
 export function watchLeader(turn: Turn): void {
   const { joined, lead, leader, heardLeaderAt } = turn.state
   if (lead !== null) return
-  if (leader !== null && turn.at - heardLeaderAt > silenceMs) {
+  // An admitted voter has no leader once it has learned of a later term.
+  if ((joined || leader !== null) && turn.at - heardLeaderAt > silenceMs) {
     const message = `No sign of life from the leader for ${silenceMs / 1000} s; asking other peers who leads now.`
     if (joined) report(turn, { type: 'warning', message })
     change(turn, { joined: false, leader: null })
@@ -143,78 +130,6 @@ function learnReplicas(turn: Turn, replicas: readonly Address[]): void {
   // Valid until this peer's own ledger has something newer.
   const replicasAt = replica === null ? state.replicasAt : replica.ledger.index + 1
   change(turn, { replicas: [...replicas, ...before].slice(0, maxReplicas), replicasAt })
-}
-
-/**
- * Checks a message that claims to come from the leader. Peers that may not lead and leaders of earlier terms
- * are refused. The sender's identity comes from the connection, the current term from earlier messages.
- */
-export function acceptFromLeader(turn: Turn, from: PeerId, message: LeaderMessage): boolean {
-  const { state } = turn
-  const no = leaderProblem(turn, from, message)
-  if (no !== null) {
-    if (message.type === 'welcome' && !state.joined) change(turn, { stranger: from })
-    refuse(turn, message.type, nameOf(turn, from), no)
-    reportNewerTerm(turn, from, message)
-    return false
-  }
-  if (message.epoch > state.epoch) {
-    enterEpoch(turn, from, message)
-    // This peer joins again, as the message was meant for a replica that it no longer is.
-    if (state.replica !== null) return false
-  }
-  if (state.stranger !== null) change(turn, { stranger: null })
-  const isNew = message.term > turn.state.term || turn.state.leader === null
-  if (message.term > turn.state.term) {
-    beginTerm(turn, message.term)
-    persistTerm(turn)
-  }
-  if (turn.state.leader !== from) change(turn, { leader: from, campaign: null, gaps: [] })
-  const gap = turn.at - turn.state.heardLeaderAt
-  const gaps =
-    message.type === 'heartbeat' && !isNew ? [...turn.state.gaps, gap].slice(-gapsKept) : turn.state.gaps
-  // Messages sent by gossip also reach peers that the leader has evicted.
-  const isGossip = message.type === 'entries' || message.type === 'version'
-  if (isNew || !isGossip) change(turn, { heardLeaderAt: turn.at, gaps })
-  // A message that was in transit when the connection closed does not prove that the leader is still alive.
-  if (state.connected.includes(from)) restartElectionTimer(turn)
-  if (!isNew) return true
-  offerSoon(turn)
-  reportLatestLoss(turn)
-  announceLeaving(turn)
-  restartConclusion(turn)
-  return true
-}
-
-/**
- * Tells a leader of an earlier term that there is a later one. Otherwise, a voter that ran for leader in vain
- * would be stuck in its own term for as long as the others are content with their leader.
- */
-function reportNewerTerm(turn: Turn, to: PeerId, message: LeaderMessage): void {
-  const { epoch, term, replica, setup } = turn.state
-  if (message.epoch !== epoch || message.term >= term || replica === null) return
-  if (!isVoter(replica.configuration, setup.self.id) || !isVoter(replica.configuration, to)) return
-  send(turn, to, { type: 'appended', epoch, term, ok: false, index: replica.matched })
-}
-
-function leaderProblem(turn: Turn, from: PeerId, { epoch, term }: LeaderMessage): string | null {
-  const { state } = turn
-  if (epoch < state.epoch) return `epoch ${epoch} ended with a forced recovery`
-  if (epoch === state.epoch && term < state.term) return `term ${term} is over; term ${state.term} has begun`
-  if (epoch === state.epoch && term === state.term && state.leader !== null && state.leader !== from)
-    return 'it is not the leader'
-  return mayLead(turn, from) ? null : 'it is not a voter'
-}
-
-/** The run was recovered by force without this peer's vote, so its data may contradict the run's. */
-function enterEpoch(turn: Turn, from: PeerId, { epoch, term }: LeaderMessage): void {
-  const { replica } = turn.state
-  change(turn, { epoch, term, vote: null, leader: from, campaign: null, lead: null })
-  if (replica !== null)
-    abandonReplica(
-      turn,
-      `${nameOf(turn, from)} leads this run after a forced recovery that removed this peer as a voter`,
-    )
 }
 
 export function onWelcome(turn: Turn, welcome: Welcome): void {
