@@ -17,7 +17,7 @@ import {
   type TrainerSetup,
 } from '../ports/trainer.js'
 import { subtract } from '../tensor/vector.js'
-import { Endings } from './endings.js'
+import { requireFiniteStart } from './checks/finite-start.js'
 import {
   type Engine,
   type InferenceSession,
@@ -27,10 +27,10 @@ import {
   type TrainingSession,
 } from './engine.js'
 import type { EngineInUse } from './engine-in-use.js'
-import { requireFiniteStart } from './finite-start.js'
-import { meansWith, predictedOf } from './micro-batches.js'
+import { Endings } from './generation/endings.js'
+import { sample } from './generation/sampling.js'
+import { meansWith, predictedOf } from './memory/micro-batches.js'
 import { Pace } from './pace.js'
-import { sample } from './sampling.js'
 import type { Generation } from './threads/calls.js'
 
 /**

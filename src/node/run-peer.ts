@@ -1,9 +1,12 @@
 // Runs one peer from start to end: its folder, its network, its run, its engine, and the core that decides.
+
+import { readFileSync } from 'node:fs'
 import type { PeerId } from '../base/ids.js'
 import { UserError } from '../base/user-error.js'
 import type { EventRecord } from '../core/reports.js'
 import { openTrainer } from '../engine/threads/thread-trainer.js'
 import { keyPairOfIdentity } from '../network/admission/signatures.js'
+import { identityOf } from '../network/identity.js'
 import { createMesh } from '../network/mesh.js'
 import { sha256 } from '../platform/sha256.js'
 import type { Mesh } from '../ports/mesh.js'
@@ -11,12 +14,13 @@ import { leadsHomeOnly } from '../ports/paths.js'
 import { reasonOf } from '../runtime/reason.js'
 import { type Genesis, runIdOf } from '../swarmfile/genesis.js'
 import type { Chain } from '../wire/certificates.js'
+import { peerStatusSchema } from '../wire/status.js'
 import { loadContacts } from './entering/contacts.js'
 import { linkFor, ticketFor } from './entering/first-ticket.js'
 import { answerHello, checkHoldsRun, type KnownLeader, loadGenesis } from './entering/founding.js'
 import { chainFromFolder, keepChain, loadChain } from './entering/kept-membership.js'
-import { lastCluster } from './entering/last-cluster.js'
 import { Membership } from './entering/membership.js'
+import type { Identity } from './entering/own-identity.js'
 import { resolveIdentity } from './entering/own-identity.js'
 import { saveAddresses, withPreviousPorts } from './entering/own-ports.js'
 import { continueRun, type Entered, type Entering, foundNewRun, joinRun } from './entering/run-entry.js'
@@ -227,4 +231,22 @@ async function introduce(
     ...needs,
     ...(homeOnly && { homeOnly }),
   })
+}
+
+/**
+ * The cluster that a peer was last in, whose state its disk holds. Taken from the ledger there, or else from its
+ * last status; null if it has neither.
+ */
+function lastCluster({ paths }: PeerDisk, { key, snapshot }: Identity): string | null {
+  const members = snapshot?.snapshot.ledger.members ?? {}
+  return members[identityOf(key)]?.cluster ?? clusterInStatus(paths.status)
+}
+
+function clusterInStatus(path: string): string | null {
+  try {
+    return peerStatusSchema.parse(JSON.parse(readFileSync(path, 'utf8'))).cluster
+  } catch {
+    // The peer has not written a status yet, or crashed while writing it.
+    return null
+  }
 }

@@ -2,6 +2,8 @@
 import { randomBytes } from 'node:crypto'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { isIPv6 } from 'node:net'
+import type { NetworkInterfaceInfo } from 'node:os'
 import { networkInterfaces } from 'node:os'
 import { UserError } from '../base/user-error.js'
 import type { RunRecord } from '../faults/records.js'
@@ -9,7 +11,6 @@ import { progressOf, remainingMs } from '../observe/progress.js'
 import type { SwarmState } from '../observe/swarm-state.js'
 import type { View } from '../observe/view.js'
 import { isAllowed, isLoopback, rememberToken } from './access.js'
-import { hostsOf } from './addresses.js'
 import { type PageFile, pageFile } from './files.js'
 import { emptyHistory } from './history.js'
 import { Listeners } from './listeners.js'
@@ -182,3 +183,28 @@ function listenError({ host, port }: PageOptions, error: NodeJS.ErrnoException):
     { cause: error },
   )
 }
+
+const everywhere = ['0.0.0.0', '::']
+
+/**
+ * Hosts for use in a URL, with the loopback address first.
+ *
+ * @param host that the server listens on
+ * @param interfaces of this machine
+ */
+export function hostsOf(
+  host: string,
+  interfaces: readonly Pick<NetworkInterfaceInfo, 'address' | 'family' | 'internal'>[],
+): readonly string[] {
+  if (!everywhere.includes(host)) return [inAddress(host)]
+  const others = interfaces.filter(
+    ({ address, family, internal }) =>
+      !internal &&
+      (family === 'IPv4' || host === '::') &&
+      // Link-local addresses need an interface, which a URL for browsers cannot name.
+      !/^fe[89ab]/i.test(address),
+  )
+  return ['127.0.0.1', ...others.map(({ address }) => inAddress(address))]
+}
+
+const inAddress = (host: string): string => (isIPv6(host) ? `[${host}]` : host)

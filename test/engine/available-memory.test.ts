@@ -1,6 +1,6 @@
 // Available memory of the machine, and of the control groups that a process is in.
 import assert from 'node:assert/strict'
-import { availableMemory } from '../../src/engine/available-memory.js'
+import { availableMemory } from '../../src/engine/memory/available-memory.js'
 
 describe('Available memory', () => {
   const files = (contents: Record<string, string>) => (path: string) => contents[path] ?? null

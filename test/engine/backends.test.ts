@@ -4,8 +4,8 @@ import { existsSync } from 'node:fs'
 import util from 'node:util'
 import * as tf from '@tensorflow/tfjs-core'
 import { UserError } from '../../src/base/user-error.js'
-import { openBackend } from '../../src/engine/backends.js'
-import { tensorflowInstallation } from '../../src/engine/tensorflow/installation.js'
+import { openBackend } from '../../src/engine/eager/backends.js'
+import { tensorflowInstallation } from '../../src/engine/tensorflow/native.js'
 import { UnusableEngine } from '../../src/engine/unusable.js'
 
 function notFound(name: string): Promise<never> {

@@ -1,8 +1,8 @@
 // Engines that fail in the middle of a round: another engine replaces them once, and the round restarts.
 import assert from 'node:assert/strict'
 import { UserError } from '../../src/base/user-error.js'
-import { openBackend } from '../../src/engine/backends.js'
-import { eagerEngine } from '../../src/engine/eager.js'
+import { openBackend } from '../../src/engine/eager/backends.js'
+import { eagerEngine } from '../../src/engine/eager/eager.js'
 import type { Engine } from '../../src/engine/engine.js'
 import { EngineInUse } from '../../src/engine/engine-in-use.js'
 import { LocalTrainer, type RoundControl } from '../../src/engine/local-trainer.js'

@@ -1,7 +1,7 @@
 // Operations for custom models: their gradients are correct, and both are compiled.
 import assert from 'node:assert/strict'
 import * as tf from '@tensorflow/tfjs-core'
-import { openBackend } from '../../src/engine/backends.js'
+import { openBackend } from '../../src/engine/eager/backends.js'
 import { arrays } from '../../src/engine/trace/arrays.js'
 import { composed } from '../../src/engine/trace/composed/composed.js'
 import { convolutions } from '../../src/engine/trace/convolutions.js'

@@ -1,7 +1,7 @@
 // Drawing tokens from logits.
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
-import { sample } from '../../src/engine/sampling.js'
+import { sample } from '../../src/engine/generation/sampling.js'
 import type { Sampling } from '../../src/ports/trainer.js'
 
 const logits = Float32Array.of(0, Math.log(2), Math.log(5))

@@ -1,8 +1,8 @@
 // Reading a text piece by piece gives the same logits as reading it at once.
 import assert from 'node:assert/strict'
 import * as tf from '@tensorflow/tfjs-core'
-import { openBackend } from '../../src/engine/backends.js'
-import { eagerEngine } from '../../src/engine/eager.js'
+import { openBackend } from '../../src/engine/eager/backends.js'
+import { eagerEngine } from '../../src/engine/eager/eager.js'
 import { type ModelConfig, resolveModel } from '../../src/model/config.js'
 import { decode, gpt } from '../../src/model/gpt.js'
 import { head } from '../../src/model/gpt-layers.js'

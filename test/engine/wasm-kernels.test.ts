@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict'
 import type { BackendWasm } from '@tensorflow/tfjs-backend-wasm'
 import * as tf from '@tensorflow/tfjs-core'
-import { openBackend } from '../../src/engine/backends.js'
-import { eagerEngine } from '../../src/engine/eager.js'
-import { expectedSteps, type MakeEngine, selfCheck, stepsOf } from '../../src/engine/self-check.js'
+import { expectedSteps, type MakeEngine, selfCheck, stepsOf } from '../../src/engine/checks/self-check.js'
+import { openBackend } from '../../src/engine/eager/backends.js'
+import { eagerEngine } from '../../src/engine/eager/eager.js'
 import { moduleOf } from '../../src/engine/wasm/heap.js'
 import { made, relativeDifference } from '../model/backend.js'
 

@@ -1,6 +1,6 @@
 // Runs the tests of a suite on one TensorFlow.js backend.
 import * as tf from '@tensorflow/tfjs-core'
-import { openBackend } from '../../src/engine/backends.js'
+import { openBackend } from '../../src/engine/eager/backends.js'
 
 /** Selects a backend for a suite, and checks that each test frees its tensors. */
 export function onBackend(name: 'cpu' | 'wasm'): void {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import * as tf from '@tensorflow/tfjs-core'
 import { Dropout } from '../../src/model/operations/dropout.js'
-import { tensorflowFor } from '../../src/model/own/own-tensorflow.js'
+import { tensorflowFor } from '../../src/model/own/own.js'
 import {
   assertEqualResults,
   compiled,

@@ -1,6 +1,6 @@
 // The Modelfile with which Ollama imports a model.
 import assert from 'node:assert/strict'
-import { modelfile } from '../../src/node/trained/modelfile.js'
+import { modelfile } from '../../src/node/trained/gguf.js'
 
 /** Like the templates of SmolLM2 and Qwen2.5, which add a default system message. */
 const introduced =

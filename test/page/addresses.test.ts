@@ -1,6 +1,6 @@
 // The addresses at which browsers reach the live page.
 import assert from 'node:assert/strict'
-import { hostsOf } from '../../src/page/addresses.js'
+import { hostsOf } from '../../src/page/server.js'
 
 describe('The addresses of the live page', () => {
   const interfaces = [

@@ -1,8 +1,8 @@
 // Data-parallel training (DDP), which the papers compare with: synchronous workers send their gradients, and AdamW
 // (arXiv 1711.05101, algorithm 2) takes one step on the mean. Also its counterpart, a single worker.
 import assert from 'node:assert/strict'
-import { openBackend } from '../../src/engine/backends.js'
-import { eagerEngine } from '../../src/engine/eager.js'
+import { openBackend } from '../../src/engine/eager/backends.js'
+import { eagerEngine } from '../../src/engine/eager/eager.js'
 import { registerGradients } from '../../src/engine/gradients.js'
 import { scheduledRate } from '../../src/inner/learning-rate.js'
 import { resolveModel } from '../../src/model/config.js'

@@ -37,10 +37,10 @@ describe('The example of an outer optimizer', () => {
   const [section] = textOf('src/outer/README.md').split('\n## Add an outer optimizer\n').slice(1)
 
   it('is an unchanged copy of an existing file', () => {
-    const [path] = section.match(/src\/outer\/[a-z-]+\.ts/) ?? []
+    const [path] = section.match(/src\/outer\/optimizers\/[a-z-]+\.ts/) ?? []
     assert.ok(path !== undefined)
     assert.deepEqual(blocksIn('src/outer/README.md', 'ts'), [textOf(path)])
-    assert.ok(outerOptimizerNames.includes(path.slice('src/outer/'.length, -'.ts'.length)))
+    assert.ok(outerOptimizerNames.includes(path.slice('src/outer/optimizers/'.length, -'.ts'.length)))
   })
   it('names files that exist, in fewer than thirty lines', () => {
     for (const [path] of section.matchAll(/src\/outer\/[a-z-]+\.ts/g)) assert.ok(textOf(path).length > 0)

@@ -1,5 +1,7 @@
 // `skein bench engine`: measures training steps of every engine
 // at every size, alternating with matrix products and PyTorch.
+
+import { isDeepStrictEqual } from 'node:util'
 import type * as z from 'zod'
 import { UserError } from '../../base/user-error.js'
 import { engineReadySchema, productsReadySchema, torchReadySchema } from '../messages.js'
@@ -7,7 +9,6 @@ import { packageVersion, type Report, thisMachine } from '../report.js'
 import { engineCommand, productsCommand, providerOf, torchCommand } from './commands.js'
 import { type Command, Contestant } from './contestant.js'
 import { type EngineRow, failedRow, rowOf, type Subject } from './engine-row.js'
-import { IdleContestants } from './idle-contestants.js'
 import { parseSize, type Size } from './sizes.js'
 import { type Contest, takeTurns } from './turns.js'
 
@@ -176,5 +177,36 @@ async function openContest(
     engine: side,
     torch: { steps: await torch(size), products: await torch(TINY) },
     onGpu: provider !== 'cpu',
+  }
+}
+
+/** Processes that were started to check that they work. The first row reuses those that fit it. */
+class IdleContestants {
+  readonly #idle = new Map<Contestant, Command>()
+
+  constructor(private readonly signal: AbortSignal) {}
+
+  /** Starts a process and keeps it. @returns its first message */
+  async probe<Ready>(command: Command, schema: z.ZodType<Ready>): Promise<Ready> {
+    const { contestant, ready } = await Contestant.start(command, schema, this.signal)
+    this.#idle.set(contestant, command)
+    return ready
+  }
+
+  /** Returns a process with this command, if there is one. The caller has to end it. */
+  take(command: Command): Contestant | undefined {
+    for (const [contestant, started] of this.#idle) {
+      if (!isDeepStrictEqual(started, command)) continue
+      this.#idle.delete(contestant)
+      return contestant
+    }
+    return undefined
+  }
+
+  /** Ends the processes that were not taken. */
+  async end(): Promise<void> {
+    const left = [...this.#idle.keys()]
+    this.#idle.clear()
+    await Promise.all(left.map((contestant) => contestant.end()))
   }
 }

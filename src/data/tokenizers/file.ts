@@ -9,7 +9,6 @@ import { contentName } from '../../platform/content-name.js'
 import { writtenText } from '../../platform/written-text.js'
 import { dataError } from '../data-error.js'
 import { asText, knownIds, needsWide, type Tokenizer } from '../tokenizer.js'
-import { asWritten } from './as-written.js'
 import { RankedBpe } from './ranked-bpe.js'
 import { rankedVocabulary } from './ranked-file.js'
 
@@ -136,4 +135,33 @@ class FileTokenizer implements Tokenizer {
   decode(ids: Iterable<number>): string {
     return this.library.decode(knownIds(ids, this.vocabulary), { clean_up_tokenization_spaces: false })
   }
+}
+
+/** How GPT-2 splits a text into words. */
+const words = "'s|'t|'re|'ve|'m|'ll|'d| ?\\p{L}+| ?\\p{N}+| ?[^\\s\\p{L}\\p{N}]+|\\s+(?!\\S)|\\s+"
+
+const split = (pattern: string) => ({
+  type: 'Split',
+  pattern: { Regex: pattern },
+  behavior: 'Isolated',
+  invert: false,
+})
+
+type Part = Readonly<Record<string, unknown>>
+
+/** Rewrites the parts of a tokenizer.json that the JavaScript library interprets differently from Python's. */
+function asWritten(json: object): object {
+  if (!('pre_tokenizer' in json) || json.pre_tokenizer === null) return json
+  return { ...json, pre_tokenizer: { type: 'Sequence', pretokenizers: partsOf(json.pre_tokenizer as Part) } }
+}
+
+function partsOf(part: Part): Part[] {
+  if (part.type === 'Sequence' && Array.isArray(part.pretokenizers))
+    return part.pretokenizers.flatMap(partsOf)
+  // In Rust, digits include those of all scripts, and also ² and ½.
+  if (part.type === 'Digits') return [split(part.individual_digits === true ? '\\p{N}' : '\\p{N}+')]
+  // In Rust, whitespace includes U+0085 but not U+FEFF.
+  if (part.type === 'ByteLevel' && part.add_prefix_space === false && part.use_regex !== false)
+    return [split(words), { ...part, use_regex: false }]
+  return [part]
 }

@@ -1,8 +1,8 @@
 // Evaluation and generation on a GPU. The parameters are copied there once, as separate tensors.
 import { viewOf } from '../../tensor/layout.js'
 import type { InferenceSession, Measures } from '../engine.js'
-import { meanOverParts } from '../micro-batches.js'
-import type { TextReader } from '../text-reader.js'
+import type { TextReader } from '../generation/text-reader.js'
+import { meanOverParts } from '../memory/micro-batches.js'
 import { copyOf, type DevicePrograms, floats, fresh, idsOf, named, type Tensors } from './device-programs.js'
 import { fetchesOf, measuresOf } from './measures.js'
 import { textReader } from './reading.js'

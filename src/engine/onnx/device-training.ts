@@ -3,7 +3,7 @@ import type { Tensor } from 'onnxruntime-node'
 import { biasCorrections } from '../../model/adamw.js'
 import type { InnerState } from '../../ports/trainer.js'
 import { type Gradient, isFiniteStep, type StepMetrics, type TrainingSession } from '../engine.js'
-import { microBatches, runningMean } from '../micro-batches.js'
+import { microBatches, runningMean } from '../memory/micro-batches.js'
 import {
   copyOf,
   type DevicePrograms,

@@ -1,8 +1,8 @@
 // Compiled evaluation and generation on the CPU.
 import { viewOf } from '../../tensor/layout.js'
 import type { InferenceSession, Measures } from '../engine.js'
-import { meanOverParts } from '../micro-batches.js'
-import type { TextReader } from '../text-reader.js'
+import type { TextReader } from '../generation/text-reader.js'
+import { meanOverParts } from '../memory/micro-batches.js'
 import type { Graph } from '../trace/graph.js'
 import type { HostPrograms, Tensors } from './host-programs.js'
 import { fetchesOf, measuresOf } from './measures.js'

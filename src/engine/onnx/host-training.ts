@@ -3,7 +3,7 @@
 import { type AdamwOptions, biasCorrections } from '../../model/adamw.js'
 import type { InnerState } from '../../ports/trainer.js'
 import { type Gradient, isFiniteStep, type StepMetrics, type TrainingSession } from '../engine.js'
-import { microBatches, runningMean } from '../micro-batches.js'
+import { microBatches, runningMean } from '../memory/micro-batches.js'
 import type { Graph } from '../trace/graph.js'
 import type { HostAddition } from '../trace/scatter.js'
 import type { FlatBuffers } from './flat-buffers.js'

@@ -2,7 +2,7 @@
 // The cached keys and values are in this process's memory.
 import type { Tensor } from 'onnxruntime-node'
 import { type Model, textOf } from '../../model/model.js'
-import { TextReader } from '../text-reader.js'
+import { TextReader } from '../generation/text-reader.js'
 import { keptName } from './programs.js'
 import type { Program, Runtime } from './runtime.js'
 

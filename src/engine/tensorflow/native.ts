@@ -1,14 +1,16 @@
 // Native TensorFlow: finds its Node binding, sets up the environment that the library reads, and loads it.
 import { createRequire } from 'node:module'
 import { resolve, sep } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import util from 'node:util'
 import { tf } from '../../model/tensorflow.js'
+import { packageRoot } from '../../platform/package-root.js'
 import { activate } from '../activate.js'
 import { freeGpuMemory, showOnlyGpu } from '../gpus.js'
 import { restoreGradients } from '../gradients.js'
 import { NO_GPU } from '../onnx/providers.js'
+import { pathFromHere } from '../path-from-here.js'
 import { UnusableEngine } from '../unusable.js'
-import { tensorflowInstallation } from './installation.js'
 
 const gpuPackage = '@tensorflow/tfjs-node-gpu'
 /** Packages that contain the binding, the faster one first. */
@@ -107,4 +109,23 @@ function restoreHelpers(): void {
     isArray: Array.isArray,
   }
   Object.assign(util, helpers)
+}
+
+/**
+ * On Linux, our own script installs it. Elsewhere the binding's install step does, which has to run as a
+ * separate command because npm 12 skips it.
+ */
+export function tensorflowInstallation(platform = process.platform): string {
+  if (platform === 'linux') {
+    const script = fileURLToPath(new URL('src/engine/tensorflow/install.sh', packageRoot))
+    return `\`sh ${pathFromHere(script)} tensorflow && export SKEIN_TENSORFLOW=$PWD/tensorflow\``
+  }
+  const [name, folder] = ['@tensorflow/tfjs-node', 'tensorflow']
+  const install = [
+    `npm install --prefix ${folder} --ignore-scripts ${name}@4.22.0`,
+    `npm run install --prefix ${folder}/node_modules/${name}`,
+  ]
+  return platform === 'win32'
+    ? `\`${install.join('; ')}; $env:SKEIN_TENSORFLOW = "$PWD\\${folder}"\``
+    : `\`${install.join(' && ')} && export SKEIN_TENSORFLOW=$PWD/${folder}\``
 }

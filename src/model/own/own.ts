@@ -4,13 +4,13 @@ import { UserError } from '../../base/user-error.js'
 import type { ModelConfig } from '../config.js'
 import type { Model, Parameters, TextPiece, TextRead } from '../model.js'
 import { crossEntropy, crossEntropyLoss } from '../operations/cross-entropy.js'
+import { Dropout } from '../operations/dropout.js'
 import { idsOf } from '../operations/targets.js'
 import { tf } from '../tensorflow.js'
 import { runExport, wrongFile } from './own-errors.js'
 import type { OwnModule } from './own-form.js'
 import { ownArchitecture } from './own-module.js'
 import { asNamed } from './own-names.js'
-import { tensorflowFor } from './own-tensorflow.js'
 
 const SHAPE =
   'make `logits` return the logits of the next token at every position: [sequences, positions, vocabulary]'
@@ -83,4 +83,20 @@ function read(
   const all_1T: tf.Tensor2D = tf.cast(tf.add(before_1T, tf.matMul(tokens_1n, isNew_nT)), 'int32')
   const logits_1V = tf.gather(logitsOf(all_1T), tf.gather(places, last))
   return { logits: tf.reshape(logits_1V, [-1]), kept: { text: tf.reshape(tokens_1n, [1, n, 1]) } }
+}
+
+/**
+ * The TensorFlow.js that a custom model receives. Its dropout varies from step to step even when compiled.
+ *
+ * @param batch the training batch; null outside training, where nothing is dropped
+ */
+export function tensorflowFor(batch: tf.Tensor2D | null): typeof tf {
+  const dropout = batch === null ? null : new Dropout(batch)
+  // The fourth argument, a seed, is ignored: the batch serves as one.
+  const own = (x: tf.Tensor, rate: number, shape?: number[]): tf.Tensor => {
+    if (!(rate >= 0 && rate < 1))
+      throw new Error(`the rate of a dropout must be at least 0 and below 1, not ${rate}`)
+    return dropout === null || rate === 0 ? tf.clone(x) : dropout.of(x, rate, shape)
+  }
+  return Object.create(tf, { dropout: { value: own } })
 }

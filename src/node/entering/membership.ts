@@ -16,6 +16,7 @@ import { type Genesis, genesisText, parseGenesis, runIdOf } from '../../swarmfil
 import {
   bearerStatement,
   type Chain,
+  CLOCK_TOLERANCE_MS,
   certify,
   type Invitation,
   isFlaw,
@@ -25,7 +26,6 @@ import {
   verifyChain,
 } from '../../wire/certificates.js'
 import { encode } from '../../wire/codec.js'
-import { clockNote } from './clock-note.js'
 import type { KnownLeader } from './founding.js'
 
 export interface MembershipParts {
@@ -282,3 +282,16 @@ const passageOf = ({ kind, holder, by, through, limits }: Proved): Passage | nul
 
 const limited = (passage: Passage | null, limits: Limits | undefined): Passage | null =>
   passage === null || limits === undefined ? passage : { ...passage, limits }
+
+/** A note to append if two clocks differ by more than the tolerance; otherwise empty. */
+function clockNote(theirs: number, ours: number): string {
+  const difference = Math.abs(theirs - ours)
+  if (difference <= CLOCK_TOLERANCE_MS) return ''
+  return `; its clock says ${isoMinute(theirs)} and this machine's says ${isoMinute(ours)}, a difference of ${durationText(difference)}`
+}
+
+function durationText(ms: number): string {
+  const minutes = Math.round(ms / 60_000)
+  if (minutes < 120) return `${minutes} min`
+  return minutes < 48 * 60 ? `${Math.round(minutes / 60)} h` : `${Math.round(minutes / (24 * 60))} days`
+}

@@ -1,12 +1,12 @@
 // Writes a trained model for llama.cpp and Ollama.
 import { join } from 'node:path'
+import { templateOf } from '../../data/chat/template.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
 import { ggufTokenizer } from '../../data/tokenizers/gguf.js'
 import { ggufModel } from '../../model/pretrained/gguf.js'
 import { writeFileAtomically } from '../../store/atomic.js'
 import { type GgufPrecision, writeGguf } from '../../store/gguf-file.js'
 import { ensureFolder } from '../../store/versioned-files.js'
-import { modelfile } from './modelfile.js'
 import { decoderOf, endOfAnswers, type LanguageModel } from './pretrained.js'
 
 /** The ids that llama.cpp uses for files with mostly this type. */
@@ -56,4 +56,32 @@ export async function writeGgufModel(
   await writeGguf(join(folder, name), { known, tensors }, precision)
   await writeFileAtomically(join(folder, 'Modelfile'), [new TextEncoder().encode(modelfile(name, template))])
   return join(folder, name)
+}
+
+/**
+ * Ollama's Modelfile, which names the model's file and the text around questions and answers.
+ *
+ * @param template how the model reads conversations; null if it simply continues a text
+ */
+export function modelfile(model: string, template: string | null): string {
+  const lines = [`FROM ./${model}`, ...(template === null ? ['TEMPLATE "{{ .Prompt }}"'] : ofChats(template))]
+  return [...lines, 'PARAMETER temperature 0.8', ''].join('\n')
+}
+
+/**
+ * Uses `.Messages`, because otherwise Ollama would repeat the template for each question, including the part
+ * that belongs only at the start.
+ */
+function ofChats(template: string): readonly string[] {
+  const { system, before, after, between, ending } = templateOf(template).frame()
+  const beginning =
+    system === null
+      ? before
+      : `{{ if $.System }}${system.before}{{ $.System }}${system.after}{{ else }}${before}{{ end }}`
+  const question = `{{ if $asked }}${between}{{ else }}${beginning}{{ $asked = true }}{{ end }}{{ .Content }}${after}`
+  const message = `{{ if eq .Role "user" }}${question}{{ else if eq .Role "assistant" }}{{ .Content }}{{ end }}`
+  return [
+    `TEMPLATE """{{ $asked := false }}{{ range .Messages }}${message}{{ end }}"""`,
+    ...(ending === '' ? [] : [`PARAMETER stop ${JSON.stringify(ending)}`]),
+  ]
 }

@@ -1,11 +1,12 @@
 // The engine of a tab: runs the compiled step on the GPU if the browser offers one, otherwise in WebAssembly.
+
+import { type MakeEngine, selfCheck } from '../../engine/checks/self-check.js'
+import { stepTime } from '../../engine/checks/trial.js'
 import type { Engine } from '../../engine/engine.js'
 import { registerGradients } from '../../engine/gradients.js'
 import { deviceEngine } from '../../engine/onnx/device-engine.js'
 import { refuseEmulation } from '../../engine/onnx/providers.js'
 import type { EngineChoice, Work } from '../../engine/open-engine.js'
-import { type MakeEngine, selfCheck } from '../../engine/self-check.js'
-import { stepTime } from '../../engine/trial.js'
 import { reasonOf } from '../../runtime/reason.js'
 import { memory, threads } from './allowance.js'
 import { rowsAtOnce } from './tab-memory.js'

@@ -1,6 +1,6 @@
 // Chooses how much of a batch a tab processes at once, so that it fits in the memory of a page.
-import { footprintOf } from '../../engine/footprints.js'
-import { fittingPlan, planMemory } from '../../engine/memory-plan.js'
+import { footprintOf } from '../../engine/memory/footprints.js'
+import { fittingPlan, planMemory } from '../../engine/memory/memory-plan.js'
 import type { Work } from '../../engine/open-engine.js'
 
 /**

@@ -3,7 +3,6 @@ import { render } from 'preact'
 import type { LineAsked } from '../lines.js'
 import type { Order, Told } from '../messages.js'
 import { App } from './app.js'
-import { watchBattery } from './battery.js'
 import { Calls } from './calls.js'
 import { keep, load } from './kept.js'
 import { afterTold, newVisit, shareOf, type Visit } from './visit.js'
@@ -132,4 +131,18 @@ if (ticket === '')
 else {
   find()
   void watchBattery((isEasy) => take({ isEasy }))
+}
+
+interface Battery extends EventTarget {
+  readonly charging: boolean
+}
+
+/** Tells now and after every change whether this machine runs on battery, if the browser reveals it. */
+async function watchBattery(tell: (isOnBattery: boolean) => void): Promise<void> {
+  const { getBattery } = navigator as { readonly getBattery?: () => Promise<Battery> }
+  const battery = await getBattery?.call(navigator).catch(() => undefined)
+  if (battery === undefined) return
+  const say = () => tell(!battery.charging)
+  battery.addEventListener('chargingchange', say)
+  say()
 }

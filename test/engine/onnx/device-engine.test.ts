@@ -1,7 +1,7 @@
 // The GPU engine. If WebGPU finds a GPU, the state stays there between steps and is freed afterwards.
 import assert from 'node:assert/strict'
 import type { Tensor } from 'onnxruntime-node'
-import { openBackend } from '../../../src/engine/backends.js'
+import { openBackend } from '../../../src/engine/eager/backends.js'
 import type { Engine } from '../../../src/engine/engine.js'
 import { deviceEngine } from '../../../src/engine/onnx/device-engine.js'
 import { DeviceInference } from '../../../src/engine/onnx/device-inference.js'

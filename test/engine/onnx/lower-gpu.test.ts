@@ -2,7 +2,7 @@
 // the same. Here, the CPU provider executes the lowered graphs.
 import assert from 'node:assert/strict'
 import * as tf from '@tensorflow/tfjs-core'
-import { openBackend } from '../../../src/engine/backends.js'
+import { openBackend } from '../../../src/engine/eager/backends.js'
 import { lowerForCuda, lowerForWebgpu } from '../../../src/engine/onnx/lower-gpu.js'
 import {
   traceEvaluation,

@@ -1,7 +1,7 @@
 // The ONNX file of a graph, checked with a small reader for tests and with ONNX Runtime.
 import assert from 'node:assert/strict'
 import * as tf from '@tensorflow/tfjs-core'
-import { openBackend } from '../../../src/engine/backends.js'
+import { openBackend } from '../../../src/engine/eager/backends.js'
 import { modelFile } from '../../../src/engine/onnx/model-file.js'
 import { traceGradient, traceStep } from '../../../src/engine/onnx/programs.js'
 import { loadRuntime } from '../../../src/engine/onnx/runtime.js'

@@ -2,7 +2,7 @@
 // ScatterND with a reduction, does lose them.
 import assert from 'node:assert/strict'
 import * as tf from '@tensorflow/tfjs-core'
-import { openBackend } from '../../../src/engine/backends.js'
+import { openBackend } from '../../../src/engine/eager/backends.js'
 import { lowerForCpu } from '../../../src/engine/onnx/lower-cpu.js'
 import { lowerForCuda, lowerForWebgpu } from '../../../src/engine/onnx/lower-gpu.js'
 import { modelFile } from '../../../src/engine/onnx/model-file.js'

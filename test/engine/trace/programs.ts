@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import * as tf from '@tensorflow/tfjs-core'
 import type { Tensor } from 'onnxruntime-node'
-import { openBackend } from '../../../src/engine/backends.js'
+import { openBackend } from '../../../src/engine/eager/backends.js'
 import { lowerForCpu } from '../../../src/engine/onnx/lower-cpu.js'
 import { compile, loadRuntime } from '../../../src/engine/onnx/runtime.js'
 import type { Graph } from '../../../src/engine/trace/graph.js'

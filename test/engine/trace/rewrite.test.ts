@@ -2,7 +2,7 @@
 // the same, and rules get the information they need.
 import assert from 'node:assert/strict'
 import * as tf from '@tensorflow/tfjs-core'
-import { openBackend } from '../../../src/engine/backends.js'
+import { openBackend } from '../../../src/engine/eager/backends.js'
 import { traceGradient, traceStep } from '../../../src/engine/onnx/programs.js'
 import type { Graph, Value } from '../../../src/engine/trace/graph.js'
 import { type Rule, rewrite } from '../../../src/engine/trace/rewrite.js'

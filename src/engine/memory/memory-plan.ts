@@ -1,7 +1,7 @@
 // Predicts how much memory training will need before it starts, and what to do if that is too much.
-import { UserError } from '../base/user-error.js'
-import type { MemoryPlan } from '../ports/trainer.js'
-import type { Engine } from './engine.js'
+import { UserError } from '../../base/user-error.js'
+import type { MemoryPlan } from '../../ports/trainer.js'
+import type { Engine } from '../engine.js'
 import { microBatchSizes } from './micro-batches.js'
 
 /** Memory that an engine needs to train a model. */

@@ -1,10 +1,10 @@
 // Detects custom models that see the tokens they should predict.
 // Their loss is low, but the text they generate is useless.
 
-import { fillNormal } from '../base/random-stream.js'
-import { UserError } from '../base/user-error.js'
-import { type Model, textOf } from '../model/model.js'
-import type { Engine } from './engine.js'
+import { fillNormal } from '../../base/random-stream.js'
+import { UserError } from '../../base/user-error.js'
+import { type Model, textOf } from '../../model/model.js'
+import type { Engine } from '../engine.js'
 
 /**
  * Standard deviation of the noise added to the parameters.

@@ -1,8 +1,8 @@
 // Adam as the outer optimizer, with one step per contribution (FedAdam, arXiv 2003.00295, with the bias
 // corrections of arXiv 1412.6980).
-import type { OuterConfig } from '../swarmfile/run-schema.js'
-import { ruleOf } from './rule.js'
-import type { OuterMethod } from './strategy.js'
+import type { OuterConfig } from '../../swarmfile/run-schema.js'
+import { ruleOf } from '../rule.js'
+import type { OuterMethod } from '../strategy.js'
 
 const slots = ['first', 'second']
 

@@ -1,9 +1,10 @@
 // Opens an engine and plans its memory before training.
+
+import type { Engine } from '../engine.js'
+import { type EngineChoice, openEngine, type Work } from '../open-engine.js'
 import { availableTo } from './available-memory.js'
-import type { Engine } from './engine.js'
 import { footprintOf } from './footprints.js'
 import { withMemoryPlan } from './memory-plan.js'
-import { type EngineChoice, openEngine, type Work } from './open-engine.js'
 
 /** @throws UserError as openEngine does. If memory is short, the engine throws when training is requested */
 export async function openPlanned(choice: EngineChoice, work: Work): Promise<Engine> {

@@ -1,6 +1,6 @@
 // Outer SGD with momentum, one step per contribution: like Nesterov momentum without the look-ahead.
-import { ruleOf } from './rule.js'
-import type { OuterMethod } from './strategy.js'
+import { ruleOf } from '../rule.js'
+import type { OuterMethod } from '../strategy.js'
 
 const slots = ['momentum']
 

@@ -1,10 +1,10 @@
 // Checks that a custom model has a finite loss and gradient with its initial parameters. If not, the fault is
 // in the model's file, not in how it is trained.
-import type { Model } from '../model/model.js'
-import { wrongFile } from '../model/own/own-errors.js'
-import { asNamed } from '../model/own/own-names.js'
-import { viewOf } from '../tensor/layout.js'
-import { isFiniteStep, type StepMetrics, type TrainingSession } from './engine.js'
+import type { Model } from '../../model/model.js'
+import { wrongFile } from '../../model/own/own-errors.js'
+import { asNamed } from '../../model/own/own-names.js'
+import { viewOf } from '../../tensor/layout.js'
+import { isFiniteStep, type StepMetrics, type TrainingSession } from '../engine.js'
 
 const REMEDY =
   'look for a division by 0, a logarithm or root of a number that is not positive, an overflow, or initial values that are too large'

@@ -1,17 +1,17 @@
 // Runs training steps of a tiny model on an engine, and compares
 // them with known results of TensorFlow.js's cpu backend.
-import type { AdamwOptions } from '../model/adamw.js'
-import { resolveModel } from '../model/config.js'
-import { gpt } from '../model/gpt.js'
-import { llama } from '../model/llama.js'
-import { resolveLlama } from '../model/llama-sizes.js'
-import { mlp } from '../model/mlp.js'
-import type { Model } from '../model/model.js'
-import { quadratic } from '../model/quadratic.js'
-import { resnet } from '../model/resnet.js'
-import type { InnerState } from '../ports/trainer.js'
-import type { Engine, StepMetrics } from './engine.js'
-import { UnusableEngine } from './unusable.js'
+import type { AdamwOptions } from '../../model/adamw.js'
+import { resolveModel } from '../../model/config.js'
+import { gpt } from '../../model/gpt.js'
+import { llama } from '../../model/llama.js'
+import { resolveLlama } from '../../model/llama-sizes.js'
+import { mlp } from '../../model/mlp.js'
+import type { Model } from '../../model/model.js'
+import { quadratic } from '../../model/quadratic.js'
+import { resnet } from '../../model/resnet.js'
+import type { InnerState } from '../../ports/trainer.js'
+import type { Engine, StepMetrics } from '../engine.js'
+import { UnusableEngine } from '../unusable.js'
 
 export interface MakeEngine {
   /** Makes an engine for a model. Batches with more than `microBatch` rows are processed in parts. */

@@ -1,12 +1,12 @@
 // Loads and activates the TensorFlow.js backends, which run models kernel by kernel.
 import type { BackendWasm } from '@tensorflow/tfjs-backend-wasm'
-import { tf } from '../model/tensorflow.js'
-import { activate } from './activate.js'
-import { registerGradients } from './gradients.js'
-import { type Load, loadPackage, openNative } from './tensorflow/native.js'
-import { registerComposed } from './trace/composed/composed.js'
-import { refuseFailedAllocations } from './wasm/heap.js'
-import { replaceSlowWasmKernels, wasmHasSimd } from './wasm/kernels.js'
+import { tf } from '../../model/tensorflow.js'
+import { activate } from '../activate.js'
+import { registerGradients } from '../gradients.js'
+import { type Load, loadPackage, openNative } from '../tensorflow/native.js'
+import { registerComposed } from '../trace/composed/composed.js'
+import { refuseFailedAllocations } from '../wasm/heap.js'
+import { replaceSlowWasmKernels, wasmHasSimd } from '../wasm/kernels.js'
 
 export type BackendName = 'tensorflow' | 'wasm' | 'cpu'
 

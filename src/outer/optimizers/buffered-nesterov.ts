@@ -1,7 +1,7 @@
 // One Nesterov step on the mean of N contributions: the asynchronous buffer (FedBuff, arXiv 2106.06639) that
 // arXiv 2401.09135 uses for comparison. With synchronous rounds, this is DiLoCo (arXiv 2311.08105).
-import { checkCycle, cycleOf } from './cycle.js'
-import type { OuterMethod } from './strategy.js'
+import { checkCycle, cycleOf } from '../cycle.js'
+import type { OuterMethod } from '../strategy.js'
 
 const slots = ['momentum', 'buffer']
 

@@ -1,5 +1,5 @@
 // Draws the next token from logits.
-import type { Sampling } from '../ports/trainer.js'
+import type { Sampling } from '../../ports/trainer.js'
 
 /** @param draw a uniform number in [0, 1) */
 export function sample(logits: Float32Array, { temperature, topK, topP }: Sampling, draw: number): number {

@@ -1,8 +1,9 @@
 // AdamW (arXiv 1711.05101) on the mean of N contributions. If synchronous workers send gradients, this is
 // data-parallel training: N workers with batch size b are equivalent to one with batch size N b.
+
+import { checkCycle, cycleOf } from '../cycle.js'
+import type { OuterMethod } from '../strategy.js'
 import { checkEpsilon, formulasBy, scalarsAt } from './adam.js'
-import { checkCycle, cycleOf } from './cycle.js'
-import type { OuterMethod } from './strategy.js'
 
 const slots = ['first', 'second', 'buffer']
 

@@ -1,6 +1,6 @@
 // Computes the logits after a text. Keys and values are
 // cached here, so that the model reads every token only once.
-import type { TextModel } from '../model/model.js'
+import type { TextModel } from '../../model/model.js'
 
 /** Tokens read at once if several are new. The number is small, so that short texts waste little. */
 const MOST_ROWS = 64

@@ -1,7 +1,7 @@
 // Outer SGD, with one step per contribution: asynchronous FedAvg. With a learning rate of 1, this is plain
 // averaging over time.
-import { ruleOf } from './rule.js'
-import type { OuterMethod } from './strategy.js'
+import { ruleOf } from '../rule.js'
+import type { OuterMethod } from '../strategy.js'
 
 const rule = ruleOf([], 'theta = theta - eps * g')
 

@@ -1,6 +1,6 @@
 // Splits batches that do not fit in memory into micro-batches,
 // and combines their gradients into that of the whole batch.
-import type { Measures } from './engine.js'
+import type { Measures } from '../engine.js'
 
 /** Rows of a batch, [first, first + rows). */
 interface Rows {

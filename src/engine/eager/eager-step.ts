@@ -1,10 +1,10 @@
 // One training step on an eager engine. It runs one micro-batch after another and keeps only their gradients.
 
-import { type AdamwOptions, globalNorm, type InnerTensors, type StepScalars } from '../model/adamw.js'
-import { type Model, unpack } from '../model/model.js'
-import { advance, flat, type LossAndGradients, lossAndGradients, type StepOutputs } from '../model/step.js'
-import { tf } from '../model/tensorflow.js'
-import { type MicroBatch, microBatches } from './micro-batches.js'
+import { type AdamwOptions, globalNorm, type InnerTensors, type StepScalars } from '../../model/adamw.js'
+import { type Model, unpack } from '../../model/model.js'
+import { advance, flat, type LossAndGradients, lossAndGradients, type StepOutputs } from '../../model/step.js'
+import { tf } from '../../model/tensorflow.js'
+import { type MicroBatch, microBatches } from '../memory/micro-batches.js'
 
 /** Everything a step needs besides its tensors. */
 export interface StepSettings {

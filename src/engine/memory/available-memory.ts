@@ -1,8 +1,8 @@
 // How much memory this process can still allocate. Linux counts its file cache as used but releases it on
 // demand, so the relevant figure is available memory, not free memory.
 import os from 'node:os'
-import { type ControlGroup, controlGroups, type ReadText, readText } from '../platform/control-groups.js'
-import { freeGpuMemory } from './gpus.js'
+import { type ControlGroup, controlGroups, type ReadText, readText } from '../../platform/control-groups.js'
+import { freeGpuMemory } from '../gpus.js'
 
 /** Bytes available on the machine, or in the process's control group if that is less. */
 export function availableMemory(read: ReadText = readText, free: () => number = freeMemory): number {

@@ -1,7 +1,7 @@
 // Outer Nesterov momentum, with one step per contribution (Eq. 4-5): asynchronous DiLoCo without a delay. It
 // overshoots, as k equal pseudo-gradients in a row move theta much further than one step on their mean.
-import { ruleOf } from './rule.js'
-import type { OuterMethod } from './strategy.js'
+import { ruleOf } from '../rule.js'
+import type { OuterMethod } from '../strategy.js'
 
 const slots = ['momentum']
 

@@ -1,11 +1,9 @@
 // The eager engine: runs the model kernel by kernel on the current TensorFlow.js backend.
 
-import { type AdamwOptions, biasCorrections, type InnerTensors } from '../model/adamw.js'
-import { type Model, textOf, unpack } from '../model/model.js'
-import { tf } from '../model/tensorflow.js'
-import type { InnerState } from '../ports/trainer.js'
-import type { Backend } from './backends.js'
-import { eagerGradient, eagerStep, rowsOf, type StepSettings } from './eager-step.js'
+import { type AdamwOptions, biasCorrections, type InnerTensors } from '../../model/adamw.js'
+import { type Model, textOf, unpack } from '../../model/model.js'
+import { tf } from '../../model/tensorflow.js'
+import type { InnerState } from '../../ports/trainer.js'
 import {
   type Engine,
   type Gradient,
@@ -14,9 +12,11 @@ import {
   type Measures,
   type StepMetrics,
   type TrainingSession,
-} from './engine.js'
-import { meanOverParts } from './micro-batches.js'
-import { type PieceNumbers, type ReadNumbers, TextReader } from './text-reader.js'
+} from '../engine.js'
+import { type PieceNumbers, type ReadNumbers, TextReader } from '../generation/text-reader.js'
+import { meanOverParts } from '../memory/micro-batches.js'
+import type { Backend } from './backends.js'
+import { eagerGradient, eagerStep, rowsOf, type StepSettings } from './eager-step.js'
 
 /** @param microBatch maximum number of rows processed at once */
 export function eagerEngine(

@@ -1,15 +1,15 @@
 // Memory needed to train a model on each engine: the number of
 // buffers, and how the size of the activations is predicted.
-import type { Model } from '../model/model.js'
-import { roundVectors } from '../outer/memory.js'
-import type { Layout } from '../tensor/layout.js'
-import { eagerPeakBytes } from './eager-memory.js'
-import type { StepSettings } from './eager-step.js'
+import type { Model } from '../../model/model.js'
+import { roundVectors } from '../../outer/memory.js'
+import type { Layout } from '../../tensor/layout.js'
+import { eagerPeakBytes } from '../eager/eager-memory.js'
+import type { StepSettings } from '../eager/eager-step.js'
+import { peakBytes } from '../onnx/liveness.js'
+import { lowerForCpu } from '../onnx/lower-cpu.js'
+import { lowerForCuda, lowerForWebgpu } from '../onnx/lower-gpu.js'
+import { traceGradient, traceStep } from '../onnx/programs.js'
 import type { Footprint } from './memory-plan.js'
-import { peakBytes } from './onnx/liveness.js'
-import { lowerForCpu } from './onnx/lower-cpu.js'
-import { lowerForCuda, lowerForWebgpu } from './onnx/lower-gpu.js'
-import { traceGradient, traceStep } from './onnx/programs.js'
 
 /** The model and its training options. */
 type TrainedModel = Omit<StepSettings, 'microBatch'>

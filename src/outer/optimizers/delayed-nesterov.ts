@@ -1,8 +1,8 @@
 // Delayed Nesterov, Alg. 3 of arXiv 2401.09135: every contribution moves theta at once by its share g / N,
 // but the momentum is only updated once every N contributions, with their mean.
-import { checkCycle } from './cycle.js'
-import { ruleOf } from './rule.js'
-import type { OuterMethod, OuterStep } from './strategy.js'
+import { checkCycle } from '../cycle.js'
+import { ruleOf } from '../rule.js'
+import type { OuterMethod, OuterStep } from '../strategy.js'
 
 /** Tolerance for c <= 1/N, for values such as 0.3333333333333333, which is not exactly a third. */
 const rounding = 1e-9

@@ -1,6 +1,6 @@
 // Times a trial step on an engine, with a model and batch like the ones to be trained.
-import type { AdamwOptions } from '../model/adamw.js'
-import type { Model } from '../model/model.js'
+import type { AdamwOptions } from '../../model/adamw.js'
+import type { Model } from '../../model/model.js'
 import { freshInner, type MakeEngine, madeTokens } from './self-check.js'
 
 /** Number of timed steps after one warm-up step; the fastest counts. */

@@ -1,11 +1,11 @@
 // Predicts the peak memory of an eager training step. The step runs on tensors that have a size but no
 // values, with the same lifetimes as in TensorFlow.js.
-import { tf } from '../model/tensorflow.js'
+import { tf } from '../../model/tensorflow.js'
+import { TRACE_BACKEND, TracingBackend } from '../trace/backend.js'
+import { fused } from '../trace/fused.js'
+import type { Value } from '../trace/graph.js'
+import { trace } from '../trace/trace.js'
 import { eagerStep, type StepSettings } from './eager-step.js'
-import { TRACE_BACKEND, TracingBackend } from './trace/backend.js'
-import { fused } from './trace/fused.js'
-import type { Value } from './trace/graph.js'
-import { trace } from './trace/trace.js'
 
 const SIZES_BACKEND = 'sizes'
 
