@@ -1,6 +1,6 @@
 // Relays on loopback: the traffic they forward, their reservations, and what failed attempts leave behind.
 import assert from 'node:assert/strict'
-import { circuitRelayTransport } from '@libp2p/circuit-relay-v2'
+import { circuitRelayServer, circuitRelayTransport } from '@libp2p/circuit-relay-v2'
 import { identify } from '@libp2p/identify'
 import type { Stream } from '@libp2p/interface'
 import type { TransportManager } from '@libp2p/interface-internal'
@@ -20,20 +20,20 @@ import {
 import { PAUSE_MS, RECORDS_MS } from '../../src/network/reach/run-discovery.js'
 import type { BulkName } from '../../src/ports/mesh.js'
 import { leadsHereOnly } from '../../src/ports/paths.js'
-import { closePeers, numbered, payloadOf, startPeer, until } from './peers.js'
+import { closePeers, contributionOf, gossips, numbered, payloadOf, startPeer, until } from './peers.js'
 
 const PROTOCOL = '/test/relay/1'
 
 const bare: Libp2p[] = []
 
 /** A node that uses relays but has none of our code that would slow down a sender. */
-async function startBare(listen: readonly string[]): Promise<Libp2p> {
+async function startBare(listen: readonly string[], services = {}): Promise<Libp2p> {
   const node = await createLibp2p({
     addresses: { listen: [...listen] },
     transports: [tcp(), circuitRelayTransport()],
     connectionEncrypters: [noise()],
     streamMuxers: [yamux()],
-    services: { identify: identify() },
+    services: { identify: identify(), ...services },
   })
   bare.push(node)
   return node
@@ -111,6 +111,36 @@ describe('A relay', () => {
     assert.equal(bytes, pieces.length * 2 ** 20)
   })
 
+  it('carries more than 64 connections of a peer that is no relay itself', async () => {
+    const [address] = (await startRelay()).addresses()
+    const caller = await startPeer({
+      listen: [],
+      reach: { relays: [address], relayBytesPerSecond: null, upnp: false },
+    })
+    for (let i = 0; i < 66; i++) {
+      const { peerId } = await startBare([`${address}/p2p-circuit`])
+      await caller.mesh.dial(`${address}/p2p-circuit/p2p/${peerId}`)
+    }
+    await until(() => bare.every((node) => node.getPeers().map(String).includes(caller.mesh.self)))
+  })
+
+  it('of another make, which limits its connections, carries gossip, and bulk is refused with the reason', async () => {
+    const relay = circuitRelayServer({ reservations: { defaultDataLimit: 2n ** 26n } })
+    const relays = (await startBare(['/ip4/127.0.0.1/tcp/0'], { relay })).getMultiaddrs().map(String)
+    const options = { listen: [], reach: { relays, relayBytesPerSecond: null, upnp: false } }
+    const [donor, asker] = [await startPeer(options), await startPeer(options)]
+    const bytes = payloadOf(2_000_000)
+    donor.mesh.serve(() => bytes)
+    await asker.mesh.dial(`${relays[0]}/p2p-circuit/p2p/${donor.mesh.self}`)
+    const topic = { kind: 'gradients', cluster: 'here' } as const
+    asker.mesh.subscribe(topic)
+    await gossips(donor, topic, [asker])
+    await donor.mesh.publishContribution(topic, contributionOf(bytes), bytes)
+    assert.equal((await asker.heard('contribution')).payload.length, bytes.length)
+    const fetched = asker.mesh.fetch({ kind: 'theta', version: 0 }, [donor.mesh.self], null)
+    await assert.rejects(fetched, /a relay that limits.*skein relay/)
+  })
+
   it('releases the reservation of a peer that disconnects', async () => {
     const relay = await startRelay()
     const reach = { relays: relay.addresses(), relayBytesPerSecond: null, upnp: false }
@@ -176,6 +206,24 @@ describe('Attempts to reserve a slot at a relay', () => {
     const listeners = new RelayListeners(transports)
     for (let i = 0; i < 3; i++) await assert.rejects(listeners.listen(relay))
     assert.equal(transports.getListeners().length, 1)
+  })
+})
+
+describe('Peers with more addresses than fit into 8 KiB', () => {
+  afterEach(closePeers)
+
+  it('gossip with each other', async () => {
+    const relay = '12D3KooWATcTB9VkZi8x498PiRVc5QruTwWCYxSwgywqBgNaguj7'
+    const announce = Array.from(
+      { length: 200 },
+      (_, i) => `/ip4/127.0.0.${i + 1}/tcp/1/p2p/${relay}/p2p-circuit`,
+    )
+    const [many, other] = [await startPeer({ announce }), await startPeer()]
+    assert.equal(many.mesh.addresses().length, 200)
+    const topic = { kind: 'gradients', cluster: 'here' } as const
+    many.mesh.subscribe(topic)
+    await many.mesh.dial(other.mesh.addresses()[0])
+    await gossips(other, topic, [many])
   })
 })
 

@@ -89,6 +89,11 @@ export class DonorStream {
   }
 
   static async open(connection: Connection, meter: Meter, budget: Budget): Promise<DonorStream> {
+    // Such a relay would close the connection in mid-transfer, and cut off heartbeats with it.
+    if (connection.limits != null)
+      throw new Error(
+        'it is behind a relay that limits transfers; run `skein relay` and name that with --relay',
+      )
     const stream = await connection.newStream(BULK_PROTOCOL, { signal: AbortSignal.timeout(ANSWER_MS) })
     meter.attach(stream, connection.remotePeer.toString() as never, 'bulk')
     return new DonorStream(stream, budget)

@@ -1,5 +1,5 @@
 // The libp2p transports and services for reaching peers on other networks, and being reached from there.
-import { type CircuitRelayService, circuitRelayTransport } from '@libp2p/circuit-relay-v2'
+import type { CircuitRelayService } from '@libp2p/circuit-relay-v2'
 import type { Libp2pEvents, TypedEventTarget } from '@libp2p/interface'
 import type { AddressManager, TransportManager } from '@libp2p/interface-internal'
 import { type KadDHT, kadDHT, passthroughMapper } from '@libp2p/kad-dht'
@@ -15,6 +15,7 @@ import {
 } from './certificate.js'
 import { relayServer, type Spend } from './relays/relay.js'
 import { RelayBudget } from './relays/relay-budget.js'
+import { relayTransport } from './relays/relay-transport.js'
 import { RECORDS_MS } from './run-discovery.js'
 import { loadUpnp } from './upnp.js'
 import { loadWebRtc, responderAt } from './webrtc.js'
@@ -78,7 +79,7 @@ export class Reach {
     const webRtc = await loadWebRtc(() => responders().slice(0, 3), privateKey)
     const transports: Transports = [
       webSocketTransport(await certificateFor(options, listen)),
-      circuitRelayTransport(),
+      relayTransport,
       ...('transports' in webRtc ? webRtc.transports : []),
     ]
     const noWebRtc = 'reason' in webRtc ? webRtc.reason : null

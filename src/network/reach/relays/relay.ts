@@ -10,9 +10,7 @@ import {
 import type { Connection, Libp2pEvents, Stream, TypedEventTarget } from '@libp2p/interface'
 import { pause, resume } from '../../flow/streams.js'
 import { MAX_RESERVATIONS } from './relay-budget.js'
-
-/** Relayed connections per peer in each direction: enough for one to every other peer of a large swarm. */
-const MAX_STREAMS = 256
+import { MAX_RELAYED } from './relay-transport.js'
 
 /** Also has the events of the other services. */
 interface Components extends CircuitRelayServerComponents {
@@ -33,9 +31,9 @@ export function relayServer(spend: Spend) {
   return (components: Components): CircuitRelayService => {
     const server = circuitRelayServer({
       reservations: { applyDefaultLimit: false, maxReservations: MAX_RESERVATIONS },
-      maxInboundHopStreams: MAX_STREAMS,
-      maxOutboundHopStreams: MAX_STREAMS,
-      maxOutboundStopStreams: MAX_STREAMS,
+      maxInboundHopStreams: MAX_RELAYED,
+      maxOutboundHopStreams: MAX_RELAYED,
+      maxOutboundStopStreams: MAX_RELAYED,
     })(components) as Server
     const caller = new AsyncLocalStorage<Stream>()
     const onHop = server.onHop.bind(server)
