@@ -1,8 +1,9 @@
-// A voter that learns of a new term, but not of its leader (found by storm 100000777).
+// Voters whose leader became a voter while they were away.
 import assert from 'node:assert/strict'
 import { peerId } from '../../src/base/ids.js'
 import { apartMs, silenceMs } from '../../src/core/deadlines.js'
-import { type Driven, founder, other, third, voter } from './driven.js'
+import type { Entry, Role } from '../../src/core/ledger/entries.js'
+import { admission, Driven, founder, heldAfter, ledgerOf, other, setupOf, third, voter } from './driven.js'
 import { heartbeat, welcome } from './joined.js'
 
 const newcomer = peerId('id-newcomer')
@@ -45,5 +46,49 @@ describe('A voter that hears its leader', () => {
   it('is not disturbed by an unknown peer that claims to lead', () => {
     const driven = admitted().from(newcomer, heartbeat({ term: 5 }))
     assert.deepEqual([driven.state.joined, driven.left], [true, []])
+  })
+})
+
+describe('A voter that returns after all replicas it knew were replaced', () => {
+  const witness = peerId('id-witness')
+
+  /** Whom it follows after a peer has claimed to lead and `by` has confirmed it. Its log has both as workers. */
+  function followed({
+    roles = ['replica', 'replica'] as Role[],
+    by = witness,
+    afterMs = silenceMs + 1,
+  } = {}) {
+    const ledger = ledgerOf([founder, other, third])
+    const log = [newcomer, witness].map(
+      (peer, i): Entry => ({
+        ...admission(peer, false),
+        role: roles[i],
+        index: ledger.index + 1 + i,
+        term: 1,
+      }),
+    )
+    const driven = new Driven({ ...setupOf(other), held: heldAfter(ledger, { log }) }).start(
+      newcomer,
+      witness,
+    )
+    driven.at += afterMs
+    const replicas = [{ peer: newcomer, addresses: [] }]
+    driven.from(newcomer, welcome({ term: 5 }))
+    driven.from(by, { type: 'redirect', epoch: 0, term: 5, leader: newcomer, replicas })
+    return driven.from(newcomer, welcome({ term: 5 })).state.leader
+  }
+
+  it('follows a former worker that another member confirms as the leader', () =>
+    assert.equal(followed(), newcomer))
+
+  it('waits for the replicas that it knows first', () => assert.equal(followed({ afterMs: silenceMs }), null))
+
+  it('accepts neither the claimant itself nor an unknown peer as the witness', () => {
+    for (const by of [newcomer, peerId('id-unknown')]) assert.equal(followed({ by }), null)
+  })
+
+  it('believes nobody who may only ever be a worker', () => {
+    assert.equal(followed({ roles: ['worker', 'replica'] }), null)
+    assert.equal(followed({ roles: ['replica', 'worker'] }), null)
   })
 })

@@ -9,10 +9,11 @@ import { reportConnections } from '../leading/reaching.js'
 import { askToShutOut } from '../leading/shutting-out.js'
 import { askForRule, dropRule } from '../leading/stop.js'
 import { validateIfDue } from '../leading/validator.js'
+import { applyEntry } from '../ledger/apply-entry.js'
 import { isVoter } from '../ledger/configuration.js'
 import type { Entry } from '../ledger/entries.js'
 import type { LedgerState } from '../ledger/ledger.js'
-import { lastPoint } from '../ledger/log.js'
+import { entriesFrom, lastPoint } from '../ledger/log.js'
 import type { Address, Append, Entries, Heartbeat, Join, Redirect, Topic, Welcome } from '../messages.js'
 import type { PeerState } from '../state.js'
 import { forgetTerm, mayLead, persistTerm, restartElectionTimer } from '../terms.js'
@@ -80,8 +81,8 @@ export function watchLeader(turn: Turn): void {
 
 /**
  * Whether this peer's knowledge is out of date: no known replica has led for a while, but another peer claims
- * to. All known replicas may have been replaced while this peer was away. A voter never believes such a
- * claim, as the run may need its vote and its data.
+ * to. All known replicas may have been replaced while this peer was away. A voter needs more than
+ * such a claim (`isVouchedFor`), as the run may need its vote and its data.
  */
 function isOutdated({ state, at }: Turn): boolean {
   const { heardLeaderAt, replica, setup } = state
@@ -113,10 +114,31 @@ export function onRedirect(turn: Turn, from: PeerId, { epoch, term, leader, repl
   dialReplicas(turn, replicas)
   const knowsSomebody = state.replica !== null || state.replicas.length > 0
   if (knowsSomebody && mayLead(turn, from)) learnReplicas(turn, replicas)
+  else if (leader !== null && isVouchedFor(turn, leader, from))
+    learnReplicas(
+      turn,
+      replicas.filter(({ peer }) => peer === leader),
+    )
   const isNews = leader !== null && leader !== state.leader && term >= state.term
   if (!isNews || leader === state.setup.self.id || leader === from) return
   if (!state.connected.includes(leader)) return
   send(turn, leader, joinOf(state))
+}
+
+/**
+ * Whether a voter whose fellow replicas have all been replaced may believe a peer that claims to lead. It takes a
+ * second member who says the same. Both need the right to become replicas, so that peers with a ticket for workers
+ * cannot mislead a voter, not even together.
+ */
+function isVouchedFor({ state, at }: Turn, claimant: PeerId, witness: PeerId): boolean {
+  const { replica, stranger, heardLeaderAt } = state
+  if (replica === null || claimant !== stranger || claimant === witness) return false
+  if (at - heardLeaderAt <= silenceMs) return false
+  const { members, revoked } = entriesFrom(replica, replica.ledger.index + 1).reduce(
+    applyEntry,
+    replica.ledger,
+  )
+  return [claimant, witness].every((id) => id in members && members[id].role !== 'worker' && !(id in revoked))
 }
 
 /** A known replica names others that may lead: they became voters while this peer was away. */
