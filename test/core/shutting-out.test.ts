@@ -19,7 +19,7 @@ function led(self = founder) {
   const voters = three.filter((peer) => peer !== self)
   for (const peer of [late, later]) join(driven, peer, { through: { invitation: ticket, by: other } })
   acknowledge(driven, ...voters)
-  driven.clear()
+  driven.pass(500, voters).clear()
   return { driven, self, voter: voters.find((peer) => peer !== founder) ?? third, voters }
 }
 
@@ -109,6 +109,14 @@ describe('A leader', () => {
     for (const who of [voter, self]) driven.clear().from(voter, shutOut(who))
     assert.ok(!driven.kinds().includes('revoke'))
     assert.notEqual(driven.state.lead, null)
+  })
+
+  it('does not count on a voter that has stopped answering, even before it is evicted', () => {
+    const { driven } = led()
+    driven.pass(4_000, [other]).from(other, shutOut(other))
+    assert.equal(driven.lead.head.members[third].present, true)
+    assert.ok(!driven.kinds().includes('revoke'))
+    assert.ok(driven.pass(500, [other, third]).from(other, shutOut(other)).kinds().includes('revoke'))
   })
 
   it('tells a new peer in its welcome who was revoked before', () => {

@@ -3,16 +3,17 @@
 
 import type { PeerId } from '../../base/ids.js'
 import { entriesOf, filterKeys } from '../../base/records.js'
+import { doubtMs } from '../deadlines.js'
 import { isIndispensable, isVoter } from '../ledger/configuration.js'
 import { type LedgerState, presentMembers } from '../ledger/ledger.js'
 import type { ShutOut } from '../messages.js'
-import type { Replica } from '../state.js'
 import { change, refuse, report, type Turn, toLeader } from '../turn.js'
 import { removeIdleWorker } from './assigning.js'
 import { configureIfDue } from './configuring.js'
 import { evict } from './evicting.js'
 import { handOver, successorOf } from './handing-over.js'
 import { holdsLease, nameOf, propose } from './proposals.js'
+import { progressOf } from './replication.js'
 
 /** Requested by this peer's user, or by the upper swarm. */
 export function onShutOutRequested(turn: Turn, who: PeerId, reason: string): void {
@@ -21,7 +22,7 @@ export function onShutOutRequested(turn: Turn, who: PeerId, reason: string): voi
   if (replica === null || !isVoter(replica.configuration, setup.self.id))
     return no('this peer is not a voter')
   if (who === setup.founder) return no('the certificates of all members depend on the founder')
-  if (isNeeded(replica, replica.ledger, who)) {
+  if (isNeeded(turn, who)) {
     const message = `${nameOf(turn, who)} will be shut out once a majority of the voters is available without it. Until then, the ledger could not be written.`
     report(turn, { type: 'warning', message })
   }
@@ -50,15 +51,14 @@ export function onShutOut(turn: Turn, from: PeerId, { who, reason }: ShutOut): v
   if (!holdsLease(turn)) return
   const all = notYetRevoked(lead.head, who, setup.founder)
   const successor = all.includes(setup.self.id) ? successorOf(turn, all) : null
-  if (successor !== null && !isNeeded(replica, lead.head, setup.self.id))
+  if (successor !== null && !isNeeded(turn, setup.self.id))
     return handOver(turn, successor, `it is being shut out: ${reason}`)
   for (const peer of all) if (peer !== setup.self.id) shutOut(turn, peer, reason)
   configureIfDue(turn)
 }
 
 function shutOut(turn: Turn, peer: PeerId, reason: string): void {
-  const { lead, replica } = turn.state
-  if (lead === null || replica === null || isNeeded(replica, lead.head, peer)) return
+  if (isNeeded(turn, peer)) return
   evict(turn, peer, false, reason)
   propose(turn, { kind: 'revoke', who: peer, reason })
   removeIdleWorker(turn, peer)
@@ -71,7 +71,12 @@ function notYetRevoked({ members, revoked }: LedgerState, who: PeerId, founder: 
   return all.filter((peer) => peer !== founder && revoked[peer] === undefined)
 }
 
-function isNeeded({ configuration }: Replica, ledger: LedgerState, peer: PeerId): boolean {
-  const there = presentMembers(ledger).map(({ id }) => id)
-  return isIndispensable(configuration, peer, there)
+/** Whether no majority would be left. A leader counts only voters that answer it: others may be gone for good. */
+function isNeeded(turn: Turn, peer: PeerId): boolean {
+  const { lead, replica, setup, connected } = turn.state
+  if (replica === null) return false
+  const answers = (id: PeerId) => connected.includes(id) && turn.at - progressOf(turn, id).beat < doubtMs
+  const members = presentMembers(lead?.head ?? replica.ledger).map(({ id }) => id)
+  const there = members.filter((id) => lead === null || id === setup.self.id || answers(id))
+  return isIndispensable(replica.configuration, peer, there)
 }
