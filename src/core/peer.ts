@@ -8,7 +8,7 @@ import type { Effect, HardState, Outgoing, PeerEvent, TimerName } from './events
 import { compareOwn } from './following/agreement.js'
 import { onApartFailed, onTrainedApart, restoreApart } from './following/apart.js'
 import { dialKnownReplicas } from './following/dialing.js'
-import { onPayloadFailed, onPayloadHeld } from './following/following.js'
+import { dropAbandonedPayloads, onPayloadFailed, onPayloadHeld } from './following/following.js'
 import { leave, leaveIfFree, onStopRequested } from './following/leaving.js'
 import {
   askToJoin,
@@ -130,6 +130,7 @@ export function step(state: PeerState, event: PeerEvent): [PeerState, readonly E
   }
   deliverToSelf(turn, outward)
   spread(turn, committed)
+  dropAbandonedPayloads(turn, state.replica?.waiting ?? null)
   outward.push(...turn.effects)
   return [turn.state, mergeWrites(outward)]
 }

@@ -1,4 +1,5 @@
 // Invariant: the state that a peer keeps in the core is bounded, whatever happens around it.
+import { payloadsOf } from '../../core/ledger/entries.js'
 import type { Lead, PeerState, Replica } from '../../core/state.js'
 import { violated } from './invariant-violation.js'
 
@@ -14,11 +15,23 @@ export function checkPeerBounds(name: string, { connected, announced }: PeerStat
   if (announced.length > queueBound) violated(`${name} keeps ${announced.length} digests`)
 }
 
-export function checkReplicaBounds(name: string, { queue, arrived, log, payloads }: Replica): void {
+export function checkReplicaBounds(name: string, replica: Replica, before: Replica | null): void {
+  const { queue, arrived, payloads } = replica
   if (queue.length > queueBound) violated(`${name} queues ${queue.length} outer steps`)
-  if (size(arrived) > queueBound + 1) violated(`${name} keeps too many contributions`)
-  const [held, named] = [size(payloads), log.length + queue.length + size(arrived)]
-  if (held > named + spare) violated(`${name} keeps ${held} payloads, but at most ${named} are referred to`)
+  if (arrived !== before?.arrived && size(arrived) > queueBound + 1)
+    violated(`${name} keeps too many contributions`)
+  if (payloads === before?.payloads || size(payloads) <= spare) return
+  const orphans = orphansOf(replica)
+  if (orphans > spare) violated(`${name} keeps ${orphans} payloads that nothing refers to`)
+}
+
+/** Does not use the core's own function, which could be wrong. */
+function orphansOf({ queue, arrived, log, waiting, payloads }: Replica): number {
+  const orphans = new Set(Object.keys(payloads))
+  for (const entry of [...log, ...queue.map((step) => step.entry), ...(waiting?.entries ?? [])])
+    for (const payload of payloadsOf(entry)) orphans.delete(payload)
+  for (const { manifest } of Object.values(arrived)) orphans.delete(manifest.payload)
+  return orphans.size
 }
 
 export function checkLeadBounds(name: string, lead: Lead): void {

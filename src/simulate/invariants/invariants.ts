@@ -141,7 +141,7 @@ export class Invariants {
   #checkReplica(peer: SimulatedPeer, replica: Replica, before: Replica | null): void {
     const { name } = peer
     const { ledger, applied, healing } = replica
-    checkReplicaBounds(name, replica)
+    checkReplicaBounds(name, replica, before)
     this.#compare(peer, replica, before)
     if (healing !== null) {
       this.#versionOf.delete(name)
