@@ -101,7 +101,7 @@ export class Network {
     this.peerExchange = new PeerExchange(
       meter,
       (peer) => this.#gater.mayDial(peer),
-      (peer, told) => this.peerManager.reconnectQueue.dialAddresses(peer, told).map(String),
+      (peer, told) => this.peerManager.reconnectQueue.dialAddresses(peer, told, Infinity).map(String),
       () => this.peerManager.connectedPeers.peers(),
     )
     this.peerManager = new PeerManager({

@@ -271,6 +271,30 @@ describe('The reconnect queue', () => {
     assert.deepEqual(queue.dialAddresses(HIGH, [old, unheard, 'nonsense']).map(String), [now, old, unheard])
   })
 
+  it('shares the addresses that others can dial, wherever they are among the many that a peer announces', () => {
+    const hops = [
+      '/webrtc',
+      '/ip4/127.0.0.1/tcp/1',
+      '/ip4/10.0.0.1/tcp/1',
+      '/ip4/45.0.0.1/udp/2/webrtc-direct',
+    ]
+    const through = (hop: string) => `${hop}/p2p/${LOW}/p2p-circuit`
+    const needed = [through('/ip4/45.0.0.1/tcp/1'), '/ip4/192.168.0.7/tcp/1']
+    const others = [
+      ...hops.flatMap((hop) => [through(hop), `${through(hop)}/webrtc`]),
+      ...Array.from({ length: 12 }, (_, i) => `/ip4/127.0.0.1/tcp/${i + 1}`),
+    ]
+    for (let at = 0; at <= others.length; at++) {
+      const { queue } = dialing()
+      queue.addAddresses(HIGH, others.toSpliced(at, 0, ...needed))
+      queue.close()
+      assert.deepEqual(
+        queue.addressesOf(HIGH).slice(0, 2),
+        needed.map((one) => `${one}/p2p/${HIGH}`),
+      )
+    }
+  })
+
   it('tries an address that is announced while another one is being dialed', async () => {
     const { queue, dialed, onEachDial } = dialing({ answers: false })
     onEachDial(() => queue.addAddresses(HIGH, [address(4).toString()]))

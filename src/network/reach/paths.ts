@@ -3,7 +3,7 @@ import { BlockList, isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import type { Connection } from '@libp2p/interface'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import type { PathKind } from '../../ports/paths.js'
+import { isForBrowsers, type PathKind } from '../../ports/paths.js'
 import type { MemberReach } from '../../ports/status.js'
 import { isWorthDialing } from '../transports.js'
 
@@ -123,6 +123,28 @@ export function dialOrder(addresses: readonly string[], worked: string | null): 
   return ranked
     .sort((a, b) => a.rank - b.rank)
     .map(({ text, timeout }) => ({ address: text, timeoutMs: timeout }))
+}
+
+/**
+ * Sorts a peer's addresses for others, who are told only the first few: one for each way to reach it comes before
+ * a second for any. libp2p lists every relay at each of its addresses, with and without hole punching.
+ */
+export function sharingOrder(addresses: readonly string[]): readonly string[] {
+  const counts = new Map<string, number>()
+  const ranked = addresses.map((text) => {
+    const address = multiaddr(text)
+    const relay = /\/p2p\/([^/]+)\/p2p-circuit/.exec(text)?.[1]
+    const ip = ipOf(address)
+    const isPrivate = ip !== null && isPrivateIp(ip)
+    // A hole is punched anyway once a relay has connected two peers.
+    const isSpare = isLoopback(address) || pathKind(address) === 'punched'
+    const isForFew = isForBrowsers(text) || (relay !== undefined && isPrivate)
+    const way = [relay, isPrivate, isSpare, isForBrowsers(text)].join()
+    const turn = counts.get(way) ?? 0
+    counts.set(way, turn + 1)
+    return { text, spare: Number(isSpare), turn, few: Number(isForFew) }
+  })
+  return ranked.sort((a, b) => a.spare - b.spare || a.turn - b.turn || a.few - b.few).map(({ text }) => text)
 }
 
 /** On one of this machine's networks, without a router in between. */

@@ -5,7 +5,7 @@ import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { type PeerId, peerId } from '../../base/ids.js'
 import type { AddressSource, Attempt } from '../../ports/paths.js'
 import { dialFailure } from '../errors.js'
-import { dialOrder } from './paths.js'
+import { dialOrder, sharingOrder } from './paths.js'
 
 /**
  * Pause after a failed attempt, doubled each time. The upper limit brings a lost peer back within half a
@@ -89,7 +89,8 @@ export class ReconnectQueue {
 
   /** Adds addresses that a peer has announced for itself. */
   addAddresses(peer: PeerId, addresses: readonly string[]): void {
-    this.#record(peer, addresses, 'itself')
+    // Beyond the limit, those recorded first are forgotten.
+    this.#record(peer, sharingOrder(addresses).toReversed(), 'itself')
   }
 
   /** Records an address at which a peer was reached. */
@@ -97,19 +98,21 @@ export class ReconnectQueue {
     this.#record(peer, [address], 'itself').lastWorkingAddress = `${withPeer(address, peer)}`
   }
 
-  /** Addresses of a peer, newest first. */
-  addressesOf(peer: PeerId): readonly string[] {
+  /** The most useful addresses of a peer; among equals, the newest first. */
+  addressesOf(peer: PeerId, most = MAX_SHARED_ADDRESSES): readonly string[] {
     const entry = this.#known.get(peer)
-    return entry === undefined ? [] : newestFirst(entry).slice(0, MAX_SHARED_ADDRESSES)
+    return entry === undefined ? [] : sharingOrder(newestFirst(entry)).slice(0, most)
   }
 
   /**
    * Where to dial a peer: the addresses known here, then those that others have passed on. Ignores addresses
    * that cannot belong to the peer.
+   *
+   * @param most how many of those known here
    */
-  dialAddresses(peer: PeerId, announced: readonly string[]): Multiaddr[] {
+  dialAddresses(peer: PeerId, announced: readonly string[], most = MAX_SHARED_ADDRESSES): Multiaddr[] {
     const usable = announced.filter((address) => canBelongTo(address, peer))
-    const all = [...this.addressesOf(peer), ...usable.map((address) => `${withPeer(address, peer)}`)]
+    const all = [...this.addressesOf(peer, most), ...usable.map((address) => `${withPeer(address, peer)}`)]
     return [...new Set(all)].map((address) => multiaddr(address))
   }
 
