@@ -1,8 +1,9 @@
-// Builds what the package holds when npm packs it: for `npm pack`, and for whoever installs it from git. After `npm ci`, which
-// runs this too, `npm start` and `npm test` build what they need.
+// Runs after `npm ci`, and when npm packs the project: for `npm pack`, and for whoever installs it from git.
 import { spawnSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
 
-if (process.env.npm_package_resolved) {
-  const { status } = spawnSync(process.execPath, ['.ci/side-by-side.mjs', 'types', 'bundle'], { stdio: 'inherit' })
-  process.exitCode = status ?? 1
-}
+const node = (...args) => spawnSync(process.execPath, args, { stdio: 'inherit' }).status ?? 1
+
+if (process.env.npm_package_resolved) process.exitCode = node('.ci/side-by-side.mjs', 'types', 'bundle')
+// So that `npm start` begins at once. Containers install before they copy the sources, and --omit=dev leaves no bundler.
+else if (existsSync('src') && existsSync('node_modules/esbuild')) process.exitCode = node('.ci/bundle.mjs', '--force')
