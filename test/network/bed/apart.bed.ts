@@ -17,8 +17,8 @@ describe('Two friends, one of whom has the only voter, which dies and comes back
     bed().network('lan', '192.168.5')
     const [anser, branta] = ['anser', 'branta'].map((name, i) => bed().host(name, 'lan', i + 2))
     const file = flock().swarm('friends', ['anser', 'branta'], { ...run, startPeers: 2 }, pace)
-    flock().start(anser, 'anser', ['peer', file], 'onnx-cpu')
-    flock().start(branta, 'branta', ['peer', file], 'onnx-cpu')
+    flock().start(anser, 'anser', ['peer', file])
+    flock().start(branta, 'branta', ['peer', file])
     await flock().next('digest', ({ peer, version }) => peer === 'branta' && version >= 4)
     const diedAt = Date.now()
     await flock().kill('anser')
@@ -27,7 +27,7 @@ describe('Two friends, one of whom has the only voter, which dies and comes back
     await passes(10)
 
     const since = flock().records.length
-    flock().start(anser, 'anser', ['peer', file, '--resume'], 'onnx-cpu')
+    flock().start(anser, 'anser', ['peer', file, '--resume'])
     const leads = await flock().next('leader', () => true, since)
     const back = await flock().next('applied', ({ apart }) => apart !== undefined, since)
     const taken = flock().of('apart').at(-1)?.steps
@@ -51,7 +51,7 @@ describe('Three homes that are disconnected from each other for a minute', () =>
     // Slow enough for a busy machine to keep up.
     const slow = { secondsPerStep: [stepMs / 1000] }
     const file = flock().swarm('homes', names, { ...run, startPeers: 3, localSteps: 10 }, slow)
-    for (const host of hosts) flock().start(host, host.name, ['peer', file], 'onnx-cpu')
+    for (const host of hosts) flock().start(host, host.name, ['peer', file])
     await flock().next('voters', ({ voters, next }) => voters.length === 3 && next === null)
     for (const host of hosts) bed().cut(host)
     await passes(60)

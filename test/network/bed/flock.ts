@@ -28,10 +28,13 @@ export interface Command {
 }
 
 /**
- * Peers pause for three quarters of the time, because they all share the cores of one machine. Files with
- * devices set their own pace.
+ * Peers pause for most of the time, because they all share the cores of one machine, and because rounds of a few
+ * milliseconds would produce little but messages. Files with devices set their own pace.
  */
-const SLOWDOWN = 4
+const SLOWDOWN = 16
+
+/** Options for a peer that shares this machine with others. */
+const sharing = ['--threads', '1', '--engine', 'onnx-cpu']
 
 export class Flock {
   /** The records of all peers in order of arrival, including the faults injected by the test. */
@@ -66,16 +69,11 @@ export class Flock {
     return path
   }
 
-  /**
-   * Starts a command that takes part in a run, and collects its records.
-   *
-   * @param engine the slow one by default: rounds of a few milliseconds would produce little but messages.
-   * Files with devices set their own pace.
-   */
-  start(host: Host, name: string, args: readonly string[], engine: 'wasm' | 'onnx-cpu' = 'wasm'): Command {
-    const common = ['--name', name, '--out', this.folder(name), '--json', '--threads', '1']
-    const pace = args[0] === 'join' && engine === 'wasm' ? ['--set', `slowdown=${SLOWDOWN}`] : []
-    return this.follow(host, name, [...args, ...common, ...pace, '--engine', engine])
+  /** Starts a command that takes part in a run, and collects its records. */
+  start(host: Host, name: string, args: readonly string[]): Command {
+    const common = ['--name', name, '--out', this.folder(name), '--json', ...sharing]
+    const pace = args[0] === 'join' ? ['--set', `slowdown=${SLOWDOWN}`] : []
+    return this.follow(host, name, [...args, ...common, ...pace])
   }
 
   /** Starts a command and collects its records. The arguments must include `--json`. */

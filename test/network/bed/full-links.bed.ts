@@ -58,7 +58,7 @@ describe('A swarm whose links of 20 Mbit/s are all saturated by bulk', () => {
     for (const host of hosts) bed().rate(host, MBIT)
     const run = { membership: 'open', localSteps: 60, startPeers: 2, stop: { versions: 1_000_000 } }
     const file = flock().swarm('full', names, run, { secondsPerStep: [0.04] })
-    const start = (host: Host) => flock().start(host, host.name, ['peer', file], 'onnx-cpu')
+    const start = (host: Host) => flock().start(host, host.name, ['peer', file])
     const [, ...rest] = hosts
     const [, last] = rest
     for (const host of hosts) if (host !== last) start(host)

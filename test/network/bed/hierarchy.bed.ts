@@ -76,7 +76,7 @@ describe('The three clusters of peers/hierarchy.yaml', function () {
       'run.dylu=false',
     ]
     const settings = set.flatMap((text) => ['--set', text])
-    flock().start(hosts.get(name) as Host, name, ['peer', file, ...settings, ...args], 'onnx-cpu')
+    flock().start(hosts.get(name) as Host, name, ['peer', file, ...settings, ...args])
   }
 
   async function lostBeforeSending(cluster: string): Promise<string> {

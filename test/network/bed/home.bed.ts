@@ -117,7 +117,7 @@ describe('Friends at home', () => {
       validation: { everyVersions: 10 },
     }
     const file = flock().swarm('homes', ['anser'], taught)
-    const trained = ['--from', folder, '--corpus', corpus, '--relay', relay]
+    const trained = ['--from', folder, '--corpus', corpus, '--relay', relay, '--set', 'peers.0.slowdown=4']
     const command = (name: string) => ['--json', '--out', flock().folder(name), '--threads', '1']
     const up = flock().follow(here, 'anser', ['up', file, ...trained, ...command('anser')])
     const ticket = await flock().ticketOf('anser')
