@@ -129,6 +129,8 @@ export interface Pending {
 /** Work trained without a leader. `over` means that no further rounds of this kind will start. */
 export interface WorkApart extends TrainedApart {
   readonly phase: 'training' | 'standing' | 'over'
+  /** Rounds that were to contribute it and failed on this peer; absent if none. */
+  readonly failures?: number
 }
 
 export interface Worker {

@@ -4,6 +4,7 @@ import type { EffectOf } from '../core/events.js'
 import type { Verdict } from '../core/ledger/entries.js'
 import type { ApartRecords } from '../inner/apart-records.js'
 import type { StepReport, Trainer } from '../ports/trainer.js'
+import { firstNonFinite } from '../tensor/vector.js'
 import type { Dispatch } from './driver.js'
 import type { Positions } from './positions.js'
 
@@ -60,6 +61,8 @@ export class ApartRounds {
     const { steps, meanLoss: loss } = result
     const end = await positions.endOf(position, result.gradient)
     if (attempt.aborted) return
+    const bad = firstNonFinite(end)
+    if (bad >= 0) throw new Error(`parameter ${bad} has become ${end[bad]}`)
     this.#position = end
     this.#contributedBy = null
     await records.keep(end, { ...trained, steps: trained.steps + steps, rounds: trained.rounds + 1 })

@@ -130,6 +130,20 @@ export function keepIfNotApplied(turn: Turn, { apart: brought }: Manifest, outco
   changeWorker(turn, { apart: { ...brought, steps, rounds: apart?.rounds ?? 0, phase } })
 }
 
+/** After this many failed rounds, the parameters are a likelier cause than an accident. */
+const maxFailures = 4
+
+/** A round failed that continued from this work. If the work has diverged, so would every later round. */
+export function onReturnFailed(turn: Turn): void {
+  const { apart } = turn.state.worker
+  if (apart === null) return
+  const failures = (apart.failures ?? 0) + 1
+  if (failures < maxFailures) return changeWorker(turn, { apart: { ...apart, failures } })
+  changeWorker(turn, { apart: null })
+  const message = `${failures} rounds failed that continued from the ${apart.steps} steps this peer trained on its own. It continues from the run's model instead; its own is still among the checkpoints.`
+  report(turn, { type: 'warning', message })
+}
+
 const withoutPhase = ({ since, ran, steps, rounds }: TrainedApart): TrainedApart => ({
   since,
   ran,

@@ -7,7 +7,7 @@ import type { LedgerState } from '../ledger/ledger.js'
 import type { Manifest, Settled } from '../messages.js'
 import type { PeerState } from '../state.js'
 import { change, changeWorker, emit, refuse, report, type Turn, toLeader } from '../turn.js'
-import { apartOf, keepIfNotApplied, pauseApart } from './apart.js'
+import { apartOf, keepIfNotApplied, onReturnFailed, pauseApart } from './apart.js'
 import { codecFor, measureTransfer } from './compressing.js'
 import { donorsOf } from './donors.js'
 import {
@@ -209,6 +209,7 @@ export function onTrainingFailed(turn: Turn, id: AssignmentId, reason: string): 
   const { now } = turn.state.worker
   if (now.phase !== 'training' || now.assignment.id !== id) return
   refuse(turn, 'own round', turn.state.setup.self.name, reason)
+  onReturnFailed(turn)
   giveUp(turn, id, reason)
 }
 
