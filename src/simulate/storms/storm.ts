@@ -265,7 +265,9 @@ class Storm {
     // All revocations requested by its user must be complete.
     if (keysOf(memory?.driver.state.unwanted ?? {}).length > 0) return false
     if (memory === null || !memory.driver.state.joined) return memory?.driver.state.lead != null
-    const { replica, installing } = memory.driver.state
+    const { replica, installing, leader, connected } = memory.driver.state
+    // Connections return a while after a partition. A run that ended before could not tell this peer.
+    if (leader === null || (leader !== id && !connected.includes(leader))) return false
     const isHealthy = replica === null || (replica.healing === null && replica.queue.length < 2)
     return isHealthy && !installing && this.#swarm.invariants.ledger.members[id]?.present === true
   }
