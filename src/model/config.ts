@@ -2,7 +2,7 @@
 import { UserError } from '../base/user-error.js'
 import { type Family, gptPresets } from '../swarmfile/gpt-presets.js'
 import { llamaPresets } from '../swarmfile/llama-presets.js'
-import type { ModelChoice } from '../swarmfile/run-schema.js'
+import type { ModelChoice } from '../swarmfile/model-schema.js'
 import { presetOf } from './preset.js'
 
 /** A pre-norm GPT decoder with tied head. */

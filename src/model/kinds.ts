@@ -1,6 +1,6 @@
 // What is known about every kind of model without loading tensors.
 import type { TokenSplit } from '../ports/trainer.js'
-import type { ModelChoice } from '../swarmfile/run-schema.js'
+import type { ModelChoice } from '../swarmfile/model-schema.js'
 import { elements } from '../tensor/layout.js'
 import type { Architecture } from './architecture.js'
 import { type ModelConfig, resolveModel, sizesOf } from './config.js'

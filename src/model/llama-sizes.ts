@@ -1,7 +1,7 @@
 // The sizes and parameters of a decoder like Llama: Llama itself, SmolLM, Qwen2 and Qwen3.
 import { UserError } from '../base/user-error.js'
 import { llamaPresets, unfittingHeads } from '../swarmfile/llama-presets.js'
-import type { ModelChoice } from '../swarmfile/run-schema.js'
+import type { ModelChoice } from '../swarmfile/model-schema.js'
 import { type Layout, layOut, type TensorSpec } from '../tensor/layout.js'
 import type { Architecture } from './architecture.js'
 import { initialOf } from './parameters.js'

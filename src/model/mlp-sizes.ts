@@ -1,7 +1,7 @@
 // The sizes of a perceptron with one hidden layer, and its parameters.
 
 import { fillNormal } from '../base/random-stream.js'
-import type { ModelChoice, presetNames } from '../swarmfile/run-schema.js'
+import type { ModelChoice, presetNames } from '../swarmfile/model-schema.js'
 import { layOut, viewOf } from '../tensor/layout.js'
 import type { Architecture } from './architecture.js'
 import { presetOf } from './preset.js'

@@ -1,7 +1,7 @@
 // The interface of a model for engines and the trainer.
 
 import { UserError } from '../base/user-error.js'
-import type { ModelChoice } from '../swarmfile/run-schema.js'
+import type { ModelChoice } from '../swarmfile/model-schema.js'
 import type { Layout } from '../tensor/layout.js'
 import type { Architecture } from './architecture.js'
 import type { Decoder } from './pretrained/decoder.js'

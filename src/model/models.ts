@@ -1,5 +1,5 @@
 // Every kind of model, ready to be trained.
-import type { ModelChoice } from '../swarmfile/run-schema.js'
+import type { ModelChoice } from '../swarmfile/model-schema.js'
 import { gpt } from './gpt.js'
 import { type DataShape, resolveAny } from './kinds.js'
 import { llama } from './llama.js'

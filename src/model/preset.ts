@@ -1,6 +1,6 @@
 // Looks up a preset among those for a kind of model.
 import { UserError } from '../base/user-error.js'
-import type { ModelChoice } from '../swarmfile/run-schema.js'
+import type { ModelChoice } from '../swarmfile/model-schema.js'
 
 /** @throws UserError for a preset of another kind: configurations from peers are only checked key by key */
 export function presetOf<Sizes>(

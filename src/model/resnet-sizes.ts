@@ -2,7 +2,7 @@
 
 import { fillNormal } from '../base/random-stream.js'
 import { UserError } from '../base/user-error.js'
-import type { ModelChoice, presetNames } from '../swarmfile/run-schema.js'
+import type { ModelChoice, presetNames } from '../swarmfile/model-schema.js'
 import { elements, layOut, type TensorSpec, viewOf } from '../tensor/layout.js'
 import type { Architecture } from './architecture.js'
 import { presetOf } from './preset.js'

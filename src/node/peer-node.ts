@@ -2,9 +2,8 @@
 import type { Report } from '../core/reports.js'
 import type { HeldState, PeerState } from '../core/state.js'
 import type { openTrainer } from '../engine/threads/thread-trainer.js'
-import { stateBytes } from '../outer/memory.js'
 import { programVersion } from '../platform/program-version.js'
-import { type Trainer, withState } from '../ports/trainer.js'
+import type { Trainer } from '../ports/trainer.js'
 import { reasonOf } from '../runtime/reason.js'
 import { Account } from './account.js'
 import { type KnownLeader, keepGenesis } from './entering/founding.js'
@@ -16,6 +15,7 @@ import { outcomeOf } from './outcome.js'
 import { OwnStates, type OwnStatesParts } from './own-states.js'
 import { type KeptRounds, OwnSwarms } from './own-swarms.js'
 import type { PeerDisk } from './peer-disk.js'
+import { rehearse, withNotices } from './rehearsal.js'
 import {
   ownAddresses,
   peerSetup,
@@ -53,10 +53,6 @@ interface Kept {
 }
 
 const now = () => performance.now()
-/** How often a peer that is not ready yet reports it. */
-const NOTICE_MS = 10_000
-/** A step that takes this many times as long as on the emulated device triggers a warning. */
-const TOO_SLOW = 1.1
 
 export class PeerNode {
   readonly #account = new Account(now)
@@ -158,9 +154,14 @@ export class PeerNode {
     const corpus = new CorpusCopy(dataset, inForce.run.data.shards)
     mesh.serve(corpus.serve)
     const setup = trainerSetup(inForce, dataset, this.#figures, options)
+    const { size } = this.#figures.model.layout
     const trainer = trains
-      ? await this.#withNotices(open(setup, (message) => reporter.warn(message)))
-      : noTrainer(this.#figures.model.layout.size)
+      ? await withNotices(
+          reporter,
+          size,
+          open(setup, (message) => reporter.warn(message)),
+        )
+      : noTrainer(size)
     this.#trainer = trainer
     stop.throwIfAborted()
     const { parameters, name: engine } = trainer.info
@@ -181,51 +182,10 @@ export class PeerNode {
     })
     const record = options.resume && trains ? await restoreRecord(disk, trainer) : null
     if (options.resume && trains) await this.#apart.restore()
-    const speed = trains ? await this.#rehearse(trainer, stop) : null
+    const speed = trains ? await rehearse(this.parts, trainer, stop) : null
     const held = await this.#ownStates.begin(trainer)
     const heldAbove = (await disk.owner(disk.paths.above)) !== null
     this.#connect(trainer, this.#evaluation, corpus, { held, record, speed, heldAbove })
-  }
-
-  /** Times a training step, and reports the engine and its memory needs. @returns local steps per second */
-  async #rehearse(trainer: Trainer, stop: AbortSignal): Promise<number> {
-    const { options, reporter, entered } = this.parts
-    const { run: config } = entered.inForce
-    const { parameters, name: engine, reason, threads, memory } = trainer.info
-    // Speed does not depend on the parameters. A custom model gets its real ones, because this also checks
-    // that they are usable.
-    const rehearsed = config.model.kind === 'own' ? trainer.initial() : new Float32Array(parameters)
-    const speed = await this.#withNotices(Promise.resolve(rehearsed).then((theta) => trainer.rehearse(theta)))
-    stop.throwIfAborted()
-    const needed =
-      memory && options.role !== 'worker'
-        ? withState(memory, stateBytes(parameters, config.outer.method))
-        : memory
-    reporter.report({ type: 'engine', engine, reason, threads, stepsPerSecond: speed, memory: needed })
-    if (needed !== undefined && needed.available !== null && needed.total > needed.available)
-      reporter.warn(
-        `Training and holding the run's state may need more memory than is available. Process fewer sequences at once with --micro-batch, or don't hold the state: --role worker.`,
-      )
-    const { stepMs = Number.POSITIVE_INFINITY } = options
-    if (1000 / speed > TOO_SLOW * stepMs)
-      reporter.warn(
-        `A step takes ${Math.round(1000 / speed)} ms on this machine, longer than the ${Math.round(stepMs)} ms in devices.secondsPerStep, so this peer is slower than the device it emulates.`,
-      )
-    return speed
-  }
-
-  /** Reports regularly while the engine is being prepared, which takes minutes for a large model. */
-  #withNotices<Result>(preparing: Promise<Result>): Promise<Result> {
-    const millions = Number((this.#figures.model.layout.size / 1e6).toPrecision(2))
-    const beganMs = now()
-    const notify = () => {
-      const seconds = Math.round((now() - beganMs) / 1000)
-      this.parts.reporter.warn(
-        `Still preparing the engine for ${millions}M parameters (${seconds} s so far).`,
-      )
-    }
-    const timer = setInterval(notify, NOTICE_MS)
-    return preparing.finally(() => clearInterval(timer))
   }
 
   #stopRules(): StopRules {

@@ -17,6 +17,7 @@ import type { Standing } from '../tensor/mixing.js'
 import { ApartRounds, type Attempt } from './apart-rounds.js'
 import type { Dispatch } from './driver.js'
 import type { Work } from './executor.js'
+import { InTurn } from './in-turn.js'
 import { Positions, type UnmergedContribution } from './positions.js'
 import { reasonOf } from './reason.js'
 import type { World } from './world.js'
@@ -90,7 +91,7 @@ export class Rounds implements Work {
   /** Why the latest round failed; null if it succeeded. */
   #failure: Error | null = null
   /** Rounds are encoded and settled in turn, because each changes the residual for the next. */
-  #last: Promise<unknown> = Promise.resolve()
+  readonly #turns = new InTurn()
   /** Resolves once the latest result in the trainer's memory has been read; the next round overwrites it. */
   #taken: Promise<unknown> = Promise.resolve()
 
@@ -175,13 +176,15 @@ export class Rounds implements Work {
       this.#takenIn.set(assignment, fragment)
     const undone = outcome === 'apply' ? null : kept.residual
     if (undone !== null) this.#undone.add(undone)
-    this.#inTurn(async () => {
-      await this.#apart.settle(assignment, outcome)
-      await this.parts.records.settle(assignment, outcome ?? 'expire')
-      if (undone === null) return
-      this.#residual = await this.#residualWithout(undone)
-      this.#undone.delete(undone)
-    }).catch(this.parts.fail)
+    this.#turns
+      .take(async () => {
+        await this.#apart.settle(assignment, outcome)
+        await this.parts.records.settle(assignment, outcome ?? 'expire')
+        if (undone === null) return
+        this.#residual = await this.#residualWithout(undone)
+        this.#undone.delete(undone)
+      })
+      .catch(this.parts.fail)
   }
 
   async #run(
@@ -199,7 +202,9 @@ export class Rounds implements Work {
     if (begun === null) return
     const result = await begun.result
     this.parts.time.roundDone(result.emulatedMs)
-    const finished = this.#inTurn(() => this.#finish(attempt, assignment, begun.start, result, codec, apart))
+    const finished = this.#turns.take(() =>
+      this.#finish(attempt, assignment, begun.start, result, codec, apart),
+    )
     this.#taken = finished.catch(() => {})
     await finished
   }
@@ -245,7 +250,7 @@ export class Rounds implements Work {
     }
     // Avoids an unhandled rejection meanwhile; a failure still fails this round.
     held.catch(() => {})
-    return this.#inTurn(async () => {
+    return this.#turns.take(async () => {
       const theta = await held
       const position = await this.#positions.continuedFrom(theta, this.#residual, lacking(theta))
       if (this.#mixing === 0) return { position, way: null, drift: null, takenIn: [] }
@@ -339,12 +344,6 @@ export class Rounds implements Work {
     const values = new Float32Array(new SharedArrayBuffer(length * Float32Array.BYTES_PER_ELEMENT))
     this.#memory.push(values)
     return values
-  }
-
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#last.then(work)
-    this.#last = result.catch(() => {})
-    return result
   }
 }
 

@@ -1,5 +1,5 @@
 // Named sizes of GPT models.
-import type { presetNames } from './run-schema.js'
+import type { presetNames } from './model-schema.js'
 
 /**
  * GPT-Neo differs from GPT-2 only in its attention: scores are not scaled, queries, keys and values have no

@@ -1,5 +1,5 @@
 // Named sizes of Llama-like models.
-import type { presetNames } from './run-schema.js'
+import type { presetNames } from './model-schema.js'
 
 export interface LlamaSizes {
   readonly width: number

@@ -7,7 +7,7 @@ import { openSamples } from '../../src/data/samples/open-samples.js'
 import { recordAt, recordCount } from '../../src/inner/sample-records.js'
 import type { SplitInMemory } from '../../src/ports/trainer.js'
 import { dataSchema } from '../../src/swarmfile/data-schema.js'
-import { modelSchema } from '../../src/swarmfile/run-schema.js'
+import { modelSchema } from '../../src/swarmfile/model-schema.js'
 import { elements } from '../../src/tensor/layout.js'
 import { withFiles } from './files.js'
 

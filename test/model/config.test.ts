@@ -5,7 +5,7 @@ import { resolveModel } from '../../src/model/config.js'
 import { llamaLayout, resolveLlama } from '../../src/model/llama-sizes.js'
 import { layoutOf } from '../../src/model/parameters.js'
 import { gptPresets } from '../../src/swarmfile/gpt-presets.js'
-import { presetNames } from '../../src/swarmfile/run-schema.js'
+import { presetNames } from '../../src/swarmfile/model-schema.js'
 
 /**
  * V D + T D + layers (D 3A + 3A + A D + D + 8 D^2 + 5 D + 4 D) + 2 D, worked out by hand; GPT-Neo lacks the

@@ -4,7 +4,7 @@ import * as tf from '@tensorflow/tfjs-core'
 import { unpack } from '../../src/model/model.js'
 import { modelOf } from '../../src/model/models.js'
 import { resnet } from '../../src/model/resnet.js'
-import { modelSchema } from '../../src/swarmfile/run-schema.js'
+import { modelSchema } from '../../src/swarmfile/model-schema.js'
 import { made, onBackend } from './backend.js'
 
 const cifar = { vocabulary: 10, sample: [32, 32, 3] }

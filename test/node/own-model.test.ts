@@ -6,7 +6,7 @@ import { contentOfModule } from '../../src/model/own/own-module.js'
 import { examineModel } from '../../src/node/doctor/doctor.js'
 import type { Fact } from '../../src/node/doctor/facts.js'
 import { runPaths } from '../../src/store/run-paths.js'
-import { modelSchema } from '../../src/swarmfile/run-schema.js'
+import { modelSchema } from '../../src/swarmfile/model-schema.js'
 import { endless, Nest, tinySwarm } from './peers.js'
 
 const counting = `

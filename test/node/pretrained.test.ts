@@ -11,7 +11,7 @@ import type { NamedTensor } from '../../src/model/pretrained/tensors.js'
 import { readPretrained, writePretrained } from '../../src/node/trained/pretrained.js'
 import { packageRoot } from '../../src/platform/package-root.js'
 import { readSafetensors, writeSafetensors } from '../../src/store/safetensors-file.js'
-import { modelSchema } from '../../src/swarmfile/run-schema.js'
+import { modelSchema } from '../../src/swarmfile/model-schema.js'
 import { withFolder } from '../store/folders.js'
 
 const byTransformers = fileURLToPath(new URL('test/model/pretrained/gpt2', packageRoot))

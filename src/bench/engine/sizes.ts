@@ -3,8 +3,8 @@ import { UserError } from '../../base/user-error.js'
 import { type ModelConfig, resolveModel, type SizesChoice } from '../../model/config.js'
 import { layoutOf } from '../../model/parameters.js'
 import { gptPresets } from '../../swarmfile/gpt-presets.js'
+import type { ModelChoice } from '../../swarmfile/model-schema.js'
 import { nearest } from '../../swarmfile/nearest.js'
-import type { ModelChoice } from '../../swarmfile/run-schema.js'
 
 export interface Size {
   readonly name: string

@@ -7,7 +7,7 @@ import { summaryLines } from '../../observe/summary.js'
 import type { SwarmState } from '../../observe/swarm-state.js'
 import { afterRecord, withoutPeer } from '../../observe/swarm-view.js'
 import { colorsFor, type View } from '../../observe/view.js'
-import type { ModelChoice } from '../../swarmfile/run-schema.js'
+import type { ModelChoice } from '../../swarmfile/model-schema.js'
 import { commandLine } from '../command-line.js'
 import type { Io } from '../io.js'
 

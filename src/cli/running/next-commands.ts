@@ -1,6 +1,6 @@
 // Suggests commands to run after a run has finished.
 import { isOfLanguage } from '../../model/config.js'
-import type { ModelChoice } from '../../swarmfile/run-schema.js'
+import type { ModelChoice } from '../../swarmfile/model-schema.js'
 import { commandLine } from '../command-line.js'
 
 /** None if the model does not write text. @param answers whether it was trained on conversations */

@@ -7,7 +7,7 @@ import { readSwarmText } from '../../node/swarm-source.js'
 import { modelDifference } from '../../node/trained/warm-start.js'
 import { dataSchema } from '../../swarmfile/data-schema.js'
 import { SwarmDocument } from '../../swarmfile/document.js'
-import { modelSchema } from '../../swarmfile/run-schema.js'
+import { modelSchema } from '../../swarmfile/model-schema.js'
 import { loadTrainedModel, type TrainedModel } from '../trained-model.js'
 
 /** What the user asked for: a swarm file and the values of `--set`. */

@@ -1,6 +1,6 @@
 // The settings in a config.json of Hugging Face's transformers that `run.model` also has.
 import * as z from 'zod'
-import type { ModelChoice } from '../../swarmfile/run-schema.js'
+import type { ModelChoice } from '../../swarmfile/model-schema.js'
 
 export interface PretrainedSizes {
   readonly choice: ModelChoice

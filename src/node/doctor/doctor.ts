@@ -1,6 +1,7 @@
 // The complete examination: the machine, the swarm if one is given, and whether training would work.
 import type { RunId } from '../../base/ids.js'
-import { type ModelChoice, type RunConfig, runSchema } from '../../swarmfile/run-schema.js'
+import type { ModelChoice } from '../../swarmfile/model-schema.js'
+import { type RunConfig, runSchema } from '../../swarmfile/run-schema.js'
 import type { SwarmFile } from '../../swarmfile/schema.js'
 import type { Invitation } from '../../wire/certificates.js'
 import { ownModelAmong } from '../trained/own-model.js'

@@ -22,7 +22,8 @@ import {
   parseGenesis,
   runIdOf,
 } from '../../swarmfile/genesis.js'
-import type { ModelChoice, RunConfig } from '../../swarmfile/run-schema.js'
+import type { ModelChoice } from '../../swarmfile/model-schema.js'
+import type { RunConfig } from '../../swarmfile/run-schema.js'
 import type { SwarmFile } from '../../swarmfile/schema.js'
 
 /**

@@ -12,7 +12,7 @@ import type { DataShape } from '../../model/kinds.js'
 import { writeFileAtomically } from '../../store/atomic.js'
 import { type CheckpointMetadata, saveApart, saveCheckpoint } from '../../store/checkpoints.js'
 import { dataSchema } from '../../swarmfile/data-schema.js'
-import { type ModelChoice, modelSchema } from '../../swarmfile/run-schema.js'
+import { type ModelChoice, modelSchema } from '../../swarmfile/model-schema.js'
 import { type Described, metadataOf } from './checkpoint-metadata.js'
 import { keepOwnModel, ownModelAmong } from './own-model.js'
 

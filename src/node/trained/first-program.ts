@@ -4,7 +4,7 @@ import { parentPort, workerData } from 'node:worker_threads'
 import { type SerializedError, serializeError } from '../../base/serialized-error.js'
 import { architectureOf, type DataShape } from '../../model/kinds.js'
 import { loadOwnModel } from '../../model/own/own-module.js'
-import type { ModelChoice } from '../../swarmfile/run-schema.js'
+import type { ModelChoice } from '../../swarmfile/model-schema.js'
 import { initialParameters } from './warm-start.js'
 
 /** What to read, and for which model. */

@@ -7,7 +7,7 @@ import { UserError } from '../../base/user-error.js'
 import { contentOfModule, loadOwnModel } from '../../model/own/own-module.js'
 import { writeFileAtomically } from '../../store/atomic.js'
 import { ensureFolder } from '../../store/versioned-files.js'
-import type { ModelChoice } from '../../swarmfile/run-schema.js'
+import type { ModelChoice } from '../../swarmfile/model-schema.js'
 
 /**
  * Loads a run's model from its file on this machine, and stores a copy of the file for the next start.

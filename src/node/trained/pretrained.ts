@@ -23,7 +23,7 @@ import { writeFileAtomically } from '../../store/atomic.js'
 import { readSafetensors, writeSafetensors } from '../../store/safetensors-file.js'
 import { storeError } from '../../store/store-error.js'
 import { ensureFolder } from '../../store/versioned-files.js'
-import type { ModelChoice } from '../../swarmfile/run-schema.js'
+import type { ModelChoice } from '../../swarmfile/model-schema.js'
 
 export interface LanguageModel {
   readonly model: ModelChoice

@@ -2,8 +2,9 @@
 import { outerOptimizer, outerOptimizerNames } from '../../outer/optimizer.js'
 import type { Problem } from '../issues.js'
 import { group, isText, type Loose } from '../loose.js'
+import { presetNames } from '../model-schema.js'
 import { nearest } from '../nearest.js'
-import { outerSchema, presetNames, runSchema } from '../run-schema.js'
+import { outerSchema, runSchema } from '../run-schema.js'
 import { dotted, type Path } from '../schema-keys.js'
 
 /** The settings of a run whose file sets none. */

@@ -3,7 +3,7 @@
 import { gptPresets } from '../gpt-presets.js'
 import type { Problem } from '../issues.js'
 import { unfittingHeads } from '../llama-presets.js'
-import { type ModelChoice, modelSchema } from '../run-schema.js'
+import { type ModelChoice, modelSchema } from '../model-schema.js'
 
 /** @param model as written in the file; the schema reports values of the wrong type */
 export function unevenHeads(model: unknown): readonly Problem[] {

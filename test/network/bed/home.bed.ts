@@ -6,7 +6,7 @@ import { chatml } from '../../../src/data/chat/chatml.js'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
 import { architectureOf } from '../../../src/model/kinds.js'
 import { writePretrained } from '../../../src/node/trained/pretrained.js'
-import { modelSchema } from '../../../src/swarmfile/run-schema.js'
+import { modelSchema } from '../../../src/swarmfile/model-schema.js'
 import { homesOn } from './homes.js'
 import { flockOn, onBed } from './on-bed.js'
 

@@ -1,0 +1,61 @@
+// Tries the engine before a peer asks for work, and tells the user how fast it is and what it needs.
+import { stateBytes } from '../outer/memory.js'
+import { type Trainer, withState } from '../ports/trainer.js'
+import type { OwnStatesParts } from './own-states.js'
+
+type Preparing = Pick<OwnStatesParts, 'options' | 'reporter' | 'entered'>
+
+/** How often a peer that is not ready yet reports it. */
+const NOTICE_MS = 10_000
+/** A step that takes this many times as long as on the emulated device triggers a warning. */
+const TOO_SLOW = 1.1
+
+/** Times a training step, and reports the engine and its memory needs. @returns local steps per second */
+export async function rehearse(
+  { options, reporter, entered }: Preparing,
+  trainer: Trainer,
+  stop: AbortSignal,
+): Promise<number> {
+  const { run: config } = entered.inForce
+  const { parameters, name: engine, reason, threads, memory } = trainer.info
+  // Speed does not depend on the parameters. A custom model gets its real ones, because this also checks
+  // that they are usable.
+  const rehearsed = config.model.kind === 'own' ? trainer.initial() : new Float32Array(parameters)
+  const speed = await withNotices(
+    reporter,
+    parameters,
+    Promise.resolve(rehearsed).then((theta) => trainer.rehearse(theta)),
+  )
+  stop.throwIfAborted()
+  const needed =
+    memory && options.role !== 'worker'
+      ? withState(memory, stateBytes(parameters, config.outer.method))
+      : memory
+  reporter.report({ type: 'engine', engine, reason, threads, stepsPerSecond: speed, memory: needed })
+  if (needed !== undefined && needed.available !== null && needed.total > needed.available)
+    reporter.warn(
+      `Training and holding the run's state may need more memory than is available. Process fewer sequences at once with --micro-batch, or don't hold the state: --role worker.`,
+    )
+  const { stepMs = Number.POSITIVE_INFINITY } = options
+  if (1000 / speed > TOO_SLOW * stepMs)
+    reporter.warn(
+      `A step takes ${Math.round(1000 / speed)} ms on this machine, longer than the ${Math.round(stepMs)} ms in devices.secondsPerStep, so this peer is slower than the device it emulates.`,
+    )
+  return speed
+}
+
+/** Reports regularly while the engine is being prepared, which takes minutes for a large model. */
+export function withNotices<Result>(
+  reporter: Preparing['reporter'],
+  parameters: number,
+  preparing: Promise<Result>,
+): Promise<Result> {
+  const millions = Number((parameters / 1e6).toPrecision(2))
+  const beganMs = performance.now()
+  const notify = () => {
+    const seconds = Math.round((performance.now() - beganMs) / 1000)
+    reporter.warn(`Still preparing the engine for ${millions}M parameters (${seconds} s so far).`)
+  }
+  const timer = setInterval(notify, NOTICE_MS)
+  return preparing.finally(() => clearInterval(timer))
+}
