@@ -1,5 +1,8 @@
 // A scene consists of commands to a simulated swarm, each described in words, and a transcript of what the
 // shown ones caused.
+import assert from 'node:assert/strict'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { TraceLine } from '../../src/simulate/options.js'
 import { transcript } from '../../src/simulate/storms/transcript.js'
 import type { SimulatedSwarm } from '../../src/simulate/swarm.js'
@@ -73,3 +76,17 @@ export const untilVoters =
     // Lets the effects of that finish.
     await pass(100)(swarm)
   }
+
+export const versionOf = (swarm: SimulatedSwarm, name: string) =>
+  swarm.state(name).replica?.ledger.version ?? 0
+
+/** The tests run compiled, from the repository's root, but the transcripts stay next to the source. */
+const folder = join('test', 'transcripts')
+
+export function assertGolden(name: string, scene: Scene): void {
+  const path = join(folder, `${name}.txt`)
+  const text = scene.text()
+  if (process.env.SKEIN_UPDATE_TRANSCRIPTS === '1') writeFileSync(path, text)
+  assert.ok(existsSync(path), `${path} is missing: write it with SKEIN_UPDATE_TRANSCRIPTS=1`)
+  assert.equal(text, readFileSync(path, 'utf8'))
+}

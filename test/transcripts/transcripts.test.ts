@@ -1,25 +1,13 @@
 // Golden transcripts: how the protocol handles typical situations, word for word, for reading and reviewing.
 // After an intended change, regenerate them with SKEIN_UPDATE_TRANSCRIPTS=1 and review the difference.
 import assert from 'node:assert/strict'
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import type { SimulatedSwarm } from '../../src/simulate/swarm.js'
 import { trio } from '../swarm/swarms.js'
-import { pass, Scene, untilVoters } from './scene.js'
+import { assertGolden, pass, Scene, untilVoters, versionOf } from './scene.js'
 
-/** The tests run compiled, from the repository's root, but the transcripts stay next to the source. */
-const folder = join('test', 'transcripts')
 /** Rounds so long that none ends while something else is observed. */
 const longRounds = { localSteps: 2_000, stop: { versions: 60 } }
 const three = 'alice, bob and carol start and train; after ten heartbeats all three vote'
-
-function assertGolden(name: string, scene: Scene): void {
-  const path = join(folder, `${name}.txt`)
-  const text = scene.text()
-  if (process.env.SKEIN_UPDATE_TRANSCRIPTS === '1') writeFileSync(path, text)
-  assert.ok(existsSync(path), `${path} is missing: write it with SKEIN_UPDATE_TRANSCRIPTS=1`)
-  assert.equal(text, readFileSync(path, 'utf8'))
-}
 
 /** Blocks or restores all connections between the clusters. */
 function part(swarm: SimulatedSwarm, how: 'block' | 'unblock'): void {
@@ -40,7 +28,6 @@ const untilContributionOf = (name: string) => async (swarm: SimulatedSwarm) => {
 }
 
 const leadOf = (swarm: SimulatedSwarm, name: string) => swarm.state(name).lead
-const versionOf = (swarm: SimulatedSwarm, name: string) => swarm.state(name).replica?.ledger.version ?? 0
 
 /** Blocks everything that this peer sends. Messages already in transit still arrive. */
 function silence(swarm: SimulatedSwarm, name: string): void {
@@ -332,33 +319,5 @@ describe('The transcript', () => {
       ['alice', 'carol'],
     )
     assertGolden('digest-dispute', scene)
-  })
-
-  it('of two friends, one of whose machines is away overnight', async () => {
-    const scene = new Scene(
-      'Two friends, one of whom is the only voter: her machine dies and is back the next day.',
-      {
-        devices: trio.slice(0, 2),
-        changes: { apart: 'train', startPeers: 2, localSteps: 200, stop: { versions: 600 } },
-      },
-    )
-    await scene.before('alice and bob have trained for a while; she is the only voter', async (swarm) => {
-      swarm.startAll()
-      await swarm.runUntil(() => versionOf(swarm, 'bob') >= 2)
-    })
-    await scene.before('her machine dies', async (swarm) => swarm.crash('alice'))
-    await scene.show('bob finds no leader and trains on his own', async (swarm) => {
-      await swarm.runUntil(() => swarm.of('apart').length > 1)
-    })
-    await scene.before('the night passes', pass(8 * 3_600_000))
-    await scene.show(
-      "alice is back: bob's next round starts from his own position and contributes what he learned",
-      async (swarm) => {
-        swarm.start('alice')
-        const isBack = () => swarm.of('applied').some(({ apart }) => apart !== undefined)
-        await swarm.runUntil(isBack, swarm.clock.now + 600_000)
-      },
-    )
-    assertGolden('two-friends', scene)
   })
 })
