@@ -1,5 +1,5 @@
 // Network parts that can be tested without a network: request window, queue, scores, gater, heartbeats,
-// reconnect queue.
+// gossip cache, topics.
 import assert from 'node:assert/strict'
 import { peerIdFromString } from '@libp2p/peer-id'
 import fc from 'fast-check'

@@ -107,3 +107,25 @@ describe('A round that takes far longer than expected', () => {
     )
   })
 })
+
+describe('A run whose only reachable worker keeps failing', () => {
+  async function cutOff() {
+    const sabotage = (peer: string) => (peer === 'alice' ? 'engine-fails' : null)
+    const swarm = await simulate({ changes: { replicas: 1 }, sabotage })
+      .startAll()
+      .run(2_000)
+    swarm.cut('alice')
+    return swarm.run(300_000)
+  }
+
+  it('is finished by the others if they return within minutes', async () => {
+    const swarm = await cutOff()
+    swarm.mend('alice')
+    assert.equal((await swarm.run()).invariants.ledger.finished?.ok, true)
+  })
+
+  it('fails if they stay away', async () => {
+    const swarm = await (await cutOff()).run(900_000)
+    assert.match(swarm.invariants.ledger.finished?.reason ?? '', /all workers failed/)
+  })
+})

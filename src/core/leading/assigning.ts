@@ -35,6 +35,8 @@ import { stopIfDue } from './stop.js'
 
 /** A worker that failed this often in a row will keep failing. If all workers did, the run cannot go on. */
 const failuresInARow = 3
+/** The same while other workers may return. With the pauses between them, these take about ten minutes. */
+const failuresWhileWaiting = 16
 /** A worker refused this often in a row, despite growing pauses, is broken or hostile. */
 const maxRefusals = 8
 
@@ -73,6 +75,15 @@ export function removeIdleWorker(turn: Turn, worker: PeerId): void {
   if (idle.length === 0) closeWindow(turn)
 }
 
+/** A worker that fell silent may only be cut off, so the others get more attempts while it is away. */
+function haveAllFailed(head: LedgerState, { roundsAhead }: RunConfig): boolean {
+  const mayReturn = Object.values(head.members).some(
+    ({ id, present, left, role }) => !present && !left && role !== 'holder' && !(id in head.revoked),
+  )
+  const limit = mayReturn ? failuresWhileWaiting * (1 + roundsAhead) : failuresInARow
+  return presentWorkers(head).every(({ failures }) => failures >= limit)
+}
+
 /**
  * A worker's round failed, by its own account or because its contribution was refused. The worker pauses
  * before its next round, as constant failures would fill the ledger. If all workers keep failing, the run
@@ -91,7 +102,7 @@ export function fail(
   if (lead === null) return
   if (lead.head.members[worker].refusals >= maxRefusals && worker !== turn.state.setup.self.id)
     return revoke(turn, worker, reason)
-  if (presentWorkers(lead.head).every(({ failures }) => failures >= failuresInARow)) {
+  if (haveAllFailed(lead.head, turn.state.setup.run)) {
     return propose(turn, { kind: 'finish', reason: `all workers failed: ${reason}`, ok: false })
   }
   // If a round fails, the rounds assigned in advance after it fail too. All of them count as one failure.
