@@ -76,7 +76,7 @@ export class ServiceThread<Service> {
 /**
  * The thread's side. A Float32Array that is a result, or a field of one, is handed over to the caller.
  *
- * @param idle called after each answer, for work that nobody should wait for
+ * @param idle called after each result, for work that nobody should wait for
  */
 export function serve<Service extends object>(
   port: MessagePort | null,
@@ -84,19 +84,21 @@ export function serve<Service extends object>(
   idle: (service: Service) => void = () => {},
 ): void {
   if (port === null) throw new Error('This program has to run in a worker thread.')
-  const answer = async (service: Service, { method, args }: Call): Promise<Service> => {
+  const answer = async ({ method, args }: Call): Promise<void> => {
+    let service: Service
     try {
+      service = await opening
       const result = await (service as Record<string, (...args: unknown[]) => unknown>)[method](...args)
       port.postMessage({ result } satisfies Answer, buffersIn(result))
     } catch (error) {
-      port.postMessage({ error: serializeError(error) } satisfies Answer)
+      return port.postMessage({ error: serializeError(error) } satisfies Answer)
     }
     idle(service)
-    return service
   }
-  let ready: Promise<Service> = Promise.resolve(opening)
+  // If the service cannot be opened, every call says why.
+  let previous: Promise<unknown> = Promise.resolve(opening).catch(() => {})
   port.on('message', (call: Call) => {
-    ready = ready.then((service) => answer(service, call))
+    previous = previous.then(() => answer(call))
   })
 }
 
