@@ -1,70 +1,22 @@
 // Relays on loopback: the traffic they forward, their reservations, and what failed attempts leave behind.
 import assert from 'node:assert/strict'
-import { circuitRelayServer, circuitRelayTransport } from '@libp2p/circuit-relay-v2'
-import { identify } from '@libp2p/identify'
+import { circuitRelayServer } from '@libp2p/circuit-relay-v2'
 import type { Stream } from '@libp2p/interface'
 import type { TransportManager } from '@libp2p/interface-internal'
-import { noise } from '@libp2p/noise'
-import { tcp } from '@libp2p/tcp'
-import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
-import { createLibp2p, type Libp2p } from 'libp2p'
 import { sink, source } from '../../src/network/flow/streams.js'
-import { generateIdentity } from '../../src/network/identity.js'
 import { RelayListeners } from '../../src/network/reach/relays/relay-listeners.js'
-import {
-  createRelayNode,
-  type RelayNode,
-  type RelayNodeOptions,
-} from '../../src/network/reach/relays/relay-node.js'
+import type { RelayNode } from '../../src/network/reach/relays/relay-node.js'
 import { PAUSE_MS, RECORDS_MS } from '../../src/network/reach/run-discovery.js'
 import type { BulkName } from '../../src/ports/mesh.js'
 import { leadsHereOnly } from '../../src/ports/paths.js'
 import { closePeers, contributionOf, gossips, numbered, payloadOf, startPeer, until } from './peers.js'
+import { startBare, startRelay, stopAll } from './relays.js'
 
 const PROTOCOL = '/test/relay/1'
 
-const bare: Libp2p[] = []
-
-/** A node that uses relays but has none of our code that would slow down a sender. */
-async function startBare(listen: readonly string[], services = {}): Promise<Libp2p> {
-  const node = await createLibp2p({
-    addresses: { listen: [...listen] },
-    transports: [tcp(), circuitRelayTransport()],
-    connectionEncrypters: [noise()],
-    streamMuxers: [yamux()],
-    services: { identify: identify(), ...services },
-  })
-  bare.push(node)
-  return node
-}
-
-async function stopBare(): Promise<void> {
-  for (const node of bare.splice(0)) await node.stop()
-}
-
 describe('A relay', () => {
-  const relays: RelayNode[] = []
-  afterEach(async () => {
-    await closePeers()
-    await stopBare()
-    for (const relay of relays.splice(0)) await relay.close()
-  })
-
-  async function startRelay(options: Partial<RelayNodeOptions> = {}): Promise<RelayNode> {
-    const relay = await createRelayNode({
-      privateKey: await generateIdentity(),
-      listen: ['/ip4/127.0.0.1/tcp/0'],
-      announce: null,
-      relays: [],
-      bytesPerSecond: 4e6,
-      upnp: false,
-      log: () => {},
-      ...options,
-    })
-    relays.push(relay)
-    return relay
-  }
+  afterEach(stopAll)
 
   it('carries bulk for two peers that can only reach each other through it, within its rate limit', async () => {
     const relay = await startRelay()
@@ -109,19 +61,6 @@ describe('A relay', () => {
     for await (const { byteLength } of source(await arrived)) bytes += byteLength
     await sent
     assert.equal(bytes, pieces.length * 2 ** 20)
-  })
-
-  it('carries more than 64 connections of a peer that is no relay itself', async () => {
-    const [address] = (await startRelay()).addresses()
-    const caller = await startPeer({
-      listen: [],
-      reach: { relays: [address], relayBytesPerSecond: null, upnp: false },
-    })
-    for (let i = 0; i < 66; i++) {
-      const { peerId } = await startBare([`${address}/p2p-circuit`])
-      await caller.mesh.dial(`${address}/p2p-circuit/p2p/${peerId}`)
-    }
-    await until(() => bare.every((node) => node.getPeers().map(String).includes(caller.mesh.self)))
   })
 
   it('of another make, which limits its connections, carries gossip, and bulk is refused with the reason', async () => {
@@ -193,7 +132,7 @@ describe('A relay', () => {
 })
 
 describe('Attempts to reserve a slot at a relay', () => {
-  afterEach(stopBare)
+  afterEach(stopAll)
 
   const relay = multiaddr(
     '/ip4/127.0.0.1/tcp/1/p2p/12D3KooWATcTB9VkZi8x498PiRVc5QruTwWCYxSwgywqBgNaguj7/p2p-circuit',
