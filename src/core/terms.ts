@@ -37,7 +37,10 @@ export function mayLead({ state }: Turn, from: PeerId): boolean {
   const isNamed = replicas.some(({ peer }) => peer === from)
   if (replica === null) return replicas.length === 0 || isNamed
   if (isNamed && replicasAt > replica.ledger.replicasAt) return true
-  return isVoter(replica.configuration, from) || isReplica(replica, from)
+  if (isVoter(replica.configuration, from)) return true
+  // A worker whose promotion this leader has only proposed does not know of it, and still speaks as a worker.
+  if (state.lead !== null && replica.ledger.members[from]?.replica !== true) return false
+  return isReplica(replica, from)
 }
 
 /**

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { peerId } from '../../src/base/ids.js'
 import type { Entry } from '../../src/core/ledger/entries.js'
 import type { LeaderMessage } from '../../src/core/messages.js'
-import { admission, digestOf, founder, manifestOf, third } from './driven.js'
+import { admission, digestOf, elected, founder, join, manifestOf, other, third } from './driven.js'
 import { append, assign, entries, fenced, heartbeat, member, round, start, welcome } from './joined.js'
 
 describe('A message from a leader', () => {
@@ -13,6 +13,16 @@ describe('A message from a leader', () => {
       assert.deepEqual(driven.refused(), [{ what: 'heartbeat', reason: 'it is not a voter' }])
       assert.deepEqual([driven.state.term, driven.state.leader], [1, founder])
     }
+  })
+
+  it('does not unseat a leader that has only proposed to make its sender a replica', () => {
+    const late = peerId('id-late')
+    const driven = elected([founder, other, third], { changes: { replicas: 5 } })
+    join(driven, late)
+    assert.equal(driven.lead.head.members[late].replica, true)
+    driven.clear().from(late, heartbeat({ term: 1000 }))
+    assert.deepEqual(driven.refused(), [{ what: 'heartbeat', reason: 'it is not a voter' }])
+    assert.notEqual(driven.state.lead, null)
   })
 
   it('no longer counts from an evicted replica, which may be back as a plain worker', () => {
