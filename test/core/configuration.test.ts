@@ -252,3 +252,23 @@ describe('The fault tolerance of a voter set', () => {
     assert.equal(toleranceOf(5), 'the run survives the loss of 2 voters')
   })
 })
+
+describe('Five voters, one of which leaves,', () => {
+  const voters = [...'abcde'].map(peerId)
+  function remaining(silent: string): string | undefined {
+    const all = voters.map((id) => ({
+      id,
+      cluster: 'lake',
+      present: id !== 'e',
+      left: id === 'e',
+      proved: false,
+      silent: silent.includes(id),
+    }))
+    return betterVoters({ voters, next: null, epoch: 0, index: 1 }, voters[0], all, 5)?.voters.join('')
+  }
+
+  it('shrink to three, preferring those that answer', () => assert.equal(remaining('bc'), 'adb'))
+
+  it('stay five while no three with an answering majority can be found', () =>
+    assert.equal(remaining('bcd'), undefined))
+})

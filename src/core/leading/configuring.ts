@@ -67,5 +67,5 @@ function candidate(turn: Turn, { id, cluster, present, left }: Member): Candidat
   // After a restart, the new voter has to recognize whoever then runs for leader, as no other voter may be
   // left to vouch for them.
   const knowsAll = match >= (lead?.head.replicasAt ?? 0)
-  return { id, cluster, present, left, proved: here && steady && current && knowsAll }
+  return { id, cluster, present, left, silent: !here, proved: here && steady && current && knowsAll }
 }

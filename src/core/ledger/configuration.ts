@@ -44,6 +44,8 @@ export interface Candidate {
   readonly cluster: string
   /** The leader has not evicted it. It may be silent, but not for long. */
   readonly present: boolean
+  /** It is disconnected or has not answered the latest heartbeats, so it may be gone for good. */
+  readonly silent?: boolean
   /** It announced that it is leaving. */
   readonly left: boolean
   /** It has been connected without a gap for long enough, and has what the leader has. */
@@ -66,7 +68,10 @@ export function betterVoters(
 ): { readonly voters: readonly PeerId[]; readonly reason: string } | null {
   if (next !== null || !voters.includes(leader)) return null
   const known = new Map(replicas.map((replica) => [replica.id, replica]))
-  const others = voters.filter((voter) => voter !== leader)
+  const isSilent = (voter: PeerId) => voter !== leader && known.get(voter)?.silent === true
+  const others = voters
+    .filter((voter) => voter !== leader)
+    .sort((a, b) => Number(isSilent(a)) - Number(isSilent(b)))
   const here = [leader, ...others.filter((voter) => known.get(voter)?.present === true)]
   const left = voters.filter((voter) => known.get(voter)?.left === true)
   const spare = replicas.filter(({ id, proved, present }) => proved && present && !voters.includes(id))
@@ -76,6 +81,8 @@ export function betterVoters(
   const kept = [...here, ...voters.filter((voter) => !here.includes(voter) && !left.includes(voter))]
   const wanted = fillWithSpares(kept.slice(0, size), spare, size, leader, known)
   if (wanted.length !== size || sameSet(wanted, voters)) return null
+  // Nothing could be committed any more, not even another change.
+  if (2 * wanted.filter(isSilent).length > size) return null
   return { voters: wanted, reason: reasonFor(voters, wanted, left, here) }
 }
 
