@@ -51,7 +51,7 @@ export const mutants: readonly Mutant[] = [
     rule: 'only a replica may claim to lead',
     seed: 4,
     file: 'terms.js',
-    code: 'isVoter(replica.configuration, from) || isReplica(replica, from)',
+    code: 'isVoter(replica.configuration, from)',
     instead: 'true',
   },
   {
