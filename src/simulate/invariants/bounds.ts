@@ -16,11 +16,13 @@ export function checkPeerBounds(name: string, { connected, announced }: PeerStat
 }
 
 export function checkReplicaBounds(name: string, replica: Replica, before: Replica | null): void {
-  const { queue, arrived, payloads } = replica
+  const { queue, arrived, log, payloads } = replica
   if (queue.length > queueBound) violated(`${name} queues ${queue.length} outer steps`)
   if (arrived !== before?.arrived && size(arrived) > queueBound + 1)
     violated(`${name} keeps too many contributions`)
-  if (payloads === before?.payloads || size(payloads) <= spare) return
+  const [held, named] = [size(payloads), log.length + queue.length + size(arrived)]
+  if (held > named + spare) violated(`${name} keeps ${held} payloads, but at most ${named} are referred to`)
+  if (payloads === before?.payloads || held <= spare) return
   const orphans = orphansOf(replica)
   if (orphans > spare) violated(`${name} keeps ${orphans} payloads that nothing refers to`)
 }
