@@ -38,9 +38,19 @@ export function mayLead({ state }: Turn, from: PeerId): boolean {
   if (replica === null) return replicas.length === 0 || isNamed
   if (isNamed && replicasAt > replica.ledger.replicasAt) return true
   if (isVoter(replica.configuration, from)) return true
-  // A worker whose promotion this leader has only proposed does not know of it, and still speaks as a worker.
-  if (state.lead !== null && replica.ledger.members[from]?.replica !== true) return false
-  return isReplica(replica, from)
+  return isReplica(replica, from) && isPromoted(state, replica, from)
+}
+
+/**
+ * A worker whose promotion is only proposed does not know of it, and still speaks as a worker. Only entries from
+ * before a restart get the benefit of the doubt: the disk does not say which of them were committed.
+ */
+function isPromoted({ lead, setup: { held } }: PeerState, { ledger }: Replica, peer: PeerId): boolean {
+  if (ledger.members[peer]?.replica === true) return true
+  if (lead !== null || held === null) return false
+  return held.log.some(
+    (entry) => entry.index > ledger.index && entry.kind === 'admit' && entry.peer === peer && entry.replica,
+  )
 }
 
 /**
@@ -48,12 +58,20 @@ export function mayLead({ state }: Turn, from: PeerId): boolean {
  * evicted replica may come back as a worker, and workers may lie.
  */
 function isReplica(replica: Replica, peer: PeerId): boolean {
-  const { ledger } = replica
-  const newest = entriesFrom(replica, ledger.index + 1).findLast((entry) => isAbout(entry, peer))
+  const newest = newestAbout(replica, peer)
   if (newest !== undefined) return newest.kind === 'admit' && newest.replica
-  const member = ledger.members[peer]
+  const member = replica.ledger.members[peer]
   return member?.replica === true && member.present
 }
+
+/** Whether a peer has come back as a plain worker, by an entry that is not known to be committed. */
+export function isDemoted(replica: Replica, peer: PeerId): boolean {
+  const newest = newestAbout(replica, peer)
+  return newest?.kind === 'admit' && !newest.replica
+}
+
+const newestAbout = (replica: Replica, peer: PeerId): Entry | undefined =>
+  entriesFrom(replica, replica.ledger.index + 1).findLast((entry) => isAbout(entry, peer))
 
 const isAbout = (entry: Entry, peer: PeerId): boolean =>
   entry.kind === 'admit' || entry.kind === 'evict'

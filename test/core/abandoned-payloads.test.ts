@@ -14,4 +14,21 @@ describe('The payload of an entry that waits behind another', () => {
     driven.from(third, heartbeat({ term: 2 }))
     assert.deepEqual(driven.of('drop-payloads'), [{ type: 'drop-payloads', payloads: [payload] }])
   })
+
+  it('is not kept if many others wait before it', () => {
+    const driven = member(true)
+    driven.prompt = false
+    const indexes = Array.from({ length: 30 }, (_, i) => start + 1 + i)
+    append(
+      driven,
+      indexes.map((index) => apply(index)),
+    )
+    const payloads = indexes.map((index) => payloadOf(assignmentId(index)))
+    for (const payload of payloads.slice(1)) driven.event({ type: 'payload-held', payload })
+    append(
+      driven,
+      indexes.map((index) => apply(index)),
+    )
+    assert.deepEqual(Object.keys(driven.state.replica?.payloads ?? {}), payloads.slice(1, 8))
+  })
 })

@@ -1,15 +1,17 @@
 // Decides whether a message comes from the leader, and moves to that leader's term if it does.
 
 import type { PeerId } from '../../base/ids.js'
+import { silenceMs } from '../deadlines.js'
 import { restartConclusion } from '../leading/conclusion.js'
 import { nameOf } from '../leading/proposals.js'
 import { reportLatestLoss } from '../leading/validator.js'
 import { isVoter } from '../ledger/configuration.js'
 import type { LeaderMessage } from '../messages.js'
-import { beginTerm, leaderIsAlive, mayLead, persistTerm, restartElectionTimer } from '../terms.js'
+import type { PeerState } from '../state.js'
+import { beginTerm, forgetTerm, leaderIsAlive, mayLead, persistTerm, restartElectionTimer } from '../terms.js'
 import { change, refuse, send, type Turn } from '../turn.js'
 import { announceLeaving } from './leaving.js'
-import { askToJoin } from './member.js'
+import { askToJoin, giveUpReplica } from './member.js'
 import { offerSoon } from './offering.js'
 import { abandonReplica } from './replica.js'
 
@@ -21,6 +23,10 @@ const gapsKept = 16
  * are refused. The sender's identity comes from the connection, the current term from earlier messages.
  */
 export function acceptFromLeader(turn: Turn, from: PeerId, message: LeaderMessage): boolean {
+  if (isLeftBehind(turn, from, message)) {
+    giveUpReplica(turn)
+    forgetTerm(turn)
+  }
   const { state } = turn
   const no = leaderProblem(turn, from, message)
   if (no !== null) {
@@ -82,7 +88,27 @@ function leaderProblem(turn: Turn, from: PeerId, { epoch, term }: LeaderMessage)
   if (epoch === state.epoch && term < state.term) return `term ${term} is over; term ${state.term} has begun`
   if (epoch === state.epoch && term === state.term && state.leader !== null && state.leader !== from)
     return 'it is not the leader'
-  return mayLead(turn, from) ? null : 'it is not a voter'
+  if (!mayLead(turn, from)) return 'it is not a voter'
+  const isForgotten = epoch === state.epoch && term === state.term && state.leader === null
+  return isForgotten && (loggedLeader(state) ?? from) !== from ? 'it is not the leader' : null
+}
+
+/** The leader of the current term according to the log, which outlasts a restart or a long silence. */
+function loggedLeader({ replica, epoch, term }: PeerState): PeerId | null {
+  if (replica === null || replica.configuration.epoch !== epoch) return null
+  const first = replica.log.findLast((entry) => entry.kind === 'no-op') ?? replica.ledger
+  return first.term === term ? first.leader : null
+}
+
+/**
+ * Whether the run went on without this replica while it was stuck in a later term that never had a leader. Nobody
+ * listens to its term any more, and as a plain worker it has no need of one.
+ */
+function isLeftBehind(turn: Turn, from: PeerId, message: LeaderMessage): boolean {
+  const { replica, epoch, term, lead, heardLeaderAt } = turn.state
+  if (message.type !== 'welcome' || message.replica || replica === null || lead !== null) return false
+  if (message.epoch !== epoch || message.term >= term || turn.at - heardLeaderAt <= silenceMs) return false
+  return message.term >= replica.ledger.term && mayLead(turn, from)
 }
 
 /** The run was recovered by force without this peer's vote, so its data may contradict the run's. */

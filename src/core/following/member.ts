@@ -113,7 +113,8 @@ export function onRedirect(turn: Turn, from: PeerId, { epoch, term, leader, repl
   if (state.joined || state.lead !== null || epoch < state.epoch) return
   dialReplicas(turn, replicas)
   const knowsSomebody = state.replica !== null || state.replicas.length > 0
-  if (knowsSomebody && mayLead(turn, from)) learnReplicas(turn, replicas)
+  if (knowsSomebody && mayLead(turn, from))
+    learnReplicas(turn, replicas, leader !== null && term >= state.term)
   else if (leader !== null && isVouchedFor(turn, leader, from))
     learnReplicas(
       turn,
@@ -141,13 +142,18 @@ function isVouchedFor({ state, at }: Turn, claimant: PeerId, witness: PeerId): b
   return [claimant, witness].every((id) => id in members && members[id].role !== 'worker' && !(id in revoked))
 }
 
-/** A known replica names others that may lead: they became voters while this peer was away. */
-function learnReplicas(turn: Turn, replicas: readonly Address[]): void {
+/**
+ * A known replica names others that may lead: they became voters while this peer was away.
+ *
+ * @param isCurrent whether that replica has a leader, so that its list overrides what others have said
+ */
+function learnReplicas(turn: Turn, replicas: readonly Address[], isCurrent = false): void {
   const { state } = turn
   const { replica } = state
   // Anything heard before the newest change in this peer's own ledger is out of date: a replica named then
   // may be a plain worker by now.
-  const told = replica === null || state.replicasAt > replica.ledger.replicasAt ? state.replicas : []
+  const told =
+    replica === null || (!isCurrent && state.replicasAt > replica.ledger.replicasAt) ? state.replicas : []
   const before = told.filter(({ peer }) => !replicas.some((other) => other.peer === peer))
   // Valid until this peer's own ledger has something newer.
   const replicasAt = replica === null ? state.replicasAt : replica.ledger.index + 1
@@ -163,7 +169,10 @@ export function onWelcome(turn: Turn, welcome: Welcome): void {
   dialReplicas(turn, replicas)
   for (const who of revoked) emit(turn, { type: 'shut-out', who })
   emit(turn, { type: 'set-timer', name: 'rejoin', afterMs: silenceMs })
-  if (!welcome.replica) return continueAsWorker(turn)
+  if (!welcome.replica) {
+    giveUpReplica(turn)
+    return getBaseVersion(turn)
+  }
   // A worker may become a replica long after it joined.
   if (!joined || (turn.state.replica === null && !installing))
     for (const topic of replicaTopics(setup.clusters)) emit(turn, { type: 'subscribe', topic })
@@ -179,14 +188,12 @@ export function onWelcome(turn: Turn, welcome: Welcome): void {
  * A returning replica whose place was taken continues as a plain worker. Its data stays on disk: a voter that
  * abstains does no harm, but one that forgets might.
  */
-function continueAsWorker(turn: Turn): void {
-  if (turn.state.replica !== null) {
-    const message = 'Other peers have taken over holding the outer state, so this peer continues as a worker.'
-    report(turn, { type: 'warning', message })
-    change(turn, { replica: null, installing: false })
-    dropRule(turn)
-  }
-  getBaseVersion(turn)
+export function giveUpReplica(turn: Turn): void {
+  if (turn.state.replica === null) return
+  const message = 'Other peers have taken over holding the outer state, so this peer continues as a worker.'
+  report(turn, { type: 'warning', message })
+  change(turn, { replica: null, installing: false })
+  dropRule(turn)
 }
 
 /** Whether this peer's outer state is sound and at least as new as this version. */

@@ -122,11 +122,15 @@ export function dropPayloads(turn: Turn, payloads: readonly Hash[]): void {
   emit(turn, { type: 'drop-payloads', payloads: dropped })
 }
 
+/** Payloads kept for entries that are held back. A replica that is further behind fetches the rest again. */
+const maxPayloadsAhead = 8
+
 function payloadsNamed({ log, queue, waiting, arrived, ledger }: Replica): ReadonlySet<Hash> {
-  const entries = [...log, ...queue.map(({ entry }) => entry), ...(waiting?.entries ?? [])]
+  const entries = [...log, ...queue.map(({ entry }) => entry)]
   const report = ledger.parent?.report ?? null
   return new Set([
     ...entries.flatMap(payloadsOf),
+    ...(waiting?.entries.flatMap(payloadsOf).slice(0, maxPayloadsAhead) ?? []),
     ...Object.values(arrived).map(({ manifest }) => manifest.payload),
     ...(report === null ? [] : [report.payload]),
   ])
