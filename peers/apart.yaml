@@ -1,20 +1,20 @@
-# What does it cost if a line fails for a while? Two homes with half of the peers each. The second is cut off from the first,
-# where the leader is.
+# What does it cost if a line fails for a while, and how should the two sides be merged? Two homes train for 60 rounds.
+# The second is cut off from the first, where the leader is.
 #   skein lab peers/apart.yaml           # about 20 minutes on 2 free cores; --quick: two
-# A peer that hears from no leader waits for one, or trains alone until there is one again (run.apart).
+# Its peers wait for a leader, or train on as a branch (run.apart) that is merged by one of four rules (run.merge).
 name: apart
 run:
-  model: { preset: nano, width: 32, context: 64 }   # 36k parameters
+  model: { preset: nano, width: 32, context: 32 }   # 35k parameters
   data: { shards: 8 }
-  inner: { batch: 8 }
+  inner: { batch: 4 }
   outer: { bufferSize: 4, momentum: 0.5 }
-  localSteps: 50
+  localSteps: 20                                    # a round takes a minute
   startPeers: 4
   replicas: 1                                       # the founder always leads
-  validation: { everyVersions: 4, batches: 32 }
-  stop: { minutes: 25 }
+  validation: { everyVersions: 24, batches: 32 }
+  stop: { minutes: 60 }
 clusters: [{ name: home }, { name: away }]
-devices: { secondsPerStep: [1, 1, 1, 1] }
+devices: { secondsPerStep: [3, 3, 3, 3] }
 peers:
   - { name: alice, cluster: home }
   - { name: bob, cluster: home }
@@ -23,28 +23,37 @@ peers:
 sweep:
   seeds: [1, 2, 3]
   warmStart:
-    run.stop: { steps: 1500 }
+    run.stop: { steps: 1000 }
     run.outer: { method: sgd, learningRate: 1 }
     run.startPeers: 1
     peers: [{ name: alice, cluster: home }]
-    devices.secondsPerStep: [1]
-  except: [{ parted: never, meanwhile: trains }, { parted: 16 minutes, swarm: [2 peers, 8 peers] }]
+    devices.secondsPerStep: [3]
+  except:
+    - { parted: never, meanwhile: [auto, better, average, sum] }
+    - { parted: 1 round, meanwhile: [better, average, sum] }      # too short to finish a round apart
+    - { swarm: [1 and 1, 1 and 3, 4 and 4], meanwhile: [better, average, sum] }
   baseline: { parted: never, meanwhile: waits }
   quick:
     sweep.vary.swarm: null
-    sweep.except: [{ parted: never, meanwhile: trains }, { parted: 16 minutes }]
+    sweep.except: [{ parted: never, meanwhile: auto }, { parted: 1 round }, { meanwhile: [better, average, sum] }]
   vary:
     swarm:
-      2 peers:
+      1 and 1:
         run.startPeers: 2
         run.outer.bufferSize: 2
         peers: [{ name: alice, cluster: home }, { name: carol, cluster: away }]
-        devices.secondsPerStep: [1, 1]
-      4 peers: {}
-      8 peers:
+        devices.secondsPerStep: [3, 3]
+      2 and 2: {}
+      1 and 3:
+        peers:
+          - { name: alice, cluster: home }
+          - { name: bob, cluster: away }
+          - { name: carol, cluster: away }
+          - { name: dave, cluster: away }
+      4 and 4:
         run.startPeers: 8
         run.outer.bufferSize: 8
-        devices.secondsPerStep: [1, 1, 1, 1, 1, 1, 1, 1]
+        devices.secondsPerStep: [3, 3, 3, 3, 3, 3, 3, 3]
         peers:
           - { name: alice, cluster: home }
           - { name: bob, cluster: home }
@@ -56,10 +65,15 @@ sweep:
           - { name: heidi, cluster: away }
     parted:
       never: {}
-      8 minutes:
-        faults: { kills: 0, pauses: 0, partitions: 0, parting: { cluster: away, afterSeconds: 120, forSeconds: 500 } }
-      16 minutes:
-        faults: { kills: 0, pauses: 0, partitions: 0, parting: { cluster: away, afterSeconds: 120, forSeconds: 1000 } }
+      1 round:
+        faults: { kills: 0, pauses: 0, partitions: 0, parting: { cluster: away, afterSeconds: 120, forSeconds: 60 } }
+      10 rounds:
+        faults: { kills: 0, pauses: 0, partitions: 0, parting: { cluster: away, afterSeconds: 120, forSeconds: 600 } }
+      50 rounds:
+        faults: { kills: 0, pauses: 0, partitions: 0, parting: { cluster: away, afterSeconds: 120, forSeconds: 3000 } }
     meanwhile:
       waits: { run.apart: wait }
-      trains: { run.apart: train }
+      auto: { run.apart: train, run.merge: auto }
+      better: { run.apart: train, run.merge: better }
+      average: { run.apart: train, run.merge: average }
+      sum: { run.apart: train, run.merge: sum }

@@ -63,6 +63,8 @@ export const copyOfLead = (from: Lead): Lead => ({
   farewells: from.farewells,
   reaches: from.reaches,
   guests: from.guests,
+  returning: from.returning,
+  returnedAt: from.returnedAt,
   offer: from.offer,
   reporting: from.reporting,
   reported: from.reported,

@@ -1,6 +1,7 @@
 // Dispatches each message to its handler, after checking that a leader's message comes from one.
 
 import type { PeerId } from '../base/ids.js'
+import { onBranching } from './apart/branch.js'
 import { onAskVote, onNewerTerm, onTakeOver, onVote } from './election.js'
 import { onDigestOf, onHeal, onVersionAnnounced, onWantDigest } from './following/agreement.js'
 import { acceptFromLeader } from './following/leader-claims.js'
@@ -42,6 +43,8 @@ export function onMessage(turn: Turn, from: PeerId, message: Message): void {
       return onVote(turn, from, message)
     case 'redirect':
       return onRedirect(turn, from, message)
+    case 'branching':
+      return onBranching(turn, from, message)
     default:
       return onMemberMessage(turn, from, message)
   }
@@ -103,7 +106,7 @@ function onMemberMessage(turn: Turn, from: PeerId, message: MemberMessage): void
     case 'offer':
       return onOffer(turn, from, message.manifest)
     case 'give-up':
-      return onGiveUp(turn, from, message.assignment, message.reason)
+      return onGiveUp(turn, from, message)
     case 'validated':
       onRemoteValidation(turn, from, message)
       return afterValidation(turn)

@@ -1,10 +1,13 @@
 // Inputs and outputs of the core: `step(state, event) -> [state, effects]`.
+
 import type { CodecName } from '../base/codec-names.js'
 import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../base/ids.js'
 import type { Round } from '../ports/trainer.js'
+import type { Mix, TrainedApart } from './apart/state.js'
 import type { Assignment, Entry, OuterBody, ParentRound, Verdict } from './ledger/entries.js'
 import type { LedgerState } from './ledger/ledger.js'
-import type { Apart } from './ledger/manifest.js'
+import type { Measured } from './ledger/manifest.js'
+import type { Apart } from './ledger/stints.js'
 import type { LogPoint, Manifest, Message, Topic } from './messages.js'
 import type { Report } from './reports.js'
 
@@ -37,11 +40,6 @@ export interface ParentOffer {
 export interface Model {
   readonly version: Version
   readonly digest: Hash
-}
-
-/** Everything that a worker has trained without a leader so far. */
-export interface TrainedApart extends Apart {
-  readonly rounds: number
 }
 
 /** An event as its source creates it, without a time. */
@@ -114,8 +112,16 @@ export type NewEvent =
   /** This peer has finished publishing its contribution, successfully or not. */
   | { readonly type: 'contribution-published'; readonly assignment: AssignmentId }
   | { readonly type: 'training-failed'; readonly assignment: AssignmentId; readonly reason: string }
-  /** A round without a leader is finished. */
-  | { readonly type: 'trained-apart'; readonly steps: number; readonly loss: number }
+  /** A round without a leader is finished. `copy` names the copy of the model, if one was to be made. */
+  | {
+      readonly type: 'trained-apart'
+      readonly trained: TrainedApart
+      readonly loss: number
+      readonly copy: Hash | null
+    }
+  | { readonly type: 'copy-fetched'; readonly hash: Hash; readonly problem: string | null }
+  /** No merge would improve the run's model. */
+  | { readonly type: 'merge-declined'; readonly assignment: AssignmentId; readonly measured: Measured }
   | { readonly type: 'apart-failed'; readonly reason: string }
   | {
       readonly type: 'validated'
@@ -242,10 +248,8 @@ export type Effect =
       readonly base: Version
       readonly without: readonly AssignmentId[]
       readonly codec: CodecName
-      /** Continue from what the worker trained without a leader, so that this round contributes that too. */
-      readonly apart?: Apart
     }
-  /** Train without a leader. The result is not sent to anyone. */
+  /** Train without a leader. */
   | {
       readonly type: 'train-apart'
       /** Where to start, as for a regular round; null to continue from the previous round without a leader. */
@@ -253,7 +257,26 @@ export type Effect =
       readonly round: Omit<Round, 'theta'>
       /** Totals before this round. */
       readonly trained: TrainedApart
+      /** Applied before the first step. */
+      readonly mix: Mix | null
+      /** Whether to make a copy for the branch at the end, and the earlier copies that are still needed. */
+      readonly copy: boolean
+      readonly keep: readonly Hash[]
     }
+  | { readonly type: 'fetch-copy'; readonly hash: Hash; readonly from: PeerId }
+  /** Make the contribution that merges the worker's own model, which has this `weight` in an average. */
+  | {
+      readonly type: 'merge-apart'
+      readonly assignment: Assignment
+      readonly apart: Apart
+      readonly weight: number
+      /** False if the run has part of it already, which a sum would count twice. */
+      readonly isNew: boolean
+      /** Whether the run ends within a few rounds. */
+      readonly isEnding: boolean
+      readonly speed: number
+    }
+  | { readonly type: 'forget-apart' }
   | { readonly type: 'abort-training' }
   /** Encode the cluster's progress since its last report, as its contribution to a round of the upper swarm. */
   | {

@@ -3,6 +3,7 @@
 
 import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../base/ids.js'
 import type { StopConfig } from '../swarmfile/run-schema.js'
+import type { Copy } from './apart/state.js'
 import type { Entry, Passage, Role, Verdict } from './ledger/entries.js'
 import type { Manifest } from './ledger/manifest.js'
 
@@ -12,6 +13,12 @@ export type { Manifest }
 interface Fenced {
   readonly epoch: Epoch
   readonly term: Term
+}
+
+/** Part of the messages in which a worker says how it is doing. */
+interface TurnRequest {
+  /** Set if it has trained without a leader, and asks for a turn to merge the result. */
+  readonly apart?: true
 }
 
 /** A position in a log: the index of an entry, and the term it belongs to. */
@@ -38,7 +45,7 @@ export interface Heartbeat extends Fenced {
   readonly steps?: number
 }
 /** member -> leader, in answer to a heartbeat: what I am doing and what I have. */
-export interface Pulse extends Fenced {
+export interface Pulse extends Fenced, TurnRequest {
   readonly type: 'pulse'
   readonly beat: number
   /** Last entry in a replica's log that the leader need not send again; 0 from a plain worker. */
@@ -51,7 +58,7 @@ export interface Pulse extends Fenced {
   readonly step: number
 }
 /** peer -> leader: admit me. A peer that does not lead answers with `redirect`. */
-export interface Join {
+export interface Join extends TurnRequest {
   readonly type: 'join'
   readonly name: string
   readonly cluster: string
@@ -184,7 +191,7 @@ export interface Offer {
   readonly manifest: Manifest
 }
 /** worker -> leader: this round failed, and its contribution will not come. */
-export interface GiveUp {
+export interface GiveUp extends TurnRequest {
   readonly type: 'give-up'
   readonly assignment: AssignmentId
   readonly reason: string
@@ -233,6 +240,14 @@ export interface Farewell {
   readonly steps?: number
 }
 
+/** peer without a leader -> all that it can reach: I train apart, and these copies of my model can be fetched. */
+export interface Branching {
+  readonly type: 'branching'
+  readonly copies: readonly Copy[]
+  /** Filled in by the receiver, as for `Join`. */
+  readonly through: Passage | null
+}
+
 /** Messages that only a leader sends. Each one names its term. */
 export type LeaderMessage =
   | Heartbeat
@@ -263,7 +278,7 @@ export type MemberMessage =
   | Farewell
 /** Messages between voters in an election. */
 export type ElectionMessage = AskVote | Vote
-export type Message = LeaderMessage | MemberMessage | ElectionMessage | Redirect
+export type Message = LeaderMessage | MemberMessage | ElectionMessage | Redirect | Branching
 
 /** Gossip topics by content. The network layer scopes them to the run and to one of its swarms. */
 export type Topic =

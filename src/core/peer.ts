@@ -2,11 +2,12 @@
 
 import type { PeerId } from '../base/ids.js'
 import { keysOf } from '../base/records.js'
+import { onCopyFetched } from './apart/branch.js'
+import { onApartFailed, onTrainedApart, restoreApart } from './apart/training.js'
 import { onMessage } from './dispatch.js'
 import { campaignSoon, onElectionDue } from './election.js'
 import type { Effect, HardState, Outgoing, PeerEvent, TimerName } from './events.js'
 import { compareOwn } from './following/agreement.js'
-import { onApartFailed, onTrainedApart, restoreApart } from './following/apart.js'
 import { dialKnownReplicas } from './following/dialing.js'
 import { dropAbandonedPayloads, onPayloadFailed, onPayloadHeld } from './following/following.js'
 import { leave, leaveIfFree, onStopRequested } from './following/leaving.js'
@@ -30,6 +31,7 @@ import {
   startNextStep,
 } from './following/replica.js'
 import {
+  onMergeDeclined,
   onStepped,
   onThetaFailed,
   onThetaReady,
@@ -91,6 +93,7 @@ export function createPeer(setup: PeerSetup): PeerState {
       transfers: [],
       speed: null,
       apart: null,
+      rejoined: null,
     },
     lead: null,
     announced: [],
@@ -219,6 +222,10 @@ function handle(turn: Turn, event: PeerEvent): void {
       return onTrainingFailed(turn, event.assignment, event.reason)
     case 'trained-apart':
       return onTrainedApart(turn, event)
+    case 'copy-fetched':
+      return onCopyFetched(turn, event.hash, event.problem)
+    case 'merge-declined':
+      return onMergeDeclined(turn, event.assignment, event.measured)
     case 'apart-failed':
       return onApartFailed(turn, event.reason)
     case 'validated':

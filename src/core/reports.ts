@@ -8,6 +8,7 @@ import type { Attempt } from '../ports/paths.js'
 import type { MemoryReport } from '../ports/trainer.js'
 import type { StopConfig } from '../swarmfile/run-schema.js'
 import type { Limits } from './ledger/entries.js'
+import type { Rejoined } from './ledger/manifest.js'
 
 /** Everything that a peer reports, by type. */
 export type Report =
@@ -156,10 +157,12 @@ export type Report =
       readonly loss: number
       /** Measured local steps per second of the worker. */
       readonly speed: number
-      /** How many of the steps the worker took by itself while it knew of no leader. */
+      /** Set for a merge: how many of the steps were taken without a leader. */
       readonly apart?: number
+      /** The held-out loss before a merge. `loss` is then the one after it. */
+      readonly lossBefore?: number
     }
-  /** A peer that knows of no leader trains by itself. Reported at the start and after each of its rounds. */
+  /** A peer that knows of no leader trains apart. Reported at the start and after each of its rounds. */
   | {
       readonly type: 'apart'
       /** The version it started from, and the steps of the whole run up to then. */
@@ -169,7 +172,11 @@ export type Report =
       readonly rounds: number
       /** Mean over the latest round, in nats per token or sample; null before the first. */
       readonly loss: number | null
+      /** The number of peers in its branch, and in the whole run if it knows that. */
+      readonly peers?: number
+      readonly of?: number
     }
+  | ({ readonly type: 'rejoined' } & Rejoined)
   /** A cluster reported its progress to the upper swarm. */
   | {
       readonly type: 'reported'

@@ -4,10 +4,12 @@ import type { CodecName } from '../base/codec-names.js'
 import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../base/ids.js'
 import type { Transfer } from '../outer/compression.js'
 import type { RunConfig, StopConfig } from '../swarmfile/run-schema.js'
-import type { HardState, Model, ParentOffer, TrainedApart } from './events.js'
+import type { WorkApart } from './apart/state.js'
+import type { HardState, Model, ParentOffer } from './events.js'
 import type { Assignment, Entry, OuterEntry, Role } from './ledger/entries.js'
 import type { Configuration, LedgerState } from './ledger/ledger.js'
 import type { Log } from './ledger/log.js'
+import type { Rejoined } from './ledger/manifest.js'
 import type { Address, Farewell, LogPoint, Manifest } from './messages.js'
 
 /** Fixed facts that a peer is given before its first event. */
@@ -126,13 +128,6 @@ export interface Pending {
   readonly publishedAt: number | null
 }
 
-/** Work trained without a leader. `over` means that no further rounds of this kind will start. */
-export interface WorkApart extends TrainedApart {
-  readonly phase: 'training' | 'standing' | 'over'
-  /** Rounds that were to contribute it and failed on this peer; absent if none. */
-  readonly failures?: number
-}
-
 export interface Worker {
   readonly now: WorkerPhase
   /** The version that the latest round started from; 0 before the first round. */
@@ -153,6 +148,7 @@ export interface Worker {
   readonly speed: number | null
   /** Work trained without a leader that the run does not have yet; null if there is none. */
   readonly apart: WorkApart | null
+  readonly rejoined: Rejoined | null
   /** The current codec and the latest transfer times, if the run lets workers choose their codec. */
   readonly codec: CodecName | null
   readonly transfers: readonly Transfer[]
@@ -233,6 +229,9 @@ export interface Lead {
   readonly reaches: Readonly<Record<PeerId, readonly PeerId[]>>
   /** Peers that joined after the run ended, to fetch the model. */
   readonly guests: readonly PeerId[]
+  /** Workers with a model to merge, in the order in which they asked, and when the latest did; null if none has. */
+  readonly returning: readonly PeerId[]
+  readonly returnedAt: number | null
   /** A round offered by the upper swarm, and the round whose report is being made. */
   readonly offer: ParentOffer | null
   readonly reporting: AssignmentId | null

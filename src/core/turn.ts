@@ -1,6 +1,7 @@
 // The context of one call of `step`: handlers replace its state and add effects.
 
 import type { PeerId } from '../base/ids.js'
+import type { WorkApart } from './apart/state.js'
 import { copyOfLead, copyOfReplica, copyOfState } from './copies.js'
 import type { Effect } from './events.js'
 import type { Message } from './messages.js'
@@ -27,6 +28,11 @@ export function changeReplica(turn: Turn, changes: Partial<Replica>): void {
 export function changeWorker(turn: Turn, changes: Partial<Worker>): void {
   change(turn, { worker: { ...turn.state.worker, ...changes } })
 }
+export function changeApart(turn: Turn, changes: Partial<WorkApart>): void {
+  const { apart } = turn.state.worker
+  if (apart !== null) changeWorker(turn, { apart: { ...apart, ...changes } })
+}
+
 export function emit(turn: Turn, ...effects: Effect[]): void {
   turn.effects.push(...effects)
 }

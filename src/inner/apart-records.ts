@@ -1,5 +1,5 @@
 // Storage for what a worker trains without a leader, so that it can continue after a restart.
-import type { TrainedApart } from '../core/events.js'
+import type { TrainedApart } from '../core/apart/state.js'
 
 export interface ApartRecords {
   /** Replaces the stored parameters with new ones. */

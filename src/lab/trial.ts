@@ -68,8 +68,8 @@ export interface TrialOptions {
 export async function runTrial(file: SwarmFile, options: TrialOptions): Promise<Hash | null> {
   const { lend, record } = options
   const trial = await prepare(file, options)
-  // If a target loss ends the run, its course cannot be predicted without training.
-  if (lend === undefined || file.run.stop.loss !== undefined) {
+  // If losses end the run or decide its merges, its course cannot be predicted without training.
+  if (lend === undefined || file.run.stop.loss !== undefined || file.run.apart === 'train') {
     await compute(trial, record)
     return null
   }

@@ -72,7 +72,7 @@ export class Inbox implements MeshHandlers {
 
   /** Replaces what a peer claims about how it joined with what its certificates say. */
   #withPassage(from: PeerId, message: Message): Message {
-    return message.type === 'join' ? { ...message, through: this.passageOf(from) } : message
+    return 'through' in message ? { ...message, through: this.passageOf(from) } : message
   }
 
   #pass(tell: (stage: RunStage) => void): void {

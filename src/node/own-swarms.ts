@@ -9,6 +9,7 @@ import type { WorkerRecord } from '../inner/worker-record.js'
 import type { AboveStatus } from '../ports/status.js'
 import type { Trainer } from '../ports/trainer.js'
 import { Above, type AboveParts } from '../runtime/above.js'
+import { ApartWork } from '../runtime/apart/apart-work.js'
 import type { Dispatch, Driver, OutwardEffect } from '../runtime/driver.js'
 import type { ExecutorParts } from '../runtime/executor.js'
 import { vectorBytes } from '../runtime/payload-check.js'
@@ -183,28 +184,16 @@ export class OwnSwarms {
     }
   }
 
-  #takeRounds(dispatch: Dispatch): Rounds {
-    const { trainer, disk, setup, common, record, entered } = this.parts
+  #takeRounds(dispatch: Dispatch) {
+    const { trainer, disk, setup, common, record, entered, mesh } = this.parts
     const { account, fail } = common
     const need = async (shard: number) =>
       entered.dataset.need?.(shard, () => replicasKnownTo(this.driver.state))
-    const { workerRecords: records } = disk
-    const { apart } = common
-    const { run } = setup
-    const rounds = new Rounds({
-      trainer,
-      records,
-      apart,
-      run,
-      time: account,
-      world: realWorld,
-      dispatch,
-      fail,
-      need,
-    })
+    const shared = { trainer, time: account, world: realWorld, dispatch, fail, need }
+    const rounds = new Rounds({ ...shared, records: disk.workerRecords, run: setup.run })
     if (record !== null) rounds.restore(record)
     this.#rounds = rounds
-    return rounds
+    return { rounds, apart: new ApartWork({ ...shared, setup, rounds, mesh, records: common.apart }) }
   }
 
   #partAbove(hierarchy: HierarchyConfig, common: AlikeParts): Above<StorableSnapshot> {

@@ -29,6 +29,7 @@ export function frameLines(
     colors.bold(cut(title(state), columns)),
     cut(progressLine(state, columns), columns),
     ...(lead === null ? [] : [cut(lead, columns)]),
+    ...apartLines(state).map((line) => colors.yellow(cut(line, columns))),
   ]
   const table = peerTable(state, columns, colors)
   const losses = lossLine(state, columns, colors)
@@ -107,6 +108,11 @@ function leadLine({ peers, term, voters, nextVoters }: SwarmState): string | nul
   const next = nextVoters === null ? '' : ` (next: ${nextVoters.map(clean).join(', ')})`
   return `${leads}; voters ${voters.map(clean).join(', ')}${next}: ${toleranceOf(voters.length)}`
 }
+
+/** Peers in the same branch say the same. */
+const apartLines = ({ peers }: SwarmState): string[] => [
+  ...new Set(peers.values().flatMap(({ phase, apart }) => (phase === 'apart' ? (apart ?? []) : []))),
+]
 
 const peerColumns: readonly Column<PeerState>[] = [
   { title: 'peer', align: 'left', spare: 0, text: (peer) => cut(clean(peer.name), 14) },

@@ -1,9 +1,12 @@
 // The live view: redraws a frame in place on a terminal.
+
 import { createLogUpdate } from 'log-update'
 import { sum } from '../base/statistics.js'
 import type { RunRecord } from '../faults/records.js'
 import type { Look } from '../ports/look.js'
+import { rejoinedText } from './apart-words.js'
 import { faultLine } from './fault-line.js'
+import { clean } from './format.js'
 import { type FrameSize, frameLines } from './frame.js'
 import { JoinHints } from './join-hints.js'
 import { type SwarmState, unseenSwarm } from './swarm-state.js'
@@ -46,6 +49,7 @@ export class LiveView implements View {
     if (record.type === 'warning') this.#notes.push(`${record.peer}: ${record.message}`)
     if (record.type === 'refused') this.#notes.push(`${record.peer} refused ${record.what}: ${record.reason}`)
     if (record.type === 'deposed') this.#notes.push(`${record.peer} stepped down: ${record.reason}`)
+    if (record.type === 'rejoined') this.#above(`${clean(record.peer)}: ${rejoinedText(record)}`)
     if (record.type === 'fault') this.#notes.push(`${record.peer}: ${faultLine(record)}`)
     if (record.type === 'listening') this.#hint(record)
     if (record.type === 'text') this.#tell(record)

@@ -10,6 +10,8 @@ export interface PeerState {
   readonly phase: string
   /** Progress in preparing its text; null once it does something else. */
   readonly preparing: Extract<RunRecord, { type: 'preparing' }> | null
+  /** What it last said about training without a leader; null if it has rejoined, or never left. */
+  readonly apart: string | null
   readonly version: number | null
   readonly step: number
   /** Number of local steps in its latest assignment. */
@@ -40,6 +42,7 @@ export const unseenPeer = (name: string): PeerState => ({
   leader: false,
   phase: 'absent',
   preparing: null,
+  apart: null,
   version: null,
   step: 0,
   assigned: null,

@@ -1,7 +1,9 @@
 // The plain view: prints a readable line for each noteworthy record, for logs and pipes.
+
 import type { RunRecord } from '../faults/records.js'
 import type { MemoryReport } from '../ports/trainer.js'
 import type { StopConfig } from '../swarmfile/run-schema.js'
+import { apartText, lossChange, rejoinedText } from './apart-words.js'
 import { faultLine } from './fault-line.js'
 import {
   bytes,
@@ -126,6 +128,8 @@ export class PlainView implements View {
           : `merges version ${record.above} of the upper swarm, as version ${record.version}`
       case 'apart':
         return apartLine(record)
+      case 'rejoined':
+        return rejoinedText(record)
       case 'expired':
         return this.#once(
           `expired ${record.assignment}`,
@@ -238,6 +242,8 @@ function appliedLine(state: SwarmState, record: Extract<RunRecord, { type: 'appl
     progress?.unit === 'versions'
       ? progressText({ ...progress, done: record.version })
       : `version ${record.version}`
+  if (record.lossBefore !== undefined)
+    return `${place}: ${count(record.steps)} steps trained apart, from ${record.worker}, ${lossChange(record.lossBefore, record.loss)}`
   const part = record.fragment === undefined ? '' : `, fragment ${record.fragment}`
   const returned =
     record.apart === undefined ? '' : `; includes ${count(record.apart)} steps taken without a leader`
@@ -245,10 +251,10 @@ function appliedLine(state: SwarmState, record: Extract<RunRecord, { type: 'appl
 }
 
 /** The first line explains the situation; later ones show the progress. */
-function apartLine({ since, steps, loss: latest }: Extract<RunRecord, { type: 'apart' }>): string {
-  return latest === null
-    ? `cannot find a leader: trains by itself from version ${since} on, and contributes the result once there is one`
-    : `${count(steps)} steps by itself since version ${since}, loss ${loss(latest)}`
+function apartLine(record: Extract<RunRecord, { type: 'apart' }>): string {
+  return record.loss === null
+    ? `cannot find a leader: ${apartText(record)}`
+    : `${count(record.steps)} steps, loss ${loss(record.loss)}: ${apartText(record)}`
 }
 
 /** Names the cluster that a line is about, in a hierarchical run. */

@@ -1,6 +1,8 @@
 // Turns the records of a run into the state that every view shows, as a pure fold.
+
 import type { RunRecord } from '../faults/records.js'
 import { runSchema } from '../swarmfile/run-schema.js'
+import { apartText } from './apart-words.js'
 import { withPoint } from './loss-curve.js'
 import { type PeerState, unseenPeer } from './peer-states.js'
 import { shareDone } from './progress.js'
@@ -79,7 +81,13 @@ function afterRunRecord(before: SwarmState, record: RunRecord): SwarmState {
     case 'step-loss':
       return own({ phase: 'training', step: record.step, assigned: record.steps, loss: record.loss })
     case 'apart':
-      return own({ phase: 'alone', ...(record.loss === null ? {} : { loss: record.loss }) })
+      return own({
+        phase: 'apart',
+        apart: apartText(record),
+        ...(record.loss === null ? {} : { loss: record.loss }),
+      })
+    case 'rejoined':
+      return own({ apart: null })
     case 'contributed':
       return own({ phase: 'offering', sent: (state.peers.get(record.peer)?.sent ?? 0) + 1 })
     case 'applied':

@@ -7,6 +7,8 @@ export interface PeerLine {
   readonly name: string
   readonly cluster: string | null
   readonly phase: string
+  /** What it last said about training without a leader. */
+  readonly apart?: string
   readonly engine: string | null
   /** Local steps done in this round, out of `steps` assigned. */
   readonly step: number

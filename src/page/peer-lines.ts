@@ -1,5 +1,7 @@
 // Updates the live page's rows of peers.
+
 import type { RunRecord } from '../faults/records.js'
+import { apartText } from '../observe/apart-words.js'
 import { percent } from '../observe/numbers.js'
 import { isCluster, isOfClusters } from '../observe/tally.js'
 import type { History, PeerLine } from './history.js'
@@ -60,7 +62,11 @@ export function noteOfPeer(history: History, record: RunRecord, ms: number): voi
     case 'step-loss':
       return own({ phase: 'training', step: record.step, steps: record.steps, loss: record.loss })
     case 'apart':
-      return own({ phase: 'alone', ...(record.loss !== null && { loss: record.loss }) })
+      return own({
+        phase: 'apart',
+        apart: apartText(record),
+        ...(record.loss !== null && { loss: record.loss }),
+      })
     case 'contributed':
       return own({ phase: 'offering' })
     case 'applied': {

@@ -1,5 +1,7 @@
 // Turns records into the text lines of the live page: leaders, ledger and events.
+
 import type { FaultKind } from '../faults/records.js'
+import { lossChange, rejoinedText } from '../observe/apart-words.js'
 import { isCluster, isOfClusters } from '../observe/tally.js'
 import { type History, type Line, nameOf } from './history.js'
 import type { PageRecord } from './records.js'
@@ -33,7 +35,8 @@ export function addLines(history: History, record: PageRecord, ms: number): void
     }
     case 'applied': {
       const unit = isOfClusters(history.tally, record) ? 'contributions' : 'steps'
-      const returned = record.apart === undefined ? '' : ` (${record.apart} of them alone)`
+      const change = record.lossBefore === undefined ? '' : `; ${lossChange(record.lossBefore, record.loss)}`
+      const returned = record.apart === undefined ? '' : ` (${record.apart} trained apart${change})`
       return entry(
         `${record.index}: version ${record.version} by ${record.worker}, ${record.steps} ${unit}${returned}, staleness ${record.staleness}`,
       )
@@ -41,7 +44,9 @@ export function addLines(history: History, record: PageRecord, ms: number): void
     case 'apart':
       // Later records of this kind only update the peer's row.
       if (record.loss !== null) return
-      return event(`${record.peer} hears from no leader and trains alone from version ${record.since}`)
+      return event(`${record.peer} hears from no leader and trains apart from version ${record.since}`)
+    case 'rejoined':
+      return event(`${record.peer}: ${rejoinedText(record)}`)
     case 'expired':
       return entry(`round of ${record.worker} expired: ${record.reason}`)
     case 'reported':

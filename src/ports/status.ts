@@ -1,6 +1,8 @@
 // What a peer knows about itself and its run at one moment. It is written to the run folder once a second,
 // and sent to peers that ask.
+
 import type { AssignmentId, Epoch, Index, PeerId, RunId, Term, Version } from '../base/ids.js'
+import type { Rejoined } from '../core/ledger/manifest.js'
 import type { PathKind } from './paths.js'
 
 export interface NamedPeer {
@@ -131,5 +133,12 @@ export interface PeerStatus extends NamedPeer, SwarmStanding {
   readonly refusals: Readonly<Record<string, number>>
   readonly phase: string
   /** Steps trained alone since a version that the run does not include yet; absent if there are none. */
-  readonly apart?: { readonly since: Version; readonly steps: number }
+  readonly apart?: {
+    readonly since: Version
+    readonly steps: number
+    readonly peers?: number
+    readonly of?: number
+  }
+  /** How its latest time without a leader ended. */
+  readonly rejoined?: Rejoined
 }

@@ -10,7 +10,7 @@ import { representation } from '../core/representative.js'
 import type { HeldState, PeerSetup, PeerState } from '../core/state.js'
 import type { MeshHandlers } from '../ports/mesh.js'
 import { ClusterVoice, type ClusterVoiceParts } from './cluster-voice.js'
-import type { Work } from './executor.js'
+import type { Work } from './rounds.js'
 import { clusterOfPeer, clusterPeer, type Followed, Speakers } from './speakers.js'
 import { type SwarmMesh, upperMesh } from './swarm-mesh.js'
 import { type ReplicaStore, SwarmPeer, type SwarmPeerParts } from './swarm-peer.js'
@@ -223,7 +223,7 @@ export class Above<Whole extends { readonly ledger: LedgerState }>
       payloads: opened.payloads,
       snapshots: opened.snapshots,
       states: opened.states,
-      work: () => noWork,
+      work: () => ({ rounds: noWork }),
       modelAbove: null,
       // A leader does not receive what it publishes itself, so its own cluster's voice is told here.
       shutOut: (who) => {
@@ -311,9 +311,6 @@ const idsOfReplicas = (ledger: LedgerState): readonly PeerId[] => replicasOf(led
 const noWork: Work = {
   train: ({ id }) => {
     throw new Error(`A peer that only holds the outer state was assigned round ${id}.`)
-  },
-  trainApart: () => {
-    throw new Error('A peer that only holds the outer state was asked to train by itself.')
   },
   abort: () => {},
   payload: () => null,

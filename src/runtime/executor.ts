@@ -1,48 +1,20 @@
 // Carries out what the core decides, by passing each outward effect to the part responsible for it.
-import type { CodecName } from '../base/codec-names.js'
-import type { AssignmentId, Hash, PeerId, Version } from '../base/ids.js'
+
+import type { PeerId, Version } from '../base/ids.js'
 import type { EffectOf } from '../core/events.js'
-import type { Assignment, Verdict } from '../core/ledger/entries.js'
 import type { LedgerState } from '../core/ledger/ledger.js'
-import type { Apart } from '../core/ledger/manifest.js'
 import type { Farewell, Manifest, Message } from '../core/messages.js'
 import type { Report } from '../core/reports.js'
 import { type BulkContent, type BulkName, NobodyListens } from '../ports/mesh.js'
 import type { Evaluation } from '../ports/trainer.js'
+import type { ApartWork } from './apart/apart-work.js'
 import type { Contributions } from './contributions.js'
 import type { Dispatch, OutwardEffect } from './driver.js'
 import type { ModelFetches } from './model-fetches.js'
 import { reasonOf } from './reason.js'
 import type { ReplicaDuties } from './replica-duties.js'
+import type { Work } from './rounds.js'
 import type { SwarmMesh } from './swarm-mesh.js'
-
-/** Carries out a worker's rounds. */
-export interface Work {
-  /**
-   * Trains from a version.
-   *
-   * @param theta returns the parameters of the assignment's base version; undefined if it is no longer held
-   * @param without the worker's own contributions that the version lacks, and from which the round continues
-   * @param codec how the result is encoded for sending
-   * @param apart what the worker trained by itself, if the round starts from there
-   */
-  train(
-    assignment: Assignment,
-    theta: () => Promise<Float32Array | undefined>,
-    without: readonly AssignmentId[],
-    codec: CodecName,
-    apart?: Apart,
-  ): void
-  /** Trains without the run. @param theta as for `train`, for the version from which training continues */
-  trainApart(effect: EffectOf<'train-apart'>, theta: () => Promise<Float32Array | undefined>): void
-  abort(): void
-  /** The payload of a finished contribution that has no verdict yet. */
-  payload(manifest: Manifest): Uint8Array | null
-  /** The same payload by its hash, for peers that pull it. */
-  held(hash: Hash): Uint8Array | null
-  /** A contribution is no longer needed. @param outcome null if this peer never learned how it was settled */
-  forget(assignment: AssignmentId, outcome: Verdict['kind'] | null): void
-}
 
 /** The parameter vectors (theta) that a peer holds. */
 export interface GivenThetas {
@@ -59,6 +31,8 @@ export interface ExecutorParts {
   readonly states: GivenThetas
   readonly contributions: Contributions
   readonly rounds: Work
+  /** Absent if this peer always waits for a leader. */
+  readonly apart?: ApartWork
   readonly duties: Omit<ReplicaDuties<{ readonly ledger: LedgerState }>, never>
   readonly fetches: ModelFetches
   readonly checkpoint: (version: Version, theta: Float32Array, loss: number | null) => Promise<void>
@@ -119,7 +93,13 @@ export class Executor {
       case 'train':
         return this.#train(effect)
       case 'train-apart':
-        return rounds.trainApart(effect, () => this.parts.states.theta(effect.trained.since))
+        return this.#apart.train(effect, () => this.parts.states.theta(effect.trained.since))
+      case 'fetch-copy':
+        return this.#apart.fetchCopy(effect)
+      case 'merge-apart':
+        return this.#apart.merge(effect, () => this.parts.states.theta(effect.assignment.base))
+      case 'forget-apart':
+        return this.#apart.forget()
       case 'abort-training':
         return rounds.abort()
       case 'make-report':
@@ -127,6 +107,7 @@ export class Executor {
       case 'publish-contribution':
         return this.#publishContribution(effect)
       case 'forget-contribution':
+        this.parts.apart?.settle(effect.assignment)
         return rounds.forget(effect.assignment, effect.outcome)
       case 'validate':
         return this.#validate(effect)
@@ -150,34 +131,43 @@ export class Executor {
 
   /** Returns what another peer has asked for, or null if this peer does not have it. */
   readonly serve = async (name: BulkName): Promise<Uint8Array | BulkContent | null> => {
-    const { states, contributions, rounds, duties } = this.parts
+    const { states, contributions, rounds, apart, duties } = this.parts
     switch (name.kind) {
       case 'theta':
         return (await states.givenTheta(name.version)) ?? null
       case 'snapshot':
         return duties.encodedSnapshot(name.version)
       case 'payload':
-        return rounds.held(name.hash) ?? contributions.held(name.hash)
+        return rounds.held(name.hash) ?? apart?.held(name.hash) ?? contributions.held(name.hash)
       default:
         return this.parts.corpus.serve(name)
     }
   }
 
+  get #apart(): ApartWork {
+    if (this.parts.apart === undefined) throw new Error('This peer cannot train without a leader.')
+    return this.parts.apart
+  }
+
+  #ownPayload(manifest: Manifest): Uint8Array | null {
+    return this.parts.rounds.payload(manifest) ?? this.parts.apart?.held(manifest.payload) ?? null
+  }
+
   #pull({ from, manifest }: EffectOf<'pull-contribution'>): void {
-    const { contributions, rounds } = this.parts
-    const own = rounds.payload(manifest)
+    const { contributions } = this.parts
+    const own = this.#ownPayload(manifest)
     if (own !== null) void contributions.arrived(from, manifest, own)
     else contributions.pull(from, manifest)
   }
 
-  #train({ assignment, base, without, codec, apart }: EffectOf<'train'>): void {
+  #train({ assignment, base, without, codec }: EffectOf<'train'>): void {
     const { states, rounds } = this.parts
-    rounds.train({ ...assignment, base }, () => states.theta(base), without, codec, apart)
+    rounds.train({ ...assignment, base }, () => states.theta(base), without, codec)
   }
 
   #publishContribution({ topic, manifest }: EffectOf<'publish-contribution'>): void {
-    const { mesh, contributions, rounds, report, dispatch } = this.parts
-    const payload = rounds.payload(manifest)
+    const { mesh, contributions, report, dispatch } = this.parts
+    const payload = this.#ownPayload(manifest)
     if (payload === null) return
     contributions.offer(manifest, payload)
     // At once: a replica that sees the leader's entry before the bytes would pull them a second time.

@@ -1,9 +1,11 @@
 // Checks a payload against its manifest, in slices, so that the thread can do other work in between.
+
 import type { CodecName } from '../base/codec-names.js'
 import type { Manifest } from '../core/messages.js'
 import { ContentHasher } from '../platform/content-name.js'
 import type { Codec } from '../tensor/codec.js'
 import { ContributionCheck } from '../tensor/contribution.js'
+import { fp32 } from '../tensor/fp32.js'
 import { fragmentAt, lengthOf } from '../tensor/fragments.js'
 import { inSlices } from './slices.js'
 import type { World } from './world.js'
@@ -15,14 +17,21 @@ export interface PayloadFormat {
   readonly fragments: number
   /** The codecs that the run allows. */
   readonly codecs: ReadonlyMap<CodecName, Codec>
+  /** Whether the run merges models that were trained apart. Those are always exact. */
+  readonly merges?: boolean
 }
+
+const codecOf = ({ codec, apart }: Pick<Manifest, 'codec' | 'apart'>, { codecs, merges }: PayloadFormat) =>
+  merges && apart !== undefined && codec === fp32.name ? fp32 : codecs.get(codec)
 
 /** Why this codec, fragment or size is not valid in the run; null if it is. */
 export function formatProblem(
-  { codec: name, fragment, bytes }: Pick<Manifest, 'codec' | 'fragment' | 'bytes'>,
-  { parameters, fragments, codecs }: PayloadFormat,
+  manifest: Pick<Manifest, 'codec' | 'fragment' | 'bytes' | 'apart'>,
+  format: PayloadFormat,
 ): string | null {
-  const codec = codecs.get(name)
+  const { codec: name, fragment, bytes } = manifest
+  const { parameters, fragments, codecs } = format
+  const codec = codecOf(manifest, format)
   if ((fragment === undefined) !== (fragments === 1) || (fragment ?? 0) >= fragments)
     return `its fragment is ${fragment ?? 'missing'}, but this run ${fragments === 1 ? 'does not use fragments' : `has ${fragments}`}`
   if (codec === undefined) return `its codec is ${name}, but this run uses ${[...codecs.keys()].join(' or ')}`
@@ -51,10 +60,10 @@ export async function payloadProblem(
   format: PayloadFormat,
   world: Pick<World, 'breathe'>,
 ): Promise<string | null> {
-  const { parameters, fragments, codecs } = format
+  const { parameters, fragments } = format
   const { fragment } = manifest
-  const codec = codecs.get(manifest.codec)
-  const problem = formatProblem({ codec: manifest.codec, fragment, bytes: payload.length }, format)
+  const codec = codecOf(manifest, format)
+  const problem = formatProblem({ ...manifest, bytes: payload.length }, format)
   if (problem !== null || codec === undefined) return problem
   const values = valuesIn(fragment, parameters, fragments)
   const hasher = new ContentHasher(payload.length)

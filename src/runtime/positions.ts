@@ -38,11 +38,18 @@ export class Positions {
     )
   }
 
-  /** Adds in place. */
-  async addTo(values: Float32Array, more: Float32Array): Promise<void> {
-    await inSlices(this.world, values.length, (from, to) => {
-      for (let i = from; i < to; i++) values[i] += more[i]
+  /** start + share (to - from). */
+  async moved(
+    start: Float32Array,
+    share: number,
+    from: Float32Array,
+    to: Float32Array,
+  ): Promise<Float32Array> {
+    const moved = new Float32Array(start.length)
+    await inSlices(this.world, start.length, (first, end) => {
+      for (let i = first; i < end; i++) moved[i] = start[i] + share * (to[i] - from[i])
     })
+    return moved
   }
 
   /** The residual without the share of a round that was not applied. */

@@ -1,11 +1,8 @@
 // Carries out a worker's assignments: trains, stores the contribution durably, then reports it.
 import type { CodecName } from '../base/codec-names.js'
 import type { AssignmentId, Hash, Version } from '../base/ids.js'
-import type { EffectOf } from '../core/events.js'
 import type { Assignment, Verdict } from '../core/ledger/entries.js'
-import type { Apart } from '../core/ledger/manifest.js'
 import type { Manifest } from '../core/messages.js'
-import type { ApartRecords } from '../inner/apart-records.js'
 import type { WorkerRecord, WorkerRecords } from '../inner/worker-record.js'
 import { fragmentCount } from '../outer/fragments.js'
 import { RoundAborted, type RoundResult, type StepReport, type Trainer } from '../ports/trainer.js'
@@ -14,9 +11,7 @@ import { codecNamed, codecsOf } from '../tensor/codec.js'
 import type { Residual } from '../tensor/error-feedback.js'
 import { fragmentAt } from '../tensor/fragments.js'
 import type { Standing } from '../tensor/mixing.js'
-import { ApartRounds, type Attempt } from './apart-rounds.js'
 import type { Dispatch } from './driver.js'
-import type { Work } from './executor.js'
 import { InTurn } from './in-turn.js'
 import { Positions, type UnmergedContribution } from './positions.js'
 import { reasonOf } from './reason.js'
@@ -24,6 +19,30 @@ import type { World } from './world.js'
 
 type KeptRecord = Pick<WorkerRecord, 'contributions' | 'residual'> &
   Partial<Pick<WorkerRecord, 'thetaEnd' | 'drift' | 'takenIn'>>
+
+/** Carries out a worker's rounds. */
+export interface Work {
+  /**
+   * Trains from a version.
+   *
+   * @param theta returns the parameters of the assignment's base version; undefined if it is no longer held
+   * @param without the worker's own contributions that the version lacks, and from which the round continues
+   * @param codec how the result is encoded for sending
+   */
+  train(
+    assignment: Assignment,
+    theta: () => Promise<Float32Array | undefined>,
+    without: readonly AssignmentId[],
+    codec: CodecName,
+  ): void
+  abort(): void
+  /** The payload of a finished contribution that has no verdict yet. */
+  payload(manifest: Manifest): Uint8Array | null
+  /** The same payload by its hash, for peers that pull it. */
+  held(hash: Hash): Uint8Array | null
+  /** A contribution is no longer needed. @param outcome null if this peer never learned how it was settled */
+  forget(assignment: AssignmentId, outcome: Verdict['kind'] | null): void
+}
 
 /** Keeps track of how a worker spends its time. */
 export interface TimeSheet {
@@ -36,6 +55,11 @@ export interface TimeSheet {
 /** The part of a run's configuration that a worker's rounds depend on. */
 export type RoundRules = Pick<RunConfig, 'compression' | 'fragments'>
 
+/** A round, from its start until it has been reported. */
+export interface Attempt {
+  aborted: boolean
+}
+
 interface Kept {
   readonly manifest: Manifest
   readonly bytes: Uint8Array
@@ -46,11 +70,6 @@ interface Kept {
 /** Where a round starts; in a run with mixing, also the drift and the contributions that were applied. */
 interface Start {
   readonly position: Float32Array
-  /**
-   * The way from theta to the position, if the round contributes what the worker trained by itself: it is
-   * sent along with the round's own movement.
-   */
-  readonly way: Float32Array | null
   readonly drift: Float32Array | null
   readonly takenIn: readonly AssignmentId[]
 }
@@ -58,13 +77,12 @@ interface Start {
 /** A round in progress, with only the parts of its start that are still needed: the position is large. */
 interface Begun {
   readonly result: Promise<RoundResult>
-  readonly start: Start | { readonly drift: null; readonly way: Float32Array | null }
+  readonly start: Start | { readonly drift: null }
 }
 
 export interface RoundParts {
   readonly trainer: Pick<Trainer, 'train' | 'abort' | 'code'>
   readonly records: WorkerRecords
-  readonly apart: ApartRecords
   readonly run: RoundRules
   readonly time: TimeSheet
   readonly world: Pick<World, 'breathe'>
@@ -96,18 +114,15 @@ export class Rounds implements Work {
   #taken: Promise<unknown> = Promise.resolve()
 
   readonly #positions: Positions
-  readonly #apart: ApartRounds
 
   constructor(private readonly parts: RoundParts) {
     this.#positions = new Positions(parts.world)
-    this.#apart = new ApartRounds({ ...parts, records: parts.apart, positions: this.#positions })
   }
 
   /** Restores what survived a restart. */
   restore({ contributions, residual, thetaEnd, drift, takenIn }: KeptRecord): void {
     for (const { manifest, payload: bytes, residual: made } of contributions) {
       this.#kept.set(manifest.assignment, { manifest, bytes, residual: made })
-      if (manifest.apart !== undefined) this.#apart.contributeWith(manifest.assignment)
     }
     this.#residual = residual
     if (thetaEnd && drift) this.#standing = { end: thetaEnd.theta, drift }
@@ -119,29 +134,16 @@ export class Rounds implements Work {
     theta: () => Promise<Float32Array | undefined>,
     without: readonly AssignmentId[],
     codec: CodecName,
-    apart?: Apart,
   ): void {
-    this.#run(this.#newAttempt(), assignment, theta, without, codec, apart).catch((error: Error) => {
+    this.#run(this.newAttempt(), assignment, theta, without, codec).catch((error: Error) => {
       if (error instanceof RoundAborted) return
       this.#failure = error
       this.parts.dispatch({ type: 'training-failed', assignment: assignment.id, reason: reasonOf(error) })
     })
   }
 
-  trainApart(effect: EffectOf<'train-apart'>, theta: () => Promise<Float32Array | undefined>): void {
-    const attempt = this.#newAttempt()
-    const { from } = effect
-    const begin = async () => {
-      const start = from === null ? null : await this.#startFrom(heldAt(from.base, theta), from.without)
-      await this.#apart.train(attempt, effect, start?.position ?? null, () => this.#taken)
-    }
-    begin().catch((error: Error) => {
-      if (error instanceof RoundAborted || attempt.aborted) return
-      this.parts.dispatch({ type: 'apart-failed', reason: reasonOf(error) })
-    })
-  }
-
-  #newAttempt(): Attempt {
+  /** Begins work that `abort` ends. */
+  newAttempt(): Attempt {
     this.parts.time.begin()
     this.#attempt = { aborted: false }
     return this.#attempt
@@ -178,7 +180,6 @@ export class Rounds implements Work {
     if (undone !== null) this.#undone.add(undone)
     this.#turns
       .take(async () => {
-        await this.#apart.settle(assignment, outcome)
         await this.parts.records.settle(assignment, outcome ?? 'expire')
         if (undone === null) return
         this.#residual = await this.#residualWithout(undone)
@@ -193,18 +194,14 @@ export class Rounds implements Work {
     theta: () => Promise<Float32Array | undefined>,
     without: readonly AssignmentId[],
     codec: CodecName,
-    apart: Apart | undefined,
   ): Promise<void> {
     const held = heldAt(assignment.base, theta)
-    const from = await this.#startFrom(held, without)
-    const start = apart === undefined ? from : await this.#startApart(from)
+    const start = await this.startFrom(held, without)
     const begun = await this.#begin(attempt, assignment, start)
     if (begun === null) return
     const result = await begun.result
     this.parts.time.roundDone(result.emulatedMs)
-    const finished = this.#turns.take(() =>
-      this.#finish(attempt, assignment, begun.start, result, codec, apart),
-    )
+    const finished = this.#turns.take(() => this.#finish(attempt, assignment, begun.start, result, codec))
     this.#taken = finished.catch(() => {})
     await finished
   }
@@ -223,16 +220,15 @@ export class Rounds implements Work {
       const { step, loss, ms } = report
       this.parts.dispatch({ type: 'stepped', assignment: id, step, loss, ms })
     })
-    return { result, start: start.drift === null ? { drift: null, way: start.way } : start }
+    return { result, start: start.drift === null ? { drift: null } : start }
   }
 
-  /** Where a worker that trained by itself continues. @param from where it would start otherwise */
-  async #startApart(from: Start): Promise<Start> {
-    const position = await this.#apart.position()
-    return { ...from, position, way: await this.#positions.endOf(from.position, position) }
+  /** Resolves once the trainer's latest result has been read. */
+  trainerIsFree(): Promise<unknown> {
+    return this.#taken
   }
 
-  async #startFrom(held: Promise<Float32Array>, without: readonly AssignmentId[]): Promise<Start> {
+  async startFrom(held: Promise<Float32Array>, without: readonly AssignmentId[]): Promise<Start> {
     const { fragments } = this.parts.run
     // Chosen now: anything settled earlier changes the residual first, anything later does not count yet.
     const own = without.flatMap((id) => this.#kept.get(id) ?? [])
@@ -246,18 +242,18 @@ export class Rounds implements Work {
     if (fragmentCount(this.parts.run) === 1 || fragments === undefined) {
       let position = await held
       for (const one of lacking(position)) position = await this.#positions.after(position, one)
-      return { position, way: null, drift: null, takenIn: [] }
+      return { position, drift: null, takenIn: [] }
     }
     // Avoids an unhandled rejection meanwhile; a failure still fails this round.
     held.catch(() => {})
     return this.#turns.take(async () => {
       const theta = await held
       const position = await this.#positions.continuedFrom(theta, this.#residual, lacking(theta))
-      if (this.#mixing === 0) return { position, way: null, drift: null, takenIn: [] }
+      if (this.#mixing === 0) return { position, drift: null, takenIn: [] }
       const takenIn = [...this.#takenIn.keys()]
       const taken = new Set(this.#takenIn.values())
       const drift = await this.#positions.mixed(position, this.#standing, taken, fragments)
-      return { position, way: null, drift, takenIn }
+      return { position, drift, takenIn }
     })
   }
 
@@ -281,13 +277,11 @@ export class Rounds implements Work {
     start: Begun['start'],
     result: RoundResult,
     codec: CodecName,
-    apart: Apart | undefined,
   ) {
     // An earlier contribution for the same assignment was never reported; this one replaces it.
     const before = await this.#residualWithout(this.#kept.get(id)?.residual ?? null)
     if (attempt.aborted) return
     const { gradient, steps, meanLoss: loss, trainMs, inner } = result
-    if (start.way !== null) await this.#positions.addTo(gradient, start.way)
     const { density } = this.parts.run.compression
     const of = fragment === undefined ? {} : { fragment }
     const into = this.#memoryFor(gradient.length)
@@ -311,7 +305,6 @@ export class Rounds implements Work {
       speed: (steps * 1000) / trainMs,
       loss,
       ...cut,
-      ...(apart !== undefined && { apart }),
     }
     const made = after === null ? null : { before: before ?? new Float32Array(after.length), after }
     const standing =
@@ -331,7 +324,6 @@ export class Rounds implements Work {
     if (start.drift !== null) for (const taken of start.takenIn) this.#takenIn.delete(taken)
     this.#kept.set(id, { manifest, bytes: payload, residual: made })
     this.#failure = null
-    if (apart !== undefined) this.#apart.contributeWith(id)
     this.parts.dispatch({ type: 'trained', manifest })
   }
 
@@ -348,7 +340,7 @@ export class Rounds implements Work {
 }
 
 /** @throws Error if the version is no longer held here */
-async function heldAt(
+export async function heldAt(
   version: Version,
   theta: () => Promise<Float32Array | undefined>,
 ): Promise<Float32Array> {

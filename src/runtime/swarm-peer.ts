@@ -6,7 +6,7 @@ import { fragmentCount } from '../outer/fragments.js'
 import { codecsOf } from '../tensor/codec.js'
 import { Contributions, type DurablePayloads } from './contributions.js'
 import { type Dispatch, Driver, type OutwardEffect, type Witness } from './driver.js'
-import { Executor, type ExecutorParts, type GivenThetas, type Work } from './executor.js'
+import { Executor, type ExecutorParts, type GivenThetas } from './executor.js'
 import { type FetchedThetas, type FetchParts, ModelFetches } from './model-fetches.js'
 import {
   type DurableEntries,
@@ -34,7 +34,7 @@ export interface SwarmPeerParts<Whole>
   readonly mesh: Omit<SwarmMesh, 'traffic'>
   readonly like: Likeness
   /** Carries out the rounds that the peer is assigned. */
-  readonly work: (dispatch: Dispatch) => Work
+  readonly work: (dispatch: Dispatch) => Pick<ExecutorParts, 'rounds' | 'apart'>
   readonly modelAbove: FetchParts['modelAbove']
   readonly report: (report: Report) => void
   /** Called before each effect is carried out. */
@@ -57,7 +57,12 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
     const { setup, world, mesh, log, payloads, snapshots, states, like, report, isFatal, fail } = parts
     const { parameters, run } = setup
     const dispatch: Dispatch = parts.dispatch ?? ((event) => this.driver.dispatch(event))
-    const format = { parameters, fragments: fragmentCount(run), codecs: codecsOf(run.compression) }
+    const format = {
+      parameters,
+      fragments: fragmentCount(run),
+      codecs: codecsOf(run.compression),
+      merges: run.apart === 'train',
+    }
     const contributions = new Contributions(mesh, format, payloads, dispatch, fail, world)
     const duties = new ReplicaDuties({
       ...{ mesh, log, snapshots, states, like, contributions, parameters, report, dispatch, isFatal, fail },
@@ -70,7 +75,7 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
     this.#executor = new Executor({
       ...{ mesh, states, contributions, duties, fetches, report, dispatch },
       ...{ evaluate, checkpoint, conclude, corpus, shutOut },
-      rounds: parts.work(dispatch),
+      ...parts.work(dispatch),
     })
     const carryOut = (effect: OutwardEffect): void => {
       parts.before(effect, this.driver.state)

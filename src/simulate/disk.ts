@@ -3,7 +3,8 @@
 // Records are written completely or not at all.
 
 import type { AssignmentId, Hash } from '../base/ids.js'
-import type { HardState, TrainedApart } from '../core/events.js'
+import type { TrainedApart } from '../core/apart/state.js'
+import type { HardState } from '../core/events.js'
 import type { Entry } from '../core/ledger/entries.js'
 import { compacted, type Log, termAt, withEntries } from '../core/ledger/log.js'
 import type { LogPoint } from '../core/messages.js'

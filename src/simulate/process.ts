@@ -1,10 +1,12 @@
 // Runs the production runtime in a simulated process, with a virtual clock, network and disk.
+
 import type { CodecName } from '../base/codec-names.js'
 import type { Effect, EffectOf, NewEvent, PeerEvent } from '../core/events.js'
 import type { Report } from '../core/reports.js'
 import type { PeerState } from '../core/state.js'
 import type { Snapshot } from '../outer/snapshot.js'
 import type { AboveParts } from '../runtime/above.js'
+import { ApartWork } from '../runtime/apart/apart-work.js'
 import type { Dispatch, Driver } from '../runtime/driver.js'
 import { Rounds } from '../runtime/rounds.js'
 import { type ReplicaStore, SwarmPeer } from '../runtime/swarm-peer.js'
@@ -80,18 +82,19 @@ export const openProcess: OpenPeer = (parts, peer, setup, snapshots) => {
     },
   }
 
-  function takeRounds(dispatch: Dispatch): Rounds {
+  function takeRounds(dispatch: Dispatch) {
     const { account } = peer
     const { world, fail } = common
     const time = { begin: () => account.begin(clock.now), stepped: () => {}, roundDone: () => {} }
-    const { workerRecords: records, apartRecords: apart, workerRecord: kept } = disk
+    const { workerRecords: records, apartRecords, workerRecord: kept } = disk
     const need = async () => {}
-    const rounds = new Rounds({ trainer, records, apart, run: setup.run, time, world, dispatch, fail, need })
+    const shared = { trainer, time, world, dispatch, fail, need }
+    const rounds = new Rounds({ ...shared, records, run: setup.run })
     if (kept !== null) {
       trainer.restore(kept.inner)
       rounds.restore(kept)
     }
-    return rounds
+    return { rounds, apart: new ApartWork({ ...shared, setup, rounds, mesh, records: apartRecords }) }
   }
 }
 

@@ -36,8 +36,8 @@ export class RealTask implements SimulatedTask {
     })
   }
 
-  evaluate(theta: Float32Array): Promise<Validation> {
-    return this.#inTurn(() => this.trainer.evaluate(theta, this.batches))
+  evaluate(theta: Float32Array, batches = this.batches): Promise<Validation> {
+    return this.#inTurn(() => this.trainer.evaluate(theta, batches))
   }
 
   #fresh(): InnerState {

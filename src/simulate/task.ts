@@ -37,6 +37,6 @@ export interface SimulatedTask {
     inner: InnerState | null,
     worker: PeerId,
   ): TrainedRound | Promise<TrainedRound>
-  /** Evaluates on held-out data. */
-  evaluate(theta: Float32Array): Validation | Promise<Validation>
+  /** Evaluates on held-out data. @param batches those of a validation by default */
+  evaluate(theta: Float32Array, batches?: number): Validation | Promise<Validation>
 }

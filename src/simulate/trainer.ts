@@ -20,7 +20,7 @@ import { cutOf } from '../wire/chunks.js'
 import type { Account } from './account.js'
 import type { VirtualClock } from './clock.js'
 import { type Pace, stepsMs } from './pace.js'
-import type { SimulatedTask } from './task.js'
+import type { SimulatedTask, Validation } from './task.js'
 
 /**
  * Failures of a round: the engine fails; the pseudo-gradient is not finite or far too large; its norm differs
@@ -87,6 +87,14 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'code'>
     else for (const [at, stepLoss] of losses.entries()) onStep({ step: at + 1, loss: stepLoss, ...common })
     if (this.#sabotage === 'too-large') for (const i of gradient.keys()) gradient[i] *= 1_000
     return { gradient, inner: this.#inner, meanLoss: loss, steps, trainMs, emulatedMs: 0 }
+  }
+
+  /** A forward pass takes a third of a step. */
+  async evaluate(theta: Float32Array, batches: number): Promise<Validation> {
+    const { clock, task } = this.parts
+    const ms = stepsMs(this.peer.device, clock.now, batches) / 3
+    await new Promise<void>((resolve) => clock.after(ms, () => this.peer.whenAwake(resolve)))
+    return this.#closed ? never : clock.result(task.evaluate(theta, batches))
   }
 
   abort(): void {

@@ -255,7 +255,13 @@ export const runSchema = z.strictObject({
     .enum(['wait', 'train'])
     .optional()
     .describe(
-      'What a worker does after 20 seconds without a leader: `wait`, the default, or `train` on its own, in which case its progress is merged once there is a leader again.',
+      'What a worker does after 20 seconds without a leader: `wait`, the default, or `train` on with the peers that it can reach. Their progress is merged once there is a leader again.',
+    ),
+  merge: z
+    .enum(['auto', 'better', 'average', 'sum'])
+    .optional()
+    .describe(
+      'How the run takes in a model that was trained apart: the `better` of the two, their `average` by steps, or the `sum` of their movements. `auto`, the default, chooses by their losses on held-out data.',
     ),
   membership: z
     .enum(['ticket', 'open'])

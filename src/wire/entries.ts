@@ -1,4 +1,5 @@
 // Schemas of all ledger entries, validated on receipt and when a log is read from disk.
+
 import * as z from 'zod'
 import { codecNames } from '../base/codec-names.js'
 import type {
@@ -20,6 +21,7 @@ import type {
   ValidateEntry,
 } from '../core/ledger/entries.js'
 import { stopSchema } from '../swarmfile/run-schema.js'
+import { stintsSchema } from './apart.js'
 import {
   addressesSchema,
   assignmentIdSchema,
@@ -38,18 +40,24 @@ import {
 import { manifestSchema } from './manifest.js'
 
 const assignmentSchema = exactly<Assignment>()(
-  z.strictObject({
-    id: assignmentIdSchema,
-    worker: peerIdSchema,
-    after: assignmentIdSchema.nullable(),
-    base: whole,
-    baseDigest: hashSchema,
-    shard: whole,
-    position: whole,
-    steps: z.int().positive(),
-    fragment: whole.optional(),
-    deadlineMs: z.number().nonnegative(),
-  }),
+  z
+    .strictObject({
+      id: assignmentIdSchema,
+      worker: peerIdSchema,
+      after: assignmentIdSchema.nullable(),
+      base: whole,
+      baseDigest: hashSchema,
+      shard: whole,
+      position: whole,
+      steps: whole,
+      fragment: whole.optional(),
+      deadlineMs: z.number().nonnegative(),
+      merge: z.strictObject({ ran: whole, merged: stintsSchema }).optional(),
+    })
+    .refine(({ steps, merge }) => (steps === 0) === (merge !== undefined), {
+      path: ['steps'],
+      error: 'a round has steps, and a merge has none',
+    }),
 )
 
 type Place = Pick<Entry, 'index' | 'term'>
@@ -131,7 +139,14 @@ const entrySchemas = [
       speed,
       loss: z.number(),
       moved: movedSchema.optional(),
-      apart: z.strictObject({ since: whole, steps: z.int().positive() }).optional(),
+      apart: z
+        .strictObject({
+          since: whole,
+          steps: whole,
+          stints: stintsSchema.optional(),
+          lossBefore: z.number().optional(),
+        })
+        .optional(),
     }),
   ),
   exactly<RefuseEntry & Place>()(

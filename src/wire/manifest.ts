@@ -1,8 +1,10 @@
 // The schema of a contribution's manifest, used in messages and entries.
+
 import * as z from 'zod'
 import { codecNames } from '../base/codec-names.js'
 import { MAX_CHUNK_BYTES, MAX_CHUNKS } from '../base/content.js'
 import type { Manifest } from '../core/ledger/manifest.js'
+import { apartFields, measuredSchema } from './apart.js'
 import { assignmentIdSchema, exactly, hashSchema, speed, whole } from './fields.js'
 
 export const manifestSchema = exactly<Manifest>()(
@@ -19,6 +21,6 @@ export const manifestSchema = exactly<Manifest>()(
     norm: z.number().nonnegative(),
     speed,
     loss: z.number(),
-    apart: z.strictObject({ since: whole, ran: whole, steps: z.int().positive() }).optional(),
+    apart: z.strictObject({ ...apartFields, measured: measuredSchema.optional() }).optional(),
   }),
 )

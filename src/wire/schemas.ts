@@ -1,5 +1,6 @@
 // Schemas of all messages, validated on receipt. `exactly` ties each schema to its TypeScript type in both
 // directions, so that neither can change alone.
+
 import * as z from 'zod'
 import type {
   Address,
@@ -35,6 +36,7 @@ import type {
 } from '../core/messages.js'
 import type { BulkName, Hello, HelloAnswer } from '../ports/mesh.js'
 import { stopSchema } from '../swarmfile/run-schema.js'
+import { branchingSchema } from './apart.js'
 import { CONTROL_CAP_BYTES } from './codec.js'
 import { entrySchema } from './entries.js'
 import {
@@ -66,6 +68,7 @@ const longText = z.string().max(CONTROL_CAP_BYTES)
 const share = z.number().nonnegative()
 
 const fence = { epoch: whole, term: whole }
+const turnRequest = { apart: z.literal(true).optional() }
 const logPointSchema = exactly<LogPoint>()(z.strictObject({ index: whole, term: whole }))
 const entriesSchema = z.array(entrySchema).max(MAX_ENTRIES).readonly()
 const heldSchema = z.strictObject({ version: whole, stateDigest: hashSchema })
@@ -150,6 +153,7 @@ const memberMessageSchemas = [
       phase: z.enum(['idle', 'fetching', 'training', 'offering']),
       assignments: assignmentsSchema,
       step: whole,
+      ...turnRequest,
     }),
   ),
   exactly<Join>()(
@@ -163,6 +167,7 @@ const memberMessageSchemas = [
       log: logPointSchema.nullable(),
       addresses: addressesSchema,
       through: passageSchema,
+      ...turnRequest,
     }),
   ),
   exactly<Appended>()(
@@ -178,7 +183,12 @@ const memberMessageSchemas = [
   ),
   exactly<Offer>()(z.strictObject({ type: z.literal('offer'), manifest: manifestSchema })),
   exactly<GiveUp>()(
-    z.strictObject({ type: z.literal('give-up'), assignment: assignmentIdSchema, reason: text }),
+    z.strictObject({
+      type: z.literal('give-up'),
+      assignment: assignmentIdSchema,
+      reason: text,
+      ...turnRequest,
+    }),
   ),
   exactly<Validated>()(z.strictObject({ type: z.literal('validated'), version: whole, loss: z.number() })),
   exactly<Leave>()(z.strictObject({ type: z.literal('leave'), reason: text })),
@@ -235,6 +245,7 @@ export const messageSchema = exactly<Message>()(
     ...memberMessageSchemas,
     ...electionMessageSchemas,
     redirectSchema,
+    branchingSchema,
   ]),
 )
 

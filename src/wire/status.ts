@@ -1,4 +1,5 @@
 // The schema of a peer's status, which is read from its folder or over the network.
+
 import * as z from 'zod'
 import {
   type AboveStatus,
@@ -7,6 +8,7 @@ import {
   type ParentStanding,
   type PeerStatus,
 } from '../ports/status.js'
+import { measuredSchema } from './apart.js'
 import {
   addressesSchema,
   assignmentIdSchema,
@@ -117,6 +119,9 @@ export const peerStatusSchema = exactly<PeerStatus>()(
       .readonly(),
     refusals: z.record(z.string().max(256), whole).readonly(),
     phase: z.string().max(64),
-    apart: z.strictObject({ since: whole, steps: whole }).optional(),
+    apart: z
+      .strictObject({ since: whole, steps: whole, peers: whole.optional(), of: whole.optional() })
+      .optional(),
+    rejoined: z.strictObject({ since: whole, steps: whole, measured: measuredSchema.nullable() }).optional(),
   }),
 )

@@ -13,7 +13,7 @@ describe('A peer whose friend, the only voter, is away', () => {
   after(() => nest.close())
 
   it('trains by itself, saves the result as a model, and contributes it when the friend returns', async () => {
-    const swarm = tinySwarm({ ...endless, apart: 'train' }, ['anser', 'branta'])
+    const swarm = tinySwarm({ ...endless, apart: 'train', merge: 'average' }, ['anser', 'branta'])
     const anser = nest.start({ name: 'anser', founder: true, swarm })
     const branta = nest.start({ name: 'branta', ...(await ticketOf(anser)) })
     await branta.next('digest', ({ version }) => version >= 4)
@@ -36,7 +36,7 @@ describe('A peer whose friend, the only voter, is away', () => {
     const { worker, apart, steps } = await back.next('applied', (record) => record.apart !== undefined)
     assert.equal(worker, 'branta')
     assert.equal(apart, alone?.steps)
-    assert.ok(steps > (apart ?? 0))
+    assert.equal(steps, apart)
     await again.next('digest', ({ version }) => version >= back.of('applied').at(-1)!.version)
     await again.stop()
     assert.ok(!existsSync(path), 'the run includes it now')

@@ -24,7 +24,6 @@ import {
   unexpected,
 } from '../node/fakes.js'
 import { outerOptions } from '../paper/made.js'
-import { noApart } from './worker-rounds.js'
 
 const topic = { kind: 'gradients', cluster: 'lake' } as const
 const made = contributionOf([3, 4])
@@ -39,7 +38,6 @@ function executorOver(methods: Partial<Mesh>, fragments = 1) {
   const rounds = new Rounds({
     trainer: noTrainer,
     records: { save: () => Promise.resolve(), settle: () => Promise.resolve() },
-    apart: noApart,
     run: { compression: exact },
     time: account,
     world: realWorld,

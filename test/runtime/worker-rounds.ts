@@ -3,7 +3,6 @@
 import { assignmentId, hash } from '../../src/base/ids.js'
 import type { Assignment } from '../../src/core/ledger/entries.js'
 import { code } from '../../src/engine/threads/coding.js'
-import type { ApartRecords } from '../../src/inner/apart-records.js'
 import type { WorkerRecords } from '../../src/inner/worker-record.js'
 import { Account } from '../../src/node/account.js'
 import { realWorld } from '../../src/node/real-world.js'
@@ -39,15 +38,8 @@ export const resultOf = (gradient: number[]): RoundResult => ({
 
 export const noRecords: WorkerRecords = { save: () => Promise.resolve(), settle: () => Promise.resolve() }
 
-export const noApart: ApartRecords = {
-  keep: () => Promise.resolve(),
-  position: () => Promise.reject(new Error('the peer has not trained by itself')),
-  forget: () => Promise.resolve(),
-}
-
 /** What rounds need besides a trainer. */
 export interface Surroundings {
-  readonly apart?: ApartRecords
   readonly records?: WorkerRecords
   readonly run?: RoundRules
   readonly fail?: (error: unknown) => void
@@ -55,12 +47,7 @@ export interface Surroundings {
 
 export function roundsOf(
   trainer: Trainer,
-  {
-    records = noRecords,
-    apart = noApart,
-    run = { compression: exact },
-    fail = unexpected,
-  }: Surroundings = {},
+  { records = noRecords, run = { compression: exact }, fail = unexpected }: Surroundings = {},
 ) {
   const events = new Events()
   const account = new Account(() => 0)
@@ -71,7 +58,6 @@ export function roundsOf(
     rounds: new Rounds({
       trainer,
       records,
-      apart,
       run,
       time: account,
       world: realWorld,

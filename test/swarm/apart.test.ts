@@ -12,7 +12,13 @@ const night = 2 * 3_600_000
 const begin = (changes: Record<string, unknown> = {}, devices = friends): SimulatedSwarm =>
   simulate({
     devices,
-    changes: { apart: 'train', startPeers: devices.length, stop: { versions: 100_000 }, ...changes },
+    changes: {
+      apart: 'train',
+      merge: 'average',
+      startPeers: devices.length,
+      stop: { versions: 100_000 },
+      ...changes,
+    },
   }).startAll()
 
 const passed = (swarm: SimulatedSwarm, ms: number) => swarm.run(swarm.clock.now + ms)
@@ -52,29 +58,6 @@ describe('Two friends who lose the machine of the leader and only voter for hour
 })
 
 describe('What a peer trained without a leader', () => {
-  it('has a weight based on its share of all steps since it lost contact, in whatever order peers return', async () => {
-    const three = [...friends, { name: 'carol', cluster: 'lake', secondsPerStep: 0.2 }]
-    const swarm = begin({ replicas: 1 }, three)
-    await under(swarm, 200)
-    swarm.cut('bob')
-    swarm.cut('carol')
-    await passed(swarm, 600_000)
-    const ran = swarm.invariants.ledger.steps
-    const steps = { bob: alone(swarm, 'bob'), carol: alone(swarm, 'carol') }
-    swarm.mend('bob')
-    swarm.mend('carol')
-    await swarm.runUntil(() => returned(swarm).length === 2, swarm.clock.now + 60_000)
-    const weights = swarm.invariants.committed.flatMap((entry) =>
-      entry.kind === 'apply' && entry.apart !== undefined ? [entry.weight] : [],
-    )
-    const total = ran + steps.bob + steps.carol
-    const [first, second] = returned(swarm)
-    const [a, b] = [first, second].map(({ worker }) => steps[worker as 'bob' | 'carol'] / total)
-    // The second merge reduces the weight of the first.
-    assert.ok(Math.abs(weights[0] * (1 - weights[1]) - a) < 0.03, `${weights} for ${a} and ${b}`)
-    assert.ok(Math.abs(weights[1] - b) < 0.03)
-  })
-
   it('survives a restart of its machine', async () => {
     const swarm = begin()
     await under(swarm, 200)
@@ -98,7 +81,7 @@ describe('What a peer trained without a leader', () => {
     await passed(swarm, 1_000_000)
     const { apart } = swarm.state('bob').worker
     assert.equal(apart?.phase, 'over')
-    assert.ok((apart?.ran ?? 0) + (apart?.steps ?? 0) < 2_020)
+    assert.ok((apart?.trained.ran ?? 0) + (apart?.trained.steps ?? 0) < 2_020)
     const told = swarm.of('warning').filter(({ message }) => message.includes('stopped training on its own'))
     assert.equal(told.length, 1)
     swarm.start('alice')

@@ -9,7 +9,13 @@ describe('The transcript', () => {
       'Two friends, one of whom is the only voter: her machine dies and is back the next day.',
       {
         devices: trio.slice(0, 2),
-        changes: { apart: 'train', startPeers: 2, localSteps: 200, stop: { versions: 600 } },
+        changes: {
+          apart: 'train',
+          merge: 'average',
+          startPeers: 2,
+          localSteps: 200,
+          stop: { versions: 600 },
+        },
       },
     )
     await scene.before('alice and bob have trained for a while; she is the only voter', async (swarm) => {
@@ -21,14 +27,11 @@ describe('The transcript', () => {
       await swarm.runUntil(() => swarm.of('apart').length > 1)
     })
     await scene.before('the night passes', pass(8 * 3_600_000))
-    await scene.show(
-      "alice is back: bob's next round starts from his own position and contributes what he learned",
-      async (swarm) => {
-        swarm.start('alice')
-        const isBack = () => swarm.of('applied').some(({ apart }) => apart !== undefined)
-        await swarm.runUntil(isBack, swarm.clock.now + 600_000)
-      },
-    )
+    await scene.show('alice is back: bob gets a turn to merge what he learned', async (swarm) => {
+      swarm.start('alice')
+      const isBack = () => swarm.of('applied').some(({ apart }) => apart !== undefined)
+      await swarm.runUntil(isBack, swarm.clock.now + 600_000)
+    })
     assertGolden('two-friends', scene)
   })
 
@@ -36,7 +39,7 @@ describe('The transcript', () => {
     const scene = new Scene(
       'Three homes lose each other for a night. Each trains on, and the run merges all three.',
       {
-        changes: { apart: 'train', localSteps: 100, stop: { versions: 100_000 } },
+        changes: { apart: 'train', merge: 'average', localSteps: 100, stop: { versions: 100_000 } },
       },
     )
     const merged = () => scene.swarm.of('applied').filter(({ apart }) => apart !== undefined)
@@ -46,7 +49,7 @@ describe('The transcript', () => {
     })
     await scene.before('the night passes, shortened to half an hour', pass(1_800_000))
     await scene.show(
-      'the lines are back: they elect a leader, and the next round of each brings what it learned',
+      'the lines are back: they elect a leader, and take turns to merge what they learned',
       async (swarm) => {
         for (const { name } of trio) swarm.mend(name)
         await swarm.runUntil(() => merged().length === 3, swarm.clock.now + 600_000)

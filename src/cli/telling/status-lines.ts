@@ -1,4 +1,5 @@
 // Formats the status of a run as text.
+import { apartText, rejoinedText } from '../../observe/apart-words.js'
 import { bytes, clean, cut, duration } from '../../observe/format.js'
 import { type Column, tableLines } from '../../observe/table.js'
 import type { ClusterReport, KnownPeer, StatusReport, SwarmReport } from './status-report.js'
@@ -18,6 +19,7 @@ export function statusLines(report: StatusReport, width: number): string[] {
     ['version', `${version}; ${committed} ledger entries committed`],
     ...(epoch === 0 ? [] : [['recovered', `${epoch === 1 ? 'once' : `${epoch} times`} by force`]]),
     ...headFacts(report),
+    ...peers.flatMap(apartFacts),
     ...revoked.map(({ who, reason }) => ['shut out', `${clean(who)}: ${clean(reason)}`]),
     ...(refused.length === 0 ? [] : [['refused', refused.join(', ')]]),
   ]
@@ -30,6 +32,11 @@ export function statusLines(report: StatusReport, width: number): string[] {
     ...tableLines(peers, clusters.length === 0 ? columns : columnsWithAbove, width),
     ...remarks(peers),
   ]
+}
+
+function apartFacts({ name, up, own }: KnownPeer): string[][] {
+  if (up && own?.apart !== undefined) return [['apart', `${clean(name)}: ${apartText(own.apart)}`]]
+  return own?.rejoined === undefined ? [] : [['was apart', `${clean(name)}: ${rejoinedText(own.rejoined)}`]]
 }
 
 const factLine = ([label, value]: string[]): string => `  ${label.padEnd(12)}${value}`
@@ -128,9 +135,7 @@ const columnsWithAbove = columns.toSpliced(3, 0, {
 function activity({ up, own }: KnownPeer): string {
   if (!up) return own === null ? 'gone' : 'not running'
   if (own === null) return 'online'
-  // Steps that it trained by itself, which are merged once there is a leader.
-  const { apart } = own
-  return apart === undefined ? clean(own.phase) : `alone since version ${apart.since}: ${apart.steps} steps`
+  return own.apart === undefined ? clean(own.phase) : `${own.apart.steps} steps apart`
 }
 
 const milliseconds = (ms: number | null | undefined): string => (ms == null ? '' : `${ms} ms`)

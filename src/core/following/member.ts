@@ -2,6 +2,8 @@
 
 import type { Hash, PeerId, Version } from '../../base/ids.js'
 import { keysOf } from '../../base/records.js'
+import { turnRequest } from '../apart/returning.js'
+import { trainApartIfDue } from '../apart/training.js'
 import { heartbeatMs, silenceMs } from '../deadlines.js'
 import { beginFinish, concludeIfReady } from '../leading/conclusion.js'
 import { nameOf } from '../leading/proposals.js'
@@ -18,7 +20,6 @@ import type { Address, Append, Entries, Heartbeat, Join, Redirect, Topic, Welcom
 import type { PeerState } from '../state.js'
 import { forgetTerm, mayLead, persistTerm, restartElectionTimer } from '../terms.js'
 import { change, emit, refuse, report, send, type Turn, toLeader } from '../turn.js'
-import { trainApartIfDue } from './apart.js'
 import { dialReplicas } from './dialing.js'
 import { donorsOf } from './donors.js'
 import { commitUpTo, onAppend } from './following.js'
@@ -58,7 +59,18 @@ function joinOf(state: PeerState): Join {
   // Vectors that must not be used do not count, as a snapshot will replace them.
   const log = replica?.healing == null ? logEnd(state) : null
   const { speed } = worker
-  return { type: 'join', name, cluster, role, speed, holding, log, addresses, through: null }
+  return {
+    type: 'join',
+    name,
+    cluster,
+    role,
+    speed,
+    holding,
+    log,
+    addresses,
+    through: null,
+    ...turnRequest(state),
+  }
 }
 
 /** Runs with the rejoin timer. After twenty silent heartbeats, the leader has evicted this peer, or is gone. */

@@ -1,5 +1,7 @@
 // What a worker reports about itself: its assignments and what it is doing.
+
 import type { AssignmentId } from '../../base/ids.js'
+import { turnRequest } from '../apart/returning.js'
 import type { Pulse } from '../messages.js'
 import type { PeerState } from '../state.js'
 import { isFetchingModel } from './newest.js'
@@ -36,5 +38,6 @@ export function pulse(state: PeerState, beat: number): Pulse {
     phase: phaseOf(state),
     assignments: assignmentsOf(state),
     step: worker.now.phase === 'training' ? worker.now.step : 0,
+    ...turnRequest(state),
   }
 }

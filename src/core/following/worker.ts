@@ -2,12 +2,21 @@
 // waits for the verdict. If the run allows it, it meanwhile continues with rounds assigned in advance.
 
 import { type AssignmentId, indexOf, type Version } from '../../base/ids.js'
+import {
+  endApart,
+  isMerging,
+  onMergeFailed,
+  onMergeJudged,
+  startMerge,
+  turnRequest,
+} from '../apart/returning.js'
+import { pauseApart } from '../apart/training.js'
 import type { Assignment, Entry, Verdict } from '../ledger/entries.js'
 import type { LedgerState } from '../ledger/ledger.js'
+import type { Measured } from '../ledger/manifest.js'
 import type { Manifest, Settled } from '../messages.js'
 import type { PeerState } from '../state.js'
 import { change, changeWorker, emit, refuse, report, type Turn, toLeader } from '../turn.js'
-import { apartOf, keepIfNotApplied, onReturnFailed, pauseApart } from './apart.js'
 import { codecFor, measureTransfer } from './compressing.js'
 import { donorsOf } from './donors.js'
 import {
@@ -69,7 +78,7 @@ function acceptAssignment(turn: Turn, assignment: Assignment): void {
   if (finishing !== null || leaving) return
   // Only repeats the message, as another round may have started since.
   if (worker.gaveUp?.assignment === assignment.id)
-    return toLeader(turn, { type: 'give-up', ...worker.gaveUp })
+    return toLeader(turn, { type: 'give-up', ...worker.gaveUp, ...turnRequest(turn.state) })
   if (worker.over.includes(assignment.id) || assignmentsOf(turn.state).includes(assignment.id)) return
   if (assignment.after === null) {
     if (worker.now.phase === 'training') emit(turn, { type: 'abort-training' })
@@ -177,10 +186,17 @@ function startRound(turn: Turn, assignment: Assignment, base: Version): void {
   forgetApplied(turn, base)
   const without = turn.state.worker.pending.map(({ manifest }) => manifest.assignment)
   pauseApart(turn)
-  const { apart } = turn.state.worker
-  const brings = apart === null ? {} : { apart: apartOf(apart) }
   changeWorker(turn, { now: { phase: 'training', assignment, base, step: 0 }, base })
-  emit(turn, { type: 'train', assignment, base, without, codec: codecFor(turn, assignment), ...brings })
+  if (assignment.merge === undefined)
+    emit(turn, { type: 'train', assignment, base, without, codec: codecFor(turn, assignment) })
+  else if (!startMerge(turn, assignment, assignment.merge))
+    giveUp(turn, assignment.id, 'it has nothing to add')
+}
+
+export function onMergeDeclined(turn: Turn, id: AssignmentId, measured: Measured): void {
+  if (!isMerging(turn.state, id)) return
+  endApart(turn, measured)
+  giveUp(turn, id, "the run's model is better")
 }
 
 export function onStepped(turn: Turn, id: AssignmentId, step: number, loss: number, ms: number): void {
@@ -197,8 +213,9 @@ export function onTrained(turn: Turn, manifest: Manifest): void {
   if (now.phase !== 'training' || now.assignment.id !== manifest.assignment) return
   const { assignment, fragment, bytes, codec, norm, loss } = manifest
   const of = fragment === undefined ? {} : { fragment }
-  report(turn, { type: 'contributed', assignment, ...of, bytes, codec, norm, loss })
-  changeWorker(turn, { now: { phase: 'idle' }, ...(manifest.apart !== undefined && { apart: null }) })
+  if (manifest.apart === undefined)
+    report(turn, { type: 'contributed', assignment, ...of, bytes, codec, norm, loss })
+  changeWorker(turn, { now: { phase: 'idle' } })
   addPending(turn, [manifest], turn.at)
   publish(turn, manifest)
   startNextRound(turn)
@@ -209,14 +226,14 @@ export function onTrainingFailed(turn: Turn, id: AssignmentId, reason: string): 
   const { now } = turn.state.worker
   if (now.phase !== 'training' || now.assignment.id !== id) return
   refuse(turn, 'own round', turn.state.setup.self.name, reason)
-  onReturnFailed(turn)
+  if (isMerging(turn.state, id)) onMergeFailed(turn)
   giveUp(turn, id, reason)
 }
 
 function giveUp(turn: Turn, assignment: AssignmentId, reason: string): void {
   const over = completedWith(turn.state, assignment)
   changeWorker(turn, { now: { phase: 'idle' }, gaveUp: { assignment, reason }, over })
-  toLeader(turn, { type: 'give-up', assignment, reason })
+  toLeader(turn, { type: 'give-up', assignment, reason, ...turnRequest(turn.state) })
   startNextRound(turn)
 }
 
@@ -232,21 +249,21 @@ function onVerdict(
     changeWorker(turn, { ahead: ahead.filter((assignment) => assignment.id !== id) })
   changeWorker(turn, { over: over.includes(id) ? over : completedWith(turn.state, id) })
   if (now.phase !== 'idle' && now.assignment.id === id) {
+    if (isMerging(turn.state, id)) onMergeFailed(turn)
     if (now.phase === 'training') emit(turn, { type: 'abort-training' })
     changeWorker(turn, { now: { phase: 'idle' } })
     return startNextRound(turn)
   }
   const judged = pending.find(({ manifest }) => manifest.assignment === id)
   if (judged === undefined) return
-  if (judged.version === null && outcome === 'apply') measureTransfer(turn, judged)
+  if (judged.version === null && judged.manifest.apart !== undefined)
+    onMergeJudged(turn, judged.manifest.apart, outcome)
+  else if (judged.version === null && outcome === 'apply') measureTransfer(turn, judged)
   if (outcome === 'apply')
     changeWorker(turn, {
       pending: pending.map((one) => (one.manifest.assignment === id ? { ...one, version } : one)),
     })
-  else {
-    forget(turn, id, outcome)
-    keepIfNotApplied(turn, judged.manifest, outcome)
-  }
+  else forget(turn, id, outcome)
   forgetApplied(turn, turn.state.replica?.applied ?? null)
   if (unsettled(turn.state).length > 0) return
   emit(turn, { type: 'cancel-timer', name: 'reoffer' })

@@ -2,6 +2,7 @@
 
 import { indexOf, type PeerId } from '../../base/ids.js'
 import { keysOf } from '../../base/records.js'
+import { noteReturning, turnProblem } from '../apart/turns.js'
 import { type CatchingUp, chooseCatchUp } from '../following/catching-up.js'
 import { announceFinalModel } from '../following/newest.js'
 import { workerOnEntry } from '../following/worker.js'
@@ -46,12 +47,20 @@ export function onJoin(turn: Turn, from: PeerId, asked: Join): void {
   if (asBefore) welcome(turn, from, join.log)
   else admit(turn, from, join)
   noteHeardFrom(turn, from)
+  if (join.apart) onReturn(turn, from, join.name)
   const open = openAssignmentsOf(lead.head, from)
   if (open.length === 0) addIdleWorker(turn, from)
   for (const assignment of open)
     if (!join.holding.includes(assignment.id)) resendAssignment(turn, from, assignment)
   // Must come before any new round: what the worker keeps of the old round depends on its outcome.
   for (const id of join.holding) if (lead.head.open[id] === undefined) resendVerdict(turn, from, id)
+}
+
+function onReturn(turn: Turn, from: PeerId, name: string): void {
+  const { lead, setup } = turn.state
+  const problem = lead === null ? null : turnProblem(from, lead.head, setup)
+  if (problem === null) noteReturning(turn, from)
+  else refuse(turn, 'merge', name, problem)
 }
 
 function admissionProblem(

@@ -5,16 +5,16 @@ import { entriesOf, filterKeys } from '../../base/records.js'
 import { scheduledRate } from '../../inner/learning-rate.js'
 import { clampSpeed } from '../../outer/dylu.js'
 import { maxStaleness, stalenessWeight } from '../../outer/staleness.js'
+import { endTurn, mergedBy, mergeProblem } from '../apart/turns.js'
 import { onPayloadHeld } from '../following/following.js'
 import { dropPayloads, isSettled } from '../following/replica.js'
 import { type ApplyEntry, type Assignment, type Entry, isVerdict } from '../ledger/entries.js'
-import type { Manifest } from '../messages.js'
+import type { GiveUp, Manifest } from '../messages.js'
 import type { PeerSetup, Replica } from '../state.js'
 import { changeLead, changeReplica, emit, refuse, send, type Turn } from '../turn.js'
 import { fail, onRoundSettled } from './assigning.js'
 import { implausible, movedBy } from './plausible.js'
 import { holdsLease, nameOf, propose, sendEntries } from './proposals.js'
-import { type Returning, returnProblem, returnWeight } from './returning.js'
 import { stopIfDue } from './stop.js'
 
 /** Most contributions kept without a verdict. Usually there is one per worker. */
@@ -78,9 +78,9 @@ function order(turn: Turn, from: PeerId, manifest: Manifest, problem: string | n
   const assignment = lead?.head.open[manifest.assignment]
   if (lead === null || assignment === undefined || lead.head.finished !== null) return
   const mismatch = mismatchWith(manifest, assignment, lead.head.version) ?? problem
+  if (manifest.apart !== undefined || assignment.merge !== undefined)
+    return orderMerge(turn, from, manifest, mismatch ?? mergeProblem(manifest, assignment, lead.head, setup))
   if (mismatch !== null) return fail(turn, from, 'refuse', assignment.id, mismatch)
-  if (manifest.apart !== undefined)
-    return orderReturn(turn, from, { ...manifest, apart: manifest.apart }, assignment)
   // A cluster's report is the sum of many outer steps, whose contributions were already checked there.
   const moved = setup.isAbove ? null : movedBy(manifest.norm, assignment, setup)
   const excess = moved === null ? null : implausible(moved, assignment, lead.head, setup)
@@ -101,17 +101,13 @@ function order(turn: Turn, from: PeerId, manifest: Manifest, problem: string | n
   })
 }
 
-/** The worker had trained without a leader. Its weight is its share of all steps taken since it lost contact. */
-function orderReturn(turn: Turn, from: PeerId, manifest: Returning, assignment: Assignment): void {
-  const { lead, setup } = turn.state
-  if (lead === null) return
-  const problem = returnProblem(manifest, assignment, from, lead.head, setup)
-  if (problem !== null) {
-    propose(turn, { kind: 'refuse', assignment: assignment.id, worker: from, reason: problem, stale: true })
-    return onRoundSettled(turn, from)
-  }
-  const { since, steps } = manifest.apart
-  apply(turn, from, manifest, { weight: returnWeight(manifest, lead.head), apart: { since, steps } })
+/** After a refusal, the worker decides whether to use another turn. */
+function orderMerge(turn: Turn, from: PeerId, manifest: Manifest, problem: string | null): void {
+  const { lead } = turn.state
+  if (problem !== null) return fail(turn, from, 'refuse', manifest.assignment, problem)
+  if (lead === null || manifest.apart === undefined) return
+  endTurn(turn, from)
+  apply(turn, from, manifest, { weight: 1, apart: mergedBy(from, manifest.apart, lead.head) })
 }
 
 /** Fields of an apply entry that do not come from the manifest. */
@@ -152,7 +148,7 @@ function scheduled({ run: { inner }, scheduleSteps }: PeerSetup, place: Assignme
  */
 function measure(turn: Turn, { assignment, steps, speed: reported }: Manifest) {
   const givenAt = turn.state.lead?.assignedAt[assignment]
-  if (givenAt === undefined) return { speed: reported, overheadMs: null }
+  if (givenAt === undefined || steps === 0) return { speed: reported, overheadMs: null }
   const elapsedMs = turn.at - givenAt
   // A cluster's report includes contributions collected while the previous report was in transit, so it may
   // well arrive at once.
@@ -180,10 +176,11 @@ function pulled(turn: Turn, { assignment }: Manifest): void {
 }
 
 /** The worker's round failed. Its data interval is returned to the shard, and the worker gets another round. */
-export function onGiveUp(turn: Turn, from: PeerId, id: AssignmentId, reason: string): void {
+export function onGiveUp(turn: Turn, from: PeerId, { assignment: id, reason, apart }: GiveUp): void {
   const { lead } = turn.state
   if (lead === null || lead.head.finished !== null || !holdsLease(turn)) return
   if (lead.head.open[id]?.worker !== from) return
+  if (lead.head.open[id].merge !== undefined && apart === undefined) endTurn(turn, from)
   fail(turn, from, 'expire', id, `the worker gave up: ${reason}`)
 }
 

@@ -7,6 +7,7 @@ import { sum } from '../../base/statistics.js'
 import { fragmentCount } from '../../outer/fragments.js'
 import { draw, probabilities } from '../../outer/shard-sampling.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
+import { giveTurnIfDue } from '../apart/turns.js'
 import { deadlineMs, doubtMs, firstTransferMs, restMs } from '../deadlines.js'
 import type { Assignment } from '../ledger/entries.js'
 import {
@@ -31,7 +32,7 @@ import {
   speedsMeasured,
   stepsFor,
 } from './round-times.js'
-import { stopIfDue } from './stop.js'
+import { isWindingUp, stopIfDue } from './stop.js'
 
 /** A worker that failed this often in a row will keep failing. If all workers did, the run cannot go on. */
 const failuresInARow = 3
@@ -159,6 +160,7 @@ export function isGathered({ state: { lead, setup } }: Turn): boolean {
  * else can still arrive in it, and all outer steps so far are done.
  */
 export function assignIfDue(turn: Turn): void {
+  if (turn.state.lead?.returning.length !== 0 && mayAssign(turn)) giveTurnIfDue(turn)
   const { lead, replica, setup } = turn.state
   if (lead === null || replica === null || lead.idle.length === 0 || !mayAssign(turn)) return
   if (!isGathered(turn)) return
@@ -167,8 +169,8 @@ export function assignIfDue(turn: Turn): void {
   if (replica.applied < lead.head.version) return
   // A synchronous round may have ended the run without an arrival, because its last worker was lost.
   stopIfDue(turn)
-  if (!mayAssign(turn)) return
-  const workers = lead.idle
+  if (!mayAssign(turn) || isWindingUp(turn)) return
+  const workers = lead.idle.filter((worker) => !lead.returning.includes(worker))
   const conditions = { ...paceOf(lead, setup.run, workers, turn.at), window: lead.head.window + 1 }
   changeLead(turn, { idle: [] })
   closeWindow(turn)
@@ -190,12 +192,13 @@ function mayAssign(turn: Turn): boolean {
 export function assignAhead(turn: Turn): void {
   const { lead, replica, setup } = turn.state
   const { roundsAhead } = setup.run
-  if (lead === null || replica === null || roundsAhead === 0 || !mayAssign(turn)) return
+  if (lead === null || replica === null || roundsAhead === 0 || !mayAssign(turn) || isWindingUp(turn)) return
   if (replica.applied < lead.head.version) return
   const fastest = fastestOf(lead.head)
   for (const { id } of presentWorkers(lead.head)) {
     const open = openAssignmentsOf(lead.head, id)
     let last = open.at(-1)
+    if (lead.returning.includes(id) || last?.merge !== undefined) continue
     for (let count = open.length; last !== undefined && count < 1 + roundsAhead; count++)
       last = assign(turn, id, last, { fastest, window: lead.head.window, ends: null })
   }

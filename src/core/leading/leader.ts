@@ -2,6 +2,8 @@
 
 import type { AssignmentId, PeerId, Version } from '../../base/ids.js'
 import { filterKeys, mapValues } from '../../base/records.js'
+import { turnRequest } from '../apart/returning.js'
+import { awaitsMerges, noteReturning } from '../apart/turns.js'
 import { electionMs, gatherMs, heartbeatMs, lateBeatMs, silenceMs } from '../deadlines.js'
 import { compareWithMember, repeatInquiry } from '../following/agreement.js'
 import { announceCurrentModel, announceMergedModel } from '../following/newest.js'
@@ -76,6 +78,8 @@ export function lead(turn: Turn, { askedAt, granted }: Campaign, reason: string)
     farewells: {},
     reaches: {},
     guests: [],
+    returning: [],
+    returnedAt: null,
     offer: null,
     reporting: null,
     reported: [],
@@ -163,6 +167,7 @@ export function onPulse(turn: Turn, from: PeerId, pulse: Pulse): void {
     if (pulse.phase === 'fetching') extendFarewell(turn)
     return sendFinish(turn, from)
   }
+  if (pulse.apart) noteReturning(turn, from)
   const open = openAssignmentsOf(lead.head, from)
   // A leader that has just taken over, or was away, does not know which workers wait for work.
   if (open.length === 0) return pulse.phase === 'idle' ? addIdleWorker(turn, from) : undefined
@@ -195,6 +200,9 @@ export function onHeartbeatTimer(turn: Turn): void {
   evictSilent(turn)
   expireOverdue(turn)
   resumeRested(turn)
+  // The leader's own worker sends no pulses.
+  if (turnRequest(turn.state).apart) noteReturning(turn, turn.state.setup.self.id)
+  if (awaitsMerges(turn)) assignIfDue(turn)
   repeatInquiry(turn)
   forgetDeparted(turn)
   configureIfDue(turn)

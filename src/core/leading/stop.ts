@@ -4,6 +4,7 @@
 import type { PeerId } from '../../base/ids.js'
 import { canonicalJson } from '../../swarmfile/canonical-json.js'
 import type { StopConfig } from '../../swarmfile/run-schema.js'
+import { awaitsMerges } from '../apart/turns.js'
 import type { LedgerState } from '../ledger/ledger.js'
 import type { AskLimit } from '../messages.js'
 import { change, emit, refuse, report, type Turn, toLeader } from '../turn.js'
@@ -11,19 +12,28 @@ import { holdsLease, nameOf, propose } from './proposals.js'
 
 /** Ends the run if one of its limits is reached. */
 export function stopIfDue(turn: Turn): void {
-  const { lead, setup, beganAt } = turn.state
+  const { lead, setup } = turn.state
   if (lead === null || !lead.ready || lead.head.finished !== null || !holdsLease(turn)) return
   // An earlier leader had ended the run, but was lost before it had summed it up.
   const { finishing } = turn.state
   if (finishing !== null) return propose(turn, { kind: 'finish', reason: finishing.reason, ok: finishing.ok })
   if (setup.run.grace === 'all' && isHalfApplied(lead.head)) return
-  const reason = stopReason(ruleOf(turn), {
+  const reason = limitReached(turn)
+  if (reason !== null && !awaitsMerges(turn)) propose(turn, { kind: 'finish', reason, ok: true })
+}
+
+/** Whether the run only goes on to merge what peers have trained apart. */
+export const isWindingUp = (turn: Turn): boolean => limitReached(turn) !== null && awaitsMerges(turn)
+
+function limitReached(turn: Turn): string | null {
+  const { lead, setup, beganAt } = turn.state
+  if (lead === null) return null
+  return stopReason(ruleOf(turn), {
     ledger: lead.head,
     tokensPerStep: setup.tokensPerStep,
     loss: lead.head.validation.last?.loss ?? null,
     elapsedMs: turn.at - beganAt,
   })
-  if (reason !== null) propose(turn, { kind: 'finish', reason, ok: true })
 }
 
 /** The stop rule in the newest entry, committed or not. */

@@ -1,8 +1,10 @@
 // Applies ledger entries, one after the other, to the part of the outer state that is not a vector.
 
 import { without } from '../../base/records.js'
+import { sum } from '../../base/statistics.js'
 import { type Assignment, changesTheta, type Entry, type EntryOf } from './entries.js'
 import type { Interval, LedgerState, Member, ParentState, Settlement, Shard } from './ledger.js'
+import { united } from './stints.js'
 
 /** If rehearsals differ by more than this factor, the engine or device has changed. Load has less effect. */
 const maxSpeedRatio = 2
@@ -57,7 +59,7 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
         window: entry.window,
       }
     case 'apply':
-      return credit(withMoved(state, entry), entry)
+      return credit(withMerged(withMoved(state, entry), entry), entry)
     case 'refuse':
       return writeOff(withMoved(state, entry), entry)
     case 'expire':
@@ -117,6 +119,7 @@ function isOtherDevice({ rehearsed }: Member, speed: number | null): boolean {
 }
 
 function reserve(state: LedgerState, { shard: index, position, steps }: Assignment): LedgerState {
+  if (steps === 0) return state
   const shard = state.shards[index]
   const left = shard.returned.find((interval) => interval.position === position)
   if (left === undefined) return withShard(state, index, { ...shard, reserved: position + steps })
@@ -133,7 +136,7 @@ function credit(state: LedgerState, entry: EntryOf<'apply'>): LedgerState {
   checkVersion(state, entry)
   const credited = (member: Member): Member => ({
     ...member,
-    speeds: [...member.speeds, entry.speed].slice(-speedsKept),
+    speeds: entry.steps === 0 ? member.speeds : [...member.speeds, entry.speed].slice(-speedsKept),
     steps: member.steps + steps,
     contributions: member.contributions + 1,
     failures: 0,
@@ -158,17 +161,16 @@ const collected = (parent: ParentState, loss: number): ParentState => ({
 })
 
 function writeOff(state: LedgerState, entry: EntryOf<'refuse' | 'expire'>): LedgerState {
+  const settlement = { assignment: entry.assignment, outcome: entry.kind, version: null }
+  // A turn to merge has no data, and its end says nothing about the worker's rounds.
+  if (state.open[entry.assignment]?.merge !== undefined) return settle(state, settlement)
   const isRefused = entry.kind === 'refuse'
   const failed = (member: Member): Member => ({
     ...member,
     failures: member.failures + 1,
     refusals: isRefused ? member.refusals + 1 : member.refusals,
   })
-  const settled = settle(
-    state,
-    { assignment: entry.assignment, outcome: entry.kind, version: null },
-    isRefused && entry.stale ? undefined : failed,
-  )
+  const settled = settle(state, settlement, isRefused && entry.stale ? undefined : failed)
   return giveBack(settled, state.open[entry.assignment])
 }
 
@@ -177,6 +179,17 @@ function withMoved(state: LedgerState, { worker, moved }: EntryOf<'apply' | 'ref
   return moved === undefined
     ? state
     : { ...state, moved: [...(state.moved ?? []), { worker, ...moved }].slice(-movedKept) }
+}
+
+/** Steps taken apart move every shard along its schedule, or the learning rate would go back to where they began. */
+function withMerged(state: LedgerState, { apart }: EntryOf<'apply'>): LedgerState {
+  if (apart?.stints === undefined) return state
+  const size = sum(state.shards.map((shard) => shard.size))
+  const shards = state.shards.map((shard) => ({
+    ...shard,
+    reserved: shard.reserved + Math.floor((apart.steps * shard.size) / size),
+  }))
+  return { ...state, shards, merged: united(state.merged ?? [], apart.stints) }
 }
 
 function applyMerge(state: LedgerState, entry: EntryOf<'merge'>): LedgerState {

@@ -4,7 +4,8 @@
 import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
 import type { StopConfig } from '../../swarmfile/run-schema.js'
-import type { Apart, Manifest, Moved } from './manifest.js'
+import type { Manifest, Moved } from './manifest.js'
+import type { Apart, Stint } from './stints.js'
 
 /** A round of local training assigned to one worker. */
 export interface Assignment {
@@ -27,6 +28,14 @@ export interface Assignment {
   readonly fragment?: number
   /** Time allowed for the round in ms. As this is a duration, a new leader restarts the clock. */
   readonly deadlineMs: number
+  /** Set if the worker takes no steps, but merges what it trained without a leader. */
+  readonly merge?: MergeTurn
+}
+
+/** What the base version of a merge includes: all its local steps, and those that came from branches. */
+export interface MergeTurn {
+  readonly ran: number
+  readonly merged: readonly Stint[]
 }
 
 /** The first entry of every term. Committing it also commits everything before it. */
@@ -136,8 +145,11 @@ export interface ApplyEntry {
   readonly loss: number
   /** Absent in ledgers of version 0.1.0. */
   readonly moved?: Moved
-  /** Set if the worker had trained without a leader. Theta then moves towards its parameters by `weight`. */
-  readonly apart?: Pick<Apart, 'since' | 'steps'>
+  /** Set for a merge, which bypasses the outer optimizer. `steps` are those of its stints that the run lacked. */
+  readonly apart?: Pick<Apart, 'since' | 'steps'> & {
+    readonly stints?: readonly Stint[]
+    readonly lossBefore?: number
+  }
 }
 /** Settles an assignment without applying its contribution. */
 export interface RefuseEntry {

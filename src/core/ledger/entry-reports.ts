@@ -42,6 +42,7 @@ export function reportEntry(turn: Turn, entry: Entry, before: LedgerState): void
       break
     case 'assign': {
       const { assignment, speed, fastest: maxSpeed, window } = entry
+      if (assignment.merge !== undefined) break
       const { id, base: version, steps, shard, position } = assignment
       const worker = nameOf(turn, assignment.worker)
       const { run, scheduleSteps } = turn.state.setup
@@ -77,6 +78,7 @@ export function reportEntry(turn: Turn, entry: Entry, before: LedgerState): void
         loss,
         speed,
         ...(apart !== undefined && { apart: apart.steps }),
+        ...(apart?.lossBefore !== undefined && { lossBefore: apart.lossBefore }),
       })
       break
     }
@@ -84,6 +86,8 @@ export function reportEntry(turn: Turn, entry: Entry, before: LedgerState): void
       refuse(turn, 'contribution', nameOf(turn, entry.worker), `${entry.assignment}: ${entry.reason}`)
       break
     case 'expire':
+      // Its worker reports why a turn to merge went unused.
+      if (before.open[entry.assignment]?.merge !== undefined) break
       report(turn, {
         type: 'expired',
         assignment: entry.assignment,

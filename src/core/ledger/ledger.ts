@@ -5,6 +5,7 @@ import type { AssignmentId, Epoch, Index, PeerId, Term, Version } from '../../ba
 import type { StopConfig } from '../../swarmfile/run-schema.js'
 import type { Assignment, ParentRound, Passage, Role, Verdict } from './entries.js'
 import type { Manifest, Moved } from './manifest.js'
+import type { Stint } from './stints.js'
 
 export interface Member {
   readonly id: PeerId
@@ -115,6 +116,8 @@ export interface LedgerState {
    * before the first.
    */
   readonly moved?: readonly (Moved & { readonly worker: PeerId })[]
+  /** What the run includes of each peer's latest time without a leader; absent before the first merge. */
+  readonly merged?: readonly Stint[]
 }
 
 /** The state before the first entry, with the founder as the only voter. */

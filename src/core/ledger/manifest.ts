@@ -1,6 +1,9 @@
 // The manifest of a contribution: its description without the payload.
+
 import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Hash, Version } from '../../base/ids.js'
+import type { MergeChoice } from '../../outer/apart.js'
+import type { Apart } from './stints.js'
 
 /** Describes a contribution without its payload. */
 export interface Manifest {
@@ -21,18 +24,24 @@ export interface Manifest {
   readonly speed: number
   /** Mean training loss over the round, in nats per token. */
   readonly loss: number
-  /** What the worker had trained without a leader before this round, which continued from there. */
-  readonly apart?: Apart
+  /** Set if this merges a model that was trained without a leader. */
+  readonly apart?: Apart & { readonly measured?: Measured }
 }
 
-/** Describes what a worker trained while there was no leader. */
-export interface Apart {
-  /** The version that it started from. */
+/** What a merge chose, and the held-out loss of the run's model before and after it. */
+export interface Measured {
+  readonly choice: MergeChoice
+  readonly before: number
+  readonly after: number
+}
+
+/** How a worker's time without a leader ended. */
+export interface Rejoined {
   readonly since: Version
-  /** Local steps that the run had taken by then, as far as the worker knows. */
-  readonly ran: number
-  /** Number of local steps that it took without a leader. */
+  /** Local steps of its whole branch. */
   readonly steps: number
+  /** Null if another peer had brought the branch's model already. */
+  readonly measured: Measured | null
 }
 
 /** How far a round moved the parameters. */

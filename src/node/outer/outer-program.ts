@@ -9,8 +9,8 @@ import { OuterSteps } from './outer-steps.js'
 
 const { setup, file } = workerData as ThreadSetup
 const { compression, ...rules } = setup
-// Cluster reports choose their own codec.
-const codecs = codecsOf(rules.hierarchy === undefined ? compression : { ...compression, codec: 'auto' })
+// Merges and the reports of clusters have codecs of their own.
+const codecs = codecsOf({ ...compression, codec: 'auto' })
 const vectors = file && new VectorFile(file)
 const opening = openKernelCompiler().then(
   (compile) => new OuterSteps(rules, codecs, compile, undefined, vectors),

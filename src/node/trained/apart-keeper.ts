@@ -1,19 +1,20 @@
 // Saves what a peer trains by itself while there is no leader, as a checkpoint that can already be used.
+
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import * as z from 'zod'
-import type { TrainedApart } from '../../core/events.js'
+import type { TrainedApart } from '../../core/apart/state.js'
 import type { ApartRecords } from '../../inner/apart-records.js'
 import { InTurn } from '../../runtime/in-turn.js'
 import { reasonOf } from '../../runtime/reason.js'
 import { apartPath, loadCheckpoint } from '../../store/checkpoints.js'
+import { apartFields } from '../../wire/apart.js'
 import { type CheckpointedRun, writeApart } from './checkpoint.js'
 
 /** The share of time that writing may take. A crash loses only the rounds since the last write. */
 const writingShare = 0.04
 
-const count = z.int().nonnegative()
-const trainedSchema = z.object({ since: count, ran: count, steps: count.positive(), rounds: count })
+const trainedSchema = z.object({ ...apartFields, rounds: z.int().nonnegative() })
 
 interface Kept {
   readonly position: Float32Array

@@ -2,6 +2,7 @@
 
 import type { PeerId, Version } from '../../base/ids.js'
 import { entriesOf } from '../../base/records.js'
+import { branchSize } from '../../core/apart/branch.js'
 import { phaseOf } from '../../core/following/pulse.js'
 import { toleranceOf } from '../../core/ledger/configuration.js'
 import type { Report } from '../../core/reports.js'
@@ -38,7 +39,7 @@ export type Names = ReadonlyMap<PeerId, string>
 /** @param leads the reason it gave when it became the leader */
 export function statusOf(state: PeerState, { run, pid, time, leads, above, paths, names }: Told): PeerStatus {
   const { setup, refusals, worker } = state
-  const { apart } = worker
+  const { apart, rejoined } = worker
   const { id, name, cluster } = setup.self
   return {
     name,
@@ -61,7 +62,10 @@ export function statusOf(state: PeerState, { run, pid, time, leads, above, paths
     })),
     refusals: mostRefused(refusals),
     phase: activityOf(state),
-    ...(apart !== null && { apart: { since: apart.since, steps: apart.steps } }),
+    ...(apart !== null && {
+      apart: { since: apart.trained.since, steps: apart.trained.steps, ...branchSize(state) },
+    }),
+    ...(rejoined !== null && { rejoined }),
   }
 }
 
@@ -85,7 +89,7 @@ export function pulseReport(
 
 /** What a peer is currently doing, as shown to users. */
 export const activityOf = (state: PeerState): string =>
-  state.worker.apart?.phase === 'training' ? 'alone' : phaseOf(state)
+  state.worker.apart?.phase === 'training' ? 'apart' : phaseOf(state)
 
 /**
  * The status of the swarm above, according to this peer's part in it.

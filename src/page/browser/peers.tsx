@@ -138,6 +138,7 @@ function doing(peer: PeerLine, { nowMs }: History): string {
   const silent = silentMs(peer, nowMs)
   if (silent !== null) return `silent for ${duration(silent)}`
   if (peer.phase === 'training' && peer.steps > 0) return `training, step ${peer.step}`
+  if (peer.phase === 'apart' && peer.apart !== undefined) return peer.apart
   return phaseLabels[peer.phase] ?? peer.phase
 }
 

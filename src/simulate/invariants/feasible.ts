@@ -17,7 +17,12 @@ export function checkFeasible(peer: SimulatedPeer, { self, isAbove }: PeerSetup,
         violated(`${name} is asked to ${effect.type} version ${effect.version}, which it does not hold`)
       return
     case 'publish-contribution':
-      if (!disk.contributions.has(effect.manifest.assignment))
+      // A merge can be made again from the worker's own model.
+      if (
+        effect.manifest.steps === 0
+          ? disk.apart === null
+          : !disk.contributions.has(effect.manifest.assignment)
+      )
         violated(`${name} is asked to publish ${effect.manifest.assignment}, which is not on its disk`)
       return
     default:

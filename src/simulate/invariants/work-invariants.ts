@@ -4,14 +4,14 @@ import type { AssignmentId, PeerId } from '../../base/ids.js'
 import type { Assignment, Verdict } from '../../core/ledger/entries.js'
 import type { LedgerState } from '../../core/ledger/ledger.js'
 import { violated } from './invariant-violation.js'
+import { MergeInvariants } from './merge-invariants.js'
 
 /** Keeps track of every committed assignment and verdict. */
 export class WorkInvariants {
   readonly #given = new Map<AssignmentId, Assignment>()
   readonly #verdictOf = new Map<AssignmentId, Verdict>()
   readonly #openOf = new Map<PeerId, readonly AssignmentId[]>()
-  /** The round that merged what a worker trained apart, by worker, version and steps. */
-  readonly #returnedBy = new Map<string, AssignmentId>()
+  readonly #merges = new MergeInvariants()
   /** The round of each local step, per shard. Steps of failed rounds are removed. */
   readonly #stepsOf: readonly Map<number, AssignmentId>[]
 
@@ -53,24 +53,10 @@ export class WorkInvariants {
       worker,
       (this.#openOf.get(worker) ?? []).filter((open) => open !== id),
     )
-    if (entry.kind === 'apply') return this.#returned(entry)
+    this.#merges.settled(entry, given)
+    if (entry.kind === 'apply') return
     for (let step = given.position; step < given.position + given.steps; step++)
       this.#stepsOf[given.shard].delete(step)
-  }
-
-  /**
-   * What a worker trained apart is merged only once. It is identified by the version that it started from and
-   * the number of steps.
-   */
-  #returned({ worker, apart, assignment }: Verdict & { readonly kind: 'apply' }): void {
-    if (apart === undefined) return
-    const parting = `${worker} ${apart.since} ${apart.steps}`
-    const first = this.#returnedBy.get(parting)
-    if (first !== undefined)
-      violated(
-        `${apart.steps} steps that ${worker} trained apart are merged by both ${first} and ${assignment}`,
-      )
-    this.#returnedBy.set(parting, assignment)
   }
 
   /** A worker may delete a contribution only when its verdict is committed. */
@@ -83,7 +69,7 @@ export class WorkInvariants {
   }
 
   /**
-   * Every step of a shard up to the last assigned one has been trained, is being trained, or
+   * Every step of a shard up to the last assigned one has been trained (maybe apart), is being trained, or
    * waits to be assigned again.
    */
   checkIntervals({ shards }: LedgerState): void {
@@ -92,12 +78,14 @@ export class WorkInvariants {
       const waiting = new Set<number>()
       for (const { position, steps: count } of returned)
         for (let step = position; step < position + count; step++) waiting.add(step)
+      let unassigned = 0
       for (let step = 0; step < reserved; step++) {
-        if (steps.has(step) === waiting.has(step))
-          violated(
-            `step ${step} of shard ${shard} is ${steps.has(step) ? 'assigned and waiting at once' : 'lost'}`,
-          )
+        if (steps.has(step) && waiting.has(step))
+          violated(`step ${step} of shard ${shard} is assigned and waiting at once`)
+        if (!steps.has(step) && !waiting.has(step)) unassigned++
       }
+      const lost = unassigned - this.#merges.stepsOn(shard, shards)
+      if (lost !== 0) violated(`${lost} steps of shard ${shard} are lost`)
       for (const step of steps.keys())
         if (step >= reserved) violated(`step ${step} of shard ${shard} is not reserved`)
     }

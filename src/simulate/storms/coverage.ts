@@ -47,6 +47,7 @@ const happenings = [
   'new leader met a round in progress',
   'trained while nobody led',
   'trained apart',
+  'averaged within a branch',
   'returned from training apart',
   'lost as it ended the run',
 ] as const
@@ -67,6 +68,7 @@ export class Counter {
     if (event.type === 'trained' && !leads()) this.count('role', 'trained while nobody led')
     if (event.type === 'trained-apart') this.count('role', 'trained apart')
     for (const effect of effects) {
+      if (effect.type === 'train-apart' && effect.mix !== null) this.count('role', 'averaged within a branch')
       if (effect.type !== 'report') continue
       const { report } = effect
       if (report.type === 'leader' || report.type === 'deposed' || report.type === 'voters')

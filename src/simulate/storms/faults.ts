@@ -246,6 +246,17 @@ function isolate(swarm: SimulatedSwarm, peer: SimulatedPeer | undefined): Undo |
   return () => swarm.mend(peer.name)
 }
 
+/** Splits the peers at random into two or three groups that cannot reach each other. */
+export function split(swarm: SimulatedSwarm, dice: Dice): Undo | null {
+  const peers = running(swarm)
+  const groups = dice.whole(2, 3)
+  const groupOf = new Map(peers.map((peer) => [peer, dice.whole(1, groups)]))
+  return block(
+    swarm,
+    pairs(peers, peers).filter(([a, b]) => groupOf.get(a) !== groupOf.get(b)),
+  )
+}
+
 type Direction = readonly [SimulatedPeer, SimulatedPeer]
 
 const pairs = (from: readonly SimulatedPeer[], to: readonly SimulatedPeer[]): Direction[] =>

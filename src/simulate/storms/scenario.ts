@@ -34,6 +34,7 @@ export const purposes = {
   synchronous: 9,
   alignment: 10,
   apart: 11,
+  splits: 12,
 } as const
 
 const clusterNames = ['lake', 'meadow', 'forest'] as const
@@ -101,9 +102,12 @@ function runOf(dice: Dice, seed: number): RunConfig {
 
 /** In half of the runs that allow it, peers without a leader train apart. */
 function withApart(run: RunConfig): RunConfig {
-  const { seed, fragments, compression, outer } = run
-  const may = fragments === undefined && compression.codec !== 'topk' && outer.compensation === 0
-  return may && new Dice(seed, purposes.apart).chance(0.5) ? { ...run, apart: 'train' } : run
+  const { seed, fragments, outer } = run
+  const may = fragments === undefined && outer.compensation === 0
+  const dice = new Dice(seed, purposes.apart)
+  if (!may || !dice.chance(0.5)) return run
+  // An average is always sent, whereas the best model is often the run's own.
+  return { ...run, apart: 'train', merge: dice.chance(0.5) ? 'average' : 'auto' }
 }
 
 /** Some runs are synchronous. */

@@ -11,7 +11,7 @@ import { SimulatedSwarm } from '../swarm.js'
 import type { Sabotage } from '../trainer.js'
 import { Counter, type Coverage } from './coverage.js'
 import { Dice } from './dice.js'
-import { faultKinds, inject, isPlainWorker, type StormState } from './faults.js'
+import { faultKinds, inject, isPlainWorker, type StormState, split } from './faults.js'
 import { lie } from './lies.js'
 import { purposes, type Scenario, scenarioOf } from './scenario.js'
 
@@ -137,6 +137,7 @@ class Storm {
   async #injectFaults(): Promise<void> {
     const { faults, growsFirst } = this.scenario
     const { swarm, dice } = this.#state
+    const splits = new Dice(this.scenario.seed, purposes.splits)
     if (growsFirst)
       await this.#until(() => swarm.invariants.ledger.configuration.voters.length > 1, maxGrowthMs)
     for (let fault = 0; fault < faults; fault++) {
@@ -144,6 +145,7 @@ class Storm {
       const untilMs = swarm.clock.now + maxFaultIntervalMs
       await this.#until(() => swarm.invariants.ledger.version >= due, untilMs)
       await this.#injectOne()
+      if (this.scenario.run.apart === 'train' && splits.chance(0.02)) this.#split(splits)
     }
     const lastsMs = this.scenario.run.apart === 'train' ? longFault.maxMs : maxFaultIntervalMs
     await this.#until(() => this.#undo.size === 0, swarm.clock.now + lastsMs)
@@ -162,6 +164,14 @@ class Storm {
       this.#swarm.clock.after(this.#durationMs(), () => this.#end(undo))
       return
     }
+  }
+
+  /** Makes branches, which later faults and splits divide further. */
+  #split(dice: Dice): void {
+    const undo = split(this.#swarm, dice)
+    if (undo === null) return
+    this.#undo.add(undo)
+    this.#swarm.clock.after(dice.between(longFault.minMs, longFault.maxMs), () => this.#end(undo))
   }
 
   /**

@@ -62,7 +62,13 @@ export class Words {
       case 'model-failed':
         return `the model of version ${event.version} could not be fetched: ${event.reason}`
       case 'trained-apart':
-        return `${event.steps} steps are trained apart`
+        return `${event.trained.steps} steps are trained apart`
+      case 'copy-fetched':
+        return event.problem === null
+          ? 'the copy has arrived'
+          : `the copy could not be fetched: ${event.problem}`
+      case 'merge-declined':
+        return "the run's model is better than any merge"
       case 'apart-failed':
         return `training apart failed: ${event.reason}`
       case 'validated':
@@ -130,9 +136,15 @@ export class Words {
       case 'pull-contribution':
         return `pull contribution ${effect.manifest.assignment} from ${this.nameOf(effect.from)}`
       case 'train':
-        return `train ${this.#round(effect.assignment)}${effect.apart === undefined ? '' : `, merging ${effect.apart.steps} steps trained apart`}`
+        return `train ${this.#round(effect.assignment)}`
       case 'train-apart':
-        return `train ${effect.round.steps} steps apart, since version ${effect.trained.since}`
+        return `${effect.mix === null ? '' : 'average two copies, then '}train ${effect.round.steps} steps apart, since version ${effect.trained.since}`
+      case 'fetch-copy':
+        return `fetch a copy of the model of ${this.nameOf(effect.from)}`
+      case 'merge-apart':
+        return `measure how to merge version ${effect.assignment.base} with the own model, of weight ${effect.weight.toFixed(2)}`
+      case 'forget-apart':
+        return 'delete the own model'
       case 'abort-training':
         return 'stop training'
       case 'make-report':
@@ -267,6 +279,8 @@ export class Words {
         return `revoke ${this.nameOf(message.who)}: ${message.reason}`
       case 'ask-limit':
         return `stop the run at ${JSON.stringify(message.stop)}`
+      case 'branching':
+        return `training apart, with ${message.copies.length} copies to fetch`
       case 'reaches':
         return `connected to ${message.peers.map(this.nameOf).join(', ') || 'no other replica'}`
       case 'farewell':
@@ -276,7 +290,8 @@ export class Words {
     }
   }
 
-  #round({ id, steps, shard, position, base }: Assignment): string {
+  #round({ id, steps, shard, position, base, merge }: Assignment): string {
+    if (merge !== undefined) return `${id}: a turn to merge with version ${base}`
     return `${id}: ${steps} steps from ${position} on shard ${shard}, from version ${base}`
   }
 

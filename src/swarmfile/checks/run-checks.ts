@@ -134,7 +134,7 @@ export function synchronous(file: Loose): readonly Problem[] {
  * between two sets of parameters.
  */
 export function apart(file: Loose): readonly Problem[] {
-  const { apart: rule, hierarchy, fragments, inner, outer: method, compression: coding } = group(file.run)
+  const { apart: rule, hierarchy, fragments, inner, outer: method } = group(file.run)
   if (rule !== 'train') return []
   const reasons: [string, boolean][] = [
     ['run.hierarchy, whose clusters always wait', hierarchy !== undefined],
@@ -147,7 +147,6 @@ export function apart(file: Loose): readonly Problem[] {
       'run.outer.compensation, which is for rounds that start from an old version',
       Number(group(method).compensation ?? 0) > 0,
     ],
-    ['run.compression.codec: topk, which sends only the largest values', group(coding).codec === 'topk'],
   ]
   return reasons.flatMap(([reason, applies]) => {
     const text = `run.apart: train cannot be combined with ${reason}; remove one of them, or set run.apart: wait`

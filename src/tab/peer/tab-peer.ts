@@ -177,11 +177,10 @@ export class TabPeer {
       snapshots: { save: done, replaceBy: done, open: nothing, clear: done },
       states: this.#thetas,
       like: async () => ({}),
-      work: (dispatch) =>
-        new Rounds({
+      work: (dispatch) => ({
+        rounds: new Rounds({
           trainer,
           records: { save: async ({ inner }) => this.inner?.save(inner), settle: done },
-          apart: { keep: done, position: notKept, forget: done },
           run: genesis.run,
           time: this.#account,
           world: realWorld,
@@ -189,6 +188,7 @@ export class TabPeer {
           fail,
           need: (shard) => this.text.need(shard, this.#replicas()),
         }),
+      }),
       modelAbove: this.#isFlat ? null : (effect) => this.#takeModel(effect),
       evaluate: (theta) => trainer.evaluate(theta, genesis.run.validation.batches),
       checkpoint: done,
@@ -206,9 +206,6 @@ export class TabPeer {
     })
   }
 }
-
-const notKept = (): Promise<never> =>
-  Promise.reject(new Error('A tab does not train alone, so it has no such state.'))
 
 /** A tab waits for a leader instead of training alone, because its work would be lost with the tab. */
 const waiting = (genesis: Genesis): Genesis => ({ ...genesis, run: { ...genesis.run, apart: 'wait' } })

@@ -6,7 +6,13 @@ import { flockOn, onBed } from './on-bed.js'
 import { passes } from './tools.js'
 
 const pace = { secondsPerStep: [0.04] }
-const run = { membership: 'open', apart: 'train', localSteps: 50, stop: { versions: 1_000_000 } }
+const run = {
+  membership: 'open',
+  apart: 'train',
+  merge: 'average',
+  localSteps: 50,
+  stop: { versions: 1_000_000 },
+}
 const ms = ({ time }: { readonly time: string }) => Date.parse(time)
 
 describe('Two friends, one of whom has the only voter, which dies and comes back,', () => {
