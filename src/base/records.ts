@@ -16,11 +16,13 @@ export const mapValues = <Key extends string, Value>(
   Object.fromEntries(entriesOf(record).map(([key, value]) => [key, change(value)])) as Record<Key, Value>
 
 /** Returns the part of the record whose keys pass the test. */
-export const filterKeys = <Key extends string, Value>(
+export function filterKeys<Key extends string, Value>(
   record: ByKey<Key, Value>,
   keep: (key: Key) => boolean,
-): ByKey<Key, Value> =>
-  Object.fromEntries(entriesOf(record).filter(([key]) => keep(key))) as Record<Key, Value>
+): ByKey<Key, Value> {
+  if (keysOf(record).every((key) => keep(key))) return record
+  return Object.fromEntries(entriesOf(record).filter(([key]) => keep(key))) as Record<Key, Value>
+}
 
 /** Returns the record without one of its keys. This is much faster than filtering. */
 export function without<Key extends string, Value>(record: ByKey<Key, Value>, key: Key): ByKey<Key, Value> {

@@ -8,9 +8,21 @@ export const mean = (values: readonly number[]): number => sum(values) / Math.ma
 /** The median, or 0 for an empty list. */
 export function median(values: readonly number[]): number {
   if (values.length === 0) return 0
-  const sorted = [...values].sort((a, b) => a - b)
+  const sorted = inOrder(values)
   const middle = sorted.length >> 1
   return sorted.length % 2 === 1 ? sorted[middle] : (sorted[middle - 1] + sorted[middle]) / 2
+}
+
+/** The core takes medians of a few values for every message. For so few, inserting is several times as fast as `sort`. */
+function inOrder(values: readonly number[]): number[] {
+  const sorted = values.slice()
+  if (sorted.length > 32) return sorted.sort((a, b) => a - b)
+  for (let next = 1; next < sorted.length; next++) {
+    let at = next
+    for (; at > 0 && sorted[at - 1] > values[next]; at--) sorted[at] = sorted[at - 1]
+    sorted[at] = values[next]
+  }
+  return sorted
 }
 
 /** Median absolute deviation. */

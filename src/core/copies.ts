@@ -1,6 +1,6 @@
 // Copies of the records that almost every event changes, field by field. On Node 20, a spread takes 45 ns per
 // field and a named field 2 ns. Spreads used to take a third of a simulation's time.
-import type { Lead, PeerState, Replica } from './state.js'
+import type { Lead, PeerState, Progress, Replica } from './state.js'
 
 export const copyOfState = (from: PeerState): PeerState => ({
   setup: from.setup,
@@ -92,4 +92,14 @@ export const copyOfReplica = (from: Replica): Replica => ({
   healing: from.healing,
   saved: from.saved,
   saving: from.saving,
+})
+
+export const copyOfProgress = (from: Progress): Progress => ({
+  next: from.next,
+  match: from.match,
+  sentAt: from.sentAt,
+  beat: from.beat,
+  steadySince: from.steadySince,
+  behind: from.behind,
+  catchingUp: from.catchingUp,
 })

@@ -73,7 +73,7 @@ const lacksEarlierReports = ({ parent, configuration }: LedgerState): boolean =>
   parent !== null && parent.epoch < configuration.epoch
 
 function holdsAll(turn: Turn, { payloads }: Replica, named: readonly Hash[]): boolean {
-  const missing = named.filter((payload) => !payloads[payload])
+  const missing = named.filter((payload) => !payloads.includes(payload))
   for (const payload of missing) emit(turn, { type: 'hold-payload', payload, donors: donorsOf(turn, null) })
   return missing.length === 0
 }

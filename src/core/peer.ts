@@ -276,7 +276,7 @@ function onStarted(turn: Turn, { speed, holding, apart }: Extract<PeerEvent, { t
     reportRule(turn, replica.ledger)
     dialKnownReplicas(turn, replica)
     // Payloads that arrived just as the process ended were never reported, and no entry names them.
-    dropPayloads(turn, keysOf(replica.payloads))
+    dropPayloads(turn, replica.payloads)
     for (const who of keysOf(replica.ledger.revoked)) emit(turn, { type: 'shut-out', who })
     if (replica.configuration.voters.length === 1) onElectionDue(turn)
     else campaignSoon(turn)

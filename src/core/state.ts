@@ -80,7 +80,7 @@ export interface Replica extends Log {
   /** Entries held back until the payload named by the first of them arrives. */
   readonly waiting: { readonly entries: readonly Entry[]; readonly payload: Hash } | null
   /** Payloads that are durable on this peer. */
-  readonly payloads: Readonly<Record<Hash, true>>
+  readonly payloads: readonly Hash[]
   /** Contributions without a verdict. Every replica keeps them, in case it becomes the leader. */
   readonly arrived: Readonly<Record<AssignmentId, Arrival>>
   /** The version whose vectors are held, followed by its digests. */

@@ -29,6 +29,6 @@ describe('The payload of an entry that waits behind another', () => {
       driven,
       indexes.map((index) => apply(index)),
     )
-    assert.deepEqual(Object.keys(driven.state.replica?.payloads ?? {}), payloads.slice(1, 8))
+    assert.deepEqual(driven.state.replica?.payloads, payloads.slice(1, 8))
   })
 })

@@ -157,7 +157,7 @@ export const mutants: readonly Mutant[] = [
     rule: 'payloads that nothing names are deleted',
     seed: 217,
     file: 'following/replica.js',
-    code: 'dropPayloads(turn, keysOf(replica.payloads))',
+    code: 'dropPayloads(turn, replica.payloads)',
     instead: '',
   },
   {

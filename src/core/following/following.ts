@@ -85,13 +85,13 @@ function holdBack(turn: Turn, entries: readonly Entry[]): void {
 
 /** The first payload named by an entry that this replica does not hold. */
 const missingPayload = ({ payloads }: Replica, entry: Entry): Hash | undefined =>
-  payloadsOf(entry).find((payload) => !payloads[payload])
+  payloadsOf(entry).find((payload) => !payloads.includes(payload))
 
 /** A payload is durable, so the entries that waited for it can be accepted. */
 export function onPayloadHeld(turn: Turn, payload: Hash): void {
   const { replica, leader } = turn.state
   if (replica === null) return
-  changeReplica(turn, { payloads: { ...replica.payloads, [payload]: true } })
+  if (!replica.payloads.includes(payload)) changeReplica(turn, { payloads: [...replica.payloads, payload] })
   const { waiting } = replica
   if (waiting?.payload !== payload) return
   changeReplica(turn, { waiting: null })
@@ -109,7 +109,7 @@ export function onPayloadFailed(turn: Turn, payload: Hash): void {
 export function dropAbandonedPayloads(turn: Turn, waited: Replica['waiting']): void {
   const { replica } = turn.state
   if (waited === null || replica === null || replica.waiting === waited) return
-  const held = waited.entries.flatMap(payloadsOf).filter((payload) => replica.payloads[payload])
+  const held = waited.entries.flatMap(payloadsOf).filter((payload) => replica.payloads.includes(payload))
   dropPayloads(turn, held)
 }
 

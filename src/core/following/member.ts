@@ -265,7 +265,7 @@ export function onSnapshotInstalled(turn: Turn, ledger: LedgerState, digest: Has
  */
 function holdReport(turn: Turn, { parent }: LedgerState): void {
   const payload = parent?.report?.payload
-  if (payload === undefined || turn.state.replica?.payloads[payload]) return
+  if (payload === undefined || turn.state.replica?.payloads.includes(payload)) return
   emit(turn, { type: 'hold-payload', payload, donors: donorsOf(turn, null) })
 }
 

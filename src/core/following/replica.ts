@@ -1,7 +1,7 @@
 // A replica processes committed entries in order, and takes the outer steps they require one at a time.
 
 import { type AssignmentId, type Hash, indexOf, type Version } from '../../base/ids.js'
-import { filterKeys, keysOf, without } from '../../base/records.js'
+import { filterKeys, without } from '../../base/records.js'
 import { applyEntry } from '../ledger/apply-entry.js'
 import { changesTheta, type Entry, isVerdict, payloadsOf } from '../ledger/entries.js'
 import type { LedgerState } from '../ledger/ledger.js'
@@ -42,7 +42,7 @@ export function replicaOf({ ledger, digest, stateDigest, base, log, payloads }: 
     configuration: configurationOf(kept, ledger),
     matched: ledger.index,
     waiting: null,
-    payloads: Object.fromEntries(payloads.map((payload) => [payload, true])) as Replica['payloads'],
+    payloads,
     arrived: {},
     applied: ledger.version,
     digest,
@@ -98,7 +98,7 @@ function forgetSettled(turn: Turn): void {
   const { replica } = turn.state
   if (replica === null) return
   changeReplica(turn, { arrived: filterKeys(replica.arrived, (id) => !isSettled(replica, id)) })
-  dropPayloads(turn, keysOf(replica.payloads))
+  dropPayloads(turn, replica.payloads)
 }
 
 /** Whether a replica that does not lead knows that a round is settled. */
@@ -118,7 +118,7 @@ export function dropPayloads(turn: Turn, payloads: readonly Hash[]): void {
   const named = payloadsNamed(replica)
   const dropped = payloads.filter((payload) => !named.has(payload))
   if (dropped.length === 0) return
-  changeReplica(turn, { payloads: filterKeys(replica.payloads, (payload) => !dropped.includes(payload)) })
+  changeReplica(turn, { payloads: replica.payloads.filter((payload) => !dropped.includes(payload)) })
   emit(turn, { type: 'drop-payloads', payloads: dropped })
 }
 
@@ -214,7 +214,7 @@ export function installSnapshot(turn: Turn, ledger: LedgerState, digest: Hash, s
   const held = { hard: unknownHardState, ledger, digest, stateDigest, base: point, log: [], payloads: [] }
   change(turn, { installing: false })
   if (!continues) {
-    const { payloads = {}, arrived = {} } = replica ?? {}
+    const { payloads = [], arrived = {} } = replica ?? {}
     change(turn, { replica: { ...replicaOf(held), payloads, arrived } })
     // Ordered after pending writes for the log that this one replaces.
     emit(turn, { type: 'compact', base: point })

@@ -2,6 +2,7 @@
 // are durable on a majority of the voters (Raft, sections 5.3 and 5.4.2).
 
 import type { Index, PeerId, Term } from '../../base/ids.js'
+import { copyOfProgress } from '../copies.js'
 import { heartbeatMs } from '../deadlines.js'
 import { allVoters, majorityHas } from '../ledger/configuration.js'
 import { entriesFrom, lastPoint, termAt } from '../ledger/log.js'
@@ -42,7 +43,9 @@ export function unknownProgress(turn: Turn): Progress {
 export function changeProgress(turn: Turn, peer: PeerId, changes: Partial<Progress>): void {
   const { lead } = turn.state
   if (lead === null) return
-  changeLead(turn, { progress: { ...lead.progress, [peer]: { ...progressOf(turn, peer), ...changes } } })
+  const progress = { ...lead.progress }
+  progress[peer] = Object.assign(copyOfProgress(progressOf(turn, peer)), changes)
+  changeLead(turn, { progress })
 }
 
 /**

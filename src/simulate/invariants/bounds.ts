@@ -20,7 +20,7 @@ export function checkReplicaBounds(name: string, replica: Replica, before: Repli
   if (queue.length > queueBound) violated(`${name} queues ${queue.length} outer steps`)
   if (arrived !== before?.arrived && size(arrived) > queueBound + 1)
     violated(`${name} keeps too many contributions`)
-  const [held, named] = [size(payloads), log.length + queue.length + size(arrived)]
+  const [held, named] = [payloads.length, log.length + queue.length + size(arrived)]
   if (held > named + spare) violated(`${name} keeps ${held} payloads, but at most ${named} are referred to`)
   if (payloads === before?.payloads || held <= spare) return
   const orphans = orphansOf(replica)
@@ -29,7 +29,7 @@ export function checkReplicaBounds(name: string, replica: Replica, before: Repli
 
 /** Does not use the core's own function, which could be wrong. */
 function orphansOf({ queue, arrived, log, waiting, payloads }: Replica): number {
-  const orphans = new Set(Object.keys(payloads))
+  const orphans = new Set(payloads)
   for (const entry of [...log, ...queue.map((step) => step.entry), ...(waiting?.entries ?? [])])
     for (const payload of payloadsOf(entry)) orphans.delete(payload)
   for (const { manifest } of Object.values(arrived)) orphans.delete(manifest.payload)
