@@ -9,7 +9,7 @@ import { campaignSoon, onElectionDue } from './election.js'
 import type { Effect, HardState, Outgoing, PeerEvent, TimerName } from './events.js'
 import { compareOwn } from './following/agreement.js'
 import { dialKnownReplicas } from './following/dialing.js'
-import { dropAbandonedPayloads, onPayloadFailed, onPayloadHeld } from './following/following.js'
+import { onPayloadFailed, onPayloadHeld } from './following/following.js'
 import { leave, leaveIfFree, onStopRequested } from './following/leaving.js'
 import {
   askToJoin,
@@ -22,7 +22,12 @@ import {
 import { onModelFetched } from './following/newest.js'
 import { addPending, forgetApplied, offerSoon, onPublished, onReofferDue } from './following/offering.js'
 import {
+  dropAbandonedPayloads,
   dropPayloads,
+  dropReplacedPayloads,
+  dropStrayPayloads,
+} from './following/payloads.js'
+import {
   onOuterApplied,
   onOuterFailed,
   onSnapshotSaved,
@@ -173,9 +178,12 @@ function handle(turn: Turn, event: PeerEvent): void {
       return onTimer(turn, event.name)
     case 'persisted':
       noteDurable(turn, event.index, event.term)
+      dropReplacedPayloads(turn, event)
       return advance(turn)
     case 'payload-held':
       onPayloadHeld(turn, event.payload)
+      // The entry that asked for it may be gone by now.
+      dropStrayPayloads(turn, [event.payload])
       return advanceParentRound(turn)
     case 'payload-failed':
       return onPayloadFailed(turn, event.payload)

@@ -1,5 +1,6 @@
 // A replica follows the leader's log (Raft, section 5.3): it only accepts entries that continue its own log,
 // with their payloads.
+
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { assignmentId, type PeerId } from '../../src/base/ids.js'
@@ -17,6 +18,7 @@ import {
   third,
   voter,
 } from './driven.js'
+import { gossiped } from './joined.js'
 
 const three = [founder, other, third]
 const start = ledgerOf(three).index
@@ -168,7 +170,7 @@ describe('Entries that name a payload', () => {
   it('do not wait if it arrived before them', () => {
     const driven = voter(other, three)
     driven.prompt = false
-    driven.event({ type: 'payload-held', payload: payloadOf(assignmentId(start + 1)) })
+    gossiped(driven, assignmentId(start + 1))
     append(driven, round).flush()
     assert.deepEqual([driven.of('hold-payload'), answers(driven)], [[], [[true, start + 3]]])
   })

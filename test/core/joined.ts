@@ -3,7 +3,17 @@
 import { assignmentId } from '../../src/base/ids.js'
 import type { Assignment, Entry } from '../../src/core/ledger/entries.js'
 import type { Heartbeat, Welcome } from '../../src/core/messages.js'
-import { Driven, digestOf, founder, ledgerOf, other, payloadOf, setupOf, third } from './driven.js'
+import {
+  Driven,
+  digestOf,
+  founder,
+  ledgerOf,
+  manifestOf,
+  other,
+  payloadOf,
+  setupOf,
+  third,
+} from './driven.js'
 
 /** The run that it joins: the founder leads term 1 and holds the outer state together with `third`. */
 export const ledger = ledgerOf([founder, third, other], [founder])
@@ -96,3 +106,7 @@ export function append(driven: Driven, list: readonly Entry[], term = 1): Driven
   driven.from(founder, { type: 'append', epoch: 0, term, prev, entries: list, commit: 0 })
   return driven.from(founder, heartbeat({ term, index: commit }))
 }
+
+/** The founder's contribution to a round arrives by gossip, before any entry names it. */
+export const gossiped = (driven: Driven, id: Assignment['id']): Driven =>
+  driven.event({ type: 'contribution', from: founder, manifest: manifestOf({ ...round, id }), problem: null })

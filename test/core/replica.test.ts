@@ -1,4 +1,5 @@
 // A replica's decisions: outer steps, snapshots, and what it drops when.
+
 import assert from 'node:assert/strict'
 import { assignmentId } from '../../src/base/ids.js'
 import { Driven, digestOf, founder, other, payloadOf, setupOf } from './driven.js'
@@ -10,6 +11,7 @@ import {
   dismiss,
   entries,
   fenced,
+  gossiped,
   installed,
   ledger,
   member,
@@ -30,7 +32,7 @@ describe('A replica', () => {
   it('whose outer step keeps failing fetches a snapshot and keeps its ledger', () => {
     const driven = member(true)
     driven.prompt = false
-    driven.event({ type: 'payload-held', payload: payloadOf(round.id) })
+    gossiped(driven, round.id)
     append(driven, rounds)
     for (let i = 0; i < 9; i++) driven.event(failed).timer('retry-apply')
     assert.equal(driven.replica.healing, null)
@@ -44,7 +46,7 @@ describe('A replica', () => {
   it('whose next version cannot be computed ends together with the run, which has failed', () => {
     const driven = member(true)
     driven.prompt = false
-    driven.event({ type: 'payload-held', payload: payloadOf(round.id) })
+    gossiped(driven, round.id)
     append(driven, rounds)
     driven.event({ type: 'outer-failed', version: 1, reason: 'theta would be Infinity', lasting: true })
     assert.ok(driven.refused().some(({ what }) => what === 'version 1'))
@@ -64,7 +66,7 @@ describe('A replica', () => {
     for (let version = 1; version < 400 && driven.replica.healing === null; version++) {
       const index = start + 2 * version - 1
       const id = assignmentId(index)
-      driven.event({ type: 'payload-held', payload: payloadOf(id) })
+      gossiped(driven, id)
       append(driven, [assign({ ...round, id, worker: founder }, index), apply(index + 1, id, version)])
     }
     assert.match(driven.replica.healing ?? '', /it is 256 versions behind/)

@@ -8,7 +8,7 @@ import type { Append, Appended } from '../messages.js'
 import type { Replica } from '../state.js'
 import { change, changeReplica, emit, send, type Turn } from '../turn.js'
 import { donorsOf } from './donors.js'
-import { abandonReplica, commitToReplica, dropPayloads } from './replica.js'
+import { abandonReplica, commitToReplica } from './replica.js'
 
 /** Most entries that may wait for one payload. Later ones are sent again once it has arrived. */
 const maxWaiting = 1_000
@@ -103,14 +103,6 @@ export function onPayloadHeld(turn: Turn, payload: Hash): void {
 /** The payload could not be fetched. The next heartbeat leads to another request for it. */
 export function onPayloadFailed(turn: Turn, payload: Hash): void {
   if (turn.state.replica?.waiting?.payload === payload) changeReplica(turn, { waiting: null })
-}
-
-/** Entries that were held back may have been given up, in a new term for example. Their payloads go with them. */
-export function dropAbandonedPayloads(turn: Turn, waited: Replica['waiting']): void {
-  const { replica } = turn.state
-  if (waited === null || replica === null || replica.waiting === waited) return
-  const held = waited.entries.flatMap(payloadsOf).filter((payload) => replica.payloads.includes(payload))
-  dropPayloads(turn, held)
 }
 
 /** The leader has committed up to `commit`, so whatever matches its log up to there is committed here too. */

@@ -11,6 +11,7 @@ import type { Announced, HeldState, OuterStep, PeerState, Replica } from '../sta
 import { change, changeReplica, changeWorker, emit, refuse, report, type Turn } from '../turn.js'
 import { admittedPeer, dialIfReplica, dialKnownReplicas } from './dialing.js'
 import { donorsOf } from './donors.js'
+import { dropPayloads } from './payloads.js'
 import { dropRound } from './worker.js'
 
 /** Digests kept for comparison, both announced and computed ones. A replica is rarely further behind. */
@@ -109,31 +110,6 @@ export function isSettled({ ledger, log }: Replica, assignment: AssignmentId): b
     log.some((entry) => isVerdict(entry) && entry.assignment === assignment) ||
     indexOf(assignment) <= ledger.index
   )
-}
-
-/** Deletes payloads unless something else still names them, as two contributions may have the same bytes. */
-export function dropPayloads(turn: Turn, payloads: readonly Hash[]): void {
-  const { replica } = turn.state
-  if (replica === null || payloads.length === 0) return
-  const named = payloadsNamed(replica)
-  const dropped = payloads.filter((payload) => !named.has(payload))
-  if (dropped.length === 0) return
-  changeReplica(turn, { payloads: replica.payloads.filter((payload) => !dropped.includes(payload)) })
-  emit(turn, { type: 'drop-payloads', payloads: dropped })
-}
-
-/** Payloads kept for entries that are held back. A replica that is further behind fetches the rest again. */
-const maxPayloadsAhead = 8
-
-function payloadsNamed({ log, queue, waiting, arrived, ledger }: Replica): ReadonlySet<Hash> {
-  const entries = [...log, ...queue.map(({ entry }) => entry)]
-  const report = ledger.parent?.report ?? null
-  return new Set([
-    ...entries.flatMap(payloadsOf),
-    ...(waiting?.entries.flatMap(payloadsOf).slice(0, maxPayloadsAhead) ?? []),
-    ...Object.values(arrived).map(({ manifest }) => manifest.payload),
-    ...(report === null ? [] : [report.payload]),
-  ])
 }
 
 /** The vectors of the next version are ready. */
