@@ -10,7 +10,7 @@ run:
   localSteps: 100
   align: true                      # rounds end at the same time
   compression: { codec: int4 }     # 4 bits per value
-  apart: train                     # train alone while there is no leader
+  apart: train                     # keep training while there is no leader
   startPeers: 3
   stop: { versions: 24 }
 

@@ -7,7 +7,7 @@ run:
   # For friends who join over home lines: rounds end at the same time, and values are sent in 4 bits.
   align: true
   compression: { codec: int4 }
-  # A peer that loses the others trains alone. What it learned is merged when they are back.
+  # Peers that lose their leader train on together. What they learned is merged when it is back.
   apart: train
   stop: { versions: 24 }
 

@@ -20,7 +20,7 @@ run:
   align: true
   # Sends 4 bits per value: an eighth of the bytes, at no cost here.
   compression: { codec: int4 }
-  # A peer without a leader trains alone after a while. The run merges the result once there is a leader again.
+  # Peers without a leader train on together. The run merges the result once there is a leader again.
   apart: train
   # Waits for all three before the first assignment, so that speeds are compared from the start.
   startPeers: 3

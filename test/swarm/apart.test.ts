@@ -57,6 +57,29 @@ describe('Two friends who lose the machine of the leader and only voter for hour
   })
 })
 
+describe('Two friends who stop one after the other in the evening', () => {
+  for (const [first, second] of [
+    ['alice', 'bob'],
+    ['bob', 'alice'],
+  ])
+    it(`keep all that they trained if ${first} is back first`, async () => {
+      const swarm = begin()
+      await under(swarm, 400)
+      for (const name of ['alice', 'bob']) {
+        swarm.stop(name)
+        await passed(swarm, 60_000)
+      }
+      const evening = swarm.invariants.ledger.steps
+      assert.ok(evening > 400 + 500, `${evening} steps`)
+      swarm.start(first)
+      await passed(swarm, 120_000)
+      swarm.start(second)
+      await passed(swarm, 10_000)
+      assert.ok(swarm.invariants.ledger.steps > evening + 1_000)
+      assert.equal(returned(swarm).length, first === 'alice' ? 1 : 0)
+    })
+})
+
 describe('What a peer trained without a leader', () => {
   it('survives a restart of its machine', async () => {
     const swarm = begin()

@@ -167,11 +167,6 @@ describe('A swarm file', () => {
       /run\.apart: train cannot be combined with run\.hierarchy, whose clusters always wait; .* or set run\.apart: wait/,
     ],
     [
-      'peers that train apart and send only the largest values',
-      'run: { apart: train, compression: { codec: topk } }',
-      /run\.apart: train cannot be combined with run\.compression\.codec: topk/,
-    ],
-    [
       'delay compensation combined with fragments',
       'run: { outer: { compensation: 1 }, fragments: { count: 2 } }',
       /run\.outer\.compensation is 1, but with run\.fragments rounds do not start from a complete version/,

@@ -45,6 +45,48 @@ describe('Two friends, one of whom has the only voter, which dies and comes back
   })
 })
 
+describe('Two friends who lose the only voter together', () => {
+  const bed = onBed()
+  const flock = flockOn(bed)
+
+  it('train one model, which the run takes in with a single transfer', async () => {
+    bed().network('lan', '192.168.5')
+    const names = ['anser', 'branta', 'cygnus']
+    const hosts = names.map((name, i) => bed().host(name, 'lan', i + 2))
+    const changes = {
+      startPeers: 3,
+      replicas: 1,
+      localSteps: 10,
+      merge: 'auto',
+      compression: { codec: 'int4' },
+    }
+    const file = flock().swarm('branch', names, { ...run, ...changes }, { secondsPerStep: [0.1] })
+    for (const host of hosts) flock().start(host, host.name, ['peer', file])
+    for (const name of names)
+      await flock().next('digest', ({ peer, version }) => peer === name && version >= 4)
+    await flock().kill('anser')
+    for (const name of names.slice(1))
+      await flock().next('apart', ({ peer, peers, rounds }) => peer === name && peers === 2 && rounds >= 10)
+
+    flock().start(hosts[0], 'anser', ['peer', file, '--resume'])
+    const {
+      worker,
+      steps,
+      loss,
+      lossBefore = 0,
+    } = await flock().next('applied', ({ apart }) => apart !== undefined)
+    const own =
+      flock()
+        .of('apart')
+        .findLast(({ peer }) => peer === worker)?.steps ?? Number.NaN
+    assert(steps > 1.5 * own, `${steps} steps, ${own} of them its own`)
+    assert(loss < lossBefore)
+    const other = await flock().next('rejoined', ({ peer }) => peer !== worker)
+    assert.equal(other.measured, null)
+    flock().assertKept()
+  })
+})
+
 describe('Three homes that are disconnected from each other for a minute', () => {
   const bed = onBed()
   const flock = flockOn(bed)
