@@ -1,4 +1,5 @@
 // Translates the options that `peer` and `join` share into options of the node.
+import { tableOptions } from '../node/option-table.js'
 import type { PeerOptions } from '../node/options.js'
 import { readPsk } from './psk.js'
 import {
@@ -20,25 +21,17 @@ interface OwnSettings {
 export function sharedOptions(options: RunOptions & ReachOptions, own: OwnSettings) {
   checkLink(options)
   return {
-    cluster: options.cluster ?? null,
+    ...tableOptions(options, { microBatch: own.microBatch }),
     psk: readPsk(options.psk),
     listen: listenAddresses(options, own.listen),
     announce: announceAddresses(options),
-    microBatch: options.microBatch ?? own.microBatch ?? null,
-    corpus: options.corpus ?? null,
     resume: options.resume,
     engine: options.engine,
     device: deviceOf(options),
     stopAfter: options.stopAfter ?? null,
-    maxUpload: bytesPerSecond(options.maxUpload),
-    maxDownload: bytesPerSecond(options.maxDownload),
     upnp: options.upnp,
     link: options.link ?? false,
     certificate: certificateOf(options),
     verbose: options.verbose,
-  } satisfies Partial<PeerOptions>
+  } satisfies Partial<Omit<PeerOptions, 'threads'>>
 }
-
-/** Converts from Mbit/s. */
-const bytesPerSecond = (rate: number | undefined): number | null =>
-  rate === undefined ? null : (rate * 1e6) / 8

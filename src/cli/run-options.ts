@@ -1,7 +1,10 @@
 // The options that `up`, `peer` and `join` share, each with an example.
-import { type Command, InvalidArgumentError } from 'commander'
+
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { keysOf } from '../base/records.js'
 import { UserError } from '../base/user-error.js'
 import { checkDevice, engineNames, parseEngineName } from '../engine/names.js'
+import { type GivenOptions, type OptionName, optionTable, whole } from '../node/option-table.js'
 import { availableCores } from '../platform/cores.js'
 import type { SwarmFile } from '../swarmfile/schema.js'
 import { addWebOptions, type WebOptions } from './running/live-page.js'
@@ -11,15 +14,9 @@ export interface EngineOptions {
   readonly device?: number
 }
 
-export interface RunOptions extends EngineOptions, WebOptions {
-  readonly corpus?: string
+export interface RunOptions extends GivenOptions, EngineOptions, WebOptions {
   readonly column?: string
   readonly out?: string
-  readonly threads?: number
-  readonly microBatch?: number
-  readonly cluster?: string
-  readonly maxUpload?: number
-  readonly maxDownload?: number
   readonly seed?: number
   readonly set: readonly string[]
   readonly resume: boolean
@@ -32,11 +29,9 @@ export interface RunOptions extends EngineOptions, WebOptions {
 
 /** Adds the options of a command that runs peers. */
 export function addRunOptions(command: Command): Command {
-  return addWebOptions(addEngineOptions(command))
-    .option(
-      '--corpus <path>',
-      "text to train on instead of the file's: a file or folder with text, tables, JSON or Parquet, optionally compressed as .gz or .zst, a glob pattern for such files, or a Hugging Face data set; `skein data` shows how it is read; example: --corpus hf://roneneldan/TinyStories",
-    )
+  addWebOptions(addEngineOptions(command))
+  for (const name of keysOf<OptionName, unknown>(optionTable)) command.addOption(optionFor(name))
+  return command
     .option(
       '--column <name>',
       'column or field with the text in tables, JSON and Parquet, short for --set run.data.column=NAME; example: --column story',
@@ -44,27 +39,6 @@ export function addRunOptions(command: Command): Command {
     .option(
       '--out <dir>',
       'run folder for checkpoints and events.jsonl; example: --out runs/first (default: runs/NAME, then runs/NAME-2, ...)',
-    )
-    .option(
-      '--threads <n>',
-      'compute threads of each peer; example: --threads 2 (default: cores shared among the local peers)',
-      wholeNumber(1),
-    )
-    .option(
-      '--micro-batch <n>',
-      'sequences processed at once, if a whole batch does not fit in memory; the result is the same; example: --micro-batch 2 (default: the whole batch)',
-      wholeNumber(1),
-    )
-    .option('--cluster <name>', 'cluster to join, one of those in the run; example: --cluster south')
-    .option(
-      '--max-upload <rate>',
-      'upload limit of each peer in Mbit/s; example: --max-upload 20 (default: no limit)',
-      megabits,
-    )
-    .option(
-      '--max-download <rate>',
-      'download limit of each peer in Mbit/s; example: --max-download 50 (default: no limit)',
-      megabits,
     )
     .option(
       '--seed <n>',
@@ -89,15 +63,22 @@ export function addRunOptions(command: Command): Command {
     .option('--json', 'prints only events, one JSON object per line; example: --json > events.jsonl', false)
 }
 
-/** With less bandwidth, even heartbeats alone would delay each other. */
-const LEAST_MEGABITS = 0.5
-
-function megabits(text: string): number {
-  const value = Number(text)
-  if (text.trim() === '' || !Number.isFinite(value) || value < LEAST_MEGABITS)
-    throw new InvalidArgumentError(`Expected a number of Mbit/s, at least ${LEAST_MEGABITS}.`)
-  return value
+export function optionFor(name: OptionName): Option {
+  const { argument, help, parse } = optionTable[name]
+  const flag = name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
+  return new Option(`--${flag} <${argument}>`, help).argParser(asArgument<unknown>(parse))
 }
+
+/** Lets commander name the option whose value is refused. */
+const asArgument =
+  <Value>(parse: (text: string) => Value) =>
+  (text: string): Value => {
+    try {
+      return parse(text)
+    } catch (error) {
+      throw error instanceof RangeError ? new InvalidArgumentError(error.message) : error
+    }
+  }
 
 /** Adds `--engine` and `--device`. */
 export function addEngineOptions(command: Command, usual = 'auto'): Command {
@@ -153,13 +134,7 @@ export function addTicket(command: Command): Command {
 export const collect = (text: string, before: readonly string[]): string[] => [...before, text]
 
 /** Parses a whole number of at least `least`, and at most `most` if given. */
-export const wholeNumber = (least: number, most?: number) => (text: string) => {
-  const value = Number(text)
-  if (text.trim() !== '' && Number.isSafeInteger(value) && value >= least && value <= (most ?? value))
-    return value
-  const range = most === undefined ? `of at least ${least}` : `from ${least} to ${most}`
-  throw new InvalidArgumentError(`Expected a whole number ${range}.`)
-}
+export const wholeNumber = (least: number, most?: number) => asArgument(whole(least, most))
 
 /**
  * Expands `--seed` and `--column` to assignments. Explicit `--set` options come later and take precedence.

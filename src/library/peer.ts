@@ -2,6 +2,7 @@
 
 import { UserError } from '../base/user-error.js'
 import type { EventRecord } from '../core/reports.js'
+import { type GivenOptions, tableOptions } from '../node/option-table.js'
 import type { PeerOptions, PeerOutcome } from '../node/options.js'
 import { runPeer } from '../node/run-peer.js'
 import { availableCores } from '../platform/cores.js'
@@ -11,8 +12,8 @@ import type { SwarmFile } from '../swarmfile/schema.js'
 import { readTicket } from '../wire/ticket.js'
 import { type SwarmDescription, swarmOf } from './swarm.js'
 
-/** Options of `createPeer`. */
-export interface PeerRequest {
+/** Options of `createPeer`. The inherited ones are as in `skein peer --help`; `threads` is one per core by default. */
+export interface PeerRequest extends GivenOptions {
   /** The swarm that lists the peer; its first peer founds the run. Not needed to join with a ticket. */
   readonly swarm?: SwarmDescription
   /** Name of the peer, unique in the run. */
@@ -23,14 +24,10 @@ export interface PeerRequest {
   readonly folder?: string
   /** Whether to resume the run in the folder. */
   readonly resume?: boolean
-  /** Text to train on instead of the one in the swarm file: `builtin`, a path or a glob pattern. */
-  readonly corpus?: string
   /** Model file, for a run with a custom model that no swarm file names. */
   readonly model?: string
   /** Name of the engine; the default, `auto`, is the fastest one that works here. */
   readonly engine?: string
-  /** Number of compute threads; the default is one per core. */
-  readonly threads?: number
   /** Multiaddrs to listen on. By default, peers of a swarm listen on this machine only, others on all interfaces. */
   readonly listen?: readonly string[]
   /** Called for everything that happens, in order, with the same records as in events.jsonl. */
@@ -72,7 +69,7 @@ export function createPeer(request: PeerRequest): Peer {
 }
 
 function optionsOf(request: PeerRequest, swarm: SwarmFile | null): PeerOptions {
-  const { name, ticket, resume = false, corpus = null, engine = 'auto', threads = availableCores() } = request
+  const { name, ticket, resume = false, engine = 'auto', threads = availableCores() } = request
   const invited = ticket === undefined ? null : readTicket(ticket)
   const own = swarm?.peers.find((peer) => peer.name === name)
   if (swarm !== null && own === undefined)
@@ -91,7 +88,7 @@ function optionsOf(request: PeerRequest, swarm: SwarmFile | null): PeerOptions {
   return {
     swarm,
     name,
-    cluster: null,
+    ...tableOptions(request, { microBatch: own?.microBatch }),
     founder,
     bootstrap: [...(swarm?.bootstrap ?? []), ...(invited?.addresses ?? [])],
     run: invited?.run ?? null,
@@ -100,8 +97,6 @@ function optionsOf(request: PeerRequest, swarm: SwarmFile | null): PeerOptions {
     listen: request.listen ?? own?.listen ?? [swarm === null ? '/ip4/0.0.0.0/tcp/0' : '/ip4/127.0.0.1/tcp/0'],
     announce: null,
     ...(swarm === null || own === undefined ? { slowdown: 1 } : emulated(swarm, own)),
-    microBatch: own?.microBatch ?? null,
-    corpus,
     model: request.model ?? null,
     folder: folderOf(request, founder, swarm?.name ?? invited?.name ?? name),
     resume,
@@ -109,8 +104,6 @@ function optionsOf(request: PeerRequest, swarm: SwarmFile | null): PeerOptions {
     device: null,
     threads,
     stopAfter: null,
-    maxUpload: null,
-    maxDownload: null,
     mdns: true,
     relays: swarm?.relays ?? [],
     upnp: false,

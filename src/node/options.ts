@@ -8,14 +8,13 @@ import type { SharedLine } from '../ports/mesh.js'
 import type { PaceChange } from '../ports/trainer.js'
 import type { SwarmFile } from '../swarmfile/schema.js'
 import type { Invitation } from '../wire/certificates.js'
+import type { TableOptions } from './option-table.js'
 
-export interface PeerOptions {
+export interface PeerOptions extends TableOptions {
   /** The swarm file after defaults and overrides; null for a peer that joins a run with no file. */
   readonly swarm: SwarmFile | null
   /** This peer's name, which must be unique in the run. */
   readonly name: string
-  /** Overrides the cluster given by the file. The run must have it. */
-  readonly cluster: string | null
   /** Whether this peer founds the run, as the first in the file does. Others wait until they find it. */
   readonly founder: boolean
   /** Addresses to dial, in addition to peers found by mDNS. */
@@ -34,10 +33,6 @@ export interface PeerOptions {
   readonly stepMs?: number
   /** Changes in the emulated device's speed; none by default. */
   readonly paceChanges?: readonly PaceChange[]
-  /** The most sequences of a batch to process at once; null for all of them. */
-  readonly microBatch: number | null
-  /** The path of the corpus on this machine, unless it is the built-in one. */
-  readonly corpus: string | null
   /** The file of the run's own model, if no swarm file names it; null for none. */
   readonly model: string | null
   /** The run folder, shared by the run's peers on this machine. */
@@ -49,9 +44,6 @@ export interface PeerOptions {
   readonly threads: number
   /** Leader only: overrides the run's stop rule with a number of versions. */
   readonly stopAfter: number | null
-  /** Limits on this peer's total traffic in bytes per second; null for none. */
-  readonly maxUpload: number | null
-  readonly maxDownload: number | null
   /** An emulated line shared with other peers on this machine; by default the peer has its own. */
   readonly sharedLine?: SharedLine | null
   readonly mdns: boolean

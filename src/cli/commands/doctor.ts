@@ -1,8 +1,10 @@
 // `skein doctor`: whether this machine can train or join a run, and what to do if it cannot.
+
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
 import type { DoctorRequest } from '../../node/doctor/doctor.js'
 import type { Fact } from '../../node/doctor/facts.js'
+import type { GivenOptions } from '../../node/option-table.js'
 import { readSwarmFile } from '../../node/swarm-source.js'
 import { cleanLines } from '../../observe/format.js'
 import { leadsHereOnly } from '../../ports/paths.js'
@@ -16,8 +18,8 @@ import {
   collect,
   deviceOf,
   type EngineOptions,
+  optionFor,
   threadsFor,
-  wholeNumber,
 } from '../run-options.js'
 import { readTarget, type Target } from '../targets.js'
 import { type Check, firstReason, wouldWork } from '../telling/doctor-check.js'
@@ -25,8 +27,7 @@ import { checksOf } from '../telling/doctor-verdicts.js'
 import { withProgress } from '../telling/progress.js'
 import { looksLikeAddress } from './status.js'
 
-interface DoctorOptions extends EngineOptions {
-  readonly corpus?: string
+interface DoctorOptions extends EngineOptions, Pick<GivenOptions, 'corpus' | 'microBatch'> {
   readonly column?: string
   readonly model?: string
   readonly out: string
@@ -34,7 +35,6 @@ interface DoctorOptions extends EngineOptions {
   readonly listen: readonly string[]
   readonly upnp: boolean
   readonly psk?: string
-  readonly microBatch?: number
   readonly json: boolean
   readonly verbose: boolean
 }
@@ -75,11 +75,7 @@ export function addDoctor(program: Command, context: CommandContext, exit: (code
     )
     .option('--upnp', 'asks the router whether it forwards ports by UPnP; example: --upnp', false)
     .option('--psk <file>', 'key of a private network (a swarm.key file); example: --psk swarm.key')
-    .option(
-      '--micro-batch <n>',
-      'sequences to process at once; example: --micro-batch 2 (default: the whole batch)',
-      wholeNumber(1),
-    )
+    .addOption(optionFor('microBatch'))
     .option('--json', 'prints one JSON document and nothing else; example: --json > doctor.json', false)
     .action(async (given: string | undefined) =>
       exit(await doctor(context, given ?? null, command.optsWithGlobals<DoctorOptions>())),
