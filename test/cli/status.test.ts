@@ -315,3 +315,20 @@ describe('skein status', () => {
       assert.match(ended.stderr, message)
     })
 })
+
+describe('The status of peers that lost their leader', () => {
+  it('says since when and with whom they train apart, and what a merge brought', () => {
+    const rejoined = {
+      since: 41,
+      steps: 900,
+      measured: { choice: 'average', before: 2.5, after: 2.25 },
+    } as const
+    const peers = [
+      said('anser', { rejoined }),
+      said('branta', { apart: { since: 41, steps: 50, peers: 2, of: 5 } }),
+    ]
+    const text = statusLines(report(...peers.map(running)), 100).join('\n')
+    assert.match(text, /branta: training apart since version 41, with 2 of 5 peers; will be merged/)
+    assert.match(text, /anser: merged 900 steps .* 2\.500 -> 2\.250/)
+  })
+})
