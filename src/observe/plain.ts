@@ -253,7 +253,7 @@ function appliedLine(state: SwarmState, record: Extract<RunRecord, { type: 'appl
 /** The first line explains the situation; later ones show the progress. */
 function apartLine(record: Extract<RunRecord, { type: 'apart' }>): string {
   return record.loss === null
-    ? `cannot find a leader: ${apartText(record)}`
+    ? `cannot find a leader: trains on from version ${record.since} with the peers that it can reach`
     : `${count(record.steps)} steps, loss ${loss(record.loss)}: ${apartText(record)}`
 }
 
