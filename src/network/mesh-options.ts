@@ -11,7 +11,7 @@ export interface MeshOptions {
   readonly privateKey: Uint8Array
   /** Multiaddrs to listen on; port 0 takes any free port. */
   readonly listen: readonly string[]
-  /** Multiaddrs to advertise; by default those listened on. */
+  /** Multiaddrs to advertise; by default those listened on. With none, those of other peers are not shared either. */
   readonly announce?: readonly string[] | null
   /** Multiaddrs to dial until they answer. */
   readonly bootstrap?: readonly string[]

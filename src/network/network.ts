@@ -98,10 +98,13 @@ export class Network {
     )
     this.#dialBack = new DialBack((...call) => this.#connections.dial(...call), meter)
     this.statusProtocol = new StatusProtocol(meter)
+    // Such a peer reaches each of the others through a proxy of its own. Anyone else could use it to bypass a fault.
+    const isProxied = options.announce?.length === 0
     this.peerExchange = new PeerExchange(
       meter,
       (peer) => this.#gater.mayDial(peer),
-      (peer, told) => this.peerManager.reconnectQueue.dialAddresses(peer, told, Infinity).map(String),
+      (peer, told) =>
+        isProxied ? [] : this.peerManager.reconnectQueue.dialAddresses(peer, told, Infinity).map(String),
       () => this.peerManager.connectedPeers.peers(),
     )
     this.peerManager = new PeerManager({
@@ -126,7 +129,7 @@ export class Network {
       meter,
       budget,
       connect: (peer, addresses) => this.peerManager.dialer.connectTo(peer, addresses),
-      addressesOf: (peer) => this.peerManager.reconnectQueue.addressesOf(peer),
+      addressesOf: (peer) => (isProxied ? [] : this.peerManager.reconnectQueue.addressesOf(peer)),
       crosses: (peer) => this.flow.links.crosses(peer),
       malformed: (from, error) => this.inbound.penalize(from, 'bulk request', error),
       refused: (from, what, reason) => this.inbound.penalize(from, what, reason),
