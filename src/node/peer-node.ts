@@ -1,4 +1,5 @@
 // A peer in its run: the core's driver with all its adapters, from the first event to the last byte saved.
+
 import type { Report } from '../core/reports.js'
 import type { HeldState, PeerState } from '../core/state.js'
 import type { openTrainer } from '../engine/threads/thread-trainer.js'
@@ -17,6 +18,7 @@ import { type KeptRounds, OwnSwarms } from './own-swarms.js'
 import type { PeerDisk } from './peer-disk.js'
 import { rehearse, withNotices } from './rehearsal.js'
 import {
+  asInvited,
   ownAddresses,
   peerSetup,
   type RunFigures,
@@ -202,9 +204,10 @@ export class PeerNode {
     const { options, disk, mesh, inbox, reporter, entered, membership } = this.parts
     const { inForce, run } = entered
     const self = { id: mesh.self, cluster: entered.cluster, addresses: ownAddresses(mesh) }
+    const genesis = asInvited(inForce, membership?.passageOf(mesh.self) ?? null)
     const swarms: OwnSwarms = new OwnSwarms({
       ...this.parts,
-      setup: peerSetup(inForce, this.#stopRules(), this.#figures, options, self, held),
+      setup: peerSetup(genesis, this.#stopRules(), this.#figures, options, self, held),
       ownStates: this.#ownStates,
       trainer,
       record,

@@ -1,5 +1,7 @@
 // The setup for the core and the engine, derived from a run's genesis, its data and this peer's options.
+
 import type { PeerId } from '../base/ids.js'
+import type { Passage } from '../core/ledger/entries.js'
 import type { HeldState, PeerSetup } from '../core/state.js'
 import { shardScheduleSteps } from '../inner/learning-rate.js'
 import { readingOf } from '../inner/reading.js'
@@ -73,6 +75,13 @@ export const ownAddresses = (mesh: Mesh): readonly string[] =>
     mesh.addresses().filter(({ length }) => length <= MAX_ADDRESS_CHARS),
     MAX_ADDRESSES,
   )
+
+/** The run as seen by a peer that waits for a leader instead of training apart. */
+export const waiting = (genesis: Genesis): Genesis => ({ ...genesis, run: { ...genesis.run, apart: 'wait' } })
+
+/** A peer with a ticket for workers waits, as the run would never merge what it trained apart. */
+export const asInvited = (genesis: Genesis, passage: Passage | null): Genesis =>
+  passage?.limits?.role === 'worker' ? waiting(genesis) : genesis
 
 export function peerSetup(
   { run, clusters, founder }: Genesis,

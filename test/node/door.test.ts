@@ -1,8 +1,10 @@
 // Admission to a run: who is let in, and what the others are told.
+
 import assert from 'node:assert/strict'
 import { type PeerId, runId } from '../../src/base/ids.js'
 import { keyPairOfIdentity } from '../../src/network/admission/signatures.js'
 import { invite } from '../../src/node/entering/membership.js'
+import { asInvited } from '../../src/node/setup.js'
 import { multicastWorks } from '../network/multicast.js'
 import { startPeer } from '../network/peers.js'
 import { closeAll } from '../network/raw.js'
@@ -78,6 +80,19 @@ describe('Admission to a run', () => {
     const other = await coming({ run: host.run, invitation: await ticketOf(host) })
     assert.equal((await knock(other, guest)).accepted, true)
     assert.equal(other.kept.length, 0)
+  })
+
+  it('does not let a mere worker train apart, as that would be in vain', async () => {
+    const host = await founding()
+    const invitation = await invite(host.run, keyPairOfIdentity(host.key), [], null, { role: 'worker' })
+    const guest = await coming({ run: host.run, invitation })
+    await knock(guest, host)
+    enter(guest, host.genesis)
+    const genesis = { ...host.genesis, run: { ...host.genesis.run, apart: 'train' } } as const
+    const rules = [host, guest].map(
+      ({ membership, mesh }) => asInvited(genesis, membership.passageOf(mesh.self)).run.apart,
+    )
+    assert.deepEqual(rules, ['train', 'wait'])
   })
 
   it("cannot be extended beyond a worker's role by a peer that is only a worker itself", async () => {

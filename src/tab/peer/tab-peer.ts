@@ -1,5 +1,6 @@
 // A browser tab as a worker of a run. It uses the same runtime as peers in Node, with the network, memory and engine
 // of a browser.
+
 import type { PeerId } from '../../base/ids.js'
 import type { EffectOf } from '../../core/events.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
@@ -15,6 +16,7 @@ import {
   type RunFigures,
   runFigures,
   trainerSetup,
+  waiting,
 } from '../../node/setup.js'
 import { stageOf } from '../../node/stages.js'
 import { Acquaintances } from '../../node/watching/acquaintances.js'
@@ -27,7 +29,7 @@ import { Rounds } from '../../runtime/rounds.js'
 import { clusterMesh } from '../../runtime/swarm-mesh.js'
 import { SwarmPeer } from '../../runtime/swarm-peer.js'
 import type { StorableSnapshot } from '../../store/snapshot.js'
-import { type Genesis, runIdOf } from '../../swarmfile/genesis.js'
+import { runIdOf } from '../../swarmfile/genesis.js'
 import type { FoundRun } from './found-run.js'
 import { KeptInner } from './kept-inner.js'
 import { OwnModel, tokenizerOf } from './own-model.js'
@@ -71,6 +73,7 @@ export class TabPeer {
   /** Downloads the text and prepares the engine. */
   static async open(found: FoundRun, name: string, reporter: Reporter): Promise<TabPeer> {
     const { mesh, door } = found
+    // What a tab trained apart would be lost with the tab.
     const genesis = waiting(found.genesis)
     door?.enter(found.genesis, () => ({ leader: null, leaderAddresses: [] }))
     mesh.enter(runIdOf(found.genesis, sha256), found.cluster)
@@ -206,9 +209,6 @@ export class TabPeer {
     })
   }
 }
-
-/** A tab waits for a leader instead of training alone, because its work would be lost with the tab. */
-const waiting = (genesis: Genesis): Genesis => ({ ...genesis, run: { ...genesis.run, apart: 'wait' } })
 
 /** Options of every tab: a worker that never holds the run's state. */
 const usual = {
