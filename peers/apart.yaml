@@ -1,6 +1,6 @@
 # What does it cost if a line fails for a while, and how should the two sides be merged? Two homes train for 60 rounds.
 # The second is cut off from the first, where the leader is.
-#   skein lab peers/apart.yaml           # about 20 minutes on 2 free cores; --quick: two
+#   skein lab peers/apart.yaml           # about 15 minutes on 2 free cores; --quick: two
 # Its peers wait for a leader, or train on as a branch (run.apart) that is merged by one of four rules (run.merge).
 name: apart
 run:
@@ -9,6 +9,7 @@ run:
   inner: { batch: 4 }
   outer: { bufferSize: 4, momentum: 0.5 }
   localSteps: 20                                    # a round takes a minute
+  align: true                                       # or peers that return stay out of step
   startPeers: 4
   replicas: 1                                       # the founder always leads
   validation: { everyVersions: 24, batches: 32 }
@@ -21,7 +22,7 @@ peers:
   - { name: carol, cluster: away }
   - { name: dave, cluster: away }
 sweep:
-  seeds: [1, 2, 3]
+  seeds: [4, 5, 6]                                  # the limits of `auto` were chosen with 1, 2 and 3
   warmStart:
     run.stop: { steps: 1000 }
     run.outer: { method: sgd, learningRate: 1 }

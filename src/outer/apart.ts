@@ -22,9 +22,9 @@ const lowest = <Name extends string>(names: readonly Name[], losses: Readonly<Re
 
 /**
  * How much worse than the best model a combination may look at first. It keeps the work of both, and a few more rounds
- * remove the noise that it adds. Chosen with peers/apart.yaml.
+ * remove the noise that it adds. In peers/apart.yaml a sum wins if it starts 6 % worse, and loses at 65 %.
  */
-const tolerance = { sum: 0.05, average: 0.02 } as const
+const tolerance = { sum: 0.2, average: 0.02 } as const
 /** Rounds that a run needs after a merge to get over that noise. */
 export const settlingRounds = 5
 

@@ -7,7 +7,7 @@ const losses = (average: number, sum: number) => ({ run: 2.1, branch: 2, average
 
 describe('A merge', () => {
   it('keeps as much of both sides as costs little: their sum, else their average, else the better one', () => {
-    const chosen = [losses(2.03, 2.09), losses(2.03, 2.11), losses(2.05, 2.11)].map((all) =>
+    const chosen = [losses(2.03, 2.39), losses(2.03, 2.41), losses(2.05, 2.41)].map((all) =>
       mergeChoice('auto', all, false),
     )
     assert.deepEqual(chosen, ['sum', 'average', 'branch'])
