@@ -43,7 +43,7 @@ describe('A printed command line', () => {
 
   it('starts the run again if nothing was saved that could be resumed', () => {
     const args = [
-      ...['--device', '1', '--corpus', 'a b', '--out', 'here', '--max-upload', '2.5'],
+      ...['--device', '1', '--corpus', 'a b', '--max-upload', '2.5', '--out', 'here'],
       ...[
         '--set',
         'run.localSteps=5',
