@@ -62,9 +62,10 @@ export class OwnModel {
     const order = { ...sampling, prompt: [...tokenizer.encode(prompt)], endings, seed: Date.now() % 2 ** 31 }
     await writer.generate(held.theta, order, (token) => {
       written.push(token)
-      // A character may take several tokens, so an incomplete one at the end is hidden.
-      show(tokenizer.decode(written).replace(/\uFFFD+$/, ''))
+      // A character may take several tokens, so the last one is hidden while it may be incomplete.
+      show(tokenizer.decode(written).replace(/\uFFFD$/, ''))
     })
+    show(tokenizer.decode(written))
   }
 
   /** A checkpoint like those in a run folder, and its tokenizer if needed. Empty until there is a version. */
