@@ -18,9 +18,9 @@ interface Given {
   readonly setup: object & { readonly tokens: { readonly train: number[]; readonly heldOut: number[] } }
   readonly round: Omit<Round, 'theta'> & { readonly theta: number[] }
 }
-interface Thread {
+interface Port {
   onmessage: (event: { readonly data: Answered }) => void
-  postMessage(message: object): void
+  postMessage(message: object, transfer?: object[]): void
 }
 interface Answered {
   readonly kind: string
@@ -33,8 +33,9 @@ interface Answered {
 function trainInTab({ setup, round }: Given): Promise<{ moment: number[]; meanLoss: number }> {
   const { train, heldOut, ...rest } = setup.tokens
   const tokens = { ...rest, train: Uint16Array.from(train), heldOut: Uint16Array.from(heldOut) }
-  const Worker = Reflect.get(globalThis, 'Worker') as new (path: string, options: object) => Thread
-  const thread = new Worker('thread.js', { type: 'module' })
+  const Worker = Reflect.get(globalThis, 'Worker') as new (path: string, options: object) => Port
+  const { port1: thread, port2 } = new MessageChannel() as unknown as Record<'port1' | 'port2', Port>
+  new Worker('thread.js', { type: 'module' }).postMessage(port2, [port2])
   return new Promise((resolve, reject) => {
     thread.onmessage = ({ data: { kind, id, error, result } }) => {
       if (kind === 'failed') reject(new Error(error.message))

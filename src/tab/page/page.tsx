@@ -5,6 +5,7 @@ import type { Order, Told } from '../messages.js'
 import { App } from './app.js'
 import { Calls } from './calls.js'
 import { keep, load } from './kept.js'
+import { type ThreadAsked, Threads } from './threads.js'
 import { afterTold, newVisit, shareOf, type Visit } from './visit.js'
 
 /** Time for a stopped peer to say goodbye. After that, its thread is terminated. */
@@ -18,6 +19,7 @@ const name = kept?.name ?? `browser-${crypto.getRandomValues(new Uint32Array(1))
 const retryMs = { first: 5_000, max: 5 * 60_000 } as const
 
 const calls = new Calls()
+const threads = new Threads()
 let nextRetryMs: number = retryMs.first
 let retry: ReturnType<typeof setTimeout> | undefined
 let thread: Worker | null = null
@@ -60,18 +62,22 @@ function forgetTraining(): void {
   if (before !== null) keep(ticket, { ...before, trains: false })
 }
 
-/** Terminates a thread and closes its connections, which it can no longer do itself. */
+/** Terminates a thread and ends its connections and threads, which it can no longer do itself. */
 function end(ended: Worker | null): void {
   ended?.terminate()
   calls.hangUp()
+  threads.end()
 }
 
 function find(): void {
   clearTimeout(retry)
   end(thread)
   thread = new Worker(new URL('peer.js', import.meta.url), { type: 'module' })
-  thread.onmessage = ({ data }: MessageEvent<Told | LineAsked>) =>
-    data.is === 'line' ? calls.take(data.line) : heard(data)
+  thread.onmessage = ({ data }: MessageEvent<Told | LineAsked | ThreadAsked>) => {
+    if (data.is === 'line') calls.take(data.line)
+    else if (data.is === 'thread') threads.start(data)
+    else heard(data)
+  }
   thread.onerror = ({ message }) =>
     heard({
       is: 'failed',

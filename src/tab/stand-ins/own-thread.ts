@@ -10,6 +10,8 @@ type Heard = Begun | { readonly aborted: number } | Share | object | null
 
 export let workerData: Begun['workerData'] | null = null
 
+/** Leads to the peer's thread. */
+let port: MessagePort
 let share = 1
 let wake = () => {}
 
@@ -25,16 +27,17 @@ export async function rest(workedMs: number): Promise<void> {
 
 class ParentPort extends EventEmitter {
   postMessage(message: unknown, transfer: Transferable[] = []): void {
-    globalThis.postMessage(message, { transfer })
+    port.postMessage(message, transfer)
   }
 }
 
 export const parentPort = new ParentPort()
 
-/** Resolves once the parent thread has sent `workerData`. */
-export const begin = (): Promise<void> =>
-  new Promise((resolve) => {
-    addEventListener('message', ({ data }: MessageEvent<Heard>) => {
+/** Resolves once the page has sent the port, and the peer's thread `workerData`. */
+export async function begin(): Promise<void> {
+  port = await new Promise((resolve) => addEventListener('message', ({ data }) => resolve(data)))
+  await new Promise<void>((resolve) => {
+    port.onmessage = ({ data }: MessageEvent<Heard>) => {
       if (data !== null && 'workerData' in data) {
         workerData = data.workerData
         resolve()
@@ -44,10 +47,11 @@ export const begin = (): Promise<void> =>
         share = data.share
         wake()
       } else parentPort.emit('message', data as never)
-    })
+    }
   })
+}
 
 export function exit(code = 0): void {
-  postMessage({ exit: code } satisfies Exit)
+  port.postMessage({ exit: code } satisfies Exit)
   close()
 }

@@ -1,4 +1,5 @@
-// Replaces node:worker_threads in the peer's thread, which starts the training thread.
+// Replaces node:worker_threads in the peer's thread, which has the page start the training thread.
+import type { ThreadAsked } from '../page/threads.js'
 import { EventEmitter } from './events.js'
 
 export const SHARE_ENV = null
@@ -13,7 +14,7 @@ export interface Share {
   readonly share: number
 }
 
-const threads = new Set<globalThis.Worker>()
+const threads = new Set<MessagePort>()
 let share: Share = { share: 1 }
 
 export function setShare(of: number): void {
@@ -29,18 +30,23 @@ interface Options {
 const pollMs = 50
 
 export class Worker extends EventEmitter {
-  readonly #thread: globalThis.Worker
+  readonly #thread: MessagePort
+  readonly #errors: MessagePort
   readonly #timer: ReturnType<typeof setInterval> | undefined
 
   constructor(entry: URL, { workerData }: Options) {
     super()
-    this.#thread = new globalThis.Worker(entry, { type: 'module' })
+    const [calls, errors] = [new MessageChannel(), new MessageChannel()]
+    this.#thread = calls.port1
+    this.#errors = errors.port1
+    const asked: ThreadAsked = { is: 'thread', entry: entry.href, port: calls.port2, errors: errors.port2 }
+    globalThis.postMessage(asked, { transfer: [asked.port, asked.errors] })
     this.#thread.onmessage = ({ data }: MessageEvent<Exit | object | null>) => {
       if (data === null || !('exit' in data)) this.#tell('message', data)
       else this.#end(data.exit)
     }
-    this.#thread.onerror = ({ message }) => {
-      this.#tell('error', new Error(message))
+    this.#errors.onmessage = ({ data }: MessageEvent<string>) => {
+      this.#tell('error', new Error(data))
       this.#end(1)
     }
     this.#thread.postMessage({ workerData })
@@ -55,7 +61,8 @@ export class Worker extends EventEmitter {
 
   #end(code: number): void {
     clearInterval(this.#timer)
-    this.#thread.terminate()
+    this.#thread.close()
+    this.#errors.close()
     threads.delete(this.#thread)
     this.#tell('exit', code)
   }
@@ -65,7 +72,7 @@ export class Worker extends EventEmitter {
   }
 }
 
-function lookAt(aborted: Int32Array, thread: globalThis.Worker): () => void {
+function lookAt(aborted: Int32Array, thread: MessagePort): () => void {
   let told = aborted[0]
   return () => {
     if (aborted[0] === told) return
