@@ -65,6 +65,15 @@ describe('A leader', () => {
     assert.match(driven.sent(peerId('id-new'), 'turned-away')[0].reason, /its key was stolen/)
   })
 
+  it('neither admits a peer nor turns it away while its revocation may still be lost', () => {
+    const { driven, voter, voters } = led()
+    join(driven.from(voter, shutOut(late)).clear(), late)
+    assert.deepEqual([driven.sent(late, 'turned-away'), driven.entries()], [[], []])
+    acknowledge(driven, ...voters)
+    join(driven, late)
+    assert.equal(driven.sent(late, 'turned-away').length, 1)
+  })
+
   it('records the same revocation only once', () => {
     const { driven, voter } = led()
     driven.from(voter, shutOut(ticket)).clear().from(voter, shutOut(ticket))

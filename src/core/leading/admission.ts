@@ -34,6 +34,7 @@ export function onJoin(turn: Turn, from: PeerId, asked: Join): void {
     return lead.head.members[from] === undefined ? admitGuest(turn, from, join) : sendFinish(turn, from)
   // The leader's own worker is admitted right after the no-op entry, so that it can start training first.
   if (from !== turn.state.setup.self.id && (!lead.ready || !holdsLease(turn))) return
+  if (isBeingRevoked(turn, from, asked)) return
   const problem = admissionProblem(turn, lead.head, from, asked)
   // A leader that was itself revoked keeps leading until another voter can take over. Otherwise its
   // revocation might never be committed.
@@ -78,9 +79,8 @@ function admissionProblem(
     return `its ticket admits only ${uses} ${uses === 1 ? 'machine' : 'machines'} and has been used up`
   if (role === 'holder' && through?.limits?.role === 'worker')
     return 'its ticket only admits peers that train, but this one would only hold the model (--role holder)'
-  const revoked =
-    head.revoked[from] ?? (through === null ? undefined : head.revoked[through.invitation]) ?? null
-  if (revoked !== null) return `it was shut out of this run: ${revoked}`
+  const revoked = revocationOf(head, from, through)
+  if (revoked !== undefined) return `it was shut out of this run: ${revoked}`
   if (!clusters.includes(cluster))
     return `this run has no cluster '${cluster}'; choose one of: ${clusters.join(', ')}`
   const namesake = namesakeOf(head, from, name)
@@ -88,6 +88,16 @@ function admissionProblem(
   const isThere = (peer: PeerId) => peer === turn.state.setup.self.id || turn.state.connected.includes(peer)
   if (namesake === undefined || !isThere(namesake.id)) return null
   return `another peer in this run is already named '${name}'; choose a different --name`
+}
+
+const revocationOf = ({ revoked }: LedgerState, peer: PeerId, through: Join['through']): string | undefined =>
+  revoked[peer] ?? (through === null ? undefined : revoked[through.invitation])
+
+/** A peer that is turned away ends, whereas a revocation may still be lost until it is committed. */
+function isBeingRevoked({ state: { lead, replica } }: Turn, peer: PeerId, { through }: Join): boolean {
+  if (lead === null || replica === null) return false
+  const isIn = (ledger: LedgerState) => revocationOf(ledger, peer, through) !== undefined
+  return isIn(lead.head) && !isIn(replica.ledger)
 }
 
 const namesakeOf = (head: LedgerState, from: PeerId, called: string): Member | undefined =>
