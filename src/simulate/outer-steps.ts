@@ -31,6 +31,8 @@ export class OuterSteps {
    */
   readonly #corrupt = new WeakSet<WholeState>()
   readonly #flipped = new WeakSet<WholeState>()
+  /** State digests of the former. */
+  readonly #corruptDigests = new Set<Hash>()
 
   /** Digests by buffer: vectors never change, and many steps leave some of them as they are. */
   readonly #digests = new WeakMap<ArrayBufferLike, Hash>()
@@ -57,7 +59,10 @@ export class OuterSteps {
     const { ledger: _, ...made } = next
     this.#computed.push({ from: before.outer, by, made })
     if (this.#computed.length > cacheSize) this.#computed.shift()
-    if (this.isCorrupt(before.outer)) this.#corrupt.add(next.outer)
+    if (this.isCorrupt(before.outer)) {
+      this.#corrupt.add(next.outer)
+      this.#corruptDigests.add(next.stateDigest)
+    }
     return next
   }
 
@@ -98,6 +103,11 @@ export class OuterSteps {
   /** Whether a state matches its digests, as a peer that fetches it would verify. */
   isGenuine(outer: WholeState): boolean {
     return !this.#flipped.has(outer)
+  }
+
+  /** Whether a flipped bit explains this digest. A peer still names it while it replaces that state. */
+  explains(stateDigest: Hash): boolean {
+    return this.#corruptDigests.has(stateDigest)
   }
 
   /** Whether a state has a flipped bit or was computed from one that had. */

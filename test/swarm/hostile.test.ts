@@ -291,6 +291,32 @@ describe('A bit that flips in memory', () => {
     assert.deepEqual(outcomes(swarm), finished)
   })
 
+  it('of a voter does no harm if that later falls back to a snapshot which it saved with the bit', async () => {
+    const changes = { stop: { versions: 90 }, checkpoints: { everyVersions: 1 } }
+    const swarm = simulate({ changes }).startAll()
+    await swarm.runUntil(() => swarm.state('alice').replica?.ledger.configuration.voters.length === 3)
+    const { disk } = swarm.peer('carol')
+    swarm.corrupt('carol')
+    const digestOf = (version: number) =>
+      swarm.of('digest').find((one) => one.peer === 'alice' && one.version === version)?.stateDigest
+    const isWrong = (at: number) => {
+      const kept = disk.snapshots.at(at)
+      return kept !== undefined && kept.stateDigest !== digestOf(kept.ledger.version)
+    }
+    await swarm.runUntil(() => isWrong(-2) && !isWrong(-1))
+    swarm.crash('carol')
+    disk.damageNewestSnapshot()
+    assert.ok(isWrong(-1))
+    await swarm.run(swarm.clock.now + 5_000)
+    disk.slowness = 300
+    swarm.start('carol')
+    await swarm.run(swarm.clock.now + 3_000)
+    disk.slowness = 1
+    await swarm.run(180_000)
+    assert.equal(last(swarm, 'carol'), last(swarm, 'alice'))
+    assert.deepEqual(outcomes(swarm), finished)
+  })
+
   it('of the leader makes it step down and recover like any other replica, and the run continues', async () => {
     const swarm = await withThreeVoters()
     swarm.corrupt('alice')

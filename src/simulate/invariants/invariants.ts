@@ -147,9 +147,7 @@ export class Invariants {
       this.#versionOf.delete(name)
       return
     }
-    const held = peer.held(applied)?.outer
-    const isCorrupt = held !== undefined && this.outerSteps.isCorrupt(held)
-    if (!isCorrupt && replica.stateDigest !== this.#digestOf.get(applied))
+    if (replica.stateDigest !== this.#digestOf.get(applied) && !this.outerSteps.explains(replica.stateDigest))
       violated(`${name} holds a version ${applied} that differs from the one that results from the ledger`)
     if (applied < (this.#versionOf.get(name) ?? 0)) violated(`the version of ${name} fell to ${applied}`)
     this.#versionOf.set(name, applied)
