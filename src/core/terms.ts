@@ -58,20 +58,15 @@ function isPromoted({ lead, setup: { held } }: PeerState, { ledger }: Replica, p
  * evicted replica may come back as a worker, and workers may lie.
  */
 function isReplica(replica: Replica, peer: PeerId): boolean {
-  const newest = newestAbout(replica, peer)
+  const newest = entriesFrom(replica, replica.ledger.index + 1).findLast((entry) => isAbout(entry, peer))
   if (newest !== undefined) return newest.kind === 'admit' && newest.replica
   const member = replica.ledger.members[peer]
   return member?.replica === true && member.present
 }
 
-/** Whether a peer has come back as a plain worker, by an entry that is not known to be committed. */
-export function isDemoted(replica: Replica, peer: PeerId): boolean {
-  const newest = newestAbout(replica, peer)
-  return newest?.kind === 'admit' && !newest.replica
-}
-
-const newestAbout = (replica: Replica, peer: PeerId): Entry | undefined =>
-  entriesFrom(replica, replica.ledger.index + 1).findLast((entry) => isAbout(entry, peer))
+/** Whether a peer holds the outer state according to the whole log, including what is not known to be committed. */
+export const isStillReplica = (replica: Replica, peer: PeerId): boolean =>
+  isVoter(replica.configuration, peer) || isReplica(replica, peer)
 
 const isAbout = (entry: Entry, peer: PeerId): boolean =>
   entry.kind === 'admit' || entry.kind === 'evict'

@@ -41,18 +41,20 @@ describe('A worker that is being promoted', () => {
 })
 
 describe('A voter that has just restarted', () => {
-  it('does not tell others of a replica that its log knows as a worker by now', () => {
-    const index = ledgerOf([...three, worker], three).index + 1
-    const driven = voter(other, three, {
-      learners: [worker],
-      log: [{ ...admission(worker, false), index, term: 1 }],
+  const news = {
+    'as a worker': admission(worker, false),
+    'as evicted': { kind: 'evict', peer: worker, left: true, reason: 'stopped' },
+  } as const
+  for (const [state, body] of Object.entries(news))
+    it(`does not tell others of a replica that its log knows ${state} by now`, () => {
+      const index = ledgerOf([...three, worker], three).index + 1
+      const driven = voter(other, three, { learners: [worker], log: [{ ...body, index, term: 1 }] })
+      join(driven, third)
+      assert.deepEqual(
+        driven.sent(third, 'redirect')[0].replicas.map(({ peer }) => peer),
+        three,
+      )
     })
-    join(driven, third)
-    assert.deepEqual(
-      driven.sent(third, 'redirect')[0].replicas.map(({ peer }) => peer),
-      three,
-    )
-  })
 
   it('follows nobody else in a term whose leader its log names', () => {
     const driven = voter(other, three)

@@ -10,7 +10,7 @@ import { allVoters } from '../ledger/configuration.js'
 import type { Assignment, Entry } from '../ledger/entries.js'
 import { type LedgerState, type Member, openAssignmentsOf, presentMembers } from '../ledger/ledger.js'
 import type { Address, Join, LogPoint } from '../messages.js'
-import { isDemoted } from '../terms.js'
+import { isStillReplica } from '../terms.js'
 import { changeLead, refuse, report, send, type Turn } from '../turn.js'
 import { resendVerdict } from './arrivals.js'
 import { addIdleWorker } from './assigning.js'
@@ -115,7 +115,9 @@ function redirect(turn: Turn, to: PeerId): void {
   if (to === setup.self.id) return
   // After a restart the ledger is as old as the snapshot, and the other peer trusts whoever is named.
   const known =
-    replica === null ? replicas : replicasOf(replica.ledger).filter(({ peer }) => !isDemoted(replica, peer))
+    replica === null
+      ? replicas
+      : replicasOf(replica.ledger).filter(({ peer }) => isStillReplica(replica, peer))
   // In a swarm that is just starting, everyone asks everyone, so an empty answer would be noise.
   if (leader === null && known.length === 0) return
   send(turn, to, { type: 'redirect', epoch, term, leader, replicas: known })
