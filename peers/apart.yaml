@@ -32,7 +32,6 @@ sweep:
   except:
     - { parted: never, meanwhile: [auto, better, average, sum] }
     - { parted: 1 round, meanwhile: [better, average, sum] }      # too short to finish a round apart
-    - { swarm: [1 and 1, 1 and 3, 4 and 4], meanwhile: [better, average, sum] }
   baseline: { parted: never, meanwhile: waits }
   quick:
     sweep.vary.swarm: null

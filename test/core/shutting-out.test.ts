@@ -3,7 +3,20 @@ import assert from 'node:assert/strict'
 import type { PeerId } from '../../src/base/ids.js'
 import { peerId } from '../../src/base/ids.js'
 import type { Entry } from '../../src/core/ledger/entries.js'
-import { acknowledge, elect, elected, founder, join, ledgerOf, other, third, voter } from './driven.js'
+import { openAssignmentsOf } from '../../src/core/ledger/ledger.js'
+import { lastPoint } from '../../src/core/ledger/log.js'
+import {
+  acknowledge,
+  arrive,
+  elect,
+  elected,
+  founder,
+  join,
+  ledgerOf,
+  other,
+  third,
+  voter,
+} from './driven.js'
 import { heartbeat, member, start, welcome } from './joined.js'
 
 const three = [founder, other, third]
@@ -14,8 +27,8 @@ const reason = 'its key was stolen'
 const shutOut = (who: PeerId) => ({ type: 'shut-out', who, reason }) as const
 
 /** A leader of three voters, with two workers that joined by the same ticket. */
-function led(self = founder) {
-  const driven = elected([self, ...three.filter((peer) => peer !== self)])
+function led(self = founder, changes = {}) {
+  const driven = elected([self, ...three.filter((peer) => peer !== self)], { changes })
   const voters = three.filter((peer) => peer !== self)
   for (const peer of [late, later]) join(driven, peer, { through: { invitation: ticket, by: other } })
   acknowledge(driven, ...voters)
@@ -193,4 +206,30 @@ describe('A member', () => {
     held.clear().start()
     assert.deepEqual(held.of('shut-out'), [{ type: 'shut-out', who: later }])
   })
+})
+
+describe('A peer whose contributions are always refused', () => {
+  /** Returns whether the leader revokes it. */
+  function revokes(self: PeerId, peer: PeerId, silent: readonly PeerId[] = []): boolean {
+    // So long that the rounds of the others do not expire meanwhile.
+    const { driven, voters } = led(self, { localSteps: 10_000 })
+    const answering = voters.filter((one) => !silent.includes(one))
+    for (const one of voters) join(driven, one, { log: lastPoint(driven.replica) })
+    while (driven.lead.head.members[peer].refusals < 8) {
+      assert.ok(driven.at < 600_000, 'it gets no more rounds')
+      acknowledge(driven, ...answering)
+      driven.pass(500, [...answering, late, later])
+      if (openAssignmentsOf(driven.replica.ledger, peer).length > 0) arrive(driven, peer, { steps: 9_999 })
+    }
+    assert.equal(driven.lead.head.finished, null)
+    return peer in driven.lead.head.revoked
+  }
+
+  it('is revoked, even if it votes', () => assert.ok(revokes(founder, late) && revokes(founder, third)))
+
+  it('stays if it is the founder, on whom all certificates depend', () => assert.ok(!revokes(third, founder)))
+
+  it('stays if others have joined through it', () => assert.ok(!revokes(founder, other)))
+
+  it('stays while there would be no majority without it', () => assert.ok(!revokes(founder, third, [other])))
 })

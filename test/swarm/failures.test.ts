@@ -1,5 +1,6 @@
 // Rounds that fail: broken engines, bad contributions, and steps that never end.
 import assert from 'node:assert/strict'
+import { openAssignmentsOf } from '../../src/core/ledger/ledger.js'
 import type { Sabotage } from '../../src/simulate/trainer.js'
 import { appliedSince, outcomes, simulate } from './swarms.js'
 
@@ -54,6 +55,7 @@ describe('A worker whose contributions are not finite', () => {
       await swarm.runUntil(() => swarm.peer('bob').outcome !== null, 240_000)
       assert.equal(swarm.peer('bob').outcome, 'turned-away', `${roundsAhead} rounds ahead`)
       assert.ok(swarm.clock.now < 150_000, `${swarm.clock.now} ms`)
+      assert.deepEqual(openAssignmentsOf(swarm.invariants.ledger, swarm.peer('bob').id), [])
     }
   })
 

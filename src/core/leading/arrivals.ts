@@ -10,12 +10,14 @@ import { onPayloadHeld } from '../following/following.js'
 import { dropPayloads } from '../following/payloads.js'
 import { isSettled } from '../following/replica.js'
 import { type ApplyEntry, type Assignment, type Entry, isVerdict } from '../ledger/entries.js'
+import type { Moved } from '../ledger/manifest.js'
 import type { GiveUp, Manifest } from '../messages.js'
 import type { PeerSetup, Replica } from '../state.js'
 import { changeLead, changeReplica, emit, refuse, send, type Turn } from '../turn.js'
 import { fail, onRoundSettled } from './assigning.js'
 import { implausible, movedBy } from './plausible.js'
 import { holdsLease, nameOf, propose, sendEntries } from './proposals.js'
+import { revokeIfBroken } from './shutting-out.js'
 import { stopIfDue } from './stop.js'
 
 /** Most contributions kept without a verdict. Usually there is one per worker. */
@@ -81,11 +83,11 @@ function order(turn: Turn, from: PeerId, manifest: Manifest, problem: string | n
   const mismatch = mismatchWith(manifest, assignment, lead.head.version) ?? problem
   if (manifest.apart !== undefined || assignment.merge !== undefined)
     return orderMerge(turn, from, manifest, mismatch ?? mergeProblem(manifest, assignment, lead.head, setup))
-  if (mismatch !== null) return fail(turn, from, 'refuse', assignment.id, mismatch)
+  if (mismatch !== null) return refuseRound(turn, from, assignment.id, mismatch)
   // A cluster's report is the sum of many outer steps, whose contributions were already checked there.
   const moved = setup.isAbove ? null : movedBy(manifest.norm, assignment, setup)
   const excess = moved === null ? null : implausible(moved, assignment, lead.head, setup)
-  if (moved !== null && excess !== null) return fail(turn, from, 'refuse', assignment.id, excess, moved)
+  if (moved !== null && excess !== null) return refuseRound(turn, from, assignment.id, excess, moved)
   const staleness = lead.head.version - manifest.base
   const rule = setup.run.outer.staleness
   const weight = stalenessWeight(staleness, rule)
@@ -102,10 +104,15 @@ function order(turn: Turn, from: PeerId, manifest: Manifest, problem: string | n
   })
 }
 
+function refuseRound(turn: Turn, worker: PeerId, id: AssignmentId, reason: string, moved?: Moved): void {
+  fail(turn, worker, 'refuse', id, reason, moved)
+  revokeIfBroken(turn, worker, reason)
+}
+
 /** After a refusal, the worker decides whether to use another turn. */
 function orderMerge(turn: Turn, from: PeerId, manifest: Manifest, problem: string | null): void {
   const { lead } = turn.state
-  if (problem !== null) return fail(turn, from, 'refuse', manifest.assignment, problem)
+  if (problem !== null) return refuseRound(turn, from, manifest.assignment, problem)
   if (lead === null || manifest.apart === undefined) return
   endTurn(turn, from)
   apply(turn, from, manifest, { weight: 1, apart: mergedBy(from, manifest.apart, lead.head) })

@@ -38,8 +38,6 @@ import { isWindingUp, stopIfDue } from './stop.js'
 const failuresInARow = 3
 /** The same while other workers may return. With the pauses between them, these take about ten minutes. */
 const failuresWhileWaiting = 16
-/** A worker refused this often in a row, despite growing pauses, is broken or hostile. */
-const maxRefusals = 8
 
 /** A worker's round is settled. The first arrival opens the grace window, in which others can still join. */
 export function onRoundSettled(turn: Turn, worker: PeerId): void {
@@ -101,8 +99,6 @@ export function fail(
   propose(turn, { kind, assignment, worker, reason, ...(moved !== undefined && { moved }) })
   const { lead } = turn.state
   if (lead === null) return
-  if (lead.head.members[worker].refusals >= maxRefusals && worker !== turn.state.setup.self.id)
-    return revoke(turn, worker, reason)
   if (haveAllFailed(lead.head, turn.state.setup.run)) {
     return propose(turn, { kind: 'finish', reason: `all workers failed: ${reason}`, ok: false })
   }
@@ -111,17 +107,6 @@ export function fail(
   const forMs = restMs(Math.ceil(lead.head.members[worker].failures / (1 + roundsAhead)))
   if (forMs === 0) return addIdleWorker(turn, worker)
   changeLead(turn, { resting: { ...lead.resting, [worker]: turn.at + forMs } })
-  assignIfDue(turn)
-}
-
-/** Revokes a peer whose contributions are always refused, as every one of them costs the other peers a check. */
-function revoke(turn: Turn, peer: PeerId, reason: string): void {
-  propose(turn, {
-    kind: 'revoke',
-    who: peer,
-    reason: `${maxRefusals} contributions in a row were refused; latest reason: ${reason}`,
-  })
-  removeIdleWorker(turn, peer)
   assignIfDue(turn)
 }
 

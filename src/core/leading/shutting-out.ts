@@ -15,6 +15,9 @@ import { handOver, successorOf } from './handing-over.js'
 import { holdsLease, nameOf, propose } from './proposals.js'
 import { progressOf } from './replication.js'
 
+/** A worker refused this often in a row, despite growing pauses, is broken or hostile. */
+const maxRefusals = 8
+
 /** Requested by this peer's user, or by the upper swarm. */
 export function onShutOutRequested(turn: Turn, who: PeerId, reason: string): void {
   const { replica, setup, unwanted } = turn.state
@@ -55,6 +58,26 @@ export function onShutOut(turn: Turn, from: PeerId, { who, reason }: ShutOut): v
     return handOver(turn, successor, `it is being shut out: ${reason}`)
   for (const peer of all) if (peer !== setup.self.id) shutOut(turn, peer, reason)
   configureIfDue(turn)
+}
+
+/** Revokes a peer whose contributions are always refused, as every one of them costs the other peers a check. */
+export function revokeIfBroken(turn: Turn, peer: PeerId, latestReason: string): void {
+  const head = turn.state.lead?.head
+  if (head === undefined || head.finished !== null) return
+  const { refusals } = head.members[peer]
+  if (refusals < maxRefusals || !isExpendable(turn, peer)) return
+  shutOut(turn, peer, `${refusals} contributions in a row were refused; latest reason: ${latestReason}`)
+}
+
+/**
+ * Whether the leader may revoke a peer of its own accord. That would also void the certificates of all who joined
+ * through it, and every chain of certificates starts with the founder.
+ */
+function isExpendable(turn: Turn, peer: PeerId): boolean {
+  const { lead, setup } = turn.state
+  if (lead === null || peer === setup.self.id || peer === setup.founder) return false
+  const hasInvited = Object.values(lead.head.members).some(({ through }) => through?.by === peer)
+  return !hasInvited && holdsLease(turn) && !isNeeded(turn, peer)
 }
 
 function shutOut(turn: Turn, peer: PeerId, reason: string): void {

@@ -198,8 +198,9 @@ class Storm {
   async #finish(): Promise<void> {
     const swarm = this.#swarm
     const peers = [...swarm.peers.values()]
+    // Not the founder, which is never revoked.
     if (this.scenario.breaksWorker)
-      this.#broken = peers.find((peer) => isPlainWorker(swarm, peer))?.name ?? null
+      this.#broken = peers.slice(1).find((peer) => isPlainWorker(swarm, peer))?.name ?? null
     const isLong = () => swarm.events >= minEvents && swarm.invariants.ledger.version >= minVersions
     await this.#await(
       () => isLong() && peers.every((peer) => this.#isBack(peer)),
@@ -227,7 +228,7 @@ class Storm {
 
   /**
    * Sets a stop rule, either for all peers as if they had been restarted with it, or by a request from a
-   * single replica. That replica may be evicted before its request is handled.
+   * single replica. That replica may be evicted or revoked before its request is handled.
    *
    * @returns a function that sets the rule for all peers if that has happened
    */
@@ -239,7 +240,7 @@ class Storm {
     if (one === undefined) swarm.stopAt(stop)
     else swarm.ask(one.name, stop)
     return () => {
-      if (one !== undefined && one.memory?.driver.state.replica == null) swarm.stopAt(stop)
+      if (one !== undefined && (!one.running || one.memory?.driver.state.replica == null)) swarm.stopAt(stop)
     }
   }
 
