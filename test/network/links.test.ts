@@ -1,8 +1,12 @@
 // Emulated links between clusters: traffic counts, delays and priorities.
 import assert from 'node:assert/strict'
 import type { Stream } from '@libp2p/interface'
+import fc from 'fast-check'
+import * as lengthPrefixed from 'it-length-prefixed'
+import * as z from 'zod'
 import type { PeerId } from '../../src/base/ids.js'
 import { emulatedBacklog, Links } from '../../src/network/flow/links.js'
+import { CONTROL_CAP_BYTES, decode, encode } from '../../src/wire/codec.js'
 import { contributionOf, gossips, join, numbered, numberOf, payloadOf, startPeer } from './peers.js'
 import { closeAll } from './raw.js'
 
@@ -177,6 +181,34 @@ describe('An emulated link', () => {
     }
     await links.flushed(stream)
     assert.deepEqual(sent, ['bulk 2', 'bulk 100'])
+  })
+
+  it('delivers whole frames or ends the stream, whenever its rate changes or its peer is lost', async () => {
+    const rates = [link(1e9, 2), { ...link(1e9, 0), between: ['east', 'south'] as [string, string] }]
+    const request = { run: 'r'.repeat(40) }
+    // A frame is written in two pieces, its length and its bytes.
+    const pieces = [...lengthPrefixed.encode([request, request, request].map(encode))]
+    const change = fc.constantFrom('nothing', 'west', 'south', 'lost')
+    const changes = fc.array(change, { minLength: pieces.length, maxLength: pieces.length })
+    const arrivesWhole = fc.asyncProperty(changes, async (before) => {
+      const links = new Links(rates, 'east')
+      const arrived: Uint8Array[] = []
+      const stream: Stream = Object.assign(fakeStream([], 'bulk'), {
+        abort: () => Object.assign(stream, { writeStatus: 'closed', status: 'aborted' }),
+      })
+      links.setClusterOf(peer, 'west')
+      for (const [at, piece] of pieces.entries()) {
+        if (before[at] === 'lost') links.forget(peer)
+        else if (before[at] !== 'nothing') links.setClusterOf(peer, before[at])
+        if (stream.status === 'open') links.carry(peer, false, stream, piece, () => arrived.push(piece) > 0)
+      }
+      await links.flushed(stream)
+      const whole = stream.status === 'open' ? pieces.length : arrived.length - (arrived.length % 2)
+      for (const frame of lengthPrefixed.decode(arrived.slice(0, whole)))
+        assert.deepEqual(decode(frame.subarray(), z.unknown(), CONTROL_CAP_BYTES), request)
+      assert.deepEqual(arrived.slice(0, whole), pieces.slice(0, whole))
+    })
+    await fc.assert(arrivesWhole)
   })
 
   it('drops the packets for a lost peer, and aborts the streams that they belonged to', () => {
