@@ -1,9 +1,11 @@
 // Tries the engine before a peer asks for work, and tells the user how fast it is and what it needs.
-import { stateBytes } from '../outer/memory.js'
-import { type Trainer, withState } from '../ports/trainer.js'
+import { apartBytes, stateBytes } from '../outer/memory.js'
+import { type EngineInfo, type Trainer, withState } from '../ports/trainer.js'
 import type { OwnStatesParts } from './own-states.js'
 
 type Preparing = Pick<OwnStatesParts, 'options' | 'reporter' | 'entered'>
+
+type Needs = NonNullable<EngineInfo['memory']>
 
 /** How often a peer that is not ready yet reports it. */
 const NOTICE_MS = 10_000
@@ -32,16 +34,26 @@ export async function rehearse(
       ? withState(memory, stateBytes(parameters, config.outer.method))
       : memory
   reporter.report({ type: 'engine', engine, reason, threads, stepsPerSecond: speed, memory: needed })
-  if (needed !== undefined && needed.available !== null && needed.total > needed.available)
-    reporter.warn(
-      `Training and holding the run's state may need more memory than is available. Process fewer sequences at once with --micro-batch, or don't hold the state: --role worker.`,
-    )
+  const trainsApart = config.apart === 'train' && options.role !== 'holder'
+  const shortage = needed && memoryWarning(needed, trainsApart ? apartBytes(parameters) : 0)
+  if (shortage) reporter.warn(shortage)
   const { stepMs = Number.POSITIVE_INFINITY } = options
   if (1000 / speed > TOO_SLOW * stepMs)
     reporter.warn(
       `A step takes ${Math.round(1000 / speed)} ms on this machine, longer than the ${Math.round(stepMs)} ms in devices.secondsPerStep, so this peer is slower than the device it emulates.`,
     )
   return speed
+}
+
+/** @param apart the additional bytes for training without a leader */
+export function memoryWarning(
+  { total, available }: Pick<Needs, 'total' | 'available'>,
+  apart: number,
+): string | null {
+  if (available === null || total + apart <= available) return null
+  if (total > available)
+    return "Training and holding the run's state may need more memory than is available. Process fewer sequences at once with --micro-batch, or don't hold the state: --role worker."
+  return `If this peer loses its leader and trains on, it needs another ${Math.ceil(apart / 1e6)} MB of memory, but only ${Math.floor((available - total) / 1e6)} MB is left. Free some, or process fewer sequences at once with --micro-batch.`
 }
 
 /** Reports regularly while the engine is being prepared, which takes minutes for a large model. */

@@ -30,6 +30,12 @@ export function stateBytes(parameters: number, method: string): number {
   return (parameters < filedFrom ? held : READ) * Float32Array.BYTES_PER_ELEMENT * parameters
 }
 
+/** Vectors of a peer without a leader: where it began and where it is, two copies to offer, a companion's, and their average. */
+const APART = 6
+
+/** Additional bytes while a peer trains without a leader. */
+export const apartBytes = (parameters: number): number => APART * Float32Array.BYTES_PER_ELEMENT * parameters
+
 /** Size in bytes of a round, without activations. */
 export function roundBytes(parameters: number): number {
   const { parameters: own, optimizer, gradient } = roundVectors
