@@ -317,6 +317,17 @@ describe('skein status', () => {
 })
 
 describe('The status of peers that lost their leader', () => {
+  it('does not call members online that nobody is connected to', () => {
+    const members = three.map(
+      (name) => ({ ...named(name), cluster: 'north', replica: true, present: true, reach: 'lan' }) as const,
+    )
+    const paths = [{ id: idOf('cygnus'), kind: 'lan', roundTripMs: 1, bytesPerSecond: null }] as const
+    const apart = { since: 41, steps: 50, peers: 2, of: 3 }
+    const shown = text(running(said('branta', { leader: null, voters: ['anser'], members, paths, apart })))
+    assert.match(shown, /anser +north +voter +gone.*\ncygnus +north +replica +online/)
+    assert.match(shown, /without a majority of the voters the run has no leader/)
+  })
+
   it('says since when and with whom they train apart, and what a merge brought', () => {
     const rejoined = {
       since: 41,

@@ -11,10 +11,11 @@ const FRESH_SECONDS = 5
 export function statusLines(report: StatusReport, width: number): string[] {
   const { from, run, epoch, version, committed, refusals, revoked, clusters, peers } = report
   const here = peers.some(({ up }) => up)
+  const isApart = peers.some(({ up, own }) => up && own?.apart !== undefined)
   const refused = Object.entries(refusals).map(([what, count]) => `${clean(what)} ${count}`)
   const facts = [
     ...(report.finished === null
-      ? [['leader', leaderText(report, here)], ...voterFacts(report, 'the run')]
+      ? [['leader', leaderText(report, here)], ...voterFacts(report, 'the run', isApart)]
       : [['finished', clean(report.finished)]]),
     ['version', `${version}; ${committed} ledger entries committed`],
     ...(epoch === 0 ? [] : [['recovered', `${epoch === 1 ? 'once' : `${epoch} times`} by force`]]),
@@ -82,13 +83,19 @@ function leaderText({ leader, term, leads }: SwarmReport, here: boolean): string
   return `${clean(leader)} leads term ${term}${leads === null ? '' : ` (${clean(leads)})`}`
 }
 
-function voterFacts({ voters, next, tolerance, canGoOn, ifLost }: SwarmReport, subject: string): string[][] {
+function voterFacts(
+  { voters, next, tolerance, canGoOn, ifLost }: SwarmReport,
+  subject: string,
+  isApart = false,
+): string[][] {
   if (voters === null) return [['voters', 'unknown, as this peer keeps no ledger; ask a replica']]
   const names = (set: readonly string[]) => set.map(clean).join(', ')
   return [
     ['voters', `${names(voters)}: ${tolerance ?? ''}`],
     ...(next === null ? [] : [['next voters', `${names(next)}, once both sets have agreed`]]),
-    ...(canGoOn === false ? [['', `without a majority of the voters ${subject} cannot continue`]] : []),
+    ...(canGoOn === false
+      ? [['', `without a majority of the voters ${subject} ${isApart ? 'has no leader' : 'cannot continue'}`]]
+      : []),
     ...(canGoOn === true ? ifLost.map(({ name, what }) => ['', `if ${clean(name)} fails: ${what}`]) : []),
   ]
 }

@@ -190,7 +190,7 @@ function compare(a: readonly number[], b: readonly number[]): number {
 
 /** The peers that were asked, and the others that the best-informed one knows. @param told statuses from one swarm */
 function knownPeers(told: readonly Told[], bestAbove: AboveStatus | null, now: Date): KnownPeer[] {
-  const best = bestInformed(told, own).status
+  const { status: best, running: isCurrent } = bestInformed(told, own)
   const pathTo = (peer: PeerId) => best.paths.find(({ id }) => id === peer) ?? null
   const asked = told.map(({ status, running }): KnownPeer => {
     const { name, id, cluster } = status
@@ -216,7 +216,9 @@ function knownPeers(told: readonly Told[], bestAbove: AboveStatus | null, now: D
     ...others.map(({ name, id, cluster, replica, present }): KnownPeer => {
       const role = roleOf(id, best, replica)
       const above = roleAbove(id, bestAbove, null)
-      return { name, id, cluster, role, above, up: present, own: null, ageSeconds: null, path: pathTo(id) }
+      // Without a leader, nobody writes into the ledger that a member is gone.
+      const up = present && (!isCurrent || best.leader !== null || pathTo(id) !== null)
+      return { name, id, cluster, role, above, up, own: null, ageSeconds: null, path: pathTo(id) }
     }),
   ]
 }
