@@ -130,6 +130,19 @@ export type Report =
       readonly by: 'entries' | 'snapshot'
       readonly reason: string
     }
+  /** The run as this peer knows it, if its leader reports to another run folder. */
+  | {
+      readonly type: 'following'
+      /** Null once that leader is lost. */
+      readonly leader: string | null
+      readonly term: number
+      readonly version: number
+      /** Local steps of the whole run; 0 if this peer is not told. */
+      readonly steps: number
+      /** Only replicas know these. */
+      readonly voters?: readonly string[]
+      readonly validated?: { readonly version: number; readonly loss: number }
+    }
   /** So many voters are unreachable that no leader can be elected. The run pauses until they are back. */
   | {
       readonly type: 'stranded'

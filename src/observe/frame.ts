@@ -101,10 +101,11 @@ function withBar(share: number, words: string, columns: number): string {
 }
 
 /** Who leads and who votes; null until the voters are known. */
-function leadLine({ peers, term, voters, nextVoters }: SwarmState): string | null {
+function leadLine({ peers, term, voters, nextVoters, following }: SwarmState): string | null {
   if (voters.length === 0) return null
-  const leader = [...peers.values()].find((peer) => peer.leader)
-  const leads = leader === undefined ? 'no leader' : `${clean(leader.name)} leads term ${term}`
+  const leader =
+    following?.term === term ? following.leader : peers.values().find((peer) => peer.leader)?.name
+  const leads = leader == null ? 'no leader' : `${clean(leader)} leads term ${term}`
   const next = nextVoters === null ? '' : ` (next: ${nextVoters.map(clean).join(', ')})`
   return `${leads}; voters ${voters.map(clean).join(', ')}${next}: ${toleranceOf(voters.length)}`
 }

@@ -19,6 +19,7 @@ import {
   several,
 } from './format.js'
 import { JoinHints } from './join-hints.js'
+import type { LossPoint } from './loss-curve.js'
 import { progressOf } from './progress.js'
 import type { SwarmState } from './swarm-state.js'
 import { isOfClusters } from './tally.js'
@@ -136,11 +137,7 @@ export class PlainView implements View {
           () => `${record.assignment} of ${record.worker} expired (${record.reason})`,
         )
       case 'validated':
-        return this.#once(
-          `validated ${record.version}`,
-          () =>
-            `validation at version ${record.version}: ${loss(record.loss)} ${lossUnit(record)}, ${quality(record).join(' ')}`,
-        )
+        return this.#validationLine(record)
       case 'checkpoint':
         return `checkpoint of version ${record.version} at ${record.path}`
       case 'refused':
@@ -158,6 +155,8 @@ export class PlainView implements View {
         return `compresses its contributions with ${record.reason}`
       case 'preparing':
         return this.#preparingLine(record)
+      case 'following':
+        return record.validated === undefined ? null : this.#validationLine(record.validated)
       case 'transfer':
         return record.bytes === record.total ? `fetched ${record.what} (${bytes(record.total)})` : null
       case 'peer-finished':
@@ -178,6 +177,12 @@ export class PlainView implements View {
       default:
         return ((_: never) => null)(record)
     }
+  }
+
+  #validationLine(at: LossPoint): string | null {
+    const line = () =>
+      `validation at version ${at.version}: ${loss(at.loss)} ${lossUnit(at)}, ${quality(at).join(' ')}`
+    return this.#once(`validated ${at.version}`, line)
   }
 
   /** Prints a fact that several peers may report only once. */

@@ -139,7 +139,10 @@ function summaryPeers(state: SwarmState): readonly PeerRow[] {
     .map((peer) => ({
       ...peer,
       // This is a worker's view: only the leader knows what was applied.
-      ...(state.term === 0 && { contributions: peer.sent, steps: peer.account?.steps ?? peer.steps }),
+      ...((state.term === 0 || (state.following !== null && peer.account !== null)) && {
+        contributions: peer.sent,
+        steps: peer.account?.steps ?? peer.steps,
+      }),
       utilisation: peer.account?.utilisation ?? state.finished?.utilisation[peer.name] ?? null,
     }))
 }

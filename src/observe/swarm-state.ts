@@ -22,6 +22,8 @@ export interface SwarmState extends Tally {
   readonly voters: readonly string[]
   /** The next set of voters, while both sets have to agree. */
   readonly nextVoters: readonly string[] | null
+  /** The latest news of a leader on another machine, whose records this view does not get; null if there was none. */
+  readonly following: Extract<RunRecord, { type: 'following' }> | null
   /** Number of faults made on purpose. */
   readonly faults: number
   readonly validation: readonly LossPoint[]
@@ -53,6 +55,7 @@ export function unseenSwarm(
     led: [],
     voters: [],
     nextVoters: null,
+    following: null,
     faults: 0,
     ...emptyTally,
     validation: [],

@@ -1,6 +1,6 @@
 // Turns the records of a run into the state that every view shows, as a pure fold.
 
-import type { RunRecord } from '../faults/records.js'
+import type { RecordOf, RunRecord } from '../faults/records.js'
 import { runSchema } from '../swarmfile/run-schema.js'
 import { apartText } from './apart-words.js'
 import { withPoint } from './loss-curve.js'
@@ -65,6 +65,8 @@ function afterRunRecord(before: SwarmState, record: RunRecord): SwarmState {
       return record.term < state.term ? state : own({ leader: false })
     case 'voters':
       return { ...state, voters: record.voters, nextVoters: record.next }
+    case 'following':
+      return followed(own({ replica: record.voters !== undefined }), record, ms)
     case 'fault':
       return { ...(record.what === 'kill' ? own({ phase: 'killed' }) : state), faults: state.faults + 1 }
     case 'recovered':
@@ -107,7 +109,7 @@ function afterRunRecord(before: SwarmState, record: RunRecord): SwarmState {
         phase: record.phase,
         version: record.version,
         step: record.step,
-        assigned: record.steps > 0 ? record.steps : (state.peers.get(record.peer)?.assigned ?? null),
+        assigned: assignedBy(record, state.peers.get(record.peer)),
         bytesSent: sum(record.bytesSent),
         bytesReceived: sum(record.bytesReceived),
         ...(record.speed === null ? {} : { speed: record.speed }),
@@ -142,6 +144,12 @@ function afterRunRecord(before: SwarmState, record: RunRecord): SwarmState {
   }
 }
 
+/** Between rounds, the latest one is shown. A peer that trains apart is assigned nothing. */
+function assignedBy({ phase, steps }: RecordOf<'status'>, before?: PeerState): number | null {
+  if (phase === 'apart') return null
+  return steps > 0 ? steps : (before?.assigned ?? null)
+}
+
 function withPeer(state: SwarmState, name: string, change: Partial<PeerState>): SwarmState {
   const before = state.peers.get(name) ?? unseenPeer(name)
   const after = { ...before, ...(change.phase !== undefined && { preparing: null }), ...change }
@@ -171,6 +179,21 @@ function applied(state: SwarmState, record: Extract<RunRecord, { type: 'applied'
     training: withPoint(state.training, record),
   }
   return { ...after, began: state.began ?? { ms, share: shareDone(after) ?? 0 } }
+}
+
+function followed(state: SwarmState, following: RecordOf<'following'>, ms: number): SwarmState {
+  const { term, version, steps, voters, validated } = following
+  const after: SwarmState = {
+    ...state,
+    ...(term >= state.term && { term, following }),
+    ...(term >= state.term && voters !== undefined && { voters, nextVoters: null }),
+    version: Math.max(state.version, version),
+    steps: Math.max(state.steps, steps),
+    validation: validated === undefined ? state.validation : withPoint(state.validation, validated),
+  }
+  // A peer that is just joining has no version yet, so the pace would seem far too high.
+  const began = version === 0 ? null : { ms, share: shareDone(after) ?? 0 }
+  return { ...after, began: state.began ?? began }
 }
 
 function withContribution(

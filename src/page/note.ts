@@ -63,6 +63,8 @@ function noteOfRun(history: History, record: RunRecord, ms: number): void {
       history.term = record.term
       history.leader = record.leader
       return
+    case 'following':
+      return noteFollowed(history, record, ms)
     case 'deposed':
       if (record.term >= history.term && record.peer === history.leader) history.leader = null
       return
@@ -89,6 +91,14 @@ function noteOfRun(history: History, record: RunRecord, ms: number): void {
       history.finished = { reason: record.reason, ok: record.ok }
       return
   }
+}
+
+function noteFollowed(history: History, record: RecordOf<'following'>, ms: number): void {
+  const { leader, term, version, steps, voters, validated } = record
+  history.version = Math.max(history.version, version)
+  history.tally = { ...history.tally, steps: Math.max(history.tally.steps, steps) }
+  if (validated !== undefined) history.validation = withPoint(history.validation, { ...validated, ms, steps })
+  if (term >= history.term) Object.assign(history, { term, leader, voters: voters ?? history.voters })
 }
 
 /** Kinds of models that do not generate text. */

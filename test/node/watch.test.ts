@@ -1,6 +1,6 @@
 // What a peer tells its user about the voters, with a mocked clock.
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { mock } from 'node:test'
 import { runId } from '../../src/base/ids.js'
@@ -9,6 +9,7 @@ import type { Report } from '../../src/core/reports.js'
 import { Watch } from '../../src/node/watching/watch.js'
 import { peerPaths } from '../../src/store/run-paths.js'
 import { type Driven, founder, other, third, voter } from '../core/driven.js'
+import { heartbeat } from '../core/joined.js'
 
 describe('A watch over the voters', () => {
   const folder = mkdtempSync(`${tmpdir()}/skein-watch-`)
@@ -41,6 +42,16 @@ describe('A watch over the voters', () => {
       report.type === 'warning' && /looking for the leader/.test(report.message)
     return reports.filter((report) => report.type !== 'status' && !isOther(report))
   }
+
+  it('reports the run once if its leader is on another machine, and not if it shares the run folder', () => {
+    const driven = voter(other, [founder, other, third]).from(founder, heartbeat())
+    const told = { type: 'following', leader: 'founder', term: 1, version: 0, steps: 0 }
+    assert.deepEqual(toldBy(driven, 3), [{ ...told, voters: ['founder', 'other', 'third'] }])
+    const { root } = peerPaths(folder, 'founder')
+    mkdirSync(root, { recursive: true })
+    assert.deepEqual(toldBy(driven, 3), [])
+    rmSync(root, { recursive: true })
+  })
 
   it('names the voters missing for a quorum, once they have been away for ten seconds', () => {
     const driven = voter(other, [founder, third], { learners: [other] })

@@ -1,5 +1,8 @@
 // Checks on a peer once a second, for live views, for other programs and for its own next start.
 
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import type { PeerId, RunId } from '../../base/ids.js'
 import { replicasOf } from '../../core/leading/admission.js'
 import { clusterHeads, headless } from '../../core/leading/heads.js'
@@ -9,10 +12,11 @@ import type { Report } from '../../core/reports.js'
 import type { PeerState } from '../../core/state.js'
 import type { Traffic } from '../../ports/mesh.js'
 import type { PeerPath } from '../../ports/paths.js'
-import type { AboveStatus, PeerStatus } from '../../ports/status.js'
+import type { AboveStatus, NamedPeer, PeerStatus } from '../../ports/status.js'
 import { clusterOfPeer } from '../../runtime/speakers.js'
 import type { PeerPaths } from '../../store/run-paths.js'
 import { Contacts } from '../entering/contacts.js'
+import { type Following, followingOf } from './following.js'
 import { replaceFile } from './loose-file.js'
 import { missingVoters } from './missing-voters.js'
 import { type Order, takeOrder } from './orders.js'
@@ -52,6 +56,7 @@ export class Watch {
   #leadsAbove: string | null = null
   /** Names learned from the leader, for a peer without a ledger. */
   readonly #names = new Map<PeerId, string>()
+  #following: Following | null = null
   #ticksAlone = 0
   #ticksStranded = 0
   #ticksLone = 0
@@ -97,6 +102,7 @@ export class Watch {
     this.#learnNames()
     this.#keepFiles()
     this.watched.report(pulseReport(this.watched.state(), this.watched.traffic()))
+    this.#reportFollowing()
     this.#noticeIfAlone()
     this.#noticeHeadless()
     this.#noticeVoters()
@@ -113,6 +119,23 @@ export class Watch {
     }
     // On failure, asks again on the next tick; the leader may have just left.
     this.watched.ask(leader).then(learn, () => this.#names.delete(leader))
+  }
+
+  /** In a hierarchical run, a peer's own swarm is not the run. */
+  #reportFollowing(): void {
+    const state = this.watched.state()
+    if (state.lead !== null || state.setup.run.hierarchy !== undefined) return
+    const status = this.status()
+    const { leader } = status
+    if (leader === null ? this.#following === null : !this.#isElsewhere(leader)) return
+    const following = followingOf(state, status)
+    if (!isDeepStrictEqual(following, this.#following)) this.watched.report(following)
+    this.#following = following
+  }
+
+  /** False until its name is known. */
+  #isElsewhere({ id, name }: NamedPeer): boolean {
+    return name !== id && !existsSync(join(this.watched.paths.root, '..', name))
   }
 
   #keepFiles(): void {

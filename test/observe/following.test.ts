@@ -1,0 +1,51 @@
+// What a friend sees whose machine has joined a run that is led elsewhere.
+import assert from 'node:assert/strict'
+import pc from 'picocolors'
+import { frameLines } from '../../src/observe/frame.js'
+import { emptyHistory } from '../../src/page/history.js'
+import { note } from '../../src/page/note.js'
+import { at, runRecords, stateAfter } from './records.js'
+
+const following = (second: number, version: number, leader: string | null = 'wren') =>
+  at(second, 'anser', {
+    ...{ type: 'following', leader, term: 2, version, steps: 100 * version },
+    ...{ voters: ['wren'], validated: { version, loss: 24 / version } },
+  })
+const records = [
+  ...runRecords(0)
+    .filter(({ type }) => type === 'run-started')
+    .slice(0, 1),
+  following(10, 6),
+  following(20, 12),
+]
+
+describe('A run that is led on another machine', () => {
+  const shown = (...more: typeof records) =>
+    frameLines(
+      stateAfter([...records, ...more]),
+      [],
+      { columns: 100, rows: 24 },
+      pc.createColors(false),
+    ).join('\n')
+
+  it('has its progress, leader and loss in the live view', () => {
+    for (const part of [
+      /version 12 of \d+, .* left/,
+      /wren leads term 2; voters wren/,
+      /anser .*replica/,
+      /validation 2\.000/,
+    ])
+      assert.match(shown(), part)
+    assert.match(shown(following(30, 12, null)), /no leader; voters wren/)
+  })
+
+  it('has them on the live page', () => {
+    const history = emptyHistory()
+    for (const record of records) note(history, record)
+    const { version, leader, tally, validation } = history
+    assert.deepEqual(
+      [version, leader, tally.steps, validation.map(({ loss }) => loss)],
+      [12, 'wren', 1200, [4, 2]],
+    )
+  })
+})
