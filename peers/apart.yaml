@@ -1,6 +1,6 @@
 # What does it cost if a line fails for a while, and how should the two sides be merged? Two homes train for 60 rounds.
 # The second is cut off from the first, where the leader is.
-#   skein lab peers/apart.yaml           # about 15 minutes on 2 free cores; --quick: two
+#   skein lab peers/apart.yaml           # about 25 minutes on 2 free cores; --quick: two
 # Its peers wait for a leader, or train on as a branch (run.apart) that is merged by one of four rules (run.merge).
 name: apart
 run:
