@@ -82,6 +82,13 @@ describe('A voter that was replaced while it was in a term without a leader', ()
     assert.deepEqual([joined, term, replica, hard.term], [true, 1, null, 1_000])
   })
 
+  it('learns that it was revoked meanwhile', () => {
+    const driven = voter(other, three, { hard: { term: 1_000, vote: null, epoch: 0 } })
+    driven.at += silenceMs + 1
+    driven.from(founder, { type: 'turned-away', epoch: 0, term: 1, reason: 'revoked' })
+    assert.deepEqual(driven.of('end'), [{ type: 'end', outcome: 'turned-away', reason: 'revoked' }])
+  })
+
   it('never goes back to an earlier term as a replica, nor before it has waited', () => {
     assert.deepEqual([welcomed(silenceMs + 1, true).term, welcomed(silenceMs, false).term], [1_000, 1_000])
   })

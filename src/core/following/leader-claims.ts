@@ -102,11 +102,12 @@ function loggedLeader({ replica, epoch, term }: PeerState): PeerId | null {
 
 /**
  * Whether the run went on without this replica while it was stuck in a later term that never had a leader. Nobody
- * listens to its term any more, and as a plain worker it has no need of one.
+ * listens to its term any more, and as a plain worker or a revoked peer it has no need of one.
  */
 function isLeftBehind(turn: Turn, from: PeerId, message: LeaderMessage): boolean {
   const { replica, epoch, term, lead, heardLeaderAt } = turn.state
-  if (message.type !== 'welcome' || message.replica || replica === null || lead !== null) return false
+  const isReplaced = message.type === 'turned-away' || (message.type === 'welcome' && !message.replica)
+  if (!isReplaced || replica === null || lead !== null) return false
   if (message.epoch !== epoch || message.term >= term || turn.at - heardLeaderAt <= silenceMs) return false
   return message.term >= replica.ledger.term && mayLead(turn, from)
 }
