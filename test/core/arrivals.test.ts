@@ -26,6 +26,15 @@ describe('A contribution', () => {
     assert.equal(driven.of('report').filter(({ report }) => report.type === 'refused').length, 0)
   })
 
+  it('no longer counts as being pulled once its round has expired', () => {
+    const driven = leading({}, [other])
+    const manifest = manifestFor(driven, other)
+    driven.from(other, { type: 'offer', manifest })
+    assert.deepEqual(driven.lead.pulling, [manifest.assignment])
+    driven.from(other, { type: 'give-up', assignment: manifest.assignment, reason: 'stopped' })
+    assert.deepEqual(driven.lead.pulling, [])
+  })
+
   it('is not reported as unknown while its verdict is being written', () => {
     const driven = leading({ grace: 2 }, [other])
     driven.at = 1_000

@@ -26,7 +26,9 @@ export function propose(turn: Turn, body: EntryBody): void {
   const { lead, replica } = turn.state
   if (lead === null || replica === null) return
   const entry: Entry = { ...body, index: lastPoint(replica).index + 1, term: lead.term }
-  changeLead(turn, { head: applyEntry(lead.head, entry) })
+  const head = applyEntry(lead.head, entry)
+  // A pull may outlast its round, but nobody waits for it then.
+  changeLead(turn, { head, pulling: lead.pulling.filter((id) => id in head.open) })
   const longer = withEntries(replica, [entry])
   const configuration =
     entry.kind === 'configure' ? configurationOf(longer, replica.ledger) : replica.configuration
