@@ -17,6 +17,27 @@ const harmless = 'IntervalHistogram'
 /** Handles are closed by the system after close() has been called, and timers run out. */
 const patienceMs = 10_000
 
+/** Node only counts open timers. To mend a leak one needs to know who set them. */
+const origins = new Map<NodeJS.Timeout, Error>()
+let sweepAt = 1000
+for (const name of ['setTimeout', 'setInterval'] as const) {
+  const traced = new Proxy(globalThis[name], {
+    apply: (set, self, given) => trace(Reflect.apply(set, self, given)),
+  })
+  Object.assign(globalThis, { [name]: traced })
+}
+
+function trace(timer: NodeJS.Timeout): NodeJS.Timeout {
+  origins.set(timer, new Error('an open timer'))
+  if (origins.size >= sweepAt) {
+    for (const old of origins.keys()) if (hasEnded(old)) origins.delete(old)
+    sweepAt = 1000 + 2 * origins.size
+  }
+  return timer
+}
+
+const hasEnded = (timer: NodeJS.Timeout): boolean => Reflect.get(timer, '_destroyed') === true
+
 export const mochaHooks = {
   async afterAll(this: Mocha.Context) {
     this.timeout(2 * patienceMs)
@@ -27,7 +48,16 @@ export const mochaHooks = {
     const left = leftOpen()
     // The files that follow in this process are not to blame for it.
     if (left.length > 0) usual = countOf([...process.getActiveResourcesInfo(), 'Timeout'])
-    assert.deepEqual(left, [], 'nothing is left open that keeps a process from ending')
+    const stacks = [...origins]
+      .filter(([timer]) => timer.hasRef() && !hasEnded(timer))
+      .map(([, { stack }]) => stack)
+    origins.clear()
+    const file = this.test?.parent?.suites.at(-1)?.file
+    assert.deepEqual(
+      left,
+      [],
+      [`${file} leaves nothing open that keeps a process from ending`, ...stacks].join('\n'),
+    )
   },
 }
 
