@@ -43,6 +43,14 @@ describe('Admission control', () => {
     assert(!admissionControl.isAdmitted(stranger))
   })
 
+  it('does not wait for a peer that connects while this one is closing', () => {
+    const { admissionControl, hungUp } = controlWith()
+    admissionControl.close()
+    admissionControl.connected(stranger)
+    mock.timers.runAll()
+    assert.deepEqual(hungUp, [])
+  })
+
   it('does not queue streams of a peer that is not connected', async () => {
     assert.equal(await controlWith().admissionControl.waitForAdmission(stranger), false)
   })

@@ -200,6 +200,12 @@ describe('Reassembled contributions', () => {
     assert.equal(assembler.arriving(manifest.payload), false)
   })
 
+  it('are not awaited if they are announced while the peer is closing', () => {
+    assembler.close()
+    assembler.begin(author, manifest)
+    assert.equal(assembler.arriving(manifest.payload), false)
+  })
+
   it('contain only chunks from their own author', async () => {
     const refused: string[] = []
     assembler.on('refused', (from, what) => refused.push(`${from}: ${what}`))

@@ -71,6 +71,7 @@ export class AdmissionControl {
   readonly #members = new Set<PeerId>()
   readonly #waiting = new Map<PeerId, ((isIn: boolean) => void)[]>()
   readonly #timers = new Map<PeerId, NodeJS.Timeout>()
+  #closed = false
 
   constructor(private readonly parts: AdmissionControlOptions) {}
 
@@ -133,6 +134,7 @@ export class AdmissionControl {
   }
 
   close(): void {
+    this.#closed = true
     for (const peer of [...this.#timers.keys()]) this.#resolveWaiting(peer, false)
   }
 
@@ -281,7 +283,7 @@ export class AdmissionControl {
   }
 
   #startTimeout(peer: PeerId): void {
-    if (this.#admitted.has(peer)) return
+    if (this.#closed || this.#admitted.has(peer)) return
     clearTimeout(this.#timers.get(peer))
     const expire = () => {
       this.#resolveWaiting(peer, false)

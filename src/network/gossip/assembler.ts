@@ -51,6 +51,7 @@ interface Events {
 export class Assembler extends EventEmitter<Events> {
   readonly #authors = new Map<PeerId, Author>()
   readonly #settled = new Set<string>()
+  #closed = false
 
   /** @param fits whether a contribution can have this shape and size. No memory is reserved for any other. */
   constructor(private readonly fits: (manifest: Manifest, swarm: string | null) => boolean) {
@@ -63,6 +64,8 @@ export class Assembler extends EventEmitter<Events> {
   }
 
   begin(author: PeerId, manifest: Manifest, swarm: string | null = null): void {
+    // Gossip still arrives while a peer sends its last messages.
+    if (this.#closed) return
     const { open, early } = this.#author(author)
     if (open.has(manifest.payload)) return
     const flaw = flawOf(manifest, sha256)
@@ -116,6 +119,7 @@ export class Assembler extends EventEmitter<Events> {
   }
 
   close(): void {
+    this.#closed = true
     for (const { open } of this.#authors.values()) {
       for (const { timer } of open.values()) clearInterval(timer)
     }

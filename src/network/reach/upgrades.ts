@@ -32,6 +32,7 @@ export class Upgrades {
   readonly #graces = new Set<NodeJS.Timeout>()
   /** Peers being dialed at their announced addresses. */
   readonly #dialing = new Set<PeerId>()
+  #closed = false
 
   constructor(
     private readonly options: UpgradeOptions,
@@ -40,6 +41,7 @@ export class Upgrades {
 
   /** Called for every new connection. */
   opened(connection: Connection): void {
+    if (this.#closed) return
     const peer = peerId(connection.remotePeer.toString())
     if (isRelayed(connection.remoteAddr)) {
       // Only the side that dialed tries, as simultaneous attempts would end in two connections.
@@ -85,11 +87,12 @@ export class Upgrades {
   }
 
   close(): void {
+    this.#closed = true
     for (const timer of [...this.#timers.values(), ...this.#graces]) clearTimeout(timer)
   }
 
   #schedule(peer: PeerId, pauseMs: number): void {
-    if (!this.canPunch || this.#timers.has(peer)) return
+    if (this.#closed || !this.canPunch || this.#timers.has(peer)) return
     this.#timers.set(
       peer,
       setTimeout(() => void this.#upgrade(peer, pauseMs), pauseMs),
