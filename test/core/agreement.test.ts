@@ -77,6 +77,16 @@ describe('A leader that receives a different digest from a voter', () => {
     assert.deepEqual(driven.kinds(), ['assign'])
   })
 
+  it('keeps its log meanwhile, so that a voter that is behind can compute a state of its own', () => {
+    const compactions = (digest: typeof right) => {
+      const driven = holding(elected(three), other, digest).clear()
+      const { index } = driven.replica.ledger
+      for (const saved of [index, index + 1]) driven.event({ type: 'snapshot-saved', index: saved, term: 2 })
+      return driven.of('compact').length
+    }
+    assert.deepEqual([compactions(right), compactions(wrong)], [1, 0])
+  })
+
   it('is followed by a leader that replaces rounds based on the wrong state', () => {
     const index = ledgerOf(three).index + 1
     const [mine, sound] = [other, third].map((worker, i) => {

@@ -63,6 +63,12 @@ describe('A replica that lacks part of the ledger', () => {
     assert.equal(way([], -1), 'snapshot')
   })
 
+  it('gets contributions of any size while the voters disagree, as a snapshot would only echo the leader', () => {
+    const turn = turnWith(new Array<CodecName>(9).fill('fp32'))
+    const lead = { ...elected([founder, other, third]).lead, inquiry: { version: 0, answers: {}, since: 0 } }
+    assert.equal(chooseCatchUp({ ...turn, state: { ...turn.state, lead } }, ledger.index).by, 'entries')
+  })
+
   it('is reported once each time it catches up, even if it is gone before it has finished', () => {
     const driven = elected([founder, other, third])
     const reports = () =>

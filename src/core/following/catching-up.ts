@@ -27,10 +27,13 @@ export function cheapestCatchUp(payloads: readonly number[], snapshot: number): 
 
 /** @param last index of the last entry in the replica's log; null if it has no log */
 export function chooseCatchUp(turn: Turn, last: Index | null): CatchingUp {
-  const { replica, setup } = turn.state
+  const { lead, replica, setup } = turn.state
   if (last === null) return { by: 'snapshot', reason: 'it has no log' }
   if (replica === null || last < replica.base.index)
     return { by: 'snapshot', reason: "the leader's log no longer has the entries it needs" }
+  // A copy of the leader's state could not tell who is right.
+  if (lead?.inquiry != null)
+    return { by: 'entries', reason: 'the voters disagree about the outer state, so it computes its own' }
   const lacked = replica.log.filter(({ index }) => index > last)
   const payloads = lacked.flatMap((entry) => (entry.kind === 'apply' ? [payloadBytes(turn, entry)] : []))
   const { method, compensation } = setup.run.outer

@@ -173,6 +173,8 @@ export function onSnapshotSaved(turn: Turn, point: LogPoint): void {
   // Entries that may not be committed are never dropped.
   if (newest === undefined || newest.index > replica.ledger.index || newest.index <= replica.base.index)
     return
+  // A voter that is behind needs the entries to compute a state of its own, which may settle the dispute.
+  if (turn.state.lead?.inquiry != null) return
   const covered = entriesFrom(replica, replica.base.index + 1, newest.index - replica.base.index)
   changeReplica(turn, compacted(replica, newest))
   emit(turn, { type: 'compact', base: newest })
