@@ -87,6 +87,7 @@ describe('A voter that was replaced while it was in a term without a leader', ()
     driven.at += silenceMs + 1
     driven.from(founder, { type: 'turned-away', epoch: 0, term: 1, reason: 'revoked' })
     assert.deepEqual(driven.of('end'), [{ type: 'end', outcome: 'turned-away', reason: 'revoked' }])
+    assert.ok(!JSON.stringify(driven.of('report')).includes('continues as a worker'))
   })
 
   it('never goes back to an earlier term as a replica, nor before it has waited', () => {

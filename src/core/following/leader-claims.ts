@@ -11,7 +11,7 @@ import type { PeerState } from '../state.js'
 import { beginTerm, forgetTerm, leaderIsAlive, mayLead, persistTerm, restartElectionTimer } from '../terms.js'
 import { change, refuse, send, type Turn } from '../turn.js'
 import { announceLeaving } from './leaving.js'
-import { askToJoin, giveUpReplica } from './member.js'
+import { askToJoin, continueAsWorker, giveUpReplica } from './member.js'
 import { offerSoon } from './offering.js'
 import { abandonReplica } from './replica.js'
 
@@ -24,7 +24,8 @@ const gapsKept = 16
  */
 export function acceptFromLeader(turn: Turn, from: PeerId, message: LeaderMessage): boolean {
   if (isLeftBehind(turn, from, message)) {
-    giveUpReplica(turn)
+    if (message.type === 'welcome') continueAsWorker(turn)
+    else giveUpReplica(turn)
     forgetTerm(turn)
   }
   const { state } = turn

@@ -182,7 +182,7 @@ export function onWelcome(turn: Turn, welcome: Welcome): void {
   for (const who of revoked) emit(turn, { type: 'shut-out', who })
   emit(turn, { type: 'set-timer', name: 'rejoin', afterMs: silenceMs })
   if (!welcome.replica) {
-    giveUpReplica(turn)
+    continueAsWorker(turn)
     return getBaseVersion(turn)
   }
   // A worker may become a replica long after it joined.
@@ -196,14 +196,16 @@ export function onWelcome(turn: Turn, welcome: Welcome): void {
   getBaseVersion(turn)
 }
 
-/**
- * A returning replica whose place was taken continues as a plain worker. Its data stays on disk: a voter that
- * abstains does no harm, but one that forgets might.
- */
-export function giveUpReplica(turn: Turn): void {
+/** A returning replica whose place was taken continues as a plain worker. */
+export function continueAsWorker(turn: Turn): void {
   if (turn.state.replica === null) return
   const message = 'Other peers have taken over holding the outer state, so this peer continues as a worker.'
   report(turn, { type: 'warning', message })
+  giveUpReplica(turn)
+}
+
+/** The data stays on disk: a voter that abstains does no harm, but one that forgets might. */
+export function giveUpReplica(turn: Turn): void {
   change(turn, { replica: null, installing: false })
   dropRule(turn)
 }
