@@ -16,7 +16,7 @@ import { holdsLease, nameOf, propose } from './proposals.js'
 import { progressOf } from './replication.js'
 
 /** A worker refused this often in a row, despite growing pauses, is broken or hostile. */
-const maxRefusals = 8
+export const maxRefusals = 8
 
 /** Requested by this peer's user, or by the upper swarm. */
 export function onShutOutRequested(turn: Turn, who: PeerId, reason: string): void {

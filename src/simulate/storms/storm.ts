@@ -2,6 +2,7 @@
 // every event, and once the faults stop, the run must finish.
 
 import { keysOf } from '../../base/records.js'
+import { maxRefusals } from '../../core/leading/shutting-out.js'
 import { isMajority } from '../../core/ledger/configuration.js'
 import type { StopConfig } from '../../swarmfile/run-schema.js'
 import { InvariantViolation } from '../invariants/invariant-violation.js'
@@ -198,9 +199,8 @@ class Storm {
   async #finish(): Promise<void> {
     const swarm = this.#swarm
     const peers = [...swarm.peers.values()]
-    // Not the founder, which is never revoked.
     if (this.scenario.breaksWorker)
-      this.#broken = peers.slice(1).find((peer) => isPlainWorker(swarm, peer))?.name ?? null
+      this.#broken = peers.find((peer) => isPlainWorker(swarm, peer))?.name ?? null
     const isLong = () => swarm.events >= minEvents && swarm.invariants.ledger.version >= minVersions
     await this.#await(
       () => isLong() && peers.every((peer) => this.#isBack(peer)),
@@ -270,7 +270,7 @@ class Storm {
   #isBack(peer: SimulatedPeer): boolean {
     const { memory, id, name } = peer
     if (this.#isRevoked(peer)) return true
-    if (name === this.#broken) return false
+    if (name === this.#broken && !this.#isSpared(peer)) return false
     // Everything that it trained apart must have been merged.
     if (memory?.driver.state.worker.apart != null) return false
     // All revocations requested by its user must be complete.
@@ -281,6 +281,12 @@ class Storm {
     if (leader === null || (leader !== id && !connected.includes(leader))) return false
     const isHealthy = replica === null || (replica.healing === null && replica.queue.length < 2)
     return isHealthy && !installing && this.#swarm.invariants.ledger.members[id]?.present === true
+  }
+
+  /** The founder is never revoked, however often it fails. */
+  #isSpared({ id, memory }: SimulatedPeer): boolean {
+    const refusals = this.#swarm.invariants.ledger.members[id]?.refusals ?? 0
+    return id === memory?.driver.state.setup.founder && refusals >= maxRefusals
   }
 
   #isRevoked({ id, outcome }: SimulatedPeer): boolean {
