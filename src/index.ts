@@ -26,6 +26,6 @@ export {
 export { createPeer, type Peer, type PeerRequest } from './library/peer.js'
 export { type Simulation, type SimulationRequest, simulate } from './library/simulate.js'
 export type { SwarmDescription } from './library/swarm.js'
-export type { PeerOutcome } from './node/options.js'
+export type { PeerOutcome } from './node/options/peer-options.js'
 export type { AddressSource, Attempt } from './ports/paths.js'
 export type { MemoryReport } from './ports/trainer.js'

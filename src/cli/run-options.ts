@@ -3,35 +3,35 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { keysOf } from '../base/records.js'
 import { UserError } from '../base/user-error.js'
-import { checkDevice, engineNames, parseEngineName } from '../engine/names.js'
-import { type GivenOptions, type OptionName, optionTable, whole } from '../node/option-table.js'
+import { checkDevice } from '../engine/names.js'
+import {
+  commonOptions,
+  type OptionName,
+  type OptionRow,
+  optionTable,
+  type ParsedOptions,
+  whole,
+} from '../node/options/table.js'
 import { availableCores } from '../platform/cores.js'
 import type { SwarmFile } from '../swarmfile/schema.js'
 import { addWebOptions, type WebOptions } from './running/live-page.js'
 
-export interface EngineOptions {
-  readonly engine: string
-  readonly device?: number
-}
+export type EngineOptions = Pick<ParsedOptions, 'engine' | 'device'>
 
-export interface RunOptions extends GivenOptions, EngineOptions, WebOptions {
+export interface RunOptions extends ParsedOptions, Omit<WebOptions, 'link'> {
   readonly column?: string
   readonly out?: string
   readonly seed?: number
   readonly set: readonly string[]
-  readonly resume: boolean
   readonly json: boolean
   readonly verbose: boolean
-  readonly stopAfter?: number
   readonly ticket?: string
-  readonly psk?: string
 }
 
 /** Adds the options of a command that runs peers. */
 export function addRunOptions(command: Command): Command {
   addWebOptions(addEngineOptions(command))
-  for (const name of keysOf<OptionName, unknown>(optionTable)) command.addOption(optionFor(name))
-  return command
+  return addOptions(command, keysOf(commonOptions))
     .option(
       '--column <name>',
       'column or field with the text in tables, JSON and Parquet, short for --set run.data.column=NAME; example: --column story',
@@ -51,22 +51,23 @@ export function addRunOptions(command: Command): Command {
       collect,
       [],
     )
-    .option(
-      '--psk <file>',
-      'key of a private network (a swarm.key file), the same for every peer: peers without it cannot connect; makes transfers slower; example: --psk swarm.key',
-    )
-    .option(
-      '--resume',
-      'continues a run where it stopped: the one in --out, or the newest one with that name; example: --out runs/trio --resume',
-      false,
-    )
+    .addOption(optionFor('psk'))
+    .addOption(optionFor('resume'))
     .option('--json', 'prints only events, one JSON object per line; example: --json > events.jsonl', false)
 }
 
-export function optionFor(name: OptionName): Option {
-  const { argument, help, parse } = optionTable[name]
-  const flag = name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
-  return new Option(`--${flag} <${argument}>`, help).argParser(asArgument<unknown>(parse))
+export const addOptions = (command: Command, names: readonly OptionName[]): Command =>
+  names.reduce((all, name) => all.addOption(optionFor(name)), command)
+
+/** @param changes what differs for this command */
+export function optionFor(name: OptionName, changes: Partial<OptionRow> = {}): Option {
+  const { argument, help, parse, unset }: OptionRow = { ...optionTable[name], ...changes }
+  const flag = `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`
+  if (argument === undefined) return new Option(flag, help).default(unset)
+  const option = new Option(`${flag} <${argument}>`, help).default(unset)
+  const one = asArgument(parse)
+  if (!Array.isArray(unset)) return option.argParser(one)
+  return option.argParser((text, before: readonly unknown[]) => [...before, one(text)])
 }
 
 /** Lets commander name the option whose value is refused. */
@@ -81,19 +82,8 @@ const asArgument =
   }
 
 /** Adds `--engine` and `--device`. */
-export function addEngineOptions(command: Command, usual = 'auto'): Command {
-  return command
-    .option(
-      '--engine <name>',
-      `engine that executes the model, one of ${engineNames.join(', ')}; auto chooses the fastest that works here; example: --engine onnx-cpu`,
-      parseEngineName,
-      usual,
-    )
-    .option(
-      '--device <n>',
-      'which of several GPUs, numbered from 0, for the engines onnx-cuda, tensorflow and torch; example: --device 1 (default: the first)',
-      wholeNumber(0),
-    )
+export function addEngineOptions(command: Command, usual = optionTable.engine.unset): Command {
+  return command.addOption(optionFor('engine', { unset: usual })).addOption(optionFor('device'))
 }
 
 /** Index of the requested GPU, or null. @throws UserError if the engine cannot select one */
@@ -104,13 +94,7 @@ export function deviceOf({ engine, device }: EngineOptions): number | null {
 }
 
 /** Adds `--stop-after`. */
-export function addStopAfter(command: Command): Command {
-  return command.option(
-    '--stop-after <versions>',
-    "ends the run after this many versions instead of the file's run.stop.versions; example: --stop-after 12",
-    wholeNumber(1),
-  )
-}
+export const addStopAfter = (command: Command): Command => addOptions(command, ['stopAfter'])
 
 /** Adds `--bootstrap`. */
 export function addBootstrap(command: Command): Command {

@@ -2,8 +2,9 @@
 
 import { UserError } from '../base/user-error.js'
 import type { EventRecord } from '../core/reports.js'
-import { type GivenOptions, tableOptions } from '../node/option-table.js'
-import type { PeerOptions, PeerOutcome } from '../node/options.js'
+import type { PeerOptions, PeerOutcome } from '../node/options/peer-options.js'
+import { resolveOptions } from '../node/options/resolve.js'
+import type { GivenOptions } from '../node/options/table.js'
 import { runPeer } from '../node/run-peer.js'
 import { availableCores } from '../platform/cores.js'
 import { chooseRunFolder } from '../store/run-folder.js'
@@ -12,7 +13,10 @@ import type { SwarmFile } from '../swarmfile/schema.js'
 import { readTicket } from '../wire/ticket.js'
 import { type SwarmDescription, swarmOf } from './swarm.js'
 
-/** Options of `createPeer`. The inherited ones are as in `skein peer --help`; `threads` is one per core by default. */
+/**
+ * Options of `createPeer`. The inherited ones are as in `skein peer --help` and `skein join --help`. By default there is
+ * one thread per core, and peers of a swarm listen on this machine only, others on all interfaces.
+ */
 export interface PeerRequest extends GivenOptions {
   /** The swarm that lists the peer; its first peer founds the run. Not needed to join with a ticket. */
   readonly swarm?: SwarmDescription
@@ -22,14 +26,6 @@ export interface PeerRequest extends GivenOptions {
   readonly ticket?: string
   /** Folder for checkpoints and events; the default is `runs/NAME`. The local peers of a run may share it. */
   readonly folder?: string
-  /** Whether to resume the run in the folder. */
-  readonly resume?: boolean
-  /** Model file, for a run with a custom model that no swarm file names. */
-  readonly model?: string
-  /** Name of the engine; the default, `auto`, is the fastest one that works here. */
-  readonly engine?: string
-  /** Multiaddrs to listen on. By default, peers of a swarm listen on this machine only, others on all interfaces. */
-  readonly listen?: readonly string[]
   /** Called for everything that happens, in order, with the same records as in events.jsonl. */
   readonly onRecord?: (record: EventRecord) => void
 }
@@ -69,7 +65,7 @@ export function createPeer(request: PeerRequest): Peer {
 }
 
 function optionsOf(request: PeerRequest, swarm: SwarmFile | null): PeerOptions {
-  const { name, ticket, resume = false, engine = 'auto', threads = availableCores() } = request
+  const { name, ticket, resume = false } = request
   const invited = ticket === undefined ? null : readTicket(ticket)
   const own = swarm?.peers.find((peer) => peer.name === name)
   if (swarm !== null && own === undefined)
@@ -85,30 +81,22 @@ function optionsOf(request: PeerRequest, swarm: SwarmFile | null): PeerOptions {
       'set `swarm` to found a run, or `ticket` to join one',
     )
   const founder = own !== undefined && own === swarm?.peers[0]
+  const listen = request.listen ??
+    own?.listen ?? [swarm === null ? '/ip4/0.0.0.0/tcp/0' : '/ip4/127.0.0.1/tcp/0']
+  const resolved = resolveOptions(request, { listen, microBatch: own?.microBatch })
   return {
+    ...resolved,
     swarm,
     name,
-    ...tableOptions(request, { microBatch: own?.microBatch }),
     founder,
     bootstrap: [...(swarm?.bootstrap ?? []), ...(invited?.addresses ?? [])],
     run: invited?.run ?? null,
     invitation: invited?.invitation ?? null,
-    psk: null,
-    listen: request.listen ?? own?.listen ?? [swarm === null ? '/ip4/0.0.0.0/tcp/0' : '/ip4/127.0.0.1/tcp/0'],
-    announce: null,
     ...(swarm === null || own === undefined ? { slowdown: 1 } : emulated(swarm, own)),
-    model: request.model ?? null,
     folder: folderOf(request, founder, swarm?.name ?? invited?.name ?? name),
-    resume,
-    engine,
-    device: null,
-    threads,
-    stopAfter: null,
+    threads: resolved.threads ?? availableCores(),
     mdns: true,
-    relays: swarm?.relays ?? [],
-    upnp: false,
-    link: false,
-    certificate: null,
+    relays: [...(swarm?.relays ?? []), ...resolved.relays],
     role: 'replica',
     verbose: false,
   }

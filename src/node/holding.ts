@@ -4,7 +4,7 @@ import { isOfLanguage } from '../model/config.js'
 import type { Trainer } from '../ports/trainer.js'
 import type { DataManifest } from '../swarmfile/genesis.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
-import type { PeerOptions } from './options.js'
+import type { PeerOptions } from './options/peer-options.js'
 import { type Dataset, datasetOfTokens } from './text/dataset.js'
 
 /** Stands in for the trainer. */

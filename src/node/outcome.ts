@@ -1,7 +1,7 @@
 // How a peer ended, as reported to its user, with a remedy if it could not continue.
 import { UserError } from '../base/user-error.js'
 import type { Ending } from '../runtime/driver.js'
-import type { PeerOutcome } from './options.js'
+import type { PeerOutcome } from './options/peer-options.js'
 
 /**
  * @param failure that of the peer's latest round, if it failed

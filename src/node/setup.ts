@@ -18,7 +18,7 @@ import { clusterRun, noData, shardsOf, upperRun } from '../swarmfile/hierarchy.j
 import type { HierarchyConfig, StopConfig } from '../swarmfile/run-schema.js'
 import { scheduledSteps, tokensPerStep } from '../swarmfile/schedule.js'
 import { MAX_ADDRESS_CHARS, MAX_ADDRESSES } from '../wire/fields.js'
-import type { PeerOptions } from './options.js'
+import type { PeerOptions } from './options/peer-options.js'
 import type { Dataset } from './text/dataset.js'
 
 /** Figures that follow from a run's genesis and data. */

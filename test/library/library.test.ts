@@ -56,6 +56,13 @@ describe('The library', () => {
     assert.throws(() => createPeer({ name: 'x', swarm: mistaken }), /the swarm given has a problem/)
   })
 
+  it('rejects options that contradict each other, as the commands do', () => {
+    const peer = { name: 'anser', swarm: 'peers/trio.yaml' }
+    assert.throws(() => createPeer({ ...peer, upnp: true }), /only listens on this machine/)
+    assert.throws(() => createPeer({ ...peer, announce: ['/dns4/example.org/tcp/1'] }), /random port/)
+    assert.throws(() => createPeer({ ...peer, engine: 'wasm', device: 1 }), /no effect on wasm/)
+  })
+
   it('compiles custom programs, including gradients', async () => {
     const float = (...shape: number[]) => ({ shape, dtype: 'float32' }) as const
     const step = await compile({ w: float(2), x: float(2) }, ({ w, x }) => {

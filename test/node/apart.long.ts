@@ -1,7 +1,7 @@
 // Whole peers, one of which trains by itself while the only voter is away.
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
-import { allStop } from '../../src/node/options.js'
+import { allStop } from '../../src/node/options/peer-options.js'
 import { apartPath, latestCheckpoint } from '../../src/store/checkpoints.js'
 import { readSafetensors } from '../../src/store/safetensors-file.js'
 import { endless, Nest, ticketOf, tinySwarm } from './peers.js'

@@ -1,17 +1,25 @@
 // One row describes an option for the command line and for the library.
 import assert from 'node:assert/strict'
+import { isDeepStrictEqual } from 'node:util'
 import { Command } from 'commander'
 import { argumentsFor } from '../../src/cli/command-line.js'
-import { addRunOptions } from '../../src/cli/run-options.js'
-import { optionTable, tableOptions } from '../../src/node/option-table.js'
+import { addOptions, addRunOptions, optionFor } from '../../src/cli/run-options.js'
+import { commonOptions, optionRows, tableOptions } from '../../src/node/options/table.js'
 
 describe('An option in the table', () => {
-  for (const [name, { help }] of Object.entries(optionTable))
+  for (const [name, { help }] of optionRows)
     it(`reaches the peer and the suggested commands as in its example: ${name}`, () => {
-      const example = /example: (\S+) (\S+)/.exec(help)?.slice(1) ?? []
-      const command = addRunOptions(new Command()).parse(example, { from: 'user' })
-      assert.deepEqual(argumentsFor(command, command.opts()), example)
-      const set = Object.entries(tableOptions(command.opts())).filter(([, value]) => value !== null)
+      const isCommon = name in commonOptions
+      const command = isCommon ? addRunOptions(new Command()) : addOptions(new Command(), [name])
+      const { long } = optionFor(name)
+      const example = new RegExp(`example: .*?(${long}(?: [^\\s(]+)?)`).exec(help)?.[1].split(' ') ?? []
+      command.parse(example, { from: 'user' })
+      const expected = name === 'listen' ? ['--listen', '/ip4/0.0.0.0/tcp/4001'] : example
+      assert.deepEqual(argumentsFor(command, command.opts()), expected)
+      const unset = new Map(Object.entries(tableOptions({})))
+      const set = Object.entries(tableOptions(command.opts())).filter(
+        ([key, value]) => !isDeepStrictEqual(value, unset.get(key)),
+      )
       assert.deepEqual(
         set.map(([key]) => key),
         [name],
@@ -31,5 +39,6 @@ describe('An option in the table', () => {
       () => tableOptions({ threads: 0 }),
       /threads cannot be 0\. Expected a whole number of at least 1/,
     )
+    assert.throws(() => tableOptions({ listen: ['0.0.0.0', 'lan'] }), /listen cannot be lan\. Expected an IP/)
   })
 })

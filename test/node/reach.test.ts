@@ -1,7 +1,7 @@
 // Which peers can reach other networks, and through which relays.
 import assert from 'node:assert/strict'
 import type { PeerId } from '../../src/base/ids.js'
-import type { PeerOptions } from '../../src/node/options.js'
+import type { PeerOptions } from '../../src/node/options/peer-options.js'
 import { dialableMembers, reachOf } from '../../src/node/watching/reach.js'
 import type { Attempt } from '../../src/ports/paths.js'
 

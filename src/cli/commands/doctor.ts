@@ -4,15 +4,14 @@ import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
 import type { DoctorRequest } from '../../node/doctor/doctor.js'
 import type { Fact } from '../../node/doctor/facts.js'
-import type { GivenOptions } from '../../node/option-table.js'
+import { readPsk } from '../../node/options/psk.js'
+import type { GivenOptions } from '../../node/options/table.js'
 import { readSwarmFile } from '../../node/swarm-source.js'
 import { cleanLines } from '../../observe/format.js'
 import { leadsHereOnly } from '../../ports/paths.js'
 import { isTicket } from '../../wire/ticket.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import type { Io } from '../io.js'
-import { listenAddress } from '../listening.js'
-import { readPsk } from '../psk.js'
 import {
   addEngineOptions,
   collect,
@@ -67,11 +66,10 @@ export function addDoctor(program: Command, context: CommandContext, exit: (code
       collect,
       [],
     )
-    .option(
-      '--listen <address>',
-      `address that a peer would listen on, as for \`skein up\`; may be repeated; example: --listen 0.0.0.0:4001 (default: ${LISTENS.join(' and ')})`,
-      (text: string, before: readonly string[]) => [...before, listenAddress(text)],
-      [],
+    .addOption(
+      optionFor('listen', {
+        help: `address that a peer would listen on, as for \`skein up\`; may be repeated; example: --listen 0.0.0.0:4001 (default: ${LISTENS.join(' and ')})`,
+      }),
     )
     .option('--upnp', 'asks the router whether it forwards ports by UPnP; example: --upnp', false)
     .option('--psk <file>', 'key of a private network (a swarm.key file); example: --psk swarm.key')

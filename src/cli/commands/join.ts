@@ -4,15 +4,15 @@ import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
-import type { PeerOptions } from '../../node/options.js'
+import type { PeerOptions } from '../../node/options/peer-options.js'
+import { resolveOptions } from '../../node/options/resolve.js'
 import { relayOn } from '../../ports/paths.js'
 import { peerPaths } from '../../store/run-paths.js'
 import { parseOwnSettings } from '../../swarmfile/own-settings.js'
 import { resumeCommand } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { sharedOptions } from '../peer-options.js'
-import { addReachOptions, addRole, type ReachOptions, type RoleOptions } from '../reach-options.js'
-import { addBootstrap, addRunOptions, type RunOptions, threadsFor } from '../run-options.js'
+import { addReachOptions, addRole, type RoleOptions } from '../reach-options.js'
+import { addBootstrap, addRunOptions, optionFor, type RunOptions, threadsFor } from '../run-options.js'
 import { peerNames } from '../run-peers.js'
 import { keepGiven, loadGiven, withGiven } from '../running/given-options.js'
 import { runAndShow } from '../running/peer-run.js'
@@ -20,9 +20,8 @@ import { announcedFolder } from '../running/run-folder-note.js'
 import { readTarget, readTargets } from '../targets.js'
 import { relayFor } from './relay.js'
 
-interface JoinOptions extends RunOptions, ReachOptions, RoleOptions {
+interface JoinOptions extends RunOptions, RoleOptions {
   readonly name?: string
-  readonly model?: string
   readonly bootstrap: readonly string[]
 }
 
@@ -42,10 +41,7 @@ export function addJoin(program: Command, context: CommandContext, exit: (code: 
       '--name <name>',
       'name of this peer, unique in the run; example: --name attic (default: based on the hostname; with --resume, the previous name)',
     )
-    .option(
-      '--model <file>',
-      'model file, for a run that trains a custom model; it contains code, so it is never fetched from other peers; example: --model own-model.mjs',
-    )
+    .addOption(optionFor('model'))
     .action(async (target: string | undefined) => exit(await join(context, target, command)))
   addRole(addReachOptions(addBootstrap(addRunOptions(command)), '0.0.0.0')).addHelpText(
     'after',
@@ -89,7 +85,7 @@ async function join(
   const place = readTargets([...targets, ...options.bootstrap])
   if (options.role === 'relay')
     return relayFor(context, options, own.listen, [...options.relay, ...place.addresses.flatMap(relayOn)])
-  const shared = sharedOptions(options, own)
+  const shared = resolveOptions(options, own)
   const request = {
     name: (target === undefined ? null : readTarget(target).name) ?? 'joined',
     out: options.out ?? null,
@@ -107,12 +103,11 @@ async function join(
     run: place.run,
     invitation: place.invitation,
     slowdown: own.slowdown,
-    model: options.model ?? null,
     folder,
     threads: threadsFor(options.threads, 1),
     mdns: true,
-    relays: options.relay,
     role: options.role,
+    verbose: options.verbose,
   }
   const invocation = { command, operands: targets, options: { ...options, name } }
   const toResume = () => resumeCommand(invocation, [], existsSync(folder) ? folder : null)

@@ -2,7 +2,8 @@
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
-import type { PeerOptions } from '../../node/options.js'
+import type { PeerOptions } from '../../node/options/peer-options.js'
+import { resolveOptions } from '../../node/options/resolve.js'
 import { readSwarmFile } from '../../node/swarm-source.js'
 import { leadsHereOnly, relayOn } from '../../ports/paths.js'
 import { peerPaths, runPaths } from '../../store/run-paths.js'
@@ -11,14 +12,7 @@ import { nearest } from '../../swarmfile/nearest.js'
 import type { PeerConfig, SwarmFile } from '../../swarmfile/schema.js'
 import { type Invocation, resumeCommand } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { sharedOptions } from '../peer-options.js'
-import {
-  addReachOptions,
-  addRole,
-  FILE_LISTENS,
-  type ReachOptions,
-  type RoleOptions,
-} from '../reach-options.js'
+import { addReachOptions, addRole, FILE_LISTENS, type RoleOptions } from '../reach-options.js'
 import {
   addBootstrap,
   addRunOptions,
@@ -39,7 +33,7 @@ import { ticketsOfParent } from '../running/tickets-of-parent.js'
 import { readTargets } from '../targets.js'
 import { relayFor } from './relay.js'
 
-interface PeerCommandOptions extends RunOptions, ReachOptions, RoleOptions {
+interface PeerCommandOptions extends RunOptions, RoleOptions {
   readonly name: string
   readonly bootstrap: readonly string[]
   readonly reportToParent: boolean
@@ -103,7 +97,7 @@ async function peer(
   const relays = [...swarm.relays, ...options.relay]
   if (options.role === 'relay')
     return relayFor(context, options, own.listen, [...relays, ...targets.addresses.flatMap(relayOn)])
-  const shared = sharedOptions(options, own)
+  const shared = resolveOptions(options, own)
   const folder = before ?? folderFor(context, options, swarm.name, isFounder)
   // In a run with faults, peers only dial the proxies; the ticket still identifies the run and admits the peer.
   const called = options.onlyBootstrap ? readTargets(options.bootstrap) : targets
@@ -121,13 +115,13 @@ async function peer(
     invitation: targets.invitation,
     announce: options.onlyBootstrap ? [] : shared.announce,
     ...emulated(swarm, own, options.resume ? await ageMs(folder) : 0),
-    model: null,
     folder,
     threads: threadsFor(options.threads, swarm.peers.filter(({ local }) => local).length),
     sharedLine: options.reportToParent && swarm.links.length > 0 ? lineOfParent() : null,
     mdns: !options.onlyBootstrap && !isAmongOwn,
     relays,
     role: options.role,
+    verbose: options.verbose,
   }
   if (options.reportToParent) return runForParent(context, peerOptions)
   const { genesis, root } = runPaths(folder)

@@ -1,23 +1,22 @@
 // `skein relay`: relays between peers that cannot connect to each other directly.
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
+import { hasPort } from '../../node/options/listening.js'
+import { readPsk } from '../../node/options/psk.js'
+import { announceAddresses, certificateOf } from '../../node/options/resolve.js'
+import type { ParsedOptions } from '../../node/options/table.js'
 import { isByWebRtc, leadsHereOnly } from '../../ports/paths.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { hasPort } from '../listening.js'
-import { readPsk } from '../psk.js'
-import {
-  addMaxRelay,
-  addReachable,
-  announceAddresses,
-  certificateOf,
-  DEFAULT_MEGABYTES,
-  type ReachOptions,
-} from '../reach-options.js'
+import { addMaxRelay, addReachable, DEFAULT_MEGABYTES } from '../reach-options.js'
 import { collect, type RunOptions } from '../run-options.js'
 import { onInterrupt } from '../running/interrupts.js'
 
+type ReachOptions = Pick<
+  ParsedOptions,
+  'listen' | 'announce' | 'upnp' | 'tlsCertificate' | 'tlsKey' | 'relay' | 'psk'
+>
+
 interface RelayCommandOptions extends ReachOptions {
-  readonly psk?: string
   readonly maxRelay: number
   readonly out: string
   readonly verbose: boolean
@@ -73,7 +72,7 @@ Example:
  */
 export function relayFor(
   context: CommandContext,
-  options: RunOptions & ReachOptions,
+  options: RunOptions,
   listens: readonly string[],
   relays: readonly string[],
 ): Promise<ExitCode> {

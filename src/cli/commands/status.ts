@@ -1,10 +1,10 @@
 // `skein status RUN-FOLDER-OR-ADDRESS`: shows who leads, who votes, and what losing each voter would mean.
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
+import { readPsk } from '../../node/options/psk.js'
 import { laterRun } from '../../store/run-folder.js'
 import { isTicket } from '../../wire/ticket.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { readPsk } from '../psk.js'
 import { peersOfFolder } from '../run-peers.js'
 import { endOfRun } from '../running/earlier-events.js'
 import { readTarget } from '../targets.js'

@@ -5,6 +5,9 @@ import { UserError } from '../../base/user-error.js'
 import { corpusCheck } from '../../data/corpus-check.js'
 import { checkDevice } from '../../engine/names.js'
 import { cutsIn, faultsOf, supportedOn } from '../../faults/schedule.js'
+import { atOwnPorts } from '../../node/options/listening.js'
+import { readPsk } from '../../node/options/psk.js'
+import { certificateOf, checkLink } from '../../node/options/resolve.js'
 import { readSwarmFile } from '../../node/swarm-source.js'
 import { unseenSwarm } from '../../observe/swarm-state.js'
 import { chooseRunFolder, discardUnbegun } from '../../store/run-folder.js'
@@ -15,15 +18,7 @@ import type { SwarmFile } from '../../swarmfile/schema.js'
 import { argumentsFor, type Invocation, resumeCommand } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { fetched } from '../fetched-model.js'
-import { atOwnPorts } from '../listening.js'
-import { readPsk } from '../psk.js'
-import {
-  addReachOptions,
-  certificateOf,
-  checkLink,
-  FILE_LISTENS,
-  type ReachOptions,
-} from '../reach-options.js'
+import { addReachOptions, FILE_LISTENS } from '../reach-options.js'
 import {
   addRunOptions,
   addStopAfter,
@@ -50,7 +45,7 @@ import { Supervisor, type SwarmEnd } from '../running/supervisor.js'
 import { callsFor } from '../running/tickets-of-parent.js'
 import { readTarget } from '../targets.js'
 
-type UpOptions = RunOptions & ReachOptions & { readonly from?: string }
+type UpOptions = RunOptions & { readonly from?: string }
 
 /** Adds the command. */
 export function addUp(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {

@@ -4,7 +4,7 @@ import type { ErrorKind, UserError } from '../../base/user-error.js'
 import type { EventRecord } from '../../core/reports.js'
 import type { RunRecord } from '../../faults/records.js'
 import type { Place } from '../../lab/sweeping.js'
-import type { PeerOutcome } from '../../node/options.js'
+import type { PeerOutcome } from '../../node/options/peer-options.js'
 import type { LineEnd } from '../../swarmfile/lines.js'
 import { INTERRUPTED } from './interrupts.js'
 

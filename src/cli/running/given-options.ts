@@ -2,6 +2,7 @@
 import { existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import type { Command } from 'commander'
+import { optionRows } from '../../node/options/table.js'
 import { lastingPath } from '../../node/swarm-source.js'
 import { replaceFile } from '../../node/watching/loose-file.js'
 
@@ -11,25 +12,16 @@ export interface Given {
   readonly options: Readonly<Record<string, unknown>>
 }
 
+const rowsThat = (mark: 'isForOneSession' | 'isPath') =>
+  optionRows.flatMap(([name, row]) => (row[mark] === true ? [name] : []))
+
 /** Options that only apply to one session. Tickets are secret, and an admitted peer needs none to come back. */
-const passing = new Set(
-  [
-    'out',
-    'resume',
-    'json',
-    'verbose',
-    'web',
-    'webAt',
-    'link',
-    'linkAt',
-    'ticket',
-    'stopAfter',
-    'name',
-    'from',
-  ].concat(['reportToParent', 'onlyBootstrap']),
-)
-/** Options that can be paths. */
-const paths = new Set(['corpus', 'psk', 'tlsCertificate', 'tlsKey', 'model'])
+const passing = new Set([
+  ...rowsThat('isForOneSession'),
+  ...['out', 'json', 'verbose', 'web', 'webAt', 'linkAt', 'ticket', 'name', 'from'],
+  ...['reportToParent', 'onlyBootstrap'],
+])
+const paths = new Set<string>(rowsThat('isPath'))
 
 /** Null if there are none, or if they are unreadable; earlier versions stored none. */
 export function loadGiven(path: string): Given | null {

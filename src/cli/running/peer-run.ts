@@ -2,7 +2,7 @@
 
 import { UserError } from '../../base/user-error.js'
 import type { EventRecord } from '../../core/reports.js'
-import { allStop, type PeerOptions, type PeerOutcome } from '../../node/options.js'
+import { allStop, type PeerOptions, type PeerOutcome } from '../../node/options/peer-options.js'
 import { diagnosticLog } from '../../observe/diagnostics.js'
 import { unseenSwarm } from '../../observe/swarm-state.js'
 import { discardUnbegun } from '../../store/run-folder.js'

@@ -3,7 +3,7 @@
 
 import { UserError } from '../../base/user-error.js'
 import type { EventRecord } from '../../core/reports.js'
-import type { PeerOutcome } from '../../node/options.js'
+import type { PeerOutcome } from '../../node/options/peer-options.js'
 import { allStopMessage, type ChildMessage } from './child-channel.js'
 import { type Child, type ChildListener, type ProcessEnd, unexpectedEnd } from './child-process.js'
 import { stopLimitMs } from './stop-limit.js'

@@ -11,7 +11,7 @@ import {
   leadsHomeOnly,
   relayOn,
 } from '../../ports/paths.js'
-import type { PeerOptions } from '../options.js'
+import type { PeerOptions } from '../options/peer-options.js'
 
 /** What a member relays for others, unless its own limits are lower: half of what a standalone relay does. */
 const RELAYED_BYTES_PER_SECOND = 5e6

@@ -6,7 +6,7 @@ import type { EffectOf } from '../../core/events.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
 import { openTrainer } from '../../engine/threads/thread-trainer.js'
 import { Account } from '../../node/account.js'
-import type { PeerOptions } from '../../node/options.js'
+import type { PeerOptions } from '../../node/options/peer-options.js'
 import { realWorld } from '../../node/real-world.js'
 import type { Reporter } from '../../node/reporter.js'
 import {

@@ -1,7 +1,7 @@
 // Listen addresses as users enter them, and how several local peers share them.
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
-import { alsoForBrowsers, atOwnPorts, listenAddress } from '../../src/cli/listening.js'
+import { alsoForBrowsers, atOwnPorts, listenAddress } from '../../src/node/options/listening.js'
 
 describe('A listen address', () => {
   it('can be an IP address, with or without a port, or a multiaddr', () => {

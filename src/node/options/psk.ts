@@ -1,8 +1,8 @@
 // Reads the key of a private network, from a file in the format that all libp2p programs use.
 import { readFileSync } from 'node:fs'
-import { UserError } from '../base/user-error.js'
-import { writtenText } from '../platform/written-text.js'
-import { errorCode } from '../store/store-error.js'
+import { UserError } from '../../base/user-error.js'
+import { writtenText } from '../../platform/written-text.js'
+import { errorCode } from '../../store/store-error.js'
 
 const LAYOUT = /^\/key\/swarm\/psk\/1\.0\.0\/\n\/base16\/\n[0-9a-f]{64}$/i
 

@@ -1,12 +1,12 @@
 // Listen addresses: parses what users enter, and gives each of several local peers its own ports.
 import { isIPv4, isIPv6 } from 'node:net'
-import { InvalidArgumentError } from 'commander'
-import { isForBrowsers } from '../ports/paths.js'
+import { isForBrowsers } from '../../ports/paths.js'
 
 /**
  * Converts an IP address, with or without a port, to a multiaddr. Multiaddrs are returned unchanged.
  *
  * @param port used if the address has none; 0 means any free port
+ * @throws RangeError for anything else
  */
 export function listenAddress(text: string, port = 0): string {
   if (text.startsWith('/')) return text
@@ -15,7 +15,7 @@ export function listenAddress(text: string, port = 0): string {
   const kind = isIPv4(ip) ? 'ip4' : isIPv6(ip) ? 'ip6' : null
   const at = given === undefined ? port : Number(given)
   if (kind !== null && at <= 65535) return `/${kind}/${ip}/tcp/${at}`
-  throw new InvalidArgumentError(
+  throw new RangeError(
     'Expected an IP address of this machine, as in 192.168.0.7:4001, 0.0.0.0 for all of its addresses, or a multiaddr.',
   )
 }

@@ -1,16 +1,19 @@
 // The options for starting one peer, and how it ended: the contract between the node and the commands.
 
-import type { RunId } from '../base/ids.js'
-import type { Role } from '../core/ledger/entries.js'
-import type { EventRecord } from '../core/reports.js'
-import type { CertificateFiles } from '../network/reach/certificate.js'
-import type { SharedLine } from '../ports/mesh.js'
-import type { PaceChange } from '../ports/trainer.js'
-import type { SwarmFile } from '../swarmfile/schema.js'
-import type { Invitation } from '../wire/certificates.js'
-import type { TableOptions } from './option-table.js'
+import type { RunId } from '../../base/ids.js'
+import type { Role } from '../../core/ledger/entries.js'
+import type { EventRecord } from '../../core/reports.js'
+import type { CertificateFiles } from '../../network/reach/certificate.js'
+import type { SharedLine } from '../../ports/mesh.js'
+import type { PaceChange } from '../../ports/trainer.js'
+import type { SwarmFile } from '../../swarmfile/schema.js'
+import type { Invitation } from '../../wire/certificates.js'
+import type { TableOptions } from './table.js'
 
-export interface PeerOptions extends TableOptions {
+/** Rows of the table that a peer gets in another form. */
+type Resolved = 'psk' | 'announce' | 'tlsCertificate' | 'tlsKey' | 'relay'
+
+export interface PeerOptions extends Omit<TableOptions, Resolved> {
   /** The swarm file after defaults and overrides; null for a peer that joins a run with no file. */
   readonly swarm: SwarmFile | null
   /** This peer's name, which must be unique in the run. */
@@ -25,7 +28,6 @@ export interface PeerOptions extends TableOptions {
   readonly invitation: Invitation | null
   /** The key of a private network, in the format of swarm.key files; null for none. */
   readonly psk: Uint8Array | null
-  readonly listen: readonly string[]
   /** The addresses to announce to other peers; null for those it listens on. */
   readonly announce: readonly string[] | null
   readonly slowdown: number
@@ -33,26 +35,14 @@ export interface PeerOptions extends TableOptions {
   readonly stepMs?: number
   /** Changes in the emulated device's speed; none by default. */
   readonly paceChanges?: readonly PaceChange[]
-  /** The file of the run's own model, if no swarm file names it; null for none. */
-  readonly model: string | null
   /** The run folder, shared by the run's peers on this machine. */
   readonly folder: string
-  readonly resume: boolean
-  readonly engine: string
-  /** Which GPU to use, if there are several; null for no preference. */
-  readonly device: number | null
   readonly threads: number
-  /** Leader only: overrides the run's stop rule with a number of versions. */
-  readonly stopAfter: number | null
   /** An emulated line shared with other peers on this machine; by default the peer has its own. */
   readonly sharedLine?: SharedLine | null
   readonly mdns: boolean
   /** Relays that connect this peer with others, in addition to those contained in `bootstrap`. */
   readonly relays: readonly string[]
-  /** Whether to ask the router to forward ports. */
-  readonly upnp: boolean
-  /** Whether to issue a ticket for browsers. */
-  readonly link: boolean
   /** For listening on secure WebSockets; null for a self-signed certificate. */
   readonly certificate: CertificateFiles | null
   readonly role: Role
