@@ -1,9 +1,9 @@
 // The command line: lists all commands, and reports usage errors.
 import { Command, Help, Option } from 'commander'
 import { packageVersion } from '../platform/program-version.js'
+import { programName } from './command-line.js'
 import type { CommandContext, ExitCode } from './context.js'
 import { printError } from './errors.js'
-import { welcome } from './welcome.js'
 
 type AddCommand = (program: Command, context: CommandContext, exit: (code: ExitCode) => void) => void
 
@@ -107,4 +107,24 @@ function describeOption({
   const isNothing = defaultValue === false || (Array.isArray(defaultValue) && defaultValue.length === 0)
   if (!isNothing) told.default(defaultValue, defaultValueDescription)
   return new Help().optionDescription(told)
+}
+
+const beginnings: readonly (readonly [string, string])[] = [
+  ['up', 'trains a small model on this machine, with three peers of different speeds'],
+  ['up solo --listen 0.0.0.0', 'starts a run that others can join, and prints a ticket for them'],
+  ['join TICKET', 'joins that run from another machine'],
+]
+
+/** What `skein` without arguments prints. */
+function welcome(): string {
+  const program = programName()
+  const width = Math.max(...beginnings.map(([command]) => command.length))
+  const lines = beginnings.map(([command, does]) => `  ${program} ${command.padEnd(width)}  ${does}`)
+  return `skein trains one language model on many machines, which can differ in speed and come and go at any time.
+
+To begin:
+${lines.join('\n')}
+
+All commands: ${program} help
+`
 }

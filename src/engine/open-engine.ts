@@ -10,6 +10,9 @@ import { eagerEngine } from './eager/eager.js'
 import type { Engine } from './engine.js'
 import { numberLikeDriver } from './gpus.js'
 import { registerGradients } from './gradients.js'
+import { availableTo } from './memory/available-memory.js'
+import { footprintOf } from './memory/footprints.js'
+import { withMemoryPlan } from './memory/memory-plan.js'
 import { checkDevice, type EngineName, parseEngineName, takesDevice } from './names.js'
 import { deviceEngine } from './onnx/device-engine.js'
 import { hostEngine } from './onnx/host-engine.js'
@@ -254,4 +257,17 @@ async function made(
   const engine = await make(model, options, microBatch < batch ? microBatch : undefined)
   const own = engine.reason === '' ? [] : [engine.reason]
   return { ...engine, reason: [why, ...own, ...others].join('; ') }
+}
+
+/**
+ * Opens an engine for training, with a plan of its memory. If memory is short, it throws when training is requested.
+ *
+ * @throws UserError as `openEngine` does
+ */
+export async function openPlanned(choice: EngineChoice, work: Work): Promise<Engine> {
+  const engine = await openEngine(choice, work)
+  const { model, options, batch: rows, microBatch = Number.POSITIVE_INFINITY } = work
+  const footprint = footprintOf(engine.name, { model, options }, engine.free !== undefined)
+  const available = engine.free === undefined ? availableTo(engine.name, choice.device) : engine.free
+  return withMemoryPlan(engine, footprint, { rows, microBatch }, available)
 }

@@ -1,5 +1,5 @@
 // The program of the training thread.
-import { openPlanned } from '../memory/open-planned.js'
+import { openPlanned } from '../open-engine.js'
 import { serve } from './serving.js'
 
 serve(openPlanned)

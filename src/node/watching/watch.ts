@@ -10,13 +10,13 @@ import { presentMembers } from '../../core/ledger/ledger.js'
 import type { Address } from '../../core/messages.js'
 import type { Report } from '../../core/reports.js'
 import type { PeerState } from '../../core/state.js'
+import { isOfLanguage } from '../../model/config.js'
 import type { Traffic } from '../../ports/mesh.js'
 import type { PeerPath } from '../../ports/paths.js'
 import type { AboveStatus, NamedPeer, PeerStatus } from '../../ports/status.js'
 import { clusterOfPeer } from '../../runtime/speakers.js'
 import type { PeerPaths } from '../../store/run-paths.js'
 import { Contacts } from '../entering/contacts.js'
-import { type Following, followingOf } from './following.js'
 import { replaceFile } from './loose-file.js'
 import { missingVoters } from './missing-voters.js'
 import { type Order, takeOrder } from './orders.js'
@@ -203,4 +203,22 @@ function loneVoter({ replica, setup }: PeerState): string | null {
 function contactsOf({ replica, replicas, setup }: PeerState): readonly Address[] {
   const known = replica === null ? replicas : replicasOf(replica.ledger)
   return known.filter(({ peer }) => peer !== setup.self.id && clusterOfPeer(peer) === null)
+}
+
+type Following = Extract<Report, { type: 'following' }>
+
+/** Only the leader reports what happens in a run. On other machines, a peer reports the part that it knows. */
+function followingOf({ replica, ran, setup }: PeerState, status: PeerStatus): Following {
+  const { term, leader, version, voters } = status
+  // The ledger lacks the accuracy, by which views tell the loss of a classifier from one per token.
+  const validated = isOfLanguage(setup.run.model) ? (replica?.ledger.validation.last ?? null) : null
+  return {
+    type: 'following',
+    leader: leader?.name ?? null,
+    term,
+    version,
+    steps: replica?.ledger.steps ?? ran,
+    ...(voters !== null && { voters: voters.map(({ name }) => name) }),
+    ...(validated !== null && { validated }),
+  }
 }

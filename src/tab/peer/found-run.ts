@@ -9,11 +9,10 @@ import { Membership } from '../../node/entering/membership.js'
 import { Inbox } from '../../node/inbox.js'
 import type { Reporter } from '../../node/reporter.js'
 import type { Mesh } from '../../ports/mesh.js'
-import { relayOn } from '../../ports/paths.js'
+import { isByWebRtc, isForBrowsers, relayOn } from '../../ports/paths.js'
 import { reasonOf } from '../../runtime/reason.js'
 import { type Genesis, parseGenesis } from '../../swarmfile/genesis.js'
 import { readTicket, type Ticket } from '../../wire/ticket.js'
-import { inOrder } from './call-order.js'
 import { initialBytes } from './tab-text.js'
 
 export interface FoundRun {
@@ -97,3 +96,17 @@ export const modelIn = ({ run, data: { vocabulary, sample } }: Genesis): Archite
 /** Bytes to download before training: text and parameters. */
 export const bytesToLoad = (genesis: Genesis): number =>
   initialBytes(genesis, crossOriginIsolated) + modelIn(genesis).layout.size * Float32Array.BYTES_PER_ELEMENT
+
+/**
+ * The addresses that a browser can dial. Those on the host that served the page come first, since a member is usually
+ * there. Pages loaded over https can rarely use plain WebSockets, so for them WebRTC comes first.
+ */
+function inOrder(
+  addresses: readonly string[],
+  { hostname, protocol }: Pick<Location, 'hostname' | 'protocol'>,
+): readonly string[] {
+  const isNear = (address: string) => address.split('/')[2] === hostname.replace(/^\[(.*)\]$/, '$1')
+  const isSafeBet = (address: string) => isByWebRtc(address) === (protocol === 'https:')
+  const rank = (address: string) => (isNear(address) ? 0 : 2) + (isSafeBet(address) ? 0 : 1)
+  return addresses.filter(isForBrowsers).toSorted((one, other) => rank(one) - rank(other))
+}
