@@ -100,12 +100,13 @@ function withBar(share: number, words: string, columns: number): string {
   return room < 5 ? words : `${bar(share, room)} ${words}`
 }
 
-/** Who leads and who votes; null until the voters are known. */
+/** Who leads, and who votes if that is known: a plain worker is not told. */
 function leadLine({ peers, term, voters, nextVoters, following }: SwarmState): string | null {
-  if (voters.length === 0) return null
+  if (voters.length === 0 && following === null) return null
   const leader =
     following?.term === term ? following.leader : peers.values().find((peer) => peer.leader)?.name
   const leads = leader == null ? 'no leader' : `${clean(leader)} leads term ${term}`
+  if (voters.length === 0) return leads
   const next = nextVoters === null ? '' : ` (next: ${nextVoters.map(clean).join(', ')})`
   return `${leads}; voters ${voters.map(clean).join(', ')}${next}: ${toleranceOf(voters.length)}`
 }

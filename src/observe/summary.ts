@@ -129,6 +129,8 @@ function merged(parts: readonly Readonly<Record<string, number>>[]): Record<stri
 }
 
 interface PeerRow extends PeerState {
+  /** Null if none of its contributions is known to be applied. */
+  readonly meanStaleness: number | null
   readonly utilisation: number | null
 }
 
@@ -138,6 +140,7 @@ function summaryPeers(state: SwarmState): readonly PeerRow[] {
     .filter((peer) => peer.phase !== 'absent' || peer.contributions > 0)
     .map((peer) => ({
       ...peer,
+      meanStaleness: ratio(peer.stalenessSum, peer.contributions),
       // This is a worker's view: only the leader knows what was applied.
       ...((state.term === 0 || (state.following !== null && peer.account !== null)) && {
         contributions: peer.sent,
@@ -157,7 +160,7 @@ const columnsOfPeers: readonly Column<PeerRow>[] = [
     title: 'stale',
     align: 'right',
     spare: 2,
-    text: (peer) => ratio(peer.stalenessSum, peer.contributions)?.toFixed(2) ?? '',
+    text: (peer) => peer.meanStaleness?.toFixed(2) ?? '',
   },
   {
     title: 'training',

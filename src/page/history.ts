@@ -92,6 +92,8 @@ export interface History {
   version: number
   term: number
   leader: string | null
+  /** Whether the leader is on another machine, so that its records do not reach this page. */
+  isLedElsewhere: boolean
   voters: readonly string[]
   /** By name. */
   readonly peers: Record<string, PeerLine>
@@ -129,6 +131,7 @@ export const emptyHistory = (): History => ({
   version: 0,
   term: 0,
   leader: null,
+  isLedElsewhere: false,
   voters: [],
   peers: {},
   clusters: {},

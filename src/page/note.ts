@@ -62,6 +62,7 @@ function noteOfRun(history: History, record: RunRecord, ms: number): void {
       if (record.term < history.term) return
       history.term = record.term
       history.leader = record.leader
+      history.isLedElsewhere = false
       return
     case 'following':
       return noteFollowed(history, record, ms)
@@ -98,7 +99,8 @@ function noteFollowed(history: History, record: RecordOf<'following'>, ms: numbe
   history.version = Math.max(history.version, version)
   history.tally = { ...history.tally, steps: Math.max(history.tally.steps, steps) }
   if (validated !== undefined) history.validation = withPoint(history.validation, { ...validated, ms, steps })
-  if (term >= history.term) Object.assign(history, { term, leader, voters: voters ?? history.voters })
+  if (term >= history.term)
+    Object.assign(history, { term, leader, voters: voters ?? history.voters, isLedElsewhere: true })
 }
 
 /** Kinds of models that do not generate text. */

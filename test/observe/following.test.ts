@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import pc from 'picocolors'
 import { frameLines } from '../../src/observe/frame.js'
+import { summaryLines } from '../../src/observe/summary.js'
 import { emptyHistory } from '../../src/page/history.js'
 import { note } from '../../src/page/note.js'
 import { at, runRecords, stateAfter } from './records.js'
@@ -39,6 +40,26 @@ describe('A run that is led on another machine', () => {
     assert.match(shown(following(30, 12, null)), /no leader; voters wren/)
   })
 
+  it('names the leader to a plain worker, which is not told who votes', () => {
+    const worker = at(10, 'anser', { type: 'following', leader: 'wren', term: 2, version: 6, steps: 0 })
+    const lines = frameLines(
+      stateAfter([records[0], worker]),
+      [],
+      { columns: 100, rows: 24 },
+      pc.createColors(false),
+    )
+    assert.ok(lines.includes('wren leads term 2'))
+  })
+
+  it('has no staleness in the summary, as only the leader knows it', () => {
+    const state = stateAfter(records)
+    const peers = state.peers.withEach({ phase: 'ended', sent: 3 })
+    const options = { columns: 100, colors: pc.createColors(false), folder: null, next: [] }
+    const row = summaryLines({ ...state, peers, term: 0 }, options).find((line) => line.startsWith('anser'))
+    assert.match(row ?? '', / 3 /)
+    assert.doesNotMatch(row ?? '', /0\.00/)
+  })
+
   it('has them on the live page', () => {
     const history = emptyHistory()
     for (const record of records) note(history, record)
@@ -47,5 +68,6 @@ describe('A run that is led on another machine', () => {
       [version, leader, tally.steps, validation.map(({ loss }) => loss)],
       [12, 'wren', 1200, [4, 2]],
     )
+    assert.ok(history.isLedElsewhere)
   })
 })

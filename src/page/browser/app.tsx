@@ -22,7 +22,7 @@ export function App({ feed }: { readonly feed: Feed }) {
         </Part>
         {history.writes && (
           <Part title="What it writes" width="third">
-            <Sample sample={history.sample} />
+            <Sample sample={history.sample} isLedElsewhere={history.isLedElsewhere} />
           </Part>
         )}
         <Part title="Peers">

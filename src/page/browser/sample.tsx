@@ -1,9 +1,13 @@
 // A text by the model, which shows at a glance what a loss means.
 import type { History } from '../history.js'
 
-export const Sample = ({ sample }: Pick<History, 'sample'>) =>
+export const Sample = ({ sample, isLedElsewhere }: Pick<History, 'sample' | 'isLedElsewhere'>) =>
   sample === null ? (
-    <p class="none">The first text appears with the first validation after the start.</p>
+    <p class="none">
+      {isLedElsewhere
+        ? 'Texts appear on the machine that validates the model. To write one here, run skein sample with the run folder.'
+        : 'The first text appears with the first validation after the start.'}
+    </p>
   ) : (
     <>
       <p>

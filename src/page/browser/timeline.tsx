@@ -115,7 +115,10 @@ function Rounds({ history }: { readonly history: History }) {
       <p class="key">
         <span>numbers: local steps assigned</span>
         <span>
-          <i class="open" /> in progress
+          <i class="open" />{' '}
+          {history.isLedElsewhere
+            ? "in progress or sent; the leader's page shows what came of it"
+            : 'in progress'}
         </span>
         <span>
           <i class="applied" /> applied; paler if staler
@@ -131,18 +134,19 @@ function Rounds({ history }: { readonly history: History }) {
 const isSame = (a: Round, b: Round): boolean =>
   a.assignment === b.assignment && a.worker === b.worker && a.swarm === b.swarm
 
-function outcomeOf({ outcome, endedMs, staleness }: Round): string {
-  if (outcome === 'open') return endedMs === null ? 'in progress' : 'not applied yet'
+function outcomeOf({ outcome, endedMs, staleness }: Round, isLedElsewhere: boolean): string {
+  if (outcome === 'open')
+    return endedMs === null ? 'in progress' : isLedElsewhere ? 'sent' : 'not applied yet'
   return outcome === 'applied' ? `applied, staleness ${staleness}` : 'expired; its data is assigned again'
 }
 
-function wordsOf({ round }: Bar, { nowMs, tally }: History): readonly string[] {
+function wordsOf({ round }: Bar, { nowMs, tally, isLedElsewhere }: History): readonly string[] {
   const { worker, swarm, steps, version, shard, beganMs, endedMs } = round
   const unit = tally.isHierarchical && swarm === null ? 'contributions' : 'steps'
   return [
     `${worker}: ${steps} ${unit} from version ${version}`,
     ...(shard === null || unit !== 'steps' ? [] : [`on shard ${shard} of the text`]),
     `${duration(beganMs)} to ${endedMs === null ? 'now' : duration(endedMs)}, ${Math.round(((endedMs ?? nowMs) - beganMs) / 1_000)} s`,
-    outcomeOf(round),
+    outcomeOf(round, isLedElsewhere),
   ]
 }
