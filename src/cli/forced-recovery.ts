@@ -91,7 +91,7 @@ async function checkIsNeeded(folder: string, { self, swarm, ledger, log }: Found
   for (const name of peerNames(folder)) {
     const paths = peerPaths(folder, name)
     if ((await lockHolder(paths.lock)) === null) continue
-    const id = await ownerOf(swarm === 'above' ? paths.above : paths)
+    const id = await ownerOf(swarm === 'above' ? paths.upper : paths)
     if (id !== null && id !== self) running.push(id)
   }
   if (!isMajority(configurationOf(log, ledger), running)) return

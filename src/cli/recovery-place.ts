@@ -33,10 +33,10 @@ export async function placeOf(folder: string, name: string, above: boolean): Pro
   const { genesis: path } = runPaths(folder)
   const genesis = await loadGenesis(path)
   const isHierarchical = genesis?.run.hierarchy !== undefined
-  if (above && genesis !== null && !isHierarchical) throw noSwarmAbove(folder)
+  if (above && genesis !== null && !isHierarchical) throw noUpperSwarm(folder)
   const own = peerPaths(folder, name)
   const swarm = above ? 'above' : isHierarchical ? 'cluster' : 'run'
-  const paths = above ? own.above : own
+  const paths = above ? own.upper : own
   if (!existsSync(paths.journal)) throw holdsNothing(name, { swarm, paths })
   for (const needed of [path, own.key]) if (!existsSync(needed)) throw cannotResume(name, needed)
   const self = await ownerOf(paths)
@@ -54,7 +54,7 @@ export async function ownerOf({ replica }: ReplicaPaths): Promise<PeerId | null>
   }
 }
 
-const noSwarmAbove = (folder: string): UserError =>
+const noUpperSwarm = (folder: string): UserError =>
   new UserError(
     'usage',
     `--above: the run in ${folder} has no upper swarm`,

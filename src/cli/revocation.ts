@@ -10,11 +10,11 @@ import type { NamedPeer, PeerStatus, SwarmStanding } from '../ports/status.js'
  * peer out of every cluster.
  */
 export function votersAmong(peers: readonly PeerStatus[]): readonly PeerStatus[] {
-  const above = peers.filter(votesAbove)
+  const above = peers.filter(isUpperVoter)
   return [...above, ...peers.filter((peer) => !above.includes(peer) && isAmong(peer.voters, peer.id))]
 }
 
-export const votesAbove = ({ above, id }: PeerStatus): boolean => isAmong(above?.voters ?? null, id)
+export const isUpperVoter = ({ above, id }: PeerStatus): boolean => isAmong(above?.voters ?? null, id)
 
 const isAmong = (voters: readonly NamedPeer[] | null, id: PeerId): boolean =>
   voters?.some((voter) => voter.id === id) === true

@@ -4,7 +4,7 @@ import type { CodecName } from '../base/codec-names.js'
 import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../base/ids.js'
 import type { Round } from '../ports/trainer.js'
 import type { Mix, TrainedApart } from './apart/state.js'
-import type { Assignment, Entry, OuterBody, ParentRound, Verdict } from './ledger/entries.js'
+import type { Assignment, Entry, OuterBody, UpperRound, Verdict } from './ledger/entries.js'
 import type { LedgerState } from './ledger/ledger.js'
 import type { Measured } from './ledger/manifest.js'
 import type { Apart } from './ledger/stints.js'
@@ -25,8 +25,8 @@ export type TimerName =
   | 'farewell'
 
 /** A round that the upper swarm assigns to this cluster. */
-export interface ParentOffer {
-  readonly round: ParentRound
+export interface UpperOffer {
+  readonly round: UpperRound
   /** Digest of the theta that the round starts from. */
   readonly digest: Hash
   /** The verdict on the cluster's previous contribution; null if its worker knows of none. */
@@ -131,10 +131,10 @@ export type NewEvent =
     }
   | { readonly type: 'validation-failed'; readonly version: Version; readonly reason: string }
   /** The upper swarm assigned a round to this cluster, whose leader this peer is. Its theta is durable here. */
-  | ({ readonly type: 'parent-round' } & ParentOffer)
+  | ({ readonly type: 'upper-round' } & UpperOffer)
   /** `model` is the final version of the upper swarm, durable here; null if it could not be fetched. */
   | {
-      readonly type: 'parent-finished'
+      readonly type: 'upper-finished'
       readonly reason: string
       readonly ok: boolean
       readonly model: Model | null
@@ -281,7 +281,7 @@ export type Effect =
   /** Encode the cluster's progress since its last report, as its contribution to a round of the upper swarm. */
   | {
       readonly type: 'make-report'
-      readonly round: ParentRound
+      readonly round: UpperRound
       readonly codec: CodecName
       /** Contributions per second. */
       readonly speed: number

@@ -290,7 +290,7 @@ export type Topic =
  * Identifies the speaker of a cluster in the upper swarm, which is the cluster's leader in this term. The
  * leader of a later term replaces it.
  */
-export interface Voice {
+export interface SpeakerClaim {
   readonly cluster: string
   readonly epoch: Epoch
   readonly term: Term
@@ -300,7 +300,7 @@ export interface Channel {
   /** The cluster whose own swarm this is; null for the only swarm, or the upper one. */
   readonly swarm: string | null
   /** Set if the sender speaks for a cluster. */
-  readonly voice: Voice | null
+  readonly voice: SpeakerClaim | null
   /** Set if the message is for the speaker of this cluster, not for the peer itself. */
   readonly hearer: string | null
 }

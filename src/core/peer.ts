@@ -52,15 +52,15 @@ import { noteDurable } from './leading/replication.js'
 import { onShutOutRequested } from './leading/shutting-out.js'
 import { stopIfDue } from './leading/stop.js'
 import { onValidated, onValidationFailed, reportLatestLoss, validateIfDue } from './leading/validator.js'
-import {
-  advanceParentRound,
-  onParentFinished,
-  onParentRound,
-  onReportFailed,
-  onReportMade,
-} from './parent.js'
 import type { PeerSetup, PeerState } from './state.js'
 import { change, changeWorker, emit, report, type Turn } from './turn.js'
+import {
+  advanceUpperRound,
+  onReportFailed,
+  onReportMade,
+  onUpperFinished,
+  onUpperRound,
+} from './upper/rounds.js'
 
 export function createPeer(setup: PeerSetup): PeerState {
   const { held } = setup
@@ -184,7 +184,7 @@ function handle(turn: Turn, event: PeerEvent): void {
       onPayloadHeld(turn, event.payload)
       // The entry that asked for it may be gone by now.
       dropStrayPayloads(turn, [event.payload])
-      return advanceParentRound(turn)
+      return advanceUpperRound(turn)
     case 'payload-failed':
       return onPayloadFailed(turn, event.payload)
     case 'snapshot-saved':
@@ -242,10 +242,10 @@ function handle(turn: Turn, event: PeerEvent): void {
     case 'validation-failed':
       onValidationFailed(turn, event.version, event.reason)
       return afterValidation(turn)
-    case 'parent-round':
-      return onParentRound(turn, event)
-    case 'parent-finished':
-      onParentFinished(turn, event)
+    case 'upper-round':
+      return onUpperRound(turn, event)
+    case 'upper-finished':
+      onUpperFinished(turn, event)
       return concludeIfReady(turn)
     case 'report-made':
       return onReportMade(turn, event.manifest)

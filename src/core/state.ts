@@ -5,7 +5,7 @@ import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '..
 import type { Transfer } from '../outer/compression.js'
 import type { RunConfig, StopConfig } from '../swarmfile/run-schema.js'
 import type { WorkApart } from './apart/state.js'
-import type { HardState, Model, ParentOffer } from './events.js'
+import type { HardState, Model, UpperOffer } from './events.js'
 import type { Assignment, Entry, OuterEntry, Role } from './ledger/entries.js'
 import type { Configuration, LedgerState } from './ledger/ledger.js'
 import type { Log } from './ledger/log.js'
@@ -39,7 +39,7 @@ export interface PeerSetup {
   /** Number of parameters in the model. */
   readonly parameters: number
   /** True in an upper swarm, whose workers are whole clusters. */
-  readonly isAbove?: boolean
+  readonly isUpper?: boolean
   /** What a replica holds before its first event: the initial state of a new run, or what was on disk. */
   readonly held: HeldState | null
 }
@@ -233,7 +233,7 @@ export interface Lead {
   readonly returning: readonly PeerId[]
   readonly returnedAt: number | null
   /** A round offered by the upper swarm, and the round whose report is being made. */
-  readonly offer: ParentOffer | null
+  readonly offer: UpperOffer | null
   readonly reporting: AssignmentId | null
   /**
    * Contributions reported by the cluster over time, oldest first, to compute its speed as a worker; empty

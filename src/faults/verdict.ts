@@ -152,10 +152,10 @@ function lostContributions(records: readonly RunRecord[]): string[] {
 /**
  * The last report of a cluster may still be in flight. A version that nobody reported as applied may account for one.
  *
- * @param above the records of the upper swarm
+ * @param upper the records of the upper swarm
  */
-function lostReports(records: readonly RunRecord[], above: readonly RunRecord[]): string[] {
-  const settled = new Set(above.flatMap((record) => settledBy(record) ?? []))
+function lostReports(records: readonly RunRecord[], upper: readonly RunRecord[]): string[] {
+  const settled = new Set(upper.flatMap((record) => settledBy(record) ?? []))
   const roundsOf = new Map<string, Set<string>>()
   for (const { swarm = '', round } of recordsOf(records, 'reported'))
     roundsOf.set(swarm, (roundsOf.get(swarm) ?? new Set()).add(round))
@@ -165,7 +165,7 @@ function lostReports(records: readonly RunRecord[], above: readonly RunRecord[])
       .filter((round) => !settled.has(round))
       .map((round) => `${round} of cluster ${cluster} was not applied, refused or expired`),
   )
-  return lost.length <= unreportedVersions(above) ? [] : lost
+  return lost.length <= unreportedVersions(upper) ? [] : lost
 }
 
 function settledBy(record: RunRecord): string | null {

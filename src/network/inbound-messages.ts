@@ -18,7 +18,7 @@ import type { Scores } from './scores.js'
 /** Where a gossip message comes from: its swarm, the peer that forwarded it, and its author. */
 export interface GossipOrigin {
   readonly run: RunId
-  /** The cluster whose own swarm this is; null for the only swarm, or the one above the clusters. */
+  /** The cluster whose own swarm this is; null for the only swarm, or the upper one. */
   readonly swarm: string | null
   readonly sender: PeerId
   readonly author: PeerId

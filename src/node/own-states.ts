@@ -1,4 +1,4 @@
-// The outer states of a peer, for its cluster and the swarm above: restored from disk, or new for a founder.
+// The outer states of a peer, for its cluster and the upper swarm: restored from disk, or new for a founder.
 import type { Version } from '../base/ids.js'
 import { UserError } from '../base/user-error.js'
 import type { HeldState, PeerState } from '../core/state.js'
@@ -6,7 +6,6 @@ import type { Mesh } from '../ports/mesh.js'
 import type { Trainer } from '../ports/trainer.js'
 import { reasonOf } from '../runtime/reason.js'
 import { shardsOf, upperRun } from '../swarmfile/hierarchy.js'
-import { type Opened, openAbove } from './above-disk.js'
 import { keepGenesis } from './entering/founding.js'
 import type { Identity } from './entering/own-identity.js'
 import type { Entered } from './entering/run-entry.js'
@@ -20,6 +19,7 @@ import type { RunFigures } from './setup.js'
 import { corpusReports } from './text/corpus-reports.js'
 import { FirstVersion, readFirst } from './trained/first-version.js'
 import { onThisMachine } from './trained/hub-model.js'
+import { type Opened, openUpper } from './upper-disk.js'
 
 export interface OwnStatesParts {
   readonly options: PeerOptions
@@ -33,7 +33,7 @@ export interface OwnStatesParts {
 export class OwnStates {
   readonly states: OuterStates
   readonly snapshots: SnapshotFiles
-  #openedAbove: Promise<Opened | null> | null = null
+  #openedUpper: Promise<Opened | null> | null = null
 
   constructor(
     private readonly parts: OwnStatesParts,
@@ -72,7 +72,7 @@ export class OwnStates {
     checkWarmStart(entered, begun)
     await this.#save(0)
     await identity.replica.log.persist(begun.hard, [])
-    if (entered.founds) await this.openAbove(theta)
+    if (entered.founds) await this.openUpper(theta)
     await keepGenesis(disk.run.genesis, entered.genesis)
     return begun
   }
@@ -125,19 +125,19 @@ export class OwnStates {
   }
 
   /**
-   * Opens what this peer stores for the swarm above.
+   * Opens what this peer stores for the upper swarm.
    *
    * @param first the parameters that swarm starts from, if this peer founds it
    */
-  openAbove(first: Float32Array | null): Promise<Opened | null> {
+  openUpper(first: Float32Array | null): Promise<Opened | null> {
     const { disk, mesh, reporter, entered } = this.parts
     const { run, clusters } = entered.inForce
     if (run.hierarchy === undefined) return Promise.resolve(null)
-    const above = upperRun(run, run.hierarchy, clusters.length)
+    const upper = upperRun(run, run.hierarchy, clusters.length)
     const warn = (text: string) => reporter.warn(text)
     const { size } = this.figures.model.layout
-    this.#openedAbove ??= openAbove(disk, mesh.self, above, size, first, warn, this.onHeld)
-    return this.#openedAbove
+    this.#openedUpper ??= openUpper(disk, mesh.self, upper, size, first, warn, this.onHeld)
+    return this.#openedUpper
   }
 
   /** Saves the latest version, so that a returning replica continues from it right away. */
@@ -150,8 +150,8 @@ export class OwnStates {
     if (snapshot !== undefined) await this.snapshots.save(snapshot)
   }
 
-  async closeAbove(): Promise<void> {
-    await (await this.#openedAbove)?.close()
+  async closeUpper(): Promise<void> {
+    await (await this.#openedUpper)?.close()
   }
 
   async close(): Promise<void> {

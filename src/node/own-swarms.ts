@@ -1,4 +1,4 @@
-// The swarms that a peer is in: that of the run or, in a hierarchical run, its cluster's and the one above.
+// The swarms that a peer is in: that of the run or, in a hierarchical run, its cluster's and the upper one.
 
 import type { PeerId, Version } from '../base/ids.js'
 import type { EffectOf } from '../core/events.js'
@@ -6,9 +6,8 @@ import { replicasOf } from '../core/leading/admission.js'
 import type { Report } from '../core/reports.js'
 import type { PeerSetup, PeerState } from '../core/state.js'
 import type { WorkerRecord } from '../inner/worker-record.js'
-import type { AboveStatus } from '../ports/status.js'
+import type { UpperStatus } from '../ports/status.js'
 import type { Trainer } from '../ports/trainer.js'
-import { Above, type AboveParts } from '../runtime/above.js'
 import { ApartWork } from '../runtime/apart/apart-work.js'
 import type { Dispatch, Driver, OutwardEffect } from '../runtime/driver.js'
 import type { ExecutorParts } from '../runtime/executor.js'
@@ -16,6 +15,7 @@ import { vectorBytes } from '../runtime/payload-check.js'
 import { Rounds } from '../runtime/rounds.js'
 import { clusterMesh } from '../runtime/swarm-mesh.js'
 import { SwarmPeer } from '../runtime/swarm-peer.js'
+import { UpperPeer, type UpperPeerParts } from '../runtime/upper/upper-peer.js'
 import type { StorableSnapshot } from '../store/snapshot.js'
 import { StoreError } from '../store/store-error.js'
 import type { HierarchyConfig } from '../swarmfile/run-schema.js'
@@ -24,11 +24,11 @@ import { OuterThreadDied } from './outer/outer-thread.js'
 import { copiedBytes } from './outer/slices.js'
 import type { OwnStates, OwnStatesParts } from './own-states.js'
 import { realWorld } from './real-world.js'
-import { clusterSetup, holderSetup, voiceSetup } from './setup.js'
+import { clusterSetup, holderSetup, speakerSetup } from './setup.js'
 import type { Stages } from './stages.js'
 import type { ApartKeeper } from './trained/apart-keeper.js'
 import type { Evaluation } from './trained/evaluation.js'
-import { aboveStatusOf } from './watching/status.js'
+import { upperStatusOf } from './watching/status.js'
 
 /** A worker's record without its inner state, which the trainer has. */
 export type KeptRounds = Omit<WorkerRecord, 'inner'>
@@ -54,11 +54,11 @@ export interface OwnSwarmsParts extends OwnStatesParts {
   readonly report: (swarm: string | null) => (report: Report) => void
 }
 
-type AlikeParts = Omit<AboveParts<StorableSnapshot>['holder'], 'report' | 'witness'>
+type AlikeParts = Omit<UpperPeerParts<StorableSnapshot>['holder'], 'report' | 'witness'>
 
 export class OwnSwarms {
-  /** The peer's part in the swarm above its cluster; null in a flat run. */
-  readonly above: Above<StorableSnapshot> | null
+  /** The peer's part in the upper swarm; null in a flat run. */
+  readonly upper: UpperPeer<StorableSnapshot> | null
   /** Receives and serves network traffic for these swarms. */
   readonly stages: Stages
   readonly #peer: SwarmPeer<StorableSnapshot>
@@ -79,14 +79,14 @@ export class OwnSwarms {
       snapshots: ownStates.snapshots,
       states: ownStates.states,
       work: (dispatch) => this.#takeRounds(dispatch),
-      // In a hierarchical run, the model that counts is the one above.
+      // In a hierarchical run, the model that counts is the upper one.
       checkpoint: isFlat ? common.checkpoint : () => Promise.resolve(),
-      modelAbove: isFlat ? null : (effect) => this.#getModel(effect),
+      upperModel: isFlat ? null : (effect) => this.#getModel(effect),
       report: report(isFlat ? null : cluster),
-      witness: { stepped: (before, after) => this.above?.follow(before, after) },
+      witness: { stepped: (before, after) => this.upper?.follow(before, after) },
     })
-    this.above = isFlat ? null : this.#partAbove(hierarchy, common)
-    this.stages = { above: this.above, peer: this.#peer, swarm: isFlat ? null : cluster }
+    this.upper = isFlat ? null : this.#newUpperPeer(hierarchy, common)
+    this.stages = { upper: this.upper, peer: this.#peer, swarm: isFlat ? null : cluster }
   }
 
   /** The driver for the swarm in which the peer trains. */
@@ -94,64 +94,64 @@ export class OwnSwarms {
     return this.#peer.driver
   }
 
-  /** The peer's state in the run; if the run is hierarchical, in the swarm above if it has a part there. */
+  /** The peer's state in the run; if the run is hierarchical, in the upper swarm if it has a part there. */
   get state(): PeerState {
-    return this.above?.state ?? this.driver.state
+    return this.upper?.state ?? this.driver.state
   }
 
-  /** The swarm above comes first, because only its state covers other clusters. */
-  readonly states = (): readonly PeerState[] => [this.above?.state ?? [], this.driver.state].flat()
+  /** The upper swarm comes first, because only its state covers other clusters. */
+  readonly states = (): readonly PeerState[] => [this.upper?.state ?? [], this.driver.state].flat()
 
   /** Why the latest round failed; null if it succeeded. */
   get failure(): Error | null {
     return this.#rounds?.failure ?? null
   }
 
-  /** This peer's view of the swarm above. @param leads the reason why it leads there */
-  statusAbove(leads: string | null): AboveStatus | null {
-    const { above } = this
-    if (above === null) return null
-    return aboveStatusOf(above.state, leads, (cluster) => above.speakerOf(cluster), this.driver.state)
+  /** This peer's view of the upper swarm. @param leads the reason why it leads there */
+  upperStatus(leads: string | null): UpperStatus | null {
+    const { upper } = this
+    if (upper === null) return null
+    return upperStatusOf(upper.state, leads, (cluster) => upper.speakerOf(cluster), this.driver.state)
   }
 
-  /** The parameters of a version of the run; in a hierarchical run, of the model above. */
+  /** The parameters of a version of the run; in a hierarchical run, of the upper model. */
   theta(version: Version): Promise<Float32Array | undefined> {
-    return (this.above ?? this.parts.ownStates.states).theta(version)
+    return (this.upper ?? this.parts.ownStates.states).theta(version)
   }
 
   /**
    * @param speed local steps per second; null if the peer does not train
-   * @param votesAbove whether it founds the swarm above or has voted there before
+   * @param isUpperVoter whether it founds the upper swarm or has voted there before
    */
-  start(speed: number | null, votesAbove: boolean): void {
+  start(speed: number | null, isUpperVoter: boolean): void {
     const holding = this.parts.record?.contributions ?? []
     const apart = this.parts.common.apart.trained
     this.parts.record = null
-    if (votesAbove) void this.above?.stand()
+    if (isUpperVoter) void this.upper?.stand()
     const manifests = holding.map(({ manifest }) => manifest)
     this.driver.dispatch({ type: 'started', speed, holding: manifests, apart })
   }
 
   /** This peer's user stops it. @param together whether the whole run stops */
   requestStop(together: boolean): void {
-    this.above?.requestStop(together)
+    this.upper?.requestStop(together)
     this.driver.dispatch({ type: 'stop-requested', together })
   }
 
   /** This peer's user shuts out another peer. */
   requestShutOut(who: PeerId, reason: string): void {
-    // The swarm above passes this on to the cluster, whose report then tells the user about both.
-    if (this.above?.requestShutOut(who, reason) === true) return
+    // The upper swarm passes this on to the cluster, whose report then tells the user about both.
+    if (this.upper?.requestShutOut(who, reason) === true) return
     this.driver.dispatch({ type: 'shut-out-requested', who, reason })
   }
 
   /** This peer's listen addresses have changed. */
   readonly moved = (addresses: readonly string[]): void => {
     this.driver.dispatch({ type: 'moved', addresses })
-    this.above?.moved(addresses)
+    this.upper?.moved(addresses)
   }
 
-  /** Fetches a version of the model above that this cluster has merged. */
+  /** Fetches a version of the upper model that this cluster has merged. */
   async #getModel({ version, digest, donors }: EffectOf<'fetch-model'>): Promise<void> {
     const { mesh, setup } = this.parts
     const name = { kind: 'payload', hash: digest } as const
@@ -196,14 +196,14 @@ export class OwnSwarms {
     return { rounds, apart: new ApartWork({ ...shared, setup, rounds, mesh, records: common.apart }) }
   }
 
-  #partAbove(hierarchy: HierarchyConfig, common: AlikeParts): Above<StorableSnapshot> {
+  #newUpperPeer(hierarchy: HierarchyConfig, common: AlikeParts): UpperPeer<StorableSnapshot> {
     const { setup, mesh, ownStates, report, reporter } = this.parts
     const { driver } = this
-    return new Above({
+    return new UpperPeer({
       mesh,
       holderSetup: (held) => holderSetup({ ...setup, held }, hierarchy),
-      voiceSetup: (replicas) => voiceSetup(setup, hierarchy, replicas),
-      open: () => ownStates.openAbove(null),
+      speakerSetup: (replicas) => speakerSetup(setup, hierarchy, replicas),
+      open: () => ownStates.openUpper(null),
       holder: { ...common, report: report(null), witness: {} },
       cluster: {
         dispatch: driver.dispatch,

@@ -115,9 +115,9 @@ export class PeerDisk {
   async setAside(): Promise<string | null> {
     await this.#closeLogs()
     const { key, membership, replica, journal, payloads, snapshots, worker } = this.paths
-    const above = dirname(this.paths.above.journal)
+    const upper = dirname(this.paths.upper.journal)
     let folder: string | null = null
-    for (const path of [journal, key, membership, payloads, snapshots, worker, above, replica]) {
+    for (const path of [journal, key, membership, payloads, snapshots, worker, upper, replica]) {
       if (!(await exists(path))) continue
       folder ??= await this.#newFolder()
       const aside = join(folder, path.slice(dirname(path).length + 1))

@@ -50,8 +50,8 @@ interface Kept {
   readonly record: KeptRounds | null
   /** Null if the peer does not train. */
   readonly speed: number | null
-  /** Whether there is also a log for the swarm above. */
-  readonly heldAbove: boolean
+  /** Whether there is also a log for the upper swarm. */
+  readonly hasUpperLog: boolean
 }
 
 const now = () => performance.now()
@@ -111,7 +111,7 @@ export class PeerNode {
       const ending = await Promise.race([driver.ended, this.#broken])
       this.#account.finish()
       await this.#ownStates.save(driver.state)
-      const above = await Promise.race([swarms.above?.ended() ?? null, this.#broken])
+      const upper = await Promise.race([swarms.upper?.ended() ?? null, this.#broken])
       const leftOut = ending.outcome === 'finished' ? this.#apart.leftOut() : null
       if (leftOut !== null) this.parts.reporter.warn(leftOut)
       // Written first, because the newer of the two models is the one that is used later.
@@ -119,7 +119,7 @@ export class PeerNode {
       await this.#keepNewest()
       await this.#apart.close()
       if (ending.outcome === 'finished')
-        await unlessStopped(this.#writeSample(swarms, above ?? driver.state), stop)
+        await unlessStopped(this.#writeSample(swarms, upper ?? driver.state), stop)
       this.parts.reporter.report(this.#account.report(this.parts.mesh.traffic()))
       return outcomeOf(ending, swarms.failure)
     } finally {
@@ -140,8 +140,8 @@ export class PeerNode {
   async close(): Promise<void> {
     this.#watch?.close()
     this.#acquaintances?.close()
-    await this.#swarms?.above?.close()
-    await this.#ownStates.closeAbove()
+    await this.#swarms?.upper?.close()
+    await this.#ownStates.closeUpper()
     this.#swarms?.driver.close()
     await this.#trainer?.close()
     await this.#evaluation?.close()
@@ -186,8 +186,8 @@ export class PeerNode {
     if (options.resume && trains) await this.#apart.restore()
     const speed = trains ? await rehearse(this.parts, trainer, stop) : null
     const held = await this.#ownStates.begin(trainer)
-    const heldAbove = (await disk.owner(disk.paths.above)) !== null
-    this.#connect(trainer, this.#evaluation, corpus, { held, record, speed, heldAbove })
+    const hasUpperLog = (await disk.owner(disk.paths.upper)) !== null
+    this.#connect(trainer, this.#evaluation, corpus, { held, record, speed, hasUpperLog })
   }
 
   #stopRules(): StopRules {
@@ -199,7 +199,7 @@ export class PeerNode {
     trainer: Trainer,
     evaluation: Evaluation,
     corpus: CorpusCopy,
-    { held, record, speed, heldAbove }: Kept,
+    { held, record, speed, hasUpperLog }: Kept,
   ): void {
     const { options, disk, mesh, inbox, reporter, entered, membership } = this.parts
     const { inForce, run } = entered
@@ -229,9 +229,9 @@ export class PeerNode {
       },
       report: (swarm) => {
         const write = swarm === null ? reporter.report : reporter.of(swarm)
-        const isAbove = swarm === null && inForce.run.hierarchy !== undefined
+        const isUpper = swarm === null && inForce.run.hierarchy !== undefined
         return (record) => {
-          watch.heard(record, isAbove)
+          watch.heard(record, isUpper)
           write(record)
           if (swarm === null && record.type === 'validated') this.#showProgress(swarms, evaluation, record)
         }
@@ -244,7 +244,7 @@ export class PeerNode {
       run,
       state: () => swarms.driver.state,
       states: swarms.states,
-      above: (leads) => swarms.statusAbove(leads),
+      upper: (leads) => swarms.upperStatus(leads),
       traffic: () => mesh.traffic(),
       reached: () => mesh.paths(),
       ask: (peer) => mesh.status(peer),
@@ -256,8 +256,8 @@ export class PeerNode {
     this.#acquaintances = new Acquaintances(mesh, swarms.states)
     mesh.tellStatus(() => watch.status())
     mesh.serve((name) => serveFrom(swarms.stages, name))
-    // A peer that has voted above does so again, even if it is no longer one of its cluster's voters.
-    swarms.start(speed, entered.founds || heldAbove)
+    // A peer that has voted in the upper swarm does so again, even if it is no longer one of its cluster's voters.
+    swarms.start(speed, entered.founds || hasUpperLog)
     inbox.open(stageOf(swarms.stages))
   }
 

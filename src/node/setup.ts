@@ -11,7 +11,7 @@ import { someOfEachKind } from '../network/reach/ticket-addresses.js'
 import { openSplit } from '../platform/token-file.js'
 import type { Mesh } from '../ports/mesh.js'
 import type { TrainerSetup } from '../ports/trainer.js'
-import { clusterAddresses, clusterPeer } from '../runtime/speakers.js'
+import { clusterAddresses, clusterPeer } from '../runtime/upper/speakers.js'
 import { canonicalJson } from '../swarmfile/canonical-json.js'
 import type { Genesis } from '../swarmfile/genesis.js'
 import { clusterRun, noData, shardsOf, upperRun } from '../swarmfile/hierarchy.js'
@@ -122,7 +122,7 @@ export function stopRules(
   return canonicalJson(asked) === canonicalJson(stop) ? { stop } : { stop, asked }
 }
 
-/** The setup for a peer's part in its cluster's own swarm, which lasts as long as the swarm above. */
+/** The setup for a peer's part in its cluster's own swarm, which lasts as long as the upper swarm. */
 export function clusterSetup(setup: PeerSetup): PeerSetup {
   const { self, run, clusters, shardSizes: sizes } = setup
   return {
@@ -135,7 +135,7 @@ export function clusterSetup(setup: PeerSetup): PeerSetup {
   }
 }
 
-/** The setup for holding the outer state of the swarm above, where rounds have no data of their own. */
+/** The setup for holding the outer state of the upper swarm, where rounds have no data of their own. */
 export function holderSetup(setup: PeerSetup, hierarchy: HierarchyConfig): PeerSetup {
   const { self, run, clusters } = setup
   return {
@@ -144,12 +144,12 @@ export function holderSetup(setup: PeerSetup, hierarchy: HierarchyConfig): PeerS
     run: upperRun(run, hierarchy, clusters.length),
     shardSizes: noData,
     scheduleSteps: noData,
-    isAbove: true,
+    isUpper: true,
   }
 }
 
-/** The setup for a whole cluster as a worker of the swarm above. @param replicas those of the cluster */
-export function voiceSetup(
+/** The setup for a whole cluster as a worker of the upper swarm. @param replicas those of the cluster */
+export function speakerSetup(
   setup: PeerSetup,
   hierarchy: HierarchyConfig,
   replicas: readonly PeerId[],

@@ -19,13 +19,13 @@ export function unreported({ theta, slots }: Pick<WholeState, 'theta' | 'slots'>
  * or because the codec dropped it, is carried over: merged' = theta' - (theta - (merged - sent)). In the
  * published rule, merged' = theta', so this progress is forgotten.
  *
- * @param above Theta of the upper swarm
+ * @param upper Theta of the upper swarm
  * @param sent the report that the upper swarm has applied since the last merge; null if there was none
  * @returns a state with new arrays, except for slots that stay the same
  */
 export function merge(
   { theta, slots, phases }: WholeState,
-  above: Float32Array,
+  upper: Float32Array,
   sent: Float32Array | null,
   { alpha, carry }: HierarchyConfig,
 ): WholeState {
@@ -34,7 +34,7 @@ export function merge(
   const newTheta = new Float32Array(theta.length)
   const newMerged = new Float32Array(theta.length)
   for (let i = 0; i < theta.length; i++) {
-    newTheta[i] = fround(fround(own * theta[i]) + fround(others * above[i]))
+    newTheta[i] = fround(fround(own * theta[i]) + fround(others * upper[i]))
     const reached = sent === null ? merged[i] : fround(merged[i] - sent[i])
     newMerged[i] = carry ? fround(newTheta[i] - fround(theta[i] - reached)) : newTheta[i]
   }

@@ -91,12 +91,12 @@ export interface ClusterAccount {
 }
 
 /** The upper swarm. From peers that do not hold its outer state, `voters` is null and `clusters` is empty. */
-export interface AboveStatus extends SwarmStanding {
+export interface UpperStatus extends SwarmStanding {
   readonly clusters: readonly ClusterAccount[]
 }
 
 /** The cluster's position relative to the upper swarm, according to the cluster's ledger. */
-export interface ParentStanding {
+export interface ClusterStanding {
   /** The upper version whose theta the cluster merged last. */
   readonly merged: Version
   readonly round: AssignmentId | null
@@ -118,9 +118,9 @@ export interface PeerStatus extends NamedPeer, SwarmStanding {
   /** Time of this status, in ISO format. */
   readonly time: string
   /** Null in a flat run. */
-  readonly above: AboveStatus | null
+  readonly above: UpperStatus | null
   /** Null in flat runs, from pure workers, and before the cluster's first round in the upper swarm. */
-  readonly parent: ParentStanding | null
+  readonly parent: ClusterStanding | null
   /** All members in a replica's ledger; empty from pure workers. */
   readonly members: readonly StatusMember[]
   /** Revoked peers and invitations; empty from pure workers. */

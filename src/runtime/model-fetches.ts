@@ -25,8 +25,8 @@ export interface FetchParts {
   readonly parameters: number
   /** The number of fragments in which contributions are sent; 1 if everything is sent at once. */
   readonly fragments: number
-  /** Fetches a version of the run's model from the swarm above; null if this swarm has it. */
-  readonly modelAbove: ((effect: EffectOf<'fetch-model'>) => Promise<void>) | null
+  /** Fetches a version of the run's model from the upper swarm; null if this swarm has it. */
+  readonly upperModel: ((effect: EffectOf<'fetch-model'>) => Promise<void>) | null
   readonly dispatch: Dispatch
 }
 
@@ -48,8 +48,8 @@ export class ModelFetches {
 
   fetchModel(effect: EffectOf<'fetch-model'>): void {
     const { version } = effect
-    const { modelAbove, dispatch } = this.parts
-    const got = modelAbove === null ? this.#hold(effect) : modelAbove(effect)
+    const { upperModel, dispatch } = this.parts
+    const got = upperModel === null ? this.#hold(effect) : upperModel(effect)
     got.then(
       () => dispatch({ type: 'model-ready', version }),
       (error) => dispatch({ type: 'model-failed', version, reason: reasonOf(error) }),

@@ -165,7 +165,7 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
   }
 
   /**
-   * Encodes what the cluster has moved as a contribution to the swarm above. It is durable before it is
+   * Encodes what the cluster has moved as a contribution to the upper swarm. It is durable before it is
    * reported.
    */
   makeReport({ round, codec, speed, loss }: EffectOf<'make-report'>): void {

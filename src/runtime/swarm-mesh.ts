@@ -36,7 +36,7 @@ export function clusterMesh(mesh: Mesh, swarm: string): SwarmMesh {
   }
 }
 
-/** The network for the swarm above, where clusters are peers too; `reach` maps them to actual connections. */
+/** The network for the upper swarm, where clusters are peers too; `reach` maps them to actual connections. */
 export function upperMesh(
   mesh: SwarmMesh,
   reach: {

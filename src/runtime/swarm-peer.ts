@@ -35,7 +35,7 @@ export interface SwarmPeerParts<Whole>
   readonly like: Likeness
   /** Carries out the rounds that the peer is assigned. */
   readonly work: (dispatch: Dispatch) => Pick<ExecutorParts, 'rounds' | 'apart'>
-  readonly modelAbove: FetchParts['modelAbove']
+  readonly upperModel: FetchParts['upperModel']
   readonly report: (report: Report) => void
   /** Called before each effect is carried out. */
   readonly before: (effect: OutwardEffect, state: PeerState) => void
@@ -69,8 +69,8 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
       send: (to, message) => this.#executor.send(to, message),
     })
     const { fragments } = format
-    const { modelAbove, evaluate, checkpoint, conclude, corpus, shutOut } = parts
-    const fetches = new ModelFetches({ mesh, states, like, parameters, fragments, modelAbove, dispatch })
+    const { upperModel, evaluate, checkpoint, conclude, corpus, shutOut } = parts
+    const fetches = new ModelFetches({ mesh, states, like, parameters, fragments, upperModel, dispatch })
     this.contributions = contributions
     this.#executor = new Executor({
       ...{ mesh, states, contributions, duties, fetches, report, dispatch },

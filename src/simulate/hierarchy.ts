@@ -2,11 +2,10 @@
 // virtual time. The simulated processes run the production code.
 import type { Message } from '../core/messages.js'
 import type { Snapshot } from '../outer/snapshot.js'
-import type { Above } from '../runtime/above.js'
+import type { UpperPeer } from '../runtime/upper/upper-peer.js'
 import { clusterRun, noData, shardsOf, upperRun } from '../swarmfile/hierarchy.js'
 import { Lines } from '../swarmfile/lines.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
-import { openAbove } from './above.js'
 import { VirtualClock } from './clock.js'
 import { type NetworkModel, quietNetwork } from './network.js'
 import type { SimulatedReport, SimulationOptions } from './options.js'
@@ -14,6 +13,7 @@ import type { Device, SimulatedPeer } from './peer.js'
 import { SimulatedSwarm } from './swarm.js'
 import type { SimulatedTask, SwarmFigures } from './task.js'
 import { toyFigures } from './toy-trainer.js'
+import { openUpper } from './upper.js'
 
 export interface HierarchyOptions {
   /** Must have a `hierarchy`. */
@@ -41,9 +41,9 @@ export class SimulatedHierarchy {
   readonly clock: VirtualClock
   readonly clusters = new Map<string, SimulatedSwarm>()
   /** The upper swarm. Every process is a peer in it; the voters of each cluster hold its state. */
-  readonly above: SimulatedSwarm
+  readonly upper: SimulatedSwarm
   /** Running processes as members of the upper swarm. */
-  readonly #parts = new Map<string, Above<Snapshot>>()
+  readonly #parts = new Map<string, UpperPeer<Snapshot>>()
 
   constructor(options: HierarchyOptions) {
     const { run, devices, seed = 1, figures = toyFigures(run), report, checkpoint } = options
@@ -66,12 +66,12 @@ export class SimulatedHierarchy {
       })
       this.clusters.set(cluster, swarm)
     }
-    this.above = new SimulatedSwarm({
+    this.upper = new SimulatedSwarm({
       ...common,
       run: upperRun(run, hierarchy, names.length),
       devices: devices.map((device) => ({ ...device, role: 'holder' as const })),
       seed: seed + 1_000_000,
-      open: openAbove({
+      open: openUpper({
         own: ({ name }) => this.peer(name),
         opened: ({ name }, part) => this.#parts.set(name, part),
         warn: ({ name }, message) =>
@@ -81,7 +81,7 @@ export class SimulatedHierarchy {
       checkpoint,
       figures: { ...scheduled, shardSizes: noData, scheduleSteps: noData },
     })
-    for (const { name } of devices) this.above.peer(name).account = this.peer(name).account
+    for (const { name } of devices) this.upper.peer(name).account = this.peer(name).account
   }
 
   /** A process as a peer of its cluster. @throws Error if there is none with this name */
@@ -91,7 +91,7 @@ export class SimulatedHierarchy {
 
   start(name: string): void {
     if (this.peer(name).memory !== null) this.crash(name)
-    this.above.start(name)
+    this.upper.start(name)
     this.#clusterOf(name).start(name)
   }
 
@@ -131,7 +131,7 @@ export class SimulatedHierarchy {
 
   #bothOf(name: string, act: (swarm: SimulatedSwarm) => void): void {
     act(this.#clusterOf(name))
-    act(this.above)
+    act(this.upper)
   }
 
   /** Runs until the time limit, or until the upper swarm and all clusters have finished. */
@@ -157,8 +157,8 @@ export class SimulatedHierarchy {
    */
   speaker(cluster: string): string | null {
     const speaking = [...this.cluster(cluster).peers.keys()].flatMap((name) => {
-      const voice = this.#parts.get(name)?.voice ?? null
-      return voice === null ? [] : [{ name, ...voice }]
+      const claim = this.#parts.get(name)?.claim ?? null
+      return claim === null ? [] : [{ name, ...claim }]
     })
     speaking.sort((a, b) => b.epoch - a.epoch || b.term - a.term)
     return speaking[0]?.name ?? null

@@ -5,11 +5,11 @@ import type { Effect, EffectOf, NewEvent, PeerEvent } from '../core/events.js'
 import type { Report } from '../core/reports.js'
 import type { PeerState } from '../core/state.js'
 import type { Snapshot } from '../outer/snapshot.js'
-import type { AboveParts } from '../runtime/above.js'
 import { ApartWork } from '../runtime/apart/apart-work.js'
 import type { Dispatch, Driver } from '../runtime/driver.js'
 import { Rounds } from '../runtime/rounds.js'
 import { type ReplicaStore, SwarmPeer } from '../runtime/swarm-peer.js'
+import type { UpperPeerParts } from '../runtime/upper/upper-peer.js'
 import type { Codec } from '../tensor/codec.js'
 import { checkFeasible } from './invariants/feasible.js'
 import { type MeshParts, VirtualMesh } from './mesh.js'
@@ -57,7 +57,7 @@ export const openProcess: OpenPeer = (parts, peer, setup, snapshots) => {
   const own: SwarmPeer<Snapshot> = new SwarmPeer<Snapshot>({
     ...{ ...common, ...storeOf(parts, peer, snapshots), setup, mesh },
     work: takeRounds,
-    modelAbove: isCluster
+    upperModel: isCluster
       ? async ({ digest, donors }) => void (await own.contributions.payload(digest, donors))
       : null,
   })
@@ -111,7 +111,7 @@ export function storeOf(
 }
 
 /** The parts of a peer that are the same in every swarm. */
-export function commonParts(parts: ProcessParts, peer: SimulatedPeer): AboveParts<Snapshot>['holder'] {
+export function commonParts(parts: ProcessParts, peer: SimulatedPeer): UpperPeerParts<Snapshot>['holder'] {
   const { clock, processes, invariants, task } = parts
   /** The driver of the current process. Events from a process that has died are ignored. */
   const driver = () => peer.memory?.driver

@@ -266,7 +266,7 @@ export class SimulatedSwarm {
       clusters: [...new Set(devices.map(({ cluster }) => cluster))],
       ...this.#figures,
       parameters: this.task.dimensions,
-      isAbove: this.options.open !== undefined,
+      isUpper: this.options.open !== undefined,
       held: null,
     }
   }

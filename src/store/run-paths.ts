@@ -40,8 +40,8 @@ export interface PeerPaths extends ReplicaPaths {
   readonly key: string
   /** The certificates that make the key's holder a member of the run. */
   readonly membership: string
-  /** What it stores for the swarm above its cluster. */
-  readonly above: ReplicaPaths
+  /** What it stores for the upper swarm. */
+  readonly upper: ReplicaPaths
   /** Unfinished downloads. */
   readonly partial: string
   /** Folder of the worker's rounds. */
@@ -82,7 +82,7 @@ export function peerPaths(root: string, peer: string): PeerPaths {
     key: join(own, 'key'),
     membership: join(own, 'membership'),
     ...replicaPaths(own),
-    above: replicaPaths(join(own, 'above')),
+    upper: replicaPaths(join(own, 'above')),
     partial: join(own, 'partial'),
     worker: join(own, 'worker'),
     contacts: join(own, 'contacts.json'),

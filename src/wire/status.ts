@@ -2,11 +2,11 @@
 
 import * as z from 'zod'
 import {
-  type AboveStatus,
+  type ClusterStanding,
   memberReaches,
   type NamedPeer,
-  type ParentStanding,
   type PeerStatus,
+  type UpperStatus,
 } from '../ports/status.js'
 import { measuredSchema } from './apart.js'
 import {
@@ -47,7 +47,7 @@ const standing = {
   finished: text.optional(),
 }
 
-const aboveSchema = exactly<AboveStatus>()(
+const upperSchema = exactly<UpperStatus>()(
   z.strictObject({
     ...standing,
     clusters: z
@@ -67,7 +67,7 @@ const aboveSchema = exactly<AboveStatus>()(
   }),
 )
 
-const parentSchema = exactly<ParentStanding>()(
+const clusterStandingSchema = exactly<ClusterStanding>()(
   z.strictObject({
     merged: whole,
     round: assignmentIdSchema.nullable(),
@@ -86,8 +86,8 @@ export const peerStatusSchema = exactly<PeerStatus>()(
     run: runIdSchema,
     time: z.string().max(64),
     ...standing,
-    above: aboveSchema.nullable(),
-    parent: parentSchema.nullable(),
+    above: upperSchema.nullable(),
+    parent: clusterStandingSchema.nullable(),
     members: z
       .array(
         z.strictObject({

@@ -52,7 +52,7 @@ describe('skein recover', () => {
     for (const { name, id } of voters) {
       const paths = peerFolder(folder, name)
       await makeReplica(paths, id)
-      if (isHierarchical) await makeReplica(paths.above, id)
+      if (isHierarchical) await makeReplica(paths.upper, id)
       writeFileSync(paths.key, 'key')
       const status: PeerStatus = {
         ...{ ...standing, name, id, cluster: 'lake', pid: 1, run: 'a'.repeat(64) as PeerStatus['run'] },

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { peerId, type RunId } from '../../src/base/ids.js'
 import { checkCanGo, votersAmong } from '../../src/cli/revocation.js'
-import { type AboveStatus, type PeerStatus, unknownStanding } from '../../src/ports/status.js'
+import { type PeerStatus, type UpperStatus, unknownStanding } from '../../src/ports/status.js'
 
 const idOf = (name: string) => peerId(`id-${name}`)
 const named = (name: string) => ({ name, id: idOf(name) })
@@ -16,7 +16,7 @@ interface Swarm {
 
 /** The status of a peer in a run with these voters, or in the cluster lake, with these voters in the upper swarm. */
 function statusOf(name: string, { voters, next, gone = [], above }: Swarm): PeerStatus {
-  const abovePart: AboveStatus | null =
+  const abovePart: UpperStatus | null =
     above === undefined ? null : { ...unknownStanding, voters: above.map(named), clusters: [] }
   return {
     ...unknownStanding,

@@ -6,7 +6,7 @@ import { assignmentId, peerId, runId } from '../../src/base/ids.js'
 import { statusLines } from '../../src/cli/telling/status-lines.js'
 import { statusReport, type Told } from '../../src/cli/telling/status-report.js'
 import { toleranceOf } from '../../src/core/ledger/configuration.js'
-import { type AboveStatus, type NamedPeer, type PeerStatus, unknownStanding } from '../../src/ports/status.js'
+import { type NamedPeer, type PeerStatus, type UpperStatus, unknownStanding } from '../../src/ports/status.js'
 import { endless, Nest, tinySwarm } from '../node/peers.js'
 import { answer } from './answers.js'
 import { Workplace } from './processes.js'
@@ -201,7 +201,7 @@ describe('The status of a run', () => {
       reported: 19,
       given: 20,
     }
-    const above: AboveStatus = {
+    const above: UpperStatus = {
       ...unknownStanding,
       term: 5,
       leader: named('anser'),

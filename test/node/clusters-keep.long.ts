@@ -1,4 +1,4 @@
-// All members of a cluster store the run's model, the one above the clusters, in their own folders.
+// All members of a cluster store the run's model, the upper one, in their own folders.
 import assert from 'node:assert/strict'
 import { peersOfFolder } from '../../src/cli/run-peers.js'
 import { loadTrainedModel } from '../../src/cli/trained-model.js'
@@ -17,7 +17,7 @@ describe('A peer that is only a worker in its cluster', function () {
     return [version, digestVector(theta, sha256)]
   }
 
-  it('has the model above in its folder when it stops, and the last version when the run ends', async () => {
+  it('has the upper model in its folder when it stops, and the last version when the run ends', async () => {
     const swarm = hierarchy({ stop: { versions: 16 } }, [
       ['anser', 'north'],
       ['branta', 'south'],
@@ -29,7 +29,7 @@ describe('A peer that is only a worker in its cluster', function () {
       nest.start({ name, bootstrap, cluster: 'north', role: 'worker', slowdown }),
     )
     await Promise.all(['cygnus', 'olor'].map((worker) => anser.next('joined', ({ name }) => name === worker)))
-    // The swarm above starts once both clusters are present.
+    // The upper swarm starts once both clusters are present.
     const branta = nest.start({ name: 'branta', bootstrap, swarm, slowdown })
     await anser.next('merged', ({ above }) => (above ?? 0) > 2)
     assert.deepEqual(await olor.stop(), { kind: 'stopped' })

@@ -23,7 +23,7 @@ export function hierarchy(
   })
 }
 
-/** Selects the digests of a cluster's own swarm or of the swarm above. */
+/** Selects the digests of a cluster's own swarm or of the upper swarm. */
 export const ofSwarm = (peer: RunningPeer, swarm: string | undefined) =>
   peer.records.filter((record) => record.swarm === swarm)
 
@@ -39,7 +39,7 @@ export function assertOneDigestEach(peers: readonly RunningPeer[], swarm: string
     for (const record of ofSwarm(peer, swarm)) {
       if (record.type !== 'digest' || record.stateDigest === null) continue
       const known = digests.get(record.version) ?? record.stateDigest
-      assert.equal(record.stateDigest, known, `version ${record.version} of ${swarm ?? 'the swarm above'}`)
+      assert.equal(record.stateDigest, known, `version ${record.version} of ${swarm ?? 'the upper swarm'}`)
       digests.set(record.version, known)
     }
   return digests.size

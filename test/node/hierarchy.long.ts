@@ -39,7 +39,7 @@ describe('Two clusters under a swarm', function () {
       const taken = ofSwarm(peer, cluster).filter(
         (record) => record.type === 'merged' && record.above !== null,
       )
-      assert.ok(taken.length > 0, `${cluster} merged a theta from the swarm above`)
+      assert.ok(taken.length > 0, `${cluster} merged a theta from the upper swarm`)
     }
     const workers = new Set(
       anser.of('applied').flatMap(({ swarm: of, worker }) => (of === undefined ? [worker] : [])),
@@ -51,7 +51,7 @@ describe('Two clusters under a swarm', function () {
     for (const { digest } of begins) assert.equal(digest, digestVector(theta, sha256))
   })
 
-  it('continue when the leader of one cluster, which also leads the swarm above, is stopped', async () => {
+  it('continue when the leader of one cluster, which also leads the upper swarm, is stopped', async () => {
     const swarm = hierarchy(endless, [
       ['anser', 'north'],
       ['anas', 'north'],

@@ -57,14 +57,14 @@ describe('A peer that joins a hierarchical run without a file', function () {
     await assert.rejects(atratus.ended, /the run has no cluster west, only north, south/)
   })
 
-  it('is dropped by its own cluster once a voter above has shut it out, and not admitted by any other', async () => {
+  it('is dropped by its own cluster once an upper voter has shut it out, and not admitted by any other', async () => {
     const tadorna = nest.start({ name: 'tadorna', bootstrap: [southern], cluster: 'south' })
     const { id } = await branta.next('joined', ({ name }) => name === 'tadorna')
     giveOrder(peerPaths(nest.folder('anser'), 'anser').orders, { shutOut: id, reason: 'its key was stolen' })
     const { reason } = await branta.next('left', ({ name }) => name === 'tadorna')
-    assert.equal(reason, 'it was shut out of the swarm above')
+    assert.equal(reason, 'it was shut out of the upper swarm')
     await assert.rejects(tadorna.ended, /shut out/)
-    // The voter's own cluster is also told by the swarm above, and that is when the voter's user hears of it.
+    // The voter's own cluster is also told by the upper swarm, and that is when the voter's user hears of it.
     await anser.next(
       'refused',
       ({ swarm: of, what, from }) => of === 'north' && what === 'peer' && from === id,

@@ -1,4 +1,4 @@
-// Merging what the swarm above made of a cluster's report, by the kernels and by the plain implementation.
+// Merging what the upper swarm made of a cluster's report, by the kernels and by the plain implementation.
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import type { OwnState, OwnVector } from '../../src/node/outer/outer-calls.js'
@@ -22,7 +22,7 @@ import {
   vectorOf,
 } from './outer-cases.js'
 
-describe('A merge with the theta of a swarm above', () => {
+describe('A merge with the theta of an upper swarm', () => {
   const hierarchy = hierarchySchema.parse({ alpha: 0.3 })
   const codedOf = (values: Float32Array) => ({ codec: 'fp32', bytes: codecs.fp32.encode(values) }) as const
   const merged = (afresh: boolean) => ({ kind: 'merge', afresh }) as Parameters<typeof nextSnapshot>[1]
@@ -58,7 +58,7 @@ describe('A merge with the theta of a swarm above', () => {
               ? applyTo(steps, version, first, 1)
               : steps.merge({
                   version,
-                  above: first as OwnVector,
+                  upper: first as OwnVector,
                   sent: what === 'merge and sent' ? codedOf(second) : null,
                   afresh,
                 })
@@ -71,7 +71,7 @@ describe('A merge with the theta of a swarm above', () => {
     )
   })
 
-  it('is rejected if there is no swarm above', () => {
+  it('is rejected if there is no upper swarm', () => {
     const steps = new OuterSteps({ outer: outerOptions({}) }, codecsOf(exact), compile)
     const start = snapshotOf(
       firstState(Float32Array.of(1), outerOptions({ method: 'sgd' })),
@@ -80,8 +80,8 @@ describe('A merge with the theta of a swarm above', () => {
     )
     steps.install(start.outer as OwnState, 0, null)
     assert.throws(
-      () => steps.merge({ version: 1, above: Float32Array.of(1), sent: null, afresh: false }),
-      /no swarm above/,
+      () => steps.merge({ version: 1, upper: Float32Array.of(1), sent: null, afresh: false }),
+      /no upper swarm/,
     )
   })
 })

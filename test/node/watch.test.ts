@@ -27,7 +27,7 @@ describe('A watch over the voters', () => {
       run: runId('ab'.repeat(32)),
       state: () => driven.state,
       states: () => [driven.state],
-      above: () => null,
+      upper: () => null,
       traffic: () => ({ sent: {}, received: {}, interCluster: 0 }) as never,
       reached: () => [],
       ask: () => Promise.reject(new Error('nobody')),

@@ -4,7 +4,7 @@ import { peerId } from '../../src/base/ids.js'
 import { progressOf, remainingMs } from '../../src/observe/progress.js'
 import { afterRecord, beforeResuming, withoutPeer } from '../../src/observe/swarm-view.js'
 import { isCluster } from '../../src/observe/tally.js'
-import { clusterPeer } from '../../src/runtime/speakers.js'
+import { clusterPeer } from '../../src/runtime/upper/speakers.js'
 import { runSchema } from '../../src/swarmfile/run-schema.js'
 import {
   applied,

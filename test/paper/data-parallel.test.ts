@@ -86,7 +86,7 @@ describe('Data-parallel clusters that are workers of an upper swarm', () => {
     await run.startAll().run(600_000)
     assertAllFinished(run)
     assertNothingLostOrTwice(run)
-    const [{ loss, lossBefore }] = run.above.of('run-finished')
+    const [{ loss, lossBefore }] = run.upper.of('run-finished')
     assert.ok(loss !== null && lossBefore !== null && loss < lossBefore / 3, `${lossBefore} -> ${loss}`)
   })
 })

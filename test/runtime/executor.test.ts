@@ -61,7 +61,7 @@ function executorOver(methods: Partial<Mesh>, fragments = 1) {
     like: async () => ({}),
     parameters: 2,
     fragments,
-    modelAbove: null,
+    upperModel: null,
     dispatch: events.dispatch,
   })
   const executor = new Executor({

@@ -1,4 +1,4 @@
-// Which peers may speak for a cluster in the swarm above.
+// Which peers may speak for a cluster in the upper swarm.
 import assert from 'node:assert/strict'
 import { type PeerId, peerId } from '../../src/base/ids.js'
 import { applyEntry } from '../../src/core/ledger/apply-entry.js'
@@ -10,7 +10,7 @@ import {
   clusterPeer,
   type Followed,
   Speakers,
-} from '../../src/runtime/speakers.js'
+} from '../../src/runtime/upper/speakers.js'
 import { alice, bob } from '../node/fakes.js'
 
 const carol = peerId('carol')
@@ -29,7 +29,7 @@ const admission = (replicas: readonly PeerId[]): EntryBody => ({
   through: null,
 })
 
-/** The swarm above, which a test can extend, and what replicas answer when asked. */
+/** The upper swarm, which a test can extend, and what replicas answer when asked. */
 class World {
   ledger: LedgerState = emptyLedger([1], alice)
   readonly asked: PeerId[] = []
@@ -54,10 +54,10 @@ class World {
   }
 }
 
-/** A swarm above that has admitted the cluster north with these replicas. */
+/** An upper swarm that has admitted the cluster north with these replicas. */
 const known = (...replicas: readonly PeerId[]) => new World().write(admission(replicas))
 
-describe('A cluster in the swarm above', () => {
+describe('A cluster in the upper swarm', () => {
   it('is a single peer there, whoever speaks for it', () => {
     assert.equal(clusterOfPeer(clusterPeer('north')), 'north')
     assert.equal(clusterOfPeer(alice), null)

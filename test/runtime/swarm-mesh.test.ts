@@ -3,7 +3,7 @@ import type { Message } from '../../src/core/messages.js'
 import type { Mesh } from '../../src/ports/mesh.js'
 import { upperMesh } from '../../src/runtime/swarm-mesh.js'
 
-describe('The network of the swarm above', () => {
+describe('The network of the upper swarm', () => {
   it("passes what is published to the peer's own cluster, because gossip does not return it to the sender", () => {
     const told: string[] = []
     const mesh = { publish: () => void told.push('the others') } as unknown as Mesh

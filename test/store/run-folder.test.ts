@@ -96,8 +96,8 @@ describe('The folder of a resumed run', () => {
 describe('The paths of a run', () => {
   it("are all inside its folder, and those of a peer inside the peer's own", () => {
     assert.equal(runPaths('r').events, join('r', 'events.jsonl'))
-    const { above, ...own } = peerPaths('r', 'ada')
-    const paths: string[] = [...Object.values(own), ...Object.values(above)]
+    const { upper, ...own } = peerPaths('r', 'ada')
+    const paths: string[] = [...Object.values(own), ...Object.values(upper)]
     assert(paths.every((path) => path.startsWith(join('r', 'peers', 'ada'))))
     assert.equal(new Set(paths).size, paths.length)
   })

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { Hash } from '../../src/base/ids.js'
 import type { Entry } from '../../src/core/ledger/entries.js'
-import { clusterPeer } from '../../src/runtime/speakers.js'
+import { clusterPeer } from '../../src/runtime/upper/speakers.js'
 import { type HierarchyOptions, SimulatedHierarchy } from '../../src/simulate/hierarchy.js'
 import { runConfig } from './swarms.js'
 
@@ -37,7 +37,7 @@ const committed = (swarm: { invariants: { committed: readonly Entry[] } }) => sw
 export function accounts(run: SimulatedHierarchy, cluster: string): { applied: Hash[]; counted: Hash[] } {
   const id = clusterPeer(cluster)
   return {
-    applied: committed(run.above).flatMap((entry) =>
+    applied: committed(run.upper).flatMap((entry) =>
       entry.kind === 'apply' && entry.worker === id ? [entry.payload] : [],
     ),
     counted: committed(run.cluster(cluster)).flatMap((entry) =>
@@ -63,15 +63,15 @@ export function assertNothingLostOrTwice(run: SimulatedHierarchy): void {
 }
 
 export function assertAllAgree(run: SimulatedHierarchy): void {
-  for (const swarm of [...run.clusters.values(), run.above]) swarm.invariants.checkAgreement()
+  for (const swarm of [...run.clusters.values(), run.upper]) swarm.invariants.checkAgreement()
 }
 
 /** Every running peer has reached the end of the run. */
 export function assertAllFinished(run: SimulatedHierarchy): void {
   // In the upper swarm, plain workers and peers that never voted in their cluster have no peer of their own.
-  for (const swarm of [...run.clusters.values(), run.above])
+  for (const swarm of [...run.clusters.values(), run.upper])
     for (const { name, memory, outcome } of swarm.peers.values())
-      if (memory !== null && (swarm !== run.above || memory.driver.state.replica !== null))
+      if (memory !== null && (swarm !== run.upper || memory.driver.state.replica !== null))
         assert.equal(outcome, 'finished', `${name} ended as ${outcome}`)
 }
 
@@ -83,5 +83,5 @@ export function assertWholeRun(run: SimulatedHierarchy, versions: number): void 
   assertNothingLostOrTwice(run)
   assertAllAgree(run)
   // A leader that dies when the last version is made may leave one more to the next leader.
-  assert.ok(run.above.invariants.ledger.version >= versions)
+  assert.ok(run.upper.invariants.ledger.version >= versions)
 }

@@ -30,7 +30,7 @@ const kills = fc.array(
   fc.record({
     atMs: fc.integer({ min: 3_000, max: 15_000 }),
     backMs: fc.integer({ min: 100, max: 5_000 }),
-    whom: fc.constantFrom('north', 'south', 'east', 'above'),
+    whom: fc.constantFrom('north', 'south', 'east', 'upper'),
   }),
   { maxLength: 6 },
 )
@@ -49,7 +49,7 @@ const faults = fc.array(
     kind: fc.constantFrom(...kinds),
     atMs: fc.integer({ min: 8_000, max: 25_000 }),
     forMs: fc.integer({ min: 100, max: 8_000 }),
-    whom: fc.constantFrom('north', 'south', 'east', 'above', ...nine.map(({ name }) => name)),
+    whom: fc.constantFrom('north', 'south', 'east', 'upper', ...nine.map(({ name }) => name)),
   }),
   { maxLength: 6 },
 )
@@ -61,7 +61,7 @@ const faults = fc.array(
 function strike(run: SimulatedHierarchy, { kind, atMs, forMs, whom }: Fault, struck: Set<string>): void {
   run.clock.after(atMs, () => {
     const named = nine.some(({ name }) => name === whom)
-    const name = named ? whom : whom === 'above' ? run.above.leader() : run.speaker(whom)
+    const name = named ? whom : whom === 'upper' ? run.upper.leader() : run.speaker(whom)
     if (name === null || [...struck].some((other) => other !== 'a disk')) return
     if (kind === 'wipe' && struck.has('a disk')) return
     struck.add(name)
@@ -96,7 +96,7 @@ export function describeHierarchyLaws(some: readonly number[]): void {
     const law = anyRun(60, kills, (run, kills) => {
       for (const { atMs, backMs, whom } of kills) {
         run.clock.after(atMs, () => {
-          const lost = whom === 'above' ? run.above.leader() : run.speaker(whom)
+          const lost = whom === 'upper' ? run.upper.leader() : run.speaker(whom)
           if (lost === null) return
           run.crash(lost)
           run.clock.after(backMs, () => run.start(lost))

@@ -27,7 +27,7 @@ async function lost(point: (run: SimulatedHierarchy) => boolean): Promise<Simula
   return run
 }
 
-const parentOf = (run: SimulatedHierarchy) => run.cluster('south').invariants.ledger.parent
+const clusterStandingOf = (run: SimulatedHierarchy) => run.cluster('south').invariants.ledger.parent
 
 describe('A hierarchical run', () => {
   // A run without faults, examined in several ways.
@@ -45,7 +45,7 @@ describe('A hierarchical run', () => {
 
   it('sums up the local steps of its clusters from their own totals', () => {
     const steps = [...run.clusters.values()].map((swarm) => swarm.invariants.ledger.steps)
-    const [finished] = run.above.of('run-finished')
+    const [finished] = run.upper.of('run-finished')
     assert.equal(
       finished.steps,
       steps.reduce((sum, own) => sum + own),
@@ -57,20 +57,20 @@ describe('A hierarchical run', () => {
     const outer = { method: 'sgd', learningRate: 0.3 }
     const changes = { hierarchy: { contributions: 4, outer }, stop: { versions: 60 } }
     const run = await hierarchy({ changes }).startAll().run(latestMs)
-    const losses = run.above.of('validated').map(({ loss }) => loss)
+    const losses = run.upper.of('validated').map(({ loss }) => loss)
     assert.ok((losses.at(-1) ?? 1) < losses[0] / 10, losses.join())
   })
 
   it('gives faster clusters more contributions to collect than slower ones', () => {
     const steps = (cluster: string) =>
-      run.above.of('applied').flatMap((entry) => (entry.worker === cluster ? [entry.steps] : []))
+      run.upper.of('applied').flatMap((entry) => (entry.worker === cluster ? [entry.steps] : []))
     const mean = (values: number[]) => values.reduce((sum, value) => sum + value, 0) / values.length
     assert.ok(mean(steps('north')) > mean(steps('east')))
   })
 
   it("estimates a cluster's speed correctly, even if its peers contribute in bursts and reports are small", () => {
     for (const cluster of run.clusters.keys()) {
-      const reports = run.above.of('applied').filter(({ worker }) => worker === cluster)
+      const reports = run.upper.of('applied').filter(({ worker }) => worker === cluster)
       const speeds = reports.slice(3).map(({ speed }) => speed)
       assert.ok(Math.max(...speeds) < 1.4 * Math.min(...speeds), `${cluster}: ${speeds.join(' ')}`)
     }
@@ -82,7 +82,7 @@ describe('A hierarchical run', () => {
     const run = await hierarchy({ devices, network, changes: { stop: { versions: 60 } } })
       .startAll()
       .run(latestMs)
-    const steps = run.above.of('assigned').map((entry) => entry.steps)
+    const steps = run.upper.of('assigned').map((entry) => entry.steps)
     const few = steps.filter((count) => count < 3)
     assert.ok(few.length <= steps.length / 20, steps.join())
   })
@@ -100,16 +100,16 @@ describe('A hierarchical run', () => {
   it('continues to train in a cluster that is cut off from the upper swarm', async () => {
     const run = hierarchy({ changes: { stop: { versions: 60 } } }).startAll()
     await run.run(settledMs)
-    for (const name of ['north-1', 'south-1', 'east-1']) if (name !== 'south-1') run.above.cut(name)
+    for (const name of ['north-1', 'south-1', 'east-1']) if (name !== 'south-1') run.upper.cut(name)
     const before = run.cluster('south').invariants.ledger.version
     await run.run(run.clock.now + 20_000)
     assert.ok(run.cluster('south').invariants.ledger.version > before + 10)
-    for (const name of ['north-1', 'east-1']) run.above.mend(name)
+    for (const name of ['north-1', 'east-1']) run.upper.mend(name)
     assertWholeRun(await run.run(latestMs), 60)
   })
 
   it('gives members of the upper swarm no rounds of their own', () => {
-    assert.deepEqual([...new Set(run.above.of('assigned').map(({ worker }) => worker))].sort(), [
+    assert.deepEqual([...new Set(run.upper.of('assigned').map(({ worker }) => worker))].sort(), [
       'east',
       'north',
       'south',
@@ -120,19 +120,21 @@ describe('A hierarchical run', () => {
 describe('A cluster whose leader is lost', () => {
   it('before it reports continues the same round with the next leader', async () => {
     const run = await losingTheSpeaker(
-      (at) => (parentOf(at)?.contributions ?? 0) >= 2 && parentOf(at)?.report === null,
+      (at) => (clusterStandingOf(at)?.contributions ?? 0) >= 2 && clusterStandingOf(at)?.report === null,
     )
     assertWholeRun(run, 60)
   })
 
   it("before it reports has the next leader send the report, even if it was made before the round's theta arrived", async () => {
     const slowly = (run: SimulatedHierarchy, bytesPerSecond: number) => {
-      run.above.network.model = { ...run.above.network.model, bytesPerSecond }
+      run.upper.network.model = { ...run.upper.network.model, bytesPerSecond }
     }
-    const run = await lost((at) => (parentOf(at)?.contributions ?? 0) >= 2 && parentOf(at)?.report === null)
+    const run = await lost(
+      (at) => (clusterStandingOf(at)?.contributions ?? 0) >= 2 && clusterStandingOf(at)?.report === null,
+    )
     slowly(run, 1)
-    await run.runUntil(() => parentOf(run)?.report != null)
-    const payload = parentOf(run)?.report?.payload
+    await run.runUntil(() => clusterStandingOf(run)?.report != null)
+    const payload = clusterStandingOf(run)?.report?.payload
     slowly(run, Number.POSITIVE_INFINITY)
     assertWholeRun(await run.run(latestMs), 60)
     assert.ok(accounts(run, 'south').applied.some((applied) => applied === payload))
@@ -141,7 +143,7 @@ describe('A cluster whose leader is lost', () => {
   it('while its report is in transit has the identical bytes sent again', async () => {
     let payload: string | undefined
     const run = await losingTheSpeaker((at) => {
-      payload = parentOf(at)?.report?.payload
+      payload = clusterStandingOf(at)?.report?.payload
       return payload !== undefined
     })
     assertWholeRun(run, 60)
@@ -150,7 +152,7 @@ describe('A cluster whose leader is lost', () => {
 
   it('before it merges the result of its report has the next leader merge it, once', async () => {
     const run = await losingTheSpeaker((at) => {
-      const report = parentOf(at)?.report ?? null
+      const report = clusterStandingOf(at)?.report ?? null
       return report !== null && accounts(at, 'south').applied.includes(report.payload)
     })
     assertWholeRun(run, 60)
@@ -161,10 +163,10 @@ describe('An upper swarm whose leader is lost', () => {
   it('elects another one, and every cluster continues with it', async () => {
     const run = hierarchy({ changes: { stop: { versions: 60 } } }).startAll()
     await run.run(settledMs)
-    const lost = run.above.leader()
+    const lost = run.upper.leader()
     assert.ok(lost !== null)
     run.crash(lost)
-    await run.runUntil(() => run.above.leader() !== null && run.above.leader() !== lost)
+    await run.runUntil(() => run.upper.leader() !== null && run.upper.leader() !== lost)
     await run.run(run.clock.now + 10_000)
     run.start(lost)
     assertWholeRun(await run.run(latestMs), 60)
@@ -177,7 +179,7 @@ describe('An upper swarm whose leader is lost', () => {
       run.crash(lost)
       // It is evicted after ten seconds of silence, and its replacement is reliable five seconds later.
       await run.run(run.clock.now + 20_000)
-      const voters = votersOf(run.above)
+      const voters = votersOf(run.upper)
       assert.equal(voters.length, 3)
       assert.ok(!voters.includes(lost), `${lost} still votes: ${voters.join()}`)
     }

@@ -12,7 +12,7 @@ const started = () =>
     changes: { stop: { versions } },
   }).startAll()
 const modelOf = (run: SimulatedHierarchy) => run.peer(worker.name).memory?.driver.state.newest ?? null
-const versionAbove = (run: SimulatedHierarchy) => run.above.invariants.ledger.version
+const versionAbove = (run: SimulatedHierarchy) => run.upper.invariants.ledger.version
 
 describe('A plain worker of a cluster', () => {
   it("fetches the upper swarm's model from time to time while the run is in progress", async () => {
@@ -47,7 +47,7 @@ describe('A plain worker of a cluster', () => {
 
   it('has the final version even if the speaker of its cluster is lost at the end of the run', async () => {
     const run = started()
-    await run.runUntil(() => run.above.invariants.ledger.finished !== null, latestMs)
+    await run.runUntil(() => run.upper.invariants.ledger.finished !== null, latestMs)
     const speaker = run.speaker('south') ?? assert.fail('the cluster has no speaker')
     run.crash(speaker)
     await run.run(latestMs)

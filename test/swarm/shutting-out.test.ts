@@ -91,9 +91,9 @@ describe('A peer that a voter of the upper swarm has revoked', () => {
     const leader = run.speaker('south') ?? assert.fail()
     assert.notEqual(leader, 'south-1')
     const who = south.peer(leader).id
-    run.above.handle(run.above.peer('north-1'), { type: 'shut-out-requested', who, reason })
+    run.upper.handle(run.upper.peer('north-1'), { type: 'shut-out-requested', who, reason })
     await run.runUntil(() => south.invariants.ledger.revoked[who] !== undefined, run.clock.now + 8_000)
-    assert.equal(south.invariants.ledger.revoked[who], 'it was shut out of the swarm above')
+    assert.equal(south.invariants.ledger.revoked[who], 'it was shut out of the upper swarm')
     assert.notEqual(run.speaker('south'), leader)
     const { length } = accounts(run, 'south').counted
     await run.runUntil(() => accounts(run, 'south').counted.length > length + 1, run.clock.now + 30_000)

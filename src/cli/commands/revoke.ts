@@ -6,7 +6,7 @@ import type { PeerStatus, StatusMember } from '../../ports/status.js'
 import { peerPaths, runPaths } from '../../store/run-paths.js'
 import { isTicket, readTicket } from '../../wire/ticket.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { checkCanGo, votersAmong, votesAbove } from '../revocation.js'
+import { checkCanGo, isUpperVoter, votersAmong } from '../revocation.js'
 import { peersOfFolder } from '../run-peers.js'
 import { withProgress } from '../telling/progress.js'
 
@@ -71,7 +71,7 @@ const noVoter = (folder: string) =>
 /** The others would disconnect it before it could learn that the request was carried out. */
 function noOtherVoter(self: PeerStatus): UserError {
   const { name, id } = self
-  const { voters } = votesAbove(self) && self.above !== null ? self.above : self
+  const { voters } = isUpperVoter(self) && self.above !== null ? self.above : self
   const others = voters?.flatMap((voter) => (voter.id === id ? [] : [voter.name])) ?? []
   return new UserError(
     'refused',
@@ -81,7 +81,7 @@ function noOtherVoter(self: PeerStatus): UserError {
 }
 
 function scopeNote(status: PeerStatus): string {
-  if (status.above === null || votesAbove(status)) return ''
+  if (status.above === null || isUpperVoter(status)) return ''
   const voters = status.above.voters?.map(({ name }) => name).join(', ') ?? ''
   const whom = voters === '' ? 'a voter of the upper swarm' : `one of ${voters}`
   return ` of cluster ${status.cluster} only (for the whole run, use the machine of ${whom})`

@@ -30,7 +30,7 @@ export function statusLines(report: StatusReport, width: number): string[] {
     ...facts.map(factLine),
     ...clusters.flatMap((cluster) => [`cluster ${clean(cluster.cluster)}`, ...clusterLines(cluster, peers)]),
     '',
-    ...tableLines(peers, clusters.length === 0 ? columns : columnsWithAbove, width),
+    ...tableLines(peers, clusters.length === 0 ? columns : columnsWithUpper, width),
     ...remarks(peers),
   ]
 }
@@ -55,7 +55,7 @@ function clusterLines(report: ClusterReport, peers: readonly KnownPeer[]): strin
   return [
     ...(asked ? ownSwarm : [['leader', 'unknown, as no peer of this cluster was asked']]),
     ...(account === null ? [] : [['reports', accountText(account)]]),
-    ...(parent === null ? [] : [['merged', parentText(parent)]]),
+    ...(parent === null ? [] : [['merged', standingText(parent)]]),
   ].map(factLine)
 }
 
@@ -69,7 +69,12 @@ function accountText({ speaker, present, reports, contributions, reported, given
 
 type Account = NonNullable<ClusterReport['account']>
 
-function parentText({ merged, collected, wanted, reporting }: NonNullable<ClusterReport['parent']>): string {
+function standingText({
+  merged,
+  collected,
+  wanted,
+  reporting,
+}: NonNullable<ClusterReport['parent']>): string {
   const next = `${collected} of ${wanted} contributions collected for the next report`
   return `version ${merged} of the upper swarm; ${next}${reporting ? ', and one report is in flight' : ''}`
 }
@@ -132,8 +137,8 @@ const columns: readonly Column<KnownPeer>[] = [
   { title: 'reported', align: 'right', spare: 0, text: told },
 ]
 
-const columnsWithAbove = columns.toSpliced(3, 0, {
-  title: 'above',
+const columnsWithUpper = columns.toSpliced(3, 0, {
+  title: 'upper',
   align: 'left',
   spare: 0,
   text: ({ above }) => above ?? '',

@@ -4,13 +4,13 @@ import type { PeerId } from '../../base/ids.js'
 import { type ClusterHead, clusterHeads } from '../../core/leading/heads.js'
 import { isMajority, toleranceOf } from '../../core/ledger/configuration.js'
 import {
-  type AboveStatus,
   type ClusterAccount,
+  type ClusterStanding,
   type NamedPeer,
-  type ParentStanding,
   type PeerStatus,
   type StatusPath,
   type SwarmStanding,
+  type UpperStatus,
   unknownStanding,
 } from '../../ports/status.js'
 
@@ -69,7 +69,7 @@ export interface ClusterReport extends SwarmReport {
   /** Null if no peer that was asked holds the outer state of the upper swarm. */
   readonly account: ClusterAccount | null
   /** Null if none of its replicas was asked, and before its first round in the upper swarm. */
-  readonly parent: ParentStanding | null
+  readonly parent: ClusterStanding | null
 }
 
 /** The status of a run. In a hierarchical one, the fields of `SwarmReport` describe the upper swarm. */
@@ -149,7 +149,7 @@ function swarmReport(standing: SwarmStanding, here: readonly PeerId[], subject =
 /** The clusters whose members were asked, and the others that the upper swarm knows. */
 function clusterReports(
   groups: readonly (readonly Told[])[],
-  { clusters: accounts }: AboveStatus,
+  { clusters: accounts }: UpperStatus,
   here: readonly PeerId[],
 ): readonly ClusterReport[] {
   const asked = groups.map((group): ClusterReport => {
@@ -189,7 +189,7 @@ function compare(a: readonly number[], b: readonly number[]): number {
 }
 
 /** The peers that were asked, and the others that the best-informed one knows. @param told statuses from one swarm */
-function knownPeers(told: readonly Told[], bestAbove: AboveStatus | null, now: Date): KnownPeer[] {
+function knownPeers(told: readonly Told[], bestUpper: UpperStatus | null, now: Date): KnownPeer[] {
   const { status: best, running: isCurrent } = bestInformed(told, own)
   const pathTo = (peer: PeerId) => best.paths.find(({ id }) => id === peer) ?? null
   const asked = told.map(({ status, running }): KnownPeer => {
@@ -200,7 +200,7 @@ function knownPeers(told: readonly Told[], bestAbove: AboveStatus | null, now: D
       id,
       cluster,
       role: roleOf(id, best, status.voters !== null),
-      above: roleAbove(id, bestAbove, status.above),
+      above: upperRole(id, bestUpper, status.above),
       up: running,
       own: status,
       ageSeconds,
@@ -215,7 +215,7 @@ function knownPeers(told: readonly Told[], bestAbove: AboveStatus | null, now: D
     ...asked,
     ...others.map(({ name, id, cluster, replica, present }): KnownPeer => {
       const role = roleOf(id, best, replica)
-      const above = roleAbove(id, bestAbove, null)
+      const above = upperRole(id, bestUpper, null)
       // Without a leader, nobody writes into the ledger that a member is gone.
       const up = present && (!isCurrent || best.leader !== null || pathTo(id) !== null)
       return { name, id, cluster, role, above, up, own: null, ageSeconds: null, path: pathTo(id) }
@@ -230,7 +230,7 @@ function roleOf(id: PeerId, { leader, voters, next }: SwarmStanding, replica: bo
 }
 
 /** @param own the peer's own status in the upper swarm */
-function roleAbove(id: PeerId, best: AboveStatus | null, own: AboveStatus | null): KnownPeer['above'] {
+function upperRole(id: PeerId, best: UpperStatus | null, own: UpperStatus | null): KnownPeer['above'] {
   const role = best === null ? 'worker' : roleOf(id, best, own !== null && own.voters !== null)
   return role === 'worker' ? null : role
 }

@@ -18,7 +18,7 @@ import { donorsOf } from './donors.js'
 const restFactor = 19
 
 /** Whether this peer stands for a cluster in the upper swarm. It ends before the cluster and gives it the model. */
-export const isCluster = ({ isAbove, self }: PeerSetup): boolean => isAbove === true && self.role === 'worker'
+export const isCluster = ({ isUpper, self }: PeerSetup): boolean => isUpper === true && self.role === 'worker'
 
 const isInCluster = ({ setup }: PeerState): boolean => setup.run.hierarchy !== undefined
 
@@ -28,7 +28,7 @@ const isInCluster = ({ setup }: PeerState): boolean => setup.run.hierarchy !== u
  */
 function needsNoModel(state: PeerState): boolean {
   if (isInCluster(state)) return state.lead !== null
-  return state.replica !== null || (state.setup.isAbove === true && !isCluster(state.setup))
+  return state.replica !== null || (state.setup.isUpper === true && !isCluster(state.setup))
 }
 
 /** Whether there is nothing left to fetch, because the model has arrived or is unavailable. */

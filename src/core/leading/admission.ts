@@ -205,7 +205,7 @@ function admit(turn: Turn, peer: PeerId, join: Join): void {
   const isTrusted = through?.limits?.role !== 'worker'
   const isNeeded = votes || (name === setup.run.validation.by && isTrusted)
   // Holding the outer state is the only job of a holder.
-  const onlyHolds = role === 'holder' && !setup.isAbove
+  const onlyHolds = role === 'holder' && !setup.isUpper
   const replica = isNeeded || onlyHolds || (role !== 'worker' && hasPlaceFor(turn, cluster, replicas))
   propose(turn, { kind: 'admit', peer, name, cluster, replica, role, speed, addresses, through })
 }

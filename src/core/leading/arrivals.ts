@@ -85,7 +85,7 @@ function order(turn: Turn, from: PeerId, manifest: Manifest, problem: string | n
     return orderMerge(turn, from, manifest, mismatch ?? mergeProblem(manifest, assignment, lead.head, setup))
   if (mismatch !== null) return refuseRound(turn, from, assignment.id, mismatch)
   // A cluster's report is the sum of many outer steps, whose contributions were already checked there.
-  const moved = setup.isAbove ? null : movedBy(manifest.norm, assignment, setup)
+  const moved = setup.isUpper ? null : movedBy(manifest.norm, assignment, setup)
   const excess = moved === null ? null : implausible(moved, assignment, lead.head, setup)
   if (moved !== null && excess !== null) return refuseRound(turn, from, assignment.id, excess, moved)
   const staleness = lead.head.version - manifest.base
@@ -160,7 +160,7 @@ function measure(turn: Turn, { assignment, steps, speed: reported }: Manifest) {
   const elapsedMs = turn.at - givenAt
   // A cluster's report includes contributions collected while the previous report was in transit, so it may
   // well arrive at once.
-  const speed = turn.state.setup.isAbove ? reported : clampSpeed(reported, steps, elapsedMs)
+  const speed = turn.state.setup.isUpper ? reported : clampSpeed(reported, steps, elapsedMs)
   return { speed, overheadMs: Math.max(0, elapsedMs - (steps / speed) * 1000) }
 }
 

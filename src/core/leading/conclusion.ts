@@ -158,13 +158,13 @@ function endingOf({ finishing, replica }: PeerState): Ending | null {
 function summarise(turn: Turn, lead: Lead, { ledger, applied }: Replica, { reason, ok }: Ending): void {
   const { setup, beganAt } = turn.state
   const loss = latestLoss(turn.state)?.loss ?? null
-  const { isAbove = false } = setup
+  const { isUpper = false } = setup
   // Peers that hold the upper swarm's outer state are already counted in the totals of their cluster.
   const farewells = entriesOf(lead.farewells).filter(
-    ([id]) => !lead.guests.includes(id) && (!isAbove || ledger.members[id]?.role !== 'holder'),
+    ([id]) => !lead.guests.includes(id) && (!isUpper || ledger.members[id]?.role !== 'holder'),
   )
   const accounts = farewells.map(([, farewell]) => farewell)
-  const steps = isAbove ? sum(accounts.map((account) => account.steps ?? 0)) : ledger.steps
+  const steps = isUpper ? sum(accounts.map((account) => account.steps ?? 0)) : ledger.steps
   report(turn, {
     type: 'run-finished',
     reason,

@@ -16,10 +16,10 @@ import { reportEntry } from '../ledger/entry-reports.js'
 import { openAssignmentsOf, presentMembers } from '../ledger/ledger.js'
 import { entriesFrom } from '../ledger/log.js'
 import type { Heartbeat, Pulse } from '../messages.js'
-import { advanceParentRound } from '../parent.js'
 import type { Campaign, Lead, Replica } from '../state.js'
 import { stepDown } from '../terms.js'
 import { change, changeLead, changeReplica, emit, send, type Turn } from '../turn.js'
+import { advanceUpperRound } from '../upper/rounds.js'
 import { noteHeardFrom, resendAssignment, sendFinish, welcome } from './admission.js'
 import { orderArrived } from './arrivals.js'
 import { addIdleWorker, assignAhead, assignIfDue, expireOverdue, resumeRested } from './assigning.js'
@@ -125,7 +125,7 @@ export function advance(turn: Turn): void {
   changeRuleIfAsked(turn)
   stopIfDue(turn)
   assignIfDue(turn)
-  advanceParentRound(turn)
+  advanceUpperRound(turn)
 }
 
 function commit(turn: Turn, entry: Entry): void {
@@ -208,7 +208,7 @@ export function onHeartbeatTimer(turn: Turn): void {
   configureIfDue(turn)
   promoteIfDue(turn)
   stopIfDue(turn)
-  advanceParentRound(turn)
+  advanceUpperRound(turn)
   askToShutOut(turn)
 }
 
@@ -313,7 +313,7 @@ export function announceVersion(turn: Turn, version: Version): void {
   checkpointIfDue(turn, version)
   assignIfDue(turn)
   assignAhead(turn)
-  advanceParentRound(turn)
+  advanceUpperRound(turn)
 }
 
 /** The initial version is not worth a checkpoint, and the final one is written at the end of the run. */

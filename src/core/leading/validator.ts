@@ -13,9 +13,9 @@ import { holdsLease, nameOf, propose } from './proposals.js'
  * first replica that trains.
  */
 export function isValidator({ setup, lead, leader, replica }: PeerState): boolean {
-  const { self, run, isAbove } = setup
+  const { self, run, isUpper } = setup
   if (run.validation.by !== undefined) return run.validation.by === self.name
-  if (isAbove || replica === null) return lead !== null
+  if (isUpper || replica === null) return lead !== null
   const { members } = replica.ledger
   const leads = lead === null ? leader && members[leader]?.role : self.role
   if (leads !== 'holder') return lead !== null

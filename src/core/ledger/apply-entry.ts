@@ -3,7 +3,7 @@
 import { without } from '../../base/records.js'
 import { sum } from '../../base/statistics.js'
 import { type Assignment, changesTheta, type Entry, type EntryOf } from './entries.js'
-import type { Interval, LedgerState, Member, ParentState, Settlement, Shard } from './ledger.js'
+import type { Interval, LedgerState, Member, Settlement, Shard, UpperPosition } from './ledger.js'
 import { united } from './stints.js'
 
 /** If rehearsals differ by more than this factor, the engine or device has changed. Load has less effect. */
@@ -154,7 +154,7 @@ function credit(state: LedgerState, entry: EntryOf<'apply'>): LedgerState {
   }
 }
 
-const collected = (parent: ParentState, loss: number): ParentState => ({
+const collected = (parent: UpperPosition, loss: number): UpperPosition => ({
   ...parent,
   contributions: parent.contributions + 1,
   losses: parent.losses + loss,

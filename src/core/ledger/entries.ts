@@ -185,7 +185,7 @@ export interface ReportEntry {
 /** The cluster starts a round of the upper swarm and merges the theta that the round starts from. */
 export interface MergeEntry {
   readonly kind: 'merge'
-  readonly round: ParentRound
+  readonly round: UpperRound
   /** Theta of the round's base version, in fp32; null if it was merged before. */
   readonly payload: Hash | null
   /** The report that the upper swarm has applied since the last merge; null if there was none. */
@@ -199,7 +199,7 @@ export interface MergeEntry {
   readonly version: Version
 }
 /** A round of the upper swarm. Its local steps are contributions within this cluster. */
-export interface ParentRound {
+export interface UpperRound {
   readonly id: AssignmentId
   readonly base: Version
   /** Number of contributions to collect before the cluster reports. */

@@ -3,7 +3,7 @@
 
 import type { AssignmentId, Epoch, Index, PeerId, Term, Version } from '../../base/ids.js'
 import type { StopConfig } from '../../swarmfile/run-schema.js'
-import type { Assignment, ParentRound, Passage, Role, Verdict } from './entries.js'
+import type { Assignment, Passage, Role, UpperRound, Verdict } from './entries.js'
 import type { Manifest, Moved } from './manifest.js'
 import type { Stint } from './stints.js'
 
@@ -67,13 +67,13 @@ export interface Configuration {
 }
 
 /** A cluster's position in the upper swarm. */
-export interface ParentState {
+export interface UpperPosition {
   /** The newest version of the upper swarm whose theta was merged. */
   readonly version: Version
   /** The cluster's own epoch at the time of that merge. */
   readonly epoch: Epoch
   /** The cluster's current round in the upper swarm. */
-  readonly round: ParentRound | null
+  readonly round: UpperRound | null
   /** Contributions applied since the round started or was last reported, and the sum of their losses. */
   readonly contributions: number
   readonly losses: number
@@ -107,7 +107,7 @@ export interface LedgerState {
     readonly last: { readonly version: Version; readonly loss: number } | null
   }
   /** Null until the first round of an upper swarm, and always null if there is none. */
-  readonly parent: ParentState | null
+  readonly parent: UpperPosition | null
   readonly finished: { readonly reason: string; readonly ok: boolean } | null
   /** The current stop rule, if it was changed since the run was founded. */
   readonly stop?: StopConfig

@@ -34,7 +34,7 @@ export class VirtualFaults {
         // No faults at the end of a run: a leader that crashed now would be alone after its restart, because
         // the others exit once they have reported.
         up: () => (this.#isEnding() ? [] : this.#up()),
-        leader: () => (swarm instanceof SimulatedHierarchy ? swarm.above : swarm).leader(),
+        leader: () => (swarm instanceof SimulatedHierarchy ? swarm.upper : swarm).leader(),
         clusterOf: (peer) => clusterOf.get(peer) ?? '',
         kill: (peer) => swarm.crash(peer),
         restart: (peer) => swarm.start(peer),

@@ -73,10 +73,10 @@ export interface StepOrder {
   readonly spare: OwnVector | null
 }
 
-/** A merge with the theta of a swarm above. */
+/** A merge with the theta of an upper swarm. */
 export interface MergeOrder {
   readonly version: Version
-  readonly above: OwnVector
+  readonly upper: OwnVector
   /** What was reported and has been applied there since the last merge; null if nothing was. */
   readonly sent: CodedPayload | null
   /** Whether to discard what was moved but not reported. */

@@ -36,7 +36,7 @@ import { copiedBytes, copiedVector, copyToParts, joined, vectorOf } from './slic
 
 /**
  * Called with each version of the model once it is held. In a cluster's swarm these are the versions merged
- * from above.
+ * from the upper swarm.
  *
  * @param theta undefined once it is no longer held
  */
@@ -164,25 +164,25 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
   }
 
   /**
-   * Merges the theta of a swarm above.
+   * Merges the theta of an upper swarm.
    *
    * @param ledger the state after the entry
-   * @param above the bytes of that theta, in fp32
+   * @param upper the bytes of that theta, in fp32
    * @throws like `apply`
    */
   merge(
     ledger: LedgerState,
-    above: Uint8Array,
+    upper: Uint8Array,
     rest: Pick<MergeOrder, 'sent' | 'afresh'>,
   ): Promise<StateDigests> {
     return this.#turns.take(async () => {
       const { version } = ledger
       if (this.#newest !== version - 1) throw notHeld(version - 1)
-      const params = { version, above: await vectorOf(above), ...rest }
-      const transfer = [params.above.buffer]
+      const params = { version, upper: await vectorOf(upper), ...rest }
+      const transfer = [params.upper.buffer]
       const made = await this.#running().call('merge', [params], transfer)
       if (ledger.parent !== null)
-        this.onHeld(ledger.parent.version, async () => new Float32Array(above.slice().buffer))
+        this.onHeld(ledger.parent.version, async () => new Float32Array(upper.slice().buffer))
       return this.#hold(made, ledger)
     })
   }

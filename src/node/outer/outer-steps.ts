@@ -214,22 +214,22 @@ export class OuterSteps {
   }
 
   /**
-   * Merges the theta of a swarm above, using the plain implementation because this is rare.
+   * Merges the theta of an upper swarm, using the plain implementation because this is rare.
    *
    * @throws like `apply`
    */
-  merge({ version, above, sent, afresh }: MergeOrder): MadeVersion {
+  merge({ version, upper, sent, afresh }: MergeOrder): MadeVersion {
     const held = this.#installed()
     const { vectors, newest } = held
     const { hierarchy } = this.rules
     if (newest.version !== version - 1) throw notHeld(version - 1)
-    if (hierarchy === undefined) throw new Error('there is no swarm above')
-    if (above.length !== vectors.length)
-      throw new Error(`it has ${above.length} values, but theta has ${vectors.length}`)
+    if (hierarchy === undefined) throw new Error('there is no upper swarm')
+    if (upper.length !== vectors.length)
+      throw new Error(`it has ${upper.length} values, but theta has ${vectors.length}`)
     const reported =
       sent === null ? null : codecNamed(this.codecs, sent.codec).decode(sent.bytes, vectors.length)
     const rule = afresh ? { ...hierarchy, carry: false } : hierarchy
-    const next = merge(this.#mergeState(), above, reported, rule)
+    const next = merge(this.#mergeState(), upper, reported, rule)
     checkFinite(next, version)
     const [theta, merged] = held.free(2)
     vectors.write(theta.place, next.theta)
@@ -261,7 +261,7 @@ export class OuterSteps {
     const held = this.#installed()
     const { theta, slots } = held.newest
     const merged = slots.vectors[mergedSlot]
-    if (merged === undefined) throw new Error('there is no swarm above')
+    if (merged === undefined) throw new Error('there is no upper swarm')
     return {
       theta: held.copyAt(theta.place),
       slots: { [mergedSlot]: held.copyAt(merged.place) },

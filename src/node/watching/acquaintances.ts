@@ -3,7 +3,7 @@ import { presentMembers } from '../../core/ledger/ledger.js'
 import type { Address } from '../../core/messages.js'
 import type { PeerState } from '../../core/state.js'
 import type { Mesh } from '../../ports/mesh.js'
-import { clusterOfPeer } from '../../runtime/speakers.js'
+import { clusterOfPeer } from '../../runtime/upper/speakers.js'
 import { missingVoters } from './missing-voters.js'
 
 const EVERY_MS = 15_000
@@ -20,7 +20,7 @@ export class Acquaintances {
 
   constructor(
     private readonly mesh: Mesh,
-    /** The states of all the peer's swarms; only the one above knows members of other clusters. */
+    /** The states of all the peer's swarms; only the upper one knows members of other clusters. */
     private readonly states: () => readonly PeerState[],
   ) {
     mesh.tellPeers(() => states().flatMap(known))

@@ -11,14 +11,14 @@ import { reachBy } from '../../network/reach/paths.js'
 import type { Traffic } from '../../ports/mesh.js'
 import type { PeerPath } from '../../ports/paths.js'
 import {
-  type AboveStatus,
+  type ClusterStanding,
   type NamedPeer,
-  type ParentStanding,
   type PeerStatus,
   type SwarmStanding,
+  type UpperStatus,
   unknownStanding,
 } from '../../ports/status.js'
-import { clusterOfPeer } from '../../runtime/speakers.js'
+import { clusterOfPeer } from '../../runtime/upper/speakers.js'
 import {
   MAX_STATUS_CLUSTERS,
   MAX_STATUS_MEMBERS,
@@ -50,7 +50,7 @@ export function statusOf(state: PeerState, { run, pid, time, leads, above, paths
     time,
     ...standingOf(state, leads, names),
     above,
-    parent: parentOf(state),
+    parent: clusterStandingOf(state),
     members: membersOf(state),
     revoked: revokedOf(state),
     addresses: setup.self.addresses,
@@ -92,19 +92,19 @@ export const activityOf = (state: PeerState): string =>
   state.worker.apart?.phase === 'training' ? 'apart' : phaseOf(state)
 
 /**
- * The status of the swarm above, according to this peer's part in it.
+ * The status of the upper swarm, according to this peer's part in it.
  *
  * @param state null if it has none
- * @param cluster the peer's state in its own cluster, which finishes along with the swarm above and receives
+ * @param cluster the peer's state in its own cluster, which finishes along with the upper swarm and receives
  * its model
  * @param speakerOf returns the peer that speaks for a cluster
  */
-export function aboveStatusOf(
+export function upperStatusOf(
   state: PeerState | null,
   leads: string | null,
   speakerOf: (cluster: string) => PeerId | null,
   cluster: Pick<PeerState, 'finishing' | 'newest'>,
-): AboveStatus {
+): UpperStatus {
   if (state === null) {
     const { finishing, newest } = cluster
     const version = newest?.phase === 'held' ? newest.version : 0
@@ -155,7 +155,7 @@ function standingOf(state: PeerState, leads: string | null, names: Names = new M
 export const versionOf = ({ replica, worker, newest }: PeerState): Version =>
   replica?.applied ?? Math.max(worker.base, newest?.phase === 'held' ? newest.version : 0)
 
-function parentOf({ replica }: PeerState): ParentStanding | null {
+function clusterStandingOf({ replica }: PeerState): ClusterStanding | null {
   const parent = replica?.ledger.parent ?? null
   if (parent === null) return null
   const { version: merged, round, contributions: collected, report } = parent

@@ -13,8 +13,8 @@ import type { PeerState } from '../../core/state.js'
 import { isOfLanguage } from '../../model/config.js'
 import type { Traffic } from '../../ports/mesh.js'
 import type { PeerPath } from '../../ports/paths.js'
-import type { AboveStatus, NamedPeer, PeerStatus } from '../../ports/status.js'
-import { clusterOfPeer } from '../../runtime/speakers.js'
+import type { NamedPeer, PeerStatus, UpperStatus } from '../../ports/status.js'
+import { clusterOfPeer } from '../../runtime/upper/speakers.js'
 import type { PeerPaths } from '../../store/run-paths.js'
 import { Contacts } from '../entering/contacts.js'
 import { replaceFile } from './loose-file.js'
@@ -34,8 +34,8 @@ export interface Watched {
   readonly state: () => PeerState
   /** The states of all the peer's swarms. */
   readonly states: () => readonly PeerState[]
-  /** The status of the swarm above, if there is one; `leads` is the reason why this peer leads there. */
-  readonly above: (leads: string | null) => AboveStatus | null
+  /** The status of the upper swarm, if there is one; `leads` is the reason why this peer leads there. */
+  readonly upper: (leads: string | null) => UpperStatus | null
   readonly traffic: () => Traffic
   /** The path to each connected peer. */
   readonly reached: () => readonly PeerPath[]
@@ -51,9 +51,9 @@ export interface Watched {
 export class Watch {
   readonly #contacts: Contacts
   readonly #timer: NodeJS.Timeout
-  /** Why this peer leads or last led, in its own swarm and in the swarm above. */
+  /** Why this peer leads or last led, in its own swarm and in the upper swarm. */
   #leads: string | null = null
-  #leadsAbove: string | null = null
+  #leadsUpper: string | null = null
   /** Names learned from the leader, for a peer without a ledger. */
   readonly #names = new Map<PeerId, string>()
   #following: Following | null = null
@@ -69,22 +69,22 @@ export class Watch {
   }
 
   /** Receives the peer's reports. A change of leader or voters is written to the status file at once. */
-  heard(report: Report, isAbove: boolean): void {
-    if (report.type === 'leader' && isAbove) this.#leadsAbove = report.reason
+  heard(report: Report, isUpper: boolean): void {
+    if (report.type === 'leader' && isUpper) this.#leadsUpper = report.reason
     else if (report.type === 'leader') this.#leads = report.reason
     if (report.type === 'leader' || report.type === 'voters') this.#keepFiles()
   }
 
   /** The current status. */
   status(): PeerStatus {
-    const { run, state, above, reached } = this.watched
+    const { run, state, upper, reached } = this.watched
     const time = new Date().toISOString()
     return statusOf(state(), {
       run,
       pid: process.pid,
       time,
       leads: this.#leads,
-      above: above(this.#leadsAbove),
+      above: upper(this.#leadsUpper),
       paths: reached(),
       names: this.#names,
     })

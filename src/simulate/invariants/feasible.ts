@@ -4,10 +4,10 @@ import type { PeerSetup } from '../../core/state.js'
 import type { SimulatedPeer } from '../peer.js'
 import { violated } from './invariant-violation.js'
 
-export function checkFeasible(peer: SimulatedPeer, { self, isAbove }: PeerSetup, effect: Effect): void {
+export function checkFeasible(peer: SimulatedPeer, { self, isUpper }: PeerSetup, effect: Effect): void {
   const { name, disk } = peer
   // In the upper swarm all peers are holders, and train in their clusters.
-  const onlyHolds = self.role === 'holder' && !isAbove
+  const onlyHolds = self.role === 'holder' && !isUpper
   if (onlyHolds && (effect.type === 'train' || effect.type === 'validate'))
     violated(`${name} is asked to ${effect.type}, but has no engine`)
   switch (effect.type) {

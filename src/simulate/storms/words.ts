@@ -79,9 +79,9 @@ export class Words {
         return `now reachable at ${event.addresses.join(', ')}`
       case 'shut-out-requested':
         return `its user revokes ${this.nameOf(event.who)}: ${event.reason}`
-      case 'parent-round':
+      case 'upper-round':
         return `round ${event.round.id} of the upper swarm, from upper version ${event.round.base}`
-      case 'parent-finished':
+      case 'upper-finished':
         return `the upper swarm has finished: ${event.reason}`
       case 'report-made':
         return `the report for upper round ${event.manifest.assignment} is ready and durable`

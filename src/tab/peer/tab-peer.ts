@@ -50,7 +50,7 @@ export class TabPeer {
   readonly #thetas = new Thetas()
   readonly #peer: SwarmPeer<StorableSnapshot>
   /** The run's model, in hierarchical runs, where each cluster also has its own. */
-  #above: HeldTheta | null = null
+  #upper: HeldTheta | null = null
 
   private constructor(
     private readonly found: FoundRun,
@@ -66,7 +66,7 @@ export class TabPeer {
   ) {
     this.#peer = this.#made()
     this.model = new OwnModel(found, setup, tokenizer, () =>
-      this.#isFlat ? this.#thetas.newest : this.#above,
+      this.#isFlat ? this.#thetas.newest : this.#upper,
     )
   }
 
@@ -113,13 +113,13 @@ export class TabPeer {
     const { mesh, inbox } = this.found
     const { driver } = this.#peer
     mesh.serve(this.#peer.serve)
-    inbox.open(stageOf({ peer: this.#peer, above: null, swarm: this.#isFlat ? null : this.found.cluster }))
+    inbox.open(stageOf({ peer: this.#peer, upper: null, swarm: this.#isFlat ? null : this.found.cluster }))
     driver.dispatch({ type: 'started', speed: this.speed, holding: [] })
     // Reconnects to known peers when the network or the machine comes back.
     const acquaintances = new Acquaintances(mesh, () => [driver.state])
     const say = () => {
       const pulse = pulseReport(driver.state, mesh.traffic())
-      this.reporter.report(this.#isFlat ? pulse : { ...pulse, version: this.#above?.version ?? 0 })
+      this.reporter.report(this.#isFlat ? pulse : { ...pulse, version: this.#upper?.version ?? 0 })
     }
     let pulses = 0
     const pulse = setInterval(() => {
@@ -160,7 +160,7 @@ export class TabPeer {
     const { size } = this.figures.model.layout
     const atMost = size * Float32Array.BYTES_PER_ELEMENT
     const bytes = await this.found.mesh.fetch({ kind: 'payload', hash: digest }, donors, digest, { atMost })
-    this.#above = { version, theta: new Float32Array(bytes.slice().buffer) }
+    this.#upper = { version, theta: new Float32Array(bytes.slice().buffer) }
   }
 
   #made(): SwarmPeer<StorableSnapshot> {
@@ -192,7 +192,7 @@ export class TabPeer {
           need: (shard) => this.text.need(shard, this.#replicas()),
         }),
       }),
-      modelAbove: this.#isFlat ? null : (effect) => this.#takeModel(effect),
+      upperModel: this.#isFlat ? null : (effect) => this.#takeModel(effect),
       evaluate: (theta) => trainer.evaluate(theta, genesis.run.validation.batches),
       checkpoint: done,
       conclude: (say) => {

@@ -40,7 +40,7 @@ describe('The three clusters of peers/hierarchy.yaml', function () {
   })
 
   /**
-   * Resolves when all nine peers are there, and every cluster and the swarm above can tolerate the loss of
+   * Resolves when all nine peers are there, and every cluster and the upper swarm can tolerate the loss of
    * one.
    */
   async function settled(): Promise<void> {
@@ -118,7 +118,7 @@ describe('The three clusters of peers/hierarchy.yaml', function () {
   async function lostBeforeMerging(cluster: string): Promise<string> {
     const applied = await flock().next(
       'applied',
-      (record) => isAbove(record) && record.worker === cluster,
+      (record) => isUpper(record) && record.worker === cluster,
       flock().records.length,
     )
     const lost = leaderOf(cluster)
@@ -140,20 +140,20 @@ describe('The three clusters of peers/hierarchy.yaml', function () {
     const since = flock().records.length
     const { leader, term } = await flock().next(
       'leader',
-      (record) => isAbove(record) && record.term > before.term,
+      (record) => isUpper(record) && record.term > before.term,
       since,
     )
     assert.notEqual(leader, before.leader)
     const newest = Math.max(
       ...flock()
         .of('applied')
-        .map((record) => (isAbove(record) ? record.version : 0)),
+        .map((record) => (isUpper(record) ? record.version : 0)),
     )
     const goesOn = (cluster: string) =>
       flock().next(
         'applied',
         (record) =>
-          isAbove(record) && record.worker === cluster && record.version > newest && record.term >= term,
+          isUpper(record) && record.worker === cluster && record.version > newest && record.term >= term,
       )
     await Promise.all(clusters.map(({ name }) => goesOn(name)))
     return `${before.leader}, which led above, was lost; ${leader} led on`
@@ -194,7 +194,7 @@ describe('The three clusters of peers/hierarchy.yaml', function () {
     )
   }
 
-  const isAbove = ({ swarm }: { readonly swarm?: string }) => swarm === undefined
+  const isUpper = ({ swarm }: { readonly swarm?: string }) => swarm === undefined
   const successorOf = (cluster: string, lost: string, since: number) =>
     flock().next('leader', (record) => record.swarm === cluster && record.leader !== lost, since)
   const leaderOf = (cluster: string) => lastOf(cluster, flock().of('leader')).leader
@@ -207,11 +207,11 @@ describe('The three clusters of peers/hierarchy.yaml', function () {
   const applications = (round: string) =>
     flock()
       .of('applied')
-      .filter((record) => isAbove(record) && record.assignment === round)
+      .filter((record) => isUpper(record) && record.assignment === round)
   const appliedAbove = (cluster: string, round: string): Promise<Applied> =>
     flock().next(
       'applied',
-      (record) => isAbove(record) && record.worker === cluster && record.assignment === round,
+      (record) => isUpper(record) && record.worker === cluster && record.assignment === round,
     )
 })
 

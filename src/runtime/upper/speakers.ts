@@ -1,17 +1,17 @@
-// Tracks who speaks for each cluster in the swarm above: the last replica to claim it in the newest term.
+// Tracks who speaks for each cluster in the upper swarm: the last replica to claim it in the newest term.
 
-import { type Epoch, type PeerId, peerId, type Term } from '../base/ids.js'
-import { doubtMs } from '../core/deadlines.js'
-import type { LedgerState } from '../core/ledger/ledger.js'
-import type { Voice } from '../core/messages.js'
-import { MAX_ADDRESSES } from '../wire/fields.js'
+import { type Epoch, type PeerId, peerId, type Term } from '../../base/ids.js'
+import { doubtMs } from '../../core/deadlines.js'
+import type { LedgerState } from '../../core/ledger/ledger.js'
+import type { SpeakerClaim } from '../../core/messages.js'
+import { MAX_ADDRESSES } from '../../wire/fields.js'
 
 const prefix = 'cluster:'
 
-/** A cluster's id as a peer of the swarm above, which stays the same whoever leads it. */
+/** A cluster's id as a peer of the upper swarm, which stays the same whoever leads it. */
 export const clusterPeer = (cluster: string): PeerId => peerId(`${prefix}${cluster}`)
 
-/** The cluster behind a peer id of the swarm above; null if the id is that of an actual peer. */
+/** The cluster behind a peer id of the upper swarm; null if the id is that of an actual peer. */
 export const clusterOfPeer = (peer: PeerId): string | null =>
   peer.startsWith(prefix) ? peer.slice(prefix.length) : null
 
@@ -31,7 +31,7 @@ export interface Followed {
 
 export interface SpeakersParts {
   readonly clusters: readonly string[]
-  /** The ledger of the swarm above; null if this peer does not hold it. */
+  /** The ledger of the upper swarm; null if this peer does not hold it. */
   readonly ledger: () => LedgerState | null
   /** Asks a peer. Rejects if the peer does not answer. */
   readonly ask: (replica: PeerId) => Promise<Followed>
@@ -44,11 +44,11 @@ const askAgainMs = doubtMs
 
 /**
  * Replicas are trusted, workers are not. So a peer may speak for a cluster if the cluster named it as a
- * replica when it was admitted above, or if one of those replicas says that it follows this peer. The first
+ * replica when it was admitted there, or if one of those replicas says that it follows this peer. The first
  * peer to speak for a cluster is believed.
  */
 export class Speakers {
-  readonly #of = new Map<string, { readonly voice: Voice; readonly peer: PeerId }>()
+  readonly #of = new Map<string, { readonly claim: SpeakerClaim; readonly peer: PeerId }>()
   /** The latest answers of each cluster's replicas. */
   readonly #answers = new Map<string, readonly Followed[]>()
   /** Leaders that a replica follows but that the cluster has not named yet. */
@@ -63,17 +63,17 @@ export class Speakers {
    *
    * @returns false if it may not, or if its term is over; its message is then ignored
    */
-  hear(voice: Voice, peer: PeerId): boolean {
-    if (this.#isFollowed(voice, peer)) this.#vouchedFor.set(voice.cluster, peer)
-    if (!this.#mayLead(voice.cluster, peer)) {
-      void this.#askWhoLeads(voice.cluster)
+  hear(claim: SpeakerClaim, peer: PeerId): boolean {
+    if (this.#isFollowed(claim, peer)) this.#vouchedFor.set(claim.cluster, peer)
+    if (!this.#mayLead(claim.cluster, peer)) {
+      void this.#askWhoLeads(claim.cluster)
       return false
     }
-    const known = this.#known(voice.cluster)
-    if (known !== null && isOlder(voice, known.voice)) return false
+    const known = this.#known(claim.cluster)
+    if (known !== null && isOlder(claim, known.claim)) return false
     // A term has only one leader, so if two peers claim the same one, the first is believed.
-    if (known !== null && !isOlder(known.voice, voice) && known.peer !== peer) return false
-    this.#of.set(voice.cluster, { voice, peer })
+    if (known !== null && !isOlder(known.claim, claim) && known.peer !== peer) return false
+    this.#of.set(claim.cluster, { claim, peer })
     return true
   }
 
@@ -84,7 +84,7 @@ export class Speakers {
 
   /**
    * The peers to send a cluster's messages to: its speaker, or all its replicas if this peer has not heard
-   * from one, for instance because it has only just become the leader above. Replicas that don't speak for
+   * from one, for instance because it has only just become the upper leader. Replicas that don't speak for
    * the cluster ignore them.
    */
   reach(cluster: string): readonly PeerId[] {
@@ -119,7 +119,7 @@ export class Speakers {
     return peers.filter((peer) => ledger.revoked[peer] === undefined)
   }
 
-  #isFollowed({ cluster, epoch, term }: Voice, peer: PeerId): boolean {
+  #isFollowed({ cluster, epoch, term }: SpeakerClaim, peer: PeerId): boolean {
     const answers = this.#answers.get(cluster) ?? []
     return answers.some((since) => since.leader === peer && since.epoch === epoch && since.term === term)
   }
@@ -142,6 +142,6 @@ export class Speakers {
   }
 }
 
-type Since = Pick<Voice, 'epoch' | 'term'>
+type Since = Pick<SpeakerClaim, 'epoch' | 'term'>
 
 const isOlder = (a: Since, b: Since): boolean => a.epoch < b.epoch || (a.epoch === b.epoch && a.term < b.term)

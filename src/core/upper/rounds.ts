@@ -1,37 +1,37 @@
 // A cluster as a worker of the upper swarm: its leader starts the rounds assigned there, reports what the
 // cluster has moved, and merges theta. Everything that the next leader needs to continue is in the ledger.
 
-import type { AssignmentId, Hash } from '../base/ids.js'
-import type { ParentOffer } from './events.js'
-import { donorsOf } from './following/donors.js'
-import { holdsLease, propose } from './leading/proposals.js'
-import type { MergeEntry } from './ledger/entries.js'
-import { type LedgerState, presentMembers } from './ledger/ledger.js'
-import type { Manifest } from './messages.js'
-import type { Lead, Replica } from './state.js'
-import { changeLead, emit, refuse, report, type Turn } from './turn.js'
+import type { AssignmentId, Hash } from '../../base/ids.js'
+import type { UpperOffer } from '../events.js'
+import { donorsOf } from '../following/donors.js'
+import { holdsLease, propose } from '../leading/proposals.js'
+import type { MergeEntry } from '../ledger/entries.js'
+import { type LedgerState, presentMembers } from '../ledger/ledger.js'
+import type { Manifest } from '../messages.js'
+import type { Lead, Replica } from '../state.js'
+import { changeLead, emit, refuse, report, type Turn } from '../turn.js'
 
 /** A cluster's speed is measured over a period with this many contributions per member on average. */
 const contributionsPerMember = 4
 
 /** The upper swarm assigned a round to this cluster. Its theta has arrived and is durable under its digest. */
-export function onParentRound(turn: Turn, offer: ParentOffer): void {
+export function onUpperRound(turn: Turn, offer: UpperOffer): void {
   changeLead(turn, { offer })
-  advanceParentRound(turn)
+  advanceUpperRound(turn)
 }
 
 /** The upper swarm has ended, so there is nowhere to report to any more. */
-export function onParentFinished(turn: Turn, { reason, ok, model }: NonNullable<Lead['over']>): void {
+export function onUpperFinished(turn: Turn, { reason, ok, model }: NonNullable<Lead['over']>): void {
   changeLead(turn, { over: { reason, ok, model } })
-  advanceParentRound(turn)
+  advanceUpperRound(turn)
 }
 
 /** Does whatever is due now. Without a lease, the next heartbeat tries again. */
-export function advanceParentRound(turn: Turn): void {
+export function advanceUpperRound(turn: Turn): void {
   const { lead, setup } = turn.state
   if (setup.run.hierarchy === undefined || !mayPropose(turn)) return
   if (lead?.over != null) return propose(turn, { kind: 'finish', reason: lead.over.reason, ok: lead.over.ok })
-  startParentRound(turn)
+  startUpperRound(turn)
   reportIfDue(turn)
 }
 
@@ -40,7 +40,7 @@ function mayPropose(turn: Turn): boolean {
   return lead?.ready === true && lead.head.finished === null && holdsLease(turn)
 }
 
-function startParentRound(turn: Turn): void {
+function startUpperRound(turn: Turn): void {
   const { lead, replica } = turn.state
   const offer = lead?.offer ?? null
   if (lead === null || replica === null || offer === null) return
@@ -79,7 +79,7 @@ function holdsAll(turn: Turn, { payloads }: Replica, named: readonly Hash[]): bo
 }
 
 /** A report counts as delivered only if it was applied. Otherwise the next report includes its content. */
-function appliedReport({ parent }: LedgerState, verdict: ParentOffer['verdict']): MergeEntry['sent'] {
+function appliedReport({ parent }: LedgerState, verdict: UpperOffer['verdict']): MergeEntry['sent'] {
   const report = parent?.report ?? null
   if (report === null || verdict?.outcome !== 'apply') return null
   const { assignment, payload, codec } = report

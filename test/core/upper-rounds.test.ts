@@ -1,13 +1,13 @@
 // A cluster as a worker of the upper swarm: what its leader merges from there, and what it reports.
 import assert from 'node:assert/strict'
 import { assignmentId, type Epoch } from '../../src/base/ids.js'
-import type { Entry, EntryBody, MergeEntry, ParentRound } from '../../src/core/ledger/entries.js'
+import type { Entry, EntryBody, MergeEntry, UpperRound } from '../../src/core/ledger/entries.js'
 import { digestOf, elected, founder, ledgerOf, manifestOf } from './driven.js'
 import { apply, assign, round as assignment } from './joined.js'
 
 const first = ledgerOf([founder]).index + 1
-const round: ParentRound = { id: assignmentId(90), base: 5, steps: 1 }
-const next: ParentRound = { ...round, id: assignmentId(95), base: 6 }
+const round: UpperRound = { id: assignmentId(90), base: 5, steps: 1 }
+const next: UpperRound = { ...round, id: assignmentId(95), base: 6 }
 const report = manifestOf({ ...assignment, ...round })
 const verdict = { assignment: round.id, outcome: 'apply' } as const
 
@@ -44,7 +44,7 @@ const offered = (driven: Led, digest = digestOf(6)) =>
   driven
     .clear()
     .event({ type: 'payload-held', payload: digest })
-    .event({ type: 'parent-round', round: next, digest, verdict })
+    .event({ type: 'upper-round', round: next, digest, verdict })
 
 describe('A cluster that is assigned its next round in the upper swarm', () => {
   const reported = [merge, { kind: 'report', manifest: report } as const]
@@ -71,7 +71,7 @@ describe('A cluster that is assigned its next round in the upper swarm', () => {
     const later = { ...next, id: assignmentId(99), base: 7 }
     const digest = digestOf(7)
     driven.event({ type: 'payload-held', payload: digest })
-    driven.event({ type: 'parent-round', round: later, digest, verdict: null })
+    driven.event({ type: 'upper-round', round: later, digest, verdict: null })
     assert.deepEqual(merges(driven), [{ payload: digest, sent: null, afresh: false }])
   })
 
@@ -79,7 +79,7 @@ describe('A cluster that is assigned its next round in the upper swarm', () => {
     const driven = leader([merge, recovered(1)], 1)
     const digest = digestOf(5)
     driven.event({ type: 'payload-held', payload: digest })
-    driven.event({ type: 'parent-round', round, digest, verdict: null })
+    driven.event({ type: 'upper-round', round, digest, verdict: null })
     assert.deepEqual(merges(driven), [{ payload: digest, sent: null, afresh: true }])
   })
 

@@ -1,9 +1,9 @@
 // A simulated process as a member of the upper swarm. Runs the same code as a real process.
 import type { PeerState } from '../core/state.js'
 import type { Snapshot } from '../outer/snapshot.js'
-import { Above } from '../runtime/above.js'
 import { Driver } from '../runtime/driver.js'
-import { clusterAddresses, clusterPeer } from '../runtime/speakers.js'
+import { clusterAddresses, clusterPeer } from '../runtime/upper/speakers.js'
+import { UpperPeer } from '../runtime/upper/upper-peer.js'
 import { VirtualMesh } from './mesh.js'
 import type { Memory, SimulatedPeer } from './peer.js'
 import { commonParts, type OpenPeer, storeOf } from './process.js'
@@ -14,11 +14,11 @@ export interface ClusterSide {
   /** Returns the same process as a peer of its cluster. */
   readonly own: (peer: SimulatedPeer) => SimulatedPeer
   /** Called before the first event of the process. */
-  readonly opened: (peer: SimulatedPeer, above: Above<Snapshot>) => void
+  readonly opened: (peer: SimulatedPeer, upper: UpperPeer<Snapshot>) => void
   readonly warn: (peer: SimulatedPeer, message: string) => void
 }
 
-export const openAbove =
+export const openUpper =
   ({ own, opened, warn }: ClusterSide): OpenPeer =>
   (parts, peer, setup, snapshots) => {
     const { network, processes } = parts
@@ -28,10 +28,10 @@ export const openAbove =
     const memoryOf = (other: SimulatedPeer): Memory =>
       own(other).memory ?? fail(`${other.name} is not running in its cluster`)
     const stateOf = (other: SimulatedPeer): PeerState => memoryOf(other).driver.state
-    const above: Above<Snapshot> = new Above<Snapshot>({
+    const upper: UpperPeer<Snapshot> = new UpperPeer<Snapshot>({
       mesh: { ...methodsOf(mesh), traffic: () => fail('traffic is counted per process') },
       holderSetup: (kept) => ({ ...setup, held: kept }),
-      voiceSetup: (replicas) => ({
+      speakerSetup: (replicas) => ({
         ...setup,
         self: {
           id: clusterPeer(self.cluster),
@@ -43,7 +43,7 @@ export const openAbove =
         held: null,
       }),
       open: async () => {
-        queueMicrotask(() => void above.stand().then(watch))
+        queueMicrotask(() => void upper.stand().then(watch))
         return { ...storeOf(parts, peer, snapshots), held, close: async () => {} }
       },
       holder: common,
@@ -61,30 +61,30 @@ export const openAbove =
       },
       warn: (message) => warn(peer, message),
     })
-    opened(peer, above)
+    opened(peer, upper)
     /** Used until the process holds state of the upper swarm. */
     const idle = new Driver(setup, () => {}, common.world)
     return {
       get driver() {
-        return above.holder?.driver ?? idle
+        return upper.holder?.driver ?? idle
       },
       get contributions() {
-        return above.holder?.contributions ?? fail(`${peer.name} holds no state of the upper swarm`)
+        return upper.holder?.contributions ?? fail(`${peer.name} holds no state of the upper swarm`)
       },
       mesh,
       serve: async (name) =>
-        (name.kind === 'payload' ? await memoryOf(peer).serve(name) : null) ?? above.serve(name),
+        (name.kind === 'payload' ? await memoryOf(peer).serve(name) : null) ?? upper.serve(name),
       begin: () => {
-        if (held !== null || self.id === founder) void above.stand()
+        if (held !== null || self.id === founder) void upper.stand()
       },
-      hear: (from, message, channel) => peer.whenAwake(() => above.message(from, message, channel)),
-      connected: (other) => peer.whenAwake(() => above.connected(other)),
-      disconnected: (other) => peer.whenAwake(() => above.disconnected(other)),
-      close: () => void above.close(),
+      hear: (from, message, channel) => peer.whenAwake(() => upper.message(from, message, channel)),
+      connected: (other) => peer.whenAwake(() => upper.connected(other)),
+      disconnected: (other) => peer.whenAwake(() => upper.disconnected(other)),
+      close: () => void upper.close(),
     }
 
     function watch(): void {
-      above.holder?.driver.ended.then(({ outcome }) => {
+      upper.holder?.driver.ended.then(({ outcome }) => {
         peer.outcome = outcome
       }, common.fail)
     }

@@ -1,35 +1,41 @@
-// A peer's part in the swarm above its cluster. It holds that swarm's outer state if it is a voter in its
+// A peer's part in the upper swarm. It holds that swarm's outer state if it is a voter in its
 // cluster, and speaks for the cluster while it leads it.
 
-import type { PeerId, Version } from '../base/ids.js'
-import { replicasOf } from '../core/leading/admission.js'
-import { isVoter } from '../core/ledger/configuration.js'
-import type { LedgerState } from '../core/ledger/ledger.js'
-import { type Channel, type Manifest, type Message, mainChannel, type Voice } from '../core/messages.js'
-import { representation } from '../core/representative.js'
-import type { HeldState, PeerSetup, PeerState } from '../core/state.js'
-import type { MeshHandlers } from '../ports/mesh.js'
-import { ClusterVoice, type ClusterVoiceParts } from './cluster-voice.js'
-import type { Work } from './rounds.js'
+import type { PeerId, Version } from '../../base/ids.js'
+import { replicasOf } from '../../core/leading/admission.js'
+import { isVoter } from '../../core/ledger/configuration.js'
+import type { LedgerState } from '../../core/ledger/ledger.js'
+import {
+  type Channel,
+  type Manifest,
+  type Message,
+  mainChannel,
+  type SpeakerClaim,
+} from '../../core/messages.js'
+import type { HeldState, PeerSetup, PeerState } from '../../core/state.js'
+import { speakerActions } from '../../core/upper/speaking.js'
+import type { MeshHandlers } from '../../ports/mesh.js'
+import type { Work } from '../rounds.js'
+import { type SwarmMesh, upperMesh } from '../swarm-mesh.js'
+import { type ReplicaStore, SwarmPeer, type SwarmPeerParts } from '../swarm-peer.js'
+import { Speaker, type SpeakerParts } from './speaker.js'
 import { clusterOfPeer, clusterPeer, type Followed, Speakers } from './speakers.js'
-import { type SwarmMesh, upperMesh } from './swarm-mesh.js'
-import { type ReplicaStore, SwarmPeer, type SwarmPeerParts } from './swarm-peer.js'
 
-/** What a peer's part in the swarm above needs from the peer itself. */
-export interface AboveParts<Whole> {
+/** What a peer's part in the upper swarm needs from the peer itself. */
+export interface UpperPeerParts<Whole> {
   readonly mesh: SwarmMesh
-  /** The setup for holding the outer state there. `voiceSetup` is that of the cluster as a worker there. */
+  /** The setup for holding the outer state there. `speakerSetup` is that of the cluster as a worker there. */
   readonly holderSetup: (held: HeldState | null) => PeerSetup
-  readonly voiceSetup: (replicas: readonly PeerId[]) => PeerSetup
+  readonly speakerSetup: (replicas: readonly PeerId[]) => PeerSetup
   /** Opens what an earlier start stored; null if the folder must not vote again. The caller closes it. */
   readonly open: () => Promise<OpenedStore<Whole> | null>
   /** The rest of what a holder needs. */
   readonly holder: Omit<
     SwarmPeerParts<Whole>,
-    keyof ReplicaStore<Whole> | 'setup' | 'mesh' | 'work' | 'modelAbove'
+    keyof ReplicaStore<Whole> | 'setup' | 'mesh' | 'work' | 'upperModel'
   >
   /** The cluster's own swarm. */
-  readonly cluster: ClusterVoiceParts['cluster']
+  readonly cluster: SpeakerParts['cluster']
   /** Asks a peer of any cluster whom it follows there. Rejects if the peer does not answer. */
   readonly ask: (replica: PeerId) => Promise<Followed>
   readonly warn: (message: string) => void
@@ -40,7 +46,7 @@ export interface OpenedStore<Whole> extends ReplicaStore<Whole> {
   readonly close: () => Promise<void>
 }
 
-export class Above<Whole extends { readonly ledger: LedgerState }>
+export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
   implements
     Pick<MeshHandlers, 'message' | 'fits' | 'contribution' | 'incomplete' | 'connected' | 'disconnected'>
 {
@@ -51,13 +57,13 @@ export class Above<Whole extends { readonly ledger: LedgerState }>
   #holder: SwarmPeer<Whole> | null = null
   #opened: OpenedStore<Whole> | null = null
   #standing: Promise<void> | null = null
-  #voice: ClusterVoice | null = null
-  #speaksAs: Voice | null = null
+  #speaker: Speaker | null = null
+  #speaksAs: SpeakerClaim | null = null
   #closed = false
 
-  constructor(private readonly parts: AboveParts<Whole>) {
+  constructor(private readonly parts: UpperPeerParts<Whole>) {
     this.#self = parts.mesh.self
-    const { self, clusters } = parts.voiceSetup([])
+    const { self, clusters } = parts.speakerSetup([])
     this.#cluster = self.cluster
     this.#speakers = new Speakers({
       clusters,
@@ -77,8 +83,8 @@ export class Above<Whole extends { readonly ledger: LedgerState }>
   }
 
   /** The term of its cluster in which this peer speaks for it; null if it does not. */
-  get voice(): Voice | null {
-    return this.#voice === null ? null : this.#speaksAs
+  get claim(): SpeakerClaim | null {
+    return this.#speaker === null ? null : this.#speaksAs
   }
 
   /** The peer known to speak for a cluster, if any. */
@@ -95,17 +101,17 @@ export class Above<Whole extends { readonly ledger: LedgerState }>
     const { replica } = after
     if (replica !== null && isVoter(replica.configuration, this.#self)) void this.stand()
     if (replica !== null && replica.ledger !== before.replica?.ledger)
-      this.#voice?.updateReplicas(idsOfReplicas(replica.ledger))
-    for (const news of representation(before, after)) {
+      this.#speaker?.updateReplicas(idsOfReplicas(replica.ledger))
+    for (const news of speakerActions(before, after)) {
       switch (news.type) {
         case 'begin':
           this.#speak(after, news.holding)
           break
         case 'contribute':
-          this.#voice?.contribute(news.manifest)
+          this.#speaker?.contribute(news.manifest)
           break
         case 'conclude':
-          this.#voice?.conclude(news.account)
+          this.#speaker?.conclude(news.account)
           break
         case 'end':
           this.#stopSpeaking()
@@ -129,7 +135,7 @@ export class Above<Whole extends { readonly ledger: LedgerState }>
   }
 
   /**
-   * This peer's user shuts out another peer. False if this peer does not vote above; otherwise every cluster,
+   * This peer's user shuts out another peer. False if this peer is no upper voter; otherwise every cluster,
    * including its own, is told.
    */
   requestShutOut(who: PeerId, reason: string): boolean {
@@ -165,7 +171,7 @@ export class Above<Whole extends { readonly ledger: LedgerState }>
   connected(peer: PeerId): void {
     this.#connected.add(peer)
     this.#holder?.driver.dispatch({ type: 'connected', peer })
-    this.#voice?.dispatch({ type: 'connected', peer })
+    this.#speaker?.dispatch({ type: 'connected', peer })
   }
 
   disconnected(peer: PeerId): void {
@@ -173,18 +179,18 @@ export class Above<Whole extends { readonly ledger: LedgerState }>
     this.#holder?.driver.dispatch({ type: 'disconnected', peer })
     for (const cluster of this.#speakers.clustersOf(peer))
       this.#holder?.driver.dispatch({ type: 'disconnected', peer: clusterPeer(cluster) })
-    this.#voice?.dispatch({ type: 'disconnected', peer })
+    this.#speaker?.dispatch({ type: 'disconnected', peer })
   }
 
-  message(from: PeerId, message: Message, { voice, hearer }: Channel): void {
+  message(from: PeerId, message: Message, { voice: claim, hearer }: Channel): void {
     if (hearer !== null) {
-      if (hearer === this.#cluster) this.#voice?.dispatch({ type: 'message', from, message })
+      if (hearer === this.#cluster) this.#speaker?.dispatch({ type: 'message', from, message })
       return
     }
-    if (voice !== null) return this.#receiveFor(voice, from, message)
+    if (claim !== null) return this.#receiveFor(claim, from, message)
     this.#holder?.driver.dispatch({ type: 'message', from, message })
     // Entries are published on a cluster's topic to everyone subscribed there.
-    if (message.type === 'entries') this.#voice?.dispatch({ type: 'message', from, message })
+    if (message.type === 'entries') this.#speaker?.dispatch({ type: 'message', from, message })
   }
 
   fits(manifest: Manifest): boolean {
@@ -209,7 +215,7 @@ export class Above<Whole extends { readonly ledger: LedgerState }>
     const mesh = upperMesh(this.parts.mesh, {
       send: (to, message) => this.#send(to, message),
       published: (message) => {
-        if (message.type === 'entries') this.#tellOwnVoice(message)
+        if (message.type === 'entries') this.#tellOwnSpeaker(message)
       },
       peers: (donors) => this.#peersOf(donors),
       here: async (name) =>
@@ -224,11 +230,11 @@ export class Above<Whole extends { readonly ledger: LedgerState }>
       snapshots: opened.snapshots,
       states: opened.states,
       work: () => ({ rounds: noWork }),
-      modelAbove: null,
-      // A leader does not receive what it publishes itself, so its own cluster's voice is told here.
+      upperModel: null,
+      // A leader does not receive what it publishes itself, so its own cluster's speaker is told here.
       shutOut: (who) => {
         this.parts.holder.shutOut(who)
-        this.#voice?.shutOut(who)
+        this.#speaker?.shutOut(who)
       },
     })
     this.#holder = holder
@@ -238,37 +244,37 @@ export class Above<Whole extends { readonly ledger: LedgerState }>
 
   #speak({ epoch, term, replica }: PeerState, holding: readonly Manifest[]): void {
     this.#stopSpeaking()
-    const voice: Voice = { cluster: this.#cluster, epoch, term }
-    this.#speaksAs = voice
-    const { mesh, cluster, warn, voiceSetup, holder } = this.parts
-    this.#voice = new ClusterVoice({
-      setup: voiceSetup(replica === null ? [] : idsOfReplicas(replica.ledger)),
+    const claim: SpeakerClaim = { cluster: this.#cluster, epoch, term }
+    this.#speaksAs = claim
+    const { mesh, cluster, warn, speakerSetup, holder } = this.parts
+    this.#speaker = new Speaker({
+      setup: speakerSetup(replica === null ? [] : idsOfReplicas(replica.ledger)),
       mesh,
       cluster,
       world: holder.world,
       theta: (version) => this.theta(version),
-      send: (to, message) => this.#say(voice, to, message),
+      send: (to, message) => this.#say(claim, to, message),
       warn,
     })
-    // The voice reaches the holder in this same process without a connection.
-    this.#voice.begin(holding, [this.#self, ...this.#connected])
+    // The speaker reaches the holder in this same process without a connection.
+    this.#speaker.begin(holding, [this.#self, ...this.#connected])
   }
 
   #stopSpeaking(): void {
-    this.#voice?.close()
-    this.#voice = null
+    this.#speaker?.close()
+    this.#speaker = null
   }
 
   /** Sends a message for the cluster; one to the holder in this same process needs no network. */
-  #say(voice: Voice, to: PeerId, message: Message): void {
-    if (to === this.#self) queueMicrotask(() => this.#receiveFor(voice, to, message))
-    else this.parts.mesh.send(to, message, { ...mainChannel, voice })
+  #say(claim: SpeakerClaim, to: PeerId, message: Message): void {
+    if (to === this.#self) queueMicrotask(() => this.#receiveFor(claim, to, message))
+    else this.parts.mesh.send(to, message, { ...mainChannel, voice: claim })
   }
 
-  #receiveFor(voice: Voice, from: PeerId, message: Message): void {
+  #receiveFor(claim: SpeakerClaim, from: PeerId, message: Message): void {
     const holder = this.#holder
-    if (holder === null || !this.#speakers.hear(voice, from)) return
-    const peer = clusterPeer(voice.cluster)
+    if (holder === null || !this.#speakers.hear(claim, from)) return
+    const peer = clusterPeer(claim.cluster)
     if (!holder.driver.state.connected.includes(peer)) holder.driver.dispatch({ type: 'connected', peer })
     holder.driver.dispatch({ type: 'message', from: peer, message })
   }
@@ -279,15 +285,15 @@ export class Above<Whole extends { readonly ledger: LedgerState }>
     const channel = { ...mainChannel, hearer: cluster }
     const told = this.#speakers.reach(cluster).map((speaker) => {
       if (speaker !== this.#self) return this.parts.mesh.send(speaker, message, channel)
-      this.#tellOwnVoice(message)
+      this.#tellOwnSpeaker(message)
       return true
     })
     return told.includes(true)
   }
 
-  /** Passes what this peer sends in the swarm above to its own cluster's voice, without a connection. */
-  #tellOwnVoice(message: Message): void {
-    queueMicrotask(() => this.#voice?.dispatch({ type: 'message', from: this.#self, message }))
+  /** Passes what this peer sends in the upper swarm to its own cluster's speaker, without a connection. */
+  #tellOwnSpeaker(message: Message): void {
+    queueMicrotask(() => this.#speaker?.dispatch({ type: 'message', from: this.#self, message }))
   }
 
   #peersOf(donors: readonly PeerId[]): readonly PeerId[] {

@@ -1,11 +1,11 @@
 // Decides who speaks for a cluster in the upper swarm: the cluster's leader, for as long as it leads.
-import { clusterFarewell } from './leading/conclusion.js'
-import type { Assignment } from './ledger/entries.js'
-import type { Farewell, Manifest } from './messages.js'
-import type { PeerState } from './state.js'
+import { clusterFarewell } from '../leading/conclusion.js'
+import type { Assignment } from '../ledger/entries.js'
+import type { Farewell, Manifest } from '../messages.js'
+import type { PeerState } from '../state.js'
 
 /** An action on the cluster's worker in the upper swarm, which runs in the process of the cluster's leader. */
-export type Representation =
+export type SpeakerAction =
   /** Start the worker, with the report that is still without a verdict, if any. */
   | { readonly type: 'begin'; readonly holding: readonly Manifest[] }
   /** The cluster's report is committed, so the round is done. */
@@ -16,12 +16,12 @@ export type Representation =
   | { readonly type: 'end' }
 
 /** What a change in a peer's state means for the cluster's worker in the upper swarm. */
-export function representation(before: PeerState, after: PeerState): readonly Representation[] {
+export function speakerActions(before: PeerState, after: PeerState): readonly SpeakerAction[] {
   const [spoke, speaks] = [speaksFor(before), speaksFor(after)]
   const report = reportOf(after)
   if (!speaks) return spoke ? [...conclusion(after), { type: 'end' }] : []
   if (!spoke) return [{ type: 'begin', holding: report === null ? [] : [report] }]
-  const news: Representation[] = []
+  const news: SpeakerAction[] = []
   if (report !== null && reportOf(before)?.payload !== report.payload)
     news.push({ type: 'contribute', manifest: report })
   return news
@@ -40,7 +40,7 @@ export function reportOfRound(
   return report?.assignment === id && report.base === base ? report : null
 }
 
-function conclusion(state: PeerState): readonly Representation[] {
+function conclusion(state: PeerState): readonly SpeakerAction[] {
   const isOver = state.ended && state.finishing !== null
   return isOver ? [{ type: 'conclude', account: clusterFarewell(state) }] : []
 }

@@ -1,23 +1,23 @@
-// A cluster as a worker of the swarm above, run by the peer that leads the cluster. The whole cluster carries
+// A cluster as a worker of the upper swarm, run by the peer that leads the cluster. The whole cluster carries
 // out its rounds, and what it sends is what the cluster's ledger says.
 
-import type { AssignmentId, PeerId, Version } from '../base/ids.js'
-import type { EffectOf, NewEvent } from '../core/events.js'
-import { modelHeld } from '../core/following/newest.js'
-import type { Verdict } from '../core/ledger/entries.js'
-import type { Farewell, Manifest, Message } from '../core/messages.js'
-import { reportOfRound } from '../core/representative.js'
-import type { PeerSetup, PeerState } from '../core/state.js'
-import { bytesUnder } from '../tensor/vector.js'
-import type { Contributions } from './contributions.js'
-import { type Dispatch, Driver, type Ending, type OutwardEffect } from './driver.js'
-import { vectorBytes } from './payload-check.js'
-import { reasonOf } from './reason.js'
+import type { AssignmentId, PeerId, Version } from '../../base/ids.js'
+import type { EffectOf, NewEvent } from '../../core/events.js'
+import { modelHeld } from '../../core/following/newest.js'
+import type { Verdict } from '../../core/ledger/entries.js'
+import type { Farewell, Manifest, Message } from '../../core/messages.js'
+import type { PeerSetup, PeerState } from '../../core/state.js'
+import { reportOfRound } from '../../core/upper/speaking.js'
+import { bytesUnder } from '../../tensor/vector.js'
+import type { Contributions } from '../contributions.js'
+import { type Dispatch, Driver, type Ending, type OutwardEffect } from '../driver.js'
+import { vectorBytes } from '../payload-check.js'
+import { reasonOf } from '../reason.js'
+import type { SwarmMesh } from '../swarm-mesh.js'
+import type { World } from '../world.js'
 import { clusterAddresses } from './speakers.js'
-import type { SwarmMesh } from './swarm-mesh.js'
-import type { World } from './world.js'
 
-export interface ClusterVoiceParts {
+export interface SpeakerParts {
   readonly setup: PeerSetup
   readonly mesh: Pick<SwarmMesh, 'self' | 'subscribe' | 'call' | 'fetch'>
   readonly world: World
@@ -25,27 +25,27 @@ export interface ClusterVoiceParts {
     readonly dispatch: Dispatch
     readonly state: () => PeerState
     readonly contributions: () => Contributions
-    /** Saves the last version of the swarm above to this peer's own disk. */
+    /** Saves the last version of the upper swarm to this peer's own disk. */
     readonly keepModel: (version: Version, bytes: Uint8Array) => Promise<void>
   }
-  /** The parameters of a version of the swarm above, if this peer holds them itself. */
+  /** The parameters of a version of the upper swarm, if this peer holds them itself. */
   readonly theta: (version: Version) => Promise<Float32Array | undefined>
   readonly send: (to: PeerId, message: Message) => void
   readonly warn: (message: string) => void
 }
 
-export class ClusterVoice {
+export class Speaker {
   readonly #driver: Driver
   /** The outcome of the latest contribution. */
   #verdict: { readonly assignment: AssignmentId; readonly outcome: Verdict['kind'] | null } | null = null
   /**
-   * Answers the leader above, which is waiting for the cluster's final account; called once the cluster's own
+   * Answers the upper leader, which is waiting for the cluster's final account; called once the cluster's own
    * peers have given theirs.
    */
   #farewell: ((account: Farewell) => void) | null = null
   #closed = false
 
-  constructor(private readonly parts: ClusterVoiceParts) {
+  constructor(private readonly parts: SpeakerParts) {
     this.#driver = new Driver(parts.setup, (effect) => this.#carryOut(effect), parts.world)
     this.#driver.ended.then(
       (ending) => this.#ended(ending),
@@ -63,7 +63,7 @@ export class ClusterVoice {
     if (!this.#closed) this.#driver.dispatch(event)
   }
 
-  /** Any of the replicas may be the next to speak for the cluster, so the swarm above has to know them. */
+  /** Any of the replicas may be the next to speak for the cluster, so the upper swarm has to know them. */
   updateReplicas(replicas: readonly PeerId[]): void {
     const addresses = clusterAddresses(replicas)
     const told = this.#driver.state.setup.self.addresses
@@ -80,9 +80,9 @@ export class ClusterVoice {
     this.#farewell?.(account)
   }
 
-  /** Voters above are trusted like the cluster's own, so it shuts out peers of any cluster for them. */
+  /** Upper voters are trusted like the cluster's own, so it shuts out peers of any cluster for them. */
   shutOut(who: PeerId): void {
-    const reason = 'it was shut out of the swarm above'
+    const reason = 'it was shut out of the upper swarm'
     this.parts.cluster.dispatch({ type: 'shut-out-requested', who, reason })
   }
 
@@ -117,7 +117,7 @@ export class ClusterVoice {
         this.#farewell = (account) => send(effect.to, account)
         return
       case 'report':
-        if (effect.report.type === 'warning') warn(`In the swarm above: ${effect.report.message}`)
+        if (effect.report.type === 'warning') warn(`In the upper swarm: ${effect.report.message}`)
         return
       case 'shut-out':
         return this.shutOut(effect.who)
@@ -125,7 +125,7 @@ export class ClusterVoice {
       case 'abort-training':
         return
       default:
-        throw new Error(`A cluster cannot carry out '${effect.type}' in the swarm above.`)
+        throw new Error(`A cluster cannot carry out '${effect.type}' in the upper swarm.`)
     }
   }
 
@@ -172,7 +172,7 @@ export class ClusterVoice {
     const { cluster } = this.parts
     const report = reportOfRound(cluster.state(), assignment)
     if (report !== null) return this.contribute(report)
-    cluster.dispatch({ type: 'parent-round', round, digest, verdict: this.#verdict })
+    cluster.dispatch({ type: 'upper-round', round, digest, verdict: this.#verdict })
   }
 
   /**
@@ -189,11 +189,11 @@ export class ClusterVoice {
     const { cluster, warn } = this.parts
     if (outcome === 'finished' || outcome === 'failed')
       return cluster.dispatch({
-        type: 'parent-finished',
+        type: 'upper-finished',
         reason,
         ok: outcome === 'finished',
         model: modelHeld(this.#driver.state),
       })
-    if (outcome === 'turned-away') warn(`The swarm above does not accept this cluster: ${reason}`)
+    if (outcome === 'turned-away') warn(`The upper swarm does not accept this cluster: ${reason}`)
   }
 }

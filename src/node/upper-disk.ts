@@ -1,6 +1,6 @@
-// What a peer stores for the swarm above its cluster, restored from disk or created with that swarm.
+// What a peer stores for the upper swarm, restored from disk or created with that swarm.
 import type { PeerId } from '../base/ids.js'
-import type { OpenedStore } from '../runtime/above.js'
+import type { OpenedStore } from '../runtime/upper/upper-peer.js'
 import type { StorableSnapshot } from '../store/snapshot.js'
 import { loadSnapshot } from '../store/snapshot.js'
 import { noData } from '../swarmfile/hierarchy.js'
@@ -13,12 +13,12 @@ import { beginReplica, restoreReplica } from './restore.js'
 export type Opened = OpenedStore<StorableSnapshot>
 
 /**
- * @param run the configuration of the swarm above
+ * @param run the configuration of the upper swarm
  * @param parameters the model's parameter count
  * @param first the parameters that the run starts from, if this peer founds it; otherwise null
  * @returns null if this peer must not vote again because a record of its votes is lost
  */
-export async function openAbove(
+export async function openUpper(
   disk: PeerDisk,
   self: PeerId,
   run: RunConfig,
@@ -27,24 +27,24 @@ export async function openAbove(
   warn: (message: string) => void,
   tell: OnHeld,
 ): Promise<Opened | null> {
-  const { above } = disk.paths
-  const owner = await disk.owner(above)
-  const replica = await disk.replica(self, warn, above)
+  const { upper } = disk.paths
+  const owner = await disk.owner(upper)
+  const replica = await disk.replica(self, warn, upper)
   if (owner !== null && (owner !== self || replica.isEmpty)) {
     warn(
-      "This peer's record of its votes in the swarm above is lost or belongs to another peer, so it will not hold that swarm's state.",
+      "This peer's record of its votes in the upper swarm is lost or belongs to another peer, so it will not hold that swarm's state.",
     )
     return null
   }
-  const states = new OuterStates(run, undefined, tell, largeState(above, parameters))
-  const snapshots = new SnapshotFiles(above.snapshots)
+  const states = new OuterStates(run, undefined, tell, largeState(upper, parameters))
+  const snapshots = new SnapshotFiles(upper.snapshots)
   const close = async () => {
     await snapshots.settled()
     await states.close()
   }
   const { log, payloads } = replica
   const opened = { log, payloads, snapshots, states, close }
-  const loaded = owner === null ? null : await loadSnapshot(above.snapshots)
+  const loaded = owner === null ? null : await loadSnapshot(upper.snapshots)
   if (loaded !== null) return { ...opened, held: await restoreReplica(replica, loaded, states, warn) }
   if (first === null) return { ...opened, held: null }
   const held = await beginReplica(states, first, noData, self)

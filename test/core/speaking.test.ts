@@ -1,8 +1,8 @@
 // What the leader of a cluster sends to the upper swarm on its behalf.
 import assert from 'node:assert/strict'
 import { assignmentId, type Index, type Version } from '../../src/base/ids.js'
-import { reportOfRound } from '../../src/core/representative.js'
 import type { PeerState } from '../../src/core/state.js'
+import { reportOfRound } from '../../src/core/upper/speaking.js'
 
 describe('The report of a cluster', () => {
   const id = assignmentId(7 as Index)
