@@ -5,7 +5,7 @@ import { compressionSchema } from '../swarmfile/run-schema.js'
 import { type Codec, codecsOf } from '../tensor/codec.js'
 import { norm } from '../tensor/vector.js'
 import { type CodecRow, codecRow } from './codec-row.js'
-import { type Report, thisMachine } from './report.js'
+import { type BenchResult, thisMachine } from './result.js'
 
 const rounds = 7
 /** The first rounds compile the code and allocate memory. */
@@ -19,7 +19,7 @@ const targetSpeed = 1
 const valuesPerScale = 10_000
 
 /** @param say called with the name of each codec before it is measured */
-export function benchCodec(parameters: number, say: (what: string) => void): Report<CodecRow> {
+export function benchCodec(parameters: number, say: (what: string) => void): BenchResult<CodecRow> {
   const values = madeGradient(parameters)
   const { density } = compressionSchema.parse({})
   const rows = [...codecsOf({ codec: 'auto', density }).values()].flatMap((codec) => {

@@ -4,7 +4,7 @@ import { mean, median } from '../base/statistics.js'
 import { type RecordOf, type RunRecord, recordsOf, timeOf } from '../faults/records.js'
 import { judge } from '../faults/verdict.js'
 import type { LeaderKill } from './failover-kills.js'
-import { reportSchema } from './report.js'
+import { resultSchema } from './result.js'
 
 const ms = z.number().nonnegative()
 const wholeNumber = z.number().int().nonnegative()
@@ -48,7 +48,7 @@ export const failoverSummarySchema = z.strictObject({
 })
 export type FailoverSummary = z.infer<typeof failoverSummarySchema>
 
-export const failoverReportSchema = reportSchema('failover', failoverRowSchema).extend({
+export const failoverResultSchema = resultSchema('failover', failoverRowSchema).extend({
   summary: failoverSummarySchema,
 })
 

@@ -2,7 +2,7 @@
 import * as z from 'zod'
 import { mean, sum } from '../base/statistics.js'
 import { type RunRecord, recordsOf, timeOf } from '../faults/records.js'
-import { reportSchema } from './report.js'
+import { resultSchema } from './result.js'
 
 const amount = z.number().nonnegative()
 
@@ -24,7 +24,7 @@ export const idleSummarySchema = z.strictObject({
 })
 export type IdleSummary = z.infer<typeof idleSummarySchema>
 
-export const idleReportSchema = reportSchema('idle', idleRowSchema).extend({ summary: idleSummarySchema })
+export const idleResultSchema = resultSchema('idle', idleRowSchema).extend({ summary: idleSummarySchema })
 
 const all = (byPurpose: Readonly<Record<string, number>>): number => sum(Object.values(byPurpose))
 

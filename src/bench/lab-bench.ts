@@ -7,7 +7,7 @@ import { SimulatedSwarm } from '../simulate/swarm.js'
 import { parseSwarmFile } from '../swarmfile/parse.js'
 import { runSchema } from '../swarmfile/run-schema.js'
 import type { LabRow } from './lab-row.js'
-import { packageVersion, type Report, thisMachine } from './report.js'
+import { type BenchResult, packageVersion, thisMachine } from './result.js'
 
 /** A run of the heterogeneity experiment, of the usual length for experiments. */
 const trial = `
@@ -26,7 +26,7 @@ devices: { count: 4, secondsPerStep: [0.58, 0.75, 1.51, 3.33] }
 const latestMs = 1e12
 
 /** @param say called with a description before each measurement */
-export async function benchLab(say: (what: string) => void): Promise<Report<LabRow>> {
+export async function benchLab(say: (what: string) => void): Promise<BenchResult<LabRow>> {
   say('four peers with real gradients')
   const first = await benchGradients('first run')
   say('the same again, now that the program is compiled')

@@ -19,7 +19,7 @@ import { codecs } from '../tensor/codec.js'
 import { digestVector } from '../tensor/digest.js'
 import { bytesUnder } from '../tensor/vector.js'
 import { type OuterRow, outerRow } from './outer-row.js'
-import { type Report, thisMachine } from './report.js'
+import { type BenchResult, thisMachine } from './result.js'
 
 /** Every part has a turn in every round, so disturbances affect all of them equally. */
 const rounds = 11
@@ -45,7 +45,10 @@ const peer = peerId('bench')
 const ledgerAt = (version: number): LedgerState => ({ ...emptyLedger([1], peer), version })
 
 /** @param say called with a description before each measurement */
-export async function benchOuter(parameters: number, say: (what: string) => void): Promise<Report<OuterRow>> {
+export async function benchOuter(
+  parameters: number,
+  say: (what: string) => void,
+): Promise<BenchResult<OuterRow>> {
   const g = madeVector(parameters, 2 ** -10)
   const theta = madeVector(parameters, 1)
   say('decoding, steps and digests')

@@ -13,7 +13,7 @@ import {
   type Round,
   RoundAborted,
   type RoundResult,
-  type StepReport,
+  type StepProgress,
   type TrainerSetup,
 } from '../ports/trainer.js'
 import { subtract } from '../tensor/vector.js'
@@ -52,7 +52,7 @@ export interface RoundControl {
   isAborted(): boolean
   /** Blocks this thread; returns early if the round is aborted. */
   sleep(ms: number): void
-  onStep(report: StepReport): void
+  onStep(report: StepProgress): void
 }
 
 /**

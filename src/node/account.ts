@@ -3,7 +3,7 @@ import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks'
 import type { Farewell } from '../core/messages.js'
 import type { Report } from '../core/reports.js'
 import type { Traffic } from '../ports/mesh.js'
-import type { StepReport } from '../ports/trainer.js'
+import type { StepProgress } from '../ports/trainer.js'
 
 /** Sampling period of the event-loop delay. Node's figures include it; ours do not. */
 const resolutionMs = 5
@@ -31,7 +31,7 @@ export class Account {
     this.#delay.disable()
   }
 
-  stepped({ ms }: StepReport): void {
+  stepped({ ms }: StepProgress): void {
     this.#steps++
     this.#trainedMs += ms
   }

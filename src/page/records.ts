@@ -13,7 +13,7 @@ export interface NoteRecord {
 export type PageRecord = RunRecord | NoteRecord
 
 /** Progress of the run: the stop rule that will be met first, and the time left until then. */
-export interface ProgressReport {
+export interface ProgressUpdate {
   readonly rule: Progress | null
   readonly remainingMs: number | null
 }

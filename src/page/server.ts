@@ -17,7 +17,7 @@ import { Listeners } from './listeners.js'
 import { type Metrics, metricsOf } from './metrics.js'
 import { note } from './note.js'
 import { setAllAbsent } from './peer-lines.js'
-import type { PageRecord, ProgressReport } from './records.js'
+import type { PageRecord, ProgressUpdate } from './records.js'
 import { type LocalPeer, standingsOf } from './standings.js'
 import { TabFiles } from './tab-files.js'
 
@@ -133,7 +133,7 @@ export class PageServer implements View {
 
   #sendProgress(): void {
     if (this.#state === null) return
-    const told: ProgressReport = { rule: progressOf(this.#state), remainingMs: remainingMs(this.#state) }
+    const told: ProgressUpdate = { rule: progressOf(this.#state), remainingMs: remainingMs(this.#state) }
     this.#listeners.tell('progress', told)
   }
 

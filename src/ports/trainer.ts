@@ -136,7 +136,7 @@ export interface Round {
   readonly order?: number
 }
 
-export interface StepReport {
+export interface StepProgress {
   /** 1-based within the round. */
   readonly step: number
   /** In nats per token; a step without a gradient repeats the loss of the step before. */
@@ -229,7 +229,7 @@ export interface Trainer {
    * unchanged, unless the round had already finished: in that case the new state is kept, as for a
    * round whose contribution is refused.
    */
-  train(round: Round, onStep: (report: StepReport) => void): Promise<RoundResult>
+  train(round: Round, onStep: (report: StepProgress) => void): Promise<RoundResult>
   abort(): void
   /** Compresses the result of a round. Rejects if it is not finite. The given arrays are not modified. */
   code(uncoded: Uncoded): Promise<Coded>

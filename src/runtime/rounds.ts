@@ -5,7 +5,7 @@ import type { Assignment, Verdict } from '../core/ledger/entries.js'
 import type { Manifest } from '../core/messages.js'
 import type { WorkerRecord, WorkerRecords } from '../inner/worker-record.js'
 import { fragmentCount } from '../outer/fragments.js'
-import { RoundAborted, type RoundResult, type StepReport, type Trainer } from '../ports/trainer.js'
+import { RoundAborted, type RoundResult, type StepProgress, type Trainer } from '../ports/trainer.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import { codecNamed, codecsOf } from '../tensor/codec.js'
 import type { Residual } from '../tensor/error-feedback.js'
@@ -48,7 +48,7 @@ export interface Work {
 export interface TimeSheet {
   /** Called at the start of every round; time counts from the first. */
   begin(): void
-  stepped(report: StepReport): void
+  stepped(report: StepProgress): void
   roundDone(emulatedMs: number): void
 }
 

@@ -10,7 +10,7 @@ import {
   type Round,
   RoundAborted,
   type RoundResult,
-  type StepReport,
+  type StepProgress,
   type Trainer,
   type Uncoded,
 } from '../ports/trainer.js'
@@ -69,7 +69,7 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'code'>
     this.#inner = inner
   }
 
-  async train(round: Round, onStep: (report: StepReport) => void): Promise<RoundResult> {
+  async train(round: Round, onStep: (report: StepProgress) => void): Promise<RoundResult> {
     const { peer } = this
     const { clock, task, rules, sabotage } = this.parts
     const { steps } = round

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { labRowSchema } from '../../src/bench/lab-row.js'
-import { reportSchema } from '../../src/bench/report.js'
+import { resultSchema } from '../../src/bench/result.js'
 
 describe('The stored measurement of the simulator', () => {
   it('is a valid document of its bench, with a real model and the toy', () => {
     const kept = JSON.parse(readFileSync('test/bench/results/lab.json', 'utf8'))
-    const { rows } = reportSchema('lab', labRowSchema).parse(kept)
+    const { rows } = resultSchema('lab', labRowSchema).parse(kept)
     assert.deepEqual(
       rows.map(({ what }) => what),
       ['first run', 'next run', 'toy'],

@@ -4,12 +4,12 @@ import { readFileSync } from 'node:fs'
 import type { PeerId } from '../../src/base/ids.js'
 import { abandonedCalls } from '../../src/bench/engine/abandoned-calls.js'
 import {
-  networkReportSchema,
+  networkResultSchema,
   networkRow,
   networkRowSchema,
   renewed,
 } from '../../src/bench/network/network-row.js'
-import { thisMachine } from '../../src/bench/report.js'
+import { thisMachine } from '../../src/bench/result.js'
 
 describe('A row of the network bench', () => {
   it('has the ratio of the measured value to the ideal, if there is one', () => {
@@ -28,7 +28,7 @@ describe('The stored results of the network bench', () => {
 
   it('have the format that the bench prints', () => {
     const text = readFileSync('test/bench/results/network.json', 'utf8')
-    assert(networkReportSchema.parse(JSON.parse(text)).rows.length > 0)
+    assert(networkResultSchema.parse(JSON.parse(text)).rows.length > 0)
   })
 
   it('keep their order and all other rows if some are measured again', () => {

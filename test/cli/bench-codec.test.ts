@@ -1,7 +1,7 @@
 // `skein bench codec` on a model small enough for a test.
 import assert from 'node:assert/strict'
 import { codecRowSchema } from '../../src/bench/codec-row.js'
-import { reportSchema } from '../../src/bench/report.js'
+import { resultSchema } from '../../src/bench/result.js'
 import { answer } from './answers.js'
 
 describe('skein bench codec', () => {
@@ -10,7 +10,7 @@ describe('skein bench codec', () => {
   it('prints a JSON document with the speed, size and error of every codec', async () => {
     const { code, stdout, stderr } = await skein('--parameters', '81920', '--json')
     assert.deepEqual([code, stderr], [0, ''])
-    const { rows } = reportSchema('codec', codecRowSchema).parse(JSON.parse(stdout))
+    const { rows } = resultSchema('codec', codecRowSchema).parse(JSON.parse(stdout))
     assert.equal(rows.length, 20)
     const value = (name: string) => rows.find((row) => row.name === name)?.value
     assert.equal(value('int4 size'), 0.5 + 4 / 128)

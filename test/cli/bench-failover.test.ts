@@ -1,8 +1,8 @@
 // `skein bench failover` and `skein bench idle`: invalid options, help and stored results.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
-import { failoverReportSchema } from '../../src/bench/failover-row.js'
-import { idleReportSchema } from '../../src/bench/idle-row.js'
+import { failoverResultSchema } from '../../src/bench/failover-row.js'
+import { idleResultSchema } from '../../src/bench/idle-row.js'
 import { failoverSwarm } from '../../src/cli/bench/bench-failover.js'
 import { idleSwarm } from '../../src/cli/bench/bench-idle.js'
 import { parseSwarmFile } from '../../src/swarmfile/parse.js'
@@ -47,13 +47,13 @@ describe('The swarm benches', () => {
     })
 
   it('have stored failover results with no lost contributions and no mismatched digests', () => {
-    const { rows, summary } = failoverReportSchema.parse(stored('failover'))
+    const { rows, summary } = failoverResultSchema.parse(stored('failover'))
     assert.ok(rows.length >= 20)
     assert.deepEqual([summary.lost, summary.unequal, summary.brokenPromises], [0, 0, []])
   })
 
   it('have stored results for an idle swarm that kept its leader', () => {
-    const { rows, summary } = idleReportSchema.parse(stored('idle'))
+    const { rows, summary } = idleResultSchema.parse(stored('idle'))
     assert.deepEqual([rows.length, summary.leaderChanges], [5, 0])
   })
 })

@@ -1,7 +1,7 @@
 // `skein bench outer` on a model small enough for a test.
 import assert from 'node:assert/strict'
 import { outerRowSchema } from '../../src/bench/outer-row.js'
-import { reportSchema } from '../../src/bench/report.js'
+import { resultSchema } from '../../src/bench/result.js'
 import { answer } from './answers.js'
 
 describe('skein bench outer', () => {
@@ -10,7 +10,7 @@ describe('skein bench outer', () => {
   it('prints a JSON document with every part in every variant', async () => {
     const { code, stdout, stderr } = await skein('--parameters', '1000', '--json')
     assert.deepEqual([code, stderr], [0, ''])
-    const { machine, rows } = reportSchema('outer', outerRowSchema).parse(JSON.parse(stdout))
+    const { machine, rows } = resultSchema('outer', outerRowSchema).parse(JSON.parse(stdout))
     assert.equal(machine.node, process.versions.node)
     assert.equal(new Set(rows.map(({ what, how }) => `${what} ${how}`)).size, 12)
     assert.equal(new Set(rows.map(({ what }) => what)).size, 6)

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import {
-  mergeReports,
-  type PeersReport,
+  mergeResults,
+  type PeersResult,
   type PeersRow,
-  peersReportSchema,
+  peersResultSchema,
 } from '../../src/bench/peers/peers-row.js'
-import { thisMachine } from '../../src/bench/report.js'
+import { thisMachine } from '../../src/bench/result.js'
 import { peersTable } from '../../src/cli/bench/peers-table.js'
 import { answer } from './answers.js'
 import { realMain, run, Workplace } from './processes.js'
@@ -24,7 +24,7 @@ const row = (contestant: string, round: number, figures: Partial<PeersRow> = {})
   ...figures,
 })
 
-const report = (rows: PeersRow[], changes: Partial<PeersReport> = {}): PeersReport => ({
+const report = (rows: PeersRow[], changes: Partial<PeersResult> = {}): PeersResult => ({
   bench: 'peers',
   machine: thisMachine({ onnxruntime: '1.2.3', torch: '9.9.9' }),
   loss: 1,
@@ -59,7 +59,7 @@ describe('skein bench peers', function () {
 
   it('adds later rounds to earlier ones', () => {
     const later = report([row('skein', 1), row('hivemind', 1)])
-    const { rows } = peersReportSchema.parse(mergeReports(report([row('skein', 1), row('skein', 2)]), later))
+    const { rows } = peersResultSchema.parse(mergeResults(report([row('skein', 1), row('skein', 2)]), later))
     assert.deepEqual(
       rows.map(({ contestant, round }) => [contestant, round]),
       [
@@ -126,6 +126,6 @@ describe('skein bench peers', function () {
 describe('The stored results of skein bench peers', () => {
   it('have the format that the bench prints', () => {
     const text = readFileSync('test/bench/results/peers.json', 'utf8')
-    assert(peersReportSchema.parse(JSON.parse(text)).rows.length > 0)
+    assert(peersResultSchema.parse(JSON.parse(text)).rows.length > 0)
   })
 })

@@ -4,11 +4,11 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { engineRowSchema } from '../../src/bench/engine/engine-row.js'
-import { reportSchema } from '../../src/bench/report.js'
+import { resultSchema } from '../../src/bench/result.js'
 import { realMain, run, Workplace } from './processes.js'
 
 const fakePython = `${process.execPath} ${fileURLToPath(new URL('../bench/fake-torch.js', import.meta.url))}`
-const schema = reportSchema('engine', engineRowSchema)
+const schema = resultSchema('engine', engineRowSchema)
 const small = ['bench', 'engine', '--size', 'nano', '--threads', '1', '--steps', '1']
 
 describe('skein bench engine', function () {

@@ -7,13 +7,13 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { engineRowSchema, rowOf } from '../../src/bench/engine/engine-row.js'
 import { parseSize } from '../../src/bench/engine/sizes.js'
-import { reportSchema, thisMachine } from '../../src/bench/report.js'
+import { resultSchema, thisMachine } from '../../src/bench/result.js'
 import { engineTable } from '../../src/cli/bench/bench-table.js'
 import { answer } from './answers.js'
 import { realMain, run, start, Workplace } from './processes.js'
 
 const fakePython = `${process.execPath} ${fileURLToPath(new URL('../bench/fake-torch.js', import.meta.url))}`
-const schema = reportSchema('engine', engineRowSchema)
+const schema = resultSchema('engine', engineRowSchema)
 const small = ['bench', 'engine', '--size', 'nano', '--threads', '1', '--steps', '1']
 
 describe('skein bench engine', function () {

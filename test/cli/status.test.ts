@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { assignmentId, peerId, runId } from '../../src/base/ids.js'
+import { overviewOf, type Told } from '../../src/cli/telling/overview.js'
 import { statusLines } from '../../src/cli/telling/status-lines.js'
-import { statusReport, type Told } from '../../src/cli/telling/status-report.js'
 import { toleranceOf } from '../../src/core/ledger/configuration.js'
 import { type NamedPeer, type PeerStatus, type UpperStatus, unknownStanding } from '../../src/ports/status.js'
 import { endless, Nest, tinySwarm } from '../node/peers.js'
@@ -57,7 +57,7 @@ function said(
 const running = (status: PeerStatus): Told => ({ status, running: true })
 const stopped = (status: PeerStatus): Told => ({ status, running: false })
 const three = ['anser', 'branta', 'cygnus']
-const report = (...told: readonly Told[]) => statusReport('runs/trio', told, now)
+const report = (...told: readonly Told[]) => overviewOf('runs/trio', told, now)
 const text = (...told: readonly Told[]) => statusLines(report(...told), 120).join('\n')
 
 describe('The status of a run', () => {

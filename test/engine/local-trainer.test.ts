@@ -11,7 +11,7 @@ import { localStep } from '../../src/inner/local-step.js'
 import { resolveModel } from '../../src/model/config.js'
 import { gpt } from '../../src/model/gpt.js'
 import { openTokens } from '../../src/platform/token-file.js'
-import { RoundAborted, type StepReport, type TrainerSetup } from '../../src/ports/trainer.js'
+import { RoundAborted, type StepProgress, type TrainerSetup } from '../../src/ports/trainer.js'
 import { norm, subtract } from '../../src/tensor/vector.js'
 import { copyOf } from './sessions.js'
 import { tinySetup } from './setup.js'
@@ -53,8 +53,8 @@ describe('A round', () => {
     const trainer = await trainerOf(setup)
     const theta = trainer.initial()
     const untouched = theta.slice()
-    const reports: StepReport[] = []
-    const onStep = (report: StepReport) => reports.push(report)
+    const reports: StepProgress[] = []
+    const onStep = (report: StepProgress) => reports.push(report)
     const result = await trainer.train({ theta, shard: 1, position: 3, steps: 4 }, { ...quiet, onStep })
     assert.deepEqual(theta, untouched)
     assert.ok(result.gradient.some((value) => value !== 0))
@@ -169,7 +169,7 @@ describe('A round', () => {
     for (let time = 0; time < 2; time++) {
       const trainer = await trainerOf(pulling)
       const steps: number[] = []
-      const onStep = ({ step }: StepReport) => steps.push(step)
+      const onStep = ({ step }: StepProgress) => steps.push(step)
       results.push(await trainer.train({ theta: trainer.initial(), ...round }, { ...quiet, onStep }))
       assert.equal(steps.length, 12)
     }

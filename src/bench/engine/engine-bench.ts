@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type * as z from 'zod'
 import { UserError } from '../../base/user-error.js'
 import { engineReadySchema, productsReadySchema, torchReadySchema } from '../messages.js'
-import { packageVersion, type Report, thisMachine } from '../report.js'
+import { type BenchResult, packageVersion, thisMachine } from '../result.js'
 import { engineCommand, productsCommand, providerOf, torchCommand } from './commands.js'
 import { type Command, Contestant } from './contestant.js'
 import { type EngineRow, failedRow, rowOf, type Subject } from './engine-row.js'
@@ -40,7 +40,7 @@ export interface Watcher {
 /**
  * Measures rows one after another, each in separate processes. A
  * row that fails contains the reason, and the bench continues.
- * @param signal ends the bench; the report then has the finished rows
+ * @param signal ends the bench; the result then has the finished rows
  * @throws UserError if an engine or PyTorch is missing, before anything is measured; the signal's reason if
  *   it ends the bench before that check is complete
  */
@@ -48,7 +48,7 @@ export async function benchEngines(
   bench: EngineBench,
   watcher: Watcher,
   signal: AbortSignal,
-): Promise<Report<EngineRow>> {
+): Promise<BenchResult<EngineRow>> {
   const idle = new IdleContestants(signal)
   try {
     const { subjects, ...versions } = await probeAll(bench, watcher, idle, signal)

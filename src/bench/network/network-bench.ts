@@ -4,7 +4,7 @@ import { mkdtemp, open, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { folderInMemory } from '../memory-folder.js'
-import { type Report, thisMachine } from '../report.js'
+import { type BenchResult, thisMachine } from '../result.js'
 import { type Namespaces, openNamespaces } from './namespaces.js'
 import { NetworkChild } from './network-child.js'
 import { measuredContributions } from './network-contributions.js'
@@ -38,7 +38,7 @@ const pointBytes = 256 * MIB
 const versionBytes = 31_000_000 * 4
 const spread = { donors: 3, takers: 8, megabits: 100 } as const
 
-export async function benchNetwork(options: NetworkBenchOptions): Promise<Report<NetworkRow>> {
+export async function benchNetwork(options: NetworkBenchOptions): Promise<BenchResult<NetworkRow>> {
   const { parts, say } = options
   const rows: NetworkRow[] = []
   const folder = await mkdtemp(join(tmpdir(), 'skein-bench-network-'))

@@ -1,6 +1,6 @@
 // A row of `skein bench network`: one measured value, and a reference for comparison.
 import * as z from 'zod'
-import { type Report, reportSchema } from '../report.js'
+import { type BenchResult, resultSchema } from '../result.js'
 
 export const networkRowSchema = z.strictObject({
   name: z.string().describe('The measured property and the method.'),
@@ -19,12 +19,15 @@ export const networkRow = (name: string, value: number, unit: string, ideal: num
   ratio: ideal === null || ideal === 0 ? null : value / ideal,
 })
 
-export const networkReportSchema = reportSchema('network', networkRowSchema)
+export const networkResultSchema = resultSchema('network', networkRowSchema)
 
 /**
  * Updates an earlier document with new measurements. Rows with the same name are replaced, others are added.
  */
-export function renewed(earlier: Report<NetworkRow>, now: Report<NetworkRow>): Report<NetworkRow> {
+export function renewed(
+  earlier: BenchResult<NetworkRow>,
+  now: BenchResult<NetworkRow>,
+): BenchResult<NetworkRow> {
   const fresh = new Map(now.rows.map((row) => [row.name, row]))
   const known = new Set(earlier.rows.map(({ name }) => name))
   const rows = earlier.rows.map((row) => fresh.get(row.name) ?? row)

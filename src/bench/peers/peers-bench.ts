@@ -3,11 +3,11 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { readSwarmFile } from '../../node/swarm-source.js'
-import { packageVersion, thisMachine } from '../report.js'
+import { packageVersion, thisMachine } from '../result.js'
 import { probePython, swarm, torchSettings } from './contestants.js'
 import { NotMeasured, type Timing, timeToLoss, timeToNextStep } from './measures.js'
 import type { ContestantName } from './names.js'
-import type { PeersReport, PeersRow } from './peers-row.js'
+import type { PeersResult, PeersRow } from './peers-row.js'
 import { skeinContestant } from './skein-machines.js'
 import { torchCommand, torchContestant } from './torch-machines.js'
 import type { Contestant } from './training.js'
@@ -27,14 +27,14 @@ export interface PeersBench {
 /**
  * Measures the contestants in a temporary folder.
  *
- * @param signal ends the bench; the report then has the finished rows
+ * @param signal ends the bench; the result then has the finished rows
  * @throws UserError if Python or PyTorch is missing, before anything is measured
  */
 export async function measurePeers(
   { only, loss, rounds, python, script, timing }: PeersBench,
   watcher: PeersWatcher,
   signal: AbortSignal,
-): Promise<PeersReport> {
+): Promise<PeersResult> {
   const others = only.filter((name) => name !== 'skein')
   const leftOut: Record<string, string> = {}
   let torch: string | null = null

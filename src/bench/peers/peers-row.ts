@@ -1,7 +1,7 @@
 // The rows of `skein bench peers`, one for each contestant and round, and their medians.
 import * as z from 'zod'
 import { median } from '../../base/statistics.js'
-import { reportSchema } from '../report.js'
+import { resultSchema } from '../result.js'
 
 const seconds = z.number().nonnegative().nullable()
 
@@ -25,7 +25,7 @@ export const peersRowSchema = z.strictObject({
 })
 export type PeersRow = z.infer<typeof peersRowSchema>
 
-export const peersReportSchema = reportSchema('peers', peersRowSchema).extend({
+export const peersResultSchema = resultSchema('peers', peersRowSchema).extend({
   loss: z.number().positive().describe('Target loss in nats per byte.'),
   patienceSeconds: z
     .number()
@@ -34,7 +34,7 @@ export const peersReportSchema = reportSchema('peers', peersRowSchema).extend({
   settings: z.record(z.string(), z.string()).describe('Settings of each contestant.'),
   leftOut: z.record(z.string(), z.string()).describe('Contestants that were not measured, with the reason.'),
 })
-export type PeersReport = z.infer<typeof peersReportSchema>
+export type PeersResult = z.infer<typeof peersResultSchema>
 
 export type Figure = 'seconds' | 'bytes' | 'afterWorker' | 'afterCoordinator'
 
@@ -57,8 +57,8 @@ export function spreadOf(rows: readonly PeersRow[], contestant: string, figure: 
   return { median: median(values), min: Math.min(...values), max: Math.max(...values) }
 }
 
-/** Appends the rounds of a later report to those of an earlier one. */
-export function mergeReports(earlier: PeersReport, later: PeersReport): PeersReport {
+/** Appends the rounds of a later result to those of an earlier one. */
+export function mergeResults(earlier: PeersResult, later: PeersResult): PeersResult {
   const last = (name: string) =>
     Math.max(0, ...earlier.rows.filter(({ contestant }) => contestant === name).map(({ round }) => round))
   const rows = later.rows.map((row) => ({ ...row, round: row.round + last(row.contestant) }))

@@ -1,7 +1,7 @@
 // `skein bench codec`: measures the codecs for pseudo-gradients.
 import type { Command } from 'commander'
 import type { CodecRow } from '../../bench/codec-row.js'
-import type { Report } from '../../bench/report.js'
+import type { BenchResult } from '../../bench/result.js'
 import { count } from '../../observe/format.js'
 import { type Column, tableLines } from '../../observe/table.js'
 import type { CommandContext } from '../context.js'
@@ -34,11 +34,11 @@ export function addBenchCodec(bench: Command, { io }: CommandContext): void {
     .addHelpText('after', '\nExample:\n  skein bench codec --parameters 370000')
     .action(async ({ parameters, json }: BenchCodecOptions) => {
       const { benchCodec } = await import('../../bench/codec-bench.js')
-      const report = benchCodec(parameters, (what) => {
+      const result = benchCodec(parameters, (what) => {
         if (!json) io.stderr.write(`measuring ${what}\n`)
       })
-      const table = () => codecTable(report, parameters, io.stdout.columns ?? 120).join('\n')
-      io.stdout.write(`${json ? JSON.stringify(report, null, 2) : table()}\n`)
+      const table = () => codecTable(result, parameters, io.stdout.columns ?? 120).join('\n')
+      io.stdout.write(`${json ? JSON.stringify(result, null, 2) : table()}\n`)
     })
 }
 
@@ -52,7 +52,7 @@ const columns: readonly Column<CodecRow>[] = [
   { title: 'ratio', align: 'right', spare: 1, text: ({ ratio }) => figure(ratio) },
 ]
 
-function codecTable({ machine, rows }: Report<CodecRow>, parameters: number, width: number): string[] {
+function codecTable({ machine, rows }: BenchResult<CodecRow>, parameters: number, width: number): string[] {
   return [
     ...machineLines(machine),
     `${count(parameters)} parameters; medians`,

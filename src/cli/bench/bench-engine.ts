@@ -4,7 +4,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { exitCodes, UserError } from '../../base/user-error.js'
 import type { EngineRow } from '../../bench/engine/engine-row.js'
 import { parseSize, type Size, sizeNames } from '../../bench/engine/sizes.js'
-import type { Report } from '../../bench/report.js'
+import type { BenchResult } from '../../bench/result.js'
 import { checkDevice, type EngineName, engineNames, parseEngineName } from '../../engine/names.js'
 import { availableCores } from '../../platform/cores.js'
 import { writeFileAtomically } from '../../store/atomic.js'
@@ -103,20 +103,20 @@ async function benchEngine({ io }: CommandContext, options: BenchEngineOptions):
     await writeFileAtomically(dump, [await stepFile(options.size[0])])
     if (!json) io.stderr.write(`wrote the training step of size ${options.size[0].name} to ${dump}\n`)
   }
-  const { report, interrupted } = await measure(io, options)
-  if (report === null || (interrupted && report.rows.length === 0)) return INTERRUPTED
-  const text = `${JSON.stringify(report, null, 2)}\n`
+  const { result, interrupted } = await measure(io, options)
+  if (result === null || (interrupted && result.rows.length === 0)) return INTERRUPTED
+  const text = `${JSON.stringify(result, null, 2)}\n`
   if (out !== undefined) await writeFileAtomically(out, [Buffer.from(text)])
-  io.stdout.write(json ? text : `${engineTable(report, io.stdout.columns ?? 120).join('\n')}\n`)
+  io.stdout.write(json ? text : `${engineTable(result, io.stdout.columns ?? 120).join('\n')}\n`)
   if (interrupted) return INTERRUPTED
-  return report.rows.some(({ failure }) => failure !== null) ? exitCodes.engine : 0
+  return result.rows.some(({ failure }) => failure !== null) ? exitCodes.engine : 0
 }
 
-/** Ctrl-C ends the measurement early. The report then has the finished rows, or is null if there are none yet. */
+/** Ctrl-C ends the measurement early. The result then has the finished rows, or is null if there are none yet. */
 async function measure(
   io: CommandContext['io'],
   { size, engine, threads, steps, against, python, device, json }: BenchEngineOptions,
-): Promise<{ report: Report<EngineRow> | null; interrupted: boolean }> {
+): Promise<{ result: BenchResult<EngineRow> | null; interrupted: boolean }> {
   const abort = new AbortController()
   const stopListening = onInterrupt(() => abort.abort())
   io.whenClosed(() => abort.abort())
@@ -131,11 +131,11 @@ async function measure(
   }
   try {
     const { benchEngines } = await import('../../bench/engine/engine-bench.js')
-    const report = await benchEngines(bench, progress, abort.signal)
-    return { report, interrupted: abort.signal.aborted }
+    const result = await benchEngines(bench, progress, abort.signal)
+    return { result, interrupted: abort.signal.aborted }
   } catch (error) {
     if (!abort.signal.aborted) throw error
-    return { report: null, interrupted: true }
+    return { result: null, interrupted: true }
   } finally {
     progress.close()
     stopListening()

@@ -8,7 +8,7 @@ import {
   failoverRows,
   failoverSummary,
 } from '../../bench/failover-row.js'
-import { type Report, thisMachine } from '../../bench/report.js'
+import { type BenchResult, thisMachine } from '../../bench/result.js'
 import { clean, percent } from '../../observe/format.js'
 import { type Column, tableLines } from '../../observe/table.js'
 import { writeFileAtomically } from '../../store/atomic.js'
@@ -25,7 +25,7 @@ interface BenchFailoverOptions {
   readonly out?: string
 }
 
-interface FailoverReport extends Report<FailoverRow> {
+interface FailoverResult extends BenchResult<FailoverRow> {
   readonly summary: FailoverSummary
 }
 
@@ -70,23 +70,23 @@ async function failover(
   const say = (text: string) => {
     if (!json) io.stderr.write(`${clean(text)}\n`)
   }
-  const { report, interrupted } = await measure(script, kills, say, (handler) => io.whenClosed(handler))
-  const text = `${JSON.stringify(report, null, 2)}\n`
+  const { result, interrupted } = await measure(script, kills, say, (handler) => io.whenClosed(handler))
+  const text = `${JSON.stringify(result, null, 2)}\n`
   if (out !== undefined) await writeFileAtomically(out, [Buffer.from(text)])
-  io.stdout.write(json ? text : `${failoverTable(report, io.stdout.columns ?? 120).join('\n')}\n`)
+  io.stdout.write(json ? text : `${failoverTable(result, io.stdout.columns ?? 120).join('\n')}\n`)
   if (interrupted) return INTERRUPTED
-  return report.summary.brokenPromises.length === 0 && report.summary.unequal === 0 ? 0 : PROMISE_BROKEN
+  return result.summary.brokenPromises.length === 0 && result.summary.unequal === 0 ? 0 : PROMISE_BROKEN
 }
 
 const PROMISE_BROKEN = 1
 
-/** Ctrl-C ends the measurement early. The report then has the kills from which the swarm has recovered. */
+/** Ctrl-C ends the measurement early. The result then has the kills from which the swarm has recovered. */
 async function measure(
   script: string,
   count: number,
   say: (text: string) => void,
   whenClosed: (handler: () => void) => void,
-): Promise<{ report: FailoverReport; interrupted: boolean }> {
+): Promise<{ result: FailoverResult; interrupted: boolean }> {
   const timers = new Set<NodeJS.Timeout>()
   const kills: LeaderKills = new LeaderKills({
     kills: count,
@@ -126,7 +126,7 @@ async function measure(
     const rows = failoverRows(records, kills.done)
     const summary = failoverSummary(records, kills.done, rows)
     const machine = thisMachine({ onnxruntime: null, torch: null })
-    return { report: { bench: 'failover', machine, rows, summary }, interrupted }
+    return { result: { bench: 'failover', machine, rows, summary }, interrupted }
   } finally {
     stopListening()
     for (const timer of [...timers, recoveryTimer]) clearTimeout(timer)
@@ -159,7 +159,7 @@ const columns: readonly Column<FailoverRow>[] = [
   column('training lost', ({ trainingLost }) => percent(trainingLost)),
 ]
 
-function failoverTable({ machine, rows, summary }: FailoverReport, width: number): string[] {
+function failoverTable({ machine, rows, summary }: FailoverResult, width: number): string[] {
   const { kills, electedMedianMs, electedWorstMs, medianMs, worstMs, medianBeyondMs, worstBeyondMs } = summary
   const { usualGapMs, usualRoundMs, lost, unequal, trainingLost, brokenPromises } = summary
   return [

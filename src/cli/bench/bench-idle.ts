@@ -1,7 +1,7 @@
 // `skein bench idle`: measures the traffic of an idle swarm, and whether it keeps its leader.
 import type { Command } from 'commander'
 import { type IdleRow, type IdleSummary, idleRows, idleSummary } from '../../bench/idle-row.js'
-import { type Report, thisMachine } from '../../bench/report.js'
+import { type BenchResult, thisMachine } from '../../bench/result.js'
 import { duration } from '../../observe/format.js'
 import { type Column, tableLines } from '../../observe/table.js'
 import type { CommandContext, ExitCode } from '../context.js'
@@ -15,7 +15,7 @@ interface BenchIdleOptions {
   readonly json: boolean
 }
 
-interface IdleReport extends Report<IdleRow> {
+interface IdleResult extends BenchResult<IdleRow> {
   readonly summary: IdleSummary
 }
 
@@ -75,9 +75,9 @@ async function idle({ io, script }: CommandContext, { minutes, json }: BenchIdle
     const records = await bench.run(enough)
     const rows = idleRows(records, completeMs ?? Number.POSITIVE_INFINITY)
     const machine = thisMachine({ onnxruntime: null, torch: null })
-    const report: IdleReport = { bench: 'idle', machine, rows, summary: idleSummary(records, rows) }
-    const text = () => idleTable(report, io.stdout.columns ?? 120).join('\n')
-    io.stdout.write(`${json ? JSON.stringify(report, null, 2) : text()}\n`)
+    const result: IdleResult = { bench: 'idle', machine, rows, summary: idleSummary(records, rows) }
+    const text = () => idleTable(result, io.stdout.columns ?? 120).join('\n')
+    io.stdout.write(`${json ? JSON.stringify(result, null, 2) : text()}\n`)
     return interrupted ? INTERRUPTED : 0
   } finally {
     stopListening()
@@ -101,7 +101,7 @@ const columns: readonly Column<IdleRow>[] = [
   column('idle time', (row) => duration(row.idleSeconds * 1000)),
 ]
 
-function idleTable({ machine, rows, summary }: IdleReport, width: number): string[] {
+function idleTable({ machine, rows, summary }: IdleResult, width: number): string[] {
   const { leaderChanges, controlBytesPerSecond, sentBytesPerSecond } = summary
   return [
     ...machineLines(machine),

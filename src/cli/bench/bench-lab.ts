@@ -25,15 +25,15 @@ export function addBenchLab(bench: Command, context: CommandContext, exit: (code
       if (!trialFlags.every((flag) => process.execArgv.includes(flag)))
         return exit(await runLikeTrial(script, ['bench', 'lab', ...(json ? ['--json'] : [])]))
       const { benchLab } = await import('../../bench/lab-bench.js')
-      const report = await benchLab((what) => {
+      const result = await benchLab((what) => {
         if (!json) io.stderr.write(`measuring ${what}\n`)
       })
       const lines = [
-        ...machineLines(report.machine),
+        ...machineLines(result.machine),
         '',
-        ...tableLines(report.rows, columns, io.stdout.columns ?? 120),
+        ...tableLines(result.rows, columns, io.stdout.columns ?? 120),
       ]
-      io.stdout.write(`${json ? JSON.stringify(report, null, 2) : lines.join('\n')}\n`)
+      io.stdout.write(`${json ? JSON.stringify(result, null, 2) : lines.join('\n')}\n`)
     })
 }
 

@@ -3,8 +3,8 @@ import { existsSync, readFileSync } from 'node:fs'
 import { type Command, InvalidArgumentError } from 'commander'
 import { UserError } from '../../base/user-error.js'
 import { type NetworkPart, networkParts } from '../../bench/network/network-parts.js'
-import { type NetworkRow, networkReportSchema, renewed } from '../../bench/network/network-row.js'
-import { type Report, thisMachine } from '../../bench/report.js'
+import { type NetworkRow, networkResultSchema, renewed } from '../../bench/network/network-row.js'
+import { type BenchResult, thisMachine } from '../../bench/result.js'
 import { type Column, tableLines } from '../../observe/table.js'
 import { writeFileAtomically } from '../../store/atomic.js'
 import type { CommandContext } from '../context.js'
@@ -61,36 +61,36 @@ export function addBenchNetwork(bench: Command, { io, script }: CommandContext):
     .option('--json', 'prints one JSON document and nothing else; example: --json > network.json', false)
     .addHelpText('after', '\nExample:\n  skein bench network --only point')
     .action(async ({ only: parts, into, json, ...amounts }: BenchNetworkOptions) => {
-      const earlier = into === undefined ? null : earlierReport(into)
+      const earlier = into === undefined ? null : earlierResult(into)
       const say = (what: string) => {
         if (!json) io.stderr.write(`measuring ${what}\n`)
       }
       const { benchNetwork } = await import('../../bench/network/network-bench.js')
-      const report = await benchNetwork({ parts, ...amounts, script, say })
+      const result = await benchNetwork({ parts, ...amounts, script, say })
       if (into !== undefined) {
-        const document = earlier === null ? report : renewed(earlier, report)
+        const document = earlier === null ? result : renewed(earlier, result)
         await writeFileAtomically(into, [Buffer.from(`${JSON.stringify(document, null, 2)}\n`)])
       }
-      const table = () => networkTable(report, io.stdout.columns ?? 120).join('\n')
-      io.stdout.write(`${json ? JSON.stringify(report, null, 2) : table()}\n`)
+      const table = () => networkTable(result, io.stdout.columns ?? 120).join('\n')
+      io.stdout.write(`${json ? JSON.stringify(result, null, 2) : table()}\n`)
     })
 }
 
 /**
- * The report to update; null if the file does not exist yet.
- * @throws UserError if the file is not such a report, or comes from another machine
+ * The result to update; null if the file does not exist yet.
+ * @throws UserError if the file is not such a result, or comes from another machine
  */
-function earlierReport(path: string): Report<NetworkRow> | null {
+function earlierResult(path: string): BenchResult<NetworkRow> | null {
   if (!existsSync(path)) return null
   const remedy = 'choose a document that `skein bench network --json` printed on this machine, or a new file'
-  let report: Report<NetworkRow>
+  let result: BenchResult<NetworkRow>
   try {
-    report = networkReportSchema.parse(JSON.parse(readFileSync(path, 'utf8')))
+    result = networkResultSchema.parse(JSON.parse(readFileSync(path, 'utf8')))
   } catch (error) {
     throw new UserError('storage', `${path} does not contain results of this bench`, remedy, { cause: error })
   }
-  const [earlier, current] = [report.machine, thisMachine({ onnxruntime: null, torch: null })]
-  if (earlier.cpu === current.cpu && earlier.cores === current.cores) return report
+  const [earlier, current] = [result.machine, thisMachine({ onnxruntime: null, torch: null })]
+  if (earlier.cpu === current.cpu && earlier.cores === current.cores) return result
   const machine = `${earlier.cores} cores, ${earlier.cpu}`
   throw new UserError('usage', `${path} was measured on another machine (${machine})`, remedy)
 }
@@ -121,7 +121,7 @@ const columns: readonly Column<NetworkRow>[] = [
   column('ratio', ({ ratio }) => figure(ratio)),
 ]
 
-const networkTable = ({ machine, rows }: Report<NetworkRow>, width: number): string[] => [
+const networkTable = ({ machine, rows }: BenchResult<NetworkRow>, width: number): string[] => [
   ...machineLines(machine),
   '',
   ...tableLines(rows, columns, width),

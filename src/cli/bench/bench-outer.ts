@@ -1,7 +1,7 @@
 // `skein bench outer`: measures the outer step of a replica, in parts and as a whole.
 import type { Command } from 'commander'
 import type { OuterRow } from '../../bench/outer-row.js'
-import type { Report } from '../../bench/report.js'
+import type { BenchResult } from '../../bench/result.js'
 import { count } from '../../observe/format.js'
 import { type Column, tableLines } from '../../observe/table.js'
 import type { CommandContext } from '../context.js'
@@ -34,11 +34,11 @@ export function addBenchOuter(bench: Command, { io }: CommandContext): void {
     .addHelpText('after', '\nExample:\n  skein bench outer --parameters 370000')
     .action(async ({ parameters, json }: BenchOuterOptions) => {
       const { benchOuter } = await import('../../bench/outer-bench.js')
-      const report = await benchOuter(parameters, (what) => {
+      const result = await benchOuter(parameters, (what) => {
         if (!json) io.stderr.write(`measuring ${what}\n`)
       })
-      const table = () => outerTable(report, parameters, io.stdout.columns ?? 120).join('\n')
-      io.stdout.write(`${json ? JSON.stringify(report, null, 2) : table()}\n`)
+      const table = () => outerTable(result, parameters, io.stdout.columns ?? 120).join('\n')
+      io.stdout.write(`${json ? JSON.stringify(result, null, 2) : table()}\n`)
     })
 }
 
@@ -59,7 +59,7 @@ const columns: readonly Column<OuterRow>[] = [
   { title: 'runs', align: 'right', spare: 2, text: ({ runs }) => String(runs) },
 ]
 
-function outerTable({ machine, rows }: Report<OuterRow>, parameters: number, width: number): string[] {
+function outerTable({ machine, rows }: BenchResult<OuterRow>, parameters: number, width: number): string[] {
   return [
     ...machineLines(machine),
     `${count(parameters)} parameters; medians`,

@@ -4,7 +4,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { exitCodes, UserError } from '../../base/user-error.js'
 import { defaultTiming } from '../../bench/peers/measures.js'
 import { type ContestantName, contestantNames } from '../../bench/peers/names.js'
-import { mergeReports, type PeersReport, peersReportSchema } from '../../bench/peers/peers-row.js'
+import { mergeResults, type PeersResult, peersResultSchema } from '../../bench/peers/peers-row.js'
 import { clean, loss as nats } from '../../observe/format.js'
 import { writeFileAtomically } from '../../store/atomic.js'
 import type { CommandContext, ExitCode } from '../context.js'
@@ -86,7 +86,7 @@ async function benchContestants(
   const { out, into, json } = options
   const target = into ?? out
   if (target !== undefined) checkFolder(target)
-  const earlier = into !== undefined && existsSync(into) ? earlierReport(into, options.loss) : null
+  const earlier = into !== undefined && existsSync(into) ? earlierResult(into, options.loss) : null
   const abort = new AbortController()
   const stopListening = onInterrupt(() => abort.abort())
   io.whenClosed(() => abort.abort())
@@ -101,7 +101,7 @@ async function benchContestants(
     },
     validated: (loss: number) => line.draw(`${current}, now at ${nats(loss)}`),
   }
-  let latest: PeersReport
+  let latest: PeersResult
   try {
     const { measurePeers } = await import('../../bench/peers/peers-bench.js')
     latest = await measurePeers({ ...options, script, timing: defaultTiming }, watcher, abort.signal)
@@ -112,28 +112,28 @@ async function benchContestants(
     line.clear()
     stopListening()
   }
-  const report = earlier === null ? latest : mergeReports(earlier, latest)
-  const text = `${JSON.stringify(report, null, 2)}\n`
+  const result = earlier === null ? latest : mergeResults(earlier, latest)
+  const text = `${JSON.stringify(result, null, 2)}\n`
   if (target !== undefined) await writeFileAtomically(target, [Buffer.from(text)])
-  io.stdout.write(json ? text : `${peersTable(report, io.stdout.columns ?? 120).join('\n')}\n`)
+  io.stdout.write(json ? text : `${peersTable(result, io.stdout.columns ?? 120).join('\n')}\n`)
   if (abort.signal.aborted) return INTERRUPTED
   return latest.rows.some(({ failure }) => failure !== null) ? exitCodes.engine : 0
 }
 
-/** Reads the report to add rounds to. @throws UserError if it is invalid or has another target loss */
-function earlierReport(path: string, loss: number): PeersReport {
+/** Reads the result to add rounds to. @throws UserError if it is invalid or has another target loss */
+function earlierResult(path: string, loss: number): PeersResult {
   const remedy = 'choose a document that `skein bench peers --json` printed, or a new file'
-  let report: PeersReport
+  let result: PeersResult
   try {
-    report = peersReportSchema.parse(JSON.parse(readFileSync(path, 'utf8')))
+    result = peersResultSchema.parse(JSON.parse(readFileSync(path, 'utf8')))
   } catch (error) {
     throw new UserError('storage', `${path} does not contain results of this bench`, remedy, { cause: error })
   }
-  if (report.loss === loss) return report
+  if (result.loss === loss) return result
   throw new UserError(
     'usage',
-    `${path} was measured with a target loss of ${report.loss}`,
-    `add --loss ${report.loss}, or ${remedy}`,
+    `${path} was measured with a target loss of ${result.loss}`,
+    `add --loss ${result.loss}, or ${remedy}`,
   )
 }
 

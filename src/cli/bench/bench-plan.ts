@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Command } from 'commander'
 import { type PlanFigures, type PlanRow, planFigures, planSwarms } from '../../bench/planned-swarms.js'
-import { packageVersion, type Report, thisMachine } from '../../bench/report.js'
+import { type BenchResult, packageVersion, thisMachine } from '../../bench/result.js'
 import { byteTokenizer } from '../../data/tokenizers/byte.js'
 import { Contents } from '../../lab/contents.js'
 import { LabFolder } from '../../lab/folder.js'
@@ -42,10 +42,10 @@ async function benchPlan(context: CommandContext, json: boolean): Promise<ExitCo
   try {
     const rows = await measureSwarms(context, await LabFolder.open(path, {}), progress, stop.signal)
     const machine = thisMachine({ onnxruntime: packageVersion('onnxruntime-node'), torch: null })
-    const report: Report<PlanRow> = { bench: 'plan', machine, rows }
+    const result: BenchResult<PlanRow> = { bench: 'plan', machine, rows }
     progress.close()
-    const table = () => planTable(report, io.stdout.columns ?? 120).join('\n')
-    io.stdout.write(`${json ? JSON.stringify(report, null, 2) : table()}\n`)
+    const table = () => planTable(result, io.stdout.columns ?? 120).join('\n')
+    io.stdout.write(`${json ? JSON.stringify(result, null, 2) : table()}\n`)
     return 0
   } catch (error) {
     if (stop.signal.aborted) return INTERRUPTED
@@ -124,7 +124,7 @@ const columns: readonly Column<PlanRow>[] = [
   comparison('staleness', 2, 'meanStaleness', (value) => value.toFixed(2)),
 ]
 
-const planTable = ({ machine, rows }: Report<PlanRow>, width: number): string[] => [
+const planTable = ({ machine, rows }: BenchResult<PlanRow>, width: number): string[] => [
   ...machineLines(machine),
   '',
   ...tableLines(rows, columns, width),

@@ -1,6 +1,6 @@
 // Formats the rows of `skein bench engine` as a table with notes.
 import type { EngineRow } from '../../bench/engine/engine-row.js'
-import type { Machine, Report } from '../../bench/report.js'
+import type { BenchResult, Machine } from '../../bench/result.js'
 import { bytes, clean, count, percent } from '../../observe/format.js'
 import { type Column, tableLines } from '../../observe/table.js'
 
@@ -36,7 +36,7 @@ const torch: readonly Column<EngineRow>[] = [
 ]
 
 /** The table is at most `columns` wide; the notes below it may be longer. */
-export function engineTable({ machine, rows }: Report<EngineRow>, columns: number): string[] {
+export function engineTable({ machine, rows }: BenchResult<EngineRow>, columns: number): string[] {
   const compared = rows.some(({ torchMsPerStep }) => torchMsPerStep !== null)
   return [
     ...machineLines(machine),

@@ -1,7 +1,7 @@
 // Formats the rows of `skein bench peers` as a table with medians and ranges.
 import type { ContestantName } from '../../bench/peers/names.js'
 import { contestantNames } from '../../bench/peers/names.js'
-import { type Figure, type PeersReport, spreadOf } from '../../bench/peers/peers-row.js'
+import { type Figure, type PeersResult, spreadOf } from '../../bench/peers/peers-row.js'
 import { bytes, clean } from '../../observe/format.js'
 import { type Column, tableLines } from '../../observe/table.js'
 import { machineLines } from './bench-table.js'
@@ -10,8 +10,8 @@ const seconds = (value: number): string =>
   value === Number.POSITIVE_INFINITY ? 'never' : `${value.toFixed(value < 9.95 ? 1 : 0)} s`
 
 /** The table is at most `width` columns wide; the notes below it may be longer. */
-export function peersTable(report: PeersReport, width: number): string[] {
-  const { machine, rows, loss, patienceSeconds, settings, leftOut } = report
+export function peersTable(result: PeersResult, width: number): string[] {
+  const { machine, rows, loss, patienceSeconds, settings, leftOut } = result
   const cell = (name: string, figure: Figure, text: (value: number) => string) => {
     const spread = spreadOf(rows, name, figure)
     if (spread === null) return ''

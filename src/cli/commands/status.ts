@@ -8,9 +8,9 @@ import type { CommandContext, ExitCode } from '../context.js'
 import { peersOfFolder } from '../run-peers.js'
 import { endOfRun } from '../running/earlier-events.js'
 import { readTarget } from '../targets.js'
+import { type Overview, overviewOf, type Told } from '../telling/overview.js'
 import { withProgress } from '../telling/progress.js'
 import { statusLines } from '../telling/status-lines.js'
-import { type StatusReport, statusReport, type Told } from '../telling/status-report.js'
 
 interface StatusOptions {
   readonly json: boolean
@@ -34,33 +34,29 @@ export function addStatus(program: Command, context: CommandContext, exit: (code
     )
     .action(async (place: string, { json, psk }: StatusOptions) => {
       const { io } = context
-      const report = await reportOf(context, place, psk)
+      const overview = await overviewAt(context, place, psk)
       const later = laterRun(place)
       const hint = later === null ? [] : [`a later run of this name is in ${later}`]
-      const text = () => [...statusLines(report, io.stdout.columns ?? 100), ...hint].join('\n')
-      io.stdout.write(`${json ? JSON.stringify(report, null, 2) : text()}\n`)
+      const text = () => [...statusLines(overview, io.stdout.columns ?? 100), ...hint].join('\n')
+      io.stdout.write(`${json ? JSON.stringify(overview, null, 2) : text()}\n`)
       exit(0)
     })
 }
 
-async function reportOf(
-  { io }: CommandContext,
-  place: string,
-  key: string | undefined,
-): Promise<StatusReport> {
+async function overviewAt({ io }: CommandContext, place: string, key: string | undefined): Promise<Overview> {
   const now = () => new Date()
   if (!isTicket(place) && !looksLikeAddress(place)) {
     const told = await toldByFolder(place)
-    const report = statusReport(place, told, now())
-    if (report.finished !== null || report.peers.some(({ up }) => up)) return report
+    const overview = overviewOf(place, told, now())
+    if (overview.finished !== null || overview.peers.some(({ up }) => up)) return overview
     // The peers may have written their last status before they knew that the run was over.
-    return { ...report, finished: await endOfRun(place) }
+    return { ...overview, finished: await endOfRun(place) }
   }
   const target = readTarget(place)
   const psk = readPsk(key)
   const { askStatus } = await import('../../node/watching/ask-status.js')
   const status = await withProgress(io, 'asking', () => askStatus({ ...target, psk }))
-  return statusReport(status.name, [{ status, running: true }], now())
+  return overviewOf(status.name, [{ status, running: true }], now())
 }
 
 /** An absolute path begins with a slash too; a multiaddr names its protocol first. */

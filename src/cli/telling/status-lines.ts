@@ -2,24 +2,24 @@
 import { apartText, rejoinedText } from '../../observe/apart-words.js'
 import { bytes, clean, cut, duration } from '../../observe/format.js'
 import { type Column, tableLines } from '../../observe/table.js'
-import type { ClusterReport, KnownPeer, StatusReport, SwarmReport } from './status-report.js'
+import type { ClusterOverview, KnownPeer, Overview, SwarmOverview } from './overview.js'
 
 /** Peers write their status once a second; if a running peer's is older than this, it hangs. */
 const FRESH_SECONDS = 5
 
 /** @param width maximum width of the table; other lines may be longer */
-export function statusLines(report: StatusReport, width: number): string[] {
-  const { from, run, epoch, version, committed, refusals, revoked, clusters, peers } = report
+export function statusLines(overview: Overview, width: number): string[] {
+  const { from, run, epoch, version, committed, refusals, revoked, clusters, peers } = overview
   const here = peers.some(({ up }) => up)
   const isApart = peers.some(({ up, own }) => up && own?.apart !== undefined)
   const refused = Object.entries(refusals).map(([what, count]) => `${clean(what)} ${count}`)
   const facts = [
-    ...(report.finished === null
-      ? [['leader', leaderText(report, here)], ...voterFacts(report, 'the run', isApart)]
-      : [['finished', clean(report.finished)]]),
+    ...(overview.finished === null
+      ? [['leader', leaderText(overview, here)], ...voterFacts(overview, 'the run', isApart)]
+      : [['finished', clean(overview.finished)]]),
     ['version', `${version}; ${committed} ledger entries committed`],
     ...(epoch === 0 ? [] : [['recovered', `${epoch === 1 ? 'once' : `${epoch} times`} by force`]]),
-    ...headFacts(report),
+    ...headFacts(overview),
     ...peers.flatMap(apartFacts),
     ...revoked.map(({ who, reason }) => ['shut out', `${clean(who)}: ${clean(reason)}`]),
     ...(refused.length === 0 ? [] : [['refused', refused.join(', ')]]),
@@ -43,12 +43,12 @@ function apartFacts({ name, up, own }: KnownPeer): string[][] {
 const factLine = ([label, value]: string[]): string => `  ${label.padEnd(12)}${value}`
 
 /** The state of a cluster's own swarm, and its exchange with the upper swarm. */
-function clusterLines(report: ClusterReport, peers: readonly KnownPeer[]): string[] {
-  const { cluster, asked, epoch, version, committed, account, parent } = report
+function clusterLines(overview: ClusterOverview, peers: readonly KnownPeer[]): string[] {
+  const { cluster, asked, epoch, version, committed, account, parent } = overview
   const here = peers.some((peer) => peer.up && peer.cluster === cluster)
   const ownSwarm = [
-    ['leader', leaderText(report, here)],
-    ...voterFacts(report, 'the cluster'),
+    ['leader', leaderText(overview, here)],
+    ...voterFacts(overview, 'the cluster'),
     ['version', `${version}; ${committed} ledger entries committed`],
     ...(epoch === 0 ? [] : [['recovered', `${epoch === 1 ? 'once' : `${epoch} times`} by force`]]),
   ]
@@ -67,19 +67,19 @@ function accountText({ speaker, present, reports, contributions, reported, given
   return `${applied}; ${present ? `${spoken}, ${round}` : 'the upper swarm has removed this cluster'}`
 }
 
-type Account = NonNullable<ClusterReport['account']>
+type Account = NonNullable<ClusterOverview['account']>
 
 function standingText({
   merged,
   collected,
   wanted,
   reporting,
-}: NonNullable<ClusterReport['parent']>): string {
+}: NonNullable<ClusterOverview['parent']>): string {
   const next = `${collected} of ${wanted} contributions collected for the next report`
   return `version ${merged} of the upper swarm; ${next}${reporting ? ', and one report is in flight' : ''}`
 }
 
-function leaderText({ leader, term, leads }: SwarmReport, here: boolean): string {
+function leaderText({ leader, term, leads }: SwarmOverview, here: boolean): string {
   if (!here)
     return leader === null
       ? 'none, as no peer is running'
@@ -89,7 +89,7 @@ function leaderText({ leader, term, leads }: SwarmReport, here: boolean): string
 }
 
 function voterFacts(
-  { voters, next, tolerance, canGoOn, ifLost }: SwarmReport,
+  { voters, next, tolerance, canGoOn, ifLost }: SwarmOverview,
   subject: string,
   isApart = false,
 ): string[][] {
@@ -113,7 +113,7 @@ const ways = {
 } as const
 
 /** The peer through which other clusters reach each one; not needed if there is only one cluster. */
-function headFacts({ heads }: StatusReport): string[][] {
+function headFacts({ heads }: Overview): string[][] {
   if (heads.length < 2) return []
   return heads.map(({ cluster, head, by }) => [
     'head',

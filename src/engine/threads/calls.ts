@@ -9,7 +9,7 @@ import {
   type Round,
   RoundAborted,
   type RoundResult,
-  type StepReport,
+  type StepProgress,
   type TextOrder,
   type TrainerSetup,
   type Uncoded,
@@ -32,7 +32,7 @@ export const CLOSE = null
 export interface Calls {
   initial: { params: null; result: Float32Array }
   rehearse: { params: { theta: Float32Array }; result: number }
-  train: { params: Round; progress: StepReport; result: RoundResult }
+  train: { params: Round; progress: StepProgress; result: RoundResult }
   code: { params: Uncoded; result: Coded }
   restore: { params: InnerState; result: null }
   evaluate: { params: { theta: Float32Array; batches: number }; progress: number; result: Evaluation }

@@ -9,7 +9,7 @@ import {
   type Round,
   RoundAborted,
   type RoundResult,
-  type StepReport,
+  type StepProgress,
   type TextOrder,
   type Trainer,
   type TrainerSetup,
@@ -90,7 +90,7 @@ class ThreadTrainer implements Trainer {
       theta: await transferable(theta, transfer),
     }))
   }
-  train(round: Round, onStep: (report: StepReport) => void): Promise<RoundResult> {
+  train(round: Round, onStep: (report: StepProgress) => void): Promise<RoundResult> {
     const { theta } = round
     return this.thread.call('train', async () => ({ ...round, theta: await this.#theta.of(theta) }), onStep)
   }

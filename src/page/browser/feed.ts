@@ -1,7 +1,7 @@
 // Receives the state of the run: first the whole history from the server, then new records.
 import { emptyHistory, type History } from '../history.js'
 import { note } from '../note.js'
-import type { PageRecord, ProgressReport } from '../records.js'
+import type { PageRecord, ProgressUpdate } from '../records.js'
 import { noStandings, type Standings } from '../standings.js'
 
 export interface Feed {
@@ -9,7 +9,7 @@ export interface Feed {
   readonly link: 'connecting' | 'live' | 'lost' | 'stopped' | 'ended'
   readonly history: History
   readonly standings: Standings
-  readonly progress: ProgressReport
+  readonly progress: ProgressUpdate
 }
 
 /** @param show is called with the new state after every message */
@@ -33,7 +33,7 @@ export function listen(show: (feed: Feed) => void): void {
     return {}
   })
   on<Standings>('standings', (standings) => ({ standings }))
-  on<ProgressReport>('progress', (progress) => ({ progress }))
+  on<ProgressUpdate>('progress', (progress) => ({ progress }))
   on('closed', () => {
     const isOver = feed.history.finished !== null
     if (isOver) source.close()

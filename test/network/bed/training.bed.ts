@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import type { StatusReport } from '../../../src/cli/telling/status-report.js'
+import type { Overview } from '../../../src/cli/telling/overview.js'
 import type { PeerStatus } from '../../../src/ports/status.js'
 import { peerPaths } from '../../../src/store/run-paths.js'
 import type { Host } from './bed.js'
@@ -145,7 +145,7 @@ describe('A run over a link with 150 ms latency in each direction', () => {
       await flock().run(host, 'status', status, (line) => {
         text += line
       }).ended
-      const { peers } = JSON.parse(text) as StatusReport
+      const { peers } = JSON.parse(text) as Overview
       const measured = peers.flatMap(({ path }) => path?.roundTripMs ?? [])
       if (measured.length === peers.length - 1) return measured
     }

@@ -18,11 +18,11 @@ export const machineSchema = z.strictObject({
 export type Machine = z.infer<typeof machineSchema>
 
 /** The schema of a bench's document, given that of its rows. */
-export const reportSchema = <Name extends string, Row extends z.ZodType>(bench: Name, row: Row) =>
+export const resultSchema = <Name extends string, Row extends z.ZodType>(bench: Name, row: Row) =>
   z.strictObject({ bench: z.literal(bench), machine: machineSchema, rows: z.array(row) })
 
 /** The document. */
-export interface Report<Row> {
+export interface BenchResult<Row> {
   readonly bench: string
   readonly machine: Machine
   readonly rows: readonly Row[]

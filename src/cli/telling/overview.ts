@@ -42,7 +42,7 @@ export interface Loss {
 }
 
 /** The status of one swarm. */
-export interface SwarmReport {
+export interface SwarmOverview {
   readonly epoch: number
   readonly term: number
   readonly leader: string | null
@@ -62,7 +62,7 @@ export interface SwarmReport {
 }
 
 /** A cluster of a hierarchical run: its own swarm, and its exchange with the upper swarm. */
-export interface ClusterReport extends SwarmReport {
+export interface ClusterOverview extends SwarmOverview {
   readonly cluster: string
   /** False if no peer of it was asked, so that nothing is known about its own swarm. */
   readonly asked: boolean
@@ -73,12 +73,12 @@ export interface ClusterReport extends SwarmReport {
 }
 
 /** The status of a run. In a hierarchical one, the fields of `SwarmReport` describe the upper swarm. */
-export interface StatusReport extends SwarmReport {
+export interface Overview extends SwarmOverview {
   /** The run folder or address that was asked. */
   readonly from: string
   readonly run: string
   /** Empty in a flat run. */
-  readonly clusters: readonly ClusterReport[]
+  readonly clusters: readonly ClusterOverview[]
   /** Peers that were shut out, by name if known, otherwise by id. */
   readonly revoked: readonly { readonly who: string; readonly reason: string }[]
   /** The peer through which other clusters reach each one. */
@@ -95,7 +95,7 @@ export interface Told {
 }
 
 /** @param told at least one status; for facts about a whole swarm, the best-informed peer is believed */
-export function statusReport(from: string, told: readonly Told[], now: Date): StatusReport {
+export function overviewOf(from: string, told: readonly Told[], now: Date): Overview {
   const groups = bySwarm(told)
   const { status: best } = bestInformed(told, ofRun)
   const peers = groups.flatMap((group) => knownPeers(group, best.above, now))
@@ -104,8 +104,8 @@ export function statusReport(from: string, told: readonly Told[], now: Date): St
   return {
     from,
     run: best.run,
-    ...swarmReport(best.above ?? best, here),
-    clusters: best.above === null ? [] : clusterReports(groups, best.above, here),
+    ...swarmOverview(best.above ?? best, here),
+    clusters: best.above === null ? [] : clusterOverviews(groups, best.above, here),
     revoked: best.revoked.map(({ who, reason }) => ({
       who: members.find(({ id }) => id === who)?.name ?? who,
       reason,
@@ -127,7 +127,7 @@ function bySwarm(told: readonly Told[]): readonly (readonly Told[])[] {
 }
 
 /** @param subject name of the swarm in sentences */
-function swarmReport(standing: SwarmStanding, here: readonly PeerId[], subject = 'the run'): SwarmReport {
+function swarmOverview(standing: SwarmStanding, here: readonly PeerId[], subject = 'the run'): SwarmOverview {
   const { epoch, term, leader, leads, voters, next, tolerance, version, committed } = standing
   const sets = voters === null ? null : { voters, next }
   return {
@@ -147,23 +147,23 @@ function swarmReport(standing: SwarmStanding, here: readonly PeerId[], subject =
 }
 
 /** The clusters whose members were asked, and the others that the upper swarm knows. */
-function clusterReports(
+function clusterOverviews(
   groups: readonly (readonly Told[])[],
   { clusters: accounts }: UpperStatus,
   here: readonly PeerId[],
-): readonly ClusterReport[] {
-  const asked = groups.map((group): ClusterReport => {
+): readonly ClusterOverview[] {
+  const asked = groups.map((group): ClusterOverview => {
     const { status } = bestInformed(group, own)
     const { cluster, parent } = status
     const account = accounts.find((one) => one.cluster === cluster) ?? null
-    return { cluster, asked: true, ...swarmReport(status, here, 'the cluster'), account, parent }
+    return { cluster, asked: true, ...swarmOverview(status, here, 'the cluster'), account, parent }
   })
   const others = accounts.filter(({ cluster }) => !asked.some((one) => one.cluster === cluster))
   return [
     ...asked,
-    ...others.map((account): ClusterReport => {
+    ...others.map((account): ClusterOverview => {
       const { cluster } = account
-      return { cluster, asked: false, ...swarmReport(unknownStanding, here), account, parent: null }
+      return { cluster, asked: false, ...swarmOverview(unknownStanding, here), account, parent: null }
     }),
   ]
 }
