@@ -5,8 +5,8 @@ import type { HeldState, PeerState } from '../core/state.js'
 import type { openTrainer } from '../engine/threads/thread-trainer.js'
 import { programVersion } from '../platform/program-version.js'
 import type { Trainer } from '../ports/trainer.js'
+import { Account } from '../runtime/account.js'
 import { reasonOf } from '../runtime/reason.js'
-import { Account } from './account.js'
 import { type KnownLeader, keepGenesis } from './entering/founding.js'
 import type { Membership } from './entering/membership.js'
 import { noTrainer } from './holding.js'
@@ -16,6 +16,7 @@ import { outcomeOf } from './outcome.js'
 import { OwnStates, type OwnStatesParts } from './own-states.js'
 import { type KeptRounds, OwnSwarms } from './own-swarms.js'
 import type { PeerDisk } from './peer-disk.js'
+import { loopDelay } from './real-world.js'
 import { rehearse, withNotices } from './rehearsal.js'
 import {
   asInvited,
@@ -57,7 +58,7 @@ interface Kept {
 const now = () => performance.now()
 
 export class PeerNode {
-  readonly #account = new Account(now)
+  readonly #account = new Account(now, loopDelay())
   readonly #figures: RunFigures
   readonly #keeper: ModelKeeper
   readonly #apart: ApartKeeper

@@ -81,7 +81,10 @@ export class SimulatedHierarchy {
       checkpoint,
       figures: { ...scheduled, shardSizes: noData, scheduleSteps: noData },
     })
-    for (const { name } of devices) this.upper.peer(name).account = this.peer(name).account
+    for (const { name } of devices) {
+      const { account, meter } = this.peer(name)
+      Object.assign(this.upper.peer(name), { account, meter })
+    }
   }
 
   /** A process as a peer of its cluster. @throws Error if there is none with this name */

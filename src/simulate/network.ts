@@ -190,8 +190,8 @@ export class VirtualNetwork {
     const passage = this.lines.counted(sender, receiver, bytes, now, this.model.bytesPerSecond)
     const isCrossing = sender.cluster !== receiver.cluster
     const transfer = { purpose, bytes, isCrossing, passage, sentAtMs: now }
-    from.account.sent(transfer)
-    to.account.received(transfer)
+    from.meter.sent(transfer)
+    to.meter.received(transfer)
   }
 
   #connectLater(a: SimulatedPeer, b: SimulatedPeer, inMs: number): void {

@@ -6,11 +6,12 @@ import { termAt } from '../core/ledger/log.js'
 import type { Channel, Manifest, Message, Topic } from '../core/messages.js'
 import type { HeldState, PeerSetup } from '../core/state.js'
 import type { Snapshot } from '../outer/snapshot.js'
+import { Account } from '../runtime/account.js'
 import type { Contributions } from '../runtime/contributions.js'
 import type { Driver } from '../runtime/driver.js'
 import type { Executor } from '../runtime/executor.js'
-import { Account } from './account.js'
 import type { VirtualDisk } from './disk.js'
+import { Meter } from './meter.js'
 import type { Pace } from './pace.js'
 
 export interface Device extends Pace {
@@ -57,15 +58,18 @@ export class SimulatedPeer {
   outcome: string | null = null
   /** Events queued while the process is paused; null while it runs. */
   paused: (() => void)[] | null = null
-  /** Belongs to the process, which may also be a peer in another swarm. */
-  account = new Account()
+  /** These belong to the process, which may also be a peer in another swarm. */
+  account: Account
+  meter = new Meter()
 
   constructor(
     /** Changes if the peer loses its disk. */
     public id: PeerId,
     readonly device: Device,
     readonly disk: VirtualDisk,
+    now: () => number,
   ) {
+    this.account = new Account(now)
     disk.heard = (act) => this.whenAwake(act)
   }
 

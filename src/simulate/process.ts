@@ -48,7 +48,7 @@ const validationMs = 5
 
 /** Opens the process of a peer in its swarm. */
 export const openProcess: OpenPeer = (parts, peer, setup, snapshots) => {
-  const { clock, processes } = parts
+  const { processes } = parts
   const { disk } = peer
   const mesh = new VirtualMesh(peer, parts)
   const common = commonParts(parts, peer)
@@ -85,7 +85,8 @@ export const openProcess: OpenPeer = (parts, peer, setup, snapshots) => {
   function takeRounds(dispatch: Dispatch) {
     const { account } = peer
     const { world, fail } = common
-    const time = { begin: () => account.begin(clock.now), stepped: () => {}, roundDone: () => {} }
+    // The trainer adds its time itself, since it does not take its steps one by one.
+    const time = { begin: () => account.begin(), stepped: () => {}, roundDone: () => {} }
     const { workerRecords: records, apartRecords, workerRecord: kept } = disk
     const need = async () => {}
     const shared = { trainer, time, world, dispatch, fail, need }
@@ -127,8 +128,8 @@ export function commonParts(parts: ProcessParts, peer: SimulatedPeer): UpperPeer
       return found
     },
     conclude: (say) => {
-      peer.account.finish(clock.now)
-      say(peer.account.farewell(clock.now))
+      peer.account.finish()
+      say(peer.account.farewell(peer.meter.until(clock.now)))
     },
     corpus: {
       serve: async ({ kind }) => {

@@ -62,7 +62,7 @@ export class SimulatedSwarm {
     for (const device of devices) {
       const disk = new VirtualDisk(this.clock, roll)
       disk.slowness = device.diskSlowness ?? 1
-      const peer = new SimulatedPeer(peerId(`id-${device.name}`), device, disk)
+      const peer = new SimulatedPeer(peerId(`id-${device.name}`), device, disk, () => this.clock.now)
       this.peers.set(device.name, peer)
       this.#byId.set(peer.id, peer)
     }

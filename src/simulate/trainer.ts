@@ -14,10 +14,10 @@ import {
   type Trainer,
   type Uncoded,
 } from '../ports/trainer.js'
+import type { Account } from '../runtime/account.js'
 import { codecNamed, codecsOf } from '../tensor/codec.js'
 import { lengthOf, wholeVector } from '../tensor/fragments.js'
 import { cutOf } from '../wire/chunks.js'
-import type { Account } from './account.js'
 import type { VirtualClock } from './clock.js'
 import { type Pace, stepsMs } from './pace.js'
 import type { SimulatedTask, Validation } from './task.js'

@@ -1,6 +1,6 @@
 // Bytes count once a line has carried them, however many are waiting.
 import assert from 'node:assert/strict'
-import { PassedBytes } from '../../src/simulate/account.js'
+import { PassedBytes } from '../../src/simulate/meter.js'
 
 describe('Bytes that wait for a line', () => {
   it('count as they are transferred, in a queue of any length', () => {

@@ -41,7 +41,7 @@ describe('A simulated trio', () => {
     const { theta, slots } = swarm.peer('alice').held(24)?.outer ?? assert.fail()
     const snapshot = [theta, ...Object.values(slots)].reduce((sum, { byteLength }) => sum + byteLength, 0)
     for (const name of ['bob', 'carol']) {
-      const { bulk, gossip } = swarm.peer(name).account.report(swarm.clock.now).bytesReceived
+      const { bulk, gossip } = swarm.peer(name).meter.until(swarm.clock.now).received
       const own = swarm.of('applied').filter(({ worker }) => worker === name).length
       assert.deepEqual([bulk, gossip], [snapshot, (24 - own) * theta.byteLength], name)
     }

@@ -146,9 +146,9 @@ export function reportFinalAccounts(
   swarm: SimulatedSwarm | SimulatedHierarchy,
   { clock, record }: Pick<VirtualSwarm, 'clock' | 'record'>,
 ): void {
-  const accounts = peers.map(({ name }) => ({ peer: name, account: swarm.peer(name).account }))
+  const all = peers.map(({ name }) => swarm.peer(name))
   // Data still queued on a link at that time is never sent.
-  const overMs = most(accounts.map(({ account }) => account.endedAt ?? clock.now))
-  for (const { peer, account } of accounts)
-    record({ time: timeAt(account.endedAt ?? clock.now), peer, ...account.report(overMs) })
+  const overMs = most(all.map(({ account }) => account.endedAt ?? clock.now))
+  for (const { name: peer, account, meter } of all)
+    record({ time: timeAt(account.endedAt ?? clock.now), peer, ...account.report(meter.until(overMs)) })
 }

@@ -8,7 +8,6 @@ const known = {
   fileURLToPath: String,
   createRequire: () => missing('require'),
   networkInterfaces: () => ({}),
-  monitorEventLoopDelay: () => ({ enable() {}, disable() {}, percentile: () => 0 }),
 }
 const all = new Proxy(known, {
   get: (_, name) =>

@@ -1,39 +1,56 @@
 // What a peer reports about itself: how it spent its time, its event-loop delay, and what it sent.
-import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks'
 import type { Farewell } from '../core/messages.js'
 import type { Report } from '../core/reports.js'
 import type { Traffic } from '../ports/mesh.js'
 import type { StepProgress } from '../ports/trainer.js'
 
-/** Sampling period of the event-loop delay. Node's figures include it; ours do not. */
-const resolutionMs = 5
+/** Measures how late the event loop runs. */
+export interface LoopDelay {
+  start(): void
+  stop(): void
+  p99Ms(): number
+}
+
+export type CountedTraffic = Pick<Traffic, 'sent' | 'received' | 'interClusterSent'>
 
 export class Account {
-  readonly #delay: IntervalHistogram = monitorEventLoopDelay({ resolution: resolutionMs })
   #beganAt: number | null = null
   #endedAt: number | null = null
   #trainedMs = 0
   #emulatedMs = 0
   #steps = 0
 
-  constructor(private readonly now: () => number) {}
+  constructor(
+    private readonly now: () => number,
+    private readonly delay: LoopDelay | null = null,
+  ) {}
+
+  /** When the last round ended; null until then. */
+  get endedAt(): number | null {
+    return this.#endedAt
+  }
 
   /** The first round starts; wall-clock time counts from here. */
   begin(): void {
     if (this.#beganAt !== null) return
     this.#beganAt = this.now()
-    this.#delay.enable()
+    this.delay?.start()
   }
 
   /** No more rounds follow. The last validation and the farewells don't count as lost training time. */
   finish(): void {
     this.#endedAt ??= this.now()
-    this.#delay.disable()
+    this.delay?.stop()
   }
 
   stepped({ ms }: StepProgress): void {
-    this.#steps++
+    this.trained(ms, 1)
+  }
+
+  /** Adds time spent in local steps, even if their result was lost. */
+  trained(ms: number, steps: number): void {
     this.#trainedMs += ms
+    this.#steps += steps
   }
 
   roundDone(emulatedMs: number): void {
@@ -52,12 +69,7 @@ export class Account {
     return this.#emulatedMs / Math.max(1, (this.#endedAt ?? this.now()) - this.#beganAt)
   }
 
-  get eventLoopP99Ms(): number {
-    const p99 = this.#delay.percentile(99) / 1e6
-    return Number.isFinite(p99) ? Math.max(0, p99 - resolutionMs) : 0
-  }
-
-  farewell(traffic: Traffic): Farewell {
+  farewell(traffic: CountedTraffic): Farewell {
     return {
       type: 'farewell',
       utilisation: this.utilisation,
@@ -67,13 +79,13 @@ export class Account {
     }
   }
 
-  report(traffic: Traffic): Extract<Report, { type: 'peer-finished' }> {
+  report(traffic: CountedTraffic): Extract<Report, { type: 'peer-finished' }> {
     return {
       type: 'peer-finished',
       steps: this.#steps,
       utilisation: this.utilisation,
       emulated: this.emulated,
-      eventLoopP99Ms: this.eventLoopP99Ms,
+      eventLoopP99Ms: this.delay?.p99Ms() ?? 0,
       bytesSent: { ...traffic.sent },
       bytesReceived: { ...traffic.received },
       interClusterBytes: traffic.interClusterSent,
