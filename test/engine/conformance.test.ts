@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import * as tf from '@tensorflow/tfjs-core'
 import { UserError } from '../../src/base/user-error.js'
-import type { MakeEngine } from '../../src/engine/checks/self-check.js'
+import { type MakeEngine, selfCheck } from '../../src/engine/checks/self-check.js'
 import { openBackend } from '../../src/engine/eager/backends.js'
 import { eagerEngine } from '../../src/engine/eager/eager.js'
 import type { Engine, TrainingSession } from '../../src/engine/engine.js'
@@ -11,6 +11,7 @@ import { EngineInUse } from '../../src/engine/engine-in-use.js'
 import { LocalTrainer, type RoundControl } from '../../src/engine/local-trainer.js'
 import { type EngineName, engineNames } from '../../src/engine/names.js'
 import { loaders } from '../../src/engine/open-engine.js'
+import { openTorch } from '../../src/engine/torch/torch-engine.js'
 import { type ModelConfig, resolveModel } from '../../src/model/config.js'
 import { gpt } from '../../src/model/gpt.js'
 import { initialParameters, layoutOf } from '../../src/model/parameters.js'
@@ -92,7 +93,10 @@ type Loaded = { readonly make: () => Promise<MakeEngine> } | { readonly missing:
 /** Checks whether the engine is available. Each call of a loader activates its backend. */
 async function load(name: Exclude<EngineName, 'auto'>): Promise<Loaded> {
   // Like `auto`, this does not probe the graphics library if the system reports no GPU.
-  const make = async () => loaders[name]({ engine: 'auto', device: null, threads: 2 })
+  const make = async () => {
+    const usual = await loaders[name]({ engine: 'auto', device: null, threads: 2 })
+    return usual.rounding?.exact ?? usual
+  }
   try {
     await make()
     return { make }
@@ -108,6 +112,26 @@ for (const name of engineNames) {
   if ('missing' in loaded)
     describe.skip(`The engine ${name}, which is not here (${loaded.missing}),`, () => suite(null))
   else describe(`The engine ${name}`, () => suite(loaded.make))
+  if (name === 'torch' && 'make' in loaded) describe('The engine torch in bf16', inBf16)
+}
+
+function inBf16(): void {
+  it('passes the self-check, and takes twenty steps close to those in float32, but not the same', async () => {
+    const env = { ...process.env, SKEIN_TORCH_PRECISION: 'bf16' }
+    const make = await openTorch({ device: null, threads: 1, gpuOnly: false }, env)
+    try {
+      await selfCheck('torch', make, 'llama')
+      const engine = await make(gpt(config), options)
+      assert.match(engine.reason ?? '', / in bf16$/)
+      const [actual, expected] = [await observe(engine), await reference()]
+      const distance = relativeDistance(actual.firstMoment, expected.firstMoment)
+      assert.ok(distance > 1e-4 && distance < 2e-2, `the gradients differ by ${distance}`)
+      for (const [step, loss] of actual.losses.entries())
+        assert.ok(relative(loss, expected.losses[step]) < 5e-3)
+    } finally {
+      make.discard?.()
+    }
+  })
 }
 
 function suite(load: (() => Promise<MakeEngine>) | null): void {

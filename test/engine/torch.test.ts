@@ -5,6 +5,8 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
+import { expectedSteps, type MakeEngine, selfCheck } from '../../src/engine/checks/self-check.js'
+import type { Engine } from '../../src/engine/engine.js'
 import { type Answer, AnswerReader, TorchProcess } from '../../src/engine/torch/process.js'
 import { openTorch } from '../../src/engine/torch/torch-engine.js'
 import { UnusableEngine } from '../../src/engine/unusable.js'
@@ -98,6 +100,33 @@ describe('Answers from PyTorch', () => {
         )
       }),
     )
+  })
+})
+
+describe('The precision of PyTorch', () => {
+  /** Gives the expected results of the self-check, times a factor. */
+  const offBy =
+    (factor: number): MakeEngine =>
+    () => {
+      const steps = expectedSteps.gpt.map(({ loss, norm }) => ({ loss, norm: norm * factor }))
+      return { train: () => ({ step: async () => steps.shift(), dispose() {} }) } as unknown as Engine
+    }
+  const check = (exact: number, rounded: number) =>
+    selfCheck(
+      'torch',
+      Object.assign(offBy(rounded), { rounding: { exact: offBy(exact), remedy: 'use fp32' } }),
+      'gpt',
+    )
+
+  it('may be lower for training, but the self-check still demands exact results in float32', async () => {
+    await check(1, 1.01)
+    await assert.rejects(check(1.01, 1.01), { remedy: 'use another engine with --engine' })
+    await assert.rejects(check(1, 1.05), { remedy: 'use fp32' })
+  })
+
+  it('is refused if it is unknown, before Python starts', async () => {
+    const opening = openTorch({ device: null, threads: 1, gpuOnly: false }, { SKEIN_TORCH_PRECISION: 'fp8' })
+    await assert.rejects(opening, { message: /SKEIN_TORCH_PRECISION is fp8/, remedy: /bf16 or fp32/ })
   })
 })
 

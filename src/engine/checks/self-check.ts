@@ -18,6 +18,8 @@ export interface MakeEngine {
   (model: Model, options: AdamwOptions, microBatch?: number): Engine | Promise<Engine>
   /** Frees the shared process of these engines if none of them is chosen. */
   readonly discard?: () => void
+  /** Present if these engines train in less than float32: the same ones in float32, and how a user gets those. */
+  readonly rounding?: { readonly exact: MakeEngine; readonly remedy: string }
 }
 
 const options: AdamwOptions = { weightDecay: 0.1, beta1: 0.9, beta2: 0.95, epsilon: 1e-8, clip: 1 }
@@ -68,26 +70,40 @@ export const expectedSteps: Readonly<Record<CheckedKind, readonly StepMetrics[]>
 
 /** Largest relative difference of loss and gradient norm: far above float32 rounding, far below an error. */
 const TOLERANCE = 1e-4
+/** The same for products in bfloat16, which keeps 8 bits. */
+const ROUNDED_TOLERANCE = 2e-2
 
 /** @throws UnusableEngine if the engine fails to run the steps, or its losses or gradients differ */
 export async function selfCheck(name: string, make: MakeEngine, of: Model['kind']): Promise<void> {
   const kind = checkedFor(of)
+  const { rounding } = make
+  await compare(rounding?.exact ?? make, kind, TOLERANCE, (how) => failed(name, how))
+  if (rounding !== undefined)
+    await compare(make, kind, ROUNDED_TOLERANCE, (how) => failed(name, how, rounding.remedy))
+}
+
+async function compare(
+  make: MakeEngine,
+  kind: CheckedKind,
+  tolerance: number,
+  failure: (how: string) => Error,
+): Promise<void> {
   const actual = await stepsOf(make, kind).catch((error: Error) => {
-    throw error instanceof UnusableEngine ? error : failed(name, error.message)
+    throw error instanceof UnusableEngine ? error : failure(error.message)
   })
   for (const [step, metrics] of expectedSteps[kind].entries()) {
     for (const quantity of ['loss', 'norm'] as const) {
       const difference = Math.abs(actual[step][quantity] / metrics[quantity] - 1)
-      if (difference <= TOLERANCE) continue
+      if (difference <= tolerance) continue
       const [was, instead] = [actual[step][quantity], metrics[quantity]].map((value) => value.toPrecision(6))
-      throw failed(name, `${quantity} ${was} instead of ${instead}`)
+      throw failure(`${quantity} ${was} instead of ${instead}`)
     }
   }
 }
 
-function failed(name: string, how: string): UnusableEngine {
+function failed(name: string, how: string, remedy = 'use another engine with --engine'): UnusableEngine {
   const why = `failed its self-check: ${how}`
-  return new UnusableEngine(why, `${name} ${why}`, 'use another engine with --engine')
+  return new UnusableEngine(why, `${name} ${why}`, remedy)
 }
 
 /** Runs the steps that are compared. */

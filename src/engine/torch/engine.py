@@ -8,6 +8,7 @@ A model's parameters are one flat vector, and so are the moments of AdamW and th
 of each tensor. Weights are [in, out]. Shapes: B sequences, n tokens, D residual width, h heads of size k, V vocabulary.
 """
 
+import contextlib
 import importlib.util
 import json
 import math
@@ -125,6 +126,7 @@ class Decoder:
 
     def norm(self, name, x):
         gain, offset = self.p[f"{name}.gain"], self.p.get(f"{name}.offset")
+        x = x.float()
         if offset is not None:
             return F.layer_norm(x, gain.shape, gain, offset, self.epsilon)
         return x * torch.rsqrt(x.square().mean(-1, keepdim=True) + self.epsilon) * gain
@@ -178,8 +180,9 @@ class Text:
 class Model:
     """The data that sessions share: sizes, options, and the position of each tensor."""
 
-    def __init__(self, device, threads, sizes, layout, decayed, options):
+    def __init__(self, device, threads, sizes, layout, decayed, options, bf16=False):
         torch.set_num_threads(threads)
+        self.bf16 = bf16
         self.device, self.sizes, self.layout = device, sizes, layout
         self.decayed, self.options = decayed, options
 
@@ -188,6 +191,10 @@ class Model:
         return {
             tensor["name"]: flat[tensor["offset"] :][: tensor["size"]].view(tensor["shape"]) for tensor in self.layout
         }
+
+    def precision(self):
+        """The context of a forward pass in training. Only products are rounded; all that is kept stays in float32."""
+        return torch.autocast(self.device.type, torch.bfloat16) if self.bf16 else contextlib.nullcontext()
 
     def parts(self, tokens, most):
         """A batch [B, T + 1], split into parts of at most `most` rows."""
@@ -212,7 +219,8 @@ class Training:
         self.gradient.zero_()
         total = 0.0
         for part in parts:
-            loss = self.decoder.losses(part) / predicted
+            with self.model.precision():
+                loss = self.decoder.losses(part) / predicted
             loss.backward()
             total += loss.item()
         return {"loss": total, "norm": torch.linalg.vector_norm(self.gradient).item()}
@@ -271,8 +279,10 @@ def best_device(index):
 def described(device):
     if device.type == "cuda":
         free, _ = torch.cuda.mem_get_info(device)
-        return {"device": torch.cuda.get_device_name(device), "free": free}
-    return {"device": "Apple's GPU" if device.type == "mps" else "the CPU", "free": None}
+        # NVIDIA's GPUs multiply in bfloat16 since Ampere. Older ones only emulate it.
+        fast = torch.version.hip is None and torch.cuda.get_device_capability(device)[0] >= 8
+        return {"device": torch.cuda.get_device_name(device), "free": free, "hasBf16": fast}
+    return {"device": "Apple's GPU" if device.type == "mps" else "the CPU", "free": None, "hasBf16": False}
 
 
 def main():

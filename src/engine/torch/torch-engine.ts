@@ -26,6 +26,8 @@ interface Found {
   readonly onGpu: boolean
   /** Free GPU memory in bytes; null if the device uses the machine's memory. */
   readonly free: number | null
+  /** Whether the device is known to multiply faster in bfloat16. */
+  readonly hasBf16: boolean
 }
 
 /** The command that starts Python. */
@@ -42,18 +44,38 @@ export const NO_TORCH = 'not installed'
 
 const remedy = `run ${torchInstallation}, or use another engine`
 
+/** Whether the user asked for bfloat16; null to leave it to the device. */
+function wantsBf16({ SKEIN_TORCH_PRECISION: given = '' }: NodeJS.ProcessEnv): boolean | null {
+  const name = given.trim().toLowerCase()
+  if (name === '') return null
+  if (name === 'bf16' || name === 'fp32') return name === 'bf16'
+  const why = `SKEIN_TORCH_PRECISION is ${given}`
+  throw new UnusableEngine(
+    why,
+    `${why}, which is no precision that PyTorch trains in here`,
+    'set it to bf16 or fp32, or unset it',
+  )
+}
+
 /** @throws UnusableEngine if PyTorch is missing or does not have the requested device */
 export async function openTorch(
   choice: TorchChoice,
   env: NodeJS.ProcessEnv = process.env,
 ): Promise<MakeEngine> {
+  const wanted = wantsBf16(env)
   const python = pythonOf(env)
   const torch = new TorchProcess(python)
   try {
     const found = await hello(torch, python, choice)
     if (choice.gpuOnly && !found.onGpu)
       throw new UnusableEngine('found no GPU', 'PyTorch found no GPU', 'choose another engine with --engine')
-    return Object.assign(makerOf(torch, found, choice.threads), { discard: () => torch.end() })
+    const isBf16 = wanted ?? found.hasBf16
+    const exact = makerOf(torch, found, choice.threads, false)
+    const rounding = isBf16 && { rounding: { exact, remedy: 'set SKEIN_TORCH_PRECISION=fp32' } }
+    return Object.assign(makerOf(torch, found, choice.threads, isBf16), {
+      discard: () => torch.end(),
+      ...rounding,
+    })
   } catch (error) {
     torch.end()
     throw error
@@ -78,15 +100,16 @@ async function hello(torch: TorchProcess, python: string, { device }: TorchChoic
   return fields as unknown as Found
 }
 
-function makerOf(torch: TorchProcess, found: Found, threads: number): MakeEngine {
-  let models = 0
+let models = 0
+
+function makerOf(torch: TorchProcess, found: Found, threads: number, bf16: boolean): MakeEngine {
   return async (model, options, microBatch = Number.POSITIVE_INFINITY): Promise<Engine> => {
     const id = ++models
-    await torch.ask({ do: 'model', id, model: described(model, options, threads) })
+    await torch.ask({ do: 'model', id, model: { ...described(model, options, threads), bf16 } })
     const sessions = new Sessions(torch, id, model, microBatch)
     return {
       name: 'torch',
-      reason: `PyTorch ${found.torch} on ${found.device}`,
+      reason: `PyTorch ${found.torch} on ${found.device}${bf16 ? ' in bf16' : ''}`,
       threads: found.onGpu ? 1 : threads,
       ...(found.free !== null && { free: found.free }),
       train: (theta, inner) => new TorchTraining(sessions, theta, inner),
