@@ -67,7 +67,9 @@ function campaign(
   const term = promised(state).term + 1
   const before = state.campaign
   // On a slow link, answers may arrive after the question was repeated, so earlier votes still count.
-  const granted = pre && before?.pre === true && before.term === term ? before.granted : []
+  const earlier = pre && before?.pre === true && before.term === term ? before.granted : []
+  // They are a majority only if the voters have changed since, and repeating them would then decide nothing.
+  const granted = isMajority(replica.configuration, earlier) ? [] : earlier
   change(turn, { campaign: { pre, transfer, reason, term, askedAt: turn.at, granted } })
   const afterMs = pre ? soonMs : electionMs([]) / 2
   emit(turn, { type: 'set-timer', name: 'election', afterMs, spreadMs: pre ? electionMs([]) / 5 : afterMs })

@@ -38,6 +38,21 @@ describe('A voter that hears no leader', () => {
     assert.deepEqual(hardOf(candidate), [1, null])
   })
 
+  it('is not stuck with the support that it had when there were more voters', () => {
+    const candidate = voter(other, [...three, peerId('id-d'), peerId('id-e')]).timer('election')
+    candidate.from(third, grant(2, { pre: true }))
+    const { index, term } = candidate.replica.ledger
+    const entries = [
+      { kind: 'configure', voters: three, next: null, epoch: 0, reason: 'two left', index: index + 1, term },
+    ] as const
+    candidate.state = { ...candidate.state, leader: founder }
+    candidate.from(founder, { type: 'append', epoch: 0, term, prev: { index, term }, entries, commit: index })
+    candidate.event({ type: 'disconnected', peer: founder }).timer('election')
+    assert.deepEqual(hardOf(candidate), [1, null], 'the old answers alone start no election')
+    candidate.from(third, grant(2, { pre: true }))
+    assert.deepEqual(hardOf(candidate), [2, other])
+  })
+
   it('leads with the votes of a majority, including its own (5.2)', () => {
     const candidate = elect(voter(founder, three), other)
     assert.equal(candidate.lead.term, 2)
