@@ -138,3 +138,20 @@ describe('What a peer trained without a leader', () => {
     assert.equal(swarm.of('apart').length, 0)
   })
 })
+
+describe('A peer that arrives while the run has no leader', () => {
+  it('says that it waits, as it has no model to train, and joins when the leader is back', async () => {
+    const swarm = begin({ startPeers: 2 }, [...friends, { ...friends[1], name: 'carol' }])
+    swarm.crash('carol')
+    await under(swarm, 200)
+    swarm.crash('alice')
+    swarm.start('carol')
+    await passed(swarm, 120_000)
+    const told = swarm.of('warning').flatMap(({ peer, message }) => (peer === 'carol' ? [message] : []))
+    assert.equal(told.filter((message) => message.includes('waits for a leader')).length, 1)
+    assert.ok(!told.some((message) => message.includes('will be merged')))
+    swarm.start('alice')
+    await passed(swarm, 60_000)
+    assert.ok(swarm.of('applied').some(({ worker }) => worker === 'carol'))
+  })
+})
