@@ -1,11 +1,11 @@
 // A bare libp2p node, for sending data that no mesh would send.
+import { muxer } from '../../src/network/flow/muxer.js'
 import '../../src/network/polyfill.js'
 import { type GossipSub, gossipsub } from '@chainsafe/libp2p-gossipsub'
 import { identify } from '@libp2p/identify'
 import type { Connection, Stream } from '@libp2p/interface'
 import { noise } from '@libp2p/noise'
 import { tcp } from '@libp2p/tcp'
-import { yamux } from '@libp2p/yamux'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import * as lengthPrefixed from 'it-length-prefixed'
 import { createLibp2p, type Libp2p } from 'libp2p'
@@ -35,7 +35,7 @@ export async function startRaw(userAgent?: string): Promise<Raw> {
     addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] },
     transports: [tcp()],
     connectionEncrypters: [noise()],
-    streamMuxers: [yamux()],
+    streamMuxers: [muxer()],
     services: { identify: identify(), gossip: gossipsub({ allowPublishToZeroTopicPeers: true }) },
   })
   nodes.add(node)

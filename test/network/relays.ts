@@ -2,8 +2,8 @@ import { circuitRelayTransport } from '@libp2p/circuit-relay-v2'
 import { identify } from '@libp2p/identify'
 import { noise } from '@libp2p/noise'
 import { tcp } from '@libp2p/tcp'
-import { yamux } from '@libp2p/yamux'
 import { createLibp2p, type Libp2p } from 'libp2p'
+import { muxer } from '../../src/network/flow/muxer.js'
 import { generateIdentity } from '../../src/network/identity.js'
 import {
   createRelayNode,
@@ -21,7 +21,7 @@ export async function startBare(listen: readonly string[], services = {}): Promi
     addresses: { listen: [...listen] },
     transports: [tcp(), circuitRelayTransport()],
     connectionEncrypters: [noise()],
-    streamMuxers: [yamux()],
+    streamMuxers: [muxer()],
     services: { identify: identify(), ...services },
   })
   bare.push(node)

@@ -1,10 +1,42 @@
 // The stream multiplexer. Only the window of a stream slows down its sender, so a busy receiver may still get
 // a full window of data. libp2p resets a stream that has more unread data than its buffer allows, so the
 // buffer is as large as the window.
+import type { MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
 import { yamux } from '@libp2p/yamux'
 
 /** Bytes of one stream in flight or unread: 100 ms of a 300 Mbit/s line. */
 const WINDOW_BYTES = 4 * 2 ** 20
 
-export const muxer = (): ReturnType<typeof yamux> =>
-  yamux({ streamOptions: { maxStreamWindowSize: WINDOW_BYTES, maxReadBufferLength: WINDOW_BYTES } })
+/** What yamux 8.0.3 has beyond libp2p's interface. */
+interface Yamux extends StreamMuxer {
+  /** Takes a frame with data as a list of byte arrays, and any other frame as one array. */
+  send(frame: Parameters<MessageStream['send']>[0]): boolean
+  onTransportClosed(): void
+}
+
+export const muxer = () => (): StreamMuxerFactory => {
+  const streamOptions = { maxStreamWindowSize: WINDOW_BYTES, maxReadBufferLength: WINDOW_BYTES }
+  const factory: StreamMuxerFactory = yamux({ streamOptions })()
+  const create = factory.createStreamMuxer.bind(factory)
+  factory.createStreamMuxer = (connection) => guarded(create(connection) as Yamux, connection)
+  return factory
+}
+
+/**
+ * Yamux opens a stream in a microtask of its own, where a write to a closed connection would end the process. Only
+ * the writer of data can be told of the failure, so other frames are dropped.
+ */
+function guarded(streams: Yamux, connection: MessageStream): Yamux {
+  const send = streams.send.bind(streams)
+  streams.send = (frame) => {
+    try {
+      return send(frame)
+    } catch (error) {
+      if (frame instanceof Uint8Array) return true
+      throw error
+    }
+  }
+  // Yamux only listens for the end, which is past if the other side hung up right after the handshake.
+  if (connection.status !== 'open') streams.onTransportClosed()
+  return streams
+}
