@@ -1,4 +1,4 @@
 // Two hundred peers in one swarm, which takes a few seconds of processor time.
 import { describeCrowd } from './crowds.js'
 
-describeCrowd(200, 10)
+describeCrowd(200)

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict'
 import { equals, simulate } from './swarms.js'
 
-/** @param mostSeconds limit on the processor time of the run; none by default */
-export function describeCrowd(peers: number, mostSeconds = Number.POSITIVE_INFINITY): void {
+export function describeCrowd(peers: number): void {
   describe(`A swarm of ${peers} peers`, function () {
     this.timeout(120_000)
     const rounds = 2
@@ -21,7 +20,12 @@ export function describeCrowd(peers: number, mostSeconds = Number.POSITIVE_INFIN
       const { user, system } = process.cpuUsage(before)
       const seconds = (user + system) / 1e6
       assert.equal(swarm.of('run-finished')[0].versions, peers * rounds)
-      assert.ok(seconds < mostSeconds, `${seconds.toFixed(1)} s of processor time`)
+      console.log(`      ${swarm.events} events in ${seconds.toFixed(1)} s of processor time`)
+    })
+
+    // Every peer hears of every version, so the work grows with the square of the peers, and must grow no faster.
+    it('handles fewer than eight events for each pair of peers', () => {
+      assert.ok(swarm.events < 8 * peers ** 2, `${swarm.events} events`)
     })
 
     it('has applied a contribution from everyone, and ended for everyone', () => {
