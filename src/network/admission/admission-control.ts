@@ -3,25 +3,14 @@
 
 import type { identify } from '@libp2p/identify'
 import type { Connection, PeerId as RemoteId, Stream } from '@libp2p/interface'
-import * as lengthPrefixed from 'it-length-prefixed'
-import { pipe } from 'it-pipe'
-import type * as z from 'zod'
 import { type PeerId, peerId } from '../../base/ids.js'
 import type { AdmissionDecision, AdmissionPolicy, Refusal } from '../../ports/admission.js'
 import type { HelloAnswer } from '../../ports/mesh.js'
-import { CONTROL_CAP_BYTES, decode, encode, MalformedMessage } from '../../wire/codec.js'
-import {
-  admissionAnswerSchema,
-  credentialSchema,
-  knockAnswerSchema,
-  knockSchema,
-  packAdmission,
-  packCredential,
-} from '../../wire/door.js'
+import { MalformedMessage } from '../../wire/codec.js'
 import { HELLO_PROTOCOL } from '../direct/hello.js'
 import { asError } from '../errors.js'
 import type { Meter } from '../flow/meter.js'
-import { sink, source } from '../flow/streams.js'
+import { AdmissionExchange, OTHER_RUN } from './admission-exchange.js'
 import type { Gater } from './connection-gater.js'
 
 export const ADMISSION_PROTOCOL = '/skein/door/1'
@@ -39,8 +28,6 @@ const TIMEOUT_MS = 8_000
 const HANG_UP_DELAY_MS = 1_000
 /** How many streams of one peer may wait for its admission: one per protocol, and a few to spare. */
 const MAX_WAITING_STREAMS = 16
-/** The refusal for peers of other runs. It is not reported, as there may be many on one network. */
-const OTHER_RUN: AdmissionDecision = { refusal: { kind: 'refused' } }
 
 type Registrar = Parameters<ReturnType<typeof identify>>[0]['registrar']
 type Handler = ReturnType<Registrar['getHandler']>['handler']
@@ -163,22 +150,12 @@ export class AdmissionControl {
       throw error
     }
     meter.attach(stream, to, 'control')
-    const frames = new FramedStream(stream)
+    const exchange = new AdmissionExchange(stream, policy, self, to)
     const abort = () => stream.abort(new Error(`no answer within ${TIMEOUT_MS / 1000} s`))
     signal.addEventListener('abort', abort)
     try {
-      await frames.write({ sign: policy.sign(self, to) })
-      const first = await frames.read(knockAnswerSchema)
-      if ('refusal' in first) return this.#refusedBy(to, first.refusal)
-      const theirs = policy.sign(to, self)
-      const credential = policy.show(to)
-      // Show the credential only to peers that know the run.
-      if (theirs === null || credential === null || !sameBytes(first.sign, theirs))
-        return this.#refusedBy(to, { kind: 'refused' })
-      await frames.write(packCredential(credential))
-      const answer = await frames.read(admissionAnswerSchema)
+      const answer = await exchange.request()
       if ('refusal' in answer) return this.#refusedBy(to, answer.refusal)
-      if (!policy.accept(to, answer.admission)) return this.#refusedBy(to, { kind: 'refused' })
       await stream.close()
       this.#verified(to)
       return { admitted: answer.admission }
@@ -194,13 +171,13 @@ export class AdmissionControl {
   readonly handle = async (stream: Stream, connection: Connection): Promise<void> => {
     const from = idOf(connection)
     this.parts.meter.attach(stream, from, 'control')
-    const frames = new FramedStream(stream)
+    const exchange = new AdmissionExchange(stream, this.parts.policy, this.parts.self, from)
     const timer = setTimeout(() => stream.abort(new Error('no further message arrived')), TIMEOUT_MS)
     try {
-      const decision = await this.#decide(from, frames)
+      const decision = await exchange.decide()
       const isLater = 'refusal' in decision && decision.refusal.kind === 'later'
       if ('admission' in decision) this.#verified(from)
-      await frames.write('admission' in decision ? packAdmission(decision.admission) : decision)
+      await exchange.answer(decision)
       await stream.close()
       if (isLater) this.#startTimeout(from)
       else if ('refusal' in decision)
@@ -217,19 +194,6 @@ export class AdmissionControl {
   readonly rejectHello = (from: PeerId): HelloAnswer => {
     this.#refuse(from, 'it came without a ticket')
     return { accepted: false, reason: 'it lets in only peers that have a ticket', later: false }
-  }
-
-  async #decide(from: PeerId, frames: FramedStream): Promise<AdmissionDecision> {
-    const { policy, self } = this.parts
-    const { sign } = await frames.read(knockSchema)
-    const expected = policy.sign(from, self)
-    const own = policy.sign(self, from)
-    if (expected === null || own === null) return { refusal: { kind: 'later' } }
-    if (sign === null) return { refusal: { kind: 'refused' } }
-    if (!sameBytes(sign, expected)) return OTHER_RUN
-    if (!policy.isIn) return { refusal: { kind: 'later' } }
-    await frames.write({ sign: own })
-    return policy.judge(from, await frames.read(credentialSchema))
   }
 
   /** Requests admission in the background. Only a peer that is looking for its run waits for the answer. */
@@ -326,26 +290,4 @@ function describeRefusal(refusal: Refusal): string {
   }
 }
 
-/** Sends and receives frames in turn on one stream. */
-class FramedStream {
-  readonly #frames: AsyncGenerator<{ subarray(): Uint8Array }>
-
-  constructor(private readonly stream: Stream) {
-    this.#frames = lengthPrefixed.decode(source(stream), { maxDataLength: CONTROL_CAP_BYTES })
-  }
-
-  async write(value: unknown): Promise<void> {
-    await pipe([encode(value)], lengthPrefixed.encode, sink(this.stream))
-  }
-
-  async read<T>(schema: z.ZodType<T>): Promise<T> {
-    const { done, value } = await this.#frames.next()
-    if (done === true) throw new Error('the stream ended before an answer arrived')
-    return decode(value.subarray(), schema, CONTROL_CAP_BYTES)
-  }
-}
-
 const idOf = ({ remotePeer }: { readonly remotePeer: RemoteId }): PeerId => peerId(remotePeer.toString())
-
-const sameBytes = (a: Uint8Array, b: Uint8Array): boolean =>
-  a.byteLength === b.byteLength && a.every((byte, i) => byte === b[i])

@@ -1,0 +1,82 @@
+// The messages of one request for admission. Both peers prove that they know the run, and only then does the
+// one that asks show its credential.
+
+import type { Stream } from '@libp2p/interface'
+import * as lengthPrefixed from 'it-length-prefixed'
+import { pipe } from 'it-pipe'
+import type * as z from 'zod'
+import type { PeerId } from '../../base/ids.js'
+import type { AdmissionDecision, AdmissionPolicy } from '../../ports/admission.js'
+import { CONTROL_CAP_BYTES, decode, encode } from '../../wire/codec.js'
+import {
+  admissionAnswerSchema,
+  credentialSchema,
+  knockAnswerSchema,
+  knockSchema,
+  packAdmission,
+  packCredential,
+} from '../../wire/door.js'
+import { sink, source } from '../flow/streams.js'
+
+/** The refusal for peers of other runs. It is not reported, as there may be many on one network. */
+export const OTHER_RUN: AdmissionDecision = { refusal: { kind: 'refused' } }
+
+export class AdmissionExchange {
+  readonly #frames: AsyncGenerator<{ subarray(): Uint8Array }>
+
+  constructor(
+    private readonly stream: Stream,
+    private readonly policy: AdmissionPolicy,
+    private readonly self: PeerId,
+    private readonly other: PeerId,
+  ) {
+    this.#frames = lengthPrefixed.decode(source(stream), { maxDataLength: CONTROL_CAP_BYTES })
+  }
+
+  /** The side that asks. An admission that this peer cannot accept counts as a refusal. */
+  async request(): Promise<AdmissionDecision> {
+    const { policy, self, other } = this
+    await this.#write({ sign: policy.sign(self, other) })
+    const first = await this.#read(knockAnswerSchema)
+    if ('refusal' in first) return first
+    const theirs = policy.sign(other, self)
+    const credential = policy.show(other)
+    if (theirs === null || credential === null || !sameBytes(first.sign, theirs))
+      return { refusal: { kind: 'refused' } }
+    await this.#write(packCredential(credential))
+    const answer = await this.#read(admissionAnswerSchema)
+    if ('refusal' in answer || policy.accept(other, answer.admission)) return answer
+    return { refusal: { kind: 'refused' } }
+  }
+
+  /** The side that is asked, up to its last message, which `answer` sends. */
+  async decide(): Promise<AdmissionDecision> {
+    const { policy, self, other } = this
+    const { sign } = await this.#read(knockSchema)
+    const expected = policy.sign(other, self)
+    const own = policy.sign(self, other)
+    if (expected === null || own === null) return { refusal: { kind: 'later' } }
+    if (sign === null) return { refusal: { kind: 'refused' } }
+    if (!sameBytes(sign, expected)) return OTHER_RUN
+    if (!policy.isIn) return { refusal: { kind: 'later' } }
+    await this.#write({ sign: own })
+    return policy.judge(other, await this.#read(credentialSchema))
+  }
+
+  answer(decision: AdmissionDecision): Promise<void> {
+    return this.#write('admission' in decision ? packAdmission(decision.admission) : decision)
+  }
+
+  async #write(value: unknown): Promise<void> {
+    await pipe([encode(value)], lengthPrefixed.encode, sink(this.stream))
+  }
+
+  async #read<T>(schema: z.ZodType<T>): Promise<T> {
+    const { done, value } = await this.#frames.next()
+    if (done === true) throw new Error('the stream ended before an answer arrived')
+    return decode(value.subarray(), schema, CONTROL_CAP_BYTES)
+  }
+}
+
+const sameBytes = (a: Uint8Array, b: Uint8Array): boolean =>
+  a.byteLength === b.byteLength && a.every((byte, i) => byte === b[i])
