@@ -107,7 +107,7 @@ function stopApart(turn: Turn, reason: string): void {
   changeApart(turn, { phase: 'over', branch: noBranch })
   const message =
     turn.state.worker.apart?.trained.steps === 0
-      ? `This peer cannot train on its own, and waits for a leader: ${reason}.`
+      ? `This peer does not train on its own, and waits for a leader: ${reason}.`
       : `This peer has stopped training on its own: ${reason}. Its progress will be merged once it reaches the others again.`
   report(turn, { type: 'warning', message })
 }
