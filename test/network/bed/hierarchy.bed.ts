@@ -70,6 +70,8 @@ describe('The three clusters of peers/hierarchy.yaml', function () {
       `peers.${at}.listen=[/ip4/0.0.0.0/tcp/4001]`,
       `devices.secondsPerStep=[${SECONDS_PER_STEP}]`,
       `run.stop.versions=${VERSIONS}`,
+      // The test is not about learning, and full batches would keep the cores busy.
+      'run.inner.batch=1',
       'run.hierarchy.codec=fp32',
       // Treat all peers as equally fast. Measured on a busy machine, some would be asked for fewer
       // contributions.
