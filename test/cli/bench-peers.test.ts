@@ -35,8 +35,7 @@ const report = (rows: PeersRow[], changes: Partial<PeersResult> = {}): PeersResu
   ...changes,
 })
 
-describe('skein bench peers', function () {
-  this.timeout(20_000)
+describe('skein bench peers', () => {
   const place = new Workplace()
   after(() => place.remove())
 

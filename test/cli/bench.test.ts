@@ -16,9 +16,7 @@ const fakePython = `${process.execPath} ${fileURLToPath(new URL('../bench/fake-t
 const schema = resultSchema('engine', engineRowSchema)
 const small = ['bench', 'engine', '--size', 'nano', '--threads', '1', '--steps', '1']
 
-describe('skein bench engine', function () {
-  // Each row starts several processes.
-  this.timeout(60_000)
+describe('skein bench engine', () => {
   const place = new Workplace()
   after(() => place.remove())
   const skein = (args: readonly string[], env?: NodeJS.ProcessEnv) => run(realMain, args, place.folder, env)

@@ -22,8 +22,7 @@ interface Examined {
   readonly code: number | null
 }
 
-describe('skein doctor', function () {
-  this.timeout(60_000)
+describe('skein doctor', () => {
   const place = new Workplace()
   after(() => place.remove())
   afterEach(closeAll)

@@ -63,8 +63,7 @@ function newsOf(
   return applied(records.slice(earlier.length), of).filter(({ version }) => !known.has(version))
 }
 
-describe('A hierarchical run in real processes', function () {
-  this.timeout(240_000)
+describe('A hierarchical run in real processes', () => {
   const place = new Workplace()
   after(() => place.leave())
   const folder = 'runs/two'

@@ -23,9 +23,7 @@ const swarm = {
   ],
 }
 
-describe('skein recover in a run of real peers', function () {
-  // Real peers start, elect and train.
-  this.timeout(120_000)
+describe('skein recover in a run of real peers', () => {
   const place = new Workplace()
   after(() => place.leave())
   const folder = 'runs/three'

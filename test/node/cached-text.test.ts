@@ -28,8 +28,7 @@ function longText(): Buffer {
   return Buffer.from(lines.join(''))
 }
 
-describe('A large text', function () {
-  this.timeout(60_000)
+describe('A large text', () => {
   const text = longText()
 
   it('has the same tokens as in memory, which are stored beside the runs and reused', () =>

@@ -6,8 +6,7 @@ import { sha256 } from '../../src/platform/sha256.js'
 import { digestVector } from '../../src/tensor/digest.js'
 import { addressOf, hierarchy, nest, ofSwarm } from './clusters.js'
 
-describe('A peer that is only a worker in its cluster', function () {
-  this.timeout(60_000)
+describe('A peer that is only a worker in its cluster', () => {
   beforeEach(() => nest.open())
   afterEach(() => nest.close())
 

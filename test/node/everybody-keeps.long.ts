@@ -4,8 +4,7 @@ import { latestCheckpoint } from '../../src/store/checkpoints.js'
 import { runPaths } from '../../src/store/run-paths.js'
 import { endless, Nest, type RunningPeer, tinySwarm } from './peers.js'
 
-describe('A peer that joins a run', function () {
-  this.timeout(60_000)
+describe('A peer that joins a run', () => {
   const nest = new Nest(8)
   beforeEach(() => nest.open())
   afterEach(() => nest.close())

@@ -12,8 +12,7 @@ const statusOf = async (name: string) =>
     JSON.parse(await readFile(join(nest.folder(name), 'peers', name, 'status.json'), 'utf8')),
   )
 
-describe('Three peers whose leader is stopped', function () {
-  this.timeout(120_000)
+describe('Three peers whose leader is stopped', () => {
   beforeEach(() => nest.open())
   afterEach(() => nest.close())
 
@@ -64,8 +63,7 @@ describe('Three peers whose leader is stopped', function () {
   })
 })
 
-describe('A replica that returns to its folder', function () {
-  this.timeout(120_000)
+describe('A replica that returns to its folder', () => {
   // One of them leaves and returns in each test.
   let [anser, branta, cygnus]: readonly RunningPeer[] = []
   before(async () => {

@@ -22,8 +22,7 @@ const lines = Array.from({ length: 900 }, (_, i) =>
   JSON.stringify({ text: `goose ${i % 7} follows ${i % 5}.` }),
 )
 
-describe('A run whose corpus is read by shards', function () {
-  this.timeout(60_000)
+describe('A run whose corpus is read by shards', () => {
   const nest = new Nest(8)
   beforeEach(() => nest.open())
   afterEach(() => nest.close())

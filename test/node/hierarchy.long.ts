@@ -8,8 +8,7 @@ import { digestVector } from '../../src/tensor/digest.js'
 import { addressOf, assertOneDigestEach, hierarchy, nest, ofSwarm } from './clusters.js'
 import { endless } from './peers.js'
 
-describe('Two clusters under a swarm', function () {
-  this.timeout(120_000)
+describe('Two clusters under a swarm', () => {
   beforeEach(() => nest.open())
   afterEach(() => nest.close())
 

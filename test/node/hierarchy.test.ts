@@ -5,8 +5,7 @@ import { peerPaths } from '../../src/store/run-paths.js'
 import { addressOf, hierarchy, nest } from './clusters.js'
 import { endless, type RunningPeer } from './peers.js'
 
-describe('A peer that joins a hierarchical run without a file', function () {
-  this.timeout(120_000)
+describe('A peer that joins a hierarchical run without a file', () => {
   let [anser, branta]: readonly RunningPeer[] = []
   /** All that the peer is given: the address of the member in the south. */
   let southern: string
@@ -71,5 +70,5 @@ describe('A peer that joins a hierarchical run without a file', function () {
     )
     const again = nest.start({ name: 'tadorna', bootstrap: [southern], resume: true })
     await assert.rejects(again.ended, /shut out/)
-  }).timeout(60_000)
+  })
 })

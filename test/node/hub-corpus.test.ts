@@ -14,8 +14,7 @@ const lines = (bird: string) =>
     JSON.stringify({ text: `${bird} ${i % 7} follows ${bird} ${i % 5}.` }),
   ).join('\n')
 
-describe('A run on a data set from Hugging Face', function () {
-  this.timeout(60_000)
+describe('A run on a data set from Hugging Face', () => {
   const files = { 'train.jsonl': lines('goose'), 'validation.jsonl': lines('heron') }
   const server = new HubServer({ name: 'geese/stories', revisions: { main: commit }, files })
   const nest = new Nest(8)

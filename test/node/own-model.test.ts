@@ -16,8 +16,7 @@ export function logits(tf, { table }, tokens, { vocabulary }) {
   return tf.reshape(tf.gather(table, tf.reshape(tokens, [B * T])), [B, T, vocabulary])
 }`
 
-describe('A run that trains a custom model', function () {
-  this.timeout(60_000)
+describe('A run that trains a custom model', () => {
   const nest = new Nest(8)
   beforeEach(() => nest.open())
   afterEach(() => nest.close())

@@ -12,8 +12,7 @@ import { endless, Nest, tinySwarm } from './peers.js'
 const changes = { membership: 'ticket', startPeers: 1, ...endless }
 const swarm = tinySwarm(changes, ['anser', 'branta'])
 
-describe('A peer with a ticket', function () {
-  this.timeout(60_000)
+describe('A peer with a ticket', () => {
   const nest = new Nest(8)
   beforeEach(() => nest.open())
   afterEach(() => nest.close())

@@ -42,8 +42,7 @@ describe('Tables in the docs', () => {
     assert.equal(told, operationsPage(), 'the page differs from the tests: run `npm run keys`')
   })
 
-  it('have every event with each of its fields', function () {
-    this.timeout(60_000)
+  it('have every event with each of its fields', () => {
     const rows = rowsIn('src/observe/README.md').filter(
       (row) => row.length === 3 && /^`[a-z-]+`$/.test(row[0]),
     )

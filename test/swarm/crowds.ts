@@ -3,8 +3,7 @@ import assert from 'node:assert/strict'
 import { equals, simulate } from './swarms.js'
 
 export function describeCrowd(peers: number): void {
-  describe(`A swarm of ${peers} peers`, function () {
-    this.timeout(120_000)
+  describe(`A swarm of ${peers} peers`, () => {
     const rounds = 2
     const changes = {
       startPeers: peers,

@@ -15,8 +15,8 @@ const threads = 2
  */
 export function describeStorms(first: number, count: number, rare: readonly string[] = []): void {
   describe(`${count} storms`, function () {
-    // Two thousand take a minute on two idle cores.
-    this.timeout(600_000)
+    // Five times what a storm takes on a slow machine.
+    this.timeout(count * 2_000)
     let result: StormsResult
     before(async () => {
       const began = performance.now()

@@ -14,8 +14,7 @@ const mostSeeds = 150
 
 const compiled = fileURLToPath(new URL('../../src', import.meta.url))
 
-describe('Storms', function () {
-  this.timeout(120_000)
+describe('Storms', () => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-mutants-'))
   after(async () => {
     await stop()

@@ -19,8 +19,7 @@ const VERSIONS = 100_000
 
 type Applied = RecordOf<'applied'>
 
-describe('The three clusters of peers/hierarchy.yaml', function () {
-  this.timeout(400_000)
+describe('The three clusters of peers/hierarchy.yaml', () => {
   const bed = onBed()
   const flock = flockOn(bed)
   const hosts = new Map<string, Host>()
