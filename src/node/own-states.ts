@@ -9,6 +9,7 @@ import { shardsOf, upperRun } from '../swarmfile/hierarchy.js'
 import { keepGenesis } from './entering/founding.js'
 import type { Identity } from './entering/own-identity.js'
 import type { Entered } from './entering/run-entry.js'
+import { withNotices } from './notices.js'
 import type { PeerOptions } from './options/peer-options.js'
 import { largeState, type OnHeld, OuterStates } from './outer/outer-states.js'
 import { SnapshotFiles } from './outer/snapshot-files.js'
@@ -53,7 +54,8 @@ export class OwnStates {
     identity.snapshot = null
     if (entered.founds || this.#foundsCluster()) return this.#found(trainer)
     if (snapshot === null) return Promise.resolve(null)
-    return restoreReplica(replica, snapshot, this.states, (text) => reporter.warn(text))
+    const restoring = restoreReplica(replica, snapshot, this.states, (text) => reporter.warn(text))
+    return withNotices(reporter, "checking the run's saved state", restoring)
   }
 
   /** The head of a cluster founds its swarm when it first starts, or if it crashed before completing this. */
@@ -66,8 +68,12 @@ export class OwnStates {
 
   /** Founds the run, or a cluster's swarm. The genesis comes last, so if it exists, the rest does too. */
   async #found(trainer: Trainer): Promise<HeldState> {
-    const { disk, mesh, identity, entered } = this.parts
     const theta = await this.#firstParameters(trainer)
+    return withNotices(this.parts.reporter, 'writing the initial model to disk', this.#store(theta))
+  }
+
+  async #store(theta: Float32Array): Promise<HeldState> {
+    const { disk, mesh, identity, entered } = this.parts
     const begun = await beginReplica(this.states, theta, this.#shardSizes(), mesh.self)
     checkWarmStart(entered, begun)
     await this.#save(0)
@@ -80,8 +86,8 @@ export class OwnStates {
   /** All clusters of a run start from the same parameters, whatever this cluster's swarm file says. */
   async #firstParameters(trainer: Trainer): Promise<Float32Array> {
     const from = this.#warmStart()
-    if (from === undefined) return trainer.initial()
     const { reporter, entered } = this.parts
+    if (from === undefined) return withNotices(reporter, 'drawing the initial parameters', trainer.initial())
     const { inForce, dataset } = entered
     const { vocabulary, sample } = dataset.tokens
     const listener = corpusReports(reporter, new AbortController().signal)

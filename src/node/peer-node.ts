@@ -11,13 +11,14 @@ import { type KnownLeader, keepGenesis } from './entering/founding.js'
 import type { Membership } from './entering/membership.js'
 import { noTrainer } from './holding.js'
 import type { Inbox } from './inbox.js'
+import { preparingEngine, withNotices } from './notices.js'
 import { allStop, type PeerOutcome } from './options/peer-options.js'
 import { outcomeOf } from './outcome.js'
 import { OwnStates, type OwnStatesParts } from './own-states.js'
 import { type KeptRounds, OwnSwarms } from './own-swarms.js'
 import type { PeerDisk } from './peer-disk.js'
 import { loopDelay } from './real-world.js'
-import { rehearse, withNotices } from './rehearsal.js'
+import { rehearse } from './rehearsal.js'
 import {
   asInvited,
   ownAddresses,
@@ -161,7 +162,7 @@ export class PeerNode {
     const trainer = trains
       ? await withNotices(
           reporter,
-          size,
+          preparingEngine(size),
           open(setup, (message) => reporter.warn(message)),
         )
       : noTrainer(size)

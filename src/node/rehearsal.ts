@@ -1,14 +1,13 @@
 // Tries the engine before a peer asks for work, and tells the user how fast it is and what it needs.
 import { apartBytes, stateBytes } from '../outer/memory.js'
 import { type EngineInfo, type Trainer, withState } from '../ports/trainer.js'
+import { preparingEngine, withNotices } from './notices.js'
 import type { OwnStatesParts } from './own-states.js'
 
 type Preparing = Pick<OwnStatesParts, 'options' | 'reporter' | 'entered'>
 
 type Needs = NonNullable<EngineInfo['memory']>
 
-/** How often a peer that is not ready yet reports it. */
-const NOTICE_MS = 10_000
 /** A step that takes this many times as long as on the emulated device triggers a warning. */
 const TOO_SLOW = 1.1
 
@@ -25,7 +24,7 @@ export async function rehearse(
   const rehearsed = config.model.kind === 'own' ? trainer.initial() : new Float32Array(parameters)
   const speed = await withNotices(
     reporter,
-    parameters,
+    preparingEngine(parameters),
     Promise.resolve(rehearsed).then((theta) => trainer.rehearse(theta)),
   )
   stop.throwIfAborted()
@@ -54,20 +53,4 @@ export function memoryWarning(
   if (total > available)
     return "Training and holding the run's state may need more memory than is available. Process fewer sequences at once with --micro-batch, or don't hold the state: --role worker."
   return `If this peer loses its leader and trains on, it needs another ${Math.ceil(apart / 1e6)} MB of memory, but only ${Math.floor((available - total) / 1e6)} MB is left. Free some, or process fewer sequences at once with --micro-batch.`
-}
-
-/** Reports regularly while the engine is being prepared, which takes minutes for a large model. */
-export function withNotices<Result>(
-  reporter: Preparing['reporter'],
-  parameters: number,
-  preparing: Promise<Result>,
-): Promise<Result> {
-  const millions = Number((parameters / 1e6).toPrecision(2))
-  const beganMs = performance.now()
-  const notify = () => {
-    const seconds = Math.round((performance.now() - beganMs) / 1000)
-    reporter.warn(`Still preparing the engine for ${millions}M parameters (${seconds} s so far).`)
-  }
-  const timer = setInterval(notify, NOTICE_MS)
-  return preparing.finally(() => clearInterval(timer))
 }

@@ -1,0 +1,20 @@
+// Says what a starting peer is busy with. With a large model, each part of the start can take a minute.
+import type { Reporter } from './reporter.js'
+
+const NOTICE_MS = 10_000
+
+export const preparingEngine = (parameters: number): string =>
+  `preparing the engine for ${Number((parameters / 1e6).toPrecision(3))}M parameters`
+
+/** @param doing completes "Still ..." */
+export function withNotices<Result>(
+  reporter: Pick<Reporter, 'warn'>,
+  doing: string,
+  work: Promise<Result>,
+): Promise<Result> {
+  const beganMs = Date.now()
+  const notify = () =>
+    reporter.warn(`Still ${doing} (${Math.round((Date.now() - beganMs) / 1000)} s so far).`)
+  const timer = setInterval(notify, NOTICE_MS)
+  return work.finally(() => clearInterval(timer))
+}
