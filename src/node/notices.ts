@@ -12,9 +12,9 @@ export function withNotices<Result>(
   doing: string,
   work: Promise<Result>,
 ): Promise<Result> {
-  const beganMs = Date.now()
+  const beganMs = performance.now()
   const notify = () =>
-    reporter.warn(`Still ${doing} (${Math.round((Date.now() - beganMs) / 1000)} s so far).`)
+    reporter.warn(`Still ${doing} (${Math.round((performance.now() - beganMs) / 1000)} s so far).`)
   const timer = setInterval(notify, NOTICE_MS)
   return work.finally(() => clearInterval(timer))
 }

@@ -4,8 +4,11 @@ import { mock } from 'node:test'
 import { preparingEngine, withNotices } from '../../src/node/notices.js'
 
 describe('A part of the start', () => {
-  beforeEach(() => mock.timers.enable({ apis: ['setInterval', 'Date'] }))
-  afterEach(() => mock.timers.reset())
+  beforeEach(() => {
+    mock.timers.enable({ apis: ['setInterval', 'Date'] })
+    mock.method(performance, 'now', () => Date.now())
+  })
+  afterEach(() => mock.reset())
 
   it('is named every ten seconds for as long as it takes', async () => {
     const said: string[] = []
