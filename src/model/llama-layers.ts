@@ -15,8 +15,8 @@ export const headOf = (p: Parameters): tf.Tensor2D =>
   (p['embedding.head'] ?? p['embedding.tokens']) as tf.Tensor2D
 
 /**
- * Queries, keys and values of all heads, side by side, [N, h k] each. Queries and keys are rotated by
- * position, and keys and values repeated for all queries that share them.
+ * Queries of all heads side by side, [N, h k], and keys and values, [N, g k]. Queries and keys are rotated by
+ * position.
  *
  * @param angles rotation angles of the T positions that the rows belong to, ordered by position first
  */
@@ -28,7 +28,7 @@ export function inputsOf(
   config: LlamaConfig,
 ): readonly [q: tf.Tensor2D, k: tf.Tensor2D, v: tf.Tensor2D] {
   const { heads, keyHeads, headSize, variant } = config
-  const [N, T] = [x_ND.shape[0], angles.cos.shape[0]]
+  const T = angles.cos.shape[0]
   const sizes = [heads, keyHeads, keyHeads].map((count) => count * headSize)
   const input_ND = norm(p, `${name}.norm`, x_ND, config)
   const weights = tf.split(p[`${name}.in.weight`] as tf.Tensor2D, sizes, 1)
@@ -42,12 +42,7 @@ export function inputsOf(
     const own = variant === 'qwen3' ? ofEachHead(p, `${name}.${gain}`, x_NA, config) : x_NA
     return tf.reshape(rotate(tf.reshape(own, [T, -1, headSize]), angles), x_NA.shape)
   }
-  const shared = (x_Nj: tf.Tensor2D): tf.Tensor2D => {
-    if (heads === keyHeads) return x_Nj
-    const times = tf.ones([1, 1, heads / keyHeads, 1])
-    return tf.reshape(tf.mul(tf.reshape(x_Nj, [N, keyHeads, 1, headSize]), times), [N, heads * headSize])
-  }
-  return [turned(q, 'query'), shared(turned(k, 'key')), shared(v)]
+  return [turned(q, 'query'), turned(k, 'key'), v]
 }
 
 const ofEachHead = (p: Parameters, name: string, x_NA: tf.Tensor2D, config: LlamaConfig): tf.Tensor2D =>

@@ -24,7 +24,8 @@ function read(p: Parameters, { tokens, places, last, memory }: TextPiece, config
   for (let layer = 0; layer < layers; layer++) {
     const attention = `block.${layer}.attention`
     const past = { keys: memory[keysOf(layer)], values: memory[valuesOf(layer)] }
-    const inputs = inputsOf(p, attention, x_nD, turns, config)
+    const [q, k, v] = inputsOf(p, attention, x_nD, turns, config)
+    const inputs = [q, repeated(k, config), repeated(v, config)]
     const { y_nA, keys, values } = attendToPast(inputs, past, mask, shape)
     kept[keysOf(layer)] = keys
     kept[valuesOf(layer)] = values
@@ -34,4 +35,11 @@ function read(p: Parameters, { tokens, places, last, memory }: TextPiece, config
   }
   const last_1D: tf.Tensor2D = tf.gather(norm(p, 'norm', x_nD, config), last)
   return { logits: tf.reshape(tf.matMul(last_1D, headOf(p), false, true), [vocabulary]), kept }
+}
+
+/** Repeats each head of keys or values for all queries that share it: [n, g k] to [n, h k]. */
+function repeated(x_nj: tf.Tensor2D, { heads, keyHeads, headSize }: LlamaConfig): tf.Tensor2D {
+  if (heads === keyHeads) return x_nj
+  const times = tf.ones([1, 1, heads / keyHeads, 1])
+  return tf.reshape(tf.mul(tf.reshape(x_nj, [-1, keyHeads, 1, headSize]), times), [-1, heads * headSize])
 }

@@ -43,9 +43,9 @@ export function llama(config: LlamaConfig): Model {
  */
 export function decode(p: Parameters, tokens_TB: tf.Tensor2D, config: LlamaConfig): tf.Tensor2D {
   const [T, B] = tokens_TB.shape
-  const { heads, headSize, layers } = config
-  const shape: AttentionShape = { context: T, batch: B, heads, headSize }
-  const blocks = queryBlocks(T)
+  const { heads, keyHeads, headSize, layers } = config
+  const shape: AttentionShape = { context: T, batch: B, heads: keyHeads, headSize }
+  const blocks = queryBlocks(T, T, heads / keyHeads)
   const turns = angles({ ...config, context: T })
 
   let x_ND = embed(p['embedding.tokens'] as tf.Tensor2D, tf.reshape(tokens_TB, [T * B]))

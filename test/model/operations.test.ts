@@ -8,10 +8,11 @@ import { embed, plainEmbed } from '../../src/model/operations/embedding.js'
 import { gelu, plainGelu } from '../../src/model/operations/gelu.js'
 import { layerNorm, plainLayerNorm } from '../../src/model/operations/layer-norm.js'
 import { plainRmsNorm, rmsNorm } from '../../src/model/operations/rms-norm.js'
-import { angles, rotate } from '../../src/model/operations/rope.js'
+import { angles, plainRotate, rotate } from '../../src/model/operations/rope.js'
 import { plainSwiglu, swiglu } from '../../src/model/operations/swiglu.js'
 import { plainTiedCrossEntropy, tiedCrossEntropy } from '../../src/model/operations/tied-cross-entropy.js'
 import { made, onBackend, relativeDifference } from './backend.js'
+import { plainSharedAttention } from './shared-attention.js'
 
 /** Float32 rounding over sums of a few dozen terms. */
 const TOLERANCE = 2e-5
@@ -86,6 +87,31 @@ for (const backend of ['cpu', 'wasm'] as const) {
           plainCausalAttention(q as tf.Tensor2D, k as tf.Tensor2D, v as tf.Tensor2D, shape, window)
         assertEqual(own, plain, inputs)
       }
+    })
+
+    it('equals plain causal attention to repeated keys and values, if queries share them', () => {
+      for (const context of [5, 150, 260]) {
+        const shape = { context, batch: 1, heads: 2, headSize: 2 }
+        const inputs = [12, 4, 4].map((width, i) => tf.mul(matrix(context, width, 5 + i), 3))
+        const own: Operation = (q, k, v) =>
+          causalAttention(
+            q as tf.Tensor2D,
+            k as tf.Tensor2D,
+            v as tf.Tensor2D,
+            queryBlocks(context, context, 3),
+            shape,
+          )
+        assertEqual(own, (q, k, v) => plainSharedAttention(q, k, v, shape), inputs)
+      }
+    })
+
+    it('equals the plain rotation', () => {
+      const turns = angles({ context: 5, headSize: 4, theta: 100, scaling: null })
+      const by =
+        (operation: typeof rotate): Operation =>
+        (x) =>
+          operation(x as tf.Tensor3D, turns)
+      assertEqual(by(rotate), by(plainRotate), [tf.tensor(made(60, 1), [5, 3, 4])])
     })
 
     it('equals a plain embedding, even for repeated tokens', () => {

@@ -13,6 +13,14 @@ export const fused: Readonly<Record<string, KernelRecorder>> = {
     const inputs = [x, gain, offset].map((value) => record.full(value))
     return record.graph.node('LayerNormalization', inputs, { axis: -1, epsilon }, [x, perRow, perRow])
   },
+  /** Rotates the halves of x [T, G, k] by angles whose cosines and sines are [T, k / 2]. */
+  Rotation: (record, { x, cos, sin }) => {
+    const [T, G, k] = x.shape
+    const sequence = record.reshape(x, [1, T, G * k])
+    const inputs = [sequence, record.int64([0]), cos, sin]
+    const rotated = record.one('RotaryEmbedding', inputs, sequence.shape, {}, x.type, 'com.microsoft')
+    return record.reshape(rotated, x.shape)
+  },
   /** GELU with the tanh approximation. */
   Gelu: (record, { x }) => record.one('Gelu', [x], x.shape, { approximate: 'tanh' }),
 }

@@ -1,6 +1,7 @@
 // Causal self-attention of all heads, with its gradient as one operation (Vaswani et al., arXiv 1706.03762).
-// Shapes: T positions, B sequences, h heads of size k; G = B h, the pairs of sequence and head. Rows are ordered by
-// position first: [T B, h k] is [T, G, k] without moving anything, and a block of queries is a range of rows.
+// Shapes: T positions, B sequences, h heads of size k for keys and values, each shared by r heads for queries; G = B h.
+// Rows are ordered by position first: [T B, h k] is [T, G, k] without moving anything, and a block of queries is a range
+// of rows. Queries that share keys are further rows of one matrix, so keys and values are never repeated.
 import { tf } from '../tensorflow.js'
 import { withGradient } from './own-gradient.js'
 
@@ -14,16 +15,23 @@ export const MASKED = -1e9
 const SMALLEST_BLOCK = 128
 const MOST_BLOCKS = 2
 
+/**
+ * Up to this context, the weights are kept for the gradient. Beyond it they would outgrow a layer's other
+ * activations, so the gradient computes them again.
+ */
+const LONGEST_KEPT = 256
+
 export interface AttentionShape {
   readonly context: number
   readonly batch: number
+  /** Heads for keys and values. Queries may have a multiple of them. */
   readonly heads: number
   readonly headSize: number
   /** Scale of the scores; 1 / sqrt(headSize) if omitted. */
   readonly scale?: number
 }
 
-/** Queries [first, end) that see the keys [0, end), and the mask of their scores: [end - first, end]. */
+/** Queries [first, end) that see the keys [0, end), and the mask of their scores: [(end - first) r, end]. */
 export interface QueryBlock {
   readonly first: number
   readonly end: number
@@ -33,13 +41,16 @@ export interface QueryBlock {
 /**
  * Blocks of queries, so that scores in the future of a whole block are never computed.
  * @param window number of positions that a query sees, the last of them its own
+ * @param sharing r
  */
-export function queryBlocks(context: number, window = context): QueryBlock[] {
+export function queryBlocks(context: number, window = context, sharing = 1): QueryBlock[] {
   const size = Math.max(SMALLEST_BLOCK, Math.ceil(context / MOST_BLOCKS))
   return Array.from({ length: Math.ceil(context / size) }, (_, block) => {
     const first = block * size
     const end = Math.min(context, first + size)
-    return { first, end, mask: causalMask(first, end, window) }
+    const mask_q1t = tf.reshape(causalMask(first, end, window), [-1, 1, end])
+    const mask: tf.Tensor2D = tf.reshape(tf.mul(mask_q1t, tf.ones([1, sharing, 1])), [-1, end])
+    return { first, end, mask }
   })
 }
 
@@ -56,7 +67,7 @@ export function causalMask(first: number, end: number, window: number): tf.Tenso
 
 /**
  * The definition, in plain operations.
- * @param q queries of all heads side by side, [T B, h k]; k and v likewise
+ * @param q queries of all heads side by side, [T B, h k]; k and v likewise, with as many heads
  * @returns [T B, h k]
  */
 export function plainCausalAttention(
@@ -69,10 +80,13 @@ export function plainCausalAttention(
   const [q_GTk, k_GTk, v_GTk] = [q, k, v].map((x) => byHead(x, shape))
   const scores_GTT = tf.mul(tf.matMul(q_GTk, k_GTk, false, true), scaleOf(shape))
   const weights_GTT = tf.softmax(tf.add(scores_GTT, causalMask(0, shape.context, window)))
-  return tf.reshape(byPosition(tf.matMul(weights_GTT, v_GTk)), q.shape)
+  return tf.reshape(swapped(tf.matMul(weights_GTT, v_GTk)), q.shape)
 }
 
-/** Equals plainCausalAttention. The gradient recomputes the weights, so that they need not be kept. */
+/**
+ * Equals plainCausalAttention with each head of keys and values repeated r times.
+ * @param q [T B, h r k], like the result
+ */
 export function causalAttention(
   q: tf.Tensor2D,
   k: tf.Tensor2D,
@@ -80,29 +94,34 @@ export function causalAttention(
   blocks: readonly QueryBlock[],
   shape: AttentionShape,
 ): tf.Tensor2D {
+  const keepsWeights = shape.context <= LONGEST_KEPT
   const forward = () => {
-    const [q_TGk, k_TGk, v_TGk] = [q, k, v].map((x) => toPositions(x, shape))
-    const rows = blocks.map((block) => {
-      const weights_Gqt = attentionWeights(q_TGk, k_TGk, block, shape)
-      return byPosition(tf.matMul(weights_Gqt, seen(v_TGk, block)))
-    })
+    const [q_TGn, k_TGk, v_TGk] = [q, k, v].map((x) => toPositions(x, shape))
+    const weights = blocks.map((block) => attentionWeights(q_TGn, k_TGk, block, shape))
+    const rows = blocks.map((block, i) => byPosition(tf.matMul(weights[i], seen(v_TGk, block)), block))
     const value: tf.Tensor2D = tf.reshape(tf.concat(rows, 0), q.shape)
-    return { value, saved: [q, k, v, value, ...blocks.map(({ mask }) => mask)] }
+    return { value, saved: [q, k, v, value, ...(keepsWeights ? weights : blocks.map(({ mask }) => mask))] }
   }
-  return withGradient([q, k, v], forward, (dy, [q, k, v, y, ...masks]) => {
-    const kept = blocks.map((block, i) => ({ ...block, mask: masks[i] as tf.Tensor2D }))
-    return attentionGradient(dy, [q, k, v, y], kept, shape)
+  return withGradient([q, k, v], forward, (dy, [q, k, v, y, ...kept]) => {
+    const inputs = [q, k, v, y, dy].map((x) => toPositions(x as tf.Tensor2D, shape))
+    const weightsOf = (block: QueryBlock, i: number) =>
+      keepsWeights
+        ? (kept[i] as tf.Tensor3D)
+        : attentionWeights(inputs[0], inputs[1], { ...block, mask: kept[i] as tf.Tensor2D }, shape)
+    const gradients = attentionGradient(inputs, blocks, weightsOf, shape)
+    return gradients.map((gradient_TGn) => tf.reshape(gradient_TGn, [dy.shape[0], -1]))
   })
 }
 
 /** softmax(scale q k^T + mask) of a block's queries: [G, queries, keys]. */
 function attentionWeights(
-  q_TGk: tf.Tensor3D,
+  q_TGn: tf.Tensor3D,
   k_TGk: tf.Tensor3D,
   block: QueryBlock,
   shape: AttentionShape,
 ): tf.Tensor3D {
-  const scores_Gqt = tf.matMul(tf.mul(ownRows(q_TGk, block), scaleOf(shape)), seen(k_TGk, block), false, true)
+  const q_Gqk = tf.mul(ownRows(q_TGn, block, shape.headSize), scaleOf(shape))
+  const scores_Gqt = tf.matMul(q_Gqk, seen(k_TGk, block), false, true)
   return tf.softmax(tf.add(scores_Gqt, block.mask)) as tf.Tensor3D
 }
 
@@ -111,26 +130,26 @@ function attentionWeights(
  * the smaller sum (FlashAttention, arXiv 2205.14135, appendix B.4).
  */
 function attentionGradient(
-  dy: tf.Tensor2D,
-  saved: tf.Tensor[],
+  [q_TGn, k_TGk, v_TGk, y_TGn, dy_TGn]: readonly tf.Tensor3D[],
   blocks: readonly QueryBlock[],
+  weightsOf: (block: QueryBlock, index: number) => tf.Tensor3D,
   shape: AttentionShape,
-): tf.Tensor[] {
-  const [q_TGk, k_TGk, v_TGk, y_TGk] = saved.map((x) => toPositions(x as tf.Tensor2D, shape))
-  const dy_TGk = toPositions(dy, shape)
-  const along_TG1 = tf.sum(tf.mul(dy_TGk, y_TGk), -1, true) as tf.Tensor3D
+): tf.Tensor3D[] {
+  const { headSize } = shape
+  const [T, G] = q_TGn.shape
+  const along_TGr: tf.Tensor3D = tf.sum(tf.reshape(tf.mul(dy_TGn, y_TGn), [T, G, -1, headSize]), -1)
   const scale = scaleOf(shape)
-  const parts = blocks.map((block) => {
-    const weights_Gqt = attentionWeights(q_TGk, k_TGk, block, shape)
-    const dy_Gqk = ownRows(dy_TGk, block)
+  const parts = blocks.map((block, i) => {
+    const weights_Gqt = weightsOf(block, i)
+    const [q_Gqk, dy_Gqk] = [q_TGn, dy_TGn].map((x_TGn) => ownRows(x_TGn, block, headSize))
     const dWeights_Gqt = tf.matMul(dy_Gqk, seen(v_TGk, block), false, true)
-    const dScores_Gqt = tf.mul(weights_Gqt, tf.sub(dWeights_Gqt, ownRows(along_TG1, block)))
+    const dScores_Gqt = tf.mul(weights_Gqt, tf.sub(dWeights_Gqt, ownRows(along_TGr, block, 1)))
     const dq_Gqk = tf.mul(tf.matMul(dScores_Gqt, seen(k_TGk, block)), scale) as tf.Tensor3D
-    const dk_Gtk = tf.mul(tf.matMul(dScores_Gqt, ownRows(q_TGk, block), true), scale) as tf.Tensor3D
+    const dk_Gtk = tf.mul(tf.matMul(dScores_Gqt, q_Gqk, true), scale) as tf.Tensor3D
     const dv_Gtk: tf.Tensor3D = tf.matMul(weights_Gqt, dy_Gqk, true)
-    return { dq: byPosition(dq_Gqk), dk: byPosition(dk_Gtk), dv: byPosition(dv_Gtk) }
+    return { dq: byPosition(dq_Gqk, block), dk: swapped(dk_Gtk), dv: swapped(dv_Gtk) }
   })
-  const gradients = [
+  return [
     tf.concat(
       parts.map(({ dq }) => dq),
       0,
@@ -138,7 +157,6 @@ function attentionGradient(
     addPrefixes(parts.map(({ dk }) => dk)),
     addPrefixes(parts.map(({ dv }) => dv)),
   ]
-  return gradients.map((gradient_TGk) => tf.reshape(gradient_TGk, dy.shape))
 }
 
 /** Sums tensors [t, G, k] of increasing t, aligned at their first rows. */
@@ -152,27 +170,26 @@ function addPrefixes(parts: readonly tf.Tensor3D[]): tf.Tensor3D {
 
 const scaleOf = ({ headSize, scale = 1 / Math.sqrt(headSize) }: AttentionShape): number => scale
 
-/** [T B, h k] to [T, G, k]. */
+/** [T B, h n] to [T, G, n]. */
 function toPositions(x: tf.Tensor2D, { context, batch, heads }: AttentionShape): tf.Tensor3D {
   return tf.reshape(x, [context, batch * heads, -1])
 }
 
-/** The rows of the block's queries, by head: [T, G, n] to [G, queries, n]. */
-function ownRows(x_TGn: tf.Tensor3D, { first, end }: QueryBlock): tf.Tensor3D {
-  return tf.transpose(tf.slice(x_TGn, first, end - first), [1, 0, 2])
+/** The rows of the block's queries, by head: [T, G, r size] to [G, queries, size], r queries for each position. */
+function ownRows(x_TGn: tf.Tensor3D, { first, end }: QueryBlock, size: number): tf.Tensor3D {
+  return tf.reshape(swapped(tf.slice(x_TGn, first, end - first)), [x_TGn.shape[1], -1, size])
+}
+
+/** The reverse: [G, queries, k] to [positions, G, r k]. */
+function byPosition(x_Gqk: tf.Tensor3D, { first, end }: QueryBlock): tf.Tensor3D {
+  return swapped(tf.reshape(x_Gqk, [x_Gqk.shape[0], end - first, -1]))
 }
 
 /** The rows that the block's queries see, by head: [T, G, k] to [G, keys, k]. */
-function seen(x_TGk: tf.Tensor3D, { end }: QueryBlock): tf.Tensor3D {
-  return tf.transpose(tf.slice(x_TGk, 0, end), [1, 0, 2])
-}
+const seen = (x_TGk: tf.Tensor3D, { end }: QueryBlock): tf.Tensor3D => swapped(tf.slice(x_TGk, 0, end))
 
 /** [T B, h k] to [G, T, k]. */
-function byHead(x: tf.Tensor2D, shape: AttentionShape): tf.Tensor3D {
-  return tf.transpose(toPositions(x, shape), [1, 0, 2])
-}
+const byHead = (x: tf.Tensor2D, shape: AttentionShape): tf.Tensor3D => swapped(toPositions(x, shape))
 
-/** [G, t, k] to [t, G, k]. */
-function byPosition(x_Gtk: tf.Tensor3D): tf.Tensor3D {
-  return tf.transpose(x_Gtk, [1, 0, 2])
-}
+/** Swaps the first two axes. */
+const swapped = (x: tf.Tensor3D): tf.Tensor3D => tf.transpose(x, [1, 0, 2])

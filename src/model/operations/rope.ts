@@ -3,6 +3,8 @@
 // Shapes: T positions, G pairs of sequence and head, k size of a head.
 import type { LlamaConfig } from '../llama-sizes.js'
 import { tf } from '../tensorflow.js'
+import { runKernel } from './kernel.js'
+import { withGradient } from './own-gradient.js'
 import { stretched } from './rope-frequencies.js'
 
 /** Cosines and sines for every position, [T, k / 2]. */
@@ -29,10 +31,10 @@ export function angles({
 }
 
 /**
- * Rotates [T, G, k] by the angles of each position. Each value of the first half is paired with one of the
- * second.
+ * The definition, in plain operations: rotates [T, G, k] by the angles of each position. Each value of the first half
+ * is paired with one of the second.
  */
-export function rotate(x_TGk: tf.Tensor3D, { cos, sin }: Angles): tf.Tensor3D {
+export function plainRotate(x_TGk: tf.Tensor3D, { cos, sin }: Angles): tf.Tensor3D {
   const [T, half] = cos.shape
   const [cos_T1h, sin_T1h] = [cos, sin].map((table) => tf.reshape(table, [T, 1, half]))
   const [a, b] = tf.split(x_TGk, 2, 2)
@@ -41,3 +43,14 @@ export function rotate(x_TGk: tf.Tensor3D, { cos, sin }: Angles): tf.Tensor3D {
     2,
   ) as tf.Tensor3D
 }
+
+/** Equals plainRotate. The gradient is rotated back. */
+export function rotate(x_TGk: tf.Tensor3D, { cos, sin }: Angles): tf.Tensor3D {
+  const forward = () => ({ value: rotated(x_TGk, { cos, sin }), saved: [cos, sin] })
+  return withGradient([x_TGk], forward, (dy_TGk, [cos, sin]) => [
+    rotated(dy_TGk, { cos: cos as tf.Tensor2D, sin: tf.neg(sin as tf.Tensor2D) }),
+  ])
+}
+
+const rotated = (x: tf.Tensor3D, turns: Angles): tf.Tensor3D =>
+  (runKernel('Rotation', { x, ...turns })?.[0] as tf.Tensor3D | undefined) ?? plainRotate(x, turns)

@@ -14,6 +14,8 @@ import type { Graph } from '../../../src/engine/trace/graph.js'
 import type { Tensors } from '../../../src/engine/trace/trace.js'
 import { resolveModel } from '../../../src/model/config.js'
 import { gpt } from '../../../src/model/gpt.js'
+import { llama } from '../../../src/model/llama.js'
+import { resolveLlama } from '../../../src/model/llama-sizes.js'
 import { innerSchema } from '../../../src/swarmfile/run-schema.js'
 import {
   assertEqualResults,
@@ -88,6 +90,7 @@ describe('The programs for training', () => {
   const programs: readonly [string, () => Promise<Graph>][] = [
     ['step', () => traceStep(model, 2, innerSchema.parse({}))],
     ['gradient', () => traceFlatGradient(model, 2)],
+    ["Llama's gradient", () => traceFlatGradient(llama(resolveLlama({ preset: 'nano' }, 64)), 2)],
     ['evaluation', () => traceEvaluation(model, 2)],
     ['reading', () => traceReading(model, 3)],
   ]

@@ -11,11 +11,13 @@ import { convolve, plainConvolve } from '../../../src/model/operations/convoluti
 import { embed, plainEmbed } from '../../../src/model/operations/embedding.js'
 import { gelu, plainGelu } from '../../../src/model/operations/gelu.js'
 import { layerNorm, plainLayerNorm } from '../../../src/model/operations/layer-norm.js'
+import { angles, plainRotate, rotate } from '../../../src/model/operations/rope.js'
 import {
   plainTiedCrossEntropy,
   tiedCrossEntropy,
   tiedCrossEntropyLoss,
 } from '../../../src/model/operations/tied-cross-entropy.js'
+import { plainSharedAttention } from '../../model/shared-attention.js'
 import {
   assertEqualResults,
   compiled,
@@ -109,6 +111,44 @@ describe('A compiled operation with a custom gradient', () => {
       assert.equal(queryBlocks(context).length > 1, context > 128)
     })
   }
+
+  for (const context of [5, 130, 300]) {
+    it(`equals plain causal attention for ${context} positions whose queries share keys and values`, async () => {
+      const shape = { context, batch: 2, heads: 2, headSize: 2 }
+      const [wide, narrow] = [12, 4].map((width) => [context * 2, width])
+      const feeds = {
+        q: floats(wide, 1, 3),
+        k: floats(narrow, 2, 3),
+        v: floats(narrow, 3, 3),
+        dy: floats(wide, 4),
+      }
+      const own: Operation = (q, k, v) =>
+        causalAttention(
+          q as tf.Tensor2D,
+          k as tf.Tensor2D,
+          v as tf.Tensor2D,
+          queryBlocks(context, context, 3),
+          shape,
+        )
+      const plain: Operation = (q, k, v) => plainSharedAttention(q, k, v, shape)
+      await assertEqual(
+        feeds,
+        differentiated(() => own),
+        differentiated(() => plain),
+      )
+    })
+  }
+
+  it('equals the plain rotation, with one operator each way', async () => {
+    const feeds = { x: floats([7, 3, 8], 1), dy: floats([7, 3, 8], 2) }
+    const program = (operation: typeof rotate) =>
+      differentiated(
+        () => (x) =>
+          operation(x as tf.Tensor3D, angles({ context: 7, headSize: 8, theta: 100, scaling: null })),
+      )
+    await assertEqual(feeds, program(rotate), program(plainRotate))
+    assert.equal(operatorsOf(await record(feeds, program(rotate))).RotaryEmbedding, 2)
+  })
 
   // Once with fewer words in the vocabulary than tokens, and once with more.
   for (const [vocabulary, count] of [

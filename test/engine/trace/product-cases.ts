@@ -3,6 +3,7 @@ import * as tf from '@tensorflow/tfjs-core'
 import { plainGelu } from '../../../src/model/operations/gelu.js'
 import { runKernel } from '../../../src/model/operations/kernel.js'
 import { plainLayerNorm } from '../../../src/model/operations/layer-norm.js'
+import { angles, plainRotate } from '../../../src/model/operations/rope.js'
 import { type Case, truth, unary } from './kernel-inputs.js'
 import { repeated } from './programs.js'
 
@@ -164,6 +165,11 @@ export const productCases: Readonly<Record<string, Case>> = {
       ...layerNormalization(rows, row, tf.zeros([3])),
       ...layerNormalization(repeated(row, [2, 3]), row, row),
     ]
+  },
+  Rotation: ({ batches }) => {
+    const x: tf.Tensor3D = tf.reshape(batches, [5, 7, 6])
+    const turns = angles({ context: 5, headSize: 6, theta: 100, scaling: null })
+    return runKernel('Rotation', { x, ...turns }) ?? [plainRotate(x, turns)]
   },
   Gelu: unary((x) => runKernel('Gelu', { x })?.[0] ?? plainGelu(x as tf.Tensor2D)),
 }
