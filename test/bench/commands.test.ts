@@ -30,6 +30,11 @@ describe('The command that starts PyTorch', () => {
     assert.equal(rest.join(' '), `${sizes} --threads=2 --device=cpu`)
   })
 
+  it('adds the sizes that only a Llama has', () => {
+    const { arguments: given } = torchCommand('python3', parseSize('llama-b'), 2, 'cpu', null)
+    assert.match(given.join(' '), / --vocabulary=4096 --key-heads=4 --hidden=768 /)
+  })
+
   it('may be a program with its own arguments', () => {
     const { file, arguments: given } = commandFor('conda run -n torch python')
     assert.deepEqual([file, ...given.slice(0, 4)], ['conda', 'run', '-n', 'torch', 'python'])

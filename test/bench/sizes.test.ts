@@ -8,6 +8,8 @@ describe('The sizes of a bench', () => {
     { name: 'a', millions: 0.84, gigaflops: 5.8, tokens: 1024 },
     { name: 'b', millions: 5.9, gigaflops: 80.5, tokens: 2048 },
     { name: 'c', millions: 41.9, gigaflops: 562, tokens: 2048 },
+    { name: 'llama-a', millions: 0.82, gigaflops: 5.8, tokens: 1024 },
+    { name: 'llama-b', millions: 5.8, gigaflops: 80.5, tokens: 2048 },
   ]
   for (const { name, millions, gigaflops, tokens } of reference)
     it(`count ${gigaflops} GFLOP for a step of ${name}`, () => {

@@ -77,7 +77,7 @@ export function pythonCommand(python: string, script: readonly string[]): Comman
   }
 }
 
-function modelArguments({ model, batch }: Size): string[] {
+function modelArguments({ model, llama, batch }: Size): string[] {
   return [
     `--width=${model.width}`,
     `--layers=${model.layers}`,
@@ -86,6 +86,7 @@ function modelArguments({ model, batch }: Size): string[] {
     `--context=${model.context}`,
     `--batch=${batch}`,
     `--vocabulary=${model.vocabulary}`,
+    ...(llama === undefined ? [] : [`--key-heads=${llama.keyHeads}`, `--hidden=${llama.hidden}`]),
   ]
 }
 

@@ -3,8 +3,8 @@ import { registerGradients } from '../../engine/gradients.js'
 import { lowerForCpu } from '../../engine/onnx/lower-cpu.js'
 import { modelFile } from '../../engine/onnx/model-file.js'
 import { traceStep } from '../../engine/onnx/programs.js'
-import { gpt } from '../../model/gpt.js'
 import { innerSchema } from '../../swarmfile/run-schema.js'
+import { modelOfSize } from './size-model.js'
 import type { Size } from './sizes.js'
 
 /**
@@ -12,8 +12,8 @@ import type { Size } from './sizes.js'
  * engine itself runs several smaller programs, and keeps parameters and moments in place between them.
  * @returns the bytes of an ONNX model
  */
-export async function stepFile({ model, batch }: Size): Promise<Uint8Array> {
+export async function stepFile(size: Size): Promise<Uint8Array> {
   registerGradients()
-  const recorded = await traceStep(gpt(model), batch, innerSchema.parse({}))
+  const recorded = await traceStep(modelOfSize(size), size.batch, innerSchema.parse({}))
   return modelFile(lowerForCpu(recorded).graph)
 }

@@ -4,17 +4,17 @@ import { parseArgs } from 'node:util'
 import { UserError } from '../../base/user-error.js'
 import { type Engine, isFiniteStep, type TrainingSession } from '../../engine/engine.js'
 import { openEngine } from '../../engine/open-engine.js'
-import type { ModelConfig } from '../../model/config.js'
-import { gpt } from '../../model/gpt.js'
-import { initialParameters } from '../../model/parameters.js'
+import type { Model } from '../../model/model.js'
 import { innerSchema } from '../../swarmfile/run-schema.js'
 import { serve } from '../serve.js'
+import { modelOfSize } from './size-model.js'
 
 const LEARNING_RATE = 3e-4
 
 await serve(async () => {
-  const { choice, model, batch } = readArguments()
-  const engine = await openEngine(choice, { model: gpt(model), options: innerSchema.parse({}), batch })
+  const { choice, batch, ...size } = readArguments()
+  const model = modelOfSize(size)
+  const engine = await openEngine(choice, { model, options: innerSchema.parse({}), batch })
   let session: TrainingSession | null = null
   return {
     ready: { engine: engine.name, reason: engine.reason, threads: engine.threads },
@@ -49,6 +49,8 @@ function readArguments() {
       'head-size': number,
       context: number,
       vocabulary: number,
+      'key-heads': number,
+      hidden: number,
     },
   })
   return {
@@ -67,18 +69,21 @@ function readArguments() {
       context: Number(values.context),
       vocabulary: Number(values.vocabulary),
     },
+    ...(values.hidden !== undefined && {
+      llama: { keyHeads: Number(values['key-heads']), hidden: Number(values.hidden) },
+    }),
     batch: Number(values.batch),
   }
 }
 
-function newSession(engine: Engine, model: ModelConfig): TrainingSession {
-  const theta = initialParameters(model, 0)
+function newSession(engine: Engine, model: Model): TrainingSession {
+  const theta = model.initial(0)
   const zeros = () => new Float32Array(theta.length)
   return engine.train(theta, { m: zeros(), v: zeros(), updates: 0 })
 }
 
-async function timedStep(session: TrainingSession, model: ModelConfig, batch: number): Promise<number> {
-  const length = batch * (model.context + 1)
+async function timedStep(session: TrainingSession, model: Model, batch: number): Promise<number> {
+  const length = batch * model.rowLength
   const tokens = Int32Array.from({ length }, () => Math.floor(Math.random() * model.vocabulary))
   const start = performance.now()
   const metrics = await session.step(tokens, LEARNING_RATE)

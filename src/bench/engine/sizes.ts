@@ -1,6 +1,7 @@
 // The models for measuring engines, by name, and the number of operations in their training steps.
 import { UserError } from '../../base/user-error.js'
 import { type ModelConfig, resolveModel, type SizesChoice } from '../../model/config.js'
+import { type LlamaConfig, llamaLayout, resolveLlama } from '../../model/llama-sizes.js'
 import { layoutOf } from '../../model/parameters.js'
 import { gptPresets } from '../../swarmfile/gpt-presets.js'
 import type { ModelChoice } from '../../swarmfile/model-schema.js'
@@ -9,6 +10,8 @@ import { nearest } from '../../swarmfile/nearest.js'
 export interface Size {
   readonly name: string
   readonly model: ModelConfig
+  /** Makes it a Llama with the sizes of `model` and these. */
+  readonly llama?: Pick<LlamaConfig, 'keyHeads' | 'hidden'>
   /** Sequences in a step. */
   readonly batch: number
 }
@@ -17,15 +20,21 @@ export interface Size {
 const PRESET_BATCH = 8
 const PRESET_VOCABULARY = 256
 
-const own: readonly Size[] = [
+const gpts: readonly Size[] = [
   sizeOf('a', { width: 128, layers: 4, heads: 4, context: 128 }, 256, 8),
   sizeOf('b', { width: 256, layers: 6, heads: 8, context: 256 }, 4096, 8),
   sizeOf('c', { width: 512, layers: 8, heads: 8, context: 512 }, 32_000, 4),
 ]
+const llamas = gpts.map(asLlama)
+const own = [...gpts, ...llamas]
 const named = Object.keys(gptPresets) as ModelChoice['preset'][]
 
-/** The sizes a, b and c, and the presets of swarm files. */
-export const sizeNames: readonly string[] = [...own.map(({ name }) => name), ...named]
+/** The sizes a, b and c, the presets of swarm files, and the Llamas. */
+export const sizeNames: readonly string[] = [
+  ...gpts.map(({ name }) => name),
+  ...named,
+  ...llamas.map(({ name }) => name),
+]
 
 /** @throws UserError that lists the available sizes */
 export function parseSize(name: string): Size {
@@ -44,7 +53,25 @@ function sizeOf(name: string, choice: Omit<SizesChoice, 'preset'>, vocabulary: n
   return { name, model: resolveModel({ preset: 'nano', ...choice }, vocabulary), batch }
 }
 
-export const parametersOf = ({ model }: Size): number => layoutOf(model).size
+/** Two queries share a key, and the Llama has as many weights in a layer as the GPT. */
+function asLlama({ name, model, batch }: Size): Size {
+  return {
+    name: `llama-${name}`,
+    model,
+    llama: { keyHeads: model.heads / 2, hidden: 3 * model.width },
+    batch,
+  }
+}
+
+/** Null for a GPT. */
+export function llamaOf({ model, llama }: Pick<Size, 'model' | 'llama'>): LlamaConfig | null {
+  return llama === undefined ? null : resolveLlama({ preset: 'nano', ...model, ...llama }, model.vocabulary)
+}
+
+export function parametersOf(size: Size): number {
+  const llama = llamaOf(size)
+  return (llama === null ? layoutOf(size.model) : llamaLayout(llama)).size
+}
 
 /** Number of tokens predicted in a step. */
 export const tokensOf = ({ model, batch }: Size): number => batch * model.context
@@ -57,7 +84,9 @@ export function flopsOf(size: Size): number {
   const { vocabulary: V, width: D, context: T, layers, heads, headSize } = size.model
   const A = heads * headSize
   const tokens = tokensOf(size)
-  const weights = layers * (4 * D * A + 8 * D * D) + V * D
+  const keys = (size.llama?.keyHeads ?? heads) * headSize
+  const mlp = size.llama === undefined ? 8 * D * D : 3 * D * size.llama.hidden
+  const weights = layers * (2 * D * (A + keys) + mlp) + V * D
   const attention = layers * 2 * A * T
   return 3 * 2 * tokens * (weights + attention)
 }

@@ -1,7 +1,7 @@
-"""A training step of skein's GPT in PyTorch, for comparison in `skein bench engine --against torch`.
+"""A training step of skein's GPT or Llama in PyTorch, for comparison in `skein bench engine --against torch`.
 
-The model is the same as in src/model/gpt.ts, parameter for parameter. The step is the fastest plain PyTorch we
-know: fused attention, fused AdamW, float32 throughout. Needs only torch 2.0 or later.
+The models are the same as in src/model/gpt.ts and llama.ts, parameter for parameter. The step is the fastest plain
+PyTorch we know: fused attention, fused AdamW, float32 throughout. Needs only torch 2.0 or later, 2.5 for the Llama.
 
 Requests and answers are lines of JSON. The program starts with
   {"ready": true, "torch": "2.6.0", "device": "AMD EPYC", "blas": "OpenBLAS", "parameters": 5904384}
@@ -30,6 +30,7 @@ import time
 MLP_EXPANSION = 4
 WEIGHT_DEVIATION = 0.02
 LAYER_NORM_EPSILON = 1e-5
+ROTATION_BASE = 10_000
 
 LEARNING_RATE = 3e-4
 BETAS = (0.9, 0.95)
@@ -58,6 +59,8 @@ def parse_arguments():
     parser = Parser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     for name in ("width", "layers", "heads", "head-size", "context", "batch", "vocabulary", "threads"):
         parser.add_argument(f"--{name}", type=int, required=True)
+    parser.add_argument("--key-heads", type=int, help="of a Llama")
+    parser.add_argument("--hidden", type=int, help="hidden units of an MLP; makes the model a Llama")
     parser.add_argument("--device", choices=("cpu", "cuda"), default="cpu")
     parser.add_argument("--tf32", action="store_true", help="let the GPU multiply in TensorFloat-32")
     return parser.parse_args()
@@ -100,15 +103,54 @@ class Block(nn.Module):
         return y.transpose(1, 2).reshape(batch, context, self.heads * self.head_size)
 
 
-class GPT(nn.Module):
-    """A pre-norm decoder with learned positions, and a head tied to the token embedding."""
+class LlamaBlock(nn.Module):
+    """The same with rotary positions, shared keys and values, a gated MLP, and no biases."""
 
-    def __init__(self, vocabulary, width, layers, heads, head_size, context):
+    def __init__(self, width, heads, key_heads, head_size, hidden, context):
         super().__init__()
-        self.tokens = nn.Embedding(vocabulary, width)
-        self.positions = nn.Parameter(torch.empty(context, width))
-        self.blocks = nn.ModuleList(Block(width, heads, head_size) for _ in range(layers))
-        self.norm = nn.LayerNorm(width, eps=LAYER_NORM_EPSILON)
+        self.heads, self.head_size = (heads, key_heads, key_heads), head_size
+        self.attention_norm = nn.RMSNorm(width, eps=LAYER_NORM_EPSILON)
+        self.attention_in = nn.Linear(width, sum(self.heads) * head_size, bias=False)
+        self.attention_out = nn.Linear(heads * head_size, width, bias=False)
+        self.mlp_norm = nn.RMSNorm(width, eps=LAYER_NORM_EPSILON)
+        self.mlp_gate = nn.Linear(width, hidden, bias=False)
+        self.mlp_in = nn.Linear(width, hidden, bias=False)
+        self.mlp_out = nn.Linear(hidden, width, bias=False)
+        frequencies = ROTATION_BASE ** (-torch.arange(0, head_size, 2) / head_size)
+        angles = torch.outer(torch.arange(context), frequencies)
+        self.cos, self.sin = angles.cos(), angles.sin()
+
+    def forward(self, x):
+        x = x + self.attention_out(self.attend(self.attention_in(self.attention_norm(x))))
+        normed = self.mlp_norm(x)
+        return x + self.mlp_out(F.silu(self.mlp_gate(normed)) * self.mlp_in(normed))
+
+    def attend(self, qkv):
+        q, k, v = qkv.unflatten(-1, (-1, self.head_size)).transpose(1, 2).split(self.heads, 1)
+        y = F.scaled_dot_product_attention(self.rotated(q), self.rotated(k), v, is_causal=True, enable_gqa=True)
+        return y.transpose(1, 2).flatten(2)
+
+    def rotated(self, x):
+        a, b = x.chunk(2, -1)
+        return torch.cat((a * self.cos - b * self.sin, b * self.cos + a * self.sin), -1)
+
+
+class Decoder(nn.Module):
+    """A pre-norm decoder with a head tied to the token embedding. A GPT has learned positions."""
+
+    def __init__(self, sizes):
+        super().__init__()
+        width, heads, head_size, context = sizes.width, sizes.heads, sizes.head_size, sizes.context
+        self.tokens = nn.Embedding(sizes.vocabulary, width)
+        if sizes.hidden is None:
+            block = functools.partial(Block, width, heads, head_size)
+            self.positions = nn.Parameter(torch.empty(context, width))
+            self.norm = nn.LayerNorm(width, eps=LAYER_NORM_EPSILON)
+        else:
+            block = functools.partial(LlamaBlock, width, heads, sizes.key_heads, head_size, sizes.hidden, context)
+            self.positions = None
+            self.norm = nn.RMSNorm(width, eps=LAYER_NORM_EPSILON)
+        self.blocks = nn.ModuleList(block() for _ in range(sizes.layers))
         self.initialise()
 
     def initialise(self):
@@ -122,7 +164,9 @@ class GPT(nn.Module):
 
     def forward(self, inputs, targets):
         """Mean cross-entropy in nats per token."""
-        x = self.tokens(inputs) + self.positions
+        x = self.tokens(inputs)
+        if self.positions is not None:
+            x = x + self.positions
         for block in self.blocks:
             x = block(x)
         logits = F.linear(self.norm(x), self.tokens.weight)
@@ -149,14 +193,7 @@ class Bench:
         torch.set_float32_matmul_precision("high" if options.tf32 else "highest")
         self.device = torch.device(options.device)
         with torch.device(self.device):
-            self.model = GPT(
-                options.vocabulary,
-                options.width,
-                options.layers,
-                options.heads,
-                options.head_size,
-                options.context,
-            )
+            self.model = Decoder(options)
         self.optimiser = adamw(self.model)
 
     def ready(self):

@@ -46,7 +46,7 @@ export function addBenchEngine(
     .addOption(
       new Option(
         '--size <names>',
-        `model sizes, from ${sizeNames.join(', ')}; b and c have vocabularies of 4096 and 32000, the others 256 (bytes); a step has 8 sequences, or 4 for c; example: --size a,paper-20m`,
+        `model sizes, from ${sizeNames.join(', ')}; b and c have vocabularies of 4096 and 32000, the others 256 (bytes); a step has 8 sequences, or 4 for c; all are GPTs except the Llamas, which are sized like a, b and c; example: --size a,paper-20m`,
       )
         .argParser(listOf(parseSize))
         .default(['a', 'b', 'c'].map(parseSize), 'a,b,c'),
