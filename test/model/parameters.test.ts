@@ -1,5 +1,6 @@
 // Initial parameters: deterministic, with the intended distribution.
 import assert from 'node:assert/strict'
+import { fillNormal, randomStream } from '../../src/base/random-stream.js'
 import { resolveModel } from '../../src/model/config.js'
 import { initialParameters, layoutOf } from '../../src/model/parameters.js'
 import { viewOf } from '../../src/tensor/layout.js'
@@ -50,5 +51,18 @@ describe('Initial parameters', () => {
   it('decay only in matrices', () => {
     for (const { name, shape, decayed } of layoutOf(config).tensors)
       assert.equal(decayed, shape.length === 2, name)
+  })
+})
+
+describe('Nearly normal numbers', () => {
+  it('are sums of twelve uniform ones from their stream, to the bit', () => {
+    const uniform = randomStream(7, 3)
+    const twelve = () => Array.from({ length: 12 }, uniform).reduce((sum, one) => sum + one)
+    const values = new Float32Array(2500)
+    fillNormal(values, 0.02, 7, 3)
+    assert.deepEqual(
+      values,
+      Float32Array.from(values, () => (twelve() - 6) * 0.02),
+    )
   })
 })
