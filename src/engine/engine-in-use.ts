@@ -20,6 +20,10 @@ export class EngineInUse {
     this.#engine = engine
   }
 
+  get name(): string {
+    return this.#engine.name
+  }
+
   /**
    * Does some work on the engine. If the engine fails, the work restarts on another one. User errors and
    * aborts do not count as failures of the engine.

@@ -1,7 +1,7 @@
 // Trains, evaluates and generates on an engine in the current thread.
 
 import { randomStream } from '../base/random-stream.js'
-import { mean, sum } from '../base/statistics.js'
+import { mean } from '../base/statistics.js'
 import { UserError } from '../base/user-error.js'
 import { localStep } from '../inner/local-step.js'
 import { type Reading, readingOf } from '../inner/reading.js'
@@ -31,6 +31,7 @@ import { Endings } from './generation/endings.js'
 import { sample } from './generation/sampling.js'
 import { meansWith, predictedOf } from './memory/micro-batches.js'
 import { Pace } from './pace.js'
+import { isRehearsed } from './rehearsal-length.js'
 import type { Generation } from './threads/calls.js'
 
 /**
@@ -54,14 +55,6 @@ export interface RoundControl {
   sleep(ms: number): void
   onStep(report: StepProgress): void
 }
-
-/**
- * Number of timed steps in a rehearsal, after one warm-up step. The fastest counts, because this peer and
- * others on the machine are just starting and slow some of the steps down.
- */
-const REHEARSED_STEPS = 5
-/** Stops a rehearsal after this time. Brief disturbances hardly affect steps that are this long. */
-const REHEARSED_MS = 5_000
 
 export class LocalTrainer {
   readonly #size: number
@@ -109,14 +102,14 @@ export class LocalTrainer {
   async rehearse(theta: Float32Array): Promise<number> {
     return this.#session('the rehearsal', theta, async (session) => {
       const tokens = this.#batch(0, 0)
+      const operations = this.model.operations * this.setup.inner.batch
       const times: number[] = []
-      for (let step = 0; step <= REHEARSED_STEPS; step++) {
+      while (!isRehearsed(times, this.engine.name, operations)) {
         this.#refuseWhenClosing()
         const start = performance.now()
         const metrics = await session.step(tokens, 0)
         times.push(performance.now() - start)
         if (this.model.file !== undefined) await requireFiniteStart(session, tokens, metrics, this.model)
-        if (step > 0 && sum(times) > REHEARSED_MS) break
       }
       const fastest = Math.min(...times)
       return 1000 / this.#pace.stepMs(fastest)
