@@ -189,6 +189,7 @@ export class PeerNode {
     const speed = trains ? await rehearse(this.parts, trainer, stop) : null
     const held = await this.#ownStates.begin(trainer)
     const hasUpperLog = (await disk.owner(disk.paths.upper)) !== null
+    if (speed !== null) this.#evaluation.holdBack(1000 / speed)
     this.#connect(trainer, this.#evaluation, corpus, { held, record, speed, hasUpperLog })
   }
 

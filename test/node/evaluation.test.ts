@@ -78,3 +78,39 @@ describe('Samples during training', () => {
     assert.deepEqual(written, [])
   })
 })
+
+describe('The engine for validation', () => {
+  function heldBack(ms: number) {
+    const seen = { nowMs: 0, opened: 0 }
+    const open = async () => {
+      seen.opened += 1
+      return { close: async () => {} } as Trainer
+    }
+    const setup = { device: null } as TrainerSetup
+    const evaluation = new Evaluation(
+      setup,
+      'onnx-cpu',
+      {} as Dataset,
+      () => {},
+      open,
+      () => seen.nowMs,
+    )
+    evaluation.holdBack(ms)
+    return { evaluation, seen }
+  }
+
+  it('is not opened during the first training step, nor afterwards if the peer has stopped', async () => {
+    const { evaluation, seen } = heldBack(3_600_000)
+    const refused = assert.rejects(evaluation.engine(), { name: 'AbortError' })
+    await evaluation.close()
+    await refused
+    assert.equal(seen.opened, 0)
+  })
+
+  it('is opened once that step is over', async () => {
+    const { evaluation, seen } = heldBack(3_600_000)
+    seen.nowMs = 3_600_000
+    assert.equal(await evaluation.engine(), await evaluation.engine())
+    assert.equal(seen.opened, 1)
+  })
+})

@@ -1,5 +1,6 @@
 // A second engine beside the training one: it validates while training goes on, and writes samples of what
 // the model has learned.
+import { setTimeout as pause } from 'node:timers/promises'
 import type { Version } from '../../base/ids.js'
 import { idOf, type Tokens } from '../../base/tokens.js'
 import type { Report } from '../../core/reports.js'
@@ -33,6 +34,8 @@ export class Evaluation {
   #lowestLoss = Number.POSITIVE_INFINITY
   /** When the next sample may be written, in terms of `now`. */
   #nextSampleMs = 0
+  #notBeforeMs = 0
+  readonly #closed = new AbortController()
 
   /** @param beside the name of the training engine */
   constructor(
@@ -45,12 +48,26 @@ export class Evaluation {
     private readonly now: () => number = () => performance.now(),
   ) {}
 
+  /**
+   * Leaves the cores to training for a while. With a large model, validating version 0 beside the first step would
+   * double the wait for the first loss.
+   */
+  holdBack(ms: number): void {
+    this.#notBeforeMs = this.now() + ms
+  }
+
   /** Opened on first use. */
   readonly engine = (): Promise<Trainer> => {
+    this.#opened ??= this.#open()
+    return this.#opened
+  }
+
+  async #open(): Promise<Trainer> {
+    const waitMs = this.#notBeforeMs - this.now()
+    if (waitMs > 0) await pause(waitMs, undefined, { signal: this.#closed.signal })
     const own = engineBeside(this.beside, this.setup.device)
     const warn = (message: string) => this.report({ type: 'warning', message })
-    this.#opened ??= this.open({ ...this.setup, ...own, slowdown: 1 }, warn)
-    return this.#opened
+    return this.open({ ...this.setup, ...own, slowdown: 1 }, warn)
   }
 
   /** Writes a sample once per version: how it continues the held-out text, or answers its first question. */
@@ -103,6 +120,7 @@ export class Evaluation {
   }
 
   async close(): Promise<void> {
+    this.#closed.abort()
     const engine = await this.#opened?.catch(() => null)
     await engine?.close()
   }
