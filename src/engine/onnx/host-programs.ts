@@ -5,12 +5,25 @@ import type { Graph } from '../trace/graph.js'
 import type { HostAddition } from '../trace/scatter.js'
 import { lowerForCpu } from './lower-cpu.js'
 import { traceEvaluation, traceGradient, traceReading } from './programs.js'
-import { compile, type Program, type Runtime, tensorFor } from './runtime.js'
+import {
+  type CompileOptions,
+  compile,
+  compileInPlace,
+  type InPlaceProgram,
+  type Program,
+  type Runtime,
+  tensorFor,
+} from './runtime.js'
 
 export type Tensors = Readonly<Record<string, Tensor>>
 
 /** A program and the graph it was compiled from. */
 export interface HostProgram extends Program {
+  readonly graph: Graph
+}
+
+export interface GradientProgram {
+  readonly run: InPlaceProgram
   readonly graph: Graph
   /** Additions of rows to outputs, done by the host after each run. */
   readonly additions: readonly HostAddition[]
@@ -24,7 +37,8 @@ const FEW_PARAMETERS = 16e6
 
 /** Caches the programs, one for each size of batch. */
 export class HostPrograms {
-  readonly #known = new Map<string, Promise<HostProgram>>()
+  readonly #gradients = new Map<number, Promise<GradientProgram>>()
+  readonly #others = new Map<string, Promise<HostProgram>>()
 
   constructor(
     readonly runtime: Runtime,
@@ -34,8 +48,11 @@ export class HostPrograms {
     readonly microBatch: number,
   ) {}
 
-  gradient(rows: number): Promise<HostProgram> {
-    return this.#get(`gradient ${rows}`, () => traceGradient(this.model, rows))
+  gradient(rows: number): Promise<GradientProgram> {
+    return cached(this.#gradients, rows, async () => {
+      const { graph, additions } = lowerForCpu(await traceGradient(this.model, rows))
+      return { run: await compileInPlace(graph, onCpu(this.threads)), graph, additions }
+    })
   }
   evaluation(rows: number): Promise<HostProgram> {
     return this.#get(`evaluation ${rows}`, () => traceEvaluation(this.model, rows))
@@ -54,22 +71,25 @@ export class HostPrograms {
   }
 
   #get(key: string, traced: () => Promise<Graph>, threads = this.threads): Promise<HostProgram> {
-    const known = this.#known.get(key)
-    if (known !== undefined) return known
-    const made = traced().then((recorded) => this.#compile(recorded, threads))
-    this.#known.set(key, made)
-    made.catch(() => this.#known.delete(key))
-    return made
-  }
-
-  async #compile(recorded: Graph, threads: number): Promise<HostProgram> {
-    const { graph, additions } = lowerForCpu(recorded)
-    const program = await compile(graph, {
-      provider: 'cpu',
-      device: 0,
-      threads,
-      onDevice: false,
+    return cached(this.#others, key, async () => {
+      const { graph } = lowerForCpu(await traced())
+      return { ...(await compile(graph, onCpu(threads))), graph }
     })
-    return { ...program, graph, additions }
   }
+}
+
+const onCpu = (threads: number): CompileOptions => ({ provider: 'cpu', device: 0, threads, onDevice: false })
+
+/** A failure is not cached. */
+function cached<Key, Made>(
+  known: Map<Key, Promise<Made>>,
+  key: Key,
+  make: () => Promise<Made>,
+): Promise<Made> {
+  const found = known.get(key)
+  if (found !== undefined) return found
+  const made = make()
+  known.set(key, made)
+  made.catch(() => known.delete(key))
+  return made
 }

@@ -12,13 +12,16 @@ const OPERATOR_SETS = { '': 20, 'com.microsoft': 1 } as const
  */
 const STORED_ELEMENTS = 1024
 
-/** @returns the bytes of a ModelProto, which ONNX Runtime and viewers read */
-export function modelFile(graph: Graph): Uint8Array {
+/**
+ * @param sequence name of an additional first output that is no tensor but an empty sequence
+ * @returns the bytes of a ModelProto, which ONNX Runtime and viewers read
+ */
+export function modelFile(graph: Graph, sequence?: string): Uint8Array {
   const names = nameValues(graph)
   return message((model) => {
     integer(model, 1, IR_VERSION)
     text(model, 2, 'skein')
-    bytes(model, 7, graphProto(graph, names))
+    bytes(model, 7, graphProto(graph, names, sequence))
     const operatorSet = (domain: string, version: number) =>
       message((set) => integer(text(set, 1, domain), 2, version))
     for (const [domain, version] of Object.entries(OPERATOR_SETS))
@@ -38,7 +41,7 @@ function nameValues(graph: Graph): Map<number, string> {
   return names
 }
 
-function graphProto(graph: Graph, names: Map<number, string>): Uint8Array {
+function graphProto(graph: Graph, names: Map<number, string>, sequence?: string): Uint8Array {
   const nameOf = ({ id }: Value): string => names.get(id) ?? innerName(id)
   return message((proto) => {
     const made = new Set<number>()
@@ -56,6 +59,11 @@ function graphProto(graph: Graph, names: Map<number, string>): Uint8Array {
       if (names.get(value.id) === name && value.source.kind === 'node') continue
       use(value)
       bytes(proto, 1, rawNode('Identity', '', [nameOf(value)], [name], {}))
+    }
+    if (sequence !== undefined) {
+      bytes(proto, 1, rawNode('SequenceEmpty', '', [], [sequence], {}))
+      const untyped = message((info) => text(info, 1, sequence))
+      bytes(proto, 12, untyped)
     }
     text(proto, 2, 'program')
     for (const { name, value } of graph.inputs) bytes(proto, 11, valueInfo(name, value))

@@ -60,6 +60,33 @@ export async function compile(graph: Graph, options: CompileOptions): Promise<Pr
   }
 }
 
+/** A compiled graph that writes its outputs to the given tensors, and returns nothing. */
+export type InPlaceProgram = (
+  feeds: Readonly<Record<string, Tensor>>,
+  outputs: Readonly<Record<string, Tensor>>,
+) => Promise<void>
+
+/** The slash avoids conflicts with the names of parameters. */
+const UNCOPYABLE = '/uncopyable'
+const NOT_COPIED = 'Non tensor type is temporarily not supported.'
+
+/**
+ * After a run, the binding for Node copies every output to new memory, even one that is already in a tensor of the
+ * caller (js/node/src/inference_session_wrap.cc). For a gradient of 124M parameters, these copies and their
+ * collection take a quarter of a short step. So the first output is one that it refuses to copy, which ends the copying.
+ */
+export async function compileInPlace(graph: Graph, options: CompileOptions): Promise<InPlaceProgram> {
+  const runtime = await loadRuntime()
+  const session = await runtime.InferenceSession.create(modelFile(graph, UNCOPYABLE), sessionOptions(options))
+  return async (feeds, outputs) => {
+    try {
+      await session.run(feeds, { ...outputs, [UNCOPYABLE]: null })
+    } catch (error) {
+      if ((error as Error).message !== NOT_COPIED) throw error
+    }
+  }
+}
+
 function sessionOptions(options: CompileOptions): InferenceSession.SessionOptions {
   const { provider, device, threads, onDevice } = options
   return {
