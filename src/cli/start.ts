@@ -3,6 +3,7 @@
 import { Io } from './io.js'
 import { runCommandLine } from './program.js'
 import { receiveInterrupts } from './running/child-channel.js'
+import { collectLessOften } from './running/fewer-collections.js'
 
 /** @param script the script that child processes run */
 export async function start(script: string): Promise<void> {
@@ -10,7 +11,11 @@ export async function start(script: string): Promise<void> {
   const code = await runCommandLine(process.argv.slice(2), {
     io: new Io(process.stdout, process.stderr, process.env),
     script,
-    loadPeer: async () => (await import('../node/run-peer.js')).runPeer,
+    loadPeer: async () => {
+      const { runPeer } = await import('../node/run-peer.js')
+      collectLessOften()
+      return runPeer
+    },
     loadTrial: async () => (await import('../lab/trial.js')).runTrial,
   })
   // A leaked handle must not keep a finished command alive.
