@@ -7,13 +7,17 @@ import { lieKinds } from '../../src/simulate/storms/lies.js'
 import { replay } from '../../src/simulate/storms/replay.js'
 import { type StormsResult, storms } from '../../src/simulate/storms/storm-pool.js'
 
-const threads = 2
-
 /**
  * @param first first of the seeds
+ * @param threads each of them first spends some seconds in V8's compiler
  * @param rare events that this few storms need not contain
  */
-export function describeStorms(first: number, count: number, rare: readonly string[] = []): void {
+export function describeStorms(
+  first: number,
+  count: number,
+  threads: number,
+  rare: readonly string[] = [],
+): void {
   describe(`${count} storms`, function () {
     // Five times what a storm takes on a slow machine.
     this.timeout(count * 2_000)
@@ -25,7 +29,7 @@ export function describeStorms(first: number, count: number, rare: readonly stri
       const { events, coverage, least } = result
       console.log(coverageLines(coverage).join('\n'))
       console.log(
-        `${events} events in ${seconds.toFixed(0)} s, ${(events / seconds).toFixed(0)} events/s on ${threads} threads;`,
+        `${events} events in ${seconds.toFixed(0)} s, ${(events / seconds).toFixed(0)} events/s on ${threads === 1 ? 'one thread' : `${threads} threads`};`,
         `at least ${least.peers} peers, ${least.events} events, ${least.versions} versions and ${least.faults} faults each`,
       )
     })

@@ -5,7 +5,7 @@ import { storm } from '../../src/simulate/storms/storm.js'
 import { describeStorms } from './many-storms.js'
 
 // One storm in several hundred contains these. Those of `storms.long.ts` have to contain them.
-describeStorms(1, 300, ['deposed by a newer term', 'deposed as it votes no more'])
+describeStorms(1, 300, 1, ['deposed by a newer term', 'deposed as it votes no more'])
 
 describe('A storm', () => {
   it('is the same every time, to the last event', async () => {
