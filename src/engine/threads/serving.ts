@@ -158,7 +158,9 @@ function answer(message: Answer, transfer: ArrayBuffer[] = []): void {
 function lowerPriority(): void {
   if (process.platform !== 'linux') return
   try {
-    os.setPriority(Number(basename(readlinkSync('/proc/thread-self'))), TRAINING_NICENESS)
+    const thread = Number(basename(readlinkSync('/proc/thread-self')))
+    // Root could raise it, against the wish of whoever started the peer with `nice`.
+    if (os.getPriority(thread) < TRAINING_NICENESS) os.setPriority(thread, TRAINING_NICENESS)
   } catch {
     // A sandbox may lack /proc or forbid this. Training still works, but the network may respond more slowly.
   }
