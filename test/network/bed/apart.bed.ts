@@ -116,7 +116,9 @@ describe('Three homes that are disconnected from each other for a minute', () =>
       const [first, last] = [rounds[0], rounds.at(-1)] as const
       if (last === undefined) assert.fail(`${name} did not train`)
       const share = ((last.steps - first.steps) * stepMs) / (ms(last) - ms(first))
-      assert(share > 0.9, `${name} trained for ${Math.round(100 * share)} % of the time`)
+      const text = `${name} trained for ${(100 * share).toFixed(1)} % of the time`
+      console.log(`      ${text}`)
+      assert(share > 0.9, text)
     }
     const version = Math.max(...returned.map((record) => record.version))
     await Promise.all(
