@@ -250,8 +250,14 @@ describe('A browser that opened the link of a run', () => {
   })
 
   /** Compares the first round of an engine in a page with one in Node. */
-  async function trainsAsNode(page: Page, host: string, engine: string): Promise<void> {
-    const setup = tinySetup({ engine })
+  async function trainsAsNode(
+    page: Page,
+    host: string,
+    engine: string,
+    kind: 'gpt' | 'llama' = 'gpt',
+  ): Promise<void> {
+    const usual = tinySetup({ engine })
+    const setup = { ...usual, model: { ...usual.model, kind } }
     const own = await openTrainer({ ...setup, engine: 'onnx-cpu' }, () => {})
     const theta = await own.initial()
     const round = { theta, shard: 0, position: 0, steps: 5 }
@@ -271,6 +277,8 @@ describe('A browser that opened the link of a run', () => {
 
   it('gets the same results as Node', async () => trainsAsNode(await openPage(), '127.0.0.1', 'auto'))
 
+  it('gets them for a Llama, too', async () => trainsAsNode(await openPage(), '127.0.0.1', 'auto', 'llama'))
+
   // Pages loaded from another machine get neither threads nor the GPU.
   it('gets them with a page from another machine, too', async () =>
     trainsAsNode(await openPage(), 'friend.test', 'auto'))
@@ -283,7 +291,8 @@ describe('A browser that opened the link of a run', () => {
     ]
     const withGpu = await openBrowser(this, emulated)
     try {
-      await trainsAsNode(await withGpu.newPage(), '127.0.0.1', 'onnx-webgpu')
+      for (const kind of ['gpt', 'llama'] as const)
+        await trainsAsNode(await withGpu.newPage(), '127.0.0.1', 'onnx-webgpu', kind)
     } finally {
       await withGpu.close()
     }
