@@ -1,6 +1,7 @@
 // Peers that are cut off from their leader keep training by themselves. Each runs as a process on its own
 // machine.
 import assert from 'node:assert/strict'
+import type { RecordOf } from '../../../src/faults/records.js'
 import { flockOn, onBed } from './on-bed.js'
 import { passes } from './tools.js'
 
@@ -84,4 +85,53 @@ describe('Two friends who lose the only voter together', () => {
     assert.equal(other.measured, null)
     flock().assertKept()
   })
+})
+
+describe('Three homes that are disconnected from each other for a minute', () => {
+  const bed = onBed()
+  const flock = flockOn(bed)
+  const stepMs = 200
+
+  it('each keep training, and afterwards continue as one run that includes all of it', async () => {
+    bed().network('lan', '192.168.5')
+    const names = ['anser', 'branta', 'cygnus']
+    const hosts = names.map((name, i) => bed().host(name, 'lan', i + 2))
+    // Slow enough for a busy machine to keep up.
+    const slow = { secondsPerStep: [stepMs / 1000] }
+    const file = flock().swarm('homes', names, { ...run, startPeers: 3, localSteps: 10 }, slow)
+    for (const host of hosts) flock().start(host, host.name, ['peer', file])
+    await flock().next('voters', ({ voters, next }) => voters.length === 3 && next === null)
+    for (const host of hosts) bed().cut(host)
+    await passes(60)
+    const since = flock().records.length
+    const taken = new Map(names.map((name) => [name, roundsOf(name)]))
+    for (const host of hosts) bed().heal(host)
+    const healedAt = Date.now()
+    const returned = await Promise.all(
+      names.map((name) =>
+        flock().next('applied', ({ worker, apart }) => worker === name && apart !== undefined, since),
+      ),
+    )
+    for (const [name, rounds] of taken) {
+      const [first, last] = [rounds[0], rounds.at(-1)] as const
+      if (last === undefined) assert.fail(`${name} did not train`)
+      const share = ((last.steps - first.steps) * stepMs) / (ms(last) - ms(first))
+      const text = `${name} trained for ${(100 * share).toFixed(1)} % of the time`
+      console.log(`      ${text}`)
+      assert(share > 0.9, text)
+    }
+    const version = Math.max(...returned.map((record) => record.version))
+    await Promise.all(
+      names.map((name) =>
+        flock().next('digest', (record) => record.peer === name && record.version >= version, since),
+      ),
+    )
+    console.log(`      all of it is in, and everywhere, ${Date.now() - healedAt} ms after they met`)
+    flock().assertKept()
+  })
+
+  const roundsOf = (name: string): RecordOf<'apart'>[] =>
+    flock()
+      .of('apart')
+      .filter(({ peer, loss }) => peer === name && loss !== null)
 })
