@@ -12,7 +12,7 @@ import { angles, plainRotate, rotate } from '../../src/model/operations/rope.js'
 import { plainSwiglu, swiglu } from '../../src/model/operations/swiglu.js'
 import { plainTiedCrossEntropy, tiedCrossEntropy } from '../../src/model/operations/tied-cross-entropy.js'
 import { made, onBackend, relativeDifference } from './backend.js'
-import { plainSharedAttention } from './shared-attention.js'
+import { plainSharedAttention, sharedAttention } from './shared-attention.js'
 
 /** Float32 rounding over sums of a few dozen terms. */
 const TOLERANCE = 2e-5
@@ -93,14 +93,7 @@ for (const backend of ['cpu', 'wasm'] as const) {
       for (const context of [5, 150, 260]) {
         const shape = { context, batch: 1, heads: 2, headSize: 2 }
         const inputs = [12, 4, 4].map((width, i) => tf.mul(matrix(context, width, 5 + i), 3))
-        const own: Operation = (q, k, v) =>
-          causalAttention(
-            q as tf.Tensor2D,
-            k as tf.Tensor2D,
-            v as tf.Tensor2D,
-            queryBlocks(context, context, 3),
-            shape,
-          )
+        const own: Operation = (q, k, v) => sharedAttention(q, k, v, shape)
         assertEqual(own, (q, k, v) => plainSharedAttention(q, k, v, shape), inputs)
       }
     })

@@ -1,6 +1,11 @@
-// The definition of attention whose queries share keys and values: these are repeated for every query.
+// Attention whose queries share keys and values, and its definition, which repeats them for every query.
 import * as tf from '@tensorflow/tfjs-core'
-import { type AttentionShape, plainCausalAttention } from '../../src/model/operations/attention.js'
+import {
+  type AttentionShape,
+  causalAttention,
+  plainCausalAttention,
+  queryBlocks,
+} from '../../src/model/operations/attention.js'
 
 export function plainSharedAttention(
   q: tf.Tensor,
@@ -16,4 +21,9 @@ export function plainSharedAttention(
     ...shape,
     heads: heads * sharing,
   })
+}
+
+export function sharedAttention(q: tf.Tensor, k: tf.Tensor, v: tf.Tensor, shape: AttentionShape): tf.Tensor {
+  const blocks = queryBlocks(shape.context, shape.context, q.size / k.size)
+  return causalAttention(q as tf.Tensor2D, k as tf.Tensor2D, v as tf.Tensor2D, blocks, shape)
 }

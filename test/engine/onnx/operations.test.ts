@@ -17,7 +17,7 @@ import {
   tiedCrossEntropy,
   tiedCrossEntropyLoss,
 } from '../../../src/model/operations/tied-cross-entropy.js'
-import { plainSharedAttention } from '../../model/shared-attention.js'
+import { plainSharedAttention, sharedAttention } from '../../model/shared-attention.js'
 import {
   assertEqualResults,
   compiled,
@@ -122,14 +122,7 @@ describe('A compiled operation with a custom gradient', () => {
         v: floats(narrow, 3, 3),
         dy: floats(wide, 4),
       }
-      const own: Operation = (q, k, v) =>
-        causalAttention(
-          q as tf.Tensor2D,
-          k as tf.Tensor2D,
-          v as tf.Tensor2D,
-          queryBlocks(context, context, 3),
-          shape,
-        )
+      const own: Operation = (q, k, v) => sharedAttention(q, k, v, shape)
       const plain: Operation = (q, k, v) => plainSharedAttention(q, k, v, shape)
       await assertEqual(
         feeds,
