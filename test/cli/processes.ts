@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
+import { nodeFlags } from '../v8-flags.js'
 
 export const script = (path: string) => fileURLToPath(new URL(path, import.meta.url))
 export const realMain = script('../../bin/main.js')
@@ -39,7 +40,7 @@ export function start(
   env: NodeJS.ProcessEnv = {},
 ): Running {
   return watched(
-    spawn(process.execPath, [main, ...args], {
+    spawn(process.execPath, [...nodeFlags, main, ...args], {
       cwd: folder,
       env: { ...process.env, ...env },
       stdio: ['ignore', 'pipe', 'pipe'],
