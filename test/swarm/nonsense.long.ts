@@ -19,7 +19,7 @@ const RATE = 0.005
 describe('A real model with one faulty worker in five', () => {
   it('is as good as without that worker if it sends a thousand times its gradient', async () => {
     const scheduleSteps = [250, 250]
-    const usual = tinySetup({ scheduleSteps })
+    const usual = tinySetup({ scheduleSteps, engine: 'onnx-cpu' })
     const setup = { ...usual, inner: { ...usual.inner, learningRate: RATE } }
     const trainer = await openTrainer(setup, (message) => assert.fail(message))
     const task = new RealTask(trainer, await trainer.initial(), 8)
