@@ -20,17 +20,25 @@ export function needBrowser(test: Context, name: Name): void {
   test.skip()
 }
 
+/** Few steps are taken in a test: optimising ONNX Runtime's WebAssembly would cost more than it saves. */
+export const chromiumFlags = ['--js-flags=--no-wasm-tier-up --no-wasm-dynamic-tiering']
+export const firefoxUserPrefs = { 'javascript.options.wasm_optimizingjit': false }
+
 export async function openBrowser(test: Context, args: string[] = []): Promise<Browser> {
   needBrowser(test, 'CHROMIUM')
   const { chromium } = await import('playwright-core')
   // As root, Chromium only starts without a sandbox.
   const chromiumSandbox = process.getuid?.() !== 0
-  return chromium.launch({ executablePath: programFor('CHROMIUM'), args, chromiumSandbox })
+  return chromium.launch({
+    executablePath: programFor('CHROMIUM'),
+    args: [...chromiumFlags, ...args],
+    chromiumSandbox,
+  })
 }
 
 export async function openFirefox(test: Context): Promise<Browser> {
   needBrowser(test, 'FIREFOX')
   const { firefox } = await import('playwright-core')
   // An official Firefox build, not Playwright's patched one.
-  return firefox.launch({ executablePath: programFor('FIREFOX'), channel: 'moz-firefox' })
+  return firefox.launch({ executablePath: programFor('FIREFOX'), channel: 'moz-firefox', firefoxUserPrefs })
 }

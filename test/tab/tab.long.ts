@@ -80,8 +80,11 @@ function browsersOf(parent: number): readonly number[] {
   return children.flatMap((child) => [child, ...browsersOf(child)])
 }
 
+/** A tab cannot be slowed down, but it can be made to wait for peers that are. */
+const paced = { ...endless, membership: 'ticket', grace: 'all' }
+
 describe('A browser that opened the link of a run', () => {
-  const nest = new Nest(20)
+  const nest = new Nest(40)
   let browser: Browser
   let server: PageServer
   const complaints: string[] = []
@@ -123,7 +126,7 @@ describe('A browser that opened the link of a run', () => {
   })
 
   async function visitRun(of: Browser): Promise<void> {
-    const swarm = tinySwarm({ ...endless, membership: 'ticket' })
+    const swarm = tinySwarm(paced)
     const anser = nest.start({ name: 'anser', founder: true, swarm, link: true, listen })
     const { link = '' } = await anser.next('listening')
     const page = await trainBy(link, of)
@@ -168,7 +171,7 @@ describe('A browser that opened the link of a run', () => {
 
   it('continues when the leader leaves', async () => {
     const names = ['branta', 'cygnus', 'olor']
-    const swarm = tinySwarm({ ...endless, membership: 'ticket' }, names)
+    const swarm = tinySwarm(paced, names)
     const founder = nest.start({ name: names[0], founder: true, swarm, link: true, listen })
     const { link = '', ticket } = await founder.next('listening')
     const { run, addresses, invitation } = readTicket(ticket ?? '')
@@ -187,7 +190,7 @@ describe('A browser that opened the link of a run', () => {
 
   it('continues when its machine wakes up from sleep', async function () {
     if (process.platform !== 'linux') this.skip()
-    const swarm = tinySwarm({ ...endless, membership: 'ticket' })
+    const swarm = tinySwarm(paced)
     const tadorna = nest.start({ name: 'tadorna', founder: true, swarm, link: true, listen })
     const { link = '' } = await tadorna.next('listening')
     const page = await trainBy(link)
@@ -208,7 +211,7 @@ describe('A browser that opened the link of a run', () => {
     // Each peer has only the shards that it trains on.
     const corpus = await nest.write('mill.txt', 'The goose was at the mill.\n'.repeat(5_000))
     const data = { corpus, shards: 4, heldOut: 0.1, tokens: 40_000 }
-    const swarm = tinySwarm({ ...endless, membership: 'ticket', data })
+    const swarm = tinySwarm({ ...paced, data })
     const anas = nest.start({ name: 'anas', founder: true, swarm, corpus, link: true, listen })
     const { link = '' } = await anas.next('listening')
     const page = await trainBy(link)
@@ -224,7 +227,7 @@ describe('A browser that opened the link of a run', () => {
   })
 
   it('works in a cluster of a hierarchical run, and has the model of the run', async () => {
-    const swarm = hierarchy({ ...endless, membership: 'ticket' }, [
+    const swarm = hierarchy(paced, [
       ['somateria', 'north'],
       ['tadorna', 'south'],
     ])

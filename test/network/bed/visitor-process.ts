@@ -1,14 +1,14 @@
 // Opens a link in a browser on the test bed and trains, until its standard input ends. Usage: `node
 // visitor-process.js BROWSER LINK NAME`.
 import { chromium, firefox } from 'playwright-core'
-import { programFor } from '../../page/browsers.js'
+import { chromiumFlags, firefoxUserPrefs, programFor } from '../../page/browsers.js'
 
 const [, , kind, link, name] = process.argv
 const executablePath = programFor(kind === 'firefox' ? 'FIREFOX' : 'CHROMIUM')
 const browser =
   kind === 'firefox'
-    ? await firefox.launch({ executablePath, channel: 'moz-firefox', timeout: 60_000 })
-    : await chromium.launch({ executablePath, args: ['--ignore-certificate-errors'] })
+    ? await firefox.launch({ executablePath, channel: 'moz-firefox', firefoxUserPrefs, timeout: 60_000 })
+    : await chromium.launch({ executablePath, args: [...chromiumFlags, '--ignore-certificate-errors'] })
 process.stdin.resume().on('end', async () => {
   await browser.close()
   process.exit()
