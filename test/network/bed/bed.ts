@@ -2,6 +2,7 @@
 // and throttled. It never touches the machine's own network. If a test crashes, the next one cleans up after
 // it.
 import { type ChildProcess, spawn } from 'node:child_process'
+import { nodeFlags } from '../../v8-flags.js'
 import { attempt, type NatKind, natRules, run } from './tools.js'
 
 /** The buffer of a throttled cable, as time at its rate. Anything more is dropped. */
@@ -127,6 +128,11 @@ export class Bed {
     this.#processes.add(child)
     child.once('exit', () => this.#processes.delete(child))
     return child
+  }
+
+  /** Starts a script on a host. */
+  node(host: Host, script: string, args: readonly string[] = []): ChildProcess {
+    return this.start(host, process.execPath, [...nodeFlags, script, ...args])
   }
 
   /** Kills everything that runs on the bed, then removes it. */

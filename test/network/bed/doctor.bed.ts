@@ -51,7 +51,7 @@ describe('skein doctor', () => {
     })
     const address = `${relays[0]}/p2p-circuit/p2p/${member.self}`
     const args = ['doctor', address, '--out', folder(), '--engine', 'wasm', '--json']
-    const child = bed().start(two, process.execPath, [realMain, ...args])
+    const child = bed().node(two, realMain, args)
     let stdout = ''
     child.stdout?.on('data', (text) => {
       stdout += text

@@ -1,7 +1,7 @@
 // Runs `skein` commands as separate processes on the test bed, and collects everything they report in order.
 import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -52,13 +52,21 @@ export class Flock {
     return join(this.#folder, name)
   }
 
+  /** Writes a short text, which spares each peer making up the built-in stories. Returns its path. */
+  text(): string {
+    const path = join(this.#folder, 'text.txt')
+    if (!existsSync(path)) writeFileSync(path, 'one goose follows another. '.repeat(2_000))
+    return path
+  }
+
   /**
    * Writes a swarm file with one cluster and a tiny model. Its peers can be dialed from other hosts.
    *
    * @param devices slow the peers down, to leave the cores to others
    */
   swarm(name: string, peers: readonly string[], run: object, devices: object = {}): string {
-    const tiny = { model: { preset: 'nano' }, inner: { batch: 2 }, localSteps: 5 }
+    const model = { preset: 'nano', layers: 1, context: 8 }
+    const tiny = { model, data: { corpus: this.text() }, inner: { batch: 2 }, localSteps: 5 }
     const place = { cluster: 'one', listen: ['/ip4/0.0.0.0/tcp/4001'] }
     const pace = 'secondsPerStep' in devices ? {} : { slowdown: SLOWDOWN }
     const listed = peers.map((peer) => ({ name: peer, ...place, ...pace }))
@@ -85,7 +93,7 @@ export class Flock {
 
   /** Starts any command. */
   run(host: Host, name: string, args: readonly string[], line: (text: string) => void = () => {}): Command {
-    const child = this.bed.start(host, process.execPath, [realMain, ...args])
+    const child = this.bed.node(host, realMain, args)
     let stderr = ''
     child.stderr?.on('data', (text) => {
       stderr += text

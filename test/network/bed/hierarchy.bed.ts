@@ -13,7 +13,7 @@ const contributionsOfReport = run.hierarchy?.contributions ?? assert.fail('it is
 /** Rate of a cluster's link to the others: an exact report of 34,000 parameters takes half a second. */
 const WAY_MBIT = 2
 /** Nine peers share the cores of one machine, so none of them may train all the time. */
-const SECONDS_PER_STEP = 0.1
+const SECONDS_PER_STEP = 0.4
 /** More than can be produced while a peer is missing. */
 const VERSIONS = 100_000
 
@@ -71,6 +71,10 @@ describe('The three clusters of peers/hierarchy.yaml', () => {
       `run.stop.versions=${VERSIONS}`,
       // The test is not about learning, and full batches would keep the cores busy.
       'run.inner.batch=1',
+      'run.model.context=8',
+      'run.localSteps=5',
+      'run.validation.batches=1',
+      `run.data.corpus=${flock().text()}`,
       'run.hierarchy.codec=fp32',
       // Treat all peers as equally fast. Measured on a busy machine, some would be asked for fewer
       // contributions.

@@ -111,6 +111,7 @@ describe('Friends at home', () => {
     writeFileSync(corpus, chats.join('\n'))
     // The run begins once all three are there: on a busy machine, one could finish it alone.
     const taught = {
+      model: { preset: 'nano' },
       localSteps: 60,
       startPeers: 3,
       stop: { versions: 40 },

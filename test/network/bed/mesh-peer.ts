@@ -57,7 +57,7 @@ export class MeshPeer {
 
   static async #open(bed: Bed, host: Host, script: string, argument: string): Promise<MeshPeer> {
     const path = fileURLToPath(new URL(`../../../bed/${script}`, import.meta.url))
-    const child = bed.start(host, process.execPath, [path, argument])
+    const child = bed.node(host, path, [argument])
     const peer = new MeshPeer(child, host)
     MeshPeer.#started.push(peer)
     const died = once(child, 'exit').then(() => Promise.reject(new Error(`${script} exited on ${host.name}`)))

@@ -108,7 +108,7 @@ describe('A run over a link with 150 ms latency in each direction', () => {
       bed().host('cygnus', 'near', 4),
     ]
     const proxy = fileURLToPath(new URL('delay-process.js', import.meta.url))
-    bed().start(proxyHost, process.execPath, [proxy, '4001', founder.address, '4001', '150'])
+    bed().node(proxyHost, proxy, ['4001', founder.address, '4001', '150'])
     const run = { localSteps: 10, startPeers: 3, stop: { versions: 40 } }
     const file = flock().swarm('ocean', ['anser'], run)
     const announced = ['--announce', `/ip4/${proxyHost.address}/tcp/4001`]

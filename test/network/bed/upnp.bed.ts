@@ -112,16 +112,7 @@ describe('A peer behind a router with UPnP', () => {
 
 /** What `skein doctor` reports about the router when run on a host. */
 async function upnpCheck(bed: Bed, host: Host, folder: string): Promise<string> {
-  const child = bed.start(host, process.execPath, [
-    realMain,
-    'doctor',
-    '--upnp',
-    '--out',
-    folder,
-    '--engine',
-    'wasm',
-    '--json',
-  ])
+  const child = bed.node(host, realMain, ['doctor', '--upnp', '--out', folder, '--engine', 'wasm', '--json'])
   const { checks } = JSON.parse(await text(child.stdout as Readable)) as { readonly checks: readonly Check[] }
   const check = checks.find(({ name }) => name === 'upnp')
   return `${check?.ok} ${check?.what}`

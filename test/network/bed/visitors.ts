@@ -29,7 +29,7 @@ export function visitorsOn(bed: () => Bed, flock: () => Flock) {
     /** Starts a web host on the network `wan`, and returns its address. */
     async site(): Promise<string> {
       const host = bed().host('site', 'wan', 30)
-      const { stdout } = bed().start(host, process.execPath, [program('site')])
+      const { stdout } = bed().node(host, program('site'))
       await once(stdout ?? assert.fail(), 'data')
       return `https://${host.address}/skein/`
     },
@@ -43,12 +43,7 @@ export function visitorsOn(bed: () => Bed, flock: () => Flock) {
       browser: BrowserName = 'chromium',
     ): Promise<void> {
       const { link = assert.fail('no link') } = await flock().next('listening', ({ peer }) => peer === of)
-      const visitor = bed().start(host, process.execPath, [
-        program('visitor'),
-        browser,
-        `${site}#${link}`,
-        name,
-      ])
+      const visitor = bed().node(host, program('visitor'), [browser, `${site}#${link}`, name])
       visitor.stderr?.on('data', (text) => console.log(`      ${name}: ${text}`))
       visitors.push(visitor)
     },
