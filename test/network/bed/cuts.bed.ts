@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import type { Host } from './bed.js'
 import { MeshPeer, type Told } from './mesh-peer.js'
+import type { Order } from './mesh-process.js'
 import { flockOn, onBed } from './on-bed.js'
 import { passes } from './tools.js'
 
@@ -15,6 +16,9 @@ describe('Peers whose cable is cut', () => {
     const [a, b] = await Promise.all(hosts.map((host) => MeshPeer.start(bed(), host, { mdns: true })))
     await a.reaches(b, 'lan')
     await b.reaches(a, 'lan')
+    // A connection that is cut while its gossip streams are opening is dropped and made again, however short the cut.
+    await heard(a, b, { do: 'gossip' })
+    await heard(b, a, { do: 'gossip' })
     return { hosts, a, b }
   }
 
@@ -26,8 +30,8 @@ describe('Peers whose cable is cut', () => {
       bed().heal(hosts[1])
       const healedMs = performance.now()
       await a.reaches(b, 'lan')
-      await heardAgain(a, b)
-      await heardAgain(b, a)
+      await heard(a, b, { do: 'send', peer: b.self, count: 1 })
+      await heard(b, a, { do: 'send', peer: a.self, count: 1 })
       console.log(`      heard ${Math.round(performance.now() - healedMs)} ms after it was put back`)
       const lost = [a, b].map(({ told }) => told.filter(({ what }) => what === 'disconnected').length)
       // A peer is dropped after 20 s of silence. TCP bridges shorter interruptions.
@@ -77,13 +81,11 @@ describe('A run of three voters whose leader is cut off for 60 s', () => {
     )
 })
 
-/**
- * Sends until the other peer receives something, because messages sent during the interruption may be lost.
- */
-async function heardAgain(from: MeshPeer, to: MeshPeer): Promise<void> {
+/** Repeats an order until the other peer receives its message, because early ones may be lost. */
+async function heard(from: MeshPeer, to: MeshPeer, order: Order): Promise<void> {
   const since = to.told.length
   const isFrom = (told: Told) => told.from === from.self
-  const ping = setInterval(() => from.order({ do: 'send', peer: to.self, count: 1 }), 200)
+  const ping = setInterval(() => from.order(order), 200)
   await to.heard('message', isFrom, since)
   clearInterval(ping)
 }

@@ -32,6 +32,8 @@ export type Order =
   | { readonly do: 'paths' }
   /** Sends this many control messages. */
   | { readonly do: 'send'; readonly peer: string; readonly count: number }
+  /** Announces a version by gossip. */
+  | { readonly do: 'gossip' }
   /** Fetches the content that every process offers, or another one, this many times. */
   | {
       readonly do: 'fetch'
@@ -111,6 +113,11 @@ async function obey(order: Order): Promise<void> {
         if (!sent) tell({ what: 'log', message: 'not sent' })
       }
       return
+    case 'gossip': {
+      const digest = contentName(new Uint8Array())
+      const version = { epoch: 0, term: 1, version: 0, digest, stateDigest: digest }
+      return mesh.publish({ kind: 'ledger' }, { type: 'version', ...version })
+    }
     case 'fetch':
       try {
         for (let time = 0; time < (order.times ?? 1); time++) await fetch(order)
