@@ -16,7 +16,7 @@ const swarm = {
     model: { kind: 'quadratic' },
     data: { shards: 4 },
     outer: { bufferSize: 2 },
-    localSteps: 8,
+    localSteps: 4,
     hierarchy: { contributions: 2, codec: 'int8', outer: { bufferSize: 2, momentum: 0.3 } },
     checkpoints: { everyVersions: 4 },
     validation: { everyVersions: 10_000, batches: 1 },
@@ -24,7 +24,7 @@ const swarm = {
   },
   clusters: [{ name: 'north' }, { name: 'south' }],
   // This test is about acknowledged work, not about learning or speed.
-  devices: { secondsPerStep: [0.05] },
+  devices: { secondsPerStep: [0.25] },
   peers: [
     { name: 'anser', cluster: 'north' },
     { name: 'anas', cluster: 'north' },

@@ -5,12 +5,12 @@ import type { RecordOf } from '../../../src/faults/records.js'
 import { flockOn, onBed } from './on-bed.js'
 import { passes } from './tools.js'
 
-const pace = { secondsPerStep: [0.04] }
+const pace = { secondsPerStep: [0.2] }
 const run = {
   membership: 'open',
   apart: 'train',
   merge: 'average',
-  localSteps: 50,
+  localSteps: 10,
   stop: { versions: 1_000_000 },
 }
 const ms = ({ time }: { readonly time: string }) => Date.parse(time)

@@ -51,8 +51,8 @@ describe('A run of three voters whose leader is cut off for 60 s', () => {
     bed().network('lan', '192.168.5')
     const names = ['anser', 'branta', 'cygnus']
     const hosts = names.map((name, i) => bed().host(name, 'lan', i + 2))
-    const run = { membership: 'open', localSteps: 60, startPeers: 3, stop: { versions: 1_000_000 } }
-    const file = flock().swarm('cut', names, run, { secondsPerStep: [0.04] })
+    const run = { membership: 'open', localSteps: 12, startPeers: 3, stop: { versions: 1_000_000 } }
+    const file = flock().swarm('cut', names, run, { secondsPerStep: [0.2] })
     for (const host of hosts) flock().start(host, host.name, ['peer', file])
     await flock().next('voters', ({ voters, next }) => voters.length === 3 && next === null)
     assert.equal(flock().of('leader').at(-1)?.leader, 'anser')

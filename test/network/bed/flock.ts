@@ -29,9 +29,10 @@ export interface Command {
 
 /**
  * Peers pause for most of the time, because they all share the cores of one machine, and because rounds of a few
- * milliseconds would produce little but messages. Files with devices set their own pace.
+ * milliseconds would produce little but messages. Those that join without a file are slowed to about the same pace.
  */
-const SLOWDOWN = 16
+const paced = { secondsPerStep: [0.1] }
+const SLOWDOWN = 64
 
 /** Options for a peer that shares this machine with others. */
 const sharing = ['--threads', '1', '--engine', 'onnx-cpu']
@@ -64,12 +65,11 @@ export class Flock {
    *
    * @param devices slow the peers down, to leave the cores to others
    */
-  swarm(name: string, peers: readonly string[], run: object, devices: object = {}): string {
+  swarm(name: string, peers: readonly string[], run: object, devices: object = paced): string {
     const model = { preset: 'nano', layers: 1, context: 8 }
     const tiny = { model, data: { corpus: this.text() }, inner: { batch: 2 }, localSteps: 5 }
     const place = { cluster: 'one', listen: ['/ip4/0.0.0.0/tcp/4001'] }
-    const pace = 'secondsPerStep' in devices ? {} : { slowdown: SLOWDOWN }
-    const listed = peers.map((peer) => ({ name: peer, ...place, ...pace }))
+    const listed = peers.map((peer) => ({ name: peer, ...place }))
     const swarm = { name, run: { ...tiny, ...run }, clusters: [{ name: 'one' }], devices, peers: listed }
     const path = join(this.#folder, `${name}.yaml`)
     // JSON is valid YAML.

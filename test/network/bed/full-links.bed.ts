@@ -56,9 +56,9 @@ describe('A swarm whose links of 20 Mbit/s are all saturated by bulk', () => {
     const names = ['anser', 'branta', 'cygnus']
     const hosts = names.map((name, i) => bed().host(name, 'lan', i + 2))
     for (const host of hosts) bed().rate(host, MBIT)
-    const run = { membership: 'open', localSteps: 60, startPeers: 2, stop: { versions: 1_000_000 } }
+    const run = { membership: 'open', localSteps: 12, startPeers: 2, stop: { versions: 1_000_000 } }
     // The built-in text is long enough to fill a link for a while.
-    const file = flock().swarm('full', names, { ...run, data: {} }, { secondsPerStep: [0.04] })
+    const file = flock().swarm('full', names, { ...run, data: {} }, { secondsPerStep: [0.2] })
     const start = (host: Host) => flock().start(host, host.name, ['peer', file])
     const [, ...rest] = hosts
     const [, last] = rest

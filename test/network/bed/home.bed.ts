@@ -17,7 +17,7 @@ describe('Friends at home', () => {
   const bed = onBed()
   const flock = flockOn(bed)
   const { home, relayOutside } = homesOn(bed, flock)
-  const run = { localSteps: 20, stop: { versions: 1_000_000 } }
+  const run = { localSteps: 10, stop: { versions: 1_000_000 } }
 
   it('continue within seconds after the founder has switched to another Wi-Fi', async () => {
     const relay = await relayOutside()
@@ -117,7 +117,7 @@ describe('Friends at home', () => {
       stop: { versions: 40 },
       validation: { everyVersions: 10 },
     }
-    const file = flock().swarm('homes', ['anser'], taught)
+    const file = flock().swarm('homes', ['anser'], taught, {})
     const trained = ['--from', folder, '--corpus', corpus, '--relay', relay, '--set', 'peers.0.slowdown=4']
     const command = (name: string) => ['--json', '--out', flock().folder(name), '--threads', '1']
     const up = flock().follow(here, 'anser', ['up', file, ...trained, ...command('anser')])

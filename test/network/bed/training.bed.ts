@@ -109,7 +109,8 @@ describe('A run over a link with 150 ms latency in each direction', () => {
     ]
     const proxy = fileURLToPath(new URL('delay-process.js', import.meta.url))
     bed().node(proxyHost, proxy, ['4001', founder.address, '4001', '150'])
-    const run = { localSteps: 10, startPeers: 3, stop: { versions: 40 } }
+    // A replica becomes a voter only if it keeps up, so a round has to take longer than a few round trips.
+    const run = { localSteps: 15, startPeers: 3, stop: { versions: 40 } }
     const file = flock().swarm('ocean', ['anser'], run)
     const announced = ['--announce', `/ip4/${proxyHost.address}/tcp/4001`]
     flock().start(founder, 'anser', ['peer', file, ...announced])
