@@ -126,7 +126,8 @@ describe('A peer that joins by ticket without a file', () => {
   afterEach(() => nest.close())
 
   it('trains in the run and has every version with the same digest', async () => {
-    const swarm = tinySwarm({ stop: { versions: 8 } }, ['anser', 'branta'])
+    // The founder waits for each round of the other. On a busy machine it could finish the run alone.
+    const swarm = tinySwarm({ grace: 'all', stop: { versions: 8 } }, ['anser', 'branta'])
     const anser = nest.start({ name: 'anser', founder: true, swarm })
     const branta = nest.start({ name: 'branta', cluster: 'south', ...(await ticketOf(anser)) })
     await Promise.all([anser.ended, branta.ended])
