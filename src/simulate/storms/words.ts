@@ -232,7 +232,7 @@ export class Words {
       case 'entries':
         return message.entries.map((entry) => this.#entry(entry)).join('; ')
       case 'settled':
-        return `${message.assignment} was settled: ${message.outcome}`
+        return `${message.assignment} was settled: ${message.outcome ?? 'how is not known'}`
       case 'redirect':
         return message.leader === null ? 'there is no leader' : `${this.nameOf(message.leader)} is the leader`
       case 'append': {
