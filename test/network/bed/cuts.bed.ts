@@ -84,8 +84,10 @@ describe('A run of three voters whose leader is cut off for 60 s', () => {
 /** Repeats an order until the other peer receives its message, because early ones may be lost. */
 async function heard(from: MeshPeer, to: MeshPeer, order: Order): Promise<void> {
   const since = to.told.length
-  const isFrom = (told: Told) => told.from === from.self
+  // Gossip from before the cut may still arrive after it.
+  const type = order.do === 'gossip' ? 'version' : 'want-digest'
+  const isIt = (told: Told) => told.from === from.self && (told.message as { type: string }).type === type
   const ping = setInterval(() => from.order(order), 200)
-  await to.heard('message', isFrom, since)
+  await to.heard('message', isIt, since)
   clearInterval(ping)
 }
