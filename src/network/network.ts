@@ -26,6 +26,7 @@ import type { MeshOptions } from './mesh-options.js'
 import { createNode, startNode } from './node.js'
 import { PeerManager } from './peer-manager.js'
 import { DIAL_BACK_PROTOCOL, DialBack, requestDialBack } from './reach/dial-back.js'
+import { dialExactly } from './reach/exact-dialer.js'
 import { PathThroughput } from './reach/path-throughput.js'
 import { NetworkProbe } from './reach/probe.js'
 import type { Reach, ReachOptions } from './reach/reach.js'
@@ -96,7 +97,7 @@ export class Network {
       (from, bytes) => this.inbound.received(from, bytes),
       (from, error) => this.inbound.penalize(from, 'control message', error),
     )
-    this.#dialBack = new DialBack((...call) => this.#connections.dial(...call), meter)
+    this.#dialBack = new DialBack((...call) => dialExactly(this.#node, ...call), meter)
     this.statusProtocol = new StatusProtocol(meter)
     // Such a peer reaches each of the others through a proxy of its own. Anyone else could use it to bypass a fault.
     const isProxied = options.announce?.length === 0

@@ -15,6 +15,7 @@ import { messageOf } from './errors.js'
 import { muxer } from './flow/muxer.js'
 import { corkedNoise } from './flow/packets.js'
 import type { Gossip } from './gossip/gossip.js'
+import { exactDialer } from './reach/exact-dialer.js'
 import { localDiscovery } from './reach/local-discovery.js'
 import { isLoopback, isRelayed } from './reach/paths.js'
 import type { Reach } from './reach/reach.js'
@@ -106,6 +107,7 @@ export function libp2pOptions(options: NodeOptions): Libp2pOptions {
       // Relay reservations come and go. This tells all connected peers, even while there is no leader.
       push: identifyPush(identifySettings),
       gossip: options.gossip.service,
+      ...exactDialer,
       ...options.reach?.services,
     },
     start: false,

@@ -53,6 +53,7 @@ describe('A member is used as a relay', () => {
   async function taken(known: readonly Known[]) {
     const asked: string[] = []
     const reachedAt: string[] = []
+    let nowMs = 0
     const connections = known.map(({ address, direction = 'outbound' }, i) => ({
       remoteAddr: multiaddr(address),
       remotePeer: ids[i],
@@ -70,14 +71,19 @@ describe('A member is used as a relay', () => {
       },
       (address) => reachedAt.push(address),
       () => {},
+      () => nowMs,
     )
-    let before = -1
-    while (asked.length > before) {
-      before = asked.length
-      relays.candidates()
-      await new Promise(setImmediate)
+    const later = async (ms: number) => {
+      nowMs += ms
+      let before = -1
+      while (asked.length > before) {
+        before = asked.length
+        relays.candidates()
+        await new Promise(setImmediate)
+      }
+      return relays.candidates()
     }
-    return { relays: relays.candidates(), asked, reachedAt }
+    return { relays: await later(0), asked, reachedAt, later }
   }
 
   it('if it cannot dial this peer, preferring public addresses', async () => {
@@ -100,6 +106,16 @@ describe('A member is used as a relay', () => {
       assert.deepEqual(relays, [])
       assert.deepEqual(reachedAt, 'at' in known && known.at === own ? [own] : [])
     }
+  })
+
+  it('if it gave no answer at first, but does five seconds later', async () => {
+    const member: { address: string; at: string | null } = { address: '/ip4/45.0.0.1/tcp/1', at: 'silent' }
+    const { asked, later } = await taken([member])
+    member.at = null
+    assert.deepEqual(await later(4_999), [])
+    assert.deepEqual(await later(1), [`${member.address}/p2p/${ids[0]}`])
+    await later(60_000)
+    assert.equal(asked.length, 2)
   })
 
   it('and is not even asked once two others at the same distance can dial this peer', async () => {

@@ -11,11 +11,13 @@ import * as lengthPrefixed from 'it-length-prefixed'
 import { createLibp2p, type Libp2p } from 'libp2p'
 import { type PeerId, peerId } from '../../src/base/ids.js'
 import { closePeers, type Peer } from './peers.js'
+import { closePorts } from './ports.js'
 
 export interface Raw {
   readonly id: PeerId
   readonly gossip: GossipSub
   dial(peer: Peer): Promise<Connection>
+  dialRaw(other: Raw): Promise<Connection>
   /** Resets the gossip stream that a peer has opened to this node. The peer will not open another. */
   deafenTo(peer: Peer): Promise<void>
   /** Opens a stream to a peer. */
@@ -23,6 +25,8 @@ export interface Raw {
   handle(protocol: string, handler: (stream: Stream) => Promise<void>): Promise<void>
   /** Opens a stream to another raw node. */
   openRaw(other: Raw, protocol: string): Promise<Stream>
+  /** How many peers have told this node who they are. */
+  identifiedPeers(): number
   readonly address: Multiaddr
 }
 
@@ -39,11 +43,14 @@ export async function startRaw(userAgent?: string): Promise<Raw> {
     services: { identify: identify(), gossip: gossipsub({ allowPublishToZeroTopicPeers: true }) },
   })
   nodes.add(node)
+  const identified = new Set<string>()
+  node.addEventListener('peer:identify', ({ detail }) => identified.add(detail.peerId.toString()))
   const dial = (peer: Peer) => node.dial(multiaddr(peer.mesh.addresses()[0]))
   return {
     id: peerId(node.peerId.toString()),
     gossip: node.services.gossip,
     dial,
+    dialRaw: (other) => node.dial(other.address),
     deafenTo: async (peer) => {
       const { streams } = await dial(peer)
       const isGossip = ({ protocol, direction }: Stream) =>
@@ -55,12 +62,14 @@ export async function startRaw(userAgent?: string): Promise<Raw> {
     handle: async (protocol, handler) => {
       await node.handle(protocol, handler)
     },
+    identifiedPeers: () => identified.size,
     address: node.getMultiaddrs()[0],
   }
 }
 
-/** An `afterEach` hook that closes all peers and raw nodes that a test left open. */
+/** An `afterEach` hook that closes all peers, raw nodes and ports that a test left open. */
 export async function closeAll(): Promise<void> {
+  closePorts()
   await closePeers()
   for (const node of nodes) await node.stop()
   nodes.clear()

@@ -12,7 +12,9 @@ import { genesisText } from '../../src/swarmfile/genesis.js'
 import { encode } from '../../src/wire/codec.js'
 import { PROTOCOL_VERSION } from '../../src/wire/envelope.js'
 import { readTicket } from '../../src/wire/ticket.js'
-import { closeAll, framed, startRaw } from '../network/raw.js'
+import { until } from '../network/peers.js'
+import { portTo, silentPort } from '../network/ports.js'
+import { closeAll, framed, type Raw, startRaw } from '../network/raw.js'
 import { genesisOf, hosting } from './doctors.js'
 
 const hour = 3_600_000
@@ -36,6 +38,17 @@ function fails(checks: readonly Check[], name: string, what: RegExp, remedy: Reg
   assert.equal(ok, 'fail', told)
   assert.match(told, what)
   assert.match(advised ?? '', remedy)
+}
+
+/** A bare node that accepts every hello. */
+async function welcoming(userAgent?: string): Promise<Raw> {
+  const raw = await startRaw(userAgent)
+  const genesis = genesisText(genesisOf(raw.id))
+  await raw.handle(HELLO_PROTOCOL, async (stream) => {
+    stream.send(framed(encode({ accepted: true, genesis, leader: null, leaderAddresses: [] })))
+    await stream.close()
+  })
+  return raw
 }
 
 describe('An examination of a swarm', () => {
@@ -67,14 +80,32 @@ describe('An examination of a swarm', () => {
     )
   })
 
+  it('tells of each address of a member whether that one answers', async () => {
+    const { mesh, ticket } = await hosting()
+    const gone = await silentPort()
+    gone.close()
+    const addresses = [`${gone.address}/p2p/${mesh.self}`, mesh.addresses()[0]]
+    const checks = await examined({ ...readTicket(await ticket(Date.now() + hour)), addresses })
+    const [dead, live] = checks.filter(({ name }) => name === 'address')
+    assert.match(`${dead.ok} ${dead.what}`, /^warn .* does not answer: .*its port refuses connections$/)
+    assert.match(`${live.ok} ${live.what}`, /^pass .* answers after/)
+    assert.equal(check(checks, 'admission').ok, 'pass')
+  })
+
+  it('dials again if the connection has ended while it waited for an address that does not answer', async () => {
+    const raw = await welcoming()
+    const [good, silent] = await Promise.all([portTo(raw.address.toString()), silentPort()])
+    const examining = examined({ addresses: [good, silent].map(({ address }) => `${address}/p2p/${raw.id}`) })
+    await until(() => raw.identifiedPeers() > 0)
+    good.hangUp()
+    await silent.dialed
+    silent.close()
+    assert.equal(check(await examining, 'admission').ok, 'pass')
+  })
+
   it("gives both versions if the member's is different", async () => {
     const other = PROTOCOL_VERSION + 1
-    const raw = await startRaw(`skein/${other}`)
-    const genesis = genesisText(genesisOf(raw.id))
-    await raw.handle(HELLO_PROTOCOL, async (stream) => {
-      stream.send(framed(encode({ accepted: true, genesis, leader: null, leaderAddresses: [] })))
-      await stream.close()
-    })
+    const raw = await welcoming(`skein/${other}`)
     const checks = await examined({ addresses: [raw.address.toString()] })
     fails(checks, 'version', new RegExp(`protocol version ${other}, this program`), /the same version/)
   })

@@ -1,7 +1,7 @@
 // Finds out whether a peer can be dialed: another peer that it is connected to dials it back at the IP
 // address seen there.
 import type { Connection, Stream } from '@libp2p/interface'
-import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import { multiaddr } from '@multiformats/multiaddr'
 import * as z from 'zod'
 import { peerId } from '../../base/ids.js'
 import type { CalledBack } from '../../ports/probe.js'
@@ -10,6 +10,7 @@ import { withoutPeer } from '../address.js'
 import { readFrame, request, writeFrame } from '../direct/request-response.js'
 import { asError, dialFailure } from '../errors.js'
 import type { Meter } from '../flow/meter.js'
+import type { ExactDial } from './exact-dialer.js'
 import { ipOf, isRelayed, pathKind } from './paths.js'
 
 export const DIAL_BACK_PROTOCOL = '/skein/call-back/1'
@@ -25,15 +26,9 @@ const calledBackSchema = z.strictObject({
   reason: z.string().max(MAX_REASON_CHARS),
 })
 
-/** Opens a new connection to one of these addresses, which all belong to the same peer. */
-export type Dial = (
-  addresses: Multiaddr[],
-  options: { readonly signal: AbortSignal; readonly force: true },
-) => Promise<Connection>
-
 export class DialBack {
   constructor(
-    private readonly dial: Dial,
+    private readonly dial: ExactDial,
     /** Null if traffic is not metered. */
     private readonly meter: Meter | null,
   ) {}
@@ -59,7 +54,7 @@ export class DialBack {
     if (addresses.length === 0) return { at: null, reason: 'it does not listen on any port' }
     const signal = AbortSignal.timeout(CALL_MS)
     try {
-      const connection = await this.dial(addresses.map(multiaddr), { signal, force: true })
+      const connection = await this.dial(addresses.map(multiaddr), signal)
       const at = withoutPeer(connection.remoteAddr.toString())
       connection.close().catch((error) => connection.abort(error))
       return { at, reason: '' }
@@ -76,13 +71,17 @@ export class DialBack {
  *
  * @param own this peer's addresses, which provide the ports
  */
-export function requestDialBack(
+export async function requestDialBack(
   connection: Connection,
   own: readonly string[],
   meter: Meter,
 ): Promise<CalledBack> {
   const announced = own.filter((address) => !address.includes('/p2p-circuit')).slice(0, MAX_ADDRESSES)
-  return request(connection, DIAL_BACK_PROTOCOL, announced, calledBackSchema, meter)
+  const answer = await request(connection, DIAL_BACK_PROTOCOL, announced, calledBackSchema, meter)
+  // Earlier versions answer so if they happen to be dialing this peer through a relay as well.
+  if (answer.at !== null && /\/(p2p-circuit|webrtc)(\/|$)/.test(answer.at))
+    throw new Error('it did not dial any of the ports')
+  return answer
 }
 
 /**

@@ -13,6 +13,7 @@ import type { Meter } from '../flow/meter.js'
 import { waitForRoom } from '../flow/streams.js'
 import { versionIn } from '../user-agent.js'
 import { requestDialBack } from './dial-back.js'
+import { dialExactly } from './exact-dialer.js'
 import { bestOf, ipOf, isAway, isRelayed, pathKind, portOf } from './paths.js'
 
 /** Dialing through a relay takes several round trips between busy machines. */
@@ -70,7 +71,7 @@ export class NetworkProbe implements Probe {
     const timeoutMs = isAway(address) ? CALL_AWAY_MS : CALL_MS
     const timeout = AbortSignal.timeout(timeoutMs)
     try {
-      const { remotePeer } = await this.node.dial(target, { force: true, signal: timeout })
+      const { remotePeer } = await dialExactly(this.node, [target], timeout)
       return {
         address,
         peer: peerId(remotePeer.toString()),

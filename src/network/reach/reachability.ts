@@ -10,6 +10,7 @@ import { messageOf } from '../errors.js'
 import type { Links } from '../flow/links.js'
 import type { Attempts } from './attempts.js'
 import { type Certificate, CertificateWatch } from './certificate.js'
+import { dialExactly } from './exact-dialer.js'
 import { NetworkChanges } from './network-changes.js'
 import type { PathThroughput } from './path-throughput.js'
 import { pathKind, portOf } from './paths.js'
@@ -59,6 +60,7 @@ export class Reachability {
             members,
             (address) => this.#confirmAddress(address),
             () => void this.#reservations.check(),
+            () => performance.now(),
           )
     this.#reservations = new Reservations(
       reach.options.relays,
@@ -78,7 +80,7 @@ export class Reachability {
       {
         connections: (peer) =>
           node.getConnections().filter(({ remotePeer }) => peerId(remotePeer.toString()) === peer),
-        dial: (addresses) => node.dial(addresses, { force: true }),
+        dial: (...call) => dialExactly(node, ...call),
         moved,
         attempted: (attempt) => attempts?.note(attempt),
       },

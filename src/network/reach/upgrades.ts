@@ -4,9 +4,11 @@
 import type { Connection } from '@libp2p/interface'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { type PeerId, peerId } from '../../base/ids.js'
-import type { Attempt } from '../../ports/paths.js'
+import { type Attempt, isByWebRtc, isForBrowsers } from '../../ports/paths.js'
 import { BULK_PROTOCOL } from '../bulk/donor.js'
 import { messageOf } from '../errors.js'
+import { dialTimeoutMs } from '../transports.js'
+import type { ExactDial } from './exact-dialer.js'
 import { isBetter, isDirect, isRelayed, pathKind } from './paths.js'
 import { withPeer } from './reconnect-queue.js'
 
@@ -17,15 +19,19 @@ import { withPeer } from './reconnect-queue.js'
 const BACKOFF_MS = { first: 1_000, most: 5 * 60_000, factor: 4 } as const
 /** Leaves time for data in flight on the relayed connection to arrive. */
 const GRACE_MS = 3_000
+/** For all addresses of a peer together: one that stays silent leaves time for the next. */
+const DIAL_MS = 1.5 * dialTimeoutMs
 
 export interface UpgradeOptions {
   connections(peer: PeerId): readonly Connection[]
-  /** Dials even if there is a connection already. */
-  dial(addresses: Multiaddr[]): Promise<unknown>
+  readonly dial: ExactDial
   /** Moves long-lived streams to this connection. */
   moved(connection: Connection): void
   attempted(attempt: Attempt): void
 }
+
+/** Plain TCP is preferred to WebSockets, and those to WebRTC. */
+const slowness = (address: string): number => Number(isForBrowsers(address)) + Number(isByWebRtc(address))
 
 export class Upgrades {
   readonly #timers = new Map<PeerId, NodeJS.Timeout>()
@@ -77,7 +83,10 @@ export class Upgrades {
     if (open.length === 0 || own.length === 0 || open.some(({ remoteAddr }) => isDirect(remoteAddr))) return
     if (this.#dialing.has(peer)) return
     this.#dialing.add(peer)
-    const publicAddresses = own.map((address) => withPeer(address.toString(), peer))
+    const publicAddresses = own
+      .map(String)
+      .sort((one, other) => slowness(one) - slowness(other))
+      .map((address) => withPeer(address, peer))
     await this.#dial(peer, publicAddresses)
     this.#dialing.delete(peer)
   }
@@ -118,7 +127,7 @@ export class Upgrades {
       this.options.attempted({ peer, address, by: 'itself', outcome, reason, ms })
     }
     try {
-      await this.options.dial(addresses)
+      await this.options.dial(addresses, AbortSignal.timeout(DIAL_MS))
       attempted('connected', '')
       return true
     } catch (error) {

@@ -127,7 +127,7 @@ class Examination {
   }
 
   /** The peers that answered, best connection first. */
-  async #callAll(): Promise<readonly PeerId[]> {
+  async #callAll(): Promise<readonly Reached[]> {
     const { probe, tell, watch } = this.tools
     const { addresses, psk } = this.request
     if (addresses.length === 0) {
@@ -145,7 +145,7 @@ class Examination {
 
   /** Asks the peers to admit this one, one at a time, until one does. */
   async #askAll(
-    peers: readonly PeerId[],
+    peers: readonly Reached[],
   ): Promise<{ readonly peer: PeerId; readonly genesis: Genesis } | null> {
     const { tell } = this.tools
     const hasTicket = this.request.invitation !== null
@@ -153,8 +153,8 @@ class Examination {
       tell({ about: 'skipped', names: ['admission', ...afterAdmission], why: 'no member could be reached' })
       return null
     }
-    for (const [at, peer] of peers.entries()) {
-      const asked = await this.#ask(peer)
+    for (const [at, { peer, address }] of peers.entries()) {
+      const asked = await this.#ask(peer, address)
       const isLast = at === peers.length - 1
       if ('genesis' in asked) {
         const { genesis } = asked
@@ -170,6 +170,7 @@ class Examination {
 
   async #ask(
     peer: PeerId,
+    address: string,
   ): Promise<
     | { readonly genesis: Genesis }
     | { readonly kind: 'refused'; readonly reason: string; readonly later: boolean }
@@ -180,9 +181,11 @@ class Examination {
     let answer: HelloAnswer
     let genesis: Genesis
     try {
-      answer = await watch('asking to be admitted', () =>
-        mesh.hello(peer, { run: null, config: null, name: 'doctor' }),
-      )
+      answer = await watch('asking to be admitted', async () => {
+        // A member hangs up on a peer that has not asked, and addresses that stay silent take longer than that.
+        await mesh.dial(address)
+        return mesh.hello(peer, { run: null, config: null, name: 'doctor' })
+      })
       if (!answer.accepted) return { kind: 'refused', reason: answer.reason, later: answer.later }
       genesis = parseGenesis(answer.genesis)
     } catch (error) {
@@ -277,13 +280,21 @@ class Examination {
   }
 }
 
+/** A peer, and the best address at which it answered. */
+interface Reached {
+  readonly peer: PeerId
+  readonly address: string
+}
+
 /** The peers that answered, directly connected ones first. */
-function peersOf(calls: readonly AddressProbe[]): readonly PeerId[] {
-  const answered = calls.flatMap(({ peer, kind }) => (peer === null ? [] : [{ peer, kind }]))
+function peersOf(calls: readonly AddressProbe[]): readonly Reached[] {
+  const answered = calls.flatMap(({ peer, ...call }) => (peer === null ? [] : [{ peer, ...call }]))
   const [relayed, others] = [true, false].map((by) =>
     answered.filter(({ kind }) => (kind === 'relayed') === by),
   )
-  return [...new Set([...others, ...relayed].map(({ peer }) => peer))]
+  return [...others, ...relayed].filter(
+    (call, at, all) => all.findIndex(({ peer }) => peer === call.peer) === at,
+  )
 }
 
 /** The outcomes of attempts to upgrade relayed connections to direct ones. */

@@ -9,6 +9,8 @@ import { withPeer } from '../reconnect-queue.js'
 
 /** Once this many members at one distance can dial this peer, no others there are asked. */
 const ENOUGH_DIALERS = 2
+/** A member that gave no answer may just have been busy, and may be the only one that could relay. */
+const RETRY_MS = 5_000
 
 /** Where a member is, the widest first: a member with a public address can be reached by most peers. */
 const distances = ['public', 'private', 'near'] as const
@@ -21,11 +23,13 @@ export interface MemberConnections {
   dialBack(connection: Connection): Promise<CalledBack>
 }
 
-/** Whether the other peer can dial this one; `silent` if it gave no answer. */
-type Answer = 'asked' | 'can' | 'cannot' | 'silent'
+/** Whether the other peer can dial this one. */
+type Answer = 'asked' | 'can' | 'cannot'
 
 export class MemberRelays {
   readonly #answers = new WeakMap<Connection, Answer>()
+  /** When to ask those again that gave no answer. */
+  readonly #retryAtMs = new WeakMap<Connection, number>()
 
   constructor(
     private readonly members: MemberConnections,
@@ -33,6 +37,7 @@ export class MemberRelays {
     private readonly reachedAt: (address: string) => void,
     /** Called when there may be another relay. */
     private readonly changed: () => void,
+    private readonly nowMs: () => number,
   ) {}
 
   /**
@@ -55,7 +60,10 @@ export class MemberRelays {
     const canDialUs = (one: Connection) => one.direction === 'inbound' || this.#answers.get(one) === 'can'
     if (atDistance.some((one) => this.#answers.get(one) === 'asked')) return
     if (atDistance.filter(canDialUs).length >= ENOUGH_DIALERS) return
-    const next = atDistance.find((one) => one.direction === 'outbound' && !this.#answers.has(one))
+    const dueMs = (one: Connection) => this.#retryAtMs.get(one) ?? 0
+    const [next] = atDistance
+      .filter((one) => one.direction === 'outbound' && !this.#answers.has(one) && dueMs(one) <= this.nowMs())
+      .sort((one, other) => dueMs(one) - dueMs(other))
     if (next !== undefined) void this.#ask(next)
   }
 
@@ -66,7 +74,8 @@ export class MemberRelays {
       this.#answers.set(connection, at === null ? 'cannot' : 'can')
       if (at !== null) this.reachedAt(at)
     } catch {
-      this.#answers.set(connection, 'silent')
+      this.#answers.delete(connection)
+      this.#retryAtMs.set(connection, this.nowMs() + RETRY_MS)
     }
     this.changed()
   }

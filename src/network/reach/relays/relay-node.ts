@@ -12,6 +12,7 @@ import { muxer } from '../../flow/muxer.js'
 import { announcedAddresses, connectionSettings, identifySettings, startNode } from '../../node.js'
 import type { CertificateFiles } from '../certificate.js'
 import { DIAL_BACK_PROTOCOL, DialBack } from '../dial-back.js'
+import { dialExactly, exactDialer } from '../exact-dialer.js'
 import { isRelayed } from '../paths.js'
 import { Reach } from '../reach.js'
 import { Reachability } from '../reachability.js'
@@ -77,11 +78,12 @@ export async function createRelayNode(options: RelayNodeOptions): Promise<RelayN
     services: {
       identify: identify(identifySettings),
       push: identifyPush(identifySettings),
+      ...exactDialer,
       ...reach.services,
     },
     start: false,
   })
-  const dialBack = new DialBack((...call) => node.dial(...call), null)
+  const dialBack = new DialBack((...call) => dialExactly(node, ...call), null)
   // Dialing takes seconds. The limit keeps one peer from occupying the relay with repeated requests.
   await node.handle(DIAL_BACK_PROTOCOL, dialBack.handle, { maxInboundStreams: 2 })
   await startNode(node, listen)
