@@ -29,6 +29,7 @@ describe('A path', () => {
       '/ip4/45.0.0.1/tcp/1': 'direct',
       '/dns4/attic.example.org/tcp/443/tls/ws': 'direct',
       [relayed]: 'relayed',
+      [`/webrtc/p2p/${A}/p2p-circuit`]: 'relayed',
       [`${relayed}/webrtc`]: 'punched',
       [`/webrtc/p2p/${A}`]: 'punched',
     }

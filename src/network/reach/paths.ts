@@ -29,8 +29,9 @@ const loopback = blockList([
 /** The path of a connection with this remote address. */
 export function pathKind(address: Multiaddr): PathKind {
   const names = address.getComponents().map(({ name }) => name)
-  if (names.includes('webrtc')) return 'punched'
-  if (names.includes('p2p-circuit')) return 'relayed'
+  // The last hop counts: a hole is punched through a relay, and a relay may be reached through a hole.
+  const hop = names.findLast((name) => name === 'webrtc' || name === 'p2p-circuit')
+  if (hop !== undefined) return hop === 'webrtc' ? 'punched' : 'relayed'
   const ip = ipOf(address)
   return ip !== null && isIn(privateNetworks, ip) ? 'lan' : 'direct'
 }

@@ -110,6 +110,32 @@ describe('Peers', () => {
     )
   })
 
+  it('behind a router reserve a slot at a member that has punched a hole to them', async () => {
+    bed().network('wan', '45.0.0')
+    bed().network('home', '192.168.1')
+    bed().nat('nat', 'preserving', 'home', 'wan', 1)
+    const [hub, open] = [bed().host('relay', 'wan', 10), bed().host('member', 'wan', 11)]
+    const relay = (await MeshPeer.startRelay(bed(), hub, 100e6)).addressOn(hub)
+    const reach = { relays: [relay], relayBytesPerSecond: 5e6, upnp: false }
+    // Peers that only look for a run do not find each other, so the member is the first to dial.
+    const [member, home] = await Promise.all(
+      [open, bed().host('peer', 'home', 7)].map((host) =>
+        MeshPeer.start(bed(), host, { reach, seeks: true }),
+      ),
+    )
+    member.order({ do: 'call', peer: home.self, addresses: [`${relay}/p2p-circuit/webrtc/p2p/${home.self}`] })
+    await member.heard(
+      'attempt',
+      ({ address, outcome }) => /webrtc/.test(`${address}`) && outcome === 'connected',
+    )
+    const { message } = await home.heard('log', ({ message }) =>
+      `${message}`.includes(`relay ${member.addressOn(open)}`),
+    )
+    assert.match(`${message}`, /^this peer can be reached/)
+    const { addresses } = await home.look()
+    assert(addresses.includes(`${member.addressOn(open)}/p2p-circuit/p2p/${home.self}`), addresses.join('\n'))
+  })
+
   /** Two peers that know a relay and the run, but not each other. */
   async function behindRouters(kind: NatKind, password?: string) {
     bed().network('wan', '45.0.0')

@@ -9,6 +9,7 @@ import {
 } from '@libp2p/circuit-relay-v2'
 import type { Connection, Libp2pEvents, Stream, TypedEventTarget } from '@libp2p/interface'
 import { pause, resume } from '../../flow/streams.js'
+import { withBestConnections } from './best-connection.js'
 import { MAX_RESERVATIONS } from './relay-budget.js'
 import { MAX_RELAYED } from './relay-transport.js'
 
@@ -34,7 +35,7 @@ export function relayServer(spend: Spend) {
       maxInboundHopStreams: MAX_RELAYED,
       maxOutboundHopStreams: MAX_RELAYED,
       maxOutboundStopStreams: MAX_RELAYED,
-    })(components) as Server
+    })(withBestConnections(components)) as Server
     const caller = new AsyncLocalStorage<Stream>()
     const onHop = server.onHop.bind(server)
     const stopHop = server.stopHop.bind(server)
