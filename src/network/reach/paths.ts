@@ -137,8 +137,8 @@ export function sharingOrder(addresses: readonly string[]): readonly string[] {
     const relay = /\/p2p\/([^/]+)\/p2p-circuit/.exec(text)?.[1]
     const ip = ipOf(address)
     const isPrivate = ip !== null && isPrivateIp(ip)
-    // A hole is punched anyway once a relay has connected two peers.
-    const isSpare = isLoopback(address) || pathKind(address) === 'punched'
+    // A hole is punched anyway once a relay has connected two peers, and no relay can be dialed through one.
+    const isSpare = isLoopback(address) || address.getComponents().some(({ name }) => name === 'webrtc')
     const isForFew = isForBrowsers(text) || (relay !== undefined && isPrivate)
     const way = [relay, isPrivate, isSpare, isForBrowsers(text)].join()
     const turn = counts.get(way) ?? 0
