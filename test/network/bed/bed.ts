@@ -201,7 +201,8 @@ function sweep(): void {
   for (const name of names) {
     const owner = /^skein-(\d+)-/.exec(name)?.[1]
     if (owner === undefined || isAlive(Number(owner))) continue
-    for (const pid of run('ip', ['netns', 'pids', name]).split('\n')) {
+    // Another test may be removing it as well.
+    for (const pid of attempt('ip', ['netns', 'pids', name]).split('\n')) {
       if (pid !== '') attempt('kill', ['-KILL', pid])
     }
     attempt('ip', ['netns', 'del', name])

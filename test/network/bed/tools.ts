@@ -12,9 +12,9 @@ export function run(program: string, args: readonly string[], input?: string): s
   throw new Error(`${[program, ...args].join(' ')}: ${stderr.trim() || `exit code ${status}`}`)
 }
 
-/** Runs a program that may fail, for example because there is nothing to do. */
-export function attempt(program: string, args: readonly string[]): void {
-  spawnSync(program, args)
+/** Runs a program that may fail, for example because there is nothing to do. Returns its output. */
+export function attempt(program: string, args: readonly string[]): string {
+  return spawnSync(program, args, { encoding: 'utf8' }).stdout ?? ''
 }
 
 /** For conditions that only time can change, such as an unplugged cable, and for polling. */
