@@ -3,12 +3,13 @@
 import { createInterface } from 'node:readline'
 import { type PeerId, peerId, runId } from '../../../src/base/ids.js'
 import { generateIdentity } from '../../../src/network/identity.js'
-import { createMesh } from '../../../src/network/mesh.js'
+import { createProbingMesh } from '../../../src/network/mesh.js'
 import type { ReachOptions } from '../../../src/network/reach/reach.js'
 import { contentName } from '../../../src/platform/content-name.js'
 import type { BulkName, Mesh } from '../../../src/ports/mesh.js'
 import { bulkBytes } from './bulk-bytes.js'
 import { passwordPolicy } from './password-policy.js'
+import { passes } from './tools.js'
 
 export interface MeshProcessOptions {
   readonly run: string
@@ -29,6 +30,8 @@ export interface MeshProcessOptions {
 /** An order on standard input, one JSON text per line. */
 export type Order =
   | { readonly do: 'call'; readonly peer: string; readonly addresses: readonly string[] }
+  /** Dials an address until it answers, even if its peer is connected. */
+  | { readonly do: 'probe'; readonly address: string }
   | { readonly do: 'paths' }
   /** Sends this many control messages. */
   | { readonly do: 'send'; readonly peer: string; readonly count: number }
@@ -61,7 +64,7 @@ async function sendHello(peer: PeerId): Promise<void> {
 }
 
 const admissionPolicy = options.password === undefined ? null : passwordPolicy(options.password)
-const mesh = await createMesh({
+const { mesh, probe } = await createProbingMesh({
   admissionPolicy,
   privateKey: await generateIdentity(),
   listen: options.listen,
@@ -105,6 +108,9 @@ async function obey(order: Order): Promise<void> {
   switch (order.do) {
     case 'call':
       return mesh.call(peerId(order.peer), order.addresses)
+    case 'probe':
+      while ((await probe.call(order.address)).peer === null) await passes(0.1)
+      return void tell({ what: 'probed' })
     case 'paths':
       return void tell({ what: 'paths', paths: mesh.paths(), addresses: mesh.addresses() })
     case 'send':

@@ -56,8 +56,9 @@ describe('Peers', () => {
     for (const stranger of [2, 3])
       await peers[0].heard('disconnected', ({ peer }) => peer === peers[stranger].self)
     // Simultaneous dials may make two peers meet once more, and refuse each other again.
-    while ((await peers[0].paths()).length > 1) await passes(0.1)
-    const others = (await peers[0].paths()).map(({ peer }) => peer)
+    let paths = await peers[0].paths()
+    for (; paths.length > 1; paths = await peers[0].paths()) await passes(0.1)
+    const others = paths.map(({ peer }) => peer)
     assert.deepEqual(others, [peers[1].self])
   })
 
@@ -110,30 +111,30 @@ describe('Peers', () => {
     )
   })
 
-  it('behind a router reserve a slot at a member that has punched a hole to them', async () => {
+  it('behind a router replace a lost relay with a member that has punched a hole to them', async () => {
     bed().network('wan', '45.0.0')
     bed().network('home', '192.168.1')
     bed().nat('nat', 'preserving', 'home', 'wan', 1)
-    const [hub, open] = [bed().host('relay', 'wan', 10), bed().host('member', 'wan', 11)]
-    const relay = (await MeshPeer.startRelay(bed(), hub, 100e6)).addressOn(hub)
-    const reach = { relays: [relay], relayBytesPerSecond: 5e6, upnp: false }
-    // Peers that only look for a run do not find each other, so the member is the first to dial.
+    const hubs = [8, 9].map((number) => bed().host(`relay${number}`, 'wan', number))
+    const relays = await Promise.all(hubs.map((hub) => MeshPeer.startRelay(bed(), hub, 100e6)))
+    // With two relays, the home asks no member until both connections are open.
+    const given = relays.map((relay, i) => relay.addressOn(hubs[i]))
+    const reach = { relays: given, relayBytesPerSecond: 5e6, upnp: false }
     const [member, home] = await Promise.all(
-      [open, bed().host('peer', 'home', 7)].map((host) =>
-        MeshPeer.start(bed(), host, { reach, seeks: true }),
+      [bed().host('member', 'wan', 11), bed().host('peer', 'home', 7)].map((host) =>
+        MeshPeer.start(bed(), host, { reach }),
       ),
     )
-    member.order({ do: 'call', peer: home.self, addresses: [`${relay}/p2p-circuit/webrtc/p2p/${home.self}`] })
-    await member.heard(
-      'attempt',
-      ({ address, outcome }) => /webrtc/.test(`${address}`) && outcome === 'connected',
-    )
-    const { message } = await home.heard('log', ({ message }) =>
-      `${message}`.includes(`relay ${member.addressOn(open)}`),
-    )
+    const atMember = member.addressOn(member.host)
+    home.order({ do: 'call', peer: member.self, addresses: [atMember] })
+    await member.reaches(home, 'direct')
+    member.order({ do: 'probe', address: `${given[0]}/p2p-circuit/webrtc/p2p/${home.self}` })
+    await member.heard('probed')
+    await relays[0].kill()
+    const { message } = await home.heard('log', (told) => `${told.message}`.includes(`relay ${atMember}`))
     assert.match(`${message}`, /^this peer can be reached/)
     const { addresses } = await home.look()
-    assert(addresses.includes(`${member.addressOn(open)}/p2p-circuit/p2p/${home.self}`), addresses.join('\n'))
+    assert(addresses.includes(`${atMember}/p2p-circuit/p2p/${home.self}`), addresses.join('\n'))
   })
 
   /** Two peers that know a relay and the run, but not each other. */
