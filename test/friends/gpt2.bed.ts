@@ -49,7 +49,7 @@ describe('Three friends at home with GPT-2', function () {
   this.timeout(3_600_000)
   const bed = onBed()
   const flock = flockOn(bed)
-  const { home, relayOutside } = homesOn(bed, flock)
+  const { home, relayOutside, trainTogether } = homesOn(bed, flock)
   /** With its commit: nobody on the bed reaches Hugging Face, and what was fetched before is here. */
   let model = ''
   before(async function () {
@@ -78,7 +78,6 @@ describe('Three friends at home with GPT-2', function () {
       ],
       ...['inner.learningRate=0.0002', 'inner.minLearningRate=0.0001', 'inner.warmupSteps=4'],
     ].flatMap((setting) => ['--set', `run.${setting}`])
-    const command = (name: string) => ['--json', '--out', flock().folder(name), '--threads', '1']
     const founding = [
       'up',
       'solo',
@@ -91,13 +90,7 @@ describe('Three friends at home with GPT-2', function () {
       '--listen',
       '0.0.0.0:4001',
     ]
-    const up = flock().follow(here, 'wren', [...founding, ...run, ...command('wren')])
-    const ticket = await flock().ticketOf('wren')
-    const friends = there.map((host, i) => {
-      const name = ['branta', 'cygnus'][i]
-      return flock().follow(host, name, ['join', ticket, '--name', name, ...command(name)])
-    })
-    for (const { name, ended } of [up, ...friends]) assert.equal((await ended).code, 0, name)
+    await trainTogether('wren', here, [...founding, ...run], there)
     const losses = flock()
       .of('validated')
       .map(({ loss }) => loss)

@@ -1,4 +1,5 @@
 // Machines behind routers of their own, and a relay that all of them can reach on the network `wan`.
+import assert from 'node:assert/strict'
 import type { Bed, Host } from './bed.js'
 import type { Flock } from './flock.js'
 
@@ -11,6 +12,23 @@ export function homesOn(bed: () => Bed, flock: () => Flock) {
       bed().network(`home${number}`, `192.168.${number}`)
       bed().nat(`router${number}`, 'preserving', `home${number}`, 'wan', number)
       return bed().host(`machine${number}`, `home${number}`, 7)
+    },
+
+    /** Founds a run with this command, lets branta and cygnus join it, and resolves when all have ended well. */
+    async trainTogether(
+      founder: string,
+      here: Host,
+      founding: readonly string[],
+      there: readonly Host[],
+    ): Promise<void> {
+      const command = (name: string) => ['--json', '--out', flock().folder(name), '--threads', '1']
+      const up = flock().follow(here, founder, [...founding, ...command(founder)])
+      const ticket = await flock().ticketOf(founder)
+      const friends = there.map((host, i) => {
+        const name = ['branta', 'cygnus'][i]
+        return flock().follow(host, name, ['join', ticket, '--name', name, ...command(name)])
+      })
+      for (const { name, ended } of [up, ...friends]) assert.equal((await ended).code, 0, name)
     },
 
     /** Starts a relay outside and returns its address. */

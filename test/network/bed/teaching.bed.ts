@@ -12,7 +12,7 @@ import { flockOn, onBed } from './on-bed.js'
 describe('Three friends at home', () => {
   const bed = onBed()
   const flock = flockOn(bed)
-  const { home, relayOutside } = homesOn(bed, flock)
+  const { home, relayOutside, trainTogether } = homesOn(bed, flock)
 
   it('teach a transformers model to answer, and can each chat with it afterwards', async () => {
     const relay = await relayOutside()
@@ -39,14 +39,7 @@ describe('Three friends at home', () => {
     }
     const file = flock().swarm('homes', ['anser'], taught, {})
     const trained = ['--from', folder, '--corpus', corpus, '--relay', relay, '--set', 'peers.0.slowdown=4']
-    const command = (name: string) => ['--json', '--out', flock().folder(name), '--threads', '1']
-    const up = flock().follow(here, 'anser', ['up', file, ...trained, ...command('anser')])
-    const ticket = await flock().ticketOf('anser')
-    const friends = there.map((host, i) => {
-      const name = ['branta', 'cygnus'][i]
-      return flock().follow(host, name, ['join', ticket, '--name', name, ...command(name)])
-    })
-    for (const { name, ended } of [up, ...friends]) assert.equal((await ended).code, 0, name)
+    await trainTogether('anser', here, ['up', file, ...trained], there)
     const losses = flock()
       .of('validated')
       .map(({ loss }) => loss)
