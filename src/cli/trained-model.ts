@@ -16,8 +16,8 @@ import {
   loadCheckpoint,
 } from '../store/checkpoints.js'
 import { runPaths } from '../store/run-paths.js'
+import { innerSchema } from '../swarmfile/inner-schema.js'
 import type { ModelChoice } from '../swarmfile/model-schema.js'
-import { innerSchema } from '../swarmfile/run-schema.js'
 import { deviceOf, type EngineOptions } from './run-options.js'
 
 /** What the metadata of a checkpoint says. */

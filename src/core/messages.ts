@@ -2,7 +2,7 @@
 // Messages never contain tensors: they refer to them by hash, and tensors travel in chunks.
 
 import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../base/ids.js'
-import type { StopConfig } from '../swarmfile/run-schema.js'
+import type { StopConfig } from '../swarmfile/stop-schema.js'
 import type { Copy } from './apart/state.js'
 import type { Entry, Passage, Role, Verdict } from './ledger/entries.js'
 import type { Manifest } from './ledger/manifest.js'

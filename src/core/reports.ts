@@ -6,7 +6,7 @@ import type { AssignmentId, Hash, Index, PeerId, RunId, Term, Version } from '..
 import type { Look } from '../ports/look.js'
 import type { Attempt } from '../ports/paths.js'
 import type { MemoryReport } from '../ports/trainer.js'
-import type { StopConfig } from '../swarmfile/run-schema.js'
+import type { StopConfig } from '../swarmfile/stop-schema.js'
 import type { Limits } from './ledger/entries.js'
 import type { Rejoined } from './ledger/manifest.js'
 

@@ -1,5 +1,5 @@
 // The inner learning rate, Eq. 3. The schedule belongs to the shard, not to the worker.
-import type { InnerConfig } from '../swarmfile/run-schema.js'
+import type { InnerConfig } from '../swarmfile/inner-schema.js'
 
 export interface Schedule {
   readonly peak: number

@@ -2,7 +2,7 @@
 // (arXiv 2504.18454), pull its parameters back towards those at the start of the round.
 
 import { stream, uniform } from '../base/random.js'
-import type { InnerConfig } from '../swarmfile/run-schema.js'
+import type { InnerConfig } from '../swarmfile/inner-schema.js'
 import { type Place, type Schedules, scheduledRate } from './learning-rate.js'
 
 /** Settings that determine local steps. */

@@ -1,7 +1,7 @@
 // AdamW over a flat parameter buffer: Adam with decoupled weight decay (Loshchilov & Hutter, arXiv 1711.05101,
 // algorithm 2) and clipping by the global norm (Pascanu et al., arXiv 1211.5063).
 
-import type { InnerConfig } from '../swarmfile/run-schema.js'
+import type { InnerConfig } from '../swarmfile/inner-schema.js'
 import { tf } from './tensorflow.js'
 
 export type AdamwOptions = Pick<InnerConfig, 'weightDecay' | 'beta1' | 'beta2' | 'epsilon' | 'clip'>

@@ -2,7 +2,7 @@
 
 import type { RunRecord } from '../faults/records.js'
 import type { MemoryReport } from '../ports/trainer.js'
-import type { StopConfig } from '../swarmfile/run-schema.js'
+import type { StopConfig } from '../swarmfile/stop-schema.js'
 import { apartText, lossChange, rejoinedText } from './apart-words.js'
 import { faultLine } from './fault-line.js'
 import {

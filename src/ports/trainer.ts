@@ -2,8 +2,8 @@
 import type { CodecName } from '../base/codec-names.js'
 import type { TokenArray, TokenFile } from '../base/tokens.js'
 import type { Manifest } from '../core/messages.js'
+import type { InnerConfig } from '../swarmfile/inner-schema.js'
 import type { ModelChoice } from '../swarmfile/model-schema.js'
-import type { InnerConfig } from '../swarmfile/run-schema.js'
 import type { Fragment } from '../tensor/fragments.js'
 
 /**

@@ -7,8 +7,9 @@ import { recordsOf } from '../faults/records.js'
 import { ownFile } from '../node/entering/founding.js'
 import { bytes, count } from '../observe/format.js'
 import { checked } from '../swarmfile/parse.js'
-import type { RunConfig, StopConfig } from '../swarmfile/run-schema.js'
+import type { RunConfig } from '../swarmfile/run-schema.js'
 import type { SwarmFile } from '../swarmfile/schema.js'
+import type { StopConfig } from '../swarmfile/stop-schema.js'
 
 /** Descriptions by topic. */
 export type Setup = Readonly<Record<string, string>>

@@ -1,6 +1,7 @@
 // The two kinds of swarm in a hierarchical run: one per cluster, and the upper swarm,
 // whose workers are the clusters.
-import type { HierarchyConfig, RunConfig, StopConfig } from './run-schema.js'
+import type { HierarchyConfig, RunConfig } from './run-schema.js'
+import type { StopConfig } from './stop-schema.js'
 
 /** A cluster starts with whichever peers are present, and trains until the upper swarm has finished. */
 export function clusterRun(run: RunConfig): RunConfig {

@@ -2,71 +2,10 @@
 import * as z from 'zod'
 import { codecNames } from '../base/codec-names.js'
 import { dataSchema } from './data-schema.js'
+import { innerSchema } from './inner-schema.js'
 import { modelSchema } from './model-schema.js'
-import { count, name, positive } from './values.js'
-
-const decay = z.number().min(0).lt(1)
-
-/** Pseudo-asynchronous local SGD (PALSGD, arXiv 2504.18454). */
-const pullSchema = z.strictObject({
-  probability: z
-    .number()
-    .gt(0)
-    .lt(1)
-    .default(0.1)
-    .describe(
-      'p: fraction of the local steps that pull the parameters back instead of following a gradient.',
-    ),
-  strength: z
-    .number()
-    .gt(0)
-    .max(1)
-    .default(0.1)
-    .describe(
-      'How far such a step goes back at the peak of the schedule, as a fraction of the distance: learningRate * eta / p.',
-    ),
-})
-
-export const innerSchema = z.strictObject({
-  method: z
-    .enum(['adamw', 'gradient'])
-    .default('adamw')
-    .describe(
-      '`adamw` is the inner optimizer, whose state stays on the worker. With `gradient`, each round sends the clipped gradient of one batch, and the only optimizer is the outer one, `adamw` (data-parallel training).',
-    ),
-  batch: count.default(8).describe('Sequences per local step.'),
-  learningRate: positive.default(3e-3).describe('Peak learning rate of the schedule (Eq. 3).'),
-  minLearningRate: z
-    .number()
-    .nonnegative()
-    .default(3e-4)
-    .describe('Learning rate at the end of the cosine schedule.'),
-  warmupSteps: z
-    .number()
-    .int()
-    .nonnegative()
-    .default(20)
-    .describe('Length of the linear warm-up, in local steps on each shard.'),
-  scheduleSteps: count
-    .optional()
-    .describe(
-      'Length of the schedule in local steps of all workers together, divided among the shards by size. Derived from `stop` by default.',
-    ),
-  weightDecay: z
-    .number()
-    .nonnegative()
-    .default(0.1)
-    .describe('Decoupled weight decay, applied to matrices only.'),
-  beta1: decay.default(0.9).describe('Decay rate of the first moment.'),
-  beta2: decay.default(0.95).describe('Decay rate of the second moment.'),
-  epsilon: positive.default(1e-8).describe('Added to the denominator to avoid division by zero.'),
-  clip: positive.default(1).describe('Gradients with a larger global norm are scaled down to it.'),
-  pull: pullSchema
-    .optional()
-    .describe(
-      'PALSGD: some local steps pull the parameters back towards those that the round started from. Off by default.',
-    ),
-})
+import { stopSchema } from './stop-schema.js'
+import { count, decay, name, positive } from './values.js'
 
 export const outerSchema = z.strictObject({
   method: z.string().default('delayed-nesterov').describe('Outer optimizer, one of those in src/outer.'),
@@ -154,16 +93,6 @@ const checkpointSchema = z.strictObject({
     .default(12)
     .describe('Save a checkpoint at versions divisible by this number, and at the end.'),
   keep: count.default(3).describe('Number of most recent checkpoints to keep.'),
-})
-
-export const stopSchema = z.strictObject({
-  versions: count.optional().describe('Stop after this many versions.'),
-  steps: count.optional().describe('Stop after this many local steps by all workers together.'),
-  tokens: count.optional().describe('Stop after this many training tokens.'),
-  loss: positive
-    .optional()
-    .describe('Stop once the validation loss has reached this value, in nats per token.'),
-  minutes: positive.optional().describe('Stop after this many minutes.'),
 })
 
 export const compressionSchema = z.strictObject({
@@ -280,9 +209,7 @@ export const runSchema = z.strictObject({
   stop: stopSchema.prefault({ versions: 48 }),
 })
 
-export type InnerConfig = z.infer<typeof innerSchema>
 export type OuterConfig = z.infer<typeof outerSchema>
 export type HierarchyConfig = z.infer<typeof hierarchySchema>
 export type CompressionConfig = z.infer<typeof compressionSchema>
-export type StopConfig = z.infer<typeof stopSchema>
 export type RunConfig = z.infer<typeof runSchema>

@@ -1,5 +1,6 @@
 // The number of tokens per local step, and the length of a run's learning-rate schedule.
-import type { InnerConfig, RunConfig } from './run-schema.js'
+import type { InnerConfig } from './inner-schema.js'
+import type { RunConfig } from './run-schema.js'
 
 /** An average, as PALSGD takes some steps without a gradient and skips their batches. */
 export function tokensPerStep({ batch, pull }: InnerConfig, context: number): number {

@@ -9,3 +9,5 @@ export const name = z
   )
 export const positive = z.number().positive()
 export const count = z.number().int().positive()
+/** How much of a running mean is kept in each step. */
+export const decay = z.number().min(0).lt(1)

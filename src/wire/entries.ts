@@ -20,7 +20,7 @@ import type {
   RevokeEntry,
   ValidateEntry,
 } from '../core/ledger/entries.js'
-import { stopSchema } from '../swarmfile/run-schema.js'
+import { stopSchema } from '../swarmfile/stop-schema.js'
 import { stintsSchema } from './apart.js'
 import {
   addressesSchema,

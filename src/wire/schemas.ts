@@ -35,7 +35,7 @@ import type {
   Welcome,
 } from '../core/messages.js'
 import type { BulkName, Hello, HelloAnswer } from '../ports/mesh.js'
-import { stopSchema } from '../swarmfile/run-schema.js'
+import { stopSchema } from '../swarmfile/stop-schema.js'
 import { branchingSchema } from './apart.js'
 import { CONTROL_CAP_BYTES } from './codec.js'
 import { entrySchema } from './entries.js'

@@ -10,7 +10,7 @@ import { hostEngine } from '../../src/engine/onnx/host-engine.js'
 import { resolveModel } from '../../src/model/config.js'
 import { gpt } from '../../src/model/gpt.js'
 import { initialParameters, layoutOf } from '../../src/model/parameters.js'
-import { innerSchema } from '../../src/swarmfile/run-schema.js'
+import { innerSchema } from '../../src/swarmfile/inner-schema.js'
 import { stateOf } from './sessions.js'
 
 const model = resolveModel({ preset: 'nano', width: 16, context: 12 }, 32)

@@ -8,8 +8,8 @@ import { loaders } from '../../src/engine/open-engine.js'
 import { modelOf } from '../../src/model/models.js'
 import type { Evaluation, TrainerSetup } from '../../src/ports/trainer.js'
 import { dataSchema } from '../../src/swarmfile/data-schema.js'
+import { innerSchema } from '../../src/swarmfile/inner-schema.js'
 import { type ModelChoice, modelSchema } from '../../src/swarmfile/model-schema.js'
-import { innerSchema } from '../../src/swarmfile/run-schema.js'
 import { tinySetup } from './setup.js'
 
 const control = { isAborted: () => false, sleep: () => {}, onStep: () => {} }

@@ -16,7 +16,7 @@ import { resolveModel } from '../../src/model/config.js'
 import { gpt } from '../../src/model/gpt.js'
 import { layoutOf } from '../../src/model/parameters.js'
 import { filedFrom, roundBytes, stateBytes } from '../../src/outer/memory.js'
-import { innerSchema } from '../../src/swarmfile/run-schema.js'
+import { innerSchema } from '../../src/swarmfile/inner-schema.js'
 import { tinySetup } from './setup.js'
 
 const nano = resolveModel({ preset: 'nano' }, 64)

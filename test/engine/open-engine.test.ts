@@ -10,7 +10,7 @@ import { type LoadEngine, type Loaders, loaders, openEngine } from '../../src/en
 import { UnusableEngine } from '../../src/engine/unusable.js'
 import { resolveModel } from '../../src/model/config.js'
 import { gpt } from '../../src/model/gpt.js'
-import { innerSchema } from '../../src/swarmfile/run-schema.js'
+import { innerSchema } from '../../src/swarmfile/inner-schema.js'
 
 const model = gpt(resolveModel({ preset: 'nano', context: 16 }, 64))
 const options = innerSchema.parse({ batch: 4 })

@@ -1,7 +1,7 @@
 // A small training setup with generated tokens, for tests of trainers.
 import type { TrainerSetup } from '../../src/ports/trainer.js'
+import { innerSchema } from '../../src/swarmfile/inner-schema.js'
 import { modelSchema } from '../../src/swarmfile/model-schema.js'
-import { innerSchema } from '../../src/swarmfile/run-schema.js'
 
 /** Tokens in shared memory, with a pattern that a tiny model learns within a few dozen steps. */
 function patterned(length: number, vocabulary: number): Uint16Array {

@@ -10,7 +10,7 @@ import * as llamas from '../../src/model/llama.js'
 import { headOf } from '../../src/model/llama-layers.js'
 import { type LlamaChoice, resolveLlama } from '../../src/model/llama-sizes.js'
 import { type Model, type Parameters, unpack } from '../../src/model/model.js'
-import { innerSchema } from '../../src/swarmfile/run-schema.js'
+import { innerSchema } from '../../src/swarmfile/inner-schema.js'
 import { made, onBackend, relativeDifference } from '../model/backend.js'
 
 const small = { width: 16, heads: 2, layers: 2 }

@@ -16,8 +16,8 @@ import { own } from '../../src/model/own/own.js'
 import type { OwnModule } from '../../src/model/own/own-form.js'
 import { loadOwnModel, ownModule } from '../../src/model/own/own-module.js'
 import { lossAndGradients } from '../../src/model/step.js'
+import { innerSchema } from '../../src/swarmfile/inner-schema.js'
 import { modelSchema } from '../../src/swarmfile/model-schema.js'
-import { innerSchema } from '../../src/swarmfile/run-schema.js'
 import { made, onBackend, relativeDifference } from './backend.js'
 
 const config = sizesOf({ preset: 'nano', width: 5, context: 6 }, 11)

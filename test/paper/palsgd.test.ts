@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { gradientsIn, type LocalRules, localStep } from '../../src/inner/local-step.js'
 import { QuadraticTask } from '../../src/simulate/toy-trainer.js'
-import { innerSchema } from '../../src/swarmfile/run-schema.js'
+import { innerSchema } from '../../src/swarmfile/inner-schema.js'
 import { equals, simulate, toyOf } from '../swarm/swarms.js'
 import { assertClose } from './made.js'
 

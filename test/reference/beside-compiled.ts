@@ -14,7 +14,7 @@ import { gpt } from '../../src/model/gpt.js'
 import { llama } from '../../src/model/llama.js'
 import { type LlamaChoice, resolveLlama } from '../../src/model/llama-sizes.js'
 import type { Model } from '../../src/model/model.js'
-import { innerSchema } from '../../src/swarmfile/run-schema.js'
+import { innerSchema } from '../../src/swarmfile/inner-schema.js'
 import { relativeDifference } from '../model/backend.js'
 
 const [V, rows] = [64, 3]

@@ -13,7 +13,7 @@ import type { Decoder } from '../../src/model/pretrained/decoder.js'
 import { toPretrained } from '../../src/model/pretrained/tensors.js'
 import { decoderOf, readPretrained } from '../../src/node/trained/pretrained.js'
 import { readSafetensors } from '../../src/store/safetensors-file.js'
-import { innerSchema } from '../../src/swarmfile/run-schema.js'
+import { innerSchema } from '../../src/swarmfile/inner-schema.js'
 import { relativeDifference } from '../model/backend.js'
 import { runPython, whyNoPython } from './python.js'
 

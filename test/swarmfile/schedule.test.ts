@@ -1,6 +1,7 @@
 // The length of the learning-rate schedule in local steps.
 import assert from 'node:assert/strict'
-import { innerSchema, runSchema } from '../../src/swarmfile/run-schema.js'
+import { innerSchema } from '../../src/swarmfile/inner-schema.js'
+import { runSchema } from '../../src/swarmfile/run-schema.js'
 import { scheduledSteps, tokensPerStep } from '../../src/swarmfile/schedule.js'
 
 const steps = (run: Parameters<typeof runSchema.parse>[0]) => scheduledSteps(runSchema.parse(run), 64)

@@ -3,7 +3,7 @@ import { registerGradients } from '../../engine/gradients.js'
 import { lowerForCpu } from '../../engine/onnx/lower-cpu.js'
 import { modelFile } from '../../engine/onnx/model-file.js'
 import { traceStep } from '../../engine/onnx/programs.js'
-import { innerSchema } from '../../swarmfile/run-schema.js'
+import { innerSchema } from '../../swarmfile/inner-schema.js'
 import { modelOfSize } from './size-model.js'
 import type { Size } from './sizes.js'
 

@@ -5,7 +5,7 @@ import { UserError } from '../../base/user-error.js'
 import { type Engine, isFiniteStep, type TrainingSession } from '../../engine/engine.js'
 import { openEngine } from '../../engine/open-engine.js'
 import type { Model } from '../../model/model.js'
-import { innerSchema } from '../../swarmfile/run-schema.js'
+import { innerSchema } from '../../swarmfile/inner-schema.js'
 import { serve } from '../serve.js'
 import { modelOfSize } from './size-model.js'
 

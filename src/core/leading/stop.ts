@@ -3,7 +3,7 @@
 
 import type { PeerId } from '../../base/ids.js'
 import { canonicalJson } from '../../swarmfile/canonical-json.js'
-import type { StopConfig } from '../../swarmfile/run-schema.js'
+import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import { awaitsMerges } from '../apart/turns.js'
 import type { LedgerState } from '../ledger/ledger.js'
 import type { AskLimit } from '../messages.js'

@@ -3,7 +3,7 @@
 
 import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
-import type { StopConfig } from '../../swarmfile/run-schema.js'
+import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import type { Manifest, Moved } from './manifest.js'
 import type { Apart, Stint } from './stints.js'
 

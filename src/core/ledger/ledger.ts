@@ -2,7 +2,7 @@
 // consists of plain data, so that a snapshot can store it as JSON.
 
 import type { AssignmentId, Epoch, Index, PeerId, Term, Version } from '../../base/ids.js'
-import type { StopConfig } from '../../swarmfile/run-schema.js'
+import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import type { Assignment, Passage, Role, UpperRound, Verdict } from './entries.js'
 import type { Manifest, Moved } from './manifest.js'
 import type { Stint } from './stints.js'

@@ -4,8 +4,8 @@
 import { UserError } from '../../base/user-error.js'
 import { canonicalJson } from '../../swarmfile/canonical-json.js'
 import { type Genesis, genesisDifference } from '../../swarmfile/genesis.js'
-import type { StopConfig } from '../../swarmfile/run-schema.js'
 import type { SwarmFile } from '../../swarmfile/schema.js'
+import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import { ownFile, portableRun } from './founding.js'
 
 export interface Resumed {

@@ -4,7 +4,7 @@
 import { keysOf } from '../../base/records.js'
 import { maxRefusals } from '../../core/leading/shutting-out.js'
 import { isMajority } from '../../core/ledger/configuration.js'
-import type { StopConfig } from '../../swarmfile/run-schema.js'
+import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import { InvariantViolation } from '../invariants/invariant-violation.js'
 import type { TraceLine } from '../options.js'
 import type { SimulatedPeer } from '../peer.js'

@@ -14,7 +14,7 @@ import { compile, loadRuntime, type Runtime } from '../../../src/engine/onnx/run
 import { resolveModel } from '../../../src/model/config.js'
 import { gpt } from '../../../src/model/gpt.js'
 import { initialParameters } from '../../../src/model/parameters.js'
-import { innerSchema } from '../../../src/swarmfile/run-schema.js'
+import { innerSchema } from '../../../src/swarmfile/inner-schema.js'
 import { norm, subtract } from '../../../src/tensor/vector.js'
 import { batchOf, freshState } from '../sessions.js'
 

@@ -8,7 +8,7 @@ import { loadRuntime } from '../../../src/engine/onnx/runtime.js'
 import { type ModelConfig, resolveModel } from '../../../src/model/config.js'
 import { gpt } from '../../../src/model/gpt.js'
 import { initialParameters } from '../../../src/model/parameters.js'
-import { innerSchema } from '../../../src/swarmfile/run-schema.js'
+import { innerSchema } from '../../../src/swarmfile/inner-schema.js'
 import { batchOf, bitsOf, freshState, stateOf } from '../sessions.js'
 
 const options = innerSchema.parse({})

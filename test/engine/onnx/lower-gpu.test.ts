@@ -16,7 +16,7 @@ import { resolveModel } from '../../../src/model/config.js'
 import { gpt } from '../../../src/model/gpt.js'
 import { llama } from '../../../src/model/llama.js'
 import { resolveLlama } from '../../../src/model/llama-sizes.js'
-import { innerSchema } from '../../../src/swarmfile/run-schema.js'
+import { innerSchema } from '../../../src/swarmfile/inner-schema.js'
 import {
   assertEqualResults,
   execute,

@@ -8,7 +8,7 @@ import { loadRuntime } from '../../../src/engine/onnx/runtime.js'
 import { resolveModel } from '../../../src/model/config.js'
 import { gpt } from '../../../src/model/gpt.js'
 import { runKernel } from '../../../src/model/operations/kernel.js'
-import { innerSchema } from '../../../src/swarmfile/run-schema.js'
+import { innerSchema } from '../../../src/swarmfile/inner-schema.js'
 import { type Feeds, floats, forCpu, integers, type Program, plainly, record } from '../trace/programs.js'
 import { type ModelProto, readModel } from './onnx-reader.js'
 

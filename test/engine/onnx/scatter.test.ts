@@ -15,7 +15,7 @@ import {
 } from '../../../src/engine/onnx/programs.js'
 import { resolveModel } from '../../../src/model/config.js'
 import { gpt } from '../../../src/model/gpt.js'
-import { innerSchema } from '../../../src/swarmfile/run-schema.js'
+import { innerSchema } from '../../../src/swarmfile/inner-schema.js'
 import { relativeDifference } from '../../model/backend.js'
 import { executeOften, type Feeds, floats, integers, plainly, record } from '../trace/programs.js'
 import { readModel } from './onnx-reader.js'

@@ -8,7 +8,7 @@ import type { Graph, Value } from '../../../src/engine/trace/graph.js'
 import { type Rule, rewrite } from '../../../src/engine/trace/rewrite.js'
 import { resolveModel } from '../../../src/model/config.js'
 import { gpt } from '../../../src/model/gpt.js'
-import { innerSchema } from '../../../src/swarmfile/run-schema.js'
+import { innerSchema } from '../../../src/swarmfile/inner-schema.js'
 import {
   assertEqualResults,
   execute,

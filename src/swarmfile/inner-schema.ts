@@ -1,0 +1,66 @@
+// The schema of `run.inner`: what a worker does in its local steps.
+import * as z from 'zod'
+import { count, decay, positive } from './values.js'
+
+/** Pseudo-asynchronous local SGD (PALSGD, arXiv 2504.18454). */
+const pullSchema = z.strictObject({
+  probability: z
+    .number()
+    .gt(0)
+    .lt(1)
+    .default(0.1)
+    .describe(
+      'p: fraction of the local steps that pull the parameters back instead of following a gradient.',
+    ),
+  strength: z
+    .number()
+    .gt(0)
+    .max(1)
+    .default(0.1)
+    .describe(
+      'How far such a step goes back at the peak of the schedule, as a fraction of the distance: learningRate * eta / p.',
+    ),
+})
+
+export const innerSchema = z.strictObject({
+  method: z
+    .enum(['adamw', 'gradient'])
+    .default('adamw')
+    .describe(
+      '`adamw` is the inner optimizer, whose state stays on the worker. With `gradient`, each round sends the clipped gradient of one batch, and the only optimizer is the outer one, `adamw` (data-parallel training).',
+    ),
+  batch: count.default(8).describe('Sequences per local step.'),
+  learningRate: positive.default(3e-3).describe('Peak learning rate of the schedule (Eq. 3).'),
+  minLearningRate: z
+    .number()
+    .nonnegative()
+    .default(3e-4)
+    .describe('Learning rate at the end of the cosine schedule.'),
+  warmupSteps: z
+    .number()
+    .int()
+    .nonnegative()
+    .default(20)
+    .describe('Length of the linear warm-up, in local steps on each shard.'),
+  scheduleSteps: count
+    .optional()
+    .describe(
+      'Length of the schedule in local steps of all workers together, divided among the shards by size. Derived from `stop` by default.',
+    ),
+  weightDecay: z
+    .number()
+    .nonnegative()
+    .default(0.1)
+    .describe('Decoupled weight decay, applied to matrices only.'),
+  beta1: decay.default(0.9).describe('Decay rate of the first moment.'),
+  beta2: decay.default(0.95).describe('Decay rate of the second moment.'),
+  epsilon: positive.default(1e-8).describe('Added to the denominator to avoid division by zero.'),
+  clip: positive.default(1).describe('Gradients with a larger global norm are scaled down to it.'),
+  pull: pullSchema
+    .optional()
+    .describe(
+      'PALSGD: some local steps pull the parameters back towards those that the round started from. Off by default.',
+    ),
+})
+
+export type InnerConfig = z.infer<typeof innerSchema>
