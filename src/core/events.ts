@@ -162,7 +162,7 @@ export interface Outgoing {
 }
 
 /** An event and the time at which the peer processes it, in ms of its monotonic clock. */
-export type PeerEvent = NewEvent & { readonly at: number }
+export type PeerEvent = NewEvent & { readonly at: number; readonly date: number }
 
 export type Effect =
   | { readonly type: 'send'; readonly to: PeerId; readonly message: Message }

@@ -127,7 +127,7 @@ const wasFinished = (held: PeerSetup['held']): boolean => {
  * delivered within the same call.
  */
 export function step(state: PeerState, event: PeerEvent): [PeerState, readonly Effect[]] {
-  const turn: Turn = { state, effects: [], at: event.at }
+  const turn: Turn = { state, effects: [], at: event.at, date: event.date }
   const committed = state.replica?.ledger.index ?? 0
   const outward: Effect[] = []
   if (!state.ended) handle(turn, event)

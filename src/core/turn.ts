@@ -13,6 +13,8 @@ export interface Turn {
   state: PeerState
   readonly effects: Effect[]
   readonly at: number
+  /** The calendar time in ms since 1970. It can jump, so only `run.stop.until` is compared with it. */
+  readonly date: number
 }
 
 export function change(turn: Turn, changes: Partial<PeerState>): void {

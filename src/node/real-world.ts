@@ -9,6 +9,7 @@ const longestTimerMs = 2 ** 31 - 1
 
 export const realWorld: World = {
   now: () => performance.now(),
+  date: () => Date.now(),
   later: (afterMs, run) => {
     const timer = setTimeout(run, Math.min(afterMs, longestTimerMs))
     return () => clearTimeout(timer)

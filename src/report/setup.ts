@@ -70,7 +70,10 @@ function corpusWords(corpus: string | undefined): string {
 
 const stopWords = (stop: StopConfig): string =>
   Object.entries(stop)
-    .map(([rule, limit]) => (rule === 'loss' ? `a loss of ${limit}` : `${count(limit)} ${rule}`))
+    .map(([rule, limit]) => {
+      if (typeof limit === 'string') return `the time until ${limit}`
+      return rule === 'loss' ? `a loss of ${limit}` : `${count(limit)} ${rule}`
+    })
     .join(' or ')
 
 function clustersWords(started: readonly { readonly cluster?: string }[]): string {

@@ -35,7 +35,7 @@ export class Driver {
   constructor(
     setup: PeerSetup,
     private readonly carryOut: (effect: OutwardEffect) => void,
-    private readonly world: Pick<World, 'now' | 'later' | 'random'>,
+    private readonly world: Pick<World, 'now' | 'date' | 'later' | 'random'>,
     private readonly witness: Witness = {},
   ) {
     this.state = createPeer(setup)
@@ -70,7 +70,7 @@ export class Driver {
 
   #take(event: NewEvent): void {
     const before = this.state
-    const taken: PeerEvent = Object.assign({ at: this.world.now() }, event)
+    const taken: PeerEvent = Object.assign({ at: this.world.now(), date: this.world.date() }, event)
     const [state, effects] = step(before, taken)
     this.state = state
     this.witness.decided?.(taken, effects, state)

@@ -3,6 +3,8 @@
 export interface World {
   /** The peer's monotonic clock, in ms. */
   readonly now: () => number
+  /** Its calendar clock, in ms since 1970. This one can jump, and goes on while the machine sleeps. */
+  readonly date: () => number
   /** Runs a function after a delay; call the result to cancel it. */
   readonly later: (afterMs: number, run: () => void) => () => void
   /** A new random number in [0, 1) on each call. */

@@ -21,6 +21,7 @@ export class Processes {
     const { clockRate = 1 } = peer.device
     return {
       now: () => this.clock.now * clockRate,
+      date: () => this.clock.now,
       later: (afterMs, run) => this.clock.after(afterMs / clockRate, this.ifAwake(peer, run)),
       random: this.roll,
       // Not needed, as virtual time stands still during computations.

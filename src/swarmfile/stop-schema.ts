@@ -9,7 +9,13 @@ export const stopSchema = z.strictObject({
   loss: positive
     .optional()
     .describe('Stop once the validation loss has reached this value, in nats per token.'),
-  minutes: positive.optional().describe('Stop after this many minutes.'),
+  minutes: positive
+    .optional()
+    .describe('Stop after this many minutes. Time during which every peer is stopped does not count.'),
+  until: z.iso
+    .datetime({ offset: true, error: 'write a date, a time and a zone, as in 2027-03-01T07:00:00+01:00' })
+    .optional()
+    .describe("Stop at this instant, by the leader's clock, such as `2027-03-01T07:00:00+01:00`."),
 })
 
 export type StopConfig = z.infer<typeof stopSchema>

@@ -26,7 +26,7 @@ function turnWith(codecs: readonly CodecName[]): Turn {
     ...setupOf(founder, { compression: { codec: 'auto' } }, heldAfter(ledger, { log })),
     parameters: 4096,
   }
-  return { state: new Driven(setup).state, at: 0, effects: [] }
+  return { state: new Driven(setup).state, at: 0, date: 0, effects: [] }
 }
 const way = (codecs: readonly CodecName[], last: number | null = ledger.index) =>
   chooseCatchUp(turnWith(codecs), last).by

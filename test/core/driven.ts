@@ -87,6 +87,8 @@ export const admission = (peer: PeerId, replica = true): Extract<EntryBody, { ki
 export class Driven {
   state: PeerState
   at = 0
+  /** The calendar time when `at` is 0. */
+  date = 0
   /** All effects since `clear`. */
   effects: Effect[] = []
   /** Messages sent since `clear`. Those that wait for the disk count once it has answered. */
@@ -100,7 +102,7 @@ export class Driven {
   }
 
   event(event: NewEvent): this {
-    const [state, effects] = step(this.state, { ...event, at: this.at })
+    const [state, effects] = step(this.state, { ...event, at: this.at, date: this.date + this.at })
     this.state = state
     this.effects.push(...effects)
     for (const effect of effects) {

@@ -8,7 +8,7 @@ import { Driver, type OutwardEffect } from '../../src/runtime/driver.js'
 import { founder, heldAfter, ledgerOf, other, setupOf, third } from '../core/driven.js'
 
 /** A world whose clock stands still but whose timers work. */
-const still = { ...realWorld, now: () => 0 }
+const still = { ...realWorld, now: () => 0, date: () => 0 }
 const started = { type: 'started', speed: 10, holding: [] } as const
 
 describe('The driver', () => {
@@ -33,7 +33,7 @@ describe('The driver', () => {
     driver.dispatch(started)
     const outward = (effects: readonly { type: string }[]) =>
       effects.map(({ type }) => type).filter((type) => !['set-timer', 'cancel-timer'].includes(type))
-    const [, effects] = step(createPeer(setup), { ...started, at: 0 })
+    const [, effects] = step(createPeer(setup), { ...started, at: 0, date: 0 })
     const first = outward(effects)
     const at = first.indexOf('persist') + 1
     assert.ok(at > 0)

@@ -53,8 +53,9 @@ function endsSoon(turn: Turn, version: Version, steps: number): boolean {
   const rounds = settlingRounds * run.outer.bufferSize
   const roundMs = worker.speed ? (1_000 * run.localSteps) / worker.speed : 0
   const ledger = { version: version + rounds, steps: steps + rounds * run.localSteps }
-  const elapsedMs = turn.at - beganAt + settlingRounds * roundMs
-  return stopReason(ruleOf(turn), { ledger, tokensPerStep, loss: null, elapsedMs }) !== null
+  const aheadMs = settlingRounds * roundMs
+  const soon = { elapsedMs: turn.at - beganAt + aheadMs, date: turn.date + aheadMs }
+  return stopReason(ruleOf(turn), { ledger, tokensPerStep, loss: null, ...soon }) !== null
 }
 
 /** Whether this is the merge in progress. */

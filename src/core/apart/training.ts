@@ -100,6 +100,7 @@ function reasonToStop(turn: Turn, { since, ran, steps, rounds, others = [] }: Tr
     tokensPerStep: setup.tokensPerStep,
     loss: null,
     elapsedMs: turn.at - beganAt,
+    date: turn.date,
   })
 }
 

@@ -33,6 +33,7 @@ function limitReached(turn: Turn): string | null {
     tokensPerStep: setup.tokensPerStep,
     loss: lead.head.validation.last?.loss ?? null,
     elapsedMs: turn.at - beganAt,
+    date: turn.date,
   })
 }
 
@@ -87,10 +88,20 @@ function changeRule(turn: Turn, stop: StopConfig): void {
 
 /** Sets a timer so that the leader checks again when the time is up. */
 export function setTimeLimit(turn: Turn): void {
-  const { minutes } = ruleOf(turn)
-  if (minutes === undefined) return emit(turn, { type: 'cancel-timer', name: 'time-limit' })
-  const afterMs = Math.max(0, minutes * 60_000 - (turn.at - turn.state.beganAt))
-  emit(turn, { type: 'set-timer', name: 'time-limit', afterMs })
+  const limit = timeLimitOf(turn)
+  if (limit === null) return emit(turn, { type: 'cancel-timer', name: 'time-limit' })
+  emit(turn, { type: 'set-timer', name: 'time-limit', afterMs: limit.leftMs })
+}
+
+/** How long the run has been going, and the time to its earliest time limit, at least 0; null if it has none. */
+export function timeLimitOf(turn: Turn): { elapsedMs: number; leftMs: number } | null {
+  const { minutes, until } = ruleOf(turn)
+  const elapsedMs = turn.at - turn.state.beganAt
+  const left = [
+    ...(minutes === undefined ? [] : [minutes * 60_000 - elapsedMs]),
+    ...(until === undefined ? [] : [Date.parse(until) - turn.date]),
+  ]
+  return left.length === 0 ? null : { elapsedMs, leftMs: Math.max(0, Math.min(...left)) }
 }
 
 /**
@@ -105,12 +116,13 @@ export interface Progress {
   readonly tokensPerStep: number
   readonly loss: number | null
   readonly elapsedMs: number
+  readonly date: number
 }
 
 /** Returns the reason to stop, or null to go on. */
 export function stopReason(
   stop: StopConfig,
-  { ledger, tokensPerStep, loss, elapsedMs }: Progress,
+  { ledger, tokensPerStep, loss, elapsedMs, date }: Progress,
 ): string | null {
   if (stop.versions !== undefined && ledger.version >= stop.versions)
     return `${ledger.version} versions applied`
@@ -122,5 +134,6 @@ export function stopReason(
   }
   if (stop.minutes !== undefined && elapsedMs >= stop.minutes * 60_000)
     return stop.minutes === 1 ? '1 minute has passed' : `${stop.minutes} minutes have passed`
+  if (stop.until !== undefined && date >= Date.parse(stop.until)) return 'the time set for its end has come'
   return null
 }

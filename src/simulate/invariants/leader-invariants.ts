@@ -40,7 +40,7 @@ export class LeaderInvariants {
     // A peer that was cut off may still trust a former replica that was evicted and came back as
     // a worker, which may lie.
     const trusted = (peer: PeerId): boolean =>
-      before !== undefined && mayLead({ state: before, effects: [], at: 0 }, peer)
+      before !== undefined && mayLead({ state: before, effects: [], at: 0, date: 0 }, peer)
     const isMisled = Object.values(members).some((member) => !member.replica && trusted(member.id))
     if (state.vote === id || (state.replica !== null && isMisled)) this.#newestTerm = state.term
     else if (state.replica !== null)
