@@ -2,7 +2,7 @@
 // those in the minority stop and recover from a snapshot, even the leader. Without a majority, the run ends.
 
 import type { Hash, PeerId, Version } from '../../base/ids.js'
-import { doubtMs } from '../deadlines.js'
+import { doubtMs, silenceMs } from '../deadlines.js'
 import { assignIfDue } from '../leading/assigning.js'
 import { nameOf, propose } from '../leading/proposals.js'
 import { allVoters, isMajority } from '../ledger/configuration.js'
@@ -79,15 +79,32 @@ function askPendingVoters(turn: Turn): void {
       send(turn, voter, { type: 'want-digest', epoch, term, version: inquiry.version })
 }
 
+/** Whether the voters had their time to settle an inquiry. Those that have not answered at all get longer. */
+function isOverdue(turn: Turn, { answers, since }: Inquiry): boolean {
+  const allHaveAnswered = voters(turn).every((voter) => answers[voter] !== undefined)
+  return turn.at - since >= (allHaveAnswered ? doubtMs : silenceMs)
+}
+
+/**
+ * While voters disagree, the leader's state may be wrong and must not spread. But if they cannot settle it, one of
+ * them has to be restored or replaced, and that takes a snapshot.
+ */
+export function withholdsSnapshots(turn: Turn): boolean {
+  const inquiry = turn.state.lead?.inquiry
+  return inquiry != null && !isOverdue(turn, inquiry)
+}
+
 /**
  * Asks again with every heartbeat. If some voters no longer remember the version, the inquiry is dropped, and
- * a later version will show the difference.
+ * a later version will show the difference. If only silent voters are missing, it lasts until they return or
+ * are replaced.
  */
 export function repeatInquiry(turn: Turn): void {
   const inquiry = turn.state.lead?.inquiry
   if (inquiry == null) return
-  const allHaveAnswered = voters(turn).every((voter) => inquiry.answers[voter] !== undefined)
-  if (!allHaveAnswered || turn.at - inquiry.since < doubtMs) return askPendingVoters(turn)
+  const answers = voters(turn).map((voter): Hash | null | undefined => inquiry.answers[voter])
+  const lacksOnlySilent = answers.includes(undefined) && !answers.includes(null)
+  if (lacksOnlySilent || !isOverdue(turn, inquiry)) return askPendingVoters(turn)
   changeLead(turn, { inquiry: null })
   assignIfDue(turn)
 }

@@ -3,6 +3,7 @@
 import { indexOf, type PeerId } from '../../base/ids.js'
 import { keysOf } from '../../base/records.js'
 import { noteReturning, turnProblem } from '../apart/turns.js'
+import { withholdsSnapshots } from '../following/agreement.js'
 import { type CatchingUp, chooseCatchUp } from '../following/catching-up.js'
 import { announceFinalModel } from '../following/newest.js'
 import { workerOnEntry } from '../following/worker.js'
@@ -225,8 +226,7 @@ export function welcome(turn: Turn, peer: PeerId, log: LogPoint | null = null): 
   const holds = member.replica || votes
   const way = chooseCatchUp(turn, log?.index ?? null)
   const needsSnapshot = holds && way.by === 'snapshot'
-  // While voters disagree about the outer state, this leader's copy may be wrong and must not spread.
-  if (needsSnapshot && lead.inquiry !== null) return
+  if (needsSnapshot && withholdsSnapshots(turn)) return
   const { applied: version, stateDigest } = replica
   const snapshot = needsSnapshot ? { version, stateDigest } : null
   if (holds) reportCatchingUp(turn, peer, way)
