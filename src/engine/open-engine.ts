@@ -1,7 +1,7 @@
 // Opens the requested engine, or the fastest one that works on this machine.
 import { UserError } from '../base/user-error.js'
-import type { AdamwOptions } from '../model/adamw.js'
 import type { Model } from '../model/model.js'
+import type { InnerOptions } from '../model/muon.js'
 import type { IdleGpu } from '../ports/trainer.js'
 import { type MakeEngine, selfCheck } from './checks/self-check.js'
 import { stepTime } from './checks/trial.js'
@@ -32,7 +32,7 @@ export interface EngineChoice {
 /** What the engine will train. */
 export interface Work {
   readonly model: Model
-  readonly options: AdamwOptions
+  readonly options: InnerOptions
   /** Rows in a batch. */
   readonly batch: number
   /** Maximum number of rows processed at once. */

@@ -32,6 +32,10 @@ export function globalNorm(gradients: readonly tf.Tensor[]): tf.Scalar {
   return tf.sqrt(tf.addN(squares)) as tf.Scalar
 }
 
+/** The gradient `g` of the given norm, scaled down to the norm `clip` if that is smaller. */
+export const clippedTo = (clip: number, g: tf.Tensor1D, norm: tf.Scalar): tf.Tensor1D =>
+  tf.mul(g, tf.minimum(1, tf.div(clip, norm)))
+
 /**
  * One update by the gradient `g` of the given norm.
  * @param decayed weight decay applies to theta[0, decayed)
@@ -44,7 +48,7 @@ export function adamw(
   decayed: number,
   { weightDecay, beta1, beta2, epsilon, clip }: AdamwOptions,
 ): InnerTensors {
-  const clipped = tf.mul(g, tf.minimum(1, tf.div(clip, norm)))
+  const clipped = clippedTo(clip, g, norm)
   const m1 = tf.add(tf.mul(m, beta1), tf.mul(clipped, 1 - beta1)) as tf.Tensor1D
   const v1 = tf.add(tf.mul(v, beta2), tf.mul(tf.square(clipped), 1 - beta2)) as tf.Tensor1D
 

@@ -1,8 +1,9 @@
 // One training step as a pure function of tensors with static shapes: nothing is read back, counted or drawn
 // inside, so that it runs eagerly and can equally be recorded and compiled.
 
-import { type AdamwOptions, adamw, globalNorm, type InnerTensors, type StepScalars } from './adamw.js'
+import { adamw, clippedTo, globalNorm, type InnerTensors, type StepScalars } from './adamw.js'
 import { type Model, type Parameters, unpack } from './model.js'
+import { type InnerOptions, muon, muonPart } from './muon.js'
 import { runBackward, unusedIn } from './own/own-errors.js'
 import { tf } from './tensorflow.js'
 
@@ -19,23 +20,23 @@ export interface StepOutputs extends InnerTensors {
 }
 
 /**
- * Forward, backward, clip and AdamW. If the loss or gradient is not finite, theta, m and v come out
+ * Forward, backward, clip and update. If the loss or gradient is not finite, theta, m and v come out
  * unchanged, and the loss or the norm shows it.
  */
-export function trainingStep(inputs: StepInputs, model: Model, options: AdamwOptions): StepOutputs {
+export function trainingStep(inputs: StepInputs, model: Model, options: InnerOptions): StepOutputs {
   const parameters = unpack(inputs.theta, model.layout)
-  return advance(inputs, lossAndGradients(parameters, inputs.tokens, model), model.layout.decayed, options)
+  return advance(inputs, lossAndGradients(parameters, inputs.tokens, model), model, options)
 }
 
 /** The part of a step after the loss and gradients are known, however many batches they come from. */
 export function advance(
   inputs: InnerTensors & StepScalars,
   { loss, gradients }: LossAndGradients,
-  decayed: number,
-  options: AdamwOptions,
+  model: Model,
+  options: InnerOptions,
 ): StepOutputs {
   const norm = globalNorm(gradients)
-  const next = adamw(inputs, flat(gradients), norm, inputs, decayed, options)
+  const next = update(inputs, flat(gradients), norm, model, options)
   const finite = tf.logicalAnd(tf.isFinite(loss), tf.isFinite(norm))
   return {
     theta: tf.where(finite, next.theta, inputs.theta),
@@ -43,6 +44,40 @@ export function advance(
     v: tf.where(finite, next.v, inputs.v),
     loss,
     norm,
+  }
+}
+
+/** One update by the gradient `g` of the given norm: by AdamW, except for Muon's part if there is one. */
+export function update(
+  inputs: InnerTensors & StepScalars,
+  g: tf.Tensor1D,
+  norm: tf.Scalar,
+  model: Model,
+  options: InnerOptions,
+): InnerTensors {
+  const { size, decayed } = model.layout
+  const part = muonPart(model, options)
+  if (part === null) return adamw(inputs, g, norm, inputs, decayed, options)
+  const { first, end } = part
+  const inside = (x: tf.Tensor1D) => tf.slice(x, first, end - first)
+  const outside = (x: tf.Tensor1D) => tf.concat([tf.slice(x, 0, first), tf.slice(x, end, size - end)])
+  const joined = (outer: tf.Tensor1D, inner: tf.Tensor1D) =>
+    tf.concat([tf.slice(outer, 0, first), inner, tf.slice(outer, first, size - end)])
+
+  const { theta, m, v, learningRate } = inputs
+  const others = { theta: outside(theta), m: outside(m), v: outside(v) }
+  const rest = tf.tidy(() => ({
+    ...adamw(others, outside(g), norm, inputs, decayed - (end - first), options),
+  }))
+  const blocks = tf.tidy(() => {
+    const clipped = clippedTo(options.clip, inside(g), norm)
+    return muon({ theta: inside(theta), m: inside(m) }, clipped, learningRate, part, options)
+  })
+  // Muon has no second moment.
+  return {
+    theta: joined(rest.theta, blocks.theta),
+    m: joined(rest.m, blocks.m),
+    v: joined(rest.v, inside(v)),
   }
 }
 

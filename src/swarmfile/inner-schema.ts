@@ -24,10 +24,10 @@ const pullSchema = z.strictObject({
 
 export const innerSchema = z.strictObject({
   method: z
-    .enum(['adamw', 'gradient'])
+    .enum(['adamw', 'muon', 'gradient'])
     .default('adamw')
     .describe(
-      '`adamw` is the inner optimizer, whose state stays on the worker. With `gradient`, each round sends the clipped gradient of one batch, and the only optimizer is the outer one, `adamw` (data-parallel training).',
+      '`adamw` is the inner optimizer, whose state stays on the worker. `muon` updates the matrices in the blocks of a `gpt` or `llama` with Muon, and the rest with AdamW at the same learning rate; its steps take longer and learn more. With `gradient`, each round sends the clipped gradient of one batch, and the only optimizer is the outer one, `adamw` (data-parallel training).',
     ),
   batch: count.default(8).describe('Sequences per local step.'),
   learningRate: positive.default(3e-3).describe('Peak learning rate of the schedule (Eq. 3).'),
@@ -52,7 +52,7 @@ export const innerSchema = z.strictObject({
     .nonnegative()
     .default(0.1)
     .describe('Decoupled weight decay, applied to matrices only.'),
-  beta1: decay.default(0.9).describe('Decay rate of the first moment.'),
+  beta1: decay.default(0.9).describe('Decay rate of the first moment, which is also the momentum of Muon.'),
   beta2: decay.default(0.95).describe('Decay rate of the second moment.'),
   epsilon: positive.default(1e-8).describe('Added to the denominator to avoid division by zero.'),
   clip: positive.default(1).describe('Gradients with a larger global norm are scaled down to it.'),

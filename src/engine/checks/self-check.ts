@@ -1,12 +1,13 @@
 // Runs training steps of a tiny model on an engine, and compares
 // them with known results of TensorFlow.js's cpu backend.
-import type { AdamwOptions } from '../../model/adamw.js'
+
 import { resolveModel } from '../../model/config.js'
 import { gpt } from '../../model/gpt.js'
 import { llama } from '../../model/llama.js'
 import { resolveLlama } from '../../model/llama-sizes.js'
 import { mlp } from '../../model/mlp.js'
 import type { Model } from '../../model/model.js'
+import type { InnerOptions } from '../../model/muon.js'
 import { quadratic } from '../../model/quadratic.js'
 import { resnet } from '../../model/resnet.js'
 import type { InnerState } from '../../ports/trainer.js'
@@ -15,14 +16,14 @@ import { UnusableEngine } from '../unusable.js'
 
 export interface MakeEngine {
   /** Makes an engine for a model. Batches with more than `microBatch` rows are processed in parts. */
-  (model: Model, options: AdamwOptions, microBatch?: number): Engine | Promise<Engine>
+  (model: Model, options: InnerOptions, microBatch?: number): Engine | Promise<Engine>
   /** Frees the shared process of these engines if none of them is chosen. */
   readonly discard?: () => void
   /** Present if these engines train in less than float32: the same ones in float32, and how a user gets those. */
   readonly rounding?: { readonly exact: MakeEngine; readonly remedy: string }
 }
 
-const options: AdamwOptions = { weightDecay: 0.1, beta1: 0.9, beta2: 0.95, epsilon: 1e-8, clip: 1 }
+const options: InnerOptions = { weightDecay: 0.1, beta1: 0.9, beta2: 0.95, epsilon: 1e-8, clip: 1 }
 
 /** Custom models have no known results, so a GPT is checked instead. */
 type CheckedKind = Exclude<Model['kind'], 'own'>

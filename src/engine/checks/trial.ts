@@ -1,6 +1,7 @@
 // Times a trial step on an engine, with a model and batch like the ones to be trained.
-import type { AdamwOptions } from '../../model/adamw.js'
+
 import type { Model } from '../../model/model.js'
+import type { InnerOptions } from '../../model/muon.js'
 import { freshInner, type MakeEngine, madeTokens } from './self-check.js'
 
 /** Number of timed steps after one warm-up step; the fastest counts. */
@@ -20,7 +21,7 @@ const OPERATIONS = 20e9
 export async function stepTime(
   make: MakeEngine,
   model: Model,
-  options: AdamwOptions,
+  options: InnerOptions,
   rows: number,
   enough: number,
 ): Promise<number> {

@@ -1,7 +1,8 @@
 // One training step on an eager engine. It runs one micro-batch after another and keeps only their gradients.
 
-import { type AdamwOptions, globalNorm, type InnerTensors, type StepScalars } from '../../model/adamw.js'
+import { globalNorm, type InnerTensors, type StepScalars } from '../../model/adamw.js'
 import { type Model, unpack } from '../../model/model.js'
+import type { InnerOptions } from '../../model/muon.js'
 import { advance, flat, type LossAndGradients, lossAndGradients, type StepOutputs } from '../../model/step.js'
 import { tf } from '../../model/tensorflow.js'
 import { type MicroBatch, microBatches } from '../memory/micro-batches.js'
@@ -9,7 +10,7 @@ import { type MicroBatch, microBatches } from '../memory/micro-batches.js'
 /** Everything a step needs besides its tensors. */
 export interface StepSettings {
   readonly model: Model
-  readonly options: AdamwOptions
+  readonly options: InnerOptions
   /** Maximum number of rows processed at once. */
   readonly microBatch: number
 }
@@ -22,7 +23,7 @@ export function eagerStep(
 ): StepOutputs {
   return tf.tidy(() => {
     const mean = tf.tidy(() => ({ ...differentiate(inputs.theta, tokens, settings) }))
-    return { ...advance(inputs, mean, settings.model.layout.decayed, settings.options) }
+    return { ...advance(inputs, mean, settings.model, settings.options) }
   })
 }
 

@@ -1,7 +1,8 @@
 // The eager engine: runs the model kernel by kernel on the current TensorFlow.js backend.
 
-import { type AdamwOptions, biasCorrections, type InnerTensors } from '../../model/adamw.js'
+import { biasCorrections, type InnerTensors } from '../../model/adamw.js'
 import { type Model, textOf, unpack } from '../../model/model.js'
+import type { InnerOptions } from '../../model/muon.js'
 import { tf } from '../../model/tensorflow.js'
 import type { InnerState } from '../../ports/trainer.js'
 import {
@@ -22,7 +23,7 @@ import { eagerGradient, eagerStep, rowsOf, type StepSettings } from './eager-ste
 export function eagerEngine(
   backend: Backend,
   model: Model,
-  options: AdamwOptions,
+  options: InnerOptions,
   microBatch = Number.POSITIVE_INFINITY,
 ): Engine {
   const settings = { model, options, microBatch }

@@ -1,6 +1,7 @@
 // The compiled GPU engine.
-import type { AdamwOptions } from '../../model/adamw.js'
+
 import type { Model } from '../../model/model.js'
+import type { InnerOptions } from '../../model/muon.js'
 import type { Engine } from '../engine.js'
 import { DeviceInference } from './device-inference.js'
 import { DevicePrograms } from './device-programs.js'
@@ -14,7 +15,7 @@ import { loadRuntime } from './runtime.js'
 export async function deviceEngine(
   provider: 'webgpu' | 'cuda',
   model: Model,
-  options: AdamwOptions,
+  options: InnerOptions,
   device: number,
   microBatch = Number.POSITIVE_INFINITY,
 ): Promise<Engine> {

@@ -2,8 +2,8 @@
 // between runs. With CUDA they pass through the host, because ONNX Runtime for Node.js can keep tensors on
 // the device only with WebGPU.
 import type { Tensor } from 'onnxruntime-node'
-import type { AdamwOptions } from '../../model/adamw.js'
 import type { Model } from '../../model/model.js'
+import type { InnerOptions } from '../../model/muon.js'
 import type { Graph } from '../trace/graph.js'
 import { type TensorSpec, trace } from '../trace/trace.js'
 import { lowerForCuda, lowerForWebgpu } from './lower-gpu.js'
@@ -33,7 +33,7 @@ export class DevicePrograms {
     private readonly provider: 'webgpu' | 'cuda',
     private readonly device: number,
     readonly model: Model,
-    readonly options: AdamwOptions,
+    readonly options: InnerOptions,
     readonly microBatch: number,
   ) {}
 
@@ -56,8 +56,7 @@ export class DevicePrograms {
     return this.#get('squares', () => traceSquares(this.model.layout.size))
   }
   update(): Promise<Program> {
-    const { size, decayed } = this.model.layout
-    return this.#get('update', () => traceUpdate(size, decayed, this.options), NEXT_STATE)
+    return this.#get('update', () => traceUpdate(this.model, this.options), NEXT_STATE)
   }
   evaluation(rows: number): Promise<Program> {
     return this.#get(`evaluation ${rows}`, () => traceEvaluation(this.model, rows))

@@ -10,68 +10,74 @@ const PAGE = 65536
 /** The limit of 32-bit addresses. */
 const MOST_BYTES = 2 ** 32
 
-/**
- * Parameters with weight decay come first, then the others. Both parts are padded with zeros to whole SIMD
- * vectors, so no vector contains both kinds. The zeros stay zero.
- */
+/** Consecutive parameters that have the same update. */
+export interface Section {
+  /** Where it begins in the layout, and its number of parameters. */
+  readonly offset: number
+  readonly size: number
+  /** Where it begins in a buffer, and its length there, in floats. */
+  readonly start: number
+  readonly length: number
+}
+
+/** Each section is padded with zeros to whole SIMD vectors, so no vector belongs to two. The zeros stay zero. */
 export class FlatBuffers {
   /** Length of each buffer in floats, including padding. */
   readonly length: number
-  /** Length of the decayed part in floats, including padding. */
-  readonly decayed: number
+  readonly sections: readonly Section[]
 
   readonly kernels: FlatKernels
   readonly #memory: WebAssembly.Memory
 
+  /** @param cuts offsets at which a section begins, besides the one where weight decay ends */
   constructor(
     private readonly layout: Layout,
     count: number,
     compiled: WebAssembly.Module,
+    cuts: readonly number[] = [],
   ) {
-    this.decayed = padded(layout.decayed)
-    this.length = this.decayed + padded(layout.size - layout.decayed)
-    const pages = Math.ceil((count * bytesOf(layout)) / PAGE)
+    const bounds = [...new Set([0, ...cuts, layout.decayed, layout.size])].sort((a, b) => a - b)
+    let length = 0
+    this.sections = bounds.slice(1).map((end, i) => {
+      const size = end - bounds[i]
+      const section = { offset: bounds[i], size, start: length, length: padded(size) }
+      length += section.length
+      return section
+    })
+    this.length = length
+    const pages = Math.ceil((count * length * FLOAT) / PAGE)
     this.#memory = new WebAssembly.Memory({ initial: pages, maximum: pages })
     this.kernels = flatKernels(compiled, this.#memory)
   }
 
-  /** The byte offset of a buffer. */
-  pointer(buffer: number): number {
-    return buffer * this.length * FLOAT
+  /** The byte offset of a buffer, or of the float `start` in it. */
+  pointer(buffer: number, start = 0): number {
+    return (buffer * this.length + start) * FLOAT
   }
 
-  /** The part of a buffer that holds a tensor. */
-  view(buffer: number, tensor: PlacedTensor): Float32Array {
-    const gap = tensor.offset < this.layout.decayed ? 0 : this.decayed - this.layout.decayed
-    const start = buffer * this.length + tensor.offset + gap
-    return new Float32Array(this.#memory.buffer, start * FLOAT, tensor.size)
+  /** The part of a buffer that holds a tensor or a section. */
+  view(buffer: number, { offset, size }: Pick<PlacedTensor, 'offset' | 'size'>): Float32Array {
+    const section = this.sections.findLast((one) => one.offset <= offset)!
+    return new Float32Array(
+      this.#memory.buffer,
+      this.pointer(buffer, section.start + offset - section.offset),
+      size,
+    )
   }
 
   write(buffer: number, values: Float32Array): void {
-    const [decayed, others] = this.#parts(buffer)
-    decayed.set(values.subarray(0, decayed.length))
-    others.set(values.subarray(decayed.length))
+    for (const section of this.sections)
+      this.view(buffer, section).set(values.subarray(section.offset, section.offset + section.size))
   }
 
   /** All values of a buffer: a view of the memory, or a copy if there is padding between them. */
   read(buffer: number): Float32Array {
     const { size } = this.layout
-    if (this.decayed === this.layout.decayed)
-      return new Float32Array(this.#memory.buffer, this.pointer(buffer), size)
+    if (this.sections.every(({ start, offset }) => start === offset))
+      return this.view(buffer, { offset: 0, size })
     const values = new Float32Array(size)
-    const [decayed, others] = this.#parts(buffer)
-    values.set(decayed)
-    values.set(others, decayed.length)
+    for (const section of this.sections) values.set(this.view(buffer, section), section.offset)
     return values
-  }
-
-  #parts(buffer: number): [Float32Array, Float32Array] {
-    const { size, decayed } = this.layout
-    const start = this.pointer(buffer)
-    return [
-      new Float32Array(this.#memory.buffer, start, decayed),
-      new Float32Array(this.#memory.buffer, start + this.decayed * FLOAT, size - decayed),
-    ]
   }
 }
 

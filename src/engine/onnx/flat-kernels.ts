@@ -8,6 +8,8 @@ export interface FlatKernels {
   squares(x: number, count: number): number
   /** Replaces x with x + weight (y - x). */
   draw(x: number, y: number, count: number, weight: number): void
+  /** Replaces x with ofX x + ofY y. */
+  mix(x: number, y: number, count: number, ofX: number, ofY: number): void
   /** One AdamW update in place, with the same result as adamw in src/model/adamw.ts. */
   adamw(
     theta: number,
@@ -79,6 +81,12 @@ const text = `
     ${forEachVector(`
     (v128.store ${at('x')} (f32x4.add ${load('x')}
       (f32x4.mul (f32x4.sub ${load('y')} ${load('x')}) ${all('weight')})))`)})
+
+  (func (export "mix") (param $x i32) (param $y i32) (param $count i32) (param $ofX f32) (param $ofY f32)
+    (local $i i32) (local $end i32)
+    ${forEachVector(`
+    (v128.store ${at('x')} (f32x4.add
+      (f32x4.mul ${load('x')} ${all('ofX')}) (f32x4.mul ${load('y')} ${all('ofY')})))`)})
 
   (func (export "adamw")
     (param $theta i32) (param $m i32) (param $v i32) (param $gradient i32) (param $count i32)

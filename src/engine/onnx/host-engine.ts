@@ -1,6 +1,7 @@
 // The compiled CPU engine. Its state is in this process's memory, where programs and kernels update it.
-import type { AdamwOptions } from '../../model/adamw.js'
+
 import type { Model } from '../../model/model.js'
+import { type InnerOptions, muonPart } from '../../model/muon.js'
 import type { Engine } from '../engine.js'
 import { checkFlatBuffers, FlatBuffers } from './flat-buffers.js'
 import { compileFlatKernels } from './flat-kernels.js'
@@ -15,13 +16,15 @@ import { loadRuntime } from './runtime.js'
  */
 export async function hostEngine(
   model: Model,
-  options: AdamwOptions,
+  options: InnerOptions,
   threads: number,
   microBatch = Number.POSITIVE_INFINITY,
 ): Promise<Engine> {
   const count = buffersFor(microBatch)
   checkFlatBuffers(model.layout, count)
-  const programs = new HostPrograms(await loadRuntime(), model, threads, microBatch)
+  const muon = muonPart(model, options)
+  const cuts = muon === null ? [] : [muon.first, muon.end]
+  const programs = new HostPrograms(await loadRuntime(), model, threads, microBatch, muon)
   const kernels = await compileFlatKernels()
   // Buffers are reused by the next round: they are large, and the system has already allocated their pages.
   const free: FlatBuffers[] = []
@@ -30,7 +33,7 @@ export async function hostEngine(
     reason: '',
     threads,
     train: (theta, inner) => {
-      const buffers = free.pop() ?? new FlatBuffers(model.layout, count, kernels)
+      const buffers = free.pop() ?? new FlatBuffers(model.layout, count, kernels, cuts)
       return new HostTraining(programs, options, buffers, (given) => free.push(given), theta, inner)
     },
     infer: (theta) => new HostInference(programs, theta),

@@ -1,10 +1,11 @@
 // The compiled programs for the CPU. Each is traced and compiled when it is first needed.
 import type { Tensor } from 'onnxruntime-node'
 import type { Model } from '../../model/model.js'
+import type { MuonPart } from '../../model/muon.js'
 import type { Graph } from '../trace/graph.js'
 import type { HostAddition } from '../trace/scatter.js'
 import { lowerForCpu } from './lower-cpu.js'
-import { traceEvaluation, traceGradient, traceReading } from './programs.js'
+import { traceDirections, traceEvaluation, traceGradient, traceReading } from './programs.js'
 import {
   type CompileOptions,
   compile,
@@ -22,9 +23,13 @@ export interface HostProgram extends Program {
   readonly graph: Graph
 }
 
-export interface GradientProgram {
+/** A program that writes to tensors of the caller, and its graph. */
+export interface WritingProgram {
   readonly run: InPlaceProgram
   readonly graph: Graph
+}
+
+export interface GradientProgram extends WritingProgram {
   /** Additions of rows to outputs, done by the host after each run. */
   readonly additions: readonly HostAddition[]
 }
@@ -38,6 +43,7 @@ const FEW_PARAMETERS = 16e6
 /** Caches the programs, one for each size of batch. */
 export class HostPrograms {
   readonly #gradients = new Map<number, Promise<GradientProgram>>()
+  readonly #directions = new Map<MuonPart, Promise<WritingProgram>>()
   readonly #others = new Map<string, Promise<HostProgram>>()
 
   constructor(
@@ -46,12 +52,19 @@ export class HostPrograms {
     readonly threads: number,
     /** Maximum number of rows processed at once. */
     readonly microBatch: number,
+    readonly muon: MuonPart | null = null,
   ) {}
 
   gradient(rows: number): Promise<GradientProgram> {
     return cached(this.#gradients, rows, async () => {
       const { graph, additions } = lowerForCpu(await traceGradient(this.model, rows))
       return { run: await compileInPlace(graph, onCpu(this.threads)), graph, additions }
+    })
+  }
+  directions(part: MuonPart): Promise<WritingProgram> {
+    return cached(this.#directions, part, async () => {
+      const { graph } = lowerForCpu(await traceDirections(part))
+      return { run: await compileInPlace(graph, onCpu(this.threads)), graph }
     })
   }
   evaluation(rows: number): Promise<HostProgram> {

@@ -1,14 +1,15 @@
 // Compiled training steps on the CPU. Parameters, moments and gradient are flat buffers in this process.
 // Programs read and write them through views and kernels update them in place, so a step copies none of them.
-import { type AdamwOptions, biasCorrections } from '../../model/adamw.js'
+import { biasCorrections } from '../../model/adamw.js'
+import type { InnerOptions, MuonPart } from '../../model/muon.js'
 import type { InnerState } from '../../ports/trainer.js'
 import { type Gradient, isFiniteStep, type StepMetrics, type TrainingSession } from '../engine.js'
 import { microBatches, runningMean } from '../memory/micro-batches.js'
 import type { Graph } from '../trace/graph.js'
 import type { HostAddition } from '../trace/scatter.js'
-import type { FlatBuffers } from './flat-buffers.js'
+import type { FlatBuffers, Section } from './flat-buffers.js'
 import type { HostPrograms, Tensors } from './host-programs.js'
-import { gradientName } from './programs.js'
+import { directionName, gradientName } from './programs.js'
 import { tensorFor } from './runtime.js'
 
 /**
@@ -26,6 +27,7 @@ export const buffersFor = (microBatch: number): number => (Number.isFinite(micro
 
 export class HostTraining implements TrainingSession {
   readonly #fetches = new Map<Graph, Tensors[]>()
+  #muonTensors: readonly [feeds: Tensors, outputs: Tensors] | null = null
   #updates: number
   /**
    * Whether the buffers were returned. This must happen only
@@ -36,7 +38,7 @@ export class HostTraining implements TrainingSession {
   /** @param giveBack receives the buffers when the session ends */
   constructor(
     private readonly programs: HostPrograms,
-    private readonly options: AdamwOptions,
+    private readonly options: InnerOptions,
     private readonly buffers: FlatBuffers,
     private readonly giveBack: (buffers: FlatBuffers) => void,
     theta: Float32Array,
@@ -52,7 +54,7 @@ export class HostTraining implements TrainingSession {
     const loss = await this.#differentiate(tokens)
     const norm = this.#norm()
     const metrics = { loss, norm }
-    if (isFiniteStep(metrics)) this.#update(norm, learningRate)
+    if (isFiniteStep(metrics)) await this.#update(norm, learningRate)
     return metrics
   }
 
@@ -109,23 +111,47 @@ export class HostTraining implements TrainingSession {
     return Math.sqrt(this.buffers.kernels.squares(this.buffers.pointer(GRADIENT), this.buffers.length))
   }
 
-  #update(norm: number, learningRate: number): void {
+  async #update(norm: number, learningRate: number): Promise<void> {
     const { beta1, beta2, epsilon, clip, weightDecay } = this.options
     this.#updates += 1
     const [correction1, correction2] = biasCorrections(this.options, this.#updates)
     const clipped = norm > clip ? clip / norm : 1
     const scale2 = 1 / correction2
     const rate = learningRate / correction1
-    const { kernels, decayed, length } = this.buffers
-    const adamw = (first: number, count: number, decay: number) => {
-      const [theta, m, v, gradient] = [THETA, M, V, GRADIENT].map(
-        (buffer) => this.buffers.pointer(buffer) + first * Float32Array.BYTES_PER_ELEMENT,
-      )
-      const shrink = 1 - learningRate * decay
-      kernels.adamw(theta, m, v, gradient, count, clipped, beta1, beta2, scale2, epsilon, rate, shrink)
+    const { kernels, sections } = this.buffers
+    const { model, muon } = this.programs
+    for (const section of sections) {
+      const { offset, length } = section
+      const [theta, m, v, gradient] = this.#pointers(section)
+      const shrink = offset < model.layout.decayed ? 1 - learningRate * weightDecay : 1
+      if (offset !== muon?.first) {
+        kernels.adamw(theta, m, v, gradient, length, clipped, beta1, beta2, scale2, epsilon, rate, shrink)
+        continue
+      }
+      // As muon in src/model/muon.ts. The gradient's buffer takes Nesterov's momentum, and then its direction.
+      kernels.mix(m, gradient, length, beta1, (1 - beta1) * clipped)
+      kernels.mix(gradient, m, length, (1 - beta1) * clipped, beta1)
+      await this.#orthogonalize(muon)
+      kernels.mix(theta, gradient, length, shrink, -learningRate)
     }
-    adamw(0, decayed, weightDecay)
-    adamw(decayed, length - decayed, 0)
+  }
+
+  #pointers({ start }: Section): number[] {
+    return [THETA, M, V, GRADIENT].map((buffer) => this.buffers.pointer(buffer, start))
+  }
+
+  /** In place: a direction depends on all of its momentum, so that has been read before it is overwritten. */
+  async #orthogonalize(part: MuonPart): Promise<void> {
+    const { run, graph } = await this.programs.directions(part)
+    const views = (nameOf: (parameter: string) => string): Tensors => {
+      const named = part.tensors.map((tensor) => {
+        const name = nameOf(tensor.name)
+        return [name, tensorFor(this.programs.runtime, graph, name, this.buffers.view(GRADIENT, tensor))]
+      })
+      return Object.fromEntries(named)
+    }
+    this.#muonTensors ??= [views((name) => name), views(directionName)]
+    await run(...this.#muonTensors)
   }
 
   async gradient(tokens: Int32Array): Promise<Gradient> {

@@ -1,9 +1,11 @@
 // The programs needed for training, traced from the model's code with fixed shapes.
 
-import { type AdamwOptions, adamw, type InnerTensors } from '../../model/adamw.js'
+import type { InnerTensors } from '../../model/adamw.js'
 import { type Model, type Parameters, textOf, unpack } from '../../model/model.js'
-import { flat, lossAndGradients, type StepInputs, trainingStep } from '../../model/step.js'
+import { directions, type InnerOptions, type MuonPart } from '../../model/muon.js'
+import { flat, lossAndGradients, type StepInputs, trainingStep, update } from '../../model/step.js'
 import { tf } from '../../model/tensorflow.js'
+import type { Layout } from '../../tensor/layout.js'
 import type { Graph } from '../trace/graph.js'
 import { type TensorSpec, trace } from '../trace/trace.js'
 
@@ -17,7 +19,7 @@ const tokensOf = ({ rowLength }: Model, rows: number): TensorSpec => ({
 })
 
 /** Parameters as separate inputs, by name. */
-const leavesOf = ({ layout }: Model): Record<string, TensorSpec> =>
+const leavesOf = ({ layout }: { readonly layout: Pick<Layout, 'tensors'> }): Record<string, TensorSpec> =>
   Object.fromEntries(layout.tensors.map(({ name, shape }) => [name, float(...shape)]))
 
 /** Name of the output with the gradient of a parameter. */
@@ -43,11 +45,9 @@ export function traceFlatGradient(model: Model, rows: number): Promise<Graph> {
   })
 }
 
-/**
- * One AdamW update of `size` parameters, given a gradient
- * and its norm. Weight decay applies to the first `decayed`.
- */
-export function traceUpdate(size: number, decayed: number, options: AdamwOptions): Promise<Graph> {
+/** One update of flat tensors, given a gradient and its norm. */
+export function traceUpdate(model: Model, options: InnerOptions): Promise<Graph> {
+  const { size } = model.layout
   const inputs = {
     theta: float(size),
     m: float(size),
@@ -60,15 +60,21 @@ export function traceUpdate(size: number, decayed: number, options: AdamwOptions
   }
   return trace(inputs, (tensors) => {
     const state = tensors as unknown as StepInputs
-    const next = adamw(
-      state,
-      tensors.gradient as tf.Tensor1D,
-      tensors.norm as tf.Scalar,
-      state,
-      decayed,
-      options,
+    return nextState(
+      update(state, tensors.gradient as tf.Tensor1D, tensors.norm as tf.Scalar, model, options),
     )
-    return nextState(next)
+  })
+}
+
+/** Name of the output with the direction in which Muon moves a parameter. */
+export const directionName = (parameter: string): string => `direction.${parameter}`
+
+/** Maps the momenta of Muon's tensors, by the names of those, to their directions. */
+export function traceDirections(part: MuonPart): Promise<Graph> {
+  const names = part.tensors.map(({ name }) => name)
+  return trace(leavesOf({ layout: part }), (inputs) => {
+    const momenta = names.map((name) => inputs[name])
+    return Object.fromEntries(directions(momenta, part).map((one, i) => [directionName(names[i]), one]))
   })
 }
 
@@ -92,8 +98,8 @@ export function tracePull(size: number): Promise<Graph> {
   )
 }
 
-/** The whole step on flat tensors: forward, backward, clip and AdamW. */
-export function traceStep(model: Model, rows: number, options: AdamwOptions): Promise<Graph> {
+/** The whole step on flat tensors: forward, backward, clip and update. */
+export function traceStep(model: Model, rows: number, options: InnerOptions): Promise<Graph> {
   const { layout } = model
   const inputs = {
     theta: float(layout.size),

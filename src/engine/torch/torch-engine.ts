@@ -1,7 +1,8 @@
 // The engine `torch`: PyTorch in a separate process, on the GPU it finds or on the CPU.
-import type { AdamwOptions } from '../../model/adamw.js'
+
 import { NEO_WINDOW, NORM_EPSILON } from '../../model/config.js'
 import type { Model } from '../../model/model.js'
+import type { InnerOptions } from '../../model/muon.js'
 import { stretched } from '../../model/operations/rope-frequencies.js'
 import type { Decoder } from '../../model/pretrained/decoder.js'
 import type { InnerState } from '../../ports/trainer.js'
@@ -119,7 +120,7 @@ function makerOf(torch: TorchProcess, found: Found, threads: number, bf16: boole
 }
 
 /** Describes a model for engine.py. @throws UnusableEngine if it does not support the model */
-export function described({ decoder, kind, layout }: Model, options: AdamwOptions, threads: number): object {
+export function described({ decoder, kind, layout }: Model, options: InnerOptions, threads: number): object {
   if (decoder === undefined) {
     const why = `does not support models of the kind ${kind}`
     throw new UnusableEngine(why, `the engine torch ${why}`, 'use another engine')

@@ -9,6 +9,7 @@ import {
   fragments,
   gradients,
   model,
+  muon,
   outer,
   stopRule,
   synchronous,
@@ -35,6 +36,7 @@ export function crossChecks(raw: unknown): readonly Problem[] {
     ...apart(file),
     ...synchronous(file),
     ...gradients(file),
+    ...muon(file),
     ...stopRule(file),
     ...faults(file),
   ]

@@ -1,4 +1,5 @@
 // Checks that the settings of a run are compatible with each other.
+import { supportsMuon } from '../../inner/muon-work.js'
 import { outerOptimizer, outerOptimizerNames } from '../../outer/optimizer.js'
 import type { Problem } from '../issues.js'
 import { group, isText, type Loose } from '../loose.js'
@@ -152,6 +153,16 @@ export function apart(file: Loose): readonly Problem[] {
     const text = `run.apart: train cannot be combined with ${reason}; remove one of them, or set run.apart: wait`
     return applies ? [{ path: ['run', 'apart'], text }] : []
   })
+}
+
+/** Muon needs to know which parameters are the matrices of blocks. */
+export function muon(file: Loose): readonly Problem[] {
+  const run = group(file.run)
+  const { kind = defaults.model.kind } = group(run.model)
+  if (group(run.inner).method !== 'muon' || !isText(kind) || !isKind(kind) || supportsMuon({ kind }))
+    return []
+  const text = `run.inner.method: muon updates the matrices in the blocks of a gpt or llama, but run.model.kind is ${kind}; set run.inner.method: adamw`
+  return [{ path: ['run', 'inner', 'method'], text }]
 }
 
 /** Workers that send gradients do not update parameters themselves. */

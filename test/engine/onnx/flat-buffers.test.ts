@@ -38,7 +38,7 @@ describe('Flat buffers', () => {
   it('have zeros between the decayed part and the rest, so that no SIMD vector contains both', async () => {
     const buffers = await open(1)
     buffers.write(0, new Float32Array(layout.size).fill(2))
-    assert.equal(buffers.decayed, 12)
+    assert.equal(buffers.sections[1].start, 12)
     assert.equal(buffers.length, 20)
     const squares = (first: number, count: number) =>
       buffers.kernels.squares(buffers.pointer(0) + first, count)

@@ -65,17 +65,17 @@ describe('A traced program', () => {
 
   it('updates parameters and moments like AdamW, with and without weight decay', async () => {
     const feeds = {
-      theta: floats([11], 1),
-      m: floats([11], 2),
-      v: positive(floats([11], 3)),
-      gradient: floats([11], 4),
+      theta: floats([layout.size], 1),
+      m: floats([layout.size], 2),
+      v: positive(floats([layout.size], 3)),
+      gradient: floats([layout.size], 4),
       norm: scalar(2),
       ...scalars,
     }
-    await assertEqual(traceUpdate(11, 6, options), feeds, (given) => {
+    await assertEqual(traceUpdate(model, options), feeds, (given) => {
       const state = given as unknown as StepInputs
       const g = given.gradient as tf.Tensor1D
-      const next = adamw(state, g, given.norm as tf.Scalar, state, 6, options)
+      const next = adamw(state, g, given.norm as tf.Scalar, state, layout.decayed, options)
       return { nextTheta: next.theta, nextM: next.m, nextV: next.v }
     })
   })
