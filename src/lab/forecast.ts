@@ -67,7 +67,7 @@ export async function forecast(file: SwarmFile, data: DataShape): Promise<Foreca
   }
   const scale = model.layout.size / dimensions
   const task = new StandInTask(run.seed)
-  const figures = figuresOf(run, model)
+  const figures = { ...figuresOf(run, model), model }
   const shortFile = { ...file, run: { ...run, stop: shortened(file) } }
   const swarm = virtualSwarm(shortFile, { figures, task, record, clock, scale })
   const faults = faultsOf(file).length === 0 ? null : new VirtualFaults(file, swarm, () => {})

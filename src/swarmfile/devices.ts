@@ -1,9 +1,10 @@
 // The devices of a swarm file: how fast each peer is, and the list of peers if only `devices.count` is set.
 import { normal, stream } from '../base/random.js'
+import { stepCost } from '../inner/muon-work.js'
 import type { PaceChange, TrainerSetup } from '../ports/trainer.js'
 import { devicesSchema, type PeerConfig, type SwarmFile } from './schema.js'
 
-/** Seconds per local step of a peer, including its own `slowdown`. */
+/** Seconds per local step with AdamW of a peer, including its own `slowdown`. */
 export function secondsPerStep({ devices, peers, run }: SwarmFile, { name, slowdown }: PeerConfig): number {
   const at = peers.findIndex((peer) => peer.name === name)
   const { secondsPerStep: configured = [1] } = devices
@@ -34,7 +35,8 @@ export function emulated(
 ): Pick<TrainerSetup, 'slowdown' | 'stepMs' | 'paceChanges'> {
   const { changes, secondsPerStep: configured } = file.devices
   const slowdown = peer.slowdown / Math.min(1, ...changes.map(({ factor }) => factor))
-  const stepMs = configured === undefined ? {} : { stepMs: 1000 * secondsPerStep(file, peer) }
+  const cost = stepCost(file.run.model, file.run.inner)
+  const stepMs = configured === undefined ? {} : { stepMs: 1000 * cost * secondsPerStep(file, peer) }
   const fromNow = paceChanges(file, peer).map(({ atMs, factor }) => ({ atMs: atMs - ageMs, factor }))
   return { slowdown, ...stepMs, paceChanges: fromNow }
 }

@@ -65,7 +65,7 @@ export const devicesSchema = z.strictObject({
     ])
     .optional()
     .describe(
-      'Seconds per local step: a list with one value per peer, repeated if there are more peers, or a log-normal distribution, drawn with `run.seed`. By default 1 in virtual time, and otherwise whatever this machine takes.',
+      'Seconds per local step with AdamW; the additional time of Muon is estimated and added. A list with one value per peer, repeated if there are more peers, or a log-normal distribution, drawn with `run.seed`. By default 1 in virtual time, and otherwise whatever this machine takes.',
     ),
   count: count
     .max(10_000)

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import type { EventRecord } from '../../src/core/reports.js'
 import { byteTokenizer } from '../../src/data/tokenizers/byte.js'
+import { stepCost } from '../../src/inner/muon-work.js'
 import { forecast } from '../../src/lab/forecast.js'
 import { measuresOf } from '../../src/lab/measures.js'
 import { planRun } from '../../src/lab/planner.js'
@@ -55,6 +56,14 @@ describe('The forecast of a run', () => {
     const was = measuresOf((await trials.records(four, [quick, ...changes])) as EventRecord[])
     assert.equal(told.tokens, was.tokens)
     assert.ok(difference(told.bytesUp, was.bytesUp) < 0.1, `${told.bytesUp} bytes for ${was.bytesUp}`)
+  })
+
+  it('charges the longer steps of Muon', async () => {
+    const { run } = read('run.inner.method=muon')
+    const round = async (method: string) =>
+      (await forecast(read(`run.inner.method=${method}`, 'run.stop.versions=8'), byteTokenizer)).roundSeconds
+    const [cost, told] = [stepCost(run.model, run.inner), (await round('muon')) / (await round('adamw'))]
+    assert.ok(cost > 1.1 && difference(told, cost) < 0.03, `${told} times as long for a cost of ${cost}`)
   })
 
   it('makes devices fail as often as the file says', async () => {

@@ -16,7 +16,12 @@ export async function recordsOfToy(file: SwarmFile): Promise<EventRecord[]> {
   const { inner, seed } = file.run
   const rules = { inner, scheduleSteps: figures.scheduleSteps, seed }
   const task = new QuadraticTask(toyBytes / Float32Array.BYTES_PER_ELEMENT, rules)
-  const swarm = virtualSwarm(file, { figures, task, record, clock }).startAll()
+  const swarm = virtualSwarm(file, {
+    figures: { ...figures, model: { vocabulary: 256 } },
+    task,
+    record,
+    clock,
+  }).startAll()
   await clock.run()
   reportFinalAccounts(file, swarm, { clock, record })
   return records

@@ -68,6 +68,11 @@ describe('A swarm file', () => {
       /run\.fragments cannot be combined with run\.hierarchy; remove one of them/,
     ],
     [
+      'Muon for a model without blocks',
+      'run: { model: { kind: mlp }, inner: { method: muon } }',
+      /run\.inner\.method: muon .* gpt or llama, but run\.model\.kind is mlp; set run\.inner\.method: adamw/,
+    ],
+    [
       'several local steps for workers that send gradients',
       'run: { inner: { method: gradient } }',
       /run\.localSteps is 30, but run\.inner\.method: gradient sends the gradient of one batch; set it to 1/,

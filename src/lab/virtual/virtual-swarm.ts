@@ -2,6 +2,7 @@
 import type { RunId, Version } from '../../base/ids.js'
 import type { EventRecord } from '../../core/reports.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
+import { stepCost } from '../../inner/muon-work.js'
 import type { RunFigures } from '../../node/setup.js'
 import { programVersion } from '../../platform/program-version.js'
 import type { EngineInfo } from '../../ports/trainer.js'
@@ -21,7 +22,7 @@ import { recordOf, timeAt } from './virtual-records.js'
 
 /** What a simulation needs besides the file. */
 export interface VirtualSwarm {
-  readonly figures: SwarmFigures
+  readonly figures: SwarmFigures & { readonly model: { readonly vocabulary: number } }
   readonly task: SimulatedTask
   readonly record: (record: EventRecord) => void
   readonly clock: VirtualClock
@@ -61,7 +62,7 @@ const founderHeadStartMs = 1_000
 export function virtualSwarm(file: SwarmFile, virtual: VirtualSwarm): SimulatedSwarm | SimulatedHierarchy {
   const { run, links } = file
   const { figures, task, record, clock, scale } = virtual
-  const devices = devicesOf(file)
+  const devices = devicesOf(file, figures)
   const common = {
     run,
     devices,
@@ -91,11 +92,12 @@ export function startAll({ peers, links }: SwarmFile, swarm: ReturnType<typeof v
     swarm.clock.after(founderHeadStartMs + at * intervalMs, () => swarm.start(name))
 }
 
-function devicesOf(file: SwarmFile): readonly Device[] {
+function devicesOf(file: SwarmFile, { model }: VirtualSwarm['figures']): readonly Device[] {
+  const cost = stepCost(file.run.model, file.run.inner, model.vocabulary)
   return file.peers.map((peer) => ({
     name: peer.name,
     cluster: peer.cluster,
-    secondsPerStep: secondsPerStep(file, peer),
+    secondsPerStep: cost * secondsPerStep(file, peer),
     changes: paceChanges(file, peer),
   }))
 }
@@ -120,7 +122,7 @@ export function introduce(
 ): void {
   const { name: engineName, reason, threads, parameters } = engine
   const program = programVersion()
-  for (const { name: peer, cluster, secondsPerStep: seconds } of devicesOf(file)) {
+  for (const { name: peer, cluster, secondsPerStep: seconds } of devicesOf(file, figures)) {
     const own = { time: timeAt(0), peer }
     const { name, run: config } = genesis
     record({
