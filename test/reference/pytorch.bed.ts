@@ -15,7 +15,7 @@ import { decoderOf, readPretrained } from '../../src/node/trained/pretrained.js'
 import { readSafetensors } from '../../src/store/safetensors-file.js'
 import { innerSchema } from '../../src/swarmfile/inner-schema.js'
 import { relativeDifference } from '../model/backend.js'
-import { runPython, whyNoPython } from './python.js'
+import { python, runPython, whyNoPython } from './python.js'
 
 /**
  * Largest differences that float32 leaves, each a few times what was measured: 6e-7 of the logits, 1e-6 of
@@ -26,9 +26,12 @@ const most = { logits: 5e-6, gradient: 5e-6, loss: 2e-6, moved: 2e-4 }
 const [steps, rows, context, vocabulary] = [20, 4, 32, 64]
 const inner = innerSchema.parse({ learningRate: 1e-3, minLearningRate: 1e-4, warmupSteps: 5 })
 const { learningRate: peak, minLearningRate: min, warmupSteps } = inner
-const learningRates = Array.from({ length: steps }, (_, step) =>
+const rates = Array.from({ length: steps }, (_, step) =>
   learningRateAt(step, { peak, min, warmupSteps, totalSteps: steps }),
 )
+
+/** Muon needs a higher rate to learn as much in so few steps. */
+const learningRates = { adamw: rates, muon: rates.map((rate) => 5 * rate) }
 
 /** Rows of random tokens. Low ones are more frequent, so that there is something to learn. */
 const batches = Array.from({ length: steps }, (_, step) => {
@@ -37,24 +40,37 @@ const batches = Array.from({ length: steps }, (_, step) => {
   return Array.from({ length: rows }, row)
 })
 
+type Method = 'adamw' | 'muon'
+
+/** Muon runs as different code on each of these engines. */
+const trainings = [
+  ['adamw', 'onnx-cpu'],
+  ['muon', 'onnx-cpu'],
+  ['muon', 'wasm'],
+  ['muon', 'torch'],
+] as const
+
 /** A model, and PyTorch's results for it. */
 interface Compared {
   readonly theta: Float32Array
   readonly decoder: Decoder
+  open(engine: string, method: Method): Promise<Engine>
   readonly engine: Engine
-  readonly losses: readonly number[]
+  readonly losses: Readonly<Record<Method, readonly number[]>>
   readonly tensors: ReadonlyMap<string, Float32Array>
 }
 
 async function compared(folder: string): Promise<Compared> {
   const { model: choice, theta } = await readPretrained(folder)
   const model = modelOf(choice, { vocabulary })
-  const onCpu = { engine: 'onnx-cpu', device: null, threads: 1 }
+  const open = (engine: string, method: Method) =>
+    openEngine({ engine, device: null, threads: 1 }, { model, options: { ...inner, method }, batch: rows })
   const { tensors } = await readSafetensors(join(folder, 'outcome.safetensors'))
   return {
     theta,
     decoder: decoderOf(choice, vocabulary),
-    engine: await openEngine(onCpu, { model, options: inner, batch: rows }),
+    open,
+    engine: await open('onnx-cpu', 'adamw'),
     losses: JSON.parse(readFileSync(join(folder, 'outcome.json'), 'utf8')).losses,
     tensors: new Map([...tensors].map(([name, { data }]) => [name, data as Float32Array])),
   }
@@ -90,6 +106,7 @@ describe('For a model saved by transformers', function () {
       console.log(`    skipped, no PyTorch here: ${reason}`)
       this.skip()
     }
+    process.env.SKEIN_PYTHON = python
     folder = mkdtempSync(join(tmpdir(), 'skein-reference-'))
     const { weightDecay, beta1, beta2, epsilon, clip } = inner
     const options = { learningRates, weightDecay, betas: [beta1, beta2], epsilon, clip }
@@ -127,26 +144,31 @@ describe('For a model saved by transformers', function () {
         }
       })
 
-      it("twenty steps have the same losses as with PyTorch's AdamW, and end at the same parameters", async () => {
-        const trained = await training(model, async (session) => {
-          for (const [step, theirs] of model.losses.entries()) {
-            const { loss } = await session.step(batch(step), learningRates[step])
-            assert(Math.abs(loss / theirs - 1) < most.loss, `step ${step}: ${loss}, not ${theirs}`)
+      for (const [method, on] of trainings)
+        it(`twenty steps on ${on} have the same losses as with PyTorch's ${method}, and end at the same parameters`, async () => {
+          const losses = model.losses[method]
+          const trained = await training(
+            { ...model, engine: await model.open(on, method) },
+            async (session) => {
+              for (const [step, theirs] of losses.entries()) {
+                const { loss } = await session.step(batch(step), learningRates[method][step])
+                assert(Math.abs(loss / theirs - 1) < most.loss, `step ${step}: ${loss}, not ${theirs}`)
+              }
+              return (await session.read()).theta
+            },
+          )
+          const [first, last] = [losses[0], losses[steps - 1]]
+          assert(last < first - 0.3, `nothing was learned: ${first} -> ${last}`)
+          const before = toPretrained(model.theta, model.decoder)
+          for (const [at, { name, data }] of toPretrained(trained, model.decoder).entries()) {
+            const moves = (to: Float32Array) =>
+              counted(
+                name,
+                to.map((value, i) => value - before[at].data[i]),
+              )
+            const difference = relativeDifference(moves(data), moves(model.tensors.get(`${method}.${name}`)!))
+            assert(difference < most.moved, `${name} was moved otherwise, by ${difference} of the way`)
           }
-          return (await session.read()).theta
         })
-        const [first, last] = [model.losses[0], model.losses[steps - 1]]
-        assert(last < first - 0.3, `nothing was learned: ${first} -> ${last}`)
-        const before = toPretrained(model.theta, model.decoder)
-        for (const [at, { name, data }] of toPretrained(trained, model.decoder).entries()) {
-          const moves = (to: Float32Array) =>
-            counted(
-              name,
-              to.map((value, i) => value - before[at].data[i]),
-            )
-          const difference = relativeDifference(moves(data), moves(model.tensors.get(`trained.${name}`)!))
-          assert(difference < most.moved, `${name} was moved otherwise, by ${difference} of the way`)
-        }
-      })
     })
 })

@@ -1,12 +1,15 @@
 """Saves small models with transformers, and PyTorch's results for them: python steps.py FOLDER
 
-FOLDER/given.json has the batches, and what AdamW takes its steps with. Each model goes to a folder there, with outcome.json
-and outcome.safetensors beside its own files: logits and gradient of the first batch, and what the steps made of the model.
+FOLDER/given.json has the batches, and what the optimizers take their steps with. Each model goes to a folder there, with outcome.json
+and outcome.safetensors beside its own files: logits and gradient of the first batch, and what the steps made of the model,
+with AdamW and with Muon.
 """
 
+import copy
 import json
 import sys
 from pathlib import Path
+from unittest import mock
 
 import torch
 from safetensors.torch import save_file
@@ -53,13 +56,45 @@ def loss_of(model, batch):
     return torch.nn.functional.cross_entropy(logits.flatten(0, 1), batch[:, 1:].flatten()), logits
 
 
-def optimizer_of(model):
-    parameters = list(model.parameters())
+def adamw_of(parameters):
     groups = [
         {"params": [p for p in parameters if p.dim() > 1], "weight_decay": given["weightDecay"]},
         {"params": [p for p in parameters if p.dim() == 1], "weight_decay": 0.0},
     ]
     return torch.optim.AdamW(groups, betas=given["betas"], eps=given["epsilon"])
+
+
+def muon_and_adamw_of(model):
+    matrices, others = [], []
+    for key, p in model.named_parameters():
+        if p.dim() == 1 or not (".h." in key or ".layers." in key):
+            others.append(p)
+            continue
+        # GPT-2 has queries, keys and values in one tensor.
+        parts = 3 if key.endswith("c_attn.weight") else 1
+        for matrix, gradient in zip(p.detach().chunk(parts, 1), p.grad.chunk(parts, 1)):
+            matrix.grad = gradient
+            matrices.append(matrix)
+    options = {"momentum": given["betas"][0], "weight_decay": given["weightDecay"]}
+    return [torch.optim.Muon(matrices, **options, adjust_lr_fn="match_rms_adamw"), adamw_of(others)]
+
+
+def train(model, optimizers, rates):
+    """Returns the loss of each step."""
+    losses = []
+    for batch, rate in zip(batches, rates, strict=True):
+        loss, _ = loss_of(model, batch)
+        model.zero_grad(set_to_none=False)
+        loss.backward()
+        torch.nn.utils.clip_grad_norm_(model.parameters(), given["clip"])
+        for optimizer in optimizers:
+            for group in optimizer.param_groups:
+                group["lr"] = rate
+            # Muon has no option for float32.
+            with mock.patch.object(torch, "bfloat16", torch.float32):
+                optimizer.step()
+        losses.append(loss.item())
+    return losses
 
 
 for name, make in models.items():
@@ -70,21 +105,15 @@ for name, make in models.items():
         for parameter in model.parameters():
             parameter.add_(0.1 * torch.randn_like(parameter))
     model.save_pretrained(folder / name)
-    optimizer = optimizer_of(model)
-    tensors = {}
-    losses = []
-    for step, (batch, rate) in enumerate(zip(batches, given["learningRates"], strict=True)):
-        loss, logits = loss_of(model, batch)
-        optimizer.zero_grad()
+    tensors, losses = {}, {}
+    for method in ["adamw", "muon"]:
+        own = copy.deepcopy(model)
+        loss, logits = loss_of(own, batches[0])
         loss.backward()
-        if step == 0:
-            tensors["logits"] = logits.detach()[0].clone()
-            tensors.update({f"gradient.{key}": p.grad.clone() for key, p in model.named_parameters()})
-        torch.nn.utils.clip_grad_norm_(model.parameters(), given["clip"])
-        for group in optimizer.param_groups:
-            group["lr"] = rate
-        optimizer.step()
-        losses.append(loss.item())
-    tensors.update({f"trained.{key}": p.detach().clone() for key, p in model.named_parameters()})
+        tensors["logits"] = logits.detach()[0].clone()
+        tensors.update({f"gradient.{key}": p.grad.clone() for key, p in own.named_parameters()})
+        optimizers = muon_and_adamw_of(own) if method == "muon" else [adamw_of(list(own.parameters()))]
+        losses[method] = train(own, optimizers, given["learningRates"][method])
+        tensors.update({f"{method}.{key}": p.detach().clone() for key, p in own.named_parameters()})
     save_file(tensors, folder / name / "outcome.safetensors")
     (folder / name / "outcome.json").write_text(json.dumps({"losses": losses}) + "\n")

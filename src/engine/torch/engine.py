@@ -180,11 +180,13 @@ class Text:
 class Model:
     """The data that sessions share: sizes, options, and the position of each tensor."""
 
-    def __init__(self, device, threads, sizes, layout, decayed, options, bf16=False):
+    def __init__(self, device, threads, sizes, layout, decayed, options, muon=None, bf16=False):
         torch.set_num_threads(threads)
         self.bf16 = bf16
         self.device, self.sizes, self.layout = device, sizes, layout
         self.decayed, self.options = decayed, options
+        # The range of the flat vector that Muon updates, and the tensors in it; None with AdamW alone.
+        self.muon = muon
 
     def tensors(self, flat):
         """Named views of a flat vector."""
@@ -199,6 +201,17 @@ class Model:
     def parts(self, tokens, most):
         """A batch [B, T + 1], split into parts of at most `most` rows."""
         return tokens.to(self.device).long().view(-1, self.sizes["context"] + 1).split(most)
+
+
+def orthogonalized(x: torch.Tensor) -> torch.Tensor:
+    """Five Newton-Schulz steps on matrices [G, rows, columns], as in src/model/newton-schulz.ts but without its scale."""
+    if x.shape[1] > x.shape[2]:
+        return orthogonalized(x.mT).mT
+    x = x / torch.linalg.matrix_norm(x, keepdim=True).clamp(min=1e-7)
+    for _ in range(5):
+        gram = x @ x.mT
+        x = torch.baddbmm(x, torch.baddbmm(gram, gram, gram, beta=-4.775, alpha=2.0315), x, beta=3.4445)
+    return x
 
 
 class Training:
@@ -226,7 +239,7 @@ class Training:
         return {"loss": total, "norm": torch.linalg.vector_norm(self.gradient).item()}
 
     def step(self, tokens, most, rate):
-        """Takes a step of AdamW, as in src/model/adamw.ts. If loss or gradient is not finite, nothing changes."""
+        """Takes a step as in src/model/step.ts. If loss or gradient is not finite, nothing changes."""
         metrics = self.differentiate(tokens, most)
         if not all(map(math.isfinite, metrics.values())):
             return metrics
@@ -235,11 +248,38 @@ class Training:
         if metrics["norm"] > o["clip"]:
             self.gradient *= o["clip"] / metrics["norm"]
         self.m.lerp_(self.gradient, 1 - o["beta1"])
-        self.v.mul_(o["beta2"]).addcmul_(self.gradient, self.gradient, value=1 - o["beta2"])
-        deviation = (self.v / (1 - o["beta2"] ** self.updates)).sqrt_().add_(o["epsilon"])
         self.theta[: self.model.decayed] *= 1 - rate * o["weightDecay"]
-        self.theta.addcdiv_(self.m, deviation, value=-rate / (1 - o["beta1"] ** self.updates))
+        muon = self.model.muon
+        if muon is None:
+            self.adamw(slice(None), rate)
+        else:
+            self.adamw(slice(muon["first"]), rate)
+            self.muon(slice(muon["first"], muon["end"]), rate)
+            self.adamw(slice(muon["end"], None), rate)
         return metrics
+
+    def adamw(self, part: slice, rate: float) -> None:
+        o, gradient = self.model.options, self.gradient[part]
+        v = self.v[part].mul_(o["beta2"]).addcmul_(gradient, gradient, value=1 - o["beta2"])
+        deviation = (v / (1 - o["beta2"] ** self.updates)).sqrt_().add_(o["epsilon"])
+        self.theta[part].addcdiv_(self.m[part], deviation, value=-rate / (1 - o["beta1"] ** self.updates))
+
+    def muon(self, part: slice, rate: float) -> None:
+        """All blocks have the same layout, so each matrix is processed together with its like in the other blocks."""
+        layers, tensors = self.model.sizes["layers"], self.model.muon["tensors"]
+        block = tensors[: len(tensors) // layers]
+
+        def matrices(flat: torch.Tensor) -> list[torch.Tensor]:
+            fused = flat.view(layers, -1).split([tensor["size"] for tensor in block], 1)
+            return [
+                matrix
+                for values, tensor in zip(fused, block)
+                for matrix in values.unflatten(1, tensor["shape"]).split(tensor["columns"], 2)
+            ]
+
+        ahead = self.gradient[part].lerp_(self.m[part], self.model.options["beta1"])
+        for weights, momenta in zip(matrices(self.theta[part]), matrices(ahead)):
+            weights.sub_(orthogonalized(momenta), alpha=rate * 0.2 * math.sqrt(max(weights.shape[1:])))
 
 
 class Reading:

@@ -2,7 +2,7 @@
 
 import { NEO_WINDOW, NORM_EPSILON } from '../../model/config.js'
 import type { Model } from '../../model/model.js'
-import type { InnerOptions } from '../../model/muon.js'
+import { type InnerOptions, muonPart } from '../../model/muon.js'
 import { stretched } from '../../model/operations/rope-frequencies.js'
 import type { Decoder } from '../../model/pretrained/decoder.js'
 import type { InnerState } from '../../ports/trainer.js'
@@ -120,13 +120,21 @@ function makerOf(torch: TorchProcess, found: Found, threads: number, bf16: boole
 }
 
 /** Describes a model for engine.py. @throws UnusableEngine if it does not support the model */
-export function described({ decoder, kind, layout }: Model, options: InnerOptions, threads: number): object {
+export function described(model: Model, options: InnerOptions, threads: number): object {
+  const { decoder, kind, layout } = model
   if (decoder === undefined) {
     const why = `does not support models of the kind ${kind}`
     throw new UnusableEngine(why, `the engine torch ${why}`, 'use another engine')
   }
   const { tensors, decayed } = layout
-  return { sizes: sizesOf(decoder), layout: tensors, decayed, options, threads }
+  return {
+    sizes: sizesOf(decoder),
+    layout: tensors,
+    decayed,
+    options,
+    muon: muonPart(model, options),
+    threads,
+  }
 }
 
 function sizesOf({ kind, config }: Decoder): object {
