@@ -76,7 +76,7 @@ export class LocalTrainer {
     this.#inner = { m: vector(), v: vector(), updates: 0 }
   }
 
-  /** AdamW's state between rounds, in shared memory. The end of a round updates it in place. */
+  /** The optimizer's state between rounds, in shared memory. The end of a round updates it in place. */
   get inner(): InnerState {
     return this.#inner
   }

@@ -123,12 +123,12 @@ export async function openEngine(
 async function checked(
   name: ConcreteName,
   choice: EngineChoice,
-  { model }: Work,
+  { model, options }: Work,
   load: Loaders,
 ): Promise<MakeEngine> {
   const make = await load[name](choice)
   try {
-    await selfCheck(name, make, model.kind)
+    await selfCheck(name, make, model.kind, options.method)
     return make
   } catch (error) {
     make.discard?.()

@@ -18,6 +18,7 @@ import { initialParameters, layoutOf } from '../../src/model/parameters.js'
 import { RoundAborted } from '../../src/ports/trainer.js'
 import { innerSchema } from '../../src/swarmfile/inner-schema.js'
 import { relativeDifference } from '../model/backend.js'
+import { distanceFromMuon, muonModels, muonOptions } from '../paper/muon-oracle.js'
 import { batchOf, bitsOf, copyOf, freshState, stateOf } from './sessions.js'
 import { tinySetup } from './setup.js'
 
@@ -181,6 +182,16 @@ function suite(load: (() => Promise<MakeEngine>) | null): void {
       assert.ok(relative(loss, losses[0]) < 1e-5)
       assert.ok(relativeDistance((await stateOf(session)).inner.m, firstMoment) < 1e-4)
     })
+  })
+
+  it('takes the steps of Muon, also from micro-batches, and leaks no tensors', async () => {
+    const make = await load!()
+    const { numTensors } = tf.memory()
+    for (const [i, model] of muonModels.entries()) {
+      const distance = await distanceFromMuon(await make(model, muonOptions, i === 0 ? 2 : undefined), model)
+      assert.ok(distance < 1e-4, `a ${model.kind} is ${distance} of a step away`)
+    }
+    assert.equal(tf.memory().numTensors, numTensors)
   })
 
   it('continues from a saved state with bitwise the same result as the original session', async () => {

@@ -44,6 +44,17 @@ describe('Planned activations', () => {
   })
 })
 
+describe('The memory plan for Muon', () => {
+  it('includes the products that orthogonalize', async () => {
+    await openBackend('wasm', 1)
+    const model = gpt({ ...nano, layers: 1, context: 4 })
+    const total = async (engine: string, method: 'adamw' | 'muon') =>
+      (await planMemory(footprintOf(engine, { model, options: { ...options, method } }), 1, 1)).total
+    assert.ok((await total('onnx-cpu', 'muon')) > (await total('onnx-cpu', 'adamw')))
+    assert.notEqual(await total('wasm', 'muon'), await total('wasm', 'adamw'))
+  })
+})
+
 describe('The memory plan for TensorFlow', () => {
   it('includes its library on the CPU, and nothing that stays in main memory on a GPU', async () => {
     await openBackend('wasm', 1)

@@ -7,6 +7,7 @@ import { expectedSteps, type MakeEngine, selfCheck, stepsOf } from '../../src/en
 import { openBackend } from '../../src/engine/eager/backends.js'
 import { eagerEngine } from '../../src/engine/eager/eager.js'
 import { moduleOf } from '../../src/engine/wasm/heap.js'
+import type { Model } from '../../src/model/model.js'
 import { made, relativeDifference } from '../model/backend.js'
 
 const kinds = Object.keys(expectedSteps) as (keyof typeof expectedSteps)[]
@@ -80,7 +81,8 @@ describe('A replaced kernel on the wasm backend', () => {
 
   for (const kind of kinds)
     it(`agrees with the cpu backend on whole training steps of a ${kind}`, async () => {
-      await selfCheck('wasm', await onWasm(), kind)
+      const [of, muon] = kind.split(' with ')
+      await selfCheck('wasm', await onWasm(), of as Model['kind'], muon === undefined ? 'adamw' : 'muon')
     })
 
   it('refuses to gather a row that does not exist', async () => {
@@ -114,6 +116,12 @@ describe('The self-check', () => {
         assert.ok(Math.abs(norm / expected[i].norm - 1) < 1e-6, `norm ${norm}`)
       }
     })
+
+  it('fails for an engine that takes steps of AdamW instead of Muon', async () => {
+    const make = await onWasm()
+    const without: MakeEngine = (model, options) => make(model, { ...options, method: 'adamw' })
+    await assert.rejects(selfCheck('wasm', without, 'llama', 'muon'), /wasm failed its self-check: loss/)
+  })
 
   it('fails for a backend with wrong arithmetic', async () => {
     const make = await onWasm()

@@ -64,9 +64,10 @@ describe('The engine of a tab', () => {
     host: string,
     engine: string,
     kind: 'gpt' | 'llama' = 'gpt',
+    method: 'adamw' | 'muon' = 'adamw',
   ): Promise<void> {
     const usual = tinySetup({ engine })
-    const setup = { ...usual, model: { ...usual.model, kind } }
+    const setup = { ...usual, model: { ...usual.model, kind }, inner: { ...usual.inner, method } }
     const own = await openTrainer({ ...setup, engine: 'onnx-cpu' }, () => {})
     const theta = await own.initial()
     const round = { theta, shard: 0, position: 0, steps: 5 }
@@ -89,6 +90,9 @@ describe('The engine of a tab', () => {
   it('gets them for a Llama, too', async () =>
     trainsAsNode(await browser.newPage(), '127.0.0.1', 'auto', 'llama'))
 
+  it('gets them with Muon, too', async () =>
+    trainsAsNode(await browser.newPage(), '127.0.0.1', 'auto', 'llama', 'muon'))
+
   // Pages loaded from another machine get neither threads nor the GPU.
   it('gets them with a page from another machine, too', async () =>
     trainsAsNode(await browser.newPage(), 'friend.test', 'auto'))
@@ -103,6 +107,7 @@ describe('The engine of a tab', () => {
     try {
       for (const kind of ['gpt', 'llama'] as const)
         await trainsAsNode(await withGpu.newPage(), '127.0.0.1', 'onnx-webgpu', kind)
+      await trainsAsNode(await withGpu.newPage(), '127.0.0.1', 'onnx-webgpu', 'llama', 'muon')
     } finally {
       await withGpu.close()
     }

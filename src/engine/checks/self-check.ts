@@ -27,7 +27,13 @@ const options: InnerOptions = { weightDecay: 0.1, beta1: 0.9, beta2: 0.95, epsil
 
 /** Custom models have no known results, so a GPT is checked instead. */
 type CheckedKind = Exclude<Model['kind'], 'own'>
-const checkedFor = (kind: Model['kind']): CheckedKind => (kind === 'own' ? 'gpt' : kind)
+/** A kind of model with AdamW, or a decoder with Muon. */
+type Check = CheckedKind | `${'gpt' | 'llama'} with Muon`
+
+function checkFor(kind: Model['kind'], method: InnerOptions['method']): Check {
+  if (kind === 'gpt' || kind === 'llama') return method === 'muon' ? `${kind} with Muon` : kind
+  return kind === 'own' ? 'gpt' : kind
+}
 
 /**
  * One model of each kind, because each uses different kernels.
@@ -46,7 +52,7 @@ const ROWS = 2
  * Results of the cpu backend. They are stored because computing them would add half a second to every start.
  * The first step checks loss and gradient, the second also checks the update between them.
  */
-export const expectedSteps: Readonly<Record<CheckedKind, readonly StepMetrics[]>> = {
+export const expectedSteps: Readonly<Record<Check, readonly StepMetrics[]>> = {
   gpt: [
     { loss: 4.184689998626709, norm: 2.9821858406066895 },
     { loss: 4.0105881690979, norm: 2.4029667377471924 },
@@ -54,6 +60,14 @@ export const expectedSteps: Readonly<Record<CheckedKind, readonly StepMetrics[]>
   llama: [
     { loss: 4.150152206420898, norm: 2.0828256607055664 },
     { loss: 4.064572811126709, norm: 2.029482841491699 },
+  ],
+  'gpt with Muon': [
+    { loss: 4.184689998626709, norm: 2.9821858406066895 },
+    { loss: 4.099054336547852, norm: 2.8360085487365723 },
+  ],
+  'llama with Muon': [
+    { loss: 4.150152206420898, norm: 2.0828256607055664 },
+    { loss: 4.102444648742676, norm: 2.0817601680755615 },
   ],
   resnet: [
     { loss: 4.090244293212891, norm: 4.512874126434326 },
@@ -75,24 +89,29 @@ const TOLERANCE = 1e-4
 const ROUNDED_TOLERANCE = 2e-2
 
 /** @throws UnusableEngine if the engine fails to run the steps, or its losses or gradients differ */
-export async function selfCheck(name: string, make: MakeEngine, of: Model['kind']): Promise<void> {
-  const kind = checkedFor(of)
+export async function selfCheck(
+  name: string,
+  make: MakeEngine,
+  of: Model['kind'],
+  method?: InnerOptions['method'],
+): Promise<void> {
+  const check = checkFor(of, method)
   const { rounding } = make
-  await compare(rounding?.exact ?? make, kind, TOLERANCE, (how) => failed(name, how))
+  await compare(rounding?.exact ?? make, check, TOLERANCE, (how) => failed(name, how))
   if (rounding !== undefined)
-    await compare(make, kind, ROUNDED_TOLERANCE, (how) => failed(name, how, rounding.remedy))
+    await compare(make, check, ROUNDED_TOLERANCE, (how) => failed(name, how, rounding.remedy))
 }
 
 async function compare(
   make: MakeEngine,
-  kind: CheckedKind,
+  check: Check,
   tolerance: number,
   failure: (how: string) => Error,
 ): Promise<void> {
-  const actual = await stepsOf(make, kind).catch((error: Error) => {
+  const actual = await stepsOf(make, check).catch((error: Error) => {
     throw error instanceof UnusableEngine ? error : failure(error.message)
   })
-  for (const [step, metrics] of expectedSteps[kind].entries()) {
+  for (const [step, metrics] of expectedSteps[check].entries()) {
     for (const quantity of ['loss', 'norm'] as const) {
       const difference = Math.abs(actual[step][quantity] / metrics[quantity] - 1)
       if (difference <= tolerance) continue
@@ -108,14 +127,15 @@ function failed(name: string, how: string, remedy = 'use another engine with --e
 }
 
 /** Runs the steps that are compared. */
-export async function stepsOf(make: MakeEngine, kind: CheckedKind): Promise<readonly StepMetrics[]> {
+export async function stepsOf(make: MakeEngine, check: Check): Promise<readonly StepMetrics[]> {
+  const kind = check.replace(' with Muon', '') as CheckedKind
   const model = models[kind]
-  const engine = await make(model, options)
+  const engine = await make(model, { ...options, method: kind === check ? 'adamw' : 'muon' })
   const theta = model.initial(1)
   const session = engine.train(theta, freshInner(theta.length))
   try {
     const metrics: StepMetrics[] = []
-    for (const _ of expectedSteps[kind]) metrics.push(await session.step(madeTokens(model, ROWS), 1e-3))
+    for (const _ of expectedSteps[check]) metrics.push(await session.step(madeTokens(model, ROWS), 1e-3))
     return metrics
   } finally {
     session.dispose()

@@ -1,6 +1,7 @@
 // Memory needed to train a model on each engine: the number of
 // buffers, and how the size of the activations is predicted.
 import type { Model } from '../../model/model.js'
+import { muonPart } from '../../model/muon.js'
 import { roundVectors } from '../../outer/memory.js'
 import type { Layout } from '../../tensor/layout.js'
 import { eagerPeakBytes } from '../eager/eager-memory.js'
@@ -8,7 +9,7 @@ import type { StepSettings } from '../eager/eager-step.js'
 import { peakBytes } from '../onnx/liveness.js'
 import { lowerForCpu } from '../onnx/lower-cpu.js'
 import { lowerForCuda, lowerForWebgpu } from '../onnx/lower-gpu.js'
-import { traceGradient, traceStep } from '../onnx/programs.js'
+import { traceDirections, traceGradient, traceStep } from '../onnx/programs.js'
 import type { Footprint } from './memory-plan.js'
 
 /** The model and its training options. */
@@ -21,7 +22,7 @@ type TrainedModel = Omit<StepSettings, 'microBatch'>
 export function footprintOf(engine: string, settings: TrainedModel, isOnGpu = false): Footprint {
   switch (engine) {
     case 'onnx-cpu':
-      return hostFootprint(settings.model)
+      return { ...hostFootprint(settings.model), update: () => directionsBytes(settings) }
     case 'onnx-webgpu':
     case 'onnx-cuda':
       return deviceFootprint(settings, engine === 'onnx-cuda' ? lowerForCuda : lowerForWebgpu)
@@ -52,6 +53,12 @@ function hostFootprint(model: Model): Footprint {
       return peakBytes(graph) * ALLOCATOR_OVERHEAD
     }),
   }
+}
+
+/** Muon's directions are computed by a program of their own, which keeps its memory between steps. */
+async function directionsBytes({ model, options }: TrainedModel): Promise<number> {
+  const part = muonPart(model, options)
+  return part === null ? 0 : peakBytes(lowerForCpu(await traceDirections(part)).graph) * ALLOCATOR_OVERHEAD
 }
 
 /** On the device: the state before and after a step, and all intermediate results of the step. */
@@ -101,7 +108,7 @@ function torchFootprint(model: Model, isOnGpu: boolean): Footprint {
  */
 const EAGER_RUNTIME = 80e6
 
-/** Every tensor of a step, from the gradient to AdamW. */
+/** Every tensor of a step, from the gradient to the update. */
 function eagerFootprint(settings: TrainedModel): Footprint {
   return {
     buffer: bufferBytes(settings.model.layout),

@@ -16,6 +16,8 @@ export interface Footprint {
   readonly keepsEachSize: boolean
   /** Peak memory in bytes while the gradient of this many rows is computed at once. */
   activations(rows: number): Promise<number>
+  /** Bytes that an update needs besides the buffers, if it cannot use the memory of the activations. */
+  readonly update?: () => Promise<number>
 }
 
 /**
@@ -36,7 +38,7 @@ export async function planMemory(
   const added = sizes[0] < rows ? 1 : 0
   const parts = {
     parameters: buffers.parameters * buffer,
-    optimizer: buffers.optimizer * buffer,
+    optimizer: buffers.optimizer * buffer + ((await footprint.update?.()) ?? 0),
     gradient: (buffers.gradient + added) * buffer,
     activations: keepsEachSize ? sumOf(needs) : Math.max(...needs),
     runtime,

@@ -52,7 +52,7 @@ export class HostPrograms {
     readonly threads: number,
     /** Maximum number of rows processed at once. */
     readonly microBatch: number,
-    readonly muon: MuonPart | null = null,
+    readonly muon: MuonPart | null,
   ) {}
 
   gradient(rows: number): Promise<GradientProgram> {

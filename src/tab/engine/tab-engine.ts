@@ -44,7 +44,7 @@ async function kindFor({ model, options, batch }: Work): Promise<Chosen> {
     return { kind: 'wasm', reason: 'this browser found no GPU that pages may use' }
   try {
     await refuseEmulation()
-    await selfCheck('WebGPU', makerOf('webgpu'), model.kind)
+    await selfCheck('WebGPU', makerOf('webgpu'), model.kind, options.method)
     return await fasterOf({ model, options, batch })
   } catch (error) {
     return { kind: 'wasm', reason: `the GPU does not work here: ${reasonOf(error)}` }
