@@ -126,6 +126,7 @@ const entrySchemas = [
     z.strictObject({
       ...place,
       kind: z.literal('apply'),
+      elapsedMs: whole.optional(),
       assignment: assignmentIdSchema,
       worker: peerIdSchema,
       payload: hashSchema,
@@ -178,7 +179,13 @@ const entrySchemas = [
   ),
   exactly<LimitEntry & Place>()(z.strictObject({ ...place, kind: z.literal('limit'), stop: stopSchema })),
   exactly<FinishEntry & Place>()(
-    z.strictObject({ ...place, kind: z.literal('finish'), reason: entryText, ok: z.boolean() }),
+    z.strictObject({
+      ...place,
+      kind: z.literal('finish'),
+      elapsedMs: whole.optional(),
+      reason: entryText,
+      ok: z.boolean(),
+    }),
   ),
 ] as const
 

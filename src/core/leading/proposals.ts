@@ -25,7 +25,7 @@ export function holdsLease(turn: Turn, forMs: number = leaseMs): boolean {
 export function propose(turn: Turn, body: EntryBody): void {
   const { lead, replica } = turn.state
   if (lead === null || replica === null) return
-  const entry: Entry = { ...body, index: lastPoint(replica).index + 1, term: lead.term }
+  const entry: Entry = { ...withTime(turn, body), index: lastPoint(replica).index + 1, term: lead.term }
   const head = applyEntry(lead.head, entry)
   // A pull may outlast its round, but nobody waits for it then.
   changeLead(turn, { head, pulling: lead.pulling.filter((id) => id in head.open) })
@@ -35,6 +35,13 @@ export function propose(turn: Turn, body: EntryBody): void {
   change(turn, { replica: { ...longer, configuration } })
   changeReplica(turn, { matched: entry.index })
   emit(turn, { type: 'persist', hard: null, entries: [entry], thenSend: [] })
+}
+
+/** A run with a time limit records how long it has been going, or it would start to count anew after a pause. */
+function withTime({ state: { lead, setup, beganAt }, at }: Turn, body: EntryBody): EntryBody {
+  if (body.kind !== 'apply' && body.kind !== 'finish') return body
+  const { minutes, until } = lead?.head.stop ?? setup.stop
+  return (minutes ?? until) === undefined ? body : { ...body, elapsedMs: Math.ceil(at - beganAt) }
 }
 
 /** Resends committed entries that concern one peer. */

@@ -19,8 +19,14 @@ export function stopIfDue(turn: Turn): void {
   if (finishing !== null) return propose(turn, { kind: 'finish', reason: finishing.reason, ok: finishing.ok })
   if (setup.run.grace === 'all' && isHalfApplied(lead.head)) return
   const reason = limitReached(turn)
-  if (reason !== null && !awaitsMerges(turn)) propose(turn, { kind: 'finish', reason, ok: true })
+  if (reason === null || awaitsMerges(turn)) return
+  const elected = { ...turn, at: lead.since, date: turn.date - (turn.at - lead.since) }
+  if (timeLimitOf(elected)?.leftMs === 0) report(turn, { type: 'warning', message: timeWasUp })
+  propose(turn, { kind: 'finish', reason, ok: true })
 }
+
+const timeWasUp =
+  "The run's time is already up, so it ends without training further. To train on, resume it with a new end, such as --for 2h or --until 07:00."
 
 /** Whether the run only goes on to merge what peers have trained apart. */
 export const isWindingUp = (turn: Turn): boolean => limitReached(turn) !== null && awaitsMerges(turn)
@@ -132,8 +138,13 @@ export function stopReason(
   if (stop.loss !== undefined && loss !== null && loss <= stop.loss) {
     return `validation loss ${loss.toFixed(3)} reached ${stop.loss}`
   }
-  if (stop.minutes !== undefined && elapsedMs >= stop.minutes * 60_000)
-    return stop.minutes === 1 ? '1 minute has passed' : `${stop.minutes} minutes have passed`
+  if (stop.minutes !== undefined && elapsedMs >= stop.minutes * 60_000) return timePassed(stop.minutes)
   if (stop.until !== undefined && date >= Date.parse(stop.until)) return 'the time set for its end has come'
   return null
+}
+
+function timePassed(minutes: number): string {
+  const [amount, unit] = minutes < 1 ? [60 * minutes, 'second'] : [minutes, 'minute']
+  const rounded = Number(amount.toFixed(2))
+  return rounded === 1 ? `1 ${unit} has passed` : `${rounded} ${unit}s have passed`
 }

@@ -28,13 +28,14 @@ export function applyEntry(state: LedgerState, entry: Entry): LedgerState {
       `Ledger entry ${entry.index} has term ${entry.term}, but term ${state.term} has already begun.`,
     )
   }
-  return { ...applyBody(state, entry), index: entry.index, term: entry.term }
+  const elapsedMs = ('elapsedMs' in entry ? entry.elapsedMs : undefined) ?? state.elapsedMs
+  return { ...applyBody(state, entry), elapsedMs, index: entry.index, term: entry.term }
 }
 
 function applyBody(state: LedgerState, entry: Entry): LedgerState {
   switch (entry.kind) {
     case 'no-op':
-      return { ...state, leader: entry.leader, elapsedMs: entry.elapsedMs, finished: null }
+      return { ...state, leader: entry.leader, finished: null }
     case 'configure': {
       const { voters, next, epoch, index } = entry
       return { ...state, configuration: { voters, next, epoch, index }, replicasAt: index }

@@ -124,6 +124,8 @@ export interface AssignEntry {
 /** Applies one contribution. */
 export interface ApplyEntry {
   readonly kind: 'apply'
+  /** How long the run had been in progress, in ms, if it has a time limit. */
+  readonly elapsedMs?: number
   readonly assignment: AssignmentId
   readonly worker: PeerId
   readonly payload: Hash
@@ -212,6 +214,8 @@ export interface LimitEntry {
 }
 export interface FinishEntry {
   readonly kind: 'finish'
+  /** How long the run had been in progress, in ms, if it has a time limit. */
+  readonly elapsedMs?: number
   readonly reason: string
   /** False if training could not go on. */
   readonly ok: boolean
