@@ -10,6 +10,16 @@ import type { StopConfig } from '../swarmfile/stop-schema.js'
 import type { Limits } from './ledger/entries.js'
 import type { Rejoined } from './ledger/manifest.js'
 
+export interface Outlook {
+  readonly stop: StopConfig
+  /** How long the run has been in progress. */
+  readonly elapsedMs: number
+  /** Null if only a loss ends the run. */
+  readonly leftMs: number | null
+  /** Whether `leftMs` depends on the pace of the run, and not on the clock alone. */
+  readonly isEstimate: boolean
+}
+
 /** Everything that a peer reports, by type. */
 export type Report =
   | {
@@ -152,6 +162,8 @@ export type Report =
     }
   /** From here on, the run ends by a different rule from the one in its file. */
   | { readonly type: 'stop-rule'; readonly stop: StopConfig }
+  /** When the run will end, as far as its leader can tell. */
+  | ({ readonly type: 'outlook' } & Outlook)
   /** A worker that may choose its codec switched to another one. */
   | { readonly type: 'codec-chosen'; readonly codec: string; readonly reason: string }
   | {

@@ -1,9 +1,10 @@
 // Composes a frame of the live view as text, without touching the terminal.
 import { toleranceOf } from '../core/ledger/configuration.js'
 import { lossChart } from './chart.js'
+import { timeLeft } from './clock.js'
 import { bar, bytes, clean, count, cut, duration, loss, lossUnit, progressText, quality } from './format.js'
 import type { PeerState } from './peer-states.js'
-import { longestPreparing, type PreparingPeer, progressOf, remainingMs } from './progress.js'
+import { longestPreparing, type PreparingPeer, progressOf } from './progress.js'
 import type { SwarmState } from './swarm-state.js'
 import { type Column, tableLines } from './table.js'
 import type { Colors } from './view.js'
@@ -81,9 +82,9 @@ function progressLine(state: SwarmState, columns: number): string {
   if (preparing !== null) return preparingLine(preparing, columns)
   const progress = progressOf(state)
   if (progress === null) return `version ${state.version}, ${elapsed} elapsed`
-  const left = remainingMs(state)
-  const times = `${elapsed} elapsed${left === null || state.finished !== null ? '' : `, about ${duration(left)} left`}`
-  const words = `${progressText(progress)}, ${times}`
+  const left =
+    state.times === null || state.finished !== null ? '' : `, ${timeLeft(state.times, state.nowMs ?? 0)}`
+  const words = `${progressText(progress)}, ${elapsed} elapsed${left}`
   return progress.share === null ? words : withBar(progress.share, words, columns)
 }
 

@@ -76,7 +76,7 @@ export function progressText({ done, target, unit }: Progress): string {
     case 'tokens':
       return `${count(done)} of ${count(target)} tokens`
     case 'minutes':
-      return `minute ${done.toFixed(1)} of ${target}`
+      return `minute ${done.toFixed(1)} of ${Number(target.toFixed(1))}`
     case 'nats':
       return `validation loss ${loss(done)}, target ${target}`
   }

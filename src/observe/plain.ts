@@ -2,8 +2,8 @@
 
 import type { RunRecord } from '../faults/records.js'
 import type { MemoryReport } from '../ports/trainer.js'
-import type { StopConfig } from '../swarmfile/stop-schema.js'
 import { apartText, lossChange, rejoinedText } from './apart-words.js'
+import { describeStopRule, EndNotices } from './end-words.js'
 import { faultLine } from './fault-line.js'
 import {
   bytes,
@@ -16,7 +16,6 @@ import {
   percent,
   progressText,
   quality,
-  several,
 } from './format.js'
 import { JoinHints } from './join-hints.js'
 import type { LossPoint } from './loss-curve.js'
@@ -38,6 +37,7 @@ export class PlainView implements View {
   #shownMs: number | null = null
   readonly #shownOnce = new Set<string>()
   readonly #hints = new JoinHints()
+  readonly #ends = new EndNotices()
   readonly #texts = new Set<string>()
   /** When the progress of each peer in preparing its text was last shown. */
   readonly #preparingMs = new Map<string, number>()
@@ -146,11 +146,14 @@ export class PlainView implements View {
         return `received ${bytes(record.bytes)} of the corpus from members`
       case 'warning':
         return `warning: ${record.message}`
-      case 'stop-rule':
-        return this.#once(
-          `ends ${describeStopRule(record.stop)}`,
-          () => `the run ends ${describeStopRule(record.stop)}`,
-        )
+      case 'stop-rule': {
+        // The outlook names the instant.
+        if (Object.keys(record.stop).join() === 'until') return null
+        const line = `the run ends ${describeStopRule(record.stop, this.#nowMs)}`
+        return this.#once(line, () => line)
+      }
+      case 'outlook':
+        return this.#ends.next(record)
       case 'codec-chosen':
         return `compresses its contributions with ${record.reason}`
       case 'preparing':
@@ -264,15 +267,3 @@ function apartLine(record: Extract<RunRecord, { type: 'apart' }>): string {
 
 /** Names the cluster that a line is about, in a hierarchical run. */
 const placeOf = ({ swarm }: RunRecord): string => (swarm === undefined ? '' : `[${clean(swarm)}] `)
-
-/** Describes when a run ends. */
-function describeStopRule({ versions, steps, tokens, loss, minutes }: StopConfig): string {
-  const limits = [
-    ...(versions === undefined ? [] : [`after ${several(versions, 'version')}`]),
-    ...(steps === undefined ? [] : [`after ${several(steps, 'local step')}`]),
-    ...(tokens === undefined ? [] : [`after ${several(tokens, 'token')}`]),
-    ...(loss === undefined ? [] : [`at a validation loss of ${loss}`]),
-    ...(minutes === undefined ? [] : [`after ${several(minutes, 'minute')}`]),
-  ]
-  return limits.length === 0 ? 'when a user stops it' : limits.join(' or ')
-}

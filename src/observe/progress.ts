@@ -15,12 +15,14 @@ export interface Progress {
 /** Progress towards the stop rule that will probably be met first. */
 export function progressOf(state: SwarmState): Progress | null {
   const stop = state.config?.stop ?? {}
-  const minutes = ((state.nowMs ?? 0) - (state.startedMs ?? 0)) / 60_000
+  const minutesAt = (ms: number) => Math.max(0, ms - (state.times?.beganMs ?? state.startedMs ?? 0)) / 60_000
+  const minutes = minutesAt(state.nowMs ?? 0)
   const rules = [
     ...(stop.versions === undefined ? [] : [rule(state.version, stop.versions, 'versions')]),
     ...(stop.steps === undefined ? [] : [rule(state.steps, stop.steps, 'steps')]),
     ...(stop.tokens === undefined ? [] : [rule(state.steps * tokensOfStep(state), stop.tokens, 'tokens')]),
     ...(stop.minutes === undefined ? [] : [rule(minutes, stop.minutes, 'minutes')]),
+    ...(stop.until === undefined ? [] : [rule(minutes, minutesAt(Date.parse(stop.until)), 'minutes')]),
   ]
   const first = rules.toSorted((a, b) => (b.share ?? 0) - (a.share ?? 0))[0]
   if (first !== undefined) return first
@@ -38,27 +40,20 @@ const rule = (done: number, target: number, unit: Progress['unit']): Progress =>
   done,
   target,
   unit,
-  share: Math.min(1, done / target),
+  share: done < target ? done / target : 1,
 })
 
-/** The share of the run that is done; null if unknown. */
-export const shareDone = (state: SwarmState): number | null => progressOf(state)?.share ?? null
-
-/** Time left, at the pace since the first applied version; null if unknown. */
-export function remainingMs(state: SwarmState): number | null {
-  const share = shareDone(state)
-  if (share === null || state.began === null || state.nowMs === null) return null
-  const gained = share - state.began.share
-  if (gained <= 0) return null
-  return ((state.nowMs - state.began.ms) * (1 - share)) / gained
+/** Time left; null if unknown. */
+export function remainingMs({ times, nowMs }: SwarmState): number | null {
+  return times?.endMs == null || nowMs === null ? null : Math.max(0, times.endMs - nowMs)
 }
 
 /** A peer that is preparing its text. */
 export type PreparingPeer = PeerState & { readonly preparing: NonNullable<PeerState['preparing']> }
 
 /** The slowest of the peers that a run is waiting for before it begins. */
-export function longestPreparing({ began, peers }: SwarmState): PreparingPeer | null {
-  if (began !== null) return null
+export function longestPreparing({ hasBegun, peers }: SwarmState): PreparingPeer | null {
+  if (hasBegun) return null
   const preparing = [...peers.values()].filter((peer): peer is PreparingPeer => peer.preparing !== null)
   return preparing.sort((a, b) => b.preparing.leftMs - a.preparing.leftMs)[0] ?? null
 }

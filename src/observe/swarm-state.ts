@@ -5,6 +5,14 @@ import type { LossPoint } from './loss-curve.js'
 import { PeerStates, unseenPeer } from './peer-states.js'
 import { emptyTally, type Tally } from './tally.js'
 
+/** Instants in ms since 1970. */
+export interface RunTimes {
+  readonly beganMs: number
+  /** Null if it cannot be known. */
+  readonly endMs: number | null
+  readonly isEstimate: boolean
+}
+
 export interface SwarmState extends Tally {
   readonly name: string | null
   readonly run: string | null
@@ -28,8 +36,10 @@ export interface SwarmState extends Tally {
   readonly faults: number
   readonly validation: readonly LossPoint[]
   readonly training: readonly LossPoint[]
-  /** When this view saw the first applied version, and the progress then: the pace is measured from here. */
-  readonly began: { readonly ms: number; readonly share: number } | null
+  /** Whether this view has seen a version being made. */
+  readonly hasBegun: boolean
+  /** When the run began, not counting its pauses, and when it will end; null until a peer reports it. */
+  readonly times: RunTimes | null
   readonly checkpoint: string | null
   readonly sample: { readonly prompt: string; readonly text: string } | null
   readonly ticket: string | null
@@ -60,7 +70,8 @@ export function unseenSwarm(
     ...emptyTally,
     validation: [],
     training: [],
-    began: null,
+    hasBegun: false,
+    times: null,
     checkpoint: null,
     sample: null,
     ticket: null,

@@ -2,10 +2,10 @@
 
 import type { RecordOf, RunRecord } from '../faults/records.js'
 import { runSchema } from '../swarmfile/run-schema.js'
+import type { StopConfig } from '../swarmfile/stop-schema.js'
 import { apartText } from './apart-words.js'
 import { withPoint } from './loss-curve.js'
 import { type PeerState, unseenPeer } from './peer-states.js'
-import { shareDone } from './progress.js'
 import type { SwarmState } from './swarm-state.js'
 import { isCluster, isOfClusters, withApplied } from './tally.js'
 
@@ -45,7 +45,12 @@ function afterRunRecord(before: SwarmState, record: RunRecord): SwarmState {
         resumed: state.resumed || record.resumed,
       }
     case 'stop-rule':
-      return state.config === null ? state : { ...state, config: { ...state.config, stop: record.stop } }
+      return withRule(state, record.stop)
+    case 'outlook': {
+      const { stop, elapsedMs, leftMs, isEstimate } = record
+      const times = { beganMs: ms - elapsedMs, endMs: leftMs === null ? null : ms + leftMs, isEstimate }
+      return { ...withRule(state, stop), times }
+    }
     case 'listening':
       return { ...own({ phase: 'listening' }), ticket: state.ticket ?? record.ticket }
     case 'engine':
@@ -66,7 +71,7 @@ function afterRunRecord(before: SwarmState, record: RunRecord): SwarmState {
     case 'voters':
       return { ...state, voters: record.voters, nextVoters: record.next }
     case 'following':
-      return followed(own({ replica: record.voters !== undefined }), record, ms)
+      return followed(own({ replica: record.voters !== undefined }), record)
     case 'fault':
       return { ...(record.what === 'kill' ? own({ phase: 'killed' }) : state), faults: state.faults + 1 }
     case 'recovered':
@@ -93,7 +98,7 @@ function afterRunRecord(before: SwarmState, record: RunRecord): SwarmState {
     case 'contributed':
       return own({ phase: 'offering', sent: (state.peers.get(record.peer)?.sent ?? 0) + 1 })
     case 'applied':
-      return applied(state, record, ms)
+      return applied(state, record)
     case 'digest':
       return isOfClusters(state, record) ? state : own({ version: record.version })
     case 'validated':
@@ -144,6 +149,9 @@ function afterRunRecord(before: SwarmState, record: RunRecord): SwarmState {
   }
 }
 
+const withRule = (state: SwarmState, stop: StopConfig): SwarmState =>
+  state.config === null ? state : { ...state, config: { ...state.config, stop } }
+
 /** Between rounds, the latest one is shown. A peer that trains apart is assigned nothing. */
 function assignedBy({ phase, steps }: RecordOf<'status'>, before?: PeerState): number | null {
   if (phase === 'apart') return null
@@ -169,31 +177,29 @@ function withLeader(state: SwarmState, term: number, name: string): SwarmState {
   return withPeer({ ...state, peers, term, led }, name, { leader: true, replica: true })
 }
 
-function applied(state: SwarmState, record: Extract<RunRecord, { type: 'applied' }>, ms: number): SwarmState {
+function applied(state: SwarmState, record: Extract<RunRecord, { type: 'applied' }>): SwarmState {
   const tally = withApplied(state, record)
   if (tally === null) return state
-  const after: SwarmState = {
+  return {
     ...(isOfClusters(state, record) ? state : withContribution(state, record)),
     ...tally,
     version: Math.max(state.version, record.version),
     training: withPoint(state.training, record),
+    hasBegun: true,
   }
-  return { ...after, began: state.began ?? { ms, share: shareDone(after) ?? 0 } }
 }
 
-function followed(state: SwarmState, following: RecordOf<'following'>, ms: number): SwarmState {
+function followed(state: SwarmState, following: RecordOf<'following'>): SwarmState {
   const { term, version, steps, voters, validated } = following
-  const after: SwarmState = {
+  return {
     ...state,
     ...(term >= state.term && { term, following }),
     ...(term >= state.term && voters !== undefined && { voters, nextVoters: null }),
     version: Math.max(state.version, version),
     steps: Math.max(state.steps, steps),
     validation: validated === undefined ? state.validation : withPoint(state.validation, validated),
+    hasBegun: state.hasBegun || version > 0,
   }
-  // A peer that is just joining has no version yet, so the pace would seem far too high.
-  const began = version === 0 ? null : { ms, share: shareDone(after) ?? 0 }
-  return { ...after, began: state.began ?? began }
 }
 
 function withContribution(
@@ -222,7 +228,7 @@ export function beforeResuming(state: SwarmState): SwarmState {
     peers: state.peers.withEach({ phase: 'absent' }),
     startedMs: null,
     nowMs: null,
-    began: null,
+    hasBegun: false,
   }
 }
 

@@ -1,6 +1,7 @@
 // Input of the live page: the records of events.jsonl, and notes from the command that started the peers.
 import type { RunRecord } from '../faults/records.js'
 import type { Progress } from '../observe/progress.js'
+import type { RunTimes } from '../observe/swarm-state.js'
 
 export interface NoteRecord {
   readonly type: 'note'
@@ -16,4 +17,5 @@ export type PageRecord = RunRecord | NoteRecord
 export interface ProgressUpdate {
   readonly rule: Progress | null
   readonly remainingMs: number | null
+  readonly times: RunTimes | null
 }

@@ -133,7 +133,11 @@ export class PageServer implements View {
 
   #sendProgress(): void {
     if (this.#state === null) return
-    const told: ProgressUpdate = { rule: progressOf(this.#state), remainingMs: remainingMs(this.#state) }
+    const told: ProgressUpdate = {
+      rule: progressOf(this.#state),
+      remainingMs: remainingMs(this.#state),
+      times: this.#state.times,
+    }
     this.#listeners.tell('progress', told)
   }
 

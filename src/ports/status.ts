@@ -3,6 +3,7 @@
 
 import type { AssignmentId, Epoch, Index, PeerId, RunId, Term, Version } from '../base/ids.js'
 import type { Rejoined } from '../core/ledger/manifest.js'
+import type { Outlook } from '../core/reports.js'
 import type { PathKind } from './paths.js'
 
 export interface NamedPeer {
@@ -141,4 +142,6 @@ export interface PeerStatus extends NamedPeer, SwarmStanding {
   }
   /** How its latest time without a leader ended. */
   readonly rejoined?: Rejoined
+  /** When the run will end; absent until this peer knows. */
+  readonly outlook?: Outlook
 }

@@ -8,6 +8,7 @@ import {
   type PeerStatus,
   type UpperStatus,
 } from '../ports/status.js'
+import { stopSchema } from '../swarmfile/stop-schema.js'
 import { measuredSchema } from './apart.js'
 import {
   addressesSchema,
@@ -123,5 +124,8 @@ export const peerStatusSchema = exactly<PeerStatus>()(
       .strictObject({ since: whole, steps: whole, peers: whole.optional(), of: whole.optional() })
       .optional(),
     rejoined: z.strictObject({ since: whole, steps: whole, measured: measuredSchema.nullable() }).optional(),
+    outlook: z
+      .strictObject({ stop: stopSchema, elapsedMs: whole, leftMs: whole.nullable(), isEstimate: z.boolean() })
+      .optional(),
   }),
 )

@@ -5,7 +5,7 @@ import { frameLines } from '../../src/observe/frame.js'
 import { summaryLines } from '../../src/observe/summary.js'
 import { emptyHistory } from '../../src/page/history.js'
 import { note } from '../../src/page/note.js'
-import { at, runRecords, stateAfter } from './records.js'
+import { at, outlook, runRecords, stateAfter } from './records.js'
 
 const following = (second: number, version: number, leader: string | null = 'wren') =>
   at(second, 'anser', {
@@ -18,6 +18,7 @@ const records = [
     .slice(0, 1),
   following(10, 6),
   following(20, 12),
+  outlook(20, { stop: { versions: 18 } }),
 ]
 
 describe('A run that is led on another machine', () => {

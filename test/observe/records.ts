@@ -1,7 +1,7 @@
 // Generated records of a short run with three peers, and the resulting state.
 
 import { assignmentId, hash, peerId, runId } from '../../src/base/ids.js'
-import type { EventRecord, Report } from '../../src/core/reports.js'
+import type { EventRecord, Outlook, Report } from '../../src/core/reports.js'
 import { type SwarmState, unseenSwarm } from '../../src/observe/swarm-state.js'
 import { afterRecord } from '../../src/observe/swarm-view.js'
 import { runSchema } from '../../src/swarmfile/run-schema.js'
@@ -52,6 +52,16 @@ export const stepLoss = (second: number, peer: string, step: number): EventRecor
     steps: 30,
     loss: 4.5,
     ms: 125,
+  })
+
+export const outlook = (second: number, changes: Partial<Outlook> = {}): EventRecord =>
+  at(second, 'anser', {
+    type: 'outlook',
+    stop: { versions: 12 },
+    elapsedMs: 1_000 * second,
+    leftMs: 5_000,
+    isEstimate: true,
+    ...changes,
   })
 
 export const validated = (second: number, version: number, loss: number): EventRecord =>

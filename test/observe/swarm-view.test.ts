@@ -6,14 +6,17 @@ import { afterRecord, beforeResuming, withoutPeer } from '../../src/observe/swar
 import { isCluster } from '../../src/observe/tally.js'
 import { clusterPeer } from '../../src/runtime/upper/speakers.js'
 import { runSchema } from '../../src/swarmfile/run-schema.js'
+import type { StopConfig } from '../../src/swarmfile/stop-schema.js'
 import {
   applied,
   at,
   clusterRecords,
   endRecords,
   joined,
+  outlook,
   runRecords,
   stateAfter,
+  timeAt,
   validated,
 } from './records.js'
 
@@ -177,9 +180,17 @@ describe('Progress', () => {
     assert.equal(remainingMs(state), null)
   })
 
-  it('estimates the time left from the pace since the first version', () => {
-    // Version 1 at 10 s, version 6 at 15 s, last record at 16 s: 5 versions in 6 s, 6 to go.
-    assert.equal(Math.round(remainingMs(stateAfter(runRecords(6))) ?? 0), 7200)
-    assert.equal(remainingMs(stateAfter(runRecords(1))), null)
+  it('counts down from the latest outlook', () => {
+    assert.equal(remainingMs(stateAfter(runRecords(6))), null)
+    // The last record is at 16 s.
+    assert.equal(remainingMs(stateAfter([...runRecords(6), outlook(15, { leftMs: 8_000 })])), 7_000)
+  })
+
+  it('counts the minutes of the run, not those since this peer came', () => {
+    const under = (stop: StopConfig) =>
+      progressOf(stateAfter([...runRecords(6), outlook(16, { stop, elapsedMs: 180_000 })]))
+    const progress = { done: 3, target: 4, unit: 'minutes', share: 0.75 }
+    assert.deepEqual(under({ minutes: 4 }), progress)
+    assert.deepEqual(under({ until: timeAt(76) }), progress)
   })
 })

@@ -13,19 +13,19 @@ import { unseenSwarm } from '../../src/observe/swarm-state.js'
 import { afterRecord } from '../../src/observe/swarm-view.js'
 import { colorsFor } from '../../src/observe/view.js'
 import { Paper, prepares, show } from './paper.js'
-import { at, endRecords, joined, runRecords, stateAfter } from './records.js'
+import { at, endRecords, joined, outlook, runRecords, stateAfter } from './records.js'
 import { Terminal } from './terminal.js'
 
 const plainColors = pc.createColors(false)
 const brightColors = pc.createColors(true)
 
 describe('The live frame', () => {
-  const state = stateAfter(runRecords(8))
+  const state = stateAfter([...runRecords(8), outlook(18)])
 
   it('shows the run, its progress, every peer and both losses', () => {
     const text = frameLines(state, [], { columns: 100, rows: 40 }, plainColors).join('\n')
     assert.match(text, /^skein: trio · mini · 0\.37M parameters · run 3f2a91c0$/m)
-    assert.match(text, /█+░+ version 8 of 12, 0:18 elapsed, about 0:05 left/)
+    assert.match(text, /█+░+ version 8 of 12, 0:18 elapsed, about 0:05 left, until \d\d:\d\d$/m)
     assert.match(text, /^peer +cluster +role +doing +ver +steps +loss +step\/s +stale +sent/m)
     assert.match(text, /^anser +north +leader +training +8 +7\/12 +4\.500 +8\.00 +1 +1\.23 MB/m)
     assert.match(text, /training 4\.200, validation 3\.250 \(perplexity 25\.79\)/)

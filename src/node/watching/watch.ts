@@ -17,6 +17,8 @@ import type { NamedPeer, PeerStatus, UpperStatus } from '../../ports/status.js'
 import { clusterOfPeer } from '../../runtime/upper/speakers.js'
 import type { PeerPaths } from '../../store/run-paths.js'
 import { Contacts } from '../entering/contacts.js'
+import { realWorld } from '../real-world.js'
+import { EndWatch } from './end-watch.js'
 import { replaceFile } from './loose-file.js'
 import { missingVoters } from './missing-voters.js'
 import { type Order, takeOrder } from './orders.js'
@@ -50,6 +52,7 @@ export interface Watched {
 
 export class Watch {
   readonly #contacts: Contacts
+  readonly #end: EndWatch
   readonly #timer: NodeJS.Timeout
   /** Why this peer leads or last led, in its own swarm and in the upper swarm. */
   #leads: string | null = null
@@ -65,6 +68,7 @@ export class Watch {
 
   constructor(private readonly watched: Watched) {
     this.#contacts = new Contacts(watched.paths.contacts)
+    this.#end = new EndWatch(realWorld, watched.ask, watched.report)
     this.#timer = setInterval(() => this.#tick(), everyMs)
   }
 
@@ -79,7 +83,8 @@ export class Watch {
   status(): PeerStatus {
     const { run, state, upper, reached } = this.watched
     const time = new Date().toISOString()
-    return statusOf(state(), {
+    const { outlook } = this.#end
+    const status = statusOf(state(), {
       run,
       pid: process.pid,
       time,
@@ -88,10 +93,12 @@ export class Watch {
       paths: reached(),
       names: this.#names,
     })
+    return outlook === null ? status : { ...status, outlook }
   }
 
   close(): void {
     clearInterval(this.#timer)
+    this.#end.close()
     this.#keepFiles()
   }
 
@@ -100,6 +107,7 @@ export class Watch {
     if (order !== null) this.watched.order(order)
     this.watched.look()
     this.#learnNames()
+    this.#end.look(this.watched.states()[0])
     this.#keepFiles()
     this.watched.report(pulseReport(this.watched.state(), this.watched.traffic()))
     this.#reportFollowing()

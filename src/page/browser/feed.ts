@@ -18,7 +18,7 @@ export function listen(show: (feed: Feed) => void): void {
     link: 'connecting',
     history: emptyHistory(),
     standings: noStandings,
-    progress: { rule: null, remainingMs: null },
+    progress: { rule: null, remainingMs: null, times: null },
   }
   const change = (changes: Partial<Feed>): void => {
     feed = { ...feed, ...changes }

@@ -1,4 +1,5 @@
 // The top of the page: progress, quality of the model, leader.
+import { timeLeft } from '../../observe/clock.js'
 import { count, duration, loss, progressText, quality } from '../../observe/numbers.js'
 import { isAway } from '../peer-lines.js'
 import { Facts } from './facts.js'
@@ -15,7 +16,7 @@ const linkLabels: Record<Feed['link'], string> = {
 export function Head({ history, progress, link }: Feed) {
   const { invitation, name, run, parameters, leader, term, version, tally, validation, nowMs, finished } =
     history
-  const { rule, remainingMs } = progress
+  const { rule, remainingMs, times } = progress
   const share = finished?.ok === true ? 1 : (rule?.share ?? null)
   const latest = validation.at(-1)
   const speed = Object.values(history.peers)
@@ -37,7 +38,10 @@ export function Head({ history, progress, link }: Feed) {
       {share !== null && <progress value={share} aria-label="progress of the run" />}
       <p class={finished?.ok === false ? 'bad' : ''}>
         {finished?.reason ?? (rule === null ? '' : progressText(rule))}
-        {finished === null && remainingMs !== null && `, about ${duration(remainingMs)} left`}
+        {finished === null &&
+          rule !== null &&
+          times !== null &&
+          `, ${timeLeft(times, (times.endMs ?? 0) - (remainingMs ?? 0))}`}
       </p>
       <Facts all={facts} />
       {link === 'live' && invitation !== null && (

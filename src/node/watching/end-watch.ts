@@ -1,0 +1,76 @@
+// Reports when the run will end. Only its leader can tell, so every other peer asks.
+import type { PeerId } from '../../base/ids.js'
+import type { Outlook, Report } from '../../core/reports.js'
+import type { PeerState } from '../../core/state.js'
+import type { PeerStatus } from '../../ports/status.js'
+import type { World } from '../../runtime/world.js'
+import { canonicalJson } from '../../swarmfile/canonical-json.js'
+import { Forecast } from './forecast.js'
+
+/** A status can have 10 kB, so the pauses between questions grow to this. */
+const longestPauseMs = 30_000
+/** The end is reported again once it has moved by this share of the time left, and at least by this time. */
+const moved = { share: 0.02, ms: 2_000 }
+
+export class EndWatch {
+  readonly #forecast = new Forecast()
+  #known: { readonly outlook: Outlook; readonly date: number } | null = null
+  #told: { readonly rule: string; readonly endMs: number } | null = null
+  /** `about` is the leader and the rule that this peer knew when it last asked. */
+  #asked = { about: '', at: 0, pauseMs: 0 }
+  #isClosed = false
+
+  constructor(
+    private readonly world: Pick<World, 'now' | 'date'>,
+    private readonly ask: (peer: PeerId) => Promise<Pick<PeerStatus, 'outlook'>>,
+    private readonly report: (report: Report) => void,
+  ) {}
+
+  /** What this peer knows, as of now. */
+  get outlook(): Outlook | null {
+    if (this.#known === null) return null
+    const { outlook, date } = this.#known
+    const agoMs = Math.max(0, this.world.date() - date)
+    const leftMs = outlook.leftMs === null ? null : Math.max(0, outlook.leftMs - agoMs)
+    return { ...outlook, elapsedMs: outlook.elapsedMs + agoMs, leftMs }
+  }
+
+  /** Called once a second. @param state in the run or, for a peer with no part in the upper swarm, in its cluster */
+  look(state: PeerState): void {
+    const { lead, leader, finishing, setup, replica } = state
+    const at = this.world.now()
+    if (leader === null || finishing !== null) return
+    if (lead !== null) {
+      // A cluster's own swarm has no limits.
+      if (Object.keys(setup.stop).length > 0)
+        this.#learn(this.#forecast.outlook(state, at, this.world.date()))
+      return
+    }
+    const about = canonicalJson([leader, replica?.ledger.stop ?? null])
+    const before = about === this.#asked.about ? this.#asked : { at, pauseMs: 0 }
+    if (at - before.at < before.pauseMs) return
+    this.#asked = { about, at, pauseMs: Math.min(longestPauseMs, 2 * before.pauseMs + 500) }
+    // The leader may just have left; then the next one is asked.
+    this.ask(leader).then(
+      ({ outlook }) => this.#learn(outlook ?? null),
+      () => {},
+    )
+  }
+
+  /** An answer that is still on its way is no longer reported. */
+  close(): void {
+    this.#isClosed = true
+  }
+
+  #learn(outlook: Outlook | null): void {
+    if (outlook === null || this.#isClosed) return
+    const date = this.world.date()
+    this.#known = { outlook, date }
+    const { stop, leftMs } = outlook
+    const [rule, endMs] = [canonicalJson(stop), leftMs === null ? 0 : date + leftMs]
+    const leastMs = Math.max(moved.ms, outlook.isEstimate ? moved.share * (leftMs ?? 0) : 0)
+    if (this.#told?.rule === rule && Math.abs(endMs - this.#told.endMs) < leastMs) return
+    this.#told = { rule, endMs }
+    this.report({ type: 'outlook', ...outlook })
+  }
+}

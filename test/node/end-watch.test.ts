@@ -1,0 +1,79 @@
+// How a leader forecasts the end of its run, and how other peers learn of it.
+import assert from 'node:assert/strict'
+import type { Outlook, Report } from '../../src/core/reports.js'
+import { EndWatch } from '../../src/node/watching/end-watch.js'
+import { Forecast } from '../../src/node/watching/forecast.js'
+import { arrive, type Driven, founder, leading, other, third, voter } from '../core/driven.js'
+import { heartbeat } from '../core/joined.js'
+
+describe('The forecast of a leader', () => {
+  /** Two workers of 10 steps/s, with rounds of 100 steps. */
+  function run(stop: object) {
+    const driven = leading({ stop, localSteps: 100, grace: 0 }, [other])
+    const forecast = new Forecast()
+    const outlook = () => forecast.outlook(driven.state, driven.at, driven.at)
+    return { driven, outlook, first: outlook() }
+  }
+
+  it('is exact for a time limit, and has no time for a loss', () => {
+    assert.deepEqual(run({ minutes: 2 }).first, {
+      stop: { minutes: 2 },
+      elapsedMs: 0,
+      leftMs: 120_000,
+      isEstimate: false,
+    })
+    assert.equal(run({ loss: 1 }).first?.leftMs, null)
+  })
+
+  it('goes by the speeds of the workers before any round has ended, for the limit that comes first', () => {
+    for (const stop of [{ versions: 20 }, { steps: 2_000, minutes: 60 }, { tokens: 16_000, versions: 99 }]) {
+      const { driven, outlook, first } = run(stop)
+      assert.equal(first, null)
+      driven.pass(3_000, [other])
+      assert.deepEqual(outlook(), { stop, elapsedMs: 3_000, leftMs: 100_000, isEstimate: true })
+    }
+  })
+
+  it('goes by the real pace once there is one', () => {
+    const { driven, outlook } = run({ versions: 20 })
+    for (let round = 0; round < 4; round++) {
+      driven.pass(15_000, [other])
+      for (const worker of [founder, other]) arrive(driven, worker)
+    }
+    assert.equal(outlook()?.leftMs, 90_000)
+  })
+})
+
+describe('A peer that does not lead', () => {
+  it('asks its leader less and less often, and reports the end only when it has changed', async () => {
+    const { state }: Driven = voter(other, [founder, other, third]).from(founder, heartbeat())
+    const reports: Report[] = []
+    let [now, asked, endMs] = [0, 0, 600_000]
+    const outlook = (): Outlook => ({
+      stop: { minutes: endMs / 60_000 },
+      elapsedMs: now,
+      leftMs: endMs - now,
+      isEstimate: false,
+    })
+    const ask = async () => {
+      asked++
+      return { outlook: outlook() }
+    }
+    const watch = new EndWatch({ now: () => now, date: () => now }, ask, (report) => reports.push(report))
+    const pass = async (seconds: number) => {
+      for (const end = now + 1_000 * seconds; now < end; now += 1_000) {
+        watch.look(state)
+        await Promise.resolve()
+      }
+    }
+    await pass(100)
+    assert.deepEqual([asked, reports.length], [8, 1])
+    assert.deepEqual(watch.outlook, outlook(), 'what it passes on is up to date')
+    endMs = 300_000
+    await pass(30)
+    assert.deepEqual(
+      reports.map((report) => report.type === 'outlook' && report.stop.minutes),
+      [10, 5],
+    )
+  })
+})
