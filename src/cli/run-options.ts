@@ -93,8 +93,8 @@ export function deviceOf({ engine, device }: EngineOptions): number | null {
   return asked
 }
 
-/** Adds `--stop-after`. */
-export const addStopAfter = (command: Command): Command => addOptions(command, ['stopAfter'])
+/** Adds the options that say when the run ends. */
+export const addEnding = (command: Command): Command => addOptions(command, ['for', 'until', 'stopAfter'])
 
 /** Adds `--bootstrap`. */
 export function addBootstrap(command: Command): Command {

@@ -2,6 +2,7 @@
 
 import { UserError } from '../base/user-error.js'
 import type { EventRecord } from '../core/reports.js'
+import { checkEnding } from '../node/options/ending.js'
 import type { PeerOptions, PeerOutcome } from '../node/options/peer-options.js'
 import { resolveOptions } from '../node/options/resolve.js'
 import type { GivenOptions } from '../node/options/table.js'
@@ -15,7 +16,8 @@ import { type SwarmDescription, swarmOf } from './swarm.js'
 
 /**
  * Options of `createPeer`. The inherited ones are as in `skein peer --help` and `skein join --help`. By default there is
- * one thread per core, and peers of a swarm listen on this machine only, others on all interfaces.
+ * one thread per core, and peers of a swarm listen on this machine only, others on all interfaces. `for: '8h'`
+ * and `until: '07:00'` end the run or, without `swarm`, only this peer's part.
  */
 export interface PeerRequest extends GivenOptions {
   /** The swarm that lists the peer; its first peer founds the run. Not needed to join with a ticket. */
@@ -84,6 +86,7 @@ function optionsOf(request: PeerRequest, swarm: SwarmFile | null): PeerOptions {
   const listen = request.listen ??
     own?.listen ?? [swarm === null ? '/ip4/0.0.0.0/tcp/0' : '/ip4/127.0.0.1/tcp/0']
   const resolved = resolveOptions(request, { listen, microBatch: own?.microBatch })
+  checkEnding(resolved, [], Date.now())
   return {
     ...resolved,
     swarm,

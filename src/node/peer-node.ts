@@ -26,10 +26,10 @@ import {
   type RunFigures,
   runFigures,
   type StopRules,
-  stopRules,
   trainerSetup,
 } from './setup.js'
 import { serveFrom, stageOf } from './stages.js'
+import { stopRules } from './stop-rules.js'
 import { CorpusCopy } from './text/fetched-corpus.js'
 import { ApartKeeper } from './trained/apart-keeper.js'
 import { type CheckpointedRun, writeCheckpoint } from './trained/checkpoint.js'
@@ -61,6 +61,7 @@ const now = () => performance.now()
 export class PeerNode {
   readonly #account = new Account(now, loopDelay())
   readonly #figures: RunFigures
+  readonly #rules: StopRules
   readonly #keeper: ModelKeeper
   readonly #apart: ApartKeeper
   readonly #ownStates: OwnStates
@@ -76,7 +77,8 @@ export class PeerNode {
   })
 
   private constructor(private readonly parts: NodeParts) {
-    const { inForce, dataset, founds, isKept } = parts.entered
+    const { genesis, inForce, dataset, founds, isKept } = parts.entered
+    this.#rules = stopRules(genesis, inForce.run.stop, parts.options, Date.now())
     this.#figures = runFigures(inForce, dataset)
     this.#keeper = this.#openKeeper()
     this.#apart = this.#openApart()
@@ -171,7 +173,7 @@ export class PeerNode {
     const { parameters, name: engine } = trainer.info
     this.#evaluation = new Evaluation(setup, engine, dataset, reporter.report, open)
     const { name, run: config } = inForce
-    const rules = this.#stopRules()
+    const rules = this.#rules
     const { cluster } = entered
     reporter.report({
       type: 'run-started',
@@ -193,11 +195,6 @@ export class PeerNode {
     this.#connect(trainer, this.#evaluation, corpus, { held, record, speed, hasUpperLog })
   }
 
-  #stopRules(): StopRules {
-    const { options, entered } = this.parts
-    return stopRules(entered.genesis, entered.inForce.run.stop, options.stopAfter)
-  }
-
   #connect(
     trainer: Trainer,
     evaluation: Evaluation,
@@ -210,7 +207,7 @@ export class PeerNode {
     const genesis = asInvited(inForce, membership?.passageOf(mesh.self) ?? null)
     const swarms: OwnSwarms = new OwnSwarms({
       ...this.parts,
-      setup: peerSetup(genesis, this.#stopRules(), this.#figures, options, self, held),
+      setup: peerSetup(genesis, this.#rules, this.#figures, options, self, held),
       ownStates: this.#ownStates,
       trainer,
       record,

@@ -15,6 +15,7 @@ import { reasonOf } from '../runtime/reason.js'
 import { type Genesis, runIdOf } from '../swarmfile/genesis.js'
 import type { Chain } from '../wire/certificates.js'
 import { peerStatusSchema } from '../wire/status.js'
+import { alarmAt } from './alarm.js'
 import { loadContacts } from './entering/contacts.js'
 import { linkFor, ticketFor } from './entering/first-ticket.js'
 import { answerHello, checkHoldsRun, type KnownLeader, loadGenesis } from './entering/founding.js'
@@ -25,6 +26,7 @@ import { resolveIdentity } from './entering/own-identity.js'
 import { saveAddresses, withPreviousPorts } from './entering/own-ports.js'
 import { continueRun, type Entered, type Entering, foundNewRun, joinRun } from './entering/run-entry.js'
 import { Inbox } from './inbox.js'
+import { askedEnd } from './options/ending.js'
 import type { PeerOptions, PeerOutcome } from './options/peer-options.js'
 import { PeerDisk } from './peer-disk.js'
 import { PeerNode } from './peer-node.js'
@@ -38,6 +40,21 @@ export async function runPeer(
   watch: (record: EventRecord) => void,
   stop: AbortSignal,
   open = openTrainer,
+): Promise<PeerOutcome> {
+  const end = given.swarm === null ? askedEnd(given, Date.now()) : null
+  if (end === null) return takePart(given, watch, stop, open)
+  const alarm = alarmAt(Date.parse(end))
+  const either = AbortSignal.any([stop, alarm.signal])
+  const outcome = await takePart(given, watch, either, open).finally(alarm.cancel)
+  const isOnTime = outcome.kind === 'stopped' && alarm.signal.aborted
+  return isOnTime ? { kind: 'stopped', isOnTime } : outcome
+}
+
+async function takePart(
+  given: PeerOptions,
+  watch: (record: EventRecord) => void,
+  stop: AbortSignal,
+  open: typeof openTrainer,
 ): Promise<PeerOutcome> {
   const options = withOwnCorpus(given)
   const { founder, resume, bootstrap } = options

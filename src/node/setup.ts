@@ -12,12 +12,10 @@ import { openSplit } from '../platform/token-file.js'
 import type { Mesh } from '../ports/mesh.js'
 import type { TrainerSetup } from '../ports/trainer.js'
 import { clusterAddresses, clusterPeer } from '../runtime/upper/speakers.js'
-import { canonicalJson } from '../swarmfile/canonical-json.js'
 import type { Genesis } from '../swarmfile/genesis.js'
 import { clusterRun, noData, shardsOf, upperRun } from '../swarmfile/hierarchy.js'
 import type { HierarchyConfig } from '../swarmfile/run-schema.js'
 import { scheduledSteps, tokensPerStep } from '../swarmfile/schedule.js'
-import type { StopConfig } from '../swarmfile/stop-schema.js'
 import { MAX_ADDRESS_CHARS, MAX_ADDRESSES } from '../wire/fields.js'
 import type { PeerOptions } from './options/peer-options.js'
 import type { Dataset } from './text/dataset.js'
@@ -109,19 +107,6 @@ export function peerSetup(
 
 /** The run's stop rule, and the one that the user asked for if it differs. */
 export type StopRules = Pick<PeerSetup, 'stop' | 'asked'>
-
-/**
- * @param ofFile the stop rule of the swarm file with which this peer was started
- * @param stopAfter the number of versions after which the user wants the run to end
- */
-export function stopRules(
-  { run: { stop } }: Genesis,
-  ofFile: StopConfig,
-  stopAfter: number | null,
-): StopRules {
-  const asked = stopAfter === null ? ofFile : { ...ofFile, versions: stopAfter }
-  return canonicalJson(asked) === canonicalJson(stop) ? { stop } : { stop, asked }
-}
 
 /** The setup for a peer's part in its cluster's own swarm, which lasts as long as the upper swarm. */
 export function clusterSetup(setup: PeerSetup): PeerSetup {

@@ -15,6 +15,8 @@ export interface SummaryOptions {
   readonly folder: string | null
   /** Why this peer ended, if another one writes the summary of the run. */
   readonly ended?: string
+  /** Why this peer left a run that goes on, unless its user interrupted it. */
+  readonly left?: string
   /** Suggested commands, ready to copy. */
   readonly next: readonly string[]
 }
@@ -30,7 +32,8 @@ export function summaryLines(state: SwarmState, options: SummaryOptions): string
     ...(state.checkpoint === null ? [] : [['checkpoint', clean(state.checkpoint)]]),
   ]
   const reason = state.finished?.reason ?? options.ended
-  const title = reason === undefined ? 'stopped' : `finished: ${clean(reason)}`
+  const stopped = options.left === undefined ? 'stopped' : `stopped here: ${options.left}`
+  const title = reason === undefined ? stopped : `finished: ${clean(reason)}`
   const [header, ...peers] = tableLines(summaryPeers(state), columnsOfPeers, columns)
   return [
     '',

@@ -6,6 +6,7 @@ import { UserError } from '../base/user-error.js'
 import { canonicalJson } from './canonical-json.js'
 import { runSchema } from './run-schema.js'
 import { clusterSchema } from './schema.js'
+import { stopSchema } from './stop-schema.js'
 
 const contentSchema = z.string().regex(/^[0-9a-f]{64}$/)
 
@@ -62,6 +63,8 @@ const genesisSchema = z.strictObject({
   format: z.literal(1),
   name: z.string(),
   run: runSchema,
+  /** The swarm file's stop rule, if `--for` or `--until` replaced it. */
+  stopOfFile: stopSchema.optional(),
   data: dataManifestSchema,
   clusters: z.array(clusterSchema).min(1),
   /** In hierarchical runs, the name of the peer that founds each cluster's swarm. */

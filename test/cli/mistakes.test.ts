@@ -25,6 +25,31 @@ describe('The command line', () => {
       3,
       /error: the swarm file x\.yaml does not exist\nwhat to do: .*skein up trio/,
     ],
+    ['a duration without a unit', ['up', 'solo', '--for', '8'], 2, /--for .*as in 8h for hours/],
+    [
+      'an end in the past',
+      ['up', 'solo', '--until', '2020-01-01T07:00'],
+      2,
+      /has already passed\nwhat to do: /,
+    ],
+    [
+      'two ends',
+      ['join', 'skein1xyz', '--for', '1h', '--until', '7am'],
+      2,
+      /--for cannot be combined with --until/,
+    ],
+    [
+      'an end and a stop rule',
+      ['peer', 'solo', '--name', 'wren', '--for', '1h', '--set', 'run.stop.loss=2'],
+      2,
+      /--for cannot be combined with --set run\.stop\.loss=2/,
+    ],
+    [
+      'a date in virtual time',
+      ['plan', 'solo', '--set', 'run.stop.until=2099-01-01T07:00:00Z'],
+      3,
+      /no calendar/,
+    ],
     ['a folder instead of a file', ['up', '.'], 3, /error: the swarm file \. is a folder/],
     [
       'a target that is neither an address nor a ticket',

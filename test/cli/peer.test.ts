@@ -76,6 +76,8 @@ describe('A peer on the command line', () => {
       device: null,
       threads: 3,
       stopAfter: 5,
+      for: null,
+      until: null,
       maxUpload: 2_500_000,
       maxDownload: null,
       mdns: true,
@@ -110,6 +112,12 @@ describe('A peer on the command line', () => {
     assert.equal(options.slowdown, 3)
     assert.equal(options.microBatch, 2)
     assert.match(String(options.name), /^[a-z0-9][a-z0-9-]{0,31}$/)
+  })
+
+  it('says when it will leave a run that it joins, and exits with 0 then', async () => {
+    const { code, stdout } = await skein('onTime', 'join', '/ip4/127.0.0.1/tcp/9', '--for', '8h')
+    assert.equal(code, 0)
+    assert.match(stdout, /this machine leaves at \d\d:\d\d.*, in 8 h.*this machine's time is up/s)
   })
 
   it('resumes under its previous name, which must be given if the folder has several peers', async () => {

@@ -5,6 +5,7 @@ import { Command } from 'commander'
 import { argumentsFor } from '../../src/cli/command-line.js'
 import { addOptions, addRunOptions, optionFor } from '../../src/cli/run-options.js'
 import { commonOptions, optionRows, tableOptions } from '../../src/node/options/table.js'
+import { instantOf } from '../../src/node/options/times.js'
 
 describe('An option in the table', () => {
   for (const [name, { help }] of optionRows)
@@ -14,7 +15,11 @@ describe('An option in the table', () => {
       const { long } = optionFor(name)
       const example = new RegExp(`example: .*?(${long}(?: [^\\s(]+)?)`).exec(help)?.[1].split(' ') ?? []
       command.parse(example, { from: 'user' })
-      const expected = name === 'listen' ? ['--listen', '/ip4/0.0.0.0/tcp/4001'] : example
+      const completed: Record<string, string> = {
+        listen: '/ip4/0.0.0.0/tcp/4001',
+        until: instantOf('07:00', Date.now()),
+      }
+      const expected = name in completed ? [long, completed[name]] : example
       assert.deepEqual(argumentsFor(command, command.opts()), expected)
       const unset = new Map(Object.entries(tableOptions({})))
       const set = Object.entries(tableOptions(command.opts())).filter(

@@ -140,6 +140,8 @@ export class Nest {
       device: null,
       threads: 1,
       stopAfter: null,
+      for: null,
+      until: null,
       announce: null,
       maxUpload: null,
       maxDownload: null,

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
+import { askedEnd, checkEnding } from '../../node/options/ending.js'
 import type { PeerOptions } from '../../node/options/peer-options.js'
 import { resolveOptions } from '../../node/options/resolve.js'
 import { relayOn } from '../../ports/paths.js'
@@ -42,6 +43,16 @@ export function addJoin(program: Command, context: CommandContext, exit: (code: 
       'name of this peer, unique in the run; example: --name attic (default: based on the hostname; with --resume, the previous name)',
     )
     .addOption(optionFor('model'))
+    .addOption(
+      optionFor('for', {
+        help: 'leaves the run after this time, such as 8h, 90m, 1h30m or 2d; the run goes on; example: --for 8h',
+      }),
+    )
+    .addOption(
+      optionFor('until', {
+        help: 'leaves the run at this local time, such as 07:00, 7am or 2027-03-01T07:00; the run goes on; example: --until 07:00',
+      }),
+    )
     .action(async (target: string | undefined) => exit(await join(context, target, command)))
   addRole(addReachOptions(addBootstrap(addRunOptions(command)), '0.0.0.0')).addHelpText(
     'after',
@@ -52,6 +63,7 @@ the run decides them.
 Examples:
   skein join /ip4/192.168.0.7/tcp/4001 --name attic
   skein join skein1... --cluster south --set slowdown=2
+  skein join skein1... --until 07:00
   skein join --resume --out runs/trio`,
   )
 }
@@ -80,6 +92,7 @@ async function join(
       '--seed: the seed was fixed when the run was founded',
       'leave it out; every peer that joins gets it from the run',
     )
+  checkEnding(options, [], Date.now())
   const own = parseOwnSettings(options.set)
   const targets = target === undefined ? [] : [target]
   const place = readTargets([...targets, ...options.bootstrap])
@@ -96,6 +109,8 @@ async function join(
   const name = given ?? (options.resume ? previousName(folder) : defaultName())
   const peer: PeerOptions = {
     ...shared,
+    for: null,
+    until: askedEnd(shared, Date.now()),
     swarm: null,
     name,
     founder: false,

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
+import { checkEnding } from '../../node/options/ending.js'
 import type { PeerOptions } from '../../node/options/peer-options.js'
 import { resolveOptions } from '../../node/options/resolve.js'
 import { readSwarmFile } from '../../node/swarm-source.js'
@@ -15,11 +16,12 @@ import type { CommandContext, ExitCode } from '../context.js'
 import { addReachOptions, addRole, FILE_LISTENS, type RoleOptions } from '../reach-options.js'
 import {
   addBootstrap,
+  addEnding,
   addRunOptions,
-  addStopAfter,
   addTicket,
   assignmentsOf,
   checkCluster,
+  collect,
   type RunOptions,
   threadsFor,
 } from '../run-options.js'
@@ -38,6 +40,7 @@ interface PeerCommandOptions extends RunOptions, RoleOptions {
   readonly bootstrap: readonly string[]
   readonly reportToParent: boolean
   readonly onlyBootstrap: boolean
+  readonly typedStop: readonly string[]
 }
 
 /** Adds the command. */
@@ -58,13 +61,17 @@ export function addPeer(program: Command, context: CommandContext, exit: (code: 
       const given = isOwn ? loadGiven(peerPaths(out, name).given) : null
       const options = withGiven<PeerCommandOptions>(command, given)
       const invocation = { command, operands: [file], options }
-      exit(await peer(context, invocation, reportToParent ? [] : assignmentsOf(typed)))
+      exit(await peer(context, invocation, reportToParent ? typed.typedStop : assignmentsOf(typed)))
     })
-  addRole(addReachOptions(addTicket(addBootstrap(addStopAfter(addRunOptions(command)))), FILE_LISTENS))
+  addRole(addReachOptions(addTicket(addBootstrap(addEnding(addRunOptions(command)))), FILE_LISTENS))
   // Set by `up` on the processes it forks: they send records to the parent and print nothing.
   command.addOption(command.createOption('--report-to-parent').default(false).hideHelp())
   // Set by `up` for runs with faults: peers connect only to the given addresses.
   command.addOption(command.createOption('--only-bootstrap').default(false).hideHelp())
+  // Set by `up`: those values of --set that its user gave just now to change the stop rule.
+  command.addOption(
+    command.createOption('--typed-stop <key=value>').argParser(collect).default([]).hideHelp(),
+  )
   command.addHelpText(
     'after',
     `
@@ -82,6 +89,8 @@ async function peer(
 ): Promise<ExitCode> {
   const { operands, options } = invocation
   const [file] = operands
+  // `up` has checked this, and may start a peer again just after the end.
+  if (!options.reportToParent) checkEnding(options, typed, Date.now())
   const read = readSwarmFile(file, assignmentsOf(options))
   const isFounder = options.name === read.peers[0].name
   const before = options.resume ? folderFor(context, options, read.name, isFounder) : null

@@ -83,6 +83,12 @@ export function relayFor(
       '--json: a relay takes no part in the run and has no events to print',
       'leave out --json, or --role relay',
     )
+  if (options.for !== undefined || options.until !== undefined)
+    throw new UserError(
+      'usage',
+      `${options.for === undefined ? '--until' : '--for'}: a relay takes no part in the run, and goes on until it is stopped`,
+      'leave it out, or --role relay',
+    )
   const lasting = listens.filter((address) => hasPort(address) && !leadsHereOnly(address))
   return relay(context, {
     ...options,

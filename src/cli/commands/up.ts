@@ -5,6 +5,7 @@ import { UserError } from '../../base/user-error.js'
 import { corpusCheck } from '../../data/corpus-check.js'
 import { checkDevice } from '../../engine/names.js'
 import { cutsIn, faultsOf, supportedOn } from '../../faults/schedule.js'
+import { askedEnd, checkEnding, setsStopRule } from '../../node/options/ending.js'
 import { atOwnPorts } from '../../node/options/listening.js'
 import { readPsk } from '../../node/options/psk.js'
 import { certificateOf, checkLink } from '../../node/options/resolve.js'
@@ -20,8 +21,8 @@ import type { CommandContext, ExitCode } from '../context.js'
 import { fetched } from '../fetched-model.js'
 import { addReachOptions, FILE_LISTENS } from '../reach-options.js'
 import {
+  addEnding,
   addRunOptions,
-  addStopAfter,
   addTicket,
   assignmentsOf,
   checkCluster,
@@ -61,12 +62,13 @@ export function addUp(program: Command, context: CommandContext, exit: (code: Ex
       'starts from a trained model, with its sizes and tokenizer: a run folder, a folder written by `skein export`, a model saved by transformers (Llama, Qwen2, Qwen3, GPT-2, GPT-Neo), or hf://OWNER/NAME from Hugging Face; example: --from runs/trio/export',
     )
     .action(async (file: string | undefined) => exit(await start(context, command, file)))
-  addReachOptions(addTicket(addStopAfter(addRunOptions(command))), FILE_LISTENS).addHelpText(
+  addReachOptions(addTicket(addEnding(addRunOptions(command))), FILE_LISTENS).addHelpText(
     'after',
     `
 Examples:
   skein up peers/trio.yaml
   skein up peers/trio.yaml --corpus ~/books --set run.stop.versions=200
+  skein up peers/trio.yaml --corpus ~/books --until 07:00
   skein up peers/trio.yaml --listen 0.0.0.0
   skein up peers/trio.yaml --web
   skein up peers/trio.yaml --out runs/trio --resume
@@ -131,6 +133,7 @@ async function up(
 ): Promise<ExitCode> {
   const { operands, options } = invocation
   const [file] = operands
+  checkEnding(options, typed, Date.now())
   const read = readSwarmFile(file, assignmentsOf(options), checksFor(options))
   const { io } = context
   const folderOf = ({ name }: SwarmFile) =>
@@ -162,6 +165,8 @@ async function up(
   const faulty = await faultyRun(swarm, folder, display)
   const lines = new Lines(swarm.links)
   const toResume = (kept: boolean) => resumeCommand(invocation, [], kept ? folder : null)
+  const endingOf = endings(options, swarm, local)
+  const typedStop = typed.filter(setsStopRule).flatMap((one) => ['--typed-stop', one])
   const supervisor = new Supervisor({
     peers: local,
     founder: local.includes(swarm.peers[0].name) ? swarm.peers[0].name : null,
@@ -171,10 +176,16 @@ async function up(
       const given = options.ticket === undefined ? [] : [options.ticket]
       const { args: calls, env } = callsFor([...bootstrap, ...given])
       const called = faulty?.connects === true ? faulty.argumentsFor(name) : calls
-      const own = peerArguments(invocation, name, folder, local, resume)
+      const own = peerArguments(
+        { ...invocation, options: { ...options, ...endingOf(name, again) } },
+        name,
+        folder,
+        local,
+        resume,
+      )
       const echo = options.verbose ? (text: string) => void context.io.stderr.write(text) : null
       return onLines(lines, name, listener, (all) =>
-        startChild(context.script, [...own, ...called], all, echo, {
+        startChild(context.script, [...own, ...typedStop, ...called], all, echo, {
           env: { ...peerEnvironment, ...env },
           flags: peerFlags,
         }),
@@ -207,6 +218,17 @@ async function up(
     const out = options.json ? context.io.stderr : context.io.stdout
     if (verdict !== null) out.write(`\n${verdict.lines.join('\n')}\n`)
   }
+}
+
+/**
+ * `--for` and `--until` for each start of a peer. A new run has its end from the founder. Otherwise all peers ask for
+ * the same instant, however late they start.
+ */
+function endings(options: UpOptions, { peers: [founder] }: SwarmFile, local: readonly string[]) {
+  const founds = !options.resume && local.includes(founder.name)
+  const until = founds ? undefined : (askedEnd(options, Date.now()) ?? undefined)
+  return (name: string, again: boolean) =>
+    founds && name === founder.name && !again ? {} : { for: undefined, until }
 }
 
 /** Exit code if a promise was broken, even if the run finished. */

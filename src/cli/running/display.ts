@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import type { RunRecord } from '../../faults/records.js'
 import { JsonView } from '../../observe/json.js'
 import { PlainView } from '../../observe/plain.js'
-import { summaryLines } from '../../observe/summary.js'
+import { type SummaryOptions, summaryLines } from '../../observe/summary.js'
 import type { SwarmState } from '../../observe/swarm-state.js'
 import { afterRecord, withoutPeer } from '../../observe/swarm-view.js'
 import { colorsFor, type View } from '../../observe/view.js'
@@ -94,16 +94,16 @@ export class Display {
    * Closes the view and prints the summary.
    *
    * @param next suggested commands
-   * @param ended why this peer ended by itself
+   * @param why this peer ended by itself
    */
-  summarize(folder: string, next: readonly string[], ended?: string): void {
+  summarize(folder: string, next: readonly string[], why?: Pick<SummaryOptions, 'ended' | 'left'>): void {
     if (this.#silent) return
     this.close()
     if (this.#json) return
     const columns = this.#io.stdout.columns ?? 100
     const colors = colorsFor(this.#io.stdout, this.#io.env)
     const kept = existsSync(folder) ? folder : null
-    const lines = summaryLines(this.#state, { columns, colors, folder: kept, next, ended })
+    const lines = summaryLines(this.#state, { columns, colors, folder: kept, next, ...why })
     this.#io.stdout.write(`${lines.join('\n')}\n`)
   }
 }

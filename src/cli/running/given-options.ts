@@ -19,7 +19,7 @@ const rowsThat = (mark: 'isForOneSession' | 'isPath') =>
 const passing = new Set([
   ...rowsThat('isForOneSession'),
   ...['out', 'json', 'verbose', 'web', 'webAt', 'linkAt', 'ticket', 'name', 'from'],
-  ...['reportToParent', 'onlyBootstrap'],
+  ...['reportToParent', 'onlyBootstrap', 'typedStop'],
 ])
 const paths = new Set<string>(rowsThat('isPath'))
 

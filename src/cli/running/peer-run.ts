@@ -3,6 +3,7 @@
 import { UserError } from '../../base/user-error.js'
 import type { EventRecord } from '../../core/reports.js'
 import { allStop, type PeerOptions, type PeerOutcome } from '../../node/options/peer-options.js'
+import { when } from '../../observe/clock.js'
 import { diagnosticLog } from '../../observe/diagnostics.js'
 import { unseenSwarm } from '../../observe/swarm-state.js'
 import { discardUnbegun } from '../../store/run-folder.js'
@@ -46,6 +47,10 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
     display.silence()
     stop.abort()
   })
+  if (peer.swarm === null && peer.until !== null)
+    display.note(
+      `this machine leaves ${when(Date.parse(peer.until), Date.now())}, unless the run ends sooner`,
+    )
   try {
     const outcome = await runPeer(
       peer,
@@ -60,12 +65,12 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
       },
       stop.signal,
     )
-    if (outcome.kind === 'stopped') display.summarize(folder, [toResume()])
+    if (outcome.kind === 'stopped') display.summarize(folder, [toResume()], outcome.isOnTime && ownTimeIsUp)
     else
       display.summarize(
         folder,
         display.hasCheckpoint ? afterRunCommands(folder, display.model, display.answers) : [],
-        outcome.reason,
+        { ended: outcome.reason },
       )
     return exitCode(outcome)
   } finally {
@@ -102,7 +107,10 @@ export async function runForParent(context: CommandContext, peer: PeerOptions): 
   }
 }
 
-const exitCode = (outcome: PeerOutcome): ExitCode => (outcome.kind === 'finished' ? 0 : INTERRUPTED)
+const ownTimeIsUp = { left: "this machine's time is up, and it has left the run" }
+
+const exitCode = (outcome: PeerOutcome): ExitCode =>
+  outcome.kind === 'finished' || outcome.isOnTime ? 0 : INTERRUPTED
 
 interface StopSignal {
   readonly signal: AbortSignal

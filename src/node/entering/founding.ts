@@ -25,6 +25,7 @@ import {
 import type { ModelChoice } from '../../swarmfile/model-schema.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import type { SwarmFile } from '../../swarmfile/schema.js'
+import type { StopConfig } from '../../swarmfile/stop-schema.js'
 
 /**
  * Founds a run from a swarm file. Two runs founded from the same file differ in founder and nonce.
@@ -43,6 +44,10 @@ export function foundRun(
   const heads = swarm.run.hierarchy === undefined ? {} : { heads: headsOf(swarm) }
   return { ...genesis, ...start, ...heads, nonce: randomUUID() }
 }
+
+/** The genesis with a stop rule that replaces the file's; unchanged for null. */
+export const endingBy = (genesis: Genesis, stop: StopConfig | null): Genesis =>
+  stop === null ? genesis : { ...genesis, run: { ...genesis.run, stop }, stopOfFile: genesis.run.stop }
 
 /** The first peer of each cluster founds its own swarm. */
 function headsOf({ clusters, peers }: SwarmFile): Record<string, string> {
@@ -141,9 +146,13 @@ export function comparableRun(run: RunConfig): string {
  * @param model the model with the path of its file on this machine
  */
 export function inForce(genesis: Genesis, swarm: SwarmFile | null, model: ModelChoice): Genesis {
-  const stop = swarm === null ? genesis.run.stop : swarm.run.stop
+  const stop = swarm === null || isReplaced(genesis, swarm.run.stop) ? genesis.run.stop : swarm.run.stop
   return { ...genesis, run: { ...genesis.run, model, stop } }
 }
+
+/** Whether the founder's `--for` or `--until` replaced this rule. Peers with the same file must not bring it back. */
+const isReplaced = ({ stopOfFile }: Genesis, stop: StopConfig): boolean =>
+  stopOfFile !== undefined && canonicalJson(stop) === canonicalJson(stopOfFile)
 
 /** What a member tells a peer that joins: the leader, if known, and its addresses. */
 export interface KnownLeader {
@@ -171,11 +180,18 @@ function refusalReason(genesis: Genesis, inUse: RunConfig, { run, config }: Hell
   if (run !== null && run !== id)
     return `this is run ${id.slice(0, 12)} ('${genesis.name}'), not run ${run.slice(0, 12)}`
   if (config === null) return null
-  const difference = genesisDifference(comparableRun(inUse), config)
+  const difference = genesisDifference(
+    comparableRun({ ...inUse, stop: ruleOfFile(genesis, inUse.stop) }),
+    config,
+  )
   return difference === ''
     ? null
     : `the configurations differ: ${difference} (this run's value first, then that of the peer asking)`
 }
+
+/** The stop rule in use, or that of the swarm file if the founder's `--for` or `--until` stands in its place. */
+export const ruleOfFile = ({ run, stopOfFile }: Genesis, inUse: StopConfig): StopConfig =>
+  stopOfFile !== undefined && canonicalJson(inUse) === canonicalJson(run.stop) ? stopOfFile : inUse
 
 /** Stands for a corpus or tokenizer file in a run's configuration, as its path differs between machines. */
 export const ownFile = 'file'

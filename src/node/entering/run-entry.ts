@@ -11,6 +11,7 @@ import { type Genesis, runIdOf } from '../../swarmfile/genesis.js'
 import type { ModelChoice } from '../../swarmfile/model-schema.js'
 import { checkRole, datasetUnread, needsNoData } from '../holding.js'
 import type { Inbox } from '../inbox.js'
+import { checkNotOver, foundingRule } from '../options/ending.js'
 import type { PeerOptions } from '../options/peer-options.js'
 import type { Reporter } from '../reporter.js'
 import { corpusReports } from '../text/corpus-reports.js'
@@ -24,7 +25,7 @@ import {
 import { shardsFromMembers } from '../text/fetched-shards.js'
 import { ownModelAtHand } from '../trained/own-model.js'
 import { warmStartOf } from '../trained/warm-start.js'
-import { checkSameFile, checkSameRun, foundRun, inForce, ownFile } from './founding.js'
+import { checkSameFile, checkSameRun, endingBy, foundRun, inForce, ownFile } from './founding.js'
 import { Search } from './joining.js'
 import type { Membership } from './membership.js'
 
@@ -62,12 +63,13 @@ export async function foundNewRun(
   const { swarm } = options
   if (swarm === null) throw new Error('Founding a run requires a swarm file.')
   checkRole(options, swarm.run, true)
+  checkNotOver(foundingRule(options) ?? swarm.run.stop, Date.now())
   const listener = corpusReports(reporter, stop)
   const dataset = await loadDataset(swarm.run, swarm.run.data.corpus, listener, {
     texts: textsBeside(options.folder),
   })
   const start = await warmStartOf(swarm.run, dataset, listener)
-  const genesis = foundRun(swarm, dataset.manifest, start, self)
+  const genesis = endingBy(foundRun(swarm, dataset.manifest, start, self), foundingRule(options))
   const cluster = clusterFor(options, genesis, { before: null, member: null })
   return { ...entered(genesis, options, swarm.run.model, dataset, cluster), founds: true }
 }

@@ -52,8 +52,11 @@ export interface PeerOptions extends Omit<TableOptions, Resolved> {
 /** How a peer ended. */
 export type PeerOutcome =
   | { readonly kind: 'finished'; readonly reason: string }
-  /** Asked to stop (Ctrl-C): its state is saved, and `--resume` continues from there. */
-  | { readonly kind: 'stopped' }
+  /**
+   * Asked to stop (Ctrl-C): its state is saved, and `--resume` continues from there. `isOnTime` is set if a peer
+   * without a swarm file left at the time given by `for` or `until`.
+   */
+  | { readonly kind: 'stopped'; readonly isOnTime?: true }
 
 /** The reason for stopping all of a run's peers at once, so that none continues without the others. */
 export const allStop = new DOMException('The whole run stops.', 'AbortError')

@@ -4,6 +4,7 @@ import { entriesOf } from '../../base/records.js'
 import { UserError } from '../../base/user-error.js'
 import { engineNames, parseEngineName } from '../../engine/names.js'
 import { listenAddress } from './listening.js'
+import { durationMs, instantOf } from './times.js'
 
 export interface OptionRow<Value = unknown> {
   /** What the help calls the value; absent for a flag. */
@@ -112,6 +113,21 @@ export const optionTable = {
     parse: whole(1),
     isForOneSession: true,
     help: "ends the run after this many versions instead of the file's run.stop.versions; example: --stop-after 12",
+  },
+  for: {
+    argument: 'time',
+    parse(text: string): string {
+      durationMs(text)
+      return text
+    },
+    isForOneSession: true,
+    help: "ends the run after this time, such as 8h, 90m, 1h30m or 2d, instead of by the file's run.stop; with --resume it counts from now; example: --for 8h",
+  },
+  until: {
+    argument: 'time',
+    parse: (text: string) => instantOf(text, Date.now()),
+    isForOneSession: true,
+    help: "ends the run at this local time, such as 07:00, 7am or 2027-03-01T07:00, instead of by the file's run.stop; example: --until 07:00",
   },
   listen: {
     ...addresses,

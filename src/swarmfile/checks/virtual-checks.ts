@@ -6,9 +6,15 @@ import { unattendedChecks } from './unattended-checks.js'
 
 export const virtualChecks = (file: SwarmFile): readonly Problem[] => [
   ...unattendedChecks(file),
+  ...calendarTime(file),
   ...missingLinks(file),
   ...cutOffClusters(file),
 ]
+
+function calendarTime({ run: { stop } }: SwarmFile): readonly Problem[] {
+  const text = 'run.stop.until is a date, but virtual time has no calendar; use run.stop.minutes'
+  return stop.until === undefined ? [] : [{ path: ['run', 'stop', 'until'], text }]
+}
 
 /** A file without links puts all peers in one place; a file with some must describe all of them. */
 function missingLinks({ clusters, links }: SwarmFile): readonly Problem[] {

@@ -1,0 +1,16 @@
+// A signal that aborts at an instant of the calendar clock.
+
+/** Timers stand still while the machine sleeps, and overflow after 24.8 days, so the clock is read again. */
+const lookEveryMs = 10_000
+
+export function alarmAt(atMs: number): { readonly signal: AbortSignal; cancel(): void } {
+  const controller = new AbortController()
+  let timer: NodeJS.Timeout | undefined
+  const look = () => {
+    const leftMs = atMs - Date.now()
+    if (leftMs <= 0) controller.abort()
+    else timer = setTimeout(look, Math.min(leftMs, lookEveryMs))
+  }
+  look()
+  return { signal: controller.signal, cancel: () => clearTimeout(timer) }
+}
