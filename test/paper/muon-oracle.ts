@@ -8,6 +8,7 @@ import { resolveLlama } from '../../src/model/llama-sizes.js'
 import type { Model } from '../../src/model/model.js'
 import { innerSchema } from '../../src/swarmfile/inner-schema.js'
 import type { PlacedTensor } from '../../src/tensor/layout.js'
+import { norm } from '../../src/tensor/vector.js'
 
 /** With a norm that clips every gradient, and a decay that shows. */
 export const muonOptions = innerSchema.parse({ method: 'muon', clip: 0.5, weightDecay: 0.5 })
@@ -26,8 +27,8 @@ const times = (x: Matrix, y: Matrix): Matrix =>
 
 export function newtonSchulz(matrix: Matrix): Matrix {
   if (matrix.length > matrix[0].length) return transposed(newtonSchulz(transposed(matrix)))
-  const norm = Math.max(Math.hypot(...matrix.flat()), 1e-7)
-  let x = matrix.map((row) => row.map((value) => value / norm))
+  const size = Math.max(Math.hypot(...matrix.flat()), 1e-7)
+  let x = matrix.map((row) => row.map((value) => value / size))
   for (let step = 0; step < 5; step++) {
     const gram = times(x, transposed(x))
     const once = times(gram, x)
@@ -64,7 +65,7 @@ function updated(
   t: number,
 ): Float64Array {
   const { beta1, beta2, epsilon, clip, weightDecay } = muonOptions
-  const scale = Math.min(1, clip / Math.hypot(...gradient))
+  const scale = Math.min(1, clip / norm(gradient))
   const g = Float64Array.from(gradient, (value) => value * scale)
   const move = g.map((value, i) => {
     m[i] = beta1 * m[i] + (1 - beta1) * value
