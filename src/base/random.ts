@@ -9,6 +9,7 @@ export const stream = {
   devices: 5,
   failures: 6,
   apart: 7,
+  jitter: 8,
 } as const
 
 /** Two unrelated starting values, for the two words of a 64-bit hash. */

@@ -53,6 +53,7 @@ export const copyOfLead = (from: Lead): Lead => ({
   window: from.window,
   closing: from.closing,
   gatherOver: from.gatherOver,
+  cadence: from.cadence,
   heardAt: from.heardAt,
   heard: from.heard,
   assignedAt: from.assignedAt,

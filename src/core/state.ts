@@ -39,6 +39,8 @@ export interface PeerSetup {
   readonly tokensPerStep: number
   /** Number of parameters in the model. */
   readonly parameters: number
+  /** True if the run started from a trained model. */
+  readonly isWarm?: boolean
   /** True in an upper swarm, whose workers are whole clusters. */
   readonly isUpper?: boolean
   /** What a replica holds before its first event: the initial state of a new run, or what was on disk. */
@@ -209,6 +211,8 @@ export interface Lead {
   /** The window has closed, and assignments wait only for the outer step. */
   readonly closing: boolean
   readonly gatherOver: boolean
+  /** Null unless rounds end at a time, and until this leader has assigned one. */
+  readonly cadence: Cadence | null
   /**
    * For each member, the send time of the latest heartbeat it answered. `heard` lists the members heard since
    * the newest heartbeat.
@@ -243,6 +247,13 @@ export interface Lead {
   readonly reported: readonly Milestone[]
   /** Why the upper swarm ended and its final model, once it has ended. */
   readonly over: { readonly reason: string; readonly ok: boolean; readonly model: Model | null } | null
+}
+
+/** When the rounds of the current window are due, and how long they are, in ms and in steps of the fastest worker. */
+export interface Cadence {
+  readonly dueAt: number
+  readonly everyMs: number
+  readonly steps: number
 }
 
 export interface Validation {

@@ -5,6 +5,7 @@ import { mean } from '../base/statistics.js'
 import { UserError } from '../base/user-error.js'
 import { localStep } from '../inner/local-step.js'
 import { type Reading, readingOf } from '../inner/reading.js'
+import { goesOn, positionAt } from '../inner/round-plan.js'
 import { type Model, textOf } from '../model/model.js'
 import { openSplit } from '../platform/token-file.js'
 import {
@@ -134,7 +135,9 @@ export class LocalTrainer {
       let emulatedMs = 0
       const losses: number[] = []
       this.#pace.begin(performance.now())
-      for (let step = 1; step <= round.steps; step++) {
+      let steps = 0
+      while (goesOn(round, steps, trainMs)) {
+        const step = ++steps
         if (control.isAborted()) throw new RoundAborted(`aborted before step ${step} of ${round.steps}`)
         const start = performance.now()
         const { loss, learningRate, gradient } = await this.#step(session, round, step)
@@ -157,7 +160,7 @@ export class LocalTrainer {
         this.#keep(end.inner)
       } else if (sent !== null) into.set(sent)
       const inner = end === null ? nothing : this.#inner
-      return { gradient: into, inner, meanLoss: mean(losses), steps: round.steps, trainMs, emulatedMs }
+      return { gradient: into, inner, meanLoss: mean(losses), steps, trainMs, emulatedMs }
     })
   }
 
@@ -229,7 +232,7 @@ export class LocalTrainer {
       await session.pull(round.theta, given.share)
       return { loss: null, learningRate: 0, gradient: null }
     }
-    const tokens = this.#batch(round.shard, round.position + step - 1, round.order)
+    const tokens = this.#batch(round.shard, positionAt(round, step), round.order)
     if (given.kind === 'gradient') {
       const { gradient, ...metrics } = await session.gradient(tokens)
       requireFinite(metrics, round, step)
@@ -309,14 +312,14 @@ function checkPrompt(prompt: readonly number[], vocabulary: number): void {
   }
 }
 
-function requireFinite(metrics: StepMetrics, { shard, position, steps }: Round, step: number): void {
+function requireFinite(metrics: StepMetrics, round: Round, step: number): void {
   if (isFiniteStep(metrics)) return
   const { loss, norm } = metrics
   const what = Number.isFinite(loss) ? `the gradient's norm is ${norm}` : `the loss is ${loss}`
-  const place = `position ${position + step - 1} of shard ${shard}`
+  const place = `position ${positionAt(round, step)} of shard ${round.shard}`
   throw new UserError(
     'training',
-    `${what} at local step ${step} of ${steps} (${place}); the round is discarded`,
+    `${what} at local step ${step} of ${round.steps} (${place}); the round is discarded`,
     'lower run.inner.learningRate or run.outer.learningRate, or warm up longer with run.inner.warmupSteps',
   )
 }

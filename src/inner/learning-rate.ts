@@ -1,5 +1,6 @@
-// The inner learning rate, Eq. 3. The schedule belongs to the shard, not to the worker.
+// The inner learning rate: by Eq. 3, whose schedule belongs to the shard, not to the worker; or as a recipe plans it.
 import type { InnerConfig } from '../swarmfile/inner-schema.js'
+import type { Planned } from './round-plan.js'
 
 export interface Schedule {
   readonly peak: number
@@ -39,6 +40,15 @@ export interface Place {
 export function scheduledRate({ inner, scheduleSteps }: Schedules, { shard, position }: Place): number {
   const { learningRate: peak, minLearningRate: min, warmupSteps } = inner
   return learningRateAt(position, { peak, min, warmupSteps, totalSteps: scheduleSteps[shard] })
+}
+
+/** The learning rate of a step in a round, counting from 1. */
+export function rateAt(schedules: Schedules, round: Planned, step: number): number {
+  const { shard, position, steps, plan } = round
+  if (plan === undefined) return scheduledRate(schedules, { shard, position: position + step - 1 })
+  const { from, to, warmed } = plan.rates
+  const warm = Math.min(1, (warmed + step) / Math.max(1, schedules.inner.warmupSteps))
+  return warm * (from + (to - from) * Math.min(1, (step - 1) / steps))
 }
 
 /** T_i for every shard: its share, by size, of the local steps of all workers. */

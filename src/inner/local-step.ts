@@ -3,7 +3,8 @@
 
 import { stream, uniform } from '../base/random.js'
 import type { InnerConfig } from '../swarmfile/inner-schema.js'
-import { type Place, type Schedules, scheduledRate } from './learning-rate.js'
+import { rateAt, type Schedules } from './learning-rate.js'
+import { type Planned, positionAt } from './round-plan.js'
 
 /** Settings that determine local steps. */
 export interface LocalRules extends Schedules {
@@ -23,27 +24,25 @@ export type LocalStep =
  * pull by gamma eta / p, otherwise a gradient step with learning rate gamma / (1 - p). On average, this gives
  * the gradient step at gamma and the step for the proximal term eta/2 |x - xbar|^2.
  *
- * @param round position at the start of the round
  * @param step number of the step in the round, starting at 1
  */
-export function localStep(rules: LocalRules, round: Place, step: number): LocalStep {
-  const { method, learningRate: peak, pull } = rules.inner
+export function localStep(rules: LocalRules, round: Planned, step: number): LocalStep {
+  const { method, learningRate: filed, pull } = rules.inner
   if (method === 'gradient') return { kind: 'gradient' }
-  const { shard } = round
-  const position = round.position + step - 1
-  const learningRate = scheduledRate(rules, { shard, position })
+  const learningRate = rateAt(rules, round, step)
   // In the first step of a round there is nothing to pull back yet. It always takes the gradient, at the
   // normal rate, so that every round has a loss.
   if (pull === undefined || step === 1) return { kind: 'descent', learningRate }
   const { probability: p, strength } = pull
-  if (uniform(rules.seed, stream.pull, shard, position) < p)
+  const peak = Math.max(filed, learningRate)
+  if (uniform(rules.seed, stream.pull, round.shard, positionAt(round, step)) < p)
     return { kind: 'pull', share: (strength * learningRate) / peak }
   return { kind: 'descent', learningRate: learningRate / (1 - p) }
 }
 
-/** Number of steps in a round that compute a gradient. The others take almost no time in comparison. */
-export function gradientsIn(rules: LocalRules, round: Place & { readonly steps: number }): number {
-  if (rules.inner.pull === undefined) return round.steps
-  const steps = Array.from({ length: round.steps }, (_, i) => localStep(rules, round, i + 1))
+/** Number of the first steps of a round that compute a gradient. The others take almost no time in comparison. */
+export function gradientsIn(rules: LocalRules, round: Planned, taken = round.steps): number {
+  if (rules.inner.pull === undefined) return taken
+  const steps = Array.from({ length: taken }, (_, i) => localStep(rules, round, i + 1))
   return steps.filter(({ kind }) => kind !== 'pull').length
 }

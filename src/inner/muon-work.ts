@@ -80,7 +80,7 @@ export function stepCost(
 }
 
 /** The preset with its overrides. */
-function sizesOf(model: ModelChoice): BlockSizes & Pick<LlamaSizes, 'layers' | 'context'> {
+export function sizesOf(model: ModelChoice): BlockSizes & Pick<LlamaSizes, 'layers' | 'context'> {
   const presets: Readonly<Record<string, ReturnType<typeof sizesOf>>> =
     model.kind === 'llama' ? llamaPresets : gptPresets
   if (!supportsMuon(model) || !Object.hasOwn(presets, model.preset))

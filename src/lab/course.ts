@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Hash } from '../base/ids.js'
 import { hash32 } from '../base/random.js'
 import { type RunRecord, recordsOf } from '../faults/records.js'
+import { mostSteps } from '../inner/round-plan.js'
 import { sha256 } from '../platform/sha256.js'
 import type { EngineInfo, InnerState, Round } from '../ports/trainer.js'
 import type { SimulatedTask, TrainedRound } from '../simulate/task.js'
@@ -28,13 +29,12 @@ export class CourseTask implements SimulatedTask {
     return new Float32Array(this.dimensions)
   }
 
-  train(
-    theta: Float32Array,
-    { shard, position, steps }: Omit<Round, 'theta'>,
-    before: InnerState | null,
-  ): TrainedRound {
+  train(theta: Float32Array, round: Omit<Round, 'theta'>, before: InnerState | null): TrainedRound {
+    const { shard, position, plan } = round
+    const steps = mostSteps(round)
+    const planned = plan === undefined ? [] : new TextEncoder().encode(canonicalJson(plan))
     const start = Number.parseInt(digestVector(theta, sha256).slice(0, 12), 16)
-    const fingerprint = hash32(start, shard, position, steps, before?.updates ?? 0)
+    const fingerprint = hash32(start, shard, position, steps, before?.updates ?? 0, ...planned)
     return {
       gradient: noise(fingerprint, this.dimensions),
       loss: anyLoss,

@@ -83,7 +83,7 @@ export const asInvited = (genesis: Genesis, passage: Passage | null): Genesis =>
   passage?.limits?.role === 'worker' ? waiting(genesis) : genesis
 
 export function peerSetup(
-  { run, clusters, founder }: Genesis,
+  { run, clusters, founder, warmStart }: Genesis,
   rules: StopRules,
   figures: RunFigures,
   options: PeerOptions,
@@ -101,6 +101,7 @@ export function peerSetup(
     scheduleSteps,
     tokensPerStep,
     parameters: figures.model.layout.size,
+    isWarm: warmStart !== undefined,
     held,
   }
 }

@@ -6,7 +6,7 @@ const maxShareOfRound = 0.1
  * Share for aligned rounds. Their steps are chosen so that they end together, so only transfer times differ,
  * and no worker should miss the window.
  */
-const shareOfAlignedRound = 0.2
+export const shareOfAlignedRound = 0.2
 
 export interface GraceInputs {
   /** Seconds, or one of the automatic rules described at `graceMs`. */

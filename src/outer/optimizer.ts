@@ -6,7 +6,7 @@ import { adam } from './optimizers/adam.js'
 import { adamw } from './optimizers/adamw.js'
 import { bufferedNesterov } from './optimizers/buffered-nesterov.js'
 import { bufferedSgd } from './optimizers/buffered-sgd.js'
-import { delayedNesterov } from './optimizers/delayed-nesterov.js'
+import { delayedNesterov, type TunedStep, tunedStep } from './optimizers/delayed-nesterov.js'
 import { momentum } from './optimizers/momentum.js'
 import { nesterov } from './optimizers/nesterov.js'
 import { sgd } from './optimizers/sgd.js'
@@ -28,7 +28,7 @@ const methods: readonly OuterMethod[] = [
 ]
 const optimizers = methods.map(optimizerOf)
 /** Merges what a worker trained without a leader. */
-export const takingIn = optimizerOf(apart)
+const takingIn = optimizerOf(apart)
 export const outerOptimizerNames: readonly string[] = optimizers.map(({ name }) => name)
 
 /** @throws UserError listing all methods, and suggesting the closest one, if the name is unknown */
@@ -42,6 +42,13 @@ export function outerOptimizer(name: string): OuterOptimizer {
     `there is no outer optimizer '${name}' (run.outer.method)`,
     `${guess}use one of: ${outerOptimizerNames.join(', ')}`,
   )
+}
+
+/** What takes the step of a contribution: the run's method, unless it is a merge or the recipe chose the step. */
+export function optimizerFor(method: string, isApart: boolean, tuned?: TunedStep): OuterOptimizer {
+  if (isApart) return takingIn
+  if (tuned === undefined) return outerOptimizer(method)
+  return optimizerOf({ ...delayedNesterov, step: (phase) => tunedStep(phase, tuned) })
 }
 
 /** The state before the first contribution: a copy of `theta`, slots filled with zeros, and phase 0. */

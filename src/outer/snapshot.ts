@@ -11,7 +11,7 @@ import { firstNonFinite } from '../tensor/vector.js'
 import { baseIn, basesOf, compensated, withBases } from './delay-compensation.js'
 import { applyToFragment, fragmentCount, type WholeState, wholeOf } from './fragments.js'
 import { merge, mergedSlot } from './merge.js'
-import { initialState, outerOptimizer, takingIn } from './optimizer.js'
+import { initialState, optimizerFor, outerOptimizer } from './optimizer.js'
 
 /** Settings that determine outer steps. */
 export type OuterRules = Pick<RunConfig, 'outer' | 'hierarchy' | 'fragments'>
@@ -138,7 +138,7 @@ function apply(
 ): WholeState {
   const { fragment = 0, weight, learningRate, version } = entry
   const options = optionsAt(outer, learningRate)
-  const optimizer = entry.apart === undefined ? outerOptimizer(options.method) : takingIn
+  const optimizer = optimizerFor(options.method, entry.apart !== undefined, entry.tuned)
   const { compensation: lambda } = options
   if (lambda === 0) return applyToFragment(state, fragment, g, weight, optimizer, options)
   const before = { ...state.slots, theta: state.theta }

@@ -2,6 +2,7 @@
 import type { CodecName } from '../base/codec-names.js'
 import type { TokenArray, TokenFile } from '../base/tokens.js'
 import type { Manifest } from '../core/messages.js'
+import type { RoundPlan } from '../inner/round-plan.js'
 import type { InnerConfig } from '../swarmfile/inner-schema.js'
 import type { ModelChoice } from '../swarmfile/model-schema.js'
 import type { Fragment } from '../tensor/fragments.js'
@@ -131,7 +132,9 @@ export interface Round {
   readonly shard: number
   /** Number of local steps assigned on the shard before this round. */
   readonly position: number
+  /** Expected, if the plan ends the round at a time. */
   readonly steps: number
+  readonly plan?: RoundPlan
   /** Seed for the order of the data; the run's seed by default. */
   readonly order?: number
 }
@@ -170,6 +173,8 @@ export interface Uncoded {
   readonly fragment?: Fragment
   /** The run's density setting, for the codec that needs it. */
   readonly density: number
+  /** The share of the residual that is kept; all of it by default. */
+  readonly feedback?: number
 }
 
 /** A compressed pseudo-gradient, and what stays with the worker. */

@@ -209,13 +209,14 @@ export class Rounds implements Work {
   /** Null if the round has been aborted. */
   async #begin(
     attempt: Attempt,
-    { id, shard, position, steps }: Assignment,
+    { id, shard, position, steps, plan }: Assignment,
     start: Start,
   ): Promise<Begun | null> {
     await this.parts.need(shard)
     await this.#taken
     if (attempt.aborted) return null
-    const result = this.parts.trainer.train({ theta: start.position, shard, position, steps }, (report) => {
+    const round = { theta: start.position, shard, position, steps, ...(plan !== undefined && { plan }) }
+    const result = this.parts.trainer.train(round, (report) => {
       this.parts.time.stepped(report)
       const { step, loss, ms } = report
       this.parts.dispatch({ type: 'stepped', assignment: id, step, loss, ms })
@@ -282,7 +283,7 @@ export class Rounds implements Work {
     const before = await this.#residualWithout(this.#kept.get(id)?.residual ?? null)
     if (attempt.aborted) return
     const { gradient, steps, meanLoss: loss, trainMs, inner } = result
-    const { density } = this.parts.run.compression
+    const { density, feedback } = this.parts.run.compression
     const of = fragment === undefined ? {} : { fragment }
     const into = this.#memoryFor(gradient.length)
     const { payload, cut, norm, residual } = await this.parts.trainer.code({
@@ -292,6 +293,7 @@ export class Rounds implements Work {
       codec,
       fragment: this.#formatOf({ codec, ...of }, gradient.length).fragment,
       density,
+      feedback,
     })
     if (attempt.aborted) return
     const after = residual === null ? null : into

@@ -50,8 +50,9 @@ export class OuterSteps {
    * @throws VersionBroken if the result contains values that are not finite
    */
   next(before: Snapshot, entry: OuterBody, ledger: LedgerState, payloads: readonly Uint8Array[]): Snapshot {
-    const numbers = entry.kind === 'apply' ? [entry.weight, entry.learningRate, entry.apart?.steps] : []
-    const by = `${ledger.version} ${payloadsOf(entry).join()} ${numbers}`
+    const numbers =
+      entry.kind === 'apply' ? [entry.weight, entry.learningRate, entry.apart?.steps, entry.tuned] : []
+    const by = `${ledger.version} ${payloadsOf(entry).join()} ${JSON.stringify(numbers)}`
     const known = this.#computed.findLast((step) => step.from === before.outer && step.by === by)
     if (known !== undefined) return { ...known.made, ledger }
     const vectors = this.#decoded(entry, payloads, before.outer.theta.length)

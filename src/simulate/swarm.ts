@@ -266,6 +266,7 @@ export class SimulatedSwarm {
       clusters: [...new Set(devices.map(({ cluster }) => cluster))],
       ...this.#figures,
       parameters: this.task.dimensions,
+      isWarm: run.warmStart !== undefined,
       isUpper: this.options.open !== undefined,
       held: null,
     }

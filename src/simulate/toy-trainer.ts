@@ -4,6 +4,7 @@ import { uniform } from '../base/random.js'
 import { mean } from '../base/statistics.js'
 import { shardScheduleSteps } from '../inner/learning-rate.js'
 import { type LocalRules, localStep } from '../inner/local-step.js'
+import { mostSteps } from '../inner/round-plan.js'
 import type { Round } from '../ports/trainer.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import { subtract } from '../tensor/vector.js'
@@ -42,7 +43,7 @@ export class QuadraticTask implements SimulatedTask {
     const optimum = this.optimum(round.shard)
     const x = theta.slice()
     const losses: number[] = []
-    for (let step = 1; step <= round.steps; step++) {
+    for (let step = 1; step <= mostSteps(round); step++) {
       const given = localStep(this.rules, round, step)
       if (given.kind === 'gradient')
         return { gradient: subtract(theta, optimum), loss: this.#lossAt(theta, optimum) }

@@ -3,6 +3,7 @@
 import type { PeerId } from '../base/ids.js'
 import { code } from '../engine/threads/coding.js'
 import { gradientsIn, type LocalRules } from '../inner/local-step.js'
+import { cutAt, goesOn, mostSteps } from '../inner/round-plan.js'
 import { sha256 } from '../platform/sha256.js'
 import {
   type Coded,
@@ -69,11 +70,14 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'code'>
     this.#inner = inner
   }
 
-  async train(round: Round, onStep: (report: StepProgress) => void): Promise<RoundResult> {
+  async train(planned: Round, onStep: (report: StepProgress) => void): Promise<RoundResult> {
     const { peer } = this
     const { clock, task, rules, sabotage } = this.parts
-    const { steps } = round
-    const trainMs = stepsMs(peer.device, clock.now, gradientsIn(rules, round))
+    const msOf = (taken: number) => stepsMs(peer.device, clock.now, gradientsIn(rules, planned, taken))
+    let steps = planned.plan?.forMs === undefined ? mostSteps(planned) : 1
+    while (steps < mostSteps(planned) && goesOn(planned, steps, msOf(steps))) steps++
+    const trainMs = msOf(steps)
+    const round = cutAt(planned, steps)
     await this.#passed(trainMs, steps)
     this.#sabotage = sabotage(peer.name)
     if (this.#sabotage === 'engine-fails') throw new Error('the engine failed')

@@ -48,7 +48,7 @@ export const dataSchema = z.strictObject({
   shards: count
     .default(8)
     .describe(
-      'Number of parts that the corpus is split into. It is fixed for the run and must be at least the number of workers expected.',
+      'Number of parts that the corpus is split into. It is fixed for the run. Without `run.recipe` it must be at least the number of workers expected.',
     ),
   sampling: z
     .enum(['behind', 'size'])

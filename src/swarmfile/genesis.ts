@@ -83,6 +83,9 @@ const genesisSchema = z.strictObject({
 export type DataManifest = z.infer<typeof dataManifestSchema>
 export type Genesis = z.infer<typeof genesisSchema>
 
+/** The length of a run's training text, for records. Samples are not counted in tokens. */
+export const textLengthOf = ({ data: { sample, trainTokens } }: Genesis) => (sample ? {} : { trainTokens })
+
 /** The text that is hashed; it does not depend on the order of keys. */
 export const genesisText = (genesis: Genesis): string => canonicalJson(genesis)
 

@@ -4,6 +4,8 @@ import { crossChecks } from './checks/cross-checks.js'
 import { withCountedPeers } from './devices.js'
 import { SwarmDocument } from './document.js'
 import { type Problem, problemsOf } from './issues.js'
+import { group } from './loose.js'
+import { withRecipe } from './recipe.js'
 import { type SwarmFile, swarmFileSchema } from './schema.js'
 
 /** Further checks of a file whose values are each valid on their own. */
@@ -36,7 +38,9 @@ export function checked(written: unknown): {
   const value = withCountedPeers(written)
   const parsed = swarmFileSchema.safeParse(value, { reportInput: true })
   const own = parsed.success ? [] : parsed.error.issues.flatMap(problemsOf)
-  return { swarm: parsed.data ?? null, problems: [...own, ...crossChecks(value)] }
+  const problems = [...own, ...crossChecks(value)]
+  if (!parsed.success || problems.length > 0) return { swarm: parsed.data ?? null, problems }
+  return { swarm: { ...parsed.data, run: withRecipe(parsed.data.run, group(value).run) }, problems }
 }
 
 const sweepError = (source: string): UserError =>

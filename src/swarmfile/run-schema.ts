@@ -4,6 +4,7 @@ import { codecNames } from '../base/codec-names.js'
 import { dataSchema } from './data-schema.js'
 import { innerSchema } from './inner-schema.js'
 import { modelSchema } from './model-schema.js'
+import { recipeKeys } from './recipe-keys.js'
 import { stopSchema } from './stop-schema.js'
 import { count, decay, name, positive } from './values.js'
 
@@ -108,6 +109,14 @@ export const compressionSchema = z.strictObject({
     .max(1)
     .default(1 / 8)
     .describe('Fraction of the values that `topk` sends; the rest is sent later.'),
+  feedback: z
+    .number()
+    .min(0)
+    .max(1)
+    .optional()
+    .describe(
+      'beta of SparseLoCo: the share of what compression has lost so far that is kept in each round. All of it by default.',
+    ),
 })
 
 /** Synchronizes only part of the parameters at a time (Streaming DiLoCo, arXiv 2501.18512). */
@@ -140,6 +149,18 @@ export const runSchema = z.strictObject({
     .optional()
     .describe(
       'Model to start from: a run folder, a safetensors file, a folder in which transformers saved a Llama, Qwen2, Qwen3, GPT-2 or GPT-Neo, or hf://OWNER/NAME for a Hugging Face model.',
+    ),
+  recipe: z
+    .literal('auto')
+    .optional()
+    .describe(
+      'Lets the leader choose the inner optimizer, the learning rates, the length of rounds and the outer step, and follow who trains. Any of these that the file sets is kept. By default the values and defaults of this page apply.',
+    ),
+  given: z
+    .array(z.enum(recipeKeys))
+    .optional()
+    .describe(
+      'The keys that the recipe leaves as they are. Filled in with those that the file or `--set` name.',
     ),
   inner: innerSchema.prefault({}),
   outer: outerSchema.prefault({}),

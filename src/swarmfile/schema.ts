@@ -71,6 +71,14 @@ export const devicesSchema = z.strictObject({
     .max(10_000)
     .optional()
     .describe('Number of peers, if the file does not list them; they are assigned to the clusters in turn.'),
+  jitter: z
+    .number()
+    .gt(0)
+    .max(1)
+    .optional()
+    .describe(
+      'In virtual time: how much the time of a step varies, as on a shared machine. It is the standard deviation of the logarithm, drawn anew for each device after the time of 20 steps. Off by default.',
+    ),
   changes: z
     .array(
       z.strictObject({
@@ -206,6 +214,17 @@ export const sweepSchema = z.strictObject({
     .optional()
     .describe(
       'The row that others are compared with, all other axes being equal: by loss, and by the time to reach its loss.',
+    ),
+  sooner: z
+    .strictObject({
+      axis: z.string().describe('The axis whose values make a run end sooner.'),
+      than: z
+        .record(z.string(), settingSchema)
+        .describe('The rows to compare with, all other axes being equal, each under the name of its column.'),
+    })
+    .optional()
+    .describe(
+      'Adds columns that say how many times sooner a row reaches the final loss of another, if it is told to end sooner.',
     ),
   quick: changesSchema
     .default({})

@@ -7,6 +7,9 @@
 // undone: `residual - (after - before)`. This returns to the residual, once, whatever the round had sent for earlier
 // rounds, and takes back what later rounds sent of its own loss. For the newest round, the result is `before`.
 //
+// With `feedback` below 1, each round first shrinks the residual by that factor (SparseLoCo, arXiv 2508.15706). What
+// it drops is missing on the left of the invariant.
+//
 // In a run with fragments, a round sends only one of them. Its progress in the others goes into the residual like
 // everything else that was not sent, until it is their turn.
 
@@ -40,6 +43,7 @@ const minSlice = 2 ** 18
  * @param before null if nothing was ever lost
  * @param fragment the part to send
  * @param whole receives what is lost now
+ * @param feedback the share of `before` that is kept
  * @throws Error if the sum is not finite
  */
 export function compress(
@@ -48,13 +52,14 @@ export function compress(
   codec: Codec,
   fragment: Fragment = wholeVector(g),
   whole: Float32Array = new Float32Array(g.length),
+  feedback = 1,
 ): Compressed {
   const { start, end } = fragment
   if (before === null && codec.name === 'fp32' && lengthOf(fragment) === g.length) {
     return { payload: codec.encode(g), residual: null, norm: norm(g) }
   }
   const lost = before ?? new Float32Array(g.length)
-  for (let i = 0; i < g.length; i++) whole[i] = g[i] + lost[i]
+  for (let i = 0; i < g.length; i++) whole[i] = g[i] + feedback * lost[i]
   const bad = firstNonFinite(whole)
   if (bad >= 0) throw new Error(`together with the residual it is ${whole[bad]} at parameter ${bad}`)
   const payload = codec.encode(whole.subarray(start, end))

@@ -18,8 +18,10 @@ import type {
   RefuseEntry,
   ReportEntry,
   RevokeEntry,
+  TuneEntry,
   ValidateEntry,
 } from '../core/ledger/entries.js'
+import { mostReturned } from '../core/ledger/ledger.js'
 import { stopSchema } from '../swarmfile/stop-schema.js'
 import { stintsSchema } from './apart.js'
 import {
@@ -39,6 +41,29 @@ import {
 } from './fields.js'
 import { manifestSchema } from './manifest.js'
 
+const rate = z.number().nonnegative()
+
+const planSchema = z.strictObject({
+  intervals: z
+    .array(z.strictObject({ position: whole, steps: index }))
+    .min(1)
+    .max(mostReturned + 1)
+    .readonly(),
+  rates: z.strictObject({ from: rate, to: rate, warmed: whole }),
+  forMs: z.number().positive().optional(),
+  share: z.number().positive(),
+  window: whole.optional(),
+})
+
+export const tuningSchema = z.strictObject({
+  bufferSize: index,
+  localSteps: index,
+  outerRate: rate,
+  momentum: rate,
+  innerRate: rate,
+  validateEvery: index,
+})
+
 const assignmentSchema = exactly<Assignment>()(
   z
     .strictObject({
@@ -50,6 +75,7 @@ const assignmentSchema = exactly<Assignment>()(
       shard: whole,
       position: whole,
       steps: whole,
+      plan: planSchema.optional(),
       fragment: whole.optional(),
       deadlineMs: z.number().nonnegative(),
       merge: z.strictObject({ ran: whole, merged: stintsSchema }).optional(),
@@ -136,6 +162,7 @@ const entrySchemas = [
       staleness: whole,
       weight: z.number(),
       learningRate: z.number().optional(),
+      tuned: z.strictObject({ learningRate: rate, momentum: rate, isMilestone: z.boolean() }).optional(),
       steps: whole,
       speed,
       loss: z.number(),
@@ -178,6 +205,9 @@ const entrySchemas = [
     }),
   ),
   exactly<LimitEntry & Place>()(z.strictObject({ ...place, kind: z.literal('limit'), stop: stopSchema })),
+  exactly<TuneEntry & Place>()(
+    z.strictObject({ ...place, kind: z.literal('tune'), tuning: tuningSchema, reason: entryText }),
+  ),
   exactly<FinishEntry & Place>()(
     z.strictObject({
       ...place,

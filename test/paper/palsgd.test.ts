@@ -27,7 +27,7 @@ const rulesOf = (inner: Record<string, unknown> = {}): LocalRules => ({
 /** Steps of long rounds on every shard, except for the first step of each. */
 const stepsOf = (rules: LocalRules, count: number) =>
   Array.from({ length: count }, (_, i) =>
-    localStep(rules, { shard: i % shards, position: 0 }, 2 + Math.floor(i / shards)),
+    localStep(rules, { shard: i % shards, position: 0, steps: count }, 2 + Math.floor(i / shards)),
   )
 
 describe('A local step of PALSGD', () => {
@@ -53,7 +53,7 @@ describe('A local step of PALSGD', () => {
   it('depends only on seed, shard and position, wherever the round began, with separate draws for each shard', () => {
     const kinds = (shard: number, position: number, seed = 3) =>
       Array.from({ length: 50 }, (_, i) => {
-        return localStep({ ...rulesOf(), seed }, { shard, position }, 60 - position + i).kind
+        return localStep({ ...rulesOf(), seed }, { shard, position, steps: 60 }, 60 - position + i).kind
       }).join()
     assert.equal(kinds(0, 0), kinds(0, 40))
     assert.notEqual(kinds(0, 0), kinds(1, 0))
@@ -62,7 +62,7 @@ describe('A local step of PALSGD', () => {
 
   it('is a plain step at gamma at the start of a round, as x is still xbar', () => {
     for (let position = 0; position < 100; position++)
-      assert.deepEqual(localStep(rulesOf(), { shard: 0, position }, 1), {
+      assert.deepEqual(localStep(rulesOf(), { shard: 0, position, steps: 1 }, 1), {
         kind: 'descent',
         learningRate: gamma,
       })

@@ -3,11 +3,13 @@
 import type { PeerId } from '../../base/ids.js'
 import { hash32, stream, uniform } from '../../base/random.js'
 import { sum } from '../../base/statistics.js'
+import { horizonOf } from '../../outer/recipe/horizon.js'
+import { innerRate, lengthOf, ratesBetween } from '../../outer/recipe/tuning.js'
 import { draw, probabilities } from '../../outer/shard-sampling.js'
 import type { Round } from '../../ports/trainer.js'
 import { apartMs } from '../deadlines.js'
 import type { NewEvent } from '../events.js'
-import { ruleOf, stopReason } from '../leading/stop.js'
+import { ruleOf, stopReason, timeLimitOf } from '../leading/stop.js'
 import type { Apart } from '../ledger/stints.js'
 import { stepsBeyond } from '../ledger/stints.js'
 import type { PeerSetup, PeerState } from '../state.js'
@@ -40,7 +42,7 @@ export function trainApartIfDue(turn: Turn): void {
   emit(turn, {
     type: 'train-apart',
     from,
-    round: nextRound(setup, trained),
+    round: withPlan(turn, nextRound(setup, trained), trained),
     ...exchangeOf(setup.self.id, apart),
   })
   tendBranch(turn)
@@ -87,16 +89,39 @@ function nextRound({ self, run, shardSizes, scheduleSteps }: PeerSetup, trained:
   return { shard, position: Math.floor(share * scheduleSteps[shard]), steps: run.localSteps, order }
 }
 
+/** With a recipe, the learning rate follows the run's end as far as this worker can tell. */
+function withPlan(turn: Turn, round: RoundApart, trained: TrainedApart): RoundApart {
+  const { setup, replica, worker } = turn.state
+  const { run, tokensPerStep } = setup
+  if (run.recipe === undefined) return round
+  const { position, steps } = round
+  const reached = reachedBy(setup, trained)
+  const horizon = horizonOf(
+    run,
+    ruleOf(turn),
+    { ...reached, tokensPerStep, time: timeLimitOf(turn) },
+    { versions: 1, steps, ms: worker.speed ? (1000 * steps) / worker.speed : null },
+  )
+  const peak = replica?.ledger.tuned?.tuning.innerRate ?? innerRate(setup, lengthOf(horizon, steps))
+  const rates = { ...ratesBetween(horizon, [0, 1], peak, run), warmed: reached.steps }
+  return { ...round, plan: { intervals: [{ position, steps }], rates } }
+}
+
 type RoundApart = Omit<Round, 'theta'>
 
 const codesOf = (id: PeerId): readonly number[] => Array.from(id, (letter) => letter.charCodeAt(0))
 
-/** The run's stop rule also applies to a branch. Each round of each peer counts as a version. */
-function reasonToStop(turn: Turn, { since, ran, steps, rounds, others = [] }: TrainedApart): string | null {
-  const { setup, beganAt } = turn.state
+/** How far the run is with what a branch has trained. Each round of each peer counts as a version. */
+function reachedBy({ run }: PeerSetup, { since, ran, steps, rounds, others = [] }: TrainedApart) {
   const more = stepsBeyond(others)
+  return { version: since + rounds + Math.floor(more / run.localSteps), steps: ran + steps + more }
+}
+
+/** The run's stop rule also applies to a branch. */
+function reasonToStop(turn: Turn, trained: TrainedApart): string | null {
+  const { setup, beganAt } = turn.state
   return stopReason(ruleOf(turn), {
-    ledger: { version: since + rounds + Math.floor(more / setup.run.localSteps), steps: ran + steps + more },
+    ledger: reachedBy(setup, trained),
     tokensPerStep: setup.tokensPerStep,
     loss: null,
     elapsedMs: turn.at - beganAt,

@@ -85,7 +85,8 @@ export function mergeProblem(
   if (assignment.merge === undefined) return 'it merges a model, but a round was assigned'
   if (apart === undefined) return 'it is a round, but a merge was assigned'
   const all = stepsBeyond(stintsOf(assignment.worker, apart)) + Math.max(0, head.steps - apart.ran)
-  const reach = all * highestRate(assignment, [apart.ran, apart.ran + all], setup)
+  const rate = head.tuned?.tuning.innerRate ?? highestRate(assignment, [apart.ran, apart.ran + all], setup)
+  const reach = all * rate
   return implausible({ norm, reach }, { ...assignment, steps: all }, head, setup)
 }
 

@@ -59,6 +59,7 @@ export function workerOnEntry(turn: Turn, entry: Entry): void {
     case 'report':
     case 'merge':
     case 'limit':
+    case 'tune':
     case 'finish':
       break
     default:
@@ -204,7 +205,9 @@ export function onStepped(turn: Turn, id: AssignmentId, step: number, loss: numb
   if (now.phase !== 'training' || now.assignment.id !== id) return
   changeWorker(turn, { now: { ...now, step } })
   const { base: version } = now
-  report(turn, { type: 'step-loss', assignment: id, version, step, steps: now.assignment.steps, loss, ms })
+  // A round that ends at a time may take more steps than expected.
+  const steps = Math.max(step, now.assignment.steps)
+  report(turn, { type: 'step-loss', assignment: id, version, step, steps, loss, ms })
 }
 
 /** The contribution is durable. It is kept and offered again until its verdict is known. */

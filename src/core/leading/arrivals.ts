@@ -2,7 +2,8 @@
 
 import type { AssignmentId, PeerId, Version } from '../../base/ids.js'
 import { entriesOf, filterKeys } from '../../base/records.js'
-import { scheduledRate } from '../../inner/learning-rate.js'
+import { rateAt } from '../../inner/learning-rate.js'
+import { mostSteps } from '../../inner/round-plan.js'
 import { clampSpeed } from '../../outer/dylu.js'
 import { maxStaleness, stalenessWeight } from '../../outer/staleness.js'
 import { endTurn, mergedBy, mergeProblem } from '../apart/turns.js'
@@ -17,6 +18,7 @@ import { changeLead, changeReplica, emit, refuse, send, type Turn } from '../tur
 import { fail, onRoundSettled } from './assigning.js'
 import { implausible, movedBy } from './plausible.js'
 import { holdsLease, nameOf, propose, sendEntries } from './proposals.js'
+import { outerStepFor } from './recipe.js'
 import { revokeIfBroken } from './shutting-out.js'
 import { stopIfDue } from './stop.js'
 
@@ -85,7 +87,7 @@ function order(turn: Turn, from: PeerId, manifest: Manifest, problem: string | n
     return orderMerge(turn, from, manifest, mismatch ?? mergeProblem(manifest, assignment, lead.head, setup))
   if (mismatch !== null) return refuseRound(turn, from, assignment.id, mismatch)
   // A cluster's report is the sum of many outer steps, whose contributions were already checked there.
-  const moved = setup.isUpper ? null : movedBy(manifest.norm, assignment, setup)
+  const moved = setup.isUpper ? null : movedBy(manifest.norm, assignment, setup, manifest.steps)
   const excess = moved === null ? null : implausible(moved, assignment, lead.head, setup)
   if (moved !== null && excess !== null) return refuseRound(turn, from, assignment.id, excess, moved)
   const staleness = lead.head.version - manifest.base
@@ -96,9 +98,11 @@ function order(turn: Turn, from: PeerId, manifest: Manifest, problem: string | n
     propose(turn, { kind: 'refuse', assignment: assignment.id, worker: from, reason, stale: true })
     return onRoundSettled(turn, from)
   }
+  const chosen = outerStepFor(turn, assignment, staleness)
   apply(turn, from, manifest, {
     ...(assignment.fragment !== undefined && { fragment: assignment.fragment }),
-    weight,
+    ...chosen,
+    weight: weight * (chosen?.weight ?? 1),
     ...scheduled(setup, assignment),
     ...(moved !== null && { moved }),
   })
@@ -119,7 +123,7 @@ function orderMerge(turn: Turn, from: PeerId, manifest: Manifest, problem: strin
 }
 
 /** Fields of an apply entry that do not come from the manifest. */
-type Judged = Pick<ApplyEntry, 'fragment' | 'weight' | 'learningRate' | 'moved' | 'apart'>
+type Judged = Pick<ApplyEntry, 'fragment' | 'weight' | 'learningRate' | 'tuned' | 'moved' | 'apart'>
 
 function apply(turn: Turn, from: PeerId, manifest: Manifest, judged: Judged): void {
   const { lead } = turn.state
@@ -146,8 +150,8 @@ function apply(turn: Turn, from: PeerId, manifest: Manifest, judged: Judged): vo
  * If workers send gradients, the outer step uses the learning rate scheduled for that position. If they send
  * pseudo-gradients, it uses the run's outer learning rate.
  */
-function scheduled({ run: { inner }, scheduleSteps }: PeerSetup, place: Assignment) {
-  return inner.method === 'gradient' ? { learningRate: scheduledRate({ inner, scheduleSteps }, place) } : {}
+function scheduled({ run: { inner }, scheduleSteps }: PeerSetup, round: Assignment) {
+  return inner.method === 'gradient' ? { learningRate: rateAt({ inner, scheduleSteps }, round, 1) } : {}
 }
 
 /**
@@ -226,15 +230,15 @@ export function resendVerdict(turn: Turn, worker: PeerId, assignment: Assignment
   return settled !== undefined
 }
 
-function mismatchWith(
-  manifest: Manifest,
-  { base, steps, fragment, after }: Assignment,
-  newest: Version,
-): string | null {
+function mismatchWith(manifest: Manifest, assignment: Assignment, newest: Version): string | null {
+  const { base, fragment, after, plan } = assignment
   const mayBeNewer = after !== null && manifest.base > base && manifest.base <= newest
   if (manifest.base !== base && !mayBeNewer)
     return `it starts from version ${manifest.base}, but version ${base} was assigned`
-  if (manifest.steps !== steps) return `it took ${manifest.steps} steps, but ${steps} were assigned`
+  const most = mostSteps(assignment)
+  const least = plan?.forMs === undefined ? most : 1
+  if (manifest.steps < least || manifest.steps > most)
+    return `it took ${manifest.steps} steps, but ${least < most ? `${least} to ` : ''}${most} were assigned`
   if (manifest.fragment !== fragment)
     return `it covers fragment ${manifest.fragment ?? 'none'}, but fragment ${fragment ?? 'none'} was assigned`
   return null

@@ -10,28 +10,21 @@ import type { RunConfig } from '../../swarmfile/run-schema.js'
 import { giveTurnIfDue } from '../apart/turns.js'
 import { deadlineMs, doubtMs, firstTransferMs, restMs } from '../deadlines.js'
 import type { Assignment } from '../ledger/entries.js'
-import {
-  consumedSteps,
-  type LedgerState,
-  nextInterval,
-  openAssignmentsOf,
-  presentWorkers,
-} from '../ledger/ledger.js'
+import { consumedSteps, type LedgerState, openAssignmentsOf, presentWorkers } from '../ledger/ledger.js'
 import type { Moved } from '../ledger/manifest.js'
 import type { Lead, PeerState } from '../state.js'
 import { changeLead, emit, type Turn } from '../turn.js'
-import { holdsLease, propose } from './proposals.js'
 import {
-  expectedEnd,
-  fastestOf,
-  graceOf,
-  overheadsOf,
-  type Pace,
-  paceOf,
-  speedOf,
-  speedsMeasured,
-  stepsFor,
-} from './round-times.js'
+  beginRounds,
+  type Conditions,
+  conditionsAhead,
+  isWindowAwaited,
+  planRound,
+  windowMs,
+} from './planning.js'
+import { holdsLease, propose } from './proposals.js'
+import { tuneIfDue } from './recipe.js'
+import { expectedEnd, overheadsOf, speedOf, speedsMeasured } from './round-times.js'
 import { isWindingUp, stopIfDue } from './stop.js'
 
 /** A worker that failed this often in a row will keep failing. If all workers did, the run cannot go on. */
@@ -45,7 +38,7 @@ export function onRoundSettled(turn: Turn, worker: PeerId): void {
   if (lead === null || openAssignmentsOf(lead.head, worker).length > 0) return
   const idle = lead.idle.includes(worker) ? lead.idle : [...lead.idle, worker]
   if (lead.window === null) {
-    const afterMs = graceOf(lead, turn.state.setup.run)
+    const afterMs = windowMs(lead, turn.state.setup.run, turn.at)
     changeLead(turn, { window: { closesAt: turn.at + afterMs }, closing: lead.closing || afterMs === 0 })
     if (afterMs > 0 && Number.isFinite(afterMs)) emit(turn, { type: 'set-timer', name: 'grace', afterMs })
   }
@@ -149,14 +142,15 @@ export function assignIfDue(turn: Turn): void {
   const { lead, replica, setup } = turn.state
   if (lead === null || replica === null || lead.idle.length === 0 || !mayAssign(turn)) return
   if (!isGathered(turn)) return
-  if (!lead.closing && othersMayArrive(lead, turn.at)) return
+  if (!lead.closing && (isWindowAwaited(lead, setup.run) ?? othersMayArrive(lead, turn.at))) return
   if (!lead.closing) changeLead(turn, { closing: true })
   if (replica.applied < lead.head.version) return
   // A synchronous round may have ended the run without an arrival, because its last worker was lost.
   stopIfDue(turn)
   if (!mayAssign(turn) || isWindingUp(turn)) return
   const workers = lead.idle.filter((worker) => !lead.returning.includes(worker))
-  const conditions = { ...paceOf(lead, setup.run, workers, turn.at), window: lead.head.window + 1 }
+  tuneIfDue(turn)
+  const conditions = beginRounds(turn, turn.state.lead ?? lead, workers)
   changeLead(turn, { idle: [] })
   closeWindow(turn)
   for (const worker of workers) assign(turn, worker, null, conditions)
@@ -179,13 +173,13 @@ export function assignAhead(turn: Turn): void {
   const { roundsAhead } = setup.run
   if (lead === null || replica === null || roundsAhead === 0 || !mayAssign(turn) || isWindingUp(turn)) return
   if (replica.applied < lead.head.version) return
-  const fastest = fastestOf(lead.head)
+  const conditions = conditionsAhead(lead, setup.run)
   for (const { id } of presentWorkers(lead.head)) {
     const open = openAssignmentsOf(lead.head, id)
     let last = open.at(-1)
     if (lead.returning.includes(id) || last?.merge !== undefined) continue
     for (let count = open.length; last !== undefined && count < 1 + roundsAhead; count++)
-      last = assign(turn, id, last, { fastest, window: lead.head.window, ends: null })
+      last = assign(turn, id, last, conditions)
   }
 }
 
@@ -203,11 +197,6 @@ function closeWindow(turn: Turn): void {
   changeLead(turn, { window: null, closing: false })
 }
 
-/** What rounds that start together have in common. */
-interface Conditions extends Pace {
-  readonly window: number
-}
-
 /**
  * Assigns one round.
  *
@@ -217,7 +206,7 @@ function assign(
   turn: Turn,
   worker: PeerId,
   after: Assignment | null,
-  { window, ...pace }: Conditions,
+  conditions: Conditions,
 ): Assignment | undefined {
   const { lead, replica, setup } = turn.state
   if (lead === null || replica === null) return undefined
@@ -225,10 +214,11 @@ function assign(
   const { run } = setup
   const index = head.index + 1
   const shard = drawShard(head, run)
-  const { position, steps } = nextInterval(head.shards[shard], stepsFor(lead, run, worker, pace))
+  const { window, fastest } = conditions
+  const round = planRound(turn, lead, worker, head.shards[shard], conditions)
   const { failures } = head.members[worker]
   const expected = {
-    steps,
+    steps: round.steps,
     speeds: speedsMeasured(head.members[worker]),
     overheads: overheadsOf(lead, worker),
     transferMs: lead.ownOverheads[worker] === undefined ? firstTransferMs(setup.parameters) : 0,
@@ -242,13 +232,12 @@ function assign(
     base: replica.applied,
     baseDigest: replica.digest,
     shard,
-    position,
-    steps,
+    ...round,
     ...fragmentOf(turn, head, worker, window),
     deadlineMs: (after?.deadlineMs ?? 0) + deadlineMs(expected),
   }
   const speed = speedOf(head.members[worker])
-  propose(turn, { kind: 'assign', assignment, speed, fastest: pace.fastest, window })
+  propose(turn, { kind: 'assign', assignment, speed, fastest, window })
   changeLead(turn, { assignedAt: { ...turn.state.lead?.assignedAt, [id]: turn.at } })
   return assignment
 }

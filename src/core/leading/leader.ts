@@ -25,6 +25,7 @@ import { orderArrived } from './arrivals.js'
 import { addIdleWorker, assignAhead, assignIfDue, expireOverdue, resumeRested } from './assigning.js'
 import { beginFinish, extendFarewell, restartConclusion } from './conclusion.js'
 import { configureIfDue } from './configuring.js'
+import { warnOfCycle } from './cycle-warning.js'
 import { evict } from './evicting.js'
 import { handOverIfReplaced } from './handing-over.js'
 import { promoteIfDue } from './promoting.js'
@@ -68,6 +69,7 @@ export function lead(turn: Turn, { askedAt, granted }: Campaign, reason: string)
     window: null,
     closing: false,
     gatherOver: false,
+    cadence: null,
     heardAt: Object.fromEntries(presentMembers(head).map(({ id }) => [id, turn.at])),
     heard: [],
     assignedAt: {},
@@ -133,6 +135,7 @@ function commit(turn: Turn, entry: Entry): void {
   if (before === undefined) return
   reportEntry(turn, entry, before)
   commitToReplica(turn, entry)
+  warnOfCycle(turn, before, turn.state.replica?.ledger ?? before)
   workerOnEntry(turn, entry)
   if (entry.kind === 'no-op' && entry.term === turn.state.term) changeLead(turn, { ready: true })
   // Peers admitted in an earlier term were welcomed then, or will ask again.

@@ -2,7 +2,7 @@
 // computes nonsense also sends finite numbers, of any size. Contributions vary, but not by a factor of ten.
 
 import { median } from '../../base/statistics.js'
-import { scheduledRate } from '../../inner/learning-rate.js'
+import { rateAt } from '../../inner/learning-rate.js'
 import type { Assignment } from '../ledger/entries.js'
 import type { LedgerState } from '../ledger/ledger.js'
 import type { Moved } from '../ledger/manifest.js'
@@ -12,13 +12,12 @@ import type { PeerSetup } from '../state.js'
 const MAX_FACTOR = 10
 
 /** How far a round moved the parameters (the norm of what was sent), and how far its learning rates allowed. */
-export function movedBy(norm: number, { shard, position, steps }: Assignment, setup: PeerSetup): Moved {
+export function movedBy(norm: number, round: Assignment, setup: PeerSetup, steps = round.steps): Moved {
   const { run, scheduleSteps } = setup
   // The size of a gradient depends on its batch, not on a learning rate.
   if (run.inner.method === 'gradient') return { norm, reach: 1 }
   let reach = 0
-  for (let step = 0; step < steps; step++)
-    reach += scheduledRate({ inner: run.inner, scheduleSteps }, { shard, position: position + step })
+  for (let step = 1; step <= steps; step++) reach += rateAt({ inner: run.inner, scheduleSteps }, round, step)
   return { norm, reach }
 }
 
@@ -26,7 +25,7 @@ export function movedBy(norm: number, { shard, position, steps }: Assignment, se
 export function implausible(
   { norm, reach }: Moved,
   { steps }: Assignment,
-  { moved = [] }: LedgerState,
+  { moved = [], tuned }: LedgerState,
   { run: { inner }, parameters }: PeerSetup,
 ): string | null {
   const usual = usualOf(reach, moved)
@@ -36,7 +35,8 @@ export function implausible(
       : `it moves the parameters ${short(norm / usual)} times as far as usual`
   if (inner.method === 'gradient') return null
   // In one step, AdamW moves no parameter by much more than the learning rate.
-  return norm <= MAX_FACTOR * inner.learningRate * steps * Math.sqrt(parameters)
+  const peak = tuned?.tuning.innerRate ?? inner.learningRate
+  return norm <= MAX_FACTOR * peak * steps * Math.sqrt(parameters)
     ? null
     : `it moves the parameters by ${short(norm)}, farther than its steps could`
 }

@@ -44,6 +44,7 @@ function concerns(entry: Entry, cluster: string, { members }: LedgerState): bool
     case 'report':
     case 'merge':
     case 'limit':
+    case 'tune':
       return false
   }
 }

@@ -32,7 +32,8 @@ export function validateIfDue(turn: Turn): void {
   const isLast = replica.ledger.finished !== null && replica.queue.length === 0
   // After work trained without a leader was merged, comparing the loss before and after shows its effect.
   const hasReturned = version >= replica.returned && replica.returned > (last?.version ?? 0)
-  const due = isLast || hasReturned || version % setup.run.validation.everyVersions === 0 || first === null
+  const every = replica.ledger.tuned?.tuning.validateEvery ?? setup.run.validation.everyVersions
+  const due = isLast || hasReturned || version % every === 0 || first === null
   if (!due || replica.healing !== null || validation.failed === version) return
   if ((last?.version ?? -1) >= version || validation.measured?.version === version) return
   change(turn, { validation: { ...validation, running: version } })

@@ -2,8 +2,9 @@
 
 import { without } from '../../base/records.js'
 import { sum } from '../../base/statistics.js'
+import { type Interval, intervalsOf, unread } from '../../inner/round-plan.js'
 import { type Assignment, changesTheta, type Entry, type EntryOf } from './entries.js'
-import type { Interval, LedgerState, Member, Settlement, Shard, UpperPosition } from './ledger.js'
+import type { LedgerState, Member, Settlement, Shard, UpperPosition } from './ledger.js'
 import { united } from './stints.js'
 
 /** If rehearsals differ by more than this factor, the engine or device has changed. Load has less effect. */
@@ -60,7 +61,11 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
         window: entry.window,
       }
     case 'apply':
-      return credit(withMerged(withMoved(state, entry), entry), entry)
+      return giveBack(
+        credit(withMerged(withMoved(state, entry), entry), entry),
+        state.open[entry.assignment],
+        entry.steps,
+      )
     case 'refuse':
       return writeOff(withMoved(state, entry), entry)
     case 'expire':
@@ -81,6 +86,8 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
       return applyMerge(state, entry)
     case 'limit':
       return { ...state, stop: entry.stop }
+    case 'tune':
+      return { ...state, tuned: { tuning: entry.tuning, reason: entry.reason } }
     case 'finish':
       return { ...state, finished: { reason: entry.reason, ok: entry.ok } }
   }
@@ -119,16 +126,20 @@ function isOtherDevice({ rehearsed }: Member, speed: number | null): boolean {
   return speed > rehearsed * maxSpeedRatio || speed * maxSpeedRatio < rehearsed
 }
 
-function reserve(state: LedgerState, { shard: index, position, steps }: Assignment): LedgerState {
-  if (steps === 0) return state
-  const shard = state.shards[index]
+function reserve(state: LedgerState, assignment: Assignment): LedgerState {
+  if (assignment.steps === 0) return state
+  const { shard } = assignment
+  return withShard(state, shard, intervalsOf(assignment).reduce(withReserved, state.shards[shard]))
+}
+
+function withReserved(shard: Shard, { position, steps }: Interval): Shard {
   const left = shard.returned.find((interval) => interval.position === position)
-  if (left === undefined) return withShard(state, index, { ...shard, reserved: position + steps })
+  if (left === undefined) return { ...shard, reserved: position + steps }
   const rest = { position: position + steps, steps: left.steps - steps }
   const returned = shard.returned.flatMap((interval) =>
     interval !== left ? [interval] : rest.steps > 0 ? [rest] : [],
   )
-  return withShard(state, index, { ...shard, returned })
+  return { ...shard, returned }
 }
 
 function credit(state: LedgerState, entry: EntryOf<'apply'>): LedgerState {
@@ -172,7 +183,7 @@ function writeOff(state: LedgerState, entry: EntryOf<'refuse' | 'expire'>): Ledg
     refusals: isRefused ? member.refusals + 1 : member.refusals,
   })
   const settled = settle(state, settlement, isRefused && entry.stale ? undefined : failed)
-  return giveBack(settled, state.open[entry.assignment])
+  return giveBack(settled, state.open[entry.assignment], 0)
 }
 
 /** Records how far a contribution moved the parameters, if the entry says so. */
@@ -238,14 +249,15 @@ function settle(
   return withMember(settled, { ...judged(member), settled: latest })
 }
 
-function giveBack(state: LedgerState, assignment: Assignment | undefined): LedgerState {
-  if (assignment === undefined) return state
+/** Returns the data of a round to its shard, but for the steps that count. */
+function giveBack(state: LedgerState, assignment: Assignment, taken: number): LedgerState {
+  const left = unread(assignment, taken)
+  if (left.length === 0) return state
   const shard = state.shards[assignment.shard]
-  const interval = { position: assignment.position, steps: assignment.steps }
   return withShard(
     state,
     assignment.shard,
-    mergeAdjacent({ ...shard, returned: [...shard.returned, interval] }),
+    mergeAdjacent({ ...shard, returned: [...shard.returned, ...left] }),
   )
 }
 

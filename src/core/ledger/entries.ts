@@ -3,6 +3,9 @@
 
 import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
+import type { RoundPlan } from '../../inner/round-plan.js'
+import type { TunedStep } from '../../outer/optimizers/delayed-nesterov.js'
+import type { Tuning } from '../../outer/recipe/tuning.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import type { Manifest, Moved } from './manifest.js'
 import type { Apart, Stint } from './stints.js'
@@ -22,14 +25,23 @@ export interface Assignment {
   readonly shard: number
   /** Local steps reserved on this shard before this round, which give the position in data and schedule. */
   readonly position: number
-  /** Number of local optimizer steps to take (DyLU, Eq. 6). */
+  /** Number of local optimizer steps to take (DyLU, Eq. 6); expected, if the plan ends the round at a time. */
   readonly steps: number
+  /** Set in runs with a recipe. */
+  readonly plan?: Plan
   /** The fragment of the parameters to send; absent if all of them are sent at once. */
   readonly fragment?: number
   /** Time allowed for the round in ms. As this is a duration, a new leader restarts the clock. */
   readonly deadlineMs: number
   /** Set if the worker takes no steps, but merges what it trained without a leader. */
   readonly merge?: MergeTurn
+}
+
+export interface Plan extends RoundPlan {
+  /** Its expected steps, as a share of those of the fastest worker in a whole round. */
+  readonly share: number
+  /** The window that waits for it; absent if it takes longer than that, or rounds do not end at a time. */
+  readonly window?: number
 }
 
 /** What the base version of a merge includes: all its local steps, and those that came from branches. */
@@ -140,6 +152,8 @@ export interface ApplyEntry {
   readonly weight: number
   /** Scheduled learning rate of the outer step, computed once by the leader; only if workers send gradients. */
   readonly learningRate?: number
+  /** The outer step, if the run's recipe chose it. */
+  readonly tuned?: TunedStep
   readonly steps: number
   /** Measured local steps per second. */
   readonly speed: number
@@ -212,6 +226,12 @@ export interface LimitEntry {
   readonly kind: 'limit'
   readonly stop: StopConfig
 }
+/** From here on, the run trains with these settings, which its recipe chose. */
+export interface TuneEntry {
+  readonly kind: 'tune'
+  readonly tuning: Tuning
+  readonly reason: string
+}
 export interface FinishEntry {
   readonly kind: 'finish'
   /** How long the run had been in progress, in ms, if it has a time limit. */
@@ -235,6 +255,7 @@ export type EntryBody =
   | ReportEntry
   | MergeEntry
   | LimitEntry
+  | TuneEntry
   | FinishEntry
 export type Entry = EntryBody & { readonly index: Index; readonly term: Term }
 export type EntryOf<Kind extends Entry['kind']> = Extract<Entry, { kind: Kind }>

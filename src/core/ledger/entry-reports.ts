@@ -1,5 +1,5 @@
 // What a leader reports about each entry once it is committed.
-import { scheduledRate } from '../../inner/learning-rate.js'
+import { rateAt } from '../../inner/learning-rate.js'
 import { nameOf } from '../leading/proposals.js'
 import { refuse, report, type Turn } from '../turn.js'
 import type { Entry } from './entries.js'
@@ -46,7 +46,7 @@ export function reportEntry(turn: Turn, entry: Entry, before: LedgerState): void
       const { id, base: version, steps, shard, position } = assignment
       const worker = nameOf(turn, assignment.worker)
       const { run, scheduleSteps } = turn.state.setup
-      const learningRate = scheduledRate({ inner: run.inner, scheduleSteps }, assignment)
+      const learningRate = rateAt({ inner: run.inner, scheduleSteps }, assignment, 1)
       report(turn, {
         type: 'assigned',
         assignment: id,
@@ -106,6 +106,7 @@ export function reportEntry(turn: Turn, entry: Entry, before: LedgerState): void
       break
     }
     case 'limit':
+    case 'tune':
     case 'validate':
     case 'finish':
       break

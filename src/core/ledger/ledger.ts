@@ -2,8 +2,9 @@
 // consists of plain data, so that a snapshot can store it as JSON.
 
 import type { AssignmentId, Epoch, Index, PeerId, Term, Version } from '../../base/ids.js'
+import { firstSteps, type Interval } from '../../inner/round-plan.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
-import type { Assignment, Passage, Role, UpperRound, Verdict } from './entries.js'
+import type { Assignment, Passage, Role, TuneEntry, UpperRound, Verdict } from './entries.js'
 import type { Manifest, Moved } from './manifest.js'
 import type { Stint } from './stints.js'
 
@@ -40,12 +41,6 @@ export interface Settlement {
   readonly outcome: Verdict['kind']
   /** The version it produced, if it was applied. */
   readonly version: Version | null
-}
-
-/** A range of a shard, measured in local steps. */
-export interface Interval {
-  readonly position: number
-  readonly steps: number
 }
 
 export interface Shard {
@@ -111,6 +106,8 @@ export interface LedgerState {
   readonly finished: { readonly reason: string; readonly ok: boolean } | null
   /** The current stop rule, if it was changed since the run was founded. */
   readonly stop?: StopConfig
+  /** What the run's recipe chose last, and why; absent without one. */
+  readonly tuned?: Pick<TuneEntry, 'tuning' | 'reason'>
   /**
    * How far the latest contributions moved the parameters, including refused ones, oldest first; absent
    * before the first.
@@ -164,6 +161,13 @@ export function nextInterval(shard: Shard, steps: number): Interval {
     ? { position: shard.reserved, steps }
     : { position: left.position, steps: Math.min(left.steps, steps) }
 }
+
+/** Most returned intervals in one round. A round leaves fewer behind, so they do not pile up. */
+export const mostReturned = 6
+
+/** Data for this many steps: intervals that were returned, then new ones. */
+export const nextIntervals = ({ reserved, returned }: Shard, steps: number): Interval[] =>
+  firstSteps([...returned.slice(0, mostReturned), { position: reserved, steps }], steps)
 
 /** n_i of Eq. 2 in local steps: those assigned and not returned. */
 export function consumedSteps(shard: Shard): number {

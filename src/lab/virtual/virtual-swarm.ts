@@ -1,5 +1,6 @@
 // Simulates the swarm of a swarm file in virtual time: its devices, its links and the records of its peers.
 import type { RunId, Version } from '../../base/ids.js'
+import { hash32 } from '../../base/random.js'
 import type { EventRecord } from '../../core/reports.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
 import { stepCost } from '../../inner/muon-work.js'
@@ -13,7 +14,7 @@ import type { Device } from '../../simulate/peer.js'
 import { SimulatedSwarm } from '../../simulate/swarm.js'
 import type { SimulatedTask, SwarmFigures } from '../../simulate/task.js'
 import { paceChanges, secondsPerStep } from '../../swarmfile/devices.js'
-import type { Genesis } from '../../swarmfile/genesis.js'
+import { type Genesis, textLengthOf } from '../../swarmfile/genesis.js'
 import { Lines } from '../../swarmfile/lines.js'
 import type { SwarmFile } from '../../swarmfile/schema.js'
 import { most } from '../statistics.js'
@@ -94,11 +95,13 @@ export function startAll({ peers, links }: SwarmFile, swarm: ReturnType<typeof v
 
 function devicesOf(file: SwarmFile, { model }: VirtualSwarm['figures']): readonly Device[] {
   const cost = stepCost(file.run.model, file.run.inner, model.vocabulary)
-  return file.peers.map((peer) => ({
+  const { jitter: spread } = file.devices
+  return file.peers.map((peer, at) => ({
     name: peer.name,
     cluster: peer.cluster,
     secondsPerStep: cost * secondsPerStep(file, peer),
     changes: paceChanges(file, peer),
+    ...(spread !== undefined && { jitter: { spread, seed: hash32(file.run.seed, at) } }),
   }))
 }
 
@@ -134,6 +137,7 @@ export function introduce(
       config,
       parameters,
       vocabulary: figures.model.vocabulary,
+      ...textLengthOf(genesis),
       resumed: false,
       program,
     })

@@ -3,6 +3,7 @@
 
 import type { CodecName } from '../../base/codec-names.js'
 import type { Hash, Version } from '../../base/ids.js'
+import type { ApplyEntry } from '../../core/ledger/entries.js'
 import type { Bases } from '../../outer/delay-compensation.js'
 import type { WholeState } from '../../outer/fragments.js'
 import type { OuterRules, StateDigests } from '../../outer/snapshot.js'
@@ -65,6 +66,7 @@ export interface StepOrder {
   readonly weight: number
   /** Overrides the run's learning rate. */
   readonly learningRate?: number
+  readonly tuned?: ApplyEntry['tuned']
   /** Whether it contributes what its worker trained by itself. */
   readonly isApart?: boolean
   /** Given if delays are compensated. */

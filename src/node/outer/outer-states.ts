@@ -142,7 +142,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
    */
   apply(entry: ApplyEntry, ledger: LedgerState, payload: Uint8Array): Promise<StateDigests> {
     return this.#turns.take(async () => {
-      const { payload: hash, codec, fragment = 0, weight, learningRate, apart } = entry
+      const { payload: hash, codec, fragment = 0, weight, learningRate, tuned, apart } = entry
       const { version } = ledger
       const inbox = this.#inbox
       if (this.#newest !== version - 1) throw notHeld(version - 1)
@@ -155,7 +155,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
       const bases = this.setup.outer.compensation > 0 ? { bases: basesOf(entry, ledger) } : {}
       const isApart = apart !== undefined
       const params = {
-        ...{ version, payload: hash, coded, fragment, weight, learningRate, isApart, spare },
+        ...{ version, payload: hash, coded, fragment, weight, learningRate, tuned, isApart, spare },
         ...bases,
       }
       const transfer = [spare, coded?.bytes].flatMap((array) => (array ? [array.buffer as ArrayBuffer] : []))

@@ -4,7 +4,7 @@ import { type Bases, baseIn, compensated, isBaseSlot, withBases } from '../../ou
 import { fragmentCount, type WholeState, withPhase } from '../../outer/fragments.js'
 import { statesKept, thetasKept } from '../../outer/memory.js'
 import { merge, mergedSlot, unreported } from '../../outer/merge.js'
-import { type OuterOptimizer, outerOptimizer, takingIn } from '../../outer/optimizer.js'
+import { type OuterOptimizer, optimizerFor, outerOptimizer } from '../../outer/optimizer.js'
 import { checkFinite, type OuterRules, optionsAt, type StateDigests } from '../../outer/snapshot.js'
 import { contentName } from '../../platform/content-name.js'
 import { sha256 } from '../../platform/sha256.js'
@@ -165,8 +165,9 @@ export class OuterSteps {
     fragment: index = 0,
     weight,
     learningRate,
+    tuned,
     bases,
-    isApart,
+    isApart = false,
     spare,
   }: StepOrder): MadeVersion {
     if (spare !== null) this.#spare.push(spare)
@@ -179,7 +180,7 @@ export class OuterSteps {
     const fragment = fragmentAt(vectors.length, phases.length, index)
     if (coded !== null) this.#decode(vectors, coded, fragment)
 
-    const { rule, scalars, phase } = (isApart ? takingIn : this.#optimizer).step(
+    const { rule, scalars, phase } = optimizerFor(this.#optimizer.name, isApart, tuned).step(
       phases[index],
       optionsAt(this.rules.outer, learningRate),
     )

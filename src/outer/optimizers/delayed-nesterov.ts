@@ -46,3 +46,21 @@ export const delayedNesterov: OuterMethod = {
     return { rule: milestone, scalars: { eps, N, beta, remainder }, phase: 0 }
   },
 }
+
+/** A step as a leader chose it, with the recipe. */
+export interface TunedStep {
+  readonly learningRate: number
+  readonly momentum: number
+  /** Whether the cycle ends here. It is as long as the number of workers that came. */
+  readonly isMilestone: boolean
+}
+
+/** Alg. 3 with c = 0. The weight of a contribution takes the place of 1/N, so N may change in the middle of a cycle. */
+export function tunedStep(
+  phase: number,
+  { learningRate: eps, momentum: beta, isMilestone }: TunedStep,
+): OuterStep {
+  return isMilestone
+    ? { rule: milestone, scalars: { eps, N: 1, beta, remainder: beta }, phase: 0 }
+    : { rule: betweenMilestones, scalars: { eps, N: 1, cBeta: 0 }, phase: phase + 1 }
+}

@@ -3,6 +3,7 @@
 import type { AssignmentId, PeerId } from '../../base/ids.js'
 import type { Assignment, Verdict } from '../../core/ledger/entries.js'
 import type { LedgerState } from '../../core/ledger/ledger.js'
+import { type Interval, intervalsOf } from '../../inner/round-plan.js'
 import { violated } from './invariant-violation.js'
 import { MergeInvariants } from './merge-invariants.js'
 
@@ -25,13 +26,13 @@ export class WorkInvariants {
    * a worker form a chain.
    */
   given(assignment: Assignment): void {
-    const { id, worker, after, shard, position, steps } = assignment
+    const { id, worker, after, shard } = assignment
     const open = this.#openOf.get(worker) ?? []
     if ((open.at(-1) ?? null) !== after)
       violated(`${worker} is assigned ${id} after ${after}, but ${open.join() || 'nothing'} is open`)
     this.#openOf.set(worker, [...open, id])
     this.#given.set(id, assignment)
-    for (let step = position; step < position + steps; step++) {
+    for (const step of positionsIn(intervalsOf(assignment))) {
       const other = this.#stepsOf[shard].get(step)
       if (other !== undefined)
         violated(`step ${step} of shard ${shard} is assigned to both ${other} and ${id}`)
@@ -54,9 +55,8 @@ export class WorkInvariants {
       (this.#openOf.get(worker) ?? []).filter((open) => open !== id),
     )
     this.#merges.settled(entry, given)
-    if (entry.kind === 'apply') return
-    for (let step = given.position; step < given.position + given.steps; step++)
-      this.#stepsOf[given.shard].delete(step)
+    const taken = entry.kind === 'apply' ? entry.steps : 0
+    for (const step of positionsIn(intervalsOf(given)).slice(taken)) this.#stepsOf[given.shard].delete(step)
   }
 
   /** A worker may delete a contribution only when its verdict is committed. */
@@ -75,9 +75,7 @@ export class WorkInvariants {
   checkIntervals({ shards }: LedgerState): void {
     for (const [shard, { reserved, returned }] of shards.entries()) {
       const steps = this.#stepsOf[shard]
-      const waiting = new Set<number>()
-      for (const { position, steps: count } of returned)
-        for (let step = position; step < position + count; step++) waiting.add(step)
+      const waiting = new Set(positionsIn(returned))
       let unassigned = 0
       for (let step = 0; step < reserved; step++) {
         if (steps.has(step) && waiting.has(step))
@@ -91,3 +89,6 @@ export class WorkInvariants {
     }
   }
 }
+
+const positionsIn = (intervals: readonly Interval[]): number[] =>
+  intervals.flatMap(({ position, steps }) => Array.from({ length: steps }, (_, i) => position + i))

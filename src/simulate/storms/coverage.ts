@@ -19,6 +19,7 @@ export const entryKinds: readonly Entry['kind'][] = [
   'expire',
   'validate',
   'limit',
+  'tune',
   'finish',
 ]
 

@@ -35,6 +35,7 @@ export const purposes = {
   alignment: 10,
   apart: 11,
   splits: 12,
+  recipe: 13,
 } as const
 
 const clusterNames = ['lake', 'meadow', 'forest'] as const
@@ -97,7 +98,19 @@ function runOf(dice: Dice, seed: number): RunConfig {
   })
   const align = new Dice(seed, purposes.alignment).chance(0.3)
   const run = { ...drawn, align, ...synchronousOf(seed) }
-  return withApart({ ...run, outer: { ...run.outer, ...stalenessOf(seed, run) } })
+  return withRecipe(withApart({ ...run, outer: { ...run.outer, ...stalenessOf(seed, run) } }))
+}
+
+/** A third of the runs have a recipe. Most of those leave it the outer step and let their rounds end at a time. */
+function withRecipe(run: RunConfig): RunConfig {
+  const dice = new Dice(run.seed, purposes.recipe)
+  if (!dice.chance(1 / 3)) return run
+  // The toy needs its own rate, and rounds that are short beside the faults.
+  const given = ['inner.learningRate', 'localSteps', 'validation.everyVersions'] as const
+  if (dice.chance(0.3)) return { ...run, recipe: 'auto', given: [...given, 'align', 'outer.bufferSize'] }
+  const outer = { ...run.outer, method: 'delayed-nesterov', activation: 0 }
+  const timed = dice.chance(0.8) ? ({ dylu: true, grace: 'auto', roundsAhead: 0 } as const) : {}
+  return { ...run, ...timed, outer, recipe: 'auto', given: [...given] }
 }
 
 /** In half of the runs that allow it, peers without a leader train apart. */

@@ -210,6 +210,8 @@ export class Words {
         return `${place} merge ${entry.round.id} of the upper swarm${entry.afresh ? ' afresh' : ''}, version ${entry.version}`
       case 'limit':
         return `${place} stop at ${JSON.stringify(entry.stop)}`
+      case 'tune':
+        return `${place} tune ${JSON.stringify(entry.tuning)}`
       case 'finish':
         return `${place} finish (${entry.reason})`
       default:

@@ -6,6 +6,7 @@ import {
   apart,
   compression,
   defaults,
+  feedback,
   fragments,
   gradients,
   model,
@@ -31,6 +32,7 @@ export function crossChecks(raw: unknown): readonly Problem[] {
     ...validator(file),
     ...outer(file),
     ...compression(file),
+    ...feedback(file),
     ...hierarchy(file),
     ...fragments(file),
     ...apart(file),
@@ -125,7 +127,7 @@ function sizes(file: Loose): readonly Problem[] {
       text: `run.replicas is ${run.replicas}, but the file lists ${peers} ${peers === 1 ? 'peer' : 'peers'}`,
     })
   const shards = group(run.data).shards ?? defaults.data.shards
-  if (typeof shards === 'number' && shards < peers)
+  if (typeof shards === 'number' && shards < peers && run.recipe === undefined)
     problems.push({
       path: ['run', 'data', 'shards'],
       text: `run.data.shards is ${shards}, but the file lists ${peers} peers; each needs a shard of its own`,
@@ -148,6 +150,11 @@ function hierarchy(file: Loose): readonly Problem[] {
   const path = ['run', 'hierarchy']
   const clusters = names(file.clusters).filter(isText)
   const problems: Problem[] = []
+  if (run.recipe !== undefined)
+    problems.push({
+      path: ['run', 'recipe'],
+      text: 'run.recipe cannot be combined with run.hierarchy: it needs one leader that sees every worker and the end of the run; remove one of them, for example with --set run.recipe=null',
+    })
   if (clusters.length === 1)
     problems.push({
       path,

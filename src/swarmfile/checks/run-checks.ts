@@ -115,6 +115,22 @@ export function compression(file: Loose): readonly Problem[] {
   return [{ path: ['run', 'compression', 'density'], text }]
 }
 
+/** A worker that continues from its own position finds it from the residual, which must then be whole. */
+export function feedback(file: Loose): readonly Problem[] {
+  const { compression, fragments, roundsAhead, apart } = group(file.run)
+  const { feedback: kept } = group(compression)
+  if (typeof kept !== 'number' || kept === 1) return []
+  const others = {
+    fragments: fragments !== undefined,
+    roundsAhead: Number(roundsAhead) > 0,
+    apart: apart === 'train',
+  }
+  return Object.entries(others).flatMap(([key, isSet]) => {
+    const text = `run.compression.feedback is ${kept}, but with run.${key} a worker continues from all that it has not sent; remove one of them`
+    return isSet ? [{ path: ['run', 'compression', 'feedback'], text }] : []
+  })
+}
+
 /** A cluster computes its reports from complete sets of parameters. */
 export function fragments(file: Loose): readonly Problem[] {
   const run = group(file.run)

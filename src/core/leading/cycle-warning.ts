@@ -1,0 +1,32 @@
+// Warns if a run without a recipe has an N that is far from the number of its workers.
+
+import { outerOptimizer } from '../../outer/optimizer.js'
+import { type LedgerState, presentWorkers } from '../ledger/ledger.js'
+import { report, type Turn } from '../turn.js'
+
+/** From this factor on, the loss suffers more than any setting of rates makes up for. */
+const farFactor = 2
+/** Cycles after which everyone who starts with the run has joined. */
+const settlingCycles = 2
+
+/** Warns once the run has settled, and again whenever its workers change so that N no longer fits. */
+export function warnOfCycle(turn: Turn, before: LedgerState, after: LedgerState): void {
+  const { run, isUpper } = turn.state.setup
+  const { method, bufferSize: N } = run.outer
+  if (run.recipe !== undefined || !outerOptimizer(method).slots.includes('buffer')) return
+  const isFar = (ledger: LedgerState): boolean => {
+    if (ledger.version < settlingCycles * N || ledger.finished !== null) return false
+    const { length } = presentWorkers(ledger)
+    return length > 0 && (length >= farFactor * N || N >= farFactor * length)
+  }
+  if (!isFar(after) || isFar(before)) return
+  const { length } = presentWorkers(after)
+  const key = isUpper ? 'run.hierarchy.outer.bufferSize' : 'run.outer.bufferSize'
+  const effect =
+    length < N ? 'the model learns more slowly than it could' : 'the model moves too far in each round'
+  const orRecipe =
+    isUpper || run.hierarchy ? '' : ', or remove it and set run.recipe: auto, which follows who trains'
+  const who = length === 1 ? '1 worker trains' : `${length} workers train`
+  const message = `${key} is ${N}, but ${who}, so ${effect}. In a new run, set it to the number of workers${orRecipe}.`
+  report(turn, { type: 'warning', message })
+}

@@ -1,0 +1,175 @@
+// The recipe: the settings that a person would tune, from what the leader knows. peers/README.md says how its
+// constants were found.
+import { isChosen } from '../../swarmfile/recipe.js'
+import type { RunConfig } from '../../swarmfile/run-schema.js'
+import { type Measured, machinesOf, sharesOf } from './crowd.js'
+import type { Horizon } from './horizon.js'
+
+/** The settings in force. Those that the user gave are repeated here. */
+export interface Tuning {
+  /** N: contributions per momentum update. */
+  readonly bufferSize: number
+  /** H: steps of the fastest worker in a round. */
+  readonly localSteps: number
+  readonly outerRate: number
+  readonly momentum: number
+  /** The inner learning rate between warm-up and decay. */
+  readonly innerRate: number
+  /** Versions between validations. */
+  readonly validateEvery: number
+}
+
+/** What the recipe knows of the model. */
+export interface Subject {
+  readonly run: RunConfig
+  readonly parameters: number
+  readonly tokensPerStep: number
+  /** Whether the run started from a trained model. */
+  readonly isWarm?: boolean
+}
+
+export interface Facts extends Subject {
+  readonly workers: readonly Measured[]
+  /** Time per round that every worker loses, in steps of the fastest. */
+  readonly pause: number
+  /** The end of the run, as seen with rounds of `usualSteps`. */
+  readonly horizon: Horizon | null
+}
+
+/** The length of rounds if their number is what ends the run: shorter ones would make it learn less. */
+export const usualSteps = 30
+/** Shorter rounds would send more than a twentieth of what data-parallel training does. */
+const fewestSteps = 10
+/** Longer rounds gain no time, unless a line is slow, and lose more work when a machine fails. */
+const mostSteps = 200
+/** A run of this many rounds learns about as much as one of more. */
+const enoughRounds = 200
+/** However slow the lines, the models have to meet a few times. */
+const fewestRounds = 8
+/** A run that ends after a number of versions takes longer with each doubling of its rounds. */
+const countedDoublings = 3
+/** What is left of a run's progress if its rounds are twice as long. */
+const afterDoubling = 0.92
+/** n machines reach a loss about n to this power times as soon as one. */
+const speedupPower = 0.4
+/** Steps of the fastest worker that are assumed for a run whose end cannot be foreseen. */
+const endlessSteps = 30_000
+
+export function tuningFor(facts: Facts): Tuning {
+  const { run, workers, horizon } = facts
+  const localSteps = isChosen(run, 'localSteps') ? roundSteps(facts) : run.localSteps
+  const length = lengthOf(horizon, localSteps)
+  const machines = machinesOf(sharesOf(workers, localSteps))
+  const bufferSize = isChosen(run, 'outer.bufferSize') ? Math.max(1, workers.length) : run.outer.bufferSize
+  const outer = outerStep(machines)
+  return {
+    bufferSize,
+    localSteps,
+    outerRate: isChosen(run, 'outer.learningRate') ? outer.rate : run.outer.learningRate,
+    momentum: isChosen(run, 'outer.momentum') ? outer.momentum : run.outer.momentum,
+    innerRate: innerRate(facts, length, machines),
+    validateEvery: validateEvery(run, bufferSize, localSteps, length),
+  }
+}
+
+/** Steps of the fastest worker in the whole run. */
+export const lengthOf = (horizon: Horizon | null, localSteps: number): number =>
+  horizon === null ? endlessSteps : (horizon.by === 'versions' ? localSteps : usualSteps) / horizon.perRound
+
+/** As short as is worth it, and doubled while slow lines lose more than longer rounds do. */
+function roundSteps({ workers, pause, horizon }: Facts): number {
+  const length = lengthOf(horizon, usualSteps)
+  const isCounted = horizon?.by === 'versions'
+  const shortest = isCounted ? usualSteps : Math.round(within(length / enoughRounds, fewestSteps, mostSteps))
+  // Nothing is sent, and a seed gives the same model whatever the clock says.
+  if (workers.length <= 1) return Math.max(usualSteps, shortest)
+  const progress = (doublings: number): number => {
+    const steps = shortest * 2 ** doublings
+    const shares = sharesOf(workers, steps)
+    // Longer rounds make such a run longer, so it should not get them just because a machine is busy.
+    const busy = isCounted ? 1 : steps / (steps + pause)
+    return busy * Math.max(...shares) * machinesOf(shares) ** speedupPower * afterDoubling ** doublings
+  }
+  const most = isCounted ? countedDoublings : Math.log2(length / fewestRounds / shortest)
+  let best = 0
+  for (let doublings = 1; doublings <= most; doublings++)
+    if (progress(doublings) > progress(best)) best = doublings
+  return shortest * 2 ** best
+}
+
+/** The mean of more machines has less noise, so momentum can carry it further. Alone, the step is the worker's own. */
+function outerStep(machines: number): { rate: number; momentum: number } {
+  const together = 1 - 1 / machines
+  return { rate: rounded(1 - 0.2 * together), momentum: rounded(0.72 * together) }
+}
+
+/** The best rate of Muon in the run that it was fitted on, and the powers by which it follows each quantity. */
+const fitted = { rate: 0.016, parameters: 110_000, tokens: 512, length: 350 }
+const powers = { parameters: -0.4, tokens: 0.2, length: -1 / 3 }
+const rateFactors = { adamw: 0.35, warm: 0.25 }
+
+/**
+ * The inner learning rate between warm-up and decay.
+ *
+ * @param length steps of the fastest worker in the whole run
+ */
+export function innerRate(subject: Subject, length: number, machines = 1): number {
+  const { run, parameters, tokensPerStep, isWarm } = subject
+  if (!isChosen(run, 'inner.learningRate')) return run.inner.learningRate
+  // Smaller models and shorter runs gain nothing from a still higher rate.
+  return rounded(
+    fitted.rate *
+      Math.max(1, parameters / fitted.parameters) ** powers.parameters *
+      Math.max(1, length / fitted.length) ** powers.length *
+      within((machines * tokensPerStep) / fitted.tokens, 1 / 8, 64) ** powers.tokens *
+      (run.inner.method === 'muon' ? 1 : rateFactors.adamw) *
+      (isWarm ? rateFactors.warm : 1),
+  )
+}
+
+/** Validating takes at most this share of the leader's time, unless the run would then be validated too seldom. */
+const validatingShare = 0.02
+const fewestValidations = 8
+
+function validateEvery(run: RunConfig, workers: number, localSteps: number, length: number): number {
+  const { everyVersions, batches } = run.validation
+  if (!isChosen(run, 'validation.everyVersions')) return everyVersions
+  // A forward pass takes a third of a step.
+  const steps = Math.min(batches / 3 / validatingShare, length / fewestValidations)
+  return Math.max(everyVersions, workers * Math.floor(steps / localSteps))
+}
+
+/** Share of a run during which the learning rate falls, and the share of the rate that is left at the end. */
+const decayShare = 0.6
+const finalShare = 0.02
+
+/** The inner learning rates after warm-up, so many rounds from now: they hold, then fall in a line. */
+export function ratesBetween(
+  horizon: Horizon | null,
+  rounds: readonly [number, number],
+  peak: number,
+  run: RunConfig,
+) {
+  const { done, perRound } = horizon ?? { done: 0, perRound: 0 }
+  const least = isChosen(run, 'inner.minLearningRate') ? finalShare * peak : run.inner.minLearningRate
+  const [from, to] = rounds.map(
+    (ahead) => least + (peak - least) * within((1 - done - ahead * perRound) / decayShare, 0, 1),
+  )
+  return { from, to }
+}
+
+/** Measurements waver. Settings follow only changes that matter, or every round would have an entry. */
+export function differ(a: Tuning, b: Tuning): boolean {
+  const isApart = (key: keyof Tuning, factor: number) => a[key] > b[key] * factor || b[key] > a[key] * factor
+  return (
+    a.bufferSize !== b.bufferSize ||
+    isApart('localSteps', 1.3) ||
+    isApart('innerRate', 1.2) ||
+    isApart('validateEvery', 2) ||
+    Math.abs(a.momentum - b.momentum) > 0.1 ||
+    Math.abs(a.outerRate - b.outerRate) > 0.1
+  )
+}
+
+const within = (value: number, least: number, most: number): number => Math.min(most, Math.max(least, value))
+const rounded = (value: number): number => Number(value.toPrecision(2))

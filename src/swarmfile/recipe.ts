@@ -1,0 +1,49 @@
+// `run.recipe` in a swarm file: which keys the recipe chooses, and which of them the user has set instead.
+import { sizesOf, stepCost, supportsMuon } from '../inner/muon-work.js'
+import { group } from './loose.js'
+import { type RecipeKey, recipeKeys } from './recipe-keys.js'
+import type { RunConfig } from './run-schema.js'
+
+/** Whether the recipe chooses this value. */
+export const isChosen = ({ recipe, given = [] }: RunConfig, key: RecipeKey): boolean =>
+  recipe !== undefined && !given.includes(key)
+
+/**
+ * Completes a run that has a recipe. Once defaults are filled in, a value that was typed looks like one that was
+ * not, so the typed ones are listed.
+ *
+ * @param written `run` as it is in the file, with `--set` applied
+ */
+export function withRecipe(run: RunConfig, written: unknown): RunConfig {
+  if (run.recipe === undefined) return run
+  const isWritten = (key: string) =>
+    key.split('.').reduce((at, part) => group(at)[part], written) !== undefined
+  const listed = { ...run, given: run.given ?? recipeKeys.filter(isWritten) }
+  return isChosen(listed, 'inner.method') && doesMuonWin(run)
+    ? { ...listed, inner: { ...run.inner, method: 'muon' } }
+    : listed
+}
+
+/** AdamW took more than twice Muon's steps to the same loss wherever it was tried. */
+const mostCost = 2
+/** A trained model this wide comes from elsewhere, most likely from AdamW, and Muon was not tried on such. */
+const foreignWidth = 256
+/** The head makes Muon cheaper in comparison. Its size is not known yet, so a small one is assumed. */
+const smallVocabulary = 4096
+
+/** Decided once for the whole run, as the two optimizers keep different states. */
+function doesMuonWin({ model, inner, data, warmStart }: RunConfig): boolean {
+  if (!supportsMuon(model) || (warmStart !== undefined && sizesOf(model).width >= foreignWidth)) return false
+  return (
+    stepCost(model, { ...inner, method: 'muon' }, data.tokenizer === 'byte' ? 256 : smallVocabulary) <=
+    mostCost
+  )
+}
+
+/** Whether rounds end at a time rather than after a count. They do unless the user asks for rounds of another kind. */
+export const isTimed = (run: RunConfig): boolean =>
+  (isChosen(run, 'align') || (run.recipe !== undefined && run.align)) &&
+  run.dylu &&
+  run.grace === 'auto' &&
+  run.roundsAhead === 0 &&
+  run.inner.method !== 'gradient'
