@@ -35,6 +35,7 @@ import {
   reportRule,
   startNextStep,
 } from './following/replica.js'
+import { reportTuned } from './following/tuned.js'
 import {
   onMergeDeclined,
   onStepped,
@@ -282,6 +283,7 @@ function onStarted(turn: Turn, { speed, holding, apart }: Extract<PeerEvent, { t
     const { applied: version, digest, stateDigest } = replica
     report(turn, { type: 'digest', version, digest, stateDigest })
     reportRule(turn, replica.ledger)
+    reportTuned(turn)
     dialKnownReplicas(turn, replica)
     // Payloads that arrived just as the process ended were never reported, and no entry names them.
     dropPayloads(turn, replica.payloads)

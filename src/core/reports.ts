@@ -20,6 +20,20 @@ export interface Outlook {
   readonly isEstimate: boolean
 }
 
+/** The settings in force in a run with a recipe, and why the recipe chose them. */
+export interface Tuned {
+  /** The inner optimizer, and its learning rate between warm-up and decay. */
+  readonly method: 'adamw' | 'muon' | 'gradient'
+  readonly innerRate: number
+  /** Steps of the fastest worker in a round; only an expectation if rounds end at a time. */
+  readonly localSteps: number
+  readonly isTimed: boolean
+  /** Absent if the outer step is not the recipe's to choose. */
+  readonly outer?: { readonly rate: number; readonly momentum: number; readonly bufferSize: number }
+  readonly validateEvery: number
+  readonly reason: string
+}
+
 /** Everything that a peer reports, by type. */
 export type Report =
   | {
@@ -32,6 +46,8 @@ export type Report =
       readonly parameters: number
       /** Number of tokens or classes that a prediction chooses from; absent in records of earlier versions. */
       readonly vocabulary?: number
+      /** Length of the training text; absent for samples, and in records of earlier versions. */
+      readonly trainTokens?: number
       readonly resumed: boolean
       /** The peer's version of skein; absent in records of earlier versions. */
       readonly program?: string
@@ -162,6 +178,8 @@ export type Report =
     }
   /** From here on, the run ends by a different rule from the one in its file. */
   | { readonly type: 'stop-rule'; readonly stop: StopConfig }
+  /** What holds as of ledger entry `index`, by which views tell news from the report of a peer that is behind. */
+  | ({ readonly type: 'tuned'; readonly index: Index } & Tuned)
   /** When the run will end, as far as its leader can tell. */
   | ({ readonly type: 'outlook' } & Outlook)
   /** A worker that may choose its codec switched to another one. */

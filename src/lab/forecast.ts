@@ -12,6 +12,7 @@ import { architectureOf, type DataShape } from '../model/kinds.js'
 import type { Round } from '../ports/trainer.js'
 import { VirtualClock } from '../simulate/clock.js'
 import type { SimulatedTask, SwarmFigures, TrainedRound } from '../simulate/task.js'
+import { isChosen } from '../swarmfile/recipe.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import { scheduledSteps, tokensPerStep } from '../swarmfile/schedule.js'
 import type { SwarmFile } from '../swarmfile/schema.js'
@@ -30,6 +31,8 @@ export interface Forecast {
   readonly utilisation: number
   /** Mean time from the start of a peer's round to the start of its next. */
   readonly roundSeconds: number
+  /** H: as in the file, or as its recipe chose it. */
+  readonly localSteps: number
   readonly meanSteps: number
   readonly meanStaleness: number
   readonly maxStaleness: number
@@ -61,24 +64,35 @@ export async function forecast(file: SwarmFile, data: DataShape): Promise<Foreca
   const model = architectureOf(run.model, data)
   const records: EventRecord[] = []
   const clock = new VirtualClock()
+  const short = shortened(file)
+  // A recipe chooses its rounds by the end of the run, so it is told the real one, and is stopped early.
+  const isCutOff = isChosen(run, 'localSteps')
+  const { loss: _, ...whole } = run.stop
+  let { localSteps } = run
+  let isOver = false
   const record = (one: EventRecord) => {
     records.push(one)
+    if (one.type === 'tuned' && !isOver) localSteps = one.localSteps
+    if (isCutOff && one.type === 'applied' && one.version >= short.versions) {
+      isOver = true
+      clock.after(0, () => 'ask' in swarm && swarm.ask(one.peer, short))
+    }
     faults?.heard(one)
   }
   const scale = model.layout.size / dimensions
   const task = new StandInTask(run.seed)
   const figures = { ...figuresOf(run, model), model }
-  const shortFile = { ...file, run: { ...run, stop: shortened(file) } }
+  const shortFile = { ...file, run: { ...run, stop: isCutOff ? whole : short } }
   const swarm = virtualSwarm(shortFile, { figures, task, record, clock, scale })
   const faults = faultsOf(file).length === 0 ? null : new VirtualFaults(file, swarm, () => {})
   startAll(file, swarm)
   await clock.run()
   reportFinalAccounts(file, swarm, { clock, record })
-  return forecastOf(records, file)
+  return { ...forecastOf(records, file), localSteps }
 }
 
 /** Stops after some rounds of each peer, or sooner if the run's own limits are reached. */
-function shortened(file: SwarmFile): StopConfig {
+function shortened(file: SwarmFile): StopConfig & { readonly versions: number } {
   const { stop, hierarchy } = file.run
   const isSteady = file.devices.changes.length === 0 && faultsOf(file).length === 0
   const contributions = (isSteady ? simulatedRounds : simulatedRoundsWithChanges) * file.peers.length
@@ -94,7 +108,7 @@ function figuresOf(run: RunConfig, { predictions }: Architecture): SwarmFigures 
   return { shardSizes, scheduleSteps, tokensPerStep: tokensPerStep(run.inner, predictions) }
 }
 
-function forecastOf(records: readonly EventRecord[], file: SwarmFile): Forecast {
+function forecastOf(records: readonly EventRecord[], file: SwarmFile): Omit<Forecast, 'localSteps'> {
   const measures = measuresOf(records)
   const { seconds, tokens, updates, interClusterBytes, meanSteps, meanStaleness, maxStaleness } = measures
   const accounts = recordsOf(records, 'peer-finished')

@@ -3,6 +3,7 @@
 import type { CodecName } from '../base/codec-names.js'
 import { architectureOf, type DataShape } from '../model/kinds.js'
 import { roundBytes, stateBytes } from '../outer/memory.js'
+import { isChosen } from '../swarmfile/recipe.js'
 import { hierarchySchema } from '../swarmfile/run-schema.js'
 import type { SwarmFile } from '../swarmfile/schema.js'
 import { type Forecast, forecast } from './forecast.js'
@@ -138,6 +139,7 @@ function layoutsOf({ clusters, peers, run }: SwarmFile): readonly Layout[] {
   const canNest =
     clusters.length > 1 &&
     run.fragments === undefined &&
+    run.recipe === undefined &&
     run.data.shards >= clusters.length &&
     clusters.every(({ name }) => peers.some(({ cluster }) => cluster === name))
   return canNest ? ['flat', 'hierarchical'] : ['flat']
@@ -173,8 +175,10 @@ function changed(file: SwarmFile, { layout, codec }: Variant, localSteps: number
   const { hierarchy, ...run } = file.run
   const nested = { hierarchy: { ...(hierarchy ?? hierarchySchema.parse({})), codec } }
   const compression = { ...run.compression, codec }
+  // Otherwise a recipe would choose another length.
+  const given = isChosen(run, 'localSteps') && { given: [...(run.given ?? []), 'localSteps' as const] }
   // The limits of the run do not matter here, and versions of an upper swarm would count differently.
-  const flat = { ...run, localSteps, compression, stop: {} }
+  const flat = { ...run, localSteps, compression, stop: {}, ...given }
   return { ...file, run: layout === 'flat' ? flat : { ...flat, ...nested } }
 }
 

@@ -7,6 +7,7 @@ import { programVersion } from '../platform/program-version.js'
 import type { Trainer } from '../ports/trainer.js'
 import { Account } from '../runtime/account.js'
 import { reasonOf } from '../runtime/reason.js'
+import { textLengthOf } from '../swarmfile/genesis.js'
 import { type KnownLeader, keepGenesis } from './entering/founding.js'
 import type { Membership } from './entering/membership.js'
 import { noTrainer } from './holding.js'
@@ -183,6 +184,7 @@ export class PeerNode {
       config: { ...config, stop: rules.asked ?? rules.stop },
       parameters,
       vocabulary: this.#figures.model.vocabulary,
+      ...textLengthOf(inForce),
       resumed: options.resume,
       program: programVersion(),
     })

@@ -5,6 +5,7 @@ import { timeLeft } from './clock.js'
 import { bar, bytes, clean, count, cut, duration, loss, lossUnit, progressText, quality } from './format.js'
 import type { PeerState } from './peer-states.js'
 import { longestPreparing, type PreparingPeer, progressOf } from './progress.js'
+import { recipeText } from './recipe-words.js'
 import type { SwarmState } from './swarm-state.js'
 import { type Column, tableLines } from './table.js'
 import type { Colors } from './view.js'
@@ -40,11 +41,14 @@ export function frameLines(
   ]
   // The 2 stands for the blank lines around the table.
   const fixed = head.length + table.length + losses.length + tail.length + 2
+  const recipe =
+    state.tuned !== null && rows - fixed > LOWEST_CHART ? [cut(recipeText(state.tuned), columns)] : []
+  const room = rows - fixed - recipe.length
   const chart =
-    rows - fixed >= LOWEST_CHART
-      ? lossChart(state, columns, Math.min(TALLEST_CHART, rows - fixed), colors.isColorSupported)
+    room >= LOWEST_CHART
+      ? lossChart(state, columns, Math.min(TALLEST_CHART, room), colors.isColorSupported)
       : []
-  if (fixed <= rows) return [...head, '', ...table, '', ...losses, ...chart, ...tail]
+  if (fixed <= rows) return [...head, ...recipe, '', ...table, '', ...losses, ...chart, ...tail]
   return shortened(head, table, losses, rows, colors)
 }
 

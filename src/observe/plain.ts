@@ -20,6 +20,7 @@ import {
 import { JoinHints } from './join-hints.js'
 import type { LossPoint } from './loss-curve.js'
 import { progressOf } from './progress.js'
+import { recipeText } from './recipe-words.js'
 import type { SwarmState } from './swarm-state.js'
 import { isOfClusters } from './tally.js'
 import { textLines } from './text-words.js'
@@ -43,6 +44,7 @@ export class PlainView implements View {
   readonly #preparingMs = new Map<string, number>()
   /** The last line about voters, by swarm. */
   readonly #shownVoters = new Map<string, string>()
+  #shownRecipe: string | null = null
   /** The swarm that the current record is about: the name of a cluster, or '' for the run. */
   #swarm = ''
 
@@ -154,6 +156,8 @@ export class PlainView implements View {
       }
       case 'outlook':
         return this.#ends.next(record)
+      case 'tuned':
+        return this.#recipeLine(state.tuned ?? record)
       case 'codec-chosen':
         return `compresses its contributions with ${record.reason}`
       case 'preparing':
@@ -215,6 +219,13 @@ export class PlainView implements View {
     if (this.#shownVoters.get(this.#swarm) === sets) return null
     this.#shownVoters.set(this.#swarm, sets)
     return `${sets} (${reason})`
+  }
+
+  #recipeLine(tuned: Extract<RunRecord, { type: 'tuned' }>): string | null {
+    const text = recipeText(tuned)
+    if (text === this.#shownRecipe) return null
+    this.#shownRecipe = text
+    return `recipe: ${text} (${tuned.reason})`
   }
 
   #stepLine(record: Extract<RunRecord, { type: 'step-loss' }>): string | null {

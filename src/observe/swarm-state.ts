@@ -40,6 +40,8 @@ export interface SwarmState extends Tally {
   readonly hasBegun: boolean
   /** When the run began, not counting its pauses, and when it will end; null until a peer reports it. */
   readonly times: RunTimes | null
+  /** What the run's recipe chose last; null without one. */
+  readonly tuned: Extract<RunRecord, { type: 'tuned' }> | null
   readonly checkpoint: string | null
   readonly sample: { readonly prompt: string; readonly text: string } | null
   readonly ticket: string | null
@@ -72,6 +74,7 @@ export function unseenSwarm(
     training: [],
     hasBegun: false,
     times: null,
+    tuned: null,
     checkpoint: null,
     sample: null,
     ticket: null,

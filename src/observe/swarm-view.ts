@@ -6,6 +6,7 @@ import type { StopConfig } from '../swarmfile/stop-schema.js'
 import { apartText } from './apart-words.js'
 import { withPoint } from './loss-curve.js'
 import { type PeerState, unseenPeer } from './peer-states.js'
+import { laterTuned } from './recipe-words.js'
 import type { SwarmState } from './swarm-state.js'
 import { isCluster, isOfClusters, withApplied } from './tally.js'
 
@@ -46,6 +47,8 @@ function afterRunRecord(before: SwarmState, record: RunRecord): SwarmState {
       }
     case 'stop-rule':
       return withRule(state, record.stop)
+    case 'tuned':
+      return { ...state, tuned: laterTuned(state.tuned, record) }
     case 'outlook': {
       const { stop, elapsedMs, leftMs, isEstimate } = record
       const times = { beganMs: ms - elapsedMs, endMs: leftMs === null ? null : ms + leftMs, isEstimate }

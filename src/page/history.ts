@@ -1,5 +1,6 @@
 // The state of a run that the live page shows. note.ts builds it from records, and its size is bounded however long the
 // run is. The server keeps one copy, to send to new browsers, and each browser keeps its own.
+import type { RecordOf } from '../faults/records.js'
 import { emptyTally, type Tally } from '../observe/tally.js'
 
 /** A row in the table of peers. */
@@ -95,6 +96,8 @@ export interface History {
   /** Whether the leader is on another machine, so that its records do not reach this page. */
   isLedElsewhere: boolean
   voters: readonly string[]
+  /** What the run's recipe chose last; null without one. */
+  tuned: RecordOf<'tuned'> | null
   /** By name. */
   readonly peers: Record<string, PeerLine>
   /** By name. Empty if the run is a single swarm. */
@@ -133,6 +136,7 @@ export const emptyHistory = (): History => ({
   leader: null,
   isLedElsewhere: false,
   voters: [],
+  tuned: null,
   peers: {},
   clusters: {},
   names: {},

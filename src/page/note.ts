@@ -1,5 +1,6 @@
 // Adds records to the history that the live page shows.
 import type { RecordOf, RunRecord } from '../faults/records.js'
+import { laterTuned } from '../observe/recipe-words.js'
 import { withApplied } from '../observe/tally.js'
 import { noteOfCluster } from './cluster-lines.js'
 import type { Digest, History, LossPoint } from './history.js'
@@ -70,8 +71,12 @@ function noteOfRun(history: History, record: RunRecord, ms: number): void {
       if (record.term >= history.term && record.peer === history.leader) history.leader = null
       return
     case 'voters':
+      history.voters = record.voters
+      return
     case 'recovered':
       history.voters = record.voters
+      // The ledger may be shorter than it was.
+      history.tuned &&= { ...history.tuned, index: record.index }
       return
     case 'applied':
       history.version = Math.max(history.version, record.version)
@@ -81,6 +86,9 @@ function noteOfRun(history: History, record: RunRecord, ms: number): void {
       // A loss of NaN is recorded as null.
       if (record.loss !== null)
         history.validation = withPoint(history.validation, pointOf(history, record, ms))
+      return
+    case 'tuned':
+      history.tuned = laterTuned(history.tuned, record)
       return
     case 'digest':
       history.digests = withDigest(history.digests, record)

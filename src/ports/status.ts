@@ -3,7 +3,7 @@
 
 import type { AssignmentId, Epoch, Index, PeerId, RunId, Term, Version } from '../base/ids.js'
 import type { Rejoined } from '../core/ledger/manifest.js'
-import type { Outlook } from '../core/reports.js'
+import type { Outlook, Tuned } from '../core/reports.js'
 import type { PathKind } from './paths.js'
 
 export interface NamedPeer {
@@ -144,4 +144,6 @@ export interface PeerStatus extends NamedPeer, SwarmStanding {
   readonly rejoined?: Rejoined
   /** When the run will end; absent until this peer knows. */
   readonly outlook?: Outlook
+  /** What the run's recipe chose; absent without one, and until this peer knows. */
+  readonly tuned?: Tuned
 }

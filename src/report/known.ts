@@ -38,11 +38,13 @@ export function knownOf(records: readonly EventRecord[]): Known | null {
 function ownRounds(records: readonly EventRecord[]): readonly EventRecord[] {
   const steps = recordsOf(records, 'step-loss').toReversed()
   const firstSteps = new Map(steps.map((record) => [record.assignment, record]))
+  // A round that ends at a time may take more or fewer steps than it was assigned.
+  const taken = new Map(steps.toReversed().map(({ assignment, step }) => [assignment, step]))
   return recordsOf(records, 'contributed').flatMap((sent, at): EventRecord[] => {
     const first = firstSteps.get(sent.assignment)
     if (first === undefined) return []
     const { time, peer, assignment, loss } = sent
-    const round = { peer, assignment, worker: peer, steps: first.steps }
+    const round = { peer, assignment, worker: peer, steps: taken.get(assignment) ?? first.steps }
     const version = at + 1
     const unknown = { shard: 0, position: 0, speed: null, maxSpeed: null, learningRate: 0, window: 0 }
     const began = new Date(timeOf(first) - first.ms).toISOString()

@@ -3,9 +3,11 @@ import { basename } from 'node:path'
 import type { EventRecord } from '../core/reports.js'
 import { builtinName } from '../data/corpus.js'
 import { isHubReference } from '../data/hub/reference.js'
-import { recordsOf } from '../faults/records.js'
+import { type RecordOf, recordsOf, timeOf } from '../faults/records.js'
+import { most } from '../lab/statistics.js'
 import { ownFile } from '../node/entering/founding.js'
 import { bytes, count } from '../observe/format.js'
+import { laterTuned, recipeText } from '../observe/recipe-words.js'
 import { checked } from '../swarmfile/parse.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import type { SwarmFile } from '../swarmfile/schema.js'
@@ -27,6 +29,7 @@ export function setupOf(records: readonly EventRecord[], written: unknown): Setu
   const { swarm } = written === null ? { swarm: null } : checked(written)
   return {
     ...wordsOfRun(config as Partial<RunConfig>, parameters, swarm?.run.data.corpus),
+    ...recipeWords(records, config as Partial<RunConfig>),
     peers: `${new Set(started.map(({ peer }) => peer)).size} in ${clustersWords(started)}`,
     ...(swarm !== null && { 'seconds per step': paceWords(swarm), links: linkWords(swarm) }),
   }
@@ -46,7 +49,7 @@ export function commonSetup(setups: readonly Setup[]): Setup {
 
 /** @param corpus as named in the swarm file, if known */
 function wordsOfRun(
-  { model, data, inner, localSteps, stop }: Partial<RunConfig>,
+  { model, data, inner, localSteps, recipe, stop }: Partial<RunConfig>,
   parameters: number,
   corpus = data?.corpus,
 ): Setup {
@@ -57,8 +60,31 @@ function wordsOfRun(
   return {
     model: `${[kind, preset, ...changed].join(', ')}: ${count(parameters)} parameters`,
     data: `${corpusWords(corpus)}, in ${data.shards} shards`,
-    'local steps per round': `${localSteps}, with ${inner.batch} sequences or samples each`,
+    ...(recipe === undefined
+      ? { 'local steps per round': `${localSteps}, with ${inner.batch} sequences or samples each` }
+      : { batch: `${inner.batch} sequences or samples` }),
     ends: `after ${stopWords(stop ?? {})}`,
+  }
+}
+
+/** The choice that was in force for the most time, as peers come and go at both ends of a run. */
+function recipeWords(records: readonly EventRecord[], { recipe }: Partial<RunConfig>): Setup {
+  if (recipe === undefined) return {}
+  const until = timeOf(records[records.length - 1])
+  let latest: RecordOf<'tuned'> | null = null
+  const choices: RecordOf<'tuned'>[] = []
+  for (const record of recordsOf(records, 'tuned')) {
+    latest = laterTuned(latest, record)
+    const before = choices.at(-1)
+    if (before === undefined || recipeText(before) !== recipeText(latest)) choices.push(latest)
+  }
+  if (choices.length === 0) return { recipe: 'its choices are not in these records' }
+  const ends = [...choices.slice(1).map(timeOf), until]
+  const spans = choices.map((choice, at) => ends[at] - timeOf(choice))
+  const longest = choices[spans.lastIndexOf(most(spans))]
+  return {
+    recipe: `${choices.length > 1 ? 'for the longest time, ' : ''}${recipeText(longest)}`,
+    why: longest.reason,
   }
 }
 

@@ -10,6 +10,7 @@ import {
 } from '../ports/status.js'
 import { stopSchema } from '../swarmfile/stop-schema.js'
 import { measuredSchema } from './apart.js'
+import { tuningSchema } from './entries.js'
 import {
   addressesSchema,
   assignmentIdSchema,
@@ -78,6 +79,18 @@ const clusterStandingSchema = exactly<ClusterStanding>()(
   }),
 )
 
+const { innerRate, localSteps, outerRate, momentum, bufferSize, validateEvery } = tuningSchema.shape
+
+const tunedSchema = z.strictObject({
+  method: z.enum(['adamw', 'muon', 'gradient']),
+  innerRate,
+  localSteps,
+  isTimed: z.boolean(),
+  outer: z.strictObject({ rate: outerRate, momentum, bufferSize }).optional(),
+  validateEvery,
+  reason: entryText,
+})
+
 export const peerStatusSchema = exactly<PeerStatus>()(
   z.strictObject({
     name,
@@ -127,5 +140,6 @@ export const peerStatusSchema = exactly<PeerStatus>()(
     outlook: z
       .strictObject({ stop: stopSchema, elapsedMs: whole, leftMs: whole.nullable(), isEstimate: z.boolean() })
       .optional(),
+    tuned: tunedSchema.optional(),
   }),
 )

@@ -19,11 +19,19 @@ links: [{ within: a, bytesPerSecond: 1 }]
 devices: { count: 2, secondsPerStep: [0.01] }
 `
 
+const recipe = `name: recipe
+run: { recipe: auto, model: { preset: nano }, startPeers: 2, stop: { steps: 24000 } }
+clusters: [{ name: a }, { name: b }]
+links: [{ between: [a, b], bytesPerSecond: 100000000 }]
+devices: { count: 2, secondsPerStep: [0.01] }
+`
+
 describe('skein plan', () => {
   const place = new Workplace()
   before(() => {
     writeFileSync(join(place.folder, 'three.yaml'), three)
     writeFileSync(join(place.folder, 'slow.yaml'), slow)
+    writeFileSync(join(place.folder, 'recipe.yaml'), recipe)
   })
   after(() => place.remove())
 
@@ -32,6 +40,14 @@ describe('skein plan', () => {
     assert.notEqual(code, 0)
     assert.match(stderr, /line 2: run\.startPeers is 4, but the file has 3 peers/)
     assert.match(stderr, /line 4: links has no entry for a and c; add/)
+  })
+
+  it('goes by the rounds that a recipe chooses for the whole run, and leaves them to it', async () => {
+    const { stdout } = await answer(['plan', 'recipe.yaml'], place)
+    const [, chosen] = /H = (\d+) \(chosen by its recipe\)/.exec(stdout) ?? assert.fail(stdout)
+    const [, taken] = /round +\S+ s, (\S+) steps/.exec(stdout) ?? assert.fail(stdout)
+    assert.ok(Number(chosen) > 30 && Math.abs(Number(taken) / Number(chosen) - 1) < 0.2, stdout)
+    assert.doesNotMatch(stdout, /hierarchical|run\.localSteps/)
   })
 
   it('recommends nothing if the links are too slow, and says what rate would be enough', async () => {

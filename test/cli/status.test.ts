@@ -7,7 +7,9 @@ import { overviewOf, type Told } from '../../src/cli/telling/overview.js'
 import { statusLines } from '../../src/cli/telling/status-lines.js'
 import { toleranceOf } from '../../src/core/ledger/configuration.js'
 import { type NamedPeer, type PeerStatus, type UpperStatus, unknownStanding } from '../../src/ports/status.js'
+import { peerStatusSchema } from '../../src/wire/status.js'
 import { endless, Nest, tinySwarm } from '../node/peers.js'
+import { choice } from '../observe/records.js'
 import { answer } from './answers.js'
 import { Workplace } from './processes.js'
 
@@ -341,5 +343,20 @@ describe('The status of peers that lost their leader', () => {
     const text = statusLines(report(...peers.map(running)), 100).join('\n')
     assert.match(text, /branta: training apart since version 41, with 2 of 5 peers; will be merged/)
     assert.match(text, /anser: merged 900 steps .* 2\.500 -> 2\.250/)
+  })
+})
+
+describe('The status of a run with a recipe', () => {
+  it('says what was chosen and why, also once the run is over', () => {
+    const tuned = { ...choice, reason: 'three\u001b workers' }
+    const status = peerStatusSchema.parse(said('anser', { voters: three, tuned, finished: 'done' }))
+    const overview = report(stopped(status))
+    assert.deepEqual(overview.recipe, tuned)
+    assert.match(
+      statusLines(overview, 100).join('\n'),
+      /\n {2}recipe +Muon at 0\.012, .*\n {2}why +three.? workers\n/,
+    )
+    assert.ok(!statusLines(overview, 100).join().includes('\u001b'))
+    assert.equal(report(stopped(said('anser'))).recipe, null)
   })
 })

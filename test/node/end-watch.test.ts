@@ -5,6 +5,7 @@ import { EndWatch } from '../../src/node/watching/end-watch.js'
 import { Forecast } from '../../src/node/watching/forecast.js'
 import { arrive, type Driven, founder, leading, other, third, voter } from '../core/driven.js'
 import { heartbeat } from '../core/joined.js'
+import { choice } from '../observe/records.js'
 
 describe('The forecast of a leader', () => {
   /** Two workers of 10 steps/s, with rounds of 100 steps. */
@@ -57,7 +58,7 @@ describe('A peer that does not lead', () => {
     })
     const ask = async () => {
       asked++
-      return { outlook: outlook() }
+      return { outlook: outlook(), committed: 0 }
     }
     const watch = new EndWatch({ now: () => now, date: () => now }, ask, (report) => reports.push(report))
     const pass = async (seconds: number) => {
@@ -75,5 +76,20 @@ describe('A peer that does not lead', () => {
       reports.map((report) => report.type === 'outlook' && report.stop.minutes),
       [10, 5],
     )
+  })
+
+  it("reports the recipe's choice from the answers once, unless it has a ledger", async () => {
+    const { state }: Driven = voter(other, [founder, other, third]).from(founder, heartbeat())
+    for (const replica of [null, state.replica]) {
+      const reports: Report[] = []
+      let now = 0
+      const ask = async () => ({ tuned: choice, committed: 7 })
+      const watch = new EndWatch({ now: () => now, date: () => now }, ask, (report) => reports.push(report))
+      for (; now < 5_000; now += 1_000) {
+        watch.look({ ...state, replica })
+        await Promise.resolve()
+      }
+      assert.deepEqual(reports, replica === null ? [{ type: 'tuned', index: 7, ...choice }] : [])
+    }
   })
 })

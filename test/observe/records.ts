@@ -1,7 +1,7 @@
 // Generated records of a short run with three peers, and the resulting state.
 
 import { assignmentId, hash, peerId, runId } from '../../src/base/ids.js'
-import type { EventRecord, Outlook, Report } from '../../src/core/reports.js'
+import type { EventRecord, Outlook, Report, Tuned } from '../../src/core/reports.js'
 import { type SwarmState, unseenSwarm } from '../../src/observe/swarm-state.js'
 import { afterRecord } from '../../src/observe/swarm-view.js'
 import { runSchema } from '../../src/swarmfile/run-schema.js'
@@ -63,6 +63,19 @@ export const outlook = (second: number, changes: Partial<Outlook> = {}): EventRe
     isEstimate: true,
     ...changes,
   })
+
+export const choice: Tuned = {
+  ...{ method: 'muon', innerRate: 0.012, localSteps: 40, isTimed: true, validateEvery: 6 },
+  outer: { rate: 0.8, momentum: 0.5, bufferSize: 3 },
+  reason: '3 workers count as 2.1 of the fastest',
+}
+
+export const tuned = (
+  second: number,
+  peer: string,
+  index: number,
+  changes: Partial<Tuned> = {},
+): EventRecord => at(second, peer, { type: 'tuned', index, ...choice, ...changes })
 
 export const validated = (second: number, version: number, loss: number): EventRecord =>
   at(second, 'anser', { type: 'validated', version, loss, perplexity: Math.exp(loss) })

@@ -180,6 +180,8 @@ describe('A report', () => {
       { ...started, peer: 'attic' },
       ...[10, 20].flatMap((second) => [
         { ...stepLoss(second, 'attic', 1), assignment: assignmentId(second), steps: 15, ms: 500 },
+        // Rounds that end at a time may take fewer steps than expected.
+        { ...stepLoss(second + 4, 'attic', 13), assignment: assignmentId(second), steps: 15 },
         at(second + 5, 'attic', {
           type: 'contributed',
           assignment: assignmentId(second),
@@ -192,7 +194,7 @@ describe('A report', () => {
     ])
     const { page, table } = await writeReport(join(folder, 'joined'), join(folder, 'joined'))
     const html = readFileSync(page, 'utf8')
-    for (const words of ['Training loss against seconds', 'attic, and others', '<dd>30</dd>'])
+    for (const words of ['Training loss against seconds', 'attic, and others', '<dd>26</dd>'])
       assert.ok(html.includes(words), words)
     assert.match(readFileSync(table, 'utf8'), /\| 3\.000 \| 15\.5 \|/)
   })

@@ -6,6 +6,7 @@ import { readSwarmFile } from '../../node/swarm-source.js'
 import { bytes, count, duration, percent, several } from '../../observe/format.js'
 import { type Column, tableLines } from '../../observe/table.js'
 import { virtualChecks } from '../../swarmfile/checks/virtual-checks.js'
+import { isChosen } from '../../swarmfile/recipe.js'
 import type { SwarmFile } from '../../swarmfile/schema.js'
 import { quoted } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
@@ -59,27 +60,30 @@ const assumptions = [
 ] as const
 
 function planLines(file: SwarmFile, { own, needs, choices, best }: RunPlan, columns: number): string[] {
-  const { localSteps, compression, hierarchy } = file.run
+  const { compression, hierarchy } = file.run
+  const isOfRecipe = isChosen(file.run, 'localSteps')
+  const rounds = `H = ${own.localSteps}${isOfRecipe ? ' (chosen by its recipe)' : ''}`
   return [
     `${file.name}: ${several(file.peers.length, 'peer')}, ${count(own.tokens)} tokens`,
     ...[...factsOf(own), ...needsFacts(needs)].map(([label, value]) => `  ${label.padEnd(18)}${value}`),
     '',
-    `shortest rounds (H local steps) that keep the devices busy; the file has H = ${localSteps}, ${compression.codec}, ${hierarchy === undefined ? 'flat' : 'hierarchical'}:`,
+    `shortest rounds (H local steps) that keep the devices busy; the file has ${rounds}, ${compression.codec}, ${hierarchy === undefined ? 'flat' : 'hierarchical'}:`,
     ...tableLines(choices, columnsOf, columns),
     '',
-    ...(best === null ? tooSlowLines(needs, file) : bestLines(best)),
+    ...(best === null ? tooSlowLines(needs, own) : bestLines(best, isOfRecipe)),
     '',
     'assumed:',
     ...assumptions.map((assumption) => `- ${assumption}`),
   ]
 }
 
-const bestLines = (best: Choice): readonly string[] => [
-  `best: ${settingsOf(best).join(' ')}`,
+const bestLines = (best: Choice, isOfRecipe: boolean): readonly string[] => [
+  `best: ${settingsOf(best, isOfRecipe).join(' ')}`,
+  ...(isOfRecipe ? ['leave H to the recipe, which also weighs what longer rounds cost in loss'] : []),
   ...(best.isBusy ? [] : [idleNote(best)]),
 ]
 
-function tooSlowLines({ lines }: Needs, { run: { localSteps } }: SwarmFile): readonly string[] {
+function tooSlowLines({ lines }: Needs, { localSteps }: Forecast): readonly string[] {
   const remedy =
     lines.leader === null
       ? `the latency alone is too high for rounds of ${localSteps} steps: try longer rounds`
@@ -143,10 +147,10 @@ const columnsOf: readonly Column<Choice>[] = [
 ]
 
 /** Arguments for `--set`. */
-function settingsOf({ layout, codec, localSteps }: Choice): readonly string[] {
+function settingsOf({ layout, codec, localSteps }: Choice, isOfRecipe: boolean): readonly string[] {
   const nested = layout === 'flat' ? 'null' : `{codec: ${codec}}`
   const settings = [
-    `run.localSteps=${localSteps}`,
+    ...(isOfRecipe ? [] : [`run.localSteps=${localSteps}`]),
     `run.compression.codec=${codec}`,
     `run.hierarchy=${nested}`,
   ]

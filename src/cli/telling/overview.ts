@@ -3,6 +3,7 @@
 import type { PeerId } from '../../base/ids.js'
 import { type ClusterHead, clusterHeads } from '../../core/leading/heads.js'
 import { isMajority, toleranceOf } from '../../core/ledger/configuration.js'
+import type { Tuned } from '../../core/reports.js'
 import {
   type ClusterAccount,
   type ClusterStanding,
@@ -77,6 +78,8 @@ export interface Overview extends SwarmOverview {
   /** The run folder or address that was asked. */
   readonly from: string
   readonly run: string
+  /** What the run's recipe chose, and why; null without one. */
+  readonly recipe: Tuned | null
   /** Empty in a flat run. */
   readonly clusters: readonly ClusterOverview[]
   /** Peers that were shut out, by name if known, otherwise by id. */
@@ -105,6 +108,7 @@ export function overviewOf(from: string, told: readonly Told[], now: Date): Over
     from,
     run: best.run,
     ...swarmOverview(best.above ?? best, here),
+    recipe: best.tuned ?? null,
     clusters: best.above === null ? [] : clusterOverviews(groups, best.above, here),
     revoked: best.revoked.map(({ who, reason }) => ({
       who: members.find(({ id }) => id === who)?.name ?? who,

@@ -1,6 +1,7 @@
 // Formats the status of a run as text.
 import { apartText, rejoinedText } from '../../observe/apart-words.js'
 import { bytes, clean, cut, duration } from '../../observe/format.js'
+import { recipeText } from '../../observe/recipe-words.js'
 import { type Column, tableLines } from '../../observe/table.js'
 import type { ClusterOverview, KnownPeer, Overview, SwarmOverview } from './overview.js'
 
@@ -19,6 +20,7 @@ export function statusLines(overview: Overview, width: number): string[] {
       : [['finished', clean(overview.finished)]]),
     ['version', `${version}; ${committed} ledger entries committed`],
     ...(epoch === 0 ? [] : [['recovered', `${epoch === 1 ? 'once' : `${epoch} times`} by force`]]),
+    ...recipeFacts(overview),
     ...headFacts(overview),
     ...peers.flatMap(apartFacts),
     ...revoked.map(({ who, reason }) => ['shut out', `${clean(who)}: ${clean(reason)}`]),
@@ -32,6 +34,14 @@ export function statusLines(overview: Overview, width: number): string[] {
     '',
     ...tableLines(peers, clusters.length === 0 ? columns : columnsWithUpper, width),
     ...remarks(peers),
+  ]
+}
+
+function recipeFacts({ recipe }: Overview): string[][] {
+  if (recipe === null) return []
+  return [
+    ['recipe', recipeText(recipe)],
+    ['why', clean(recipe.reason)],
   ]
 }
 

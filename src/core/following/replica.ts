@@ -12,6 +12,7 @@ import { change, changeReplica, changeWorker, emit, refuse, report, type Turn } 
 import { admittedPeer, dialIfReplica, dialKnownReplicas } from './dialing.js'
 import { donorsOf } from './donors.js'
 import { dropPayloads } from './payloads.js'
+import { reportTuned } from './tuned.js'
 import { dropRound } from './worker.js'
 
 /** Digests kept for comparison, both announced and computed ones. A replica is rarely further behind. */
@@ -69,6 +70,7 @@ export function commitToReplica(turn: Turn, entry: Entry): void {
   if (isVerdict(entry)) settleArrival(turn, entry)
   if (entry.kind === 'admit') dialIfReplica(turn, admittedPeer(entry))
   if (entry.kind === 'limit') reportRule(turn, ledger)
+  if (entry.kind === 'tune') reportTuned(turn)
   if (entry.kind === 'apply' && entry.apart !== undefined) changeReplica(turn, { returned: entry.version })
   if (changesTheta(entry)) {
     changeReplica(turn, { queue: [...replica.queue, { entry, ledger }] })
@@ -207,6 +209,7 @@ export function installSnapshot(turn: Turn, ledger: LedgerState, digest: Hash, s
   if (turn.state.replica !== null) dialKnownReplicas(turn, turn.state.replica)
   forgetSettled(turn)
   reportRule(turn, ledger)
+  reportTuned(turn)
   report(turn, { type: 'digest', version: ledger.version, digest, stateDigest })
 }
 

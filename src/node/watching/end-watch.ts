@@ -1,6 +1,7 @@
-// Reports when the run will end. Only its leader can tell, so every other peer asks.
+// Reports when the run will end. Only its leader can tell, so every other peer asks. The answer also tells a
+// mere worker what the recipe chose.
 import type { PeerId } from '../../base/ids.js'
-import type { Outlook, Report } from '../../core/reports.js'
+import type { Outlook, Report, Tuned } from '../../core/reports.js'
 import type { PeerState } from '../../core/state.js'
 import type { PeerStatus } from '../../ports/status.js'
 import type { World } from '../../runtime/world.js'
@@ -12,17 +13,20 @@ const longestPauseMs = 30_000
 /** The end is reported again once it has moved by this share of the time left, and at least by this time. */
 const moved = { share: 0.02, ms: 2_000 }
 
+type Answer = Pick<PeerStatus, 'outlook' | 'tuned' | 'committed'>
+
 export class EndWatch {
   readonly #forecast = new Forecast()
   #known: { readonly outlook: Outlook; readonly date: number } | null = null
   #told: { readonly rule: string; readonly endMs: number } | null = null
   /** `about` is the leader and the rule that this peer knew when it last asked. */
   #asked = { about: '', at: 0, pauseMs: 0 }
+  #tuned: Tuned | null = null
   #isClosed = false
 
   constructor(
     private readonly world: Pick<World, 'now' | 'date'>,
-    private readonly ask: (peer: PeerId) => Promise<Pick<PeerStatus, 'outlook'>>,
+    private readonly ask: (peer: PeerId) => Promise<Answer>,
     private readonly report: (report: Report) => void,
   ) {}
 
@@ -33,6 +37,11 @@ export class EndWatch {
     const agoMs = Math.max(0, this.world.date() - date)
     const leftMs = outlook.leftMs === null ? null : Math.max(0, outlook.leftMs - agoMs)
     return { ...outlook, elapsedMs: outlook.elapsedMs + agoMs, leftMs }
+  }
+
+  /** What this peer last learned while it had no ledger. */
+  get tuned(): Tuned | null {
+    return this.#tuned
   }
 
   /** Called once a second. @param state in the run or, for a peer with no part in the upper swarm, in its cluster */
@@ -52,7 +61,10 @@ export class EndWatch {
     this.#asked = { about, at, pauseMs: Math.min(longestPauseMs, 2 * before.pauseMs + 500) }
     // The leader may just have left; then the next one is asked.
     this.ask(leader).then(
-      ({ outlook }) => this.#learn(outlook ?? null),
+      (answer) => {
+        this.#learn(answer.outlook ?? null)
+        if (replica === null) this.#learnTuned(answer)
+      },
       () => {},
     )
   }
@@ -60,6 +72,12 @@ export class EndWatch {
   /** An answer that is still on its way is no longer reported. */
   close(): void {
     this.#isClosed = true
+  }
+
+  #learnTuned({ tuned, committed: index }: Answer): void {
+    if (tuned === undefined || this.#isClosed || canonicalJson(tuned) === canonicalJson(this.#tuned)) return
+    this.#tuned = tuned
+    this.report({ type: 'tuned', index, ...tuned })
   }
 
   #learn(outlook: Outlook | null): void {

@@ -28,7 +28,7 @@ export class Forecast {
     const turn = { state, at, date, effects: [] }
     const stop = ruleOf(turn)
     const { version, steps } = lead.head
-    const pace = this.#pace(lead.head, at, setup.run.localSteps)
+    const pace = this.#pace(lead.head, at, (lead.head.tuned?.tuning ?? setup.run).localSteps)
     const limits = [
       [stop.versions, version, pace?.version],
       [stop.steps, steps, pace?.steps],

@@ -75,12 +75,14 @@ export function pulseReport(
   { sent, received }: Traffic,
 ): Extract<Report, { type: 'status' }> {
   const { now: work, speed } = state.worker
+  const step = work.phase === 'training' ? work.step : 0
   return {
     type: 'status',
     phase: activityOf(state),
     version: versionOf(state),
-    step: work.phase === 'training' ? work.step : 0,
-    steps: work.phase === 'training' || work.phase === 'fetching' ? work.assignment.steps : 0,
+    step,
+    // A round that ends at a time may take more steps than expected.
+    steps: work.phase === 'training' || work.phase === 'fetching' ? Math.max(step, work.assignment.steps) : 0,
     speed,
     bytesSent: sent,
     bytesReceived: received,

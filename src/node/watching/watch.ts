@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { PeerId, RunId } from '../../base/ids.js'
+import { tunedOf } from '../../core/following/tuned.js'
 import { replicasOf } from '../../core/leading/admission.js'
 import { clusterHeads, headless } from '../../core/leading/heads.js'
 import { presentMembers } from '../../core/ledger/ledger.js'
@@ -84,6 +85,7 @@ export class Watch {
     const { run, state, upper, reached } = this.watched
     const time = new Date().toISOString()
     const { outlook } = this.#end
+    const tuned = tunedOf(state()) ?? this.#end.tuned
     const status = statusOf(state(), {
       run,
       pid: process.pid,
@@ -93,7 +95,7 @@ export class Watch {
       paths: reached(),
       names: this.#names,
     })
-    return outlook === null ? status : { ...status, outlook }
+    return { ...status, ...(outlook !== null && { outlook }), ...(tuned !== null && { tuned }) }
   }
 
   close(): void {

@@ -1,6 +1,7 @@
 // The top of the page: progress, quality of the model, leader.
 import { timeLeft } from '../../observe/clock.js'
 import { count, duration, loss, progressText, quality } from '../../observe/numbers.js'
+import { recipeText } from '../../observe/recipe-words.js'
 import { isAway } from '../peer-lines.js'
 import { Facts } from './facts.js'
 import type { Feed } from './feed.js'
@@ -44,6 +45,13 @@ export function Head({ history, progress, link }: Feed) {
           `, ${timeLeft(times, (times.endMs ?? 0) - (remainingMs ?? 0))}`}
       </p>
       <Facts all={facts} />
+      {history.tuned !== null && (
+        <p class="recipe">
+          Recipe: {recipeText(history.tuned)}
+          <br />
+          Why: {history.tuned.reason}
+        </p>
+      )}
       {link === 'live' && invitation !== null && (
         // Relative, so that it also works if the page was opened from another machine.
         <a href={`join/#${invitation}`}>Train in this browser too</a>

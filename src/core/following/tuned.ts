@@ -1,0 +1,27 @@
+// What a replica tells its user about the choices of the run's recipe.
+import { isTimed } from '../../swarmfile/recipe.js'
+import { tunesOuter } from '../leading/recipe.js'
+import type { Tuned } from '../reports.js'
+import type { PeerState } from '../state.js'
+import { report, type Turn } from '../turn.js'
+
+/** By the committed entries; null without a ledger, or without a choice in it. */
+export function tunedOf({ replica, setup: { run } }: PeerState): Tuned | null {
+  if (replica?.ledger.tuned === undefined) return null
+  const { tuning, reason } = replica.ledger.tuned
+  const { innerRate, localSteps, outerRate: rate, momentum, bufferSize, validateEvery } = tuning
+  return {
+    method: run.inner.method,
+    innerRate,
+    localSteps,
+    isTimed: isTimed(run),
+    ...(tunesOuter(run) && { outer: { rate, momentum, bufferSize } }),
+    validateEvery,
+    reason,
+  }
+}
+
+export function reportTuned(turn: Turn): void {
+  const tuned = tunedOf(turn.state)
+  if (tuned !== null) report(turn, { type: 'tuned', index: turn.state.replica?.ledger.index ?? 0, ...tuned })
+}
