@@ -39,6 +39,8 @@ export interface Measures {
   readonly updates: number
   readonly tokens: number
   readonly serverUpdates: number
+  /** How often the training text was read; absent if the records do not say how long it is. */
+  readonly passes?: number
   /** From the first assignment to the last contribution; in virtual time for simulations. */
   readonly seconds: number
   /** Mean number of local steps per assignment. */
@@ -96,6 +98,7 @@ export function measuresOf(records: readonly EventRecord[], end?: End): Measures
     perUpdate: finished.tokens / Math.max(1, finished.steps),
   })
   const updates = sum(applied.map(({ steps }) => steps))
+  const trainTokens = started.at(0)?.trainTokens
   const { judged = finished.versions } = finished
   // Validators do not report a loss that is not a number.
   const last = recordsOf(records, 'validated').find((record) => isOfRun(record) && record.version === judged)
@@ -106,6 +109,7 @@ export function measuresOf(records: readonly EventRecord[], end?: End): Measures
     updates,
     tokens: finished.tokens,
     serverUpdates: finished.versions,
+    ...(trainTokens !== undefined && { passes: finished.tokens / trainTokens }),
     seconds: (most([beganAt, ...applied.map(timeOf)]) - beganAt) / 1000,
     meanSteps: mean(assigned.map(({ steps }) => steps)),
     meanStaleness: mean(staleness),

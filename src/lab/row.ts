@@ -1,8 +1,9 @@
 // The rows of a sweep: the results of each setting over all seeds, compared with the baseline.
-import { hasAll, type Setting, type Values } from '../swarmfile/sweep.js'
+import { hasAll, type Setting, type Sweep, type Values } from '../swarmfile/sweep.js'
 import { type Amount, amounts, lossAt, secondsTo } from './curve.js'
 import type { Measures } from './measures.js'
 import type { Result } from './plan.js'
+import { type Sooner, soonerOf } from './sooner.js'
 import { most, type Stat, statOf } from './statistics.js'
 
 export interface Row {
@@ -29,6 +30,8 @@ export interface Row {
   readonly peers: number
   readonly localUpdates: Stat | null
   readonly tokens: Stat | null
+  /** How often the training text was read; absent in rows of earlier versions. */
+  readonly passes?: Stat | null
   readonly serverUpdates: Stat | null
   /** Local steps per assignment. */
   readonly meanSteps: Stat | null
@@ -59,6 +62,8 @@ export interface Row {
   readonly reachedTarget: number
   /** Speedup over the baseline in reaching that loss. */
   readonly timesSooner: Stat | null
+  /** Speedups over the rows that `sweep.sooner` names, by runs that end sooner. */
+  readonly sooner?: Readonly<Record<string, Sooner | null>>
 }
 
 /**
@@ -69,13 +74,15 @@ export function rowsOf(
   results: readonly Result[],
   seeds: readonly number[],
   baseline: Setting | null,
+  sooner?: Sweep['sooner'],
 ): readonly Row[] {
-  return results.map((result) => {
+  const rows = results.map((result) => {
     const others = otherAxesOf(result.setting, baseline)
     const group = results.filter(({ setting }) => otherAxesOf(setting, baseline) === others)
     const target = baseline === null ? undefined : group.find(({ setting }) => hasAll(setting, baseline))
     return { ...rowOf(result, seeds, group, target ?? null), baseline }
   })
+  return sooner === undefined ? rows : rows.map((row) => ({ ...row, sooner: soonerOf(row, rows, sooner) }))
 }
 
 /** The values of the axes that the baseline does not fix, which must be equal for a comparison. */
@@ -106,6 +113,7 @@ function rowOf(
     peers: measures[0].peers,
     localUpdates: stat(({ updates }) => updates),
     tokens: stat(({ tokens }) => tokens),
+    passes: statOf(sound.flatMap(({ passes }) => passes ?? [])),
     serverUpdates: stat(({ serverUpdates }) => serverUpdates),
     meanSteps: stat(({ meanSteps }) => meanSteps),
     meanStaleness: stat(({ meanStaleness }) => meanStaleness),

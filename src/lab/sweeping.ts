@@ -72,7 +72,7 @@ class Sweeping {
       // After every slow operation the plan is updated, because runs may have finished in the meantime.
       if (unseen.length > 0) await this.#lookFor(unseen)
       else if (next.results.length > rows.length) {
-        rows = rowsOf(next.results, sweep.seeds, sweep.baseline)
+        rows = rowsOf(next.results, sweep.seeds, sweep.baseline, sweep.sooner)
         await folder.saveRows(rows)
       } else {
         watcher.planned(this.#done.size, next)

@@ -3,6 +3,7 @@ import { bytes, clean, count, loss, percent } from '../observe/format.js'
 import { type Column, tableLines } from '../observe/table.js'
 import { settingWords } from '../swarmfile/sweep.js'
 import type { Row } from './row.js'
+import type { Sooner } from './sooner.js'
 import type { Stat } from './statistics.js'
 
 /** @param columns width of the terminal; the least important columns are omitted if necessary */
@@ -44,6 +45,11 @@ export function legend(rows: readonly Row[]): string {
     ...(hasBaseline(rows)
       ? [
           `"vs. baseline" is the difference from ${settingWords(rows[0].baseline ?? {})} with the same seed, "time to match" the time until its final loss was reached, "speedup" how many times sooner than by the baseline itself`,
+        ]
+      : []),
+    ...(soonerNames(rows).length > 0
+      ? [
+          '"sooner than" is how many times sooner a run can be told to end and still reach the final loss of that row, interpolated between the runs that end sooner',
         ]
       : []),
     '"staleness" is the number of versions that a contribution missed; every contribution creates a version, even within a synchronous round',
@@ -88,6 +94,12 @@ function columnsOf(rows: readonly Row[]): readonly Column<Row>[] {
       ? [column('accuracy', 1, (row) => cell(row.accuracy, percent))]
       : []),
     ...(hasBaseline(rows) ? againstBaseline : []),
+    ...soonerNames(rows).map((name) =>
+      column(`sooner than ${name}`, 1, ({ sooner }) => soonerText(sooner?.[name])),
+    ),
+    ...(rows.some(({ passes }) => passes != null)
+      ? [column('passes', 3, (row) => cell(row.passes ?? null, (passes) => passes.toFixed(1)))]
+      : []),
     column('seconds', 1, (row) => cell(row.seconds, seconds)),
     column('steps/s', 4, (row) => cell(row.stepsPerSecond, (steps) => steps.toFixed(2))),
     // A single row has nothing to be compared with.
@@ -96,6 +108,15 @@ function columnsOf(rows: readonly Row[]): readonly Column<Row>[] {
     column('diverged', 2, ({ diverged, seeds }) => (diverged === 0 ? '' : `${diverged} of ${seeds.length}`)),
     column('seeds', 9, ({ seeds }) => seeds.join(', ')),
   ]
+}
+
+const soonerNames = (rows: readonly Row[]): string[] => [
+  ...new Set(rows.flatMap(({ sooner = {} }) => Object.keys(sooner))),
+]
+
+function soonerText(sooner: Sooner | null | undefined): string {
+  if (sooner === undefined) return ''
+  return sooner === null ? 'never' : `${sooner.isAtLeast ? 'at least ' : ''}${sooner.times.toFixed(1)}x`
 }
 
 const againstBaseline: readonly Column<Row>[] = [

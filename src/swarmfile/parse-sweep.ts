@@ -53,6 +53,7 @@ export function parseSweep(
     seeds: quick ? config.seeds.slice(0, 1) : config.seeds,
     tune: config.tune,
     baseline: config.baseline ?? null,
+    sooner: config.sooner,
     warmStart: config.warmStart ?? null,
     settings,
     changes: (setting) => changesOf(config, setting).map(quick ? untuned : same),

@@ -37,6 +37,7 @@ export interface Sweep {
   readonly seeds: readonly number[]
   readonly tune: SweepConfig['tune']
   readonly baseline: Setting | null
+  readonly sooner?: SweepConfig['sooner']
   /** Changes that define the run from which the others start. */
   readonly warmStart: Values | null
   /** In the order of the file; the last axis varies fastest. */

@@ -46,6 +46,7 @@ export function sweepProblems(config: SweepConfig, written: Values): readonly Pr
     ),
     ...setting(['sweep', 'tune', 'at'], tune.at),
     ...baselineProblems(config, baseline ?? {}),
+    ...soonerProblems(config),
     ...Object.entries(tune.changes).flatMap(([key, value]) =>
       changeProblems(config, {
         key,
@@ -95,6 +96,18 @@ function baselineProblems(config: SweepConfig, baseline: Setting): readonly Prob
   if (unknown.length > 0 || rows.length === 0 || rows.some((row) => hasAll(row, baseline))) return unknown
   const text = `sweep.except excludes every row of sweep.baseline (${settingWords(baseline)}), which the other rows are compared with; keep at least one, or set sweep.baseline to null`
   return [{ path: ['sweep', 'except'], text }]
+}
+
+function soonerProblems(config: SweepConfig): readonly Problem[] {
+  if (config.sooner === undefined) return []
+  const { axis, than } = config.sooner
+  const anyValue = Object.keys(config.vary[axis] ?? {})[0] ?? ''
+  return [
+    ...settingProblems(config, ['sweep', 'sooner', 'axis'], { [axis]: anyValue }),
+    ...Object.entries(than).flatMap(([name, row]) =>
+      settingProblems(config, ['sweep', 'sooner', 'than', name], row),
+    ),
+  ]
 }
 
 /** Problems with one change that a value of an axis makes to the file. */
