@@ -5,14 +5,11 @@ name: own-model
 
 run:
   model: { kind: own, module: peers/own-model.mjs, preset: mini, width: 128, layers: 5 }
-  inner: { learningRate: 3e-3 }
-  outer: { bufferSize: 3, learningRate: 0.7, momentum: 0.5 }
-  localSteps: 100
-  align: true                      # rounds end at the same time
+  recipe: auto                     # the leader chooses learning rates and rounds
   compression: { codec: int4 }     # 4 bits per value
   apart: train                     # keep training while there is no leader
   startPeers: 3
-  stop: { versions: 24 }
+  stop: { versions: 72 }
 
 clusters:
   - name: north

@@ -4,8 +4,9 @@ name: solo
 
 run:
   model: { kind: llama, preset: mini }
-  # For friends who join over home lines: rounds end at the same time, and values are sent in 4 bits.
-  align: true
+  # The leader chooses optimizer, learning rates and the length of rounds, and follows who trains.
+  recipe: auto
+  # For friends who join over home lines: values are sent in 4 bits.
   compression: { codec: int4 }
   # Peers that lose their leader train on together. What they learned is merged when it is back.
   apart: train

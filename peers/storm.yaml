@@ -5,12 +5,9 @@ name: storm
 
 run:
   model: { preset: nano }
+  recipe: auto
   inner:
     batch: 4
-  outer:
-    bufferSize: 5
-    momentum: 0.5
-  localSteps: 600
   startPeers: 5
   # Three of the peers vote. The run continues while two of these are there.
   replicas: 3

@@ -4,19 +4,11 @@ name: two-clusters
 
 run:
   model: { kind: llama, preset: mini }
-  inner:
-    batch: 8
-  outer:
-    bufferSize: 4
-    # As in trio.yaml, where it was tuned; not tuned here.
-    momentum: 0.5
-  localSteps: 150
-  # As in trio.yaml: rounds end at the same time, and values are sent in 4 bits.
-  align: true
+  recipe: auto
   compression: { codec: int4 }
   apart: train
   startPeers: 4
-  stop: { versions: 48 }
+  stop: { versions: 144 }
 
 clusters:
   - name: harbour

@@ -26,10 +26,14 @@ describe('The ready-made swarm files', () => {
       [1, 1.5, 2.5],
     )
     assert.equal(new Set(peers.map((peer) => peer.cluster)).size, 2)
-    assert.deepEqual(
-      [run.localSteps, run.outer.bufferSize, run.startPeers, run.stop],
-      [150, 3, 3, { versions: 48 }],
-    )
+    assert.deepEqual([run.startPeers, run.stop], [3, { versions: 144 }])
+  })
+
+  it("leave everything to the recipe, unless they are a paper's experiment", () => {
+    for (const name of ['solo', 'trio', 'two-clusters', 'storm', 'own-model']) {
+      const { recipe, given } = read(`${name}.yaml`).run
+      assert.deepEqual([recipe, given], ['auto', []], name)
+    }
   })
 
   it('put a slow link between two clusters of two peers each', () => {

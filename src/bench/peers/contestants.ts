@@ -14,6 +14,10 @@ export const swarm = {
   file: 'trio',
   set: [
     `devices.secondsPerStep=[${SECONDS_PER_STEP}]`,
+    // All contestants have the same inner optimizer and are tuned by hand.
+    'run.recipe=null',
+    'run.align=true',
+    'run.outer={ bufferSize: 3, momentum: 0.5 }',
     'run.localSteps=25',
     'run.stop.versions=288',
     // Each of the eight shards has its own warm-up. Together, they take as long as the warm-up
