@@ -81,8 +81,8 @@ export class Trials {
     { engine, device, threads, inner, microBatch, ...data }: TrainerSetup,
     model: Model,
   ): Promise<Engine> {
-    const { weightDecay, beta1, beta2, epsilon, clip, batch } = inner
-    const options = { weightDecay, beta1, beta2, epsilon, clip }
+    const { method, weightDecay, beta1, beta2, epsilon, clip, batch } = inner
+    const options = { method, weightDecay, beta1, beta2, epsilon, clip }
     const { vocabulary, sample } = data.tokens
     const key = JSON.stringify([data.model, vocabulary, sample, options, batch, microBatch])
     const opened =
