@@ -116,7 +116,7 @@ export const withState = (plan: MemoryReport, state: number): MemoryReport => ({
 })
 
 /**
- * AdamW's state, which belongs to the worker: it is never sent, and not reset between rounds. Empty for
+ * The inner optimizer's state, which belongs to the worker: it is never sent, and not reset between rounds. Empty for
  * workers that send gradients.
  */
 export interface InnerState {

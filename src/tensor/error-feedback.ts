@@ -88,7 +88,7 @@ export function withoutRound(residual: Float32Array, { before, after }: Residual
 
 /**
  * The worker's position after a round that began at `start`: `start - g`, and not what the server makes of
- * the payload. The worker's AdamW state and next steps belong to the position that it actually reached. As `g
+ * the payload. The worker's inner state and next steps belong to the position that it actually reached. As `g
  * - sent` is in the residual, it would be sent twice if the next round had to make up for it.
  *
  * @param residual of the round; `g` is the sum of what was sent and what was lost

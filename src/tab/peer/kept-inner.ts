@@ -1,4 +1,4 @@
-// Keeps the tab's AdamW state in the browser's storage, so that a reloaded tab continues with it.
+// Keeps the tab's inner state in the browser's storage, so that a reloaded tab continues with it.
 import type { PeerId } from '../../base/ids.js'
 import type { InnerState } from '../../ports/trainer.js'
 
