@@ -18,7 +18,7 @@ interface Ended {
 
 /**
  * For each row to compare with, by its name; null if no run reaches that loss. Empty unless the row is the longest of
- * those that differ only on the axis.
+ * several that differ only on the axis.
  */
 export function soonerOf(
   row: Ended,
@@ -27,7 +27,7 @@ export function soonerOf(
 ): Readonly<Record<string, Sooner | null>> {
   const { [axis]: _, ...others } = row.settings
   const ends = endsOf(rows.filter(({ settings }) => hasAll(settings, others)))
-  if (ends.at(-1)?.seconds !== row.seconds?.mean) return {}
+  if (ends.length < 2 || ends.at(-1)?.seconds !== row.seconds?.mean) return {}
   return Object.fromEntries(
     Object.entries(than).flatMap(([name, values]) => {
       const target = endsOf(rows.filter(({ settings }) => hasAll(settings, { ...others, ...values }))).at(-1)

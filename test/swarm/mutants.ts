@@ -206,7 +206,7 @@ export const mutants: readonly Mutant[] = [
     rule: 'a turn to merge reserves no data',
     seed: 97,
     file: 'ledger/apply-entry.js',
-    code: 'if (steps === 0)',
+    code: 'if (assignment.steps === 0)',
     instead: 'if (false)',
   },
 ]
