@@ -104,6 +104,12 @@ describe('The recipe', () => {
     assert.equal(chosen({ workers: equal(3), pause: 10, horizon: counted }).localSteps, 30)
   })
 
+  it('lengthens the rounds of a lone worker that pauses only if a time ends the run', () => {
+    const steps = { ...lasting(10_000), by: 'steps' } as const
+    assert.equal(chosen({ pause: 10, horizon: lasting(10_000) }).localSteps, 400)
+    assert.equal(chosen({ pause: 10, horizon: steps }).localSteps, 50)
+  })
+
   it('keeps what the user set, even if it equals a default', () => {
     const given = [
       'localSteps',

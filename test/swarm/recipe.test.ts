@@ -44,6 +44,14 @@ describe('A run with a recipe', () => {
     )
   })
 
+  it('follows speeds that waver less and less often', async () => {
+    const devices = equals(2).map((device, seed) => ({ ...device, jitter: { spread: 1, seed } }))
+    const { swarm, entries } = withRecipe({ startPeers: 2, stop: { minutes: 2 } }, { devices })
+    await swarm.startAll().run()
+    const { length } = entries('tune')
+    assert.ok(length > 2 && length <= 2 + Math.log2(swarm.invariants.ledger.window), String(length))
+  })
+
   it('keeps rounds together on noisy clocks, with one momentum update for each window', async () => {
     const devices = [0.1, 0.15, 0.3, 0.5].map((secondsPerStep, i) => ({
       ...{ name: `peer-${i}`, cluster: 'lake', secondsPerStep, jitter: { spread: 0.33, seed: i } },

@@ -11,7 +11,7 @@ import { differ, ratesBetween, type Tuning, tuningFor, usualSteps } from '../../
 import { isChosen, isTimed } from '../../swarmfile/recipe.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import type { ApplyEntry, Assignment } from '../ledger/entries.js'
-import { type Member, presentWorkers } from '../ledger/ledger.js'
+import { type LedgerState, type Member, presentWorkers } from '../ledger/ledger.js'
 import type { Lead } from '../state.js'
 import type { Turn } from '../turn.js'
 import { propose } from './proposals.js'
@@ -30,8 +30,18 @@ export function tuneIfDue(turn: Turn): void {
     horizon: horizonAt(turn, lead, usualSteps),
   }
   const tuning = tuningFor(facts)
-  if (lead.head.tuned === undefined || differ(lead.head.tuned.tuning, tuning))
-    propose(turn, { kind: 'tune', tuning, reason: reasonFor(tuning, facts) })
+  if (isDue(lead.head, tuning)) propose(turn, { kind: 'tune', tuning, reason: reasonFor(tuning, facts) })
+}
+
+/** Most windows for which settings are kept although they no longer suit. */
+const longestHold = 100
+
+/** Another N counts at once. Speeds waver all night, so each other change is held twice as long as the one before. */
+function isDue({ tuned, window }: LedgerState, tuning: Tuning): boolean {
+  if (tuned?.tuning.bufferSize !== tuning.bufferSize) return true
+  return (
+    window - tuned.window >= Math.min(longestHold, tuned.window - tuned.since) && differ(tuned.tuning, tuning)
+  )
 }
 
 /** Only rounds that end at a time lose steps to a line. */

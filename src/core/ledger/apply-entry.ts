@@ -86,8 +86,12 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
       return applyMerge(state, entry)
     case 'limit':
       return { ...state, stop: entry.stop }
-    case 'tune':
-      return { ...state, tuned: { tuning: entry.tuning, reason: entry.reason } }
+    case 'tune': {
+      const { tuned, window } = state
+      const { tuning, reason } = entry
+      const since = tuned?.tuning.bufferSize === tuning.bufferSize ? tuned.since : window
+      return { ...state, tuned: { tuning, reason, window, since } }
+    }
     case 'finish':
       return { ...state, finished: { reason: entry.reason, ok: entry.ok } }
   }

@@ -107,7 +107,11 @@ export interface LedgerState {
   /** The current stop rule, if it was changed since the run was founded. */
   readonly stop?: StopConfig
   /** What the run's recipe chose last, and why; absent without one. */
-  readonly tuned?: Pick<TuneEntry, 'tuning' | 'reason'>
+  readonly tuned?: Pick<TuneEntry, 'tuning' | 'reason'> & {
+    /** The windows after which it chose this, and after which N last changed. */
+    readonly window: number
+    readonly since: number
+  }
   /**
    * How far the latest contributions moved the parameters, including refused ones, oldest first; absent
    * before the first.

@@ -49,7 +49,7 @@ const fewestRounds = 8
 /** A run that ends after a number of versions takes longer with each doubling of its rounds. */
 const countedDoublings = 3
 /** What is left of a run's progress if its rounds are twice as long. */
-const afterDoubling = 0.92
+const afterDoubling = { together: 0.92, alone: 0.98 }
 /** n machines reach a loss about n to this power times as soon as one. */
 const speedupPower = 0.4
 /** Steps of the fastest worker that are assumed for a run whose end cannot be foreseen. */
@@ -80,15 +80,18 @@ export const lengthOf = (horizon: Horizon | null, localSteps: number): number =>
 function roundSteps({ workers, pause, horizon }: Facts): number {
   const length = lengthOf(horizon, usualSteps)
   const isCounted = horizon?.by === 'versions'
-  const shortest = isCounted ? usualSteps : Math.round(within(length / enoughRounds, fewestSteps, mostSteps))
-  // Nothing is sent, and a seed gives the same model whatever the clock says.
-  if (workers.length <= 1) return Math.max(usualSteps, shortest)
+  const isAlone = workers.length <= 1
+  const fewest = isAlone ? usualSteps : fewestSteps
+  const shortest = isCounted ? usualSteps : Math.round(within(length / enoughRounds, fewest, mostSteps))
+  // A seed then gives the same model whatever the clock says.
+  if (isAlone && horizon?.by !== 'time') return shortest
+  const kept = isAlone ? afterDoubling.alone : afterDoubling.together
   const progress = (doublings: number): number => {
     const steps = shortest * 2 ** doublings
     const shares = sharesOf(workers, steps)
     // Longer rounds make such a run longer, so it should not get them just because a machine is busy.
     const busy = isCounted ? 1 : steps / (steps + pause)
-    return busy * Math.max(...shares) * machinesOf(shares) ** speedupPower * afterDoubling ** doublings
+    return busy * Math.max(...shares) * machinesOf(shares) ** speedupPower * kept ** doublings
   }
   const most = isCounted ? countedDoublings : Math.log2(length / fewestRounds / shortest)
   let best = 0
@@ -162,7 +165,6 @@ export function ratesBetween(
 export function differ(a: Tuning, b: Tuning): boolean {
   const isApart = (key: keyof Tuning, factor: number) => a[key] > b[key] * factor || b[key] > a[key] * factor
   return (
-    a.bufferSize !== b.bufferSize ||
     isApart('localSteps', 1.3) ||
     isApart('innerRate', 1.2) ||
     isApart('validateEvery', 2) ||
