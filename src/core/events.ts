@@ -191,7 +191,13 @@ export type Effect =
       readonly thenSend: readonly Outgoing[]
     }
   /** Pull a payload that the ledger names, verify it and make it durable. */
-  | { readonly type: 'hold-payload'; readonly payload: Hash; readonly donors: readonly PeerId[] }
+  | {
+      readonly type: 'hold-payload'
+      readonly payload: Hash
+      readonly donors: readonly PeerId[]
+      /** Set to fetch it even while it is arriving by gossip. */
+      readonly atOnce?: true
+    }
   /** Delete payloads that no entry in the log needs. One that is being written again at this moment stays. */
   | { readonly type: 'drop-payloads'; readonly payloads: readonly Hash[] }
   /** Make the outer state of this version durable, together with the ledger state after `ledger.index`. */

@@ -65,10 +65,10 @@ export class Contributions {
   }
 
   /** The bytes of a committed contribution, from memory, from disk or from one of the donors. */
-  async payload(hash: Hash, donors: readonly PeerId[]): Promise<Uint8Array> {
+  async payload(hash: Hash, donors: readonly PeerId[], atOnce = false): Promise<Uint8Array> {
     const here = await this.held(hash)
     if (here !== null) return here
-    if (!this.#payloads.has(hash) && this.mesh.arriving(hash)) await this.#gossip(hash)
+    if (!atOnce && !this.#payloads.has(hash) && this.mesh.arriving(hash)) await this.#gossip(hash)
     const arrived = this.#payloads.get(hash)
     if (arrived !== undefined) return arrived
     const fetched = await this.mesh.fetch({ kind: 'payload', hash }, donors, hash, {
@@ -89,10 +89,10 @@ export class Contributions {
   }
 
   /** Stores a payload that the ledger refers to, then reports that it is durable. */
-  async hold(payload: Hash, donors: readonly PeerId[]): Promise<void> {
+  async hold(payload: Hash, donors: readonly PeerId[], atOnce = false): Promise<void> {
     let bytes: Uint8Array
     try {
-      bytes = await this.payload(payload, donors)
+      bytes = await this.payload(payload, donors, atOnce)
     } catch (error) {
       return this.dispatch({ type: 'payload-failed', payload, reason: reasonOf(error) })
     }

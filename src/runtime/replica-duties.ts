@@ -131,8 +131,8 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
     log.beginAnew({ index: 0, term: 0 }, snapshots.clear()).catch(fail)
   }
 
-  holdPayload({ payload, donors }: EffectOf<'hold-payload'>): void {
-    void this.parts.contributions.hold(payload, donors)
+  holdPayload({ payload, donors, atOnce }: EffectOf<'hold-payload'>): void {
+    void this.parts.contributions.hold(payload, donors, atOnce)
   }
 
   dropPayloads({ payloads }: EffectOf<'drop-payloads'>): void {

@@ -80,11 +80,15 @@ describe('A run with a recipe', () => {
   it('does not wait for a worker behind a thin line, and gives its old contributions little weight', async () => {
     const devices = [...equals(3), { name: 'far', cluster: 'meadow', secondsPerStep: 0.1 }]
     const lines = new Lines([{ between: ['lake', 'meadow'], bytesPerSecond: 16, latencyMs: 40 }])
-    const changes = { startPeers: 4, replicas: 1, stop: { minutes: 1 } }
+    const changes = { startPeers: 4, stop: { minutes: 1 } }
     const { swarm, entries } = withRecipe(changes, { devices, lines })
-    await swarm.startAll().run()
+    // The near ones come first, and so are the replicas.
+    for (const { name } of equals(3)) swarm.start(name)
+    await swarm.run(500)
+    swarm.start('far')
+    await swarm.run()
     const of = (name: string) => entries('apply').filter(({ worker }) => worker === swarm.peer(name).id)
-    assert.ok(sum(of('peer-0').map(({ steps }) => steps)) > 0.9 * 600)
+    assert.ok(sum(of('peer-0').map(({ steps }) => steps)) > 0.95 * 600)
     assert.ok(
       of('far').length > 5 &&
         of('far')

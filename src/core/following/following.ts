@@ -80,7 +80,16 @@ function holdBack(turn: Turn, entries: readonly Entry[]): void {
   const asked = replica.waiting?.payload === payload
   changeReplica(turn, { waiting: { entries: entries.slice(0, maxWaiting), payload } })
   const worker = first.kind === 'apply' ? first.worker : null
-  if (!asked) emit(turn, { type: 'hold-payload', payload, donors: donorsOf(turn, worker) })
+  if (asked) return
+  // One that is rounds late comes over a thin line. Waiting for its copy would hold up everyone's next round.
+  const isLate =
+    first.kind === 'apply' && first.staleness > (replica.ledger.tuned?.tuning.bufferSize ?? Infinity)
+  emit(turn, {
+    type: 'hold-payload',
+    payload,
+    donors: donorsOf(turn, worker),
+    ...(isLate && { atOnce: true }),
+  })
 }
 
 /** The first payload named by an entry that this replica does not hold. */

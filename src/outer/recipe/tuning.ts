@@ -168,7 +168,7 @@ export function differ(a: Tuning, b: Tuning): boolean {
     isApart('localSteps', 1.3) ||
     isApart('innerRate', 1.2) ||
     isApart('validateEvery', 2) ||
-    Math.abs(a.momentum - b.momentum) > 0.1 ||
+    Math.abs(a.momentum - b.momentum) > 0.05 ||
     Math.abs(a.outerRate - b.outerRate) > 0.1
   )
 }
