@@ -25,12 +25,11 @@ sweep:
     - { machines: two, time: quarter }
     - { machines: sixteen, time: half }
     - { job: &larger [long, million], start: trained }
-    - { job: *larger, time: quarter }
     - { job: *larger, machines: [two, sixteen] }
     - { job: *larger, machines: *parallel }
     - { job: *larger, machines: *added }
     - { job: long, machines: eight }
-    - { job: long, time: half }
+    - { job: long, time: [half, quarter] }
   quick:
     sweep.except:
       - { job: *larger }
