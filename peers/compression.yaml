@@ -1,4 +1,4 @@
-# How few bytes are enough? Codecs and fragments, loss against bytes (arXiv 2501.18512, Streaming DiLoCo; 2508.15706, SparseLoCo).
+# How few bytes are enough? Codecs and fragments, loss against bytes (arXiv 2501.18512, Streaming DiLoCo).
 #   skein lab peers/compression.yaml        # about 15 minutes on 2 free cores; --quick: a few
 name: compression
 run:

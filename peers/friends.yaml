@@ -1,5 +1,5 @@
 # Does every machine that joins make the model better, with nothing tuned? Every row has the same five minutes.
-#   skein lab peers/friends.yaml --corpus tinyshakespeare.txt     # about an hour on 2 free cores; --quick: a minute
+#   skein lab peers/friends.yaml --corpus tinyshakespeare.txt     # about 50 minutes on 2 free cores; --quick: a minute
 name: friends
 run:
   model: { kind: llama, preset: nano, width: 64, context: 64 }   # 109k parameters

@@ -1,5 +1,5 @@
 # Which outer rule? Four unequal devices take the same steps, from scratch and from a trained model.
-#   skein lab peers/outer-rules.yaml --corpus tinyshakespeare.txt     # about 10 minutes on 2 free cores
+#   skein lab peers/outer-rules.yaml --corpus tinyshakespeare.txt     # about 12 minutes on 2 free cores
 name: outer-rules
 run:
   model: { kind: llama, preset: nano, width: 64, context: 64 }

@@ -34,10 +34,8 @@ const manners: Readonly<Record<string, Manner>> = {
   'npx skein up peers/own-model.yaml': { shortly: ` ${few}` },
   'npx skein up peers/hierarchy.yaml': { shortly: ' --stop-after 1' },
   'npx skein plan peers/two-clusters.yaml': {},
-  // Two rows of 200 steps each.
-  'npx skein lab peers/heterogeneity.yaml --quick': {
-    shortly: ` --set 'sweep.quick={ run.stop.steps: 200, sweep.warmStart: null, sweep.except: [{ devices: [none, slight, moderate] }, { method: [async-nesterov, dn, sync-short, no-grace] }] }'`,
-  },
+  // Runs of under 100 steps.
+  'npx skein lab peers/friends.yaml --quick': { shortly: " --set 'devices.secondsPerStep=[3]'" },
 }
 
 describe('The commands of README.md', () => {
