@@ -11,7 +11,7 @@ import time
 
 import torch
 
-sys.path.append(str(pathlib.Path(__file__).parents[2] / "engine" / "torch"))
+sys.path.append(str(pathlib.Path(__file__).parents[3] / "training" / "engine" / "torch"))
 import engine  # noqa: E402
 
 
