@@ -17,14 +17,23 @@ import { group } from '../protocol/swarmfile/unvalidated.js'
 export function readSwarmFile(path: string, assignments: readonly string[], more?: Checks): SwarmFile {
   const text = readSwarmText(path)
   try {
-    const swarm = parseSwarmFile(text, path, assignments, more)
+    const changes = [...shippedModule(text, path), ...assignments]
+    const swarm = parseSwarmFile(text, path, changes, more)
     // The end of a ready-made file suits a small model from scratch.
     const hasOwnEnd = !isFineTune(swarm.run) || !hasReadyMadeEnd(text, path)
-    return hasOwnEnd ? swarm : parseSwarmFile(text, path, ['run.stop=null', ...assignments], more)
+    return hasOwnEnd ? swarm : parseSwarmFile(text, path, ['run.stop=null', ...changes], more)
   } catch (error) {
     if (looksLikeSwarmFile(path, text)) throw error
     throw noSwarmFile(path, 'is not a swarm file', error)
   }
+}
+
+/** A ready-made file names its model's file by the path in the package, which need not be the current folder. */
+function shippedModule(text: string, path: string): readonly string[] {
+  if (isFile(path)) return []
+  const { module } = group(group(new SwarmDocument(text, path, []).written.run).model)
+  if (typeof module !== 'string' || isFile(module)) return []
+  return [`run.model.module=${JSON.stringify(fileURLToPath(new URL(module, packageRoot)))}`]
 }
 
 /** Also true for a copy of such a file, unless its name or its stop rule was changed. */

@@ -18,6 +18,12 @@ describe('A swarm file', () => {
       assert.equal(readSwarmFile(name, []).peers.length, 3, name)
   })
 
+  it('that comes with the program finds its model file from any folder, unless the user names another', () => {
+    const moduleOf = (...set: string[]) => readSwarmFile('own-model', set).run.model.module
+    assert.equal(moduleOf(), join(before, 'peers', 'own-model.mjs'))
+    assert.equal(moduleOf('run.model.module=mine.mjs'), 'mine.mjs')
+  })
+
   it("of the user's own takes precedence, but a folder with that name does not", () => {
     mkdirSync('solo')
     assert.equal(readSwarmFile('solo', []).name, 'solo')
