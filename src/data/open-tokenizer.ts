@@ -20,7 +20,7 @@ export async function openTokenizer(name: string): Promise<Tokenizer> {
   }
 }
 
-/** A run's tokenizer, with the special tokens of its model. @throws deltaBase `openTokenizer` */
+/** A run's tokenizer, with the special tokens of its model. @throws like `openTokenizer` */
 export const openRunTokenizer = async ({ tokenizer, specialTokens }: DataConfig): Promise<Tokenizer> =>
   withSpecialTokens(await openTokenizer(tokenizer), specialTokens)
 

@@ -20,7 +20,7 @@ const refOf = (repository: Repository, place: HubEndpoint): string =>
  * Asks the hub; if there is no answer, uses what this machine has of the last known commit, with a warning.
  *
  * @param kept what this machine has of a commit; null if that is not enough
- * @throws deltaBase `ask`
+ * @throws like `ask`
  */
 export async function orLastKnown<Found extends { readonly revision: string }>(
   repository: Repository,

@@ -10,7 +10,7 @@ import type { InitialModelReader, InitialModelRequest } from './initial-model-wo
 /**
  * Reads the parameters of a trained model on this machine without blocking this thread.
  *
- * @throws deltaBase `initialParameters`
+ * @throws like `initialParameters`
  */
 export async function readInitialModel(model: InitialModelRequest): Promise<Float32Array> {
   const thread = new ServiceThread<InitialModelReader>(new URL('./initial-model-worker.js', import.meta.url))

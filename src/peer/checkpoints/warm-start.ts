@@ -54,7 +54,7 @@ export async function initialParameters(
   return withFewerRows(theta, its, layout)
 }
 
-/** What a run's genesis says about its warm start; empty if it has none. @throws deltaBase `warmStartDigest` */
+/** What a run's genesis says about its warm start; empty if it has none. @throws like `warmStartDigest` */
 export async function warmStartOf(
   run: RunConfig,
   dataset: Pick<Dataset, 'tokens' | 'tokenizer' | 'manifest'>,

@@ -28,7 +28,7 @@ async function downloaded(place: string, listener: HubListener): Promise<string>
 /**
  * The public address of a model, pinned to its current revision; null if it is only on this machine.
  *
- * @throws deltaBase `ensureLocalModel`
+ * @throws like `ensureLocalModel`
  */
 export async function publicAddress(
   place: string,

@@ -169,7 +169,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
    *
    * @param ledger the state after the entry
    * @param upper the bytes of that theta, in fp32
-   * @throws deltaBase `apply`
+   * @throws like `apply`
    */
   merge(
     ledger: LedgerState,

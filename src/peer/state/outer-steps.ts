@@ -124,7 +124,7 @@ export class OuterSteps {
   /**
    * Replaces the current state with a large one that has been written to the file. Missing slots are zeros.
    *
-   * @throws deltaBase `install`
+   * @throws like `install`
    */
   adopt({ places, phases, version, expected }: FileState): NewVersion {
     if (this.file === null) throw new Error('the state is not in a file')
@@ -224,7 +224,7 @@ export class OuterSteps {
   /**
    * Merges the theta of an upper swarm, using the plain implementation because this is rare.
    *
-   * @throws deltaBase `apply`
+   * @throws like `apply`
    */
   merge({ version, upper, sent, afresh }: MergeRequest): NewVersion {
     const held = this.#installed()

@@ -79,7 +79,7 @@ export function encodeSafetensors(
 /**
  * The header of a file, and the tensors in the order in which they follow it.
  *
- * @throws deltaBase `encodeSafetensors`
+ * @throws like `encodeSafetensors`
  */
 export function arranged<One extends StorableTensor>(
   tensors: readonly One[],
