@@ -38,7 +38,8 @@ describe('Three friends at home', () => {
       model: { preset: 'nano' },
       localSteps: 60,
       startPeers: 3,
-      stop: { versions: 40 },
+      // Not versions: the slow founder's short rounds use those up while the others still connect.
+      stop: { steps: 1200 },
       validation: { everyVersions: 10 },
     }
     const file = flock().swarm('homes', ['anser'], taught, {})
