@@ -1,4 +1,4 @@
-// Loads a trained model: from a checkpoint of a run, or from a folder saved by transformers.
+// Loads a trained model: from a checkpoint of a run, or from a folder saved by transformers or PEFT.
 
 import { existsSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -7,120 +7,147 @@ import { UserError } from '../base/user-error.js'
 import { isBuiltinTokenizer } from '../data/open-tokenizer.js'
 import { withSpecialTokens } from '../data/special-tokens.js'
 import type { Tokenizer } from '../data/tokenizer.js'
-import { type Checkpoint, type CheckpointMetadata, loadCheckpoint } from '../peer/checkpoints/checkpoints.js'
+import { checkpointMetadata, loadCheckpoint } from '../peer/checkpoints/checkpoints.js'
 import {
   type CheckpointChoice,
   type ChosenCheckpoint,
   chooseCheckpoint,
 } from '../peer/checkpoints/chosen-checkpoint.js'
+import { type BaseListener, baseOf } from '../peer/checkpoints/frozen-base.js'
 import { type Origin, originIn } from '../peer/checkpoints/origin.js'
-import {
-  type CheckpointedModel,
-  checkpointedModel,
-  checkpointModel,
-  checkpointTokenizer,
-} from '../peer/checkpoints/run-checkpoints.js'
-import { isPretrained, readPretrained } from '../peer/pretrained/pretrained.js'
+import { checkpointModel, checkpointTokenizer } from '../peer/checkpoints/run-checkpoints.js'
+import { contentOf, isForeign, openStoredModel } from '../peer/checkpoints/stored-model.js'
+import { cachedBase } from '../peer/pretrained/base-file.js'
+import { thetaOf } from '../peer/pretrained/pretrained.js'
 import { pretrainedTemplate } from '../peer/pretrained/pretrained-template.js'
 import { runPaths } from '../peer/store/run-paths.js'
-import type { TokenSplit, Trainer, TrainerSetup } from '../protocol/ports/trainer.js'
+import type { Adapted, TokenSplit, Trainer, TrainerSetup } from '../protocol/ports/trainer.js'
+import type { AdapterConfig } from '../protocol/swarmfile/adapter-schema.js'
 import { innerSchema } from '../protocol/swarmfile/inner-schema.js'
 import type { ModelChoice } from '../protocol/swarmfile/model-schema.js'
 import { openTrainer } from '../training/engine/threads/thread-trainer.js'
 import { architectureOf, type DataShape } from '../training/model/kinds.js'
 import { deviceOf, type EngineOptions } from './run-options.js'
 
-/** What the metadata of a checkpoint says. */
-interface Content {
+/** All that is known without reading the weights. */
+export interface DescribedModel {
+  /** The checkpoint, or the folder of another program. */
+  readonly place: string
+  /** The file with the weights; the tokenizer is beside it. */
+  readonly path: string
   readonly model: ModelChoice
+  /** Set if only adapters were trained. */
+  readonly adapter?: AdapterConfig
   /** Shape of the data it was trained on. */
   readonly data: DataShape
   /** A name for people, such as `version 48`. */
   readonly name: string
-}
-
-export interface TrainedModel extends Content {
-  readonly path: string
-  readonly theta: Float32Array
   readonly tokenizer: Tokenizer
   /** The chat template it was trained with; null if it was not trained on conversations. */
   readonly template: string | null
   /** The validation losses of this version and of the one that its run began with; null if unknown. */
   readonly losses: { readonly own: number | null; readonly first: number | null }
-  /** What its checkpoint says about the run; absent for a model saved by transformers. */
+  /** What its checkpoint says about the run; absent for a model saved by another program. */
   readonly origin?: Origin
 }
 
+export interface TrainedModel extends DescribedModel {
+  readonly theta: Float32Array
+  readonly adapted?: Adapted
+}
+
 /** The value of `run.data.tokenizer` for a run that starts from the model. */
-export const tokenizerSetting = ({ path, tokenizer }: TrainedModel): string =>
+export const tokenizerSetting = ({ path, tokenizer }: DescribedModel): string =>
   isBuiltinTokenizer(tokenizer.name) ? tokenizer.name : join(dirname(path), 'tokenizer.json')
 
 /**
- * Loads a checkpoint of a run folder, a given checkpoint, or a model saved by transformers.
+ * Finds a checkpoint of a run folder, a given checkpoint, or a model saved by transformers or PEFT.
  *
+ * @param read gets more of it. A run in progress deletes old checkpoints; it is then called again with a newer one
  * @param choice which one of a run folder; see `chooseCheckpoint`
  * @param say told why it is that one, unless that is obvious
  * @throws UserError if there is none
  */
-export async function loadTrainedModel(
+export async function withModel<Result>(
   place: string,
+  read: (model: DescribedModel) => Result | Promise<Result>,
   choice?: CheckpointChoice,
   say: (note: string) => void = () => {},
-): Promise<TrainedModel> {
-  if (choice !== undefined && existsSync(place) && (isPretrained(place) || !statSync(place).isDirectory()))
+): Promise<Result> {
+  if (choice !== undefined && existsSync(place) && (isForeign(place) || !statSync(place).isDirectory()))
     throw new UserError(
       'usage',
       `${place} is a single model, not a run with several checkpoints`,
       'leave out --checkpoint',
     )
-  if (isPretrained(place)) return loadPretrained(place)
-  const { path, note, theta, metadata } = await chosenCheckpoint(place, choice)
-  if (note !== null) say(note)
-  const { tokenizer: name, specialTokens, ...content } = contentOf(metadata, path)
-  const tokenizer = withSpecialTokens(await checkpointTokenizer(path, name), specialTokens)
-  const model = await checkpointModel(path, content.model)
-  const template = metadata?.template ?? null
-  const losses = { own: metadata?.loss ?? null, first: metadata?.firstLoss ?? null }
+  if (isForeign(place)) return read(await ofFolder(place))
+  const { path, note } = await checkpointPath(place, choice)
+  try {
+    const described = await ofCheckpoint(path)
+    if (note !== null) say(note)
+    return await read(described)
+  } catch (error) {
+    if (existsSync(path)) throw error
+    return withModel(place, read, choice, say)
+  }
+}
+
+/** Reads no weights. @throws like `withModel` */
+export const describeModel = (place: string, say?: (note: string) => void): Promise<DescribedModel> =>
+  withModel(place, (described) => described, undefined, say)
+
+/** @throws like `withModel` */
+export const loadTrainedModel = (
+  place: string,
+  choice?: CheckpointChoice,
+  say?: (note: string) => void,
+  listener?: BaseListener,
+): Promise<TrainedModel> =>
+  withModel(
+    place,
+    async (described) => ({ ...described, ...(await weightsOf(described, listener)) }),
+    choice,
+    say,
+  )
+
+async function weightsOf(
+  { place, model, data, adapter }: DescribedModel,
+  listener?: BaseListener,
+): Promise<Pick<TrainedModel, 'theta' | 'adapted'>> {
+  if (adapter === undefined && !isForeign(place))
+    return { theta: (await loadCheckpoint(place, () => architectureOf(model, data).layout)).theta }
+  const stored = await openStoredModel(place, listener)
+  if (stored.adapters === undefined) return { theta: await thetaOf(stored) }
+  const { theta, adapter: own } = stored.adapters
+  const base = stored.frozen?.path ?? cachedBase(await baseOf(stored, own.baseBits, listener))
+  return { theta, adapted: { adapter: own, base } }
+}
+
+async function ofCheckpoint(path: string): Promise<DescribedModel> {
+  const metadata = await checkpointMetadata(path)
+  const { model, data, tokenizer, specialTokens, adapted } = contentOf(metadata, path)
   return {
-    path,
-    theta,
-    ...content,
-    model,
-    tokenizer,
-    template,
-    losses,
+    ...{ place: path, path, data, adapter: adapted?.adapter, name: `version ${metadata?.version}` },
+    model: await checkpointModel(path, model),
+    tokenizer: withSpecialTokens(await checkpointTokenizer(path, tokenizer), specialTokens),
+    template: metadata?.template ?? null,
+    losses: { own: metadata?.loss ?? null, first: metadata?.firstLoss ?? null },
     origin: originIn(metadata),
   }
 }
 
-async function loadPretrained(folder: string): Promise<TrainedModel> {
-  const { path, theta, model, vocabulary, tokenizer } = await readPretrained(folder)
+async function ofFolder(place: string): Promise<DescribedModel> {
+  const { path, model, vocabulary, tokenizer, adapters, baseFolder = place } = await openStoredModel(place)
   if (tokenizer === null)
     throw new UserError(
       'storage',
-      `${folder} has no tokenizer.json`,
+      `${baseFolder} has no tokenizer.json`,
       'save the tokenizer there too, with transformers: tokenizer.save_pretrained(FOLDER)',
     )
-  const template = await pretrainedTemplate(folder)
-  const losses = { own: null, first: null }
-  return { path, theta, model, data: { vocabulary }, name: 'the model', tokenizer, template, losses }
-}
-
-async function chosenCheckpoint(
-  place: string,
-  choice?: CheckpointChoice,
-): Promise<Checkpoint & ChosenCheckpoint> {
-  const { path, note } = await checkpointPath(place, choice)
-  try {
-    const checkpoint = await loadCheckpoint(path, async (found) => {
-      const { model, data } = contentOf(found, path)
-      return architectureOf(await checkpointModel(path, model), data).layout
-    })
-    return { path, note, ...checkpoint }
-  } catch (error) {
-    // A run in progress deletes old checkpoints; in that case, there is a newer one.
-    if (existsSync(path)) throw error
-    return chosenCheckpoint(place, choice)
+  return {
+    ...{ place, path, model, adapter: adapters?.adapter, data: { vocabulary }, name: 'the model', tokenizer },
+    template: (await pretrainedTemplate(place)) ?? (await pretrainedTemplate(baseFolder)),
+    losses: { own: null, first: null },
   }
 }
 
@@ -130,7 +157,7 @@ async function chosenCheckpoint(
  * @param warn called if the engine fails and another one replaces it
  */
 export function openTrained(
-  { model, data }: TrainedModel,
+  { model, data, adapted }: TrainedModel,
   options: EngineOptions,
   heldOut: TokenSplit['heldOut'],
   warn: (message: string) => void,
@@ -138,6 +165,8 @@ export function openTrained(
   const tokens: TokenSplit = { ...data, train: new Uint16Array(0), heldOut }
   const setup: TrainerSetup = {
     model,
+    adapted,
+    onlyReads: true,
     inner: innerSchema.parse(data.packing?.row === undefined ? {} : { batch: 1 }),
     seed: 0,
     tokens,
@@ -165,15 +194,5 @@ async function checkpointPath(place: string, choice?: CheckpointChoice): Promise
     'storage',
     `the run in ${place} has no checkpoint yet`,
     'let it run longer, or write checkpoints more often: --set run.checkpoints.everyVersions=4',
-  )
-}
-
-function contentOf(metadata: CheckpointMetadata | null, path: string): Content & CheckpointedModel {
-  const known = checkpointedModel(metadata)
-  if (known !== null) return { ...known, name: `version ${metadata?.version}` }
-  throw new UserError(
-    'storage',
-    `${path} does not say which model it contains`,
-    'use a checkpoint written by skein, which has the model and tokenizer in its metadata',
   )
 }

@@ -21,6 +21,8 @@ export interface ModelFiles {
 
 const CONFIG = 'config.json'
 const ADAPTER = 'adapter_config.json'
+/** Its settings come last. */
+export const peftFiles: readonly string[] = ['adapter_model.safetensors', ADAPTER]
 /** Programs that leave config.json as it was describe their work in these. */
 const besideConfig = new Map([
   ['quantize_config.json', 'gptq'],
@@ -40,6 +42,10 @@ export function weightsAmong(paths: readonly string[]): readonly string[] {
 export const isWhole = (paths: readonly string[]): boolean =>
   paths.includes(CONFIG) && weightsAmong(paths).length > 0
 
+/** Whether a folder with these files has adapters that PEFT saved, and no model of its own. */
+export const isPeftAmong = (paths: readonly string[]): boolean =>
+  !isWhole(paths) && peftFiles.every((file) => paths.includes(file))
+
 /** The few files besides the weights by which `unsupportedFormat` tells what a folder is. */
 export const formatMarkersAmong = (paths: readonly string[]): readonly string[] => [
   ...paths.filter((path) => [CONFIG, ADAPTER].includes(path) || besideConfig.has(path)),
@@ -49,7 +55,8 @@ export const formatMarkersAmong = (paths: readonly string[]): readonly string[] 
 /** Null if nothing shows that the model is in another form. Reads only descriptions and headers. */
 export async function unsupportedFormat(model: ModelFiles): Promise<Refusal | null> {
   const paths = model.files.map(({ name }) => name)
-  if (!isWhole(paths) && paths.includes(ADAPTER)) return adapter(model)
+  if (isPeftAmong(paths)) return null
+  if (!isWhole(paths) && paths.includes(ADAPTER)) return asAdapter(model)
   const hasWeights = weightsAmong(paths).length > 0
   if (!hasWeights && !paths.some((path) => pickled.test(path)) && paths.some((path) => gguf.test(path)))
     return asGguf(`${model.name} holds only GGUF files`)
@@ -81,7 +88,7 @@ const asPickle = (model: ModelFiles): Refusal => ({
 
 const adapterSchema = z.object({ peft_type: z.string(), base_model_name_or_path: z.string().min(1).max(500) })
 
-async function adapter(model: ModelFiles): Promise<Refusal> {
+export async function asAdapter(model: ModelFiles): Promise<Refusal> {
   const base = adapterSchema.safeParse(await jsonIn(model, ADAPTER)).data?.base_model_name_or_path
   const message = `${model.name} is an adapter${base === undefined ? '' : ` for ${base}`}, not a whole model`
   if (base === undefined)

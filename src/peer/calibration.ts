@@ -51,6 +51,6 @@ export function memoryWarning(
 ): string | null {
   if (available === null || total + apart <= available) return null
   if (total > available)
-    return "Training and holding the run's state may need more memory than is available. Process fewer sequences at once with --micro-batch, or don't hold the state: --role worker."
+    return "Training and holding the run's state may need more memory than is available. Free some, or don't hold the state: --role worker."
   return `If this peer loses its leader and trains on, it needs another ${Math.ceil(apart / 1e6)} MB of memory, but only ${Math.floor((available - total) / 1e6)} MB is left. Free some, or process fewer sequences at once with --micro-batch.`
 }

@@ -15,6 +15,7 @@ import { CorpusCopy } from './dataset/fetched-corpus.js'
 import { noTrainer } from './holder.js'
 import type { Inbox } from './inbox.js'
 import { type KnownLeader, saveGenesis } from './join/founding.js'
+import { baseContent } from './join/local-base.js'
 import type { Membership } from './join/membership.js'
 import { routingHandlers, serveFrom } from './message-router.js'
 import { preparingEngine, withNotices } from './notices.js'
@@ -157,12 +158,17 @@ export class PeerNode {
 
   async #start(stop: AbortSignal): Promise<void> {
     const { options, disk, mesh, reporter, entered, openTrainer: open } = this.parts
-    const { effectiveGenesis, dataset, run } = entered
+    const { effectiveGenesis, dataset, run, base } = entered
+    const { frozen } = effectiveGenesis
     const trains = options.role !== 'holder'
     // Served this early so that peers that join while the engine is being prepared can prepare theirs.
-    const corpus = new CorpusCopy(dataset, effectiveGenesis.run.data.shards)
+    const corpus = new CorpusCopy(
+      dataset,
+      effectiveGenesis.run.data.shards,
+      base && frozen ? baseContent(base, frozen) : null,
+    )
     mesh.serve(corpus.serve)
-    const setup = trainerSetup(effectiveGenesis, dataset, this.#figures, options)
+    const setup = trainerSetup(effectiveGenesis, dataset, this.#figures, options, base)
     const { size } = this.#figures.model.layout
     const trainer = trains
       ? await withNotices(

@@ -7,6 +7,7 @@ import type { Trainer } from '../protocol/ports/trainer.js'
 import { shardsOf, upperRun } from '../protocol/swarmfile/hierarchy.js'
 import { InitialVersion, readInitialModel } from './checkpoints/initial-version.js'
 import { saveModelFiles } from './checkpoints/run-checkpoints.js'
+import { initialParameters } from './checkpoints/warm-start.js'
 import { corpusReports } from './dataset/corpus-reports.js'
 import { saveGenesis } from './join/founding.js'
 import type { Identity } from './join/identity.js'
@@ -95,6 +96,7 @@ export class ReplicaStates {
     const { reporter, entered } = this.parts
     if (from === undefined) return withNotices(reporter, 'drawing the initial parameters', trainer.initial())
     const { effectiveGenesis, dataset } = entered
+    if (effectiveGenesis.frozen !== undefined) return initialParameters(from, this.figures.model, trainer)
     const { vocabulary, sample } = dataset.tokens
     const listener = corpusReports(reporter, new AbortController().signal)
     return readInitialModel({

@@ -10,6 +10,7 @@ import type { HeldState, PeerSetup } from '../protocol/core/state.js'
 import { shardScheduleSteps } from '../protocol/inner/learning-rate.js'
 import { type Pass, passOf } from '../protocol/inner/passes.js'
 import { readingOf } from '../protocol/inner/reading.js'
+import { stateBytes } from '../protocol/outer/memory.js'
 import type { Mesh } from '../protocol/ports/mesh.js'
 import type { TrainerSetup } from '../protocol/ports/trainer.js'
 import type { Genesis } from '../protocol/swarmfile/genesis.js'
@@ -39,7 +40,7 @@ export function runFigures(
   { run, warmStart, nothingToForget }: Pick<Genesis, 'run' | 'warmStart' | 'nothingToForget'>,
   { tokens }: Pick<Dataset, 'tokens'>,
 ): RunFigures {
-  const model = architectureOf(run.model, tokens)
+  const model = architectureOf(run.model, tokens, run.adapter)
   const sizes = readingOf(openSplit(tokens), model.rowLength).shardSizes(run.data.shards)
   const inRow = tokens.packing === undefined ? model.predictions : tokens.train.length / tokens.packing.rows
   const pass = passOf(sum(sizes) / run.inner.batch, tokens.packing?.answerTokens)
@@ -55,12 +56,16 @@ export function runFigures(
   }
 }
 
+/** Node, the program and its threads. */
+const programBytes = 250e6
+
 /** Long conversations make large batches. Parts of this many tokens are no slower, and need less memory. */
 const slotsAtOnce = 2_048
 
 const rowsAtOnce = ({ packed }: Architecture): number | null =>
   packed === undefined ? null : Math.max(1, Math.floor(slotsAtOnce / packed.slots))
 
+/** @param base the path of the frozen weights, if the run has adapters */
 export function trainerSetup(
   { run }: Pick<Genesis, 'run'>,
   dataset: Pick<Dataset, 'tokens'>,
@@ -68,11 +73,14 @@ export function trainerSetup(
   options: Pick<
     PeerOptions,
     'engine' | 'device' | 'threads' | 'slowdown' | 'stepMs' | 'paceChanges' | 'microBatch'
-  >,
+  > &
+    Partial<Pick<PeerOptions, 'maxMemory' | 'role'>>,
+  base?: string,
 ): TrainerSetup {
   const microBatch = options.microBatch ?? rowsAtOnce(figures.model)
   return {
     model: run.model,
+    ...(run.adapter !== undefined && base !== undefined && { adapted: { adapter: run.adapter, base } }),
     inner: run.inner,
     seed: run.seed,
     tokens: dataset.tokens,
@@ -85,6 +93,10 @@ export function trainerSetup(
     stepMs: options.stepMs,
     paceChanges: options.paceChanges,
     ...(microBatch !== null && { microBatch }),
+    maxMemory: options.maxMemory ?? undefined,
+    reserved:
+      programBytes +
+      (options.role === 'worker' ? 0 : stateBytes(figures.model.layout.size, run.outer.method)),
   }
 }
 

@@ -80,6 +80,7 @@ describe('A peer on the command line', () => {
       until: null,
       maxUpload: 2_500_000,
       maxDownload: null,
+      maxMemory: null,
       mdns: true,
       relays: ['/ip4/45.0.0.1/tcp/4001/p2p/12D3KooX'],
       upnp: false,

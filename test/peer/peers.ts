@@ -134,6 +134,7 @@ export class Nest {
       listen: ['/ip4/127.0.0.1/tcp/0'],
       slowdown: this.slowdown,
       microBatch: null,
+      maxMemory: null,
       corpus: this.corpus,
       model: null,
       folder: this.folder(options.name),

@@ -14,7 +14,7 @@ import { commandLine } from '../command-line.js'
 import type { CommandContext } from '../context.js'
 import { fetchModelArgument } from '../model-argument.js'
 import { warningOn, withProgress } from '../output/progress.js'
-import { loadTrainedModel, tokenizerSetting } from '../trained-model.js'
+import { describeModel, tokenizerSetting } from '../trained-model.js'
 
 interface DataOptions {
   readonly column?: string
@@ -82,7 +82,7 @@ export function addData(program: Command, { io }: CommandContext): void {
 
 /** The keys of `run.data` that a run takes over from a trained model. */
 async function settingsOf(place: string) {
-  const trained = await loadTrainedModel(place)
+  const trained = await describeModel(place)
   return {
     tokenizer: tokenizerSetting(trained),
     template: trained.template ?? undefined,

@@ -17,12 +17,12 @@ import type { Evaluation } from '../../protocol/ports/trainer.js'
 import { isOfLanguage, predictionsOf } from '../../training/model/config.js'
 import { clean, count, loss as nats, quality, safeJson } from '../../views/format/format.js'
 import { leftOutLines } from '../../views/terminal/corpus-text.js'
-import { type CheckpointOption, checkpointNote, checkpointOption } from '../checkpoint-option.js'
+import { type CheckpointOption, checkpointOption } from '../checkpoint-option.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { fetchModelArgument, MODEL_ARGUMENT_HELP } from '../model-argument.js'
+import { loadModelArgument, MODEL_ARGUMENT_HELP } from '../model-argument.js'
 import { warningOn, withProgress } from '../output/progress.js'
 import { addEngineOptions, type EngineOptions, wholeNumber } from '../run-options.js'
-import { loadTrainedModel, openTrained, type TrainedModel } from '../trained-model.js'
+import { openTrained, type TrainedModel } from '../trained-model.js'
 
 interface EvalOptions extends EngineOptions, CheckpointOption {
   readonly corpus: string
@@ -66,7 +66,7 @@ async function evaluate(
   place: string,
   { corpus, column, batches = allBatches, json, checkpoint, ...engine }: EvalOptions,
 ): Promise<string[]> {
-  const trained = await loadTrainedModel(await fetchModelArgument(place, io), checkpoint, checkpointNote(io))
+  const trained = await loadModelArgument(place, checkpoint, io)
   const subject = isOfLanguage(trained.model)
     ? await openText(trained, { corpus, column }, io)
     : await withProgress(io, `reading ${corpus}`, () => openSamples(trained, corpus))

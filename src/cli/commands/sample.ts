@@ -7,13 +7,13 @@ import type { Sampling } from '../../protocol/ports/trainer.js'
 import { isOfLanguage, predictionsOf } from '../../training/model/config.js'
 import { cleanLines } from '../../views/format/format.js'
 import { chat } from '../chat.js'
-import { type CheckpointOption, checkpointNote, checkpointOption } from '../checkpoint-option.js'
+import { type CheckpointOption, checkpointOption } from '../checkpoint-option.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { fetchModelArgument, MODEL_ARGUMENT_HELP } from '../model-argument.js'
+import { loadModelArgument, MODEL_ARGUMENT_HELP } from '../model-argument.js'
 import { warningOn, withProgress } from '../output/progress.js'
 import { TextStream } from '../output/text-stream.js'
 import { addEngineOptions, type EngineOptions, wholeNumber } from '../run-options.js'
-import { loadTrainedModel, openTrained } from '../trained-model.js'
+import { openTrained } from '../trained-model.js'
 
 interface SampleOptions extends EngineOptions, CheckpointOption, Sampling {
   readonly prompt?: string
@@ -92,7 +92,7 @@ async function write(
   given: string | undefined,
   { chat: isChat, system, length, seed, temperature, topK, topP, checkpoint, ...engine }: SampleOptions,
 ): Promise<void> {
-  const trained = await loadTrainedModel(await fetchModelArgument(place, io), checkpoint, checkpointNote(io))
+  const trained = await loadModelArgument(place, checkpoint, io)
   const { tokenizer, model, path } = trained
   if (!isOfLanguage(model))
     throw new UserError(

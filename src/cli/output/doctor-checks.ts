@@ -186,11 +186,7 @@ function memoryCheck({ plan }: FactAbout<'memory'>): Check {
   const what = `${needs}; ${bytes(Math.round(available))} available`
   return total <= available
     ? pass('memory', what)
-    : fail(
-        'memory',
-        what,
-        'process fewer sequences at once with --micro-batch, join with --role worker, or close other programs',
-      )
+    : fail('memory', what, 'join with --role worker, or close other programs')
 }
 
 function stepCheck({ stepsPerSecond, batch }: FactAbout<'step'>): Check {

@@ -3,19 +3,24 @@ import { stringify } from 'yaml'
 import { type Origin, SKEIN_TAG } from '../../peer/checkpoints/origin.js'
 import type { BaseModel } from '../../protocol/swarmfile/base-model.js'
 import { loss } from '../../views/format/format.js'
-import type { TrainedModel } from '../trained-model.js'
+import type { DescribedModel } from '../trained-model.js'
 
 const whole = (amount: number): string => amount.toLocaleString('en-US')
 const isOnHub = (name: string | undefined): name is string => name?.includes('/') === true
 
 export function modelCard(
-  { name, theta, losses }: Pick<TrainedModel, 'name' | 'theta' | 'losses'>,
+  {
+    name,
+    parameters,
+    adapter,
+    losses,
+  }: Pick<DescribedModel, 'name' | 'adapter' | 'losses'> & { readonly parameters: number },
   origin: Origin,
-  format: 'gguf' | 'folder',
+  library: 'gguf' | 'transformers' | 'peft',
 ): string {
   const { base, data } = origin
   const frontMatter = stringify({
-    library_name: format === 'gguf' ? 'gguf' : 'transformers',
+    library_name: library,
     pipeline_tag: 'text-generation',
     base_model: isOnHub(base?.name) ? base.name : undefined,
     license: base?.license,
@@ -30,7 +35,8 @@ export function modelCard(
   const rows = Object.entries({
     'base model': base?.name !== undefined && linked(base),
     'its licence': base?.name !== undefined && licenceOf(base),
-    parameters: whole(theta.length),
+    parameters: whole(parameters),
+    method: adapter !== undefined && `LoRA of rank ${adapter.rank}, on a base in ${adapter.baseBits} bits`,
     checkpoint: data !== undefined && name,
     'trained on': data !== undefined && sized(data.trainTokens, data.packing?.conversations),
     'held out': data !== undefined && sized(data.heldOutTokens, data.packing?.heldOut),

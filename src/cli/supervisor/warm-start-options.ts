@@ -8,7 +8,7 @@ import { dataSchema } from '../../protocol/swarmfile/data-schema.js'
 import { SwarmDocument } from '../../protocol/swarmfile/document.js'
 import { type ModelChoice, modelSchema } from '../../protocol/swarmfile/model-schema.js'
 import { predictionsOf } from '../../training/model/config.js'
-import { loadTrainedModel, type TrainedModel, tokenizerSetting } from '../trained-model.js'
+import { type DescribedModel, describeModel, tokenizerSetting } from '../trained-model.js'
 
 /** What the user asked for: a swarm file and the values of `--set`. */
 interface SwarmArguments {
@@ -26,9 +26,9 @@ export async function warmStartAssignments(
   asked: SwarmArguments,
   say?: (note: string) => void,
 ): Promise<readonly string[]> {
-  const trained = await loadTrainedModel(from, undefined, say)
+  const trained = await describeModel(from, say)
   const { model, tokenizer, template } = trained
-  const { context, hasTemplate, hasTokens } = await checkAsked(trained, from, asked)
+  const { context, hasTemplate, hasTokens, adapter } = await checkAsked(trained, from, asked)
   return [
     `run.warmStart=${JSON.stringify(from)}`,
     `run.model=${JSON.stringify({ ...model, context: context ?? ownContext(model) })}`,
@@ -37,6 +37,10 @@ export async function warmStartAssignments(
     ...(tokenizer.special === undefined || hasTokens
       ? []
       : [`run.data.specialTokens=${JSON.stringify(tokenizer.special)}`]),
+    // Adapters are trained further as they are.
+    ...(adapter && trained.adapter
+      ? [`run.adapter=${JSON.stringify({ ...trained.adapter, ...adapter })}`]
+      : []),
   ]
 }
 
@@ -46,13 +50,14 @@ const ownContext = ({ context, ...model }: ModelChoice): number | undefined =>
 
 /** Checks that the request matches the model. @returns the settings that the user may choose freely */
 async function checkAsked(
-  trained: TrainedModel,
+  trained: DescribedModel,
   from: string,
   { file, set }: SwarmArguments,
 ): Promise<{
   readonly context: number | undefined
   readonly hasTemplate: boolean
   readonly hasTokens: boolean
+  readonly adapter: object | null
 }> {
   const text = readSwarmText(file)
   const { written } = new SwarmDocument(text, file, [])
@@ -66,6 +71,7 @@ async function checkAsked(
     context: modelSchema.safeParse(run?.model ?? {}).data?.context,
     hasTemplate: typeof run?.data?.template === 'string',
     hasTokens: run?.data?.specialTokens != null,
+    adapter: run?.adapter ?? null,
   }
 }
 
@@ -73,6 +79,7 @@ async function checkAsked(
 interface Written {
   readonly run?: {
     readonly model?: { readonly kind?: unknown; readonly preset?: unknown } | null
+    readonly adapter?: object | null
     readonly data?: Partial<Record<'tokenizer' | 'template' | 'specialTokens', unknown>> | null
   } | null
 }
@@ -97,7 +104,7 @@ const otherThanAsked = (from: string, file: string, what: string, key: string): 
   )
 
 /** Describes the difference; '' if everything requested matches the model. A preset requests all of its sizes. */
-function sizesDifference(trained: TrainedModel, written: object): string {
+function sizesDifference(trained: DescribedModel, written: object): string {
   const { data: choice } = modelSchema.safeParse(written)
   // Invalid values are reported later, when the whole file is checked.
   if (choice === undefined) return ''

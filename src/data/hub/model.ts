@@ -1,11 +1,18 @@
 // Downloads a Hugging Face model to a local folder, except for the files that Hugging Face's libraries have cached.
 import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { readdir, rm } from 'node:fs/promises'
+import { readdir, readFile, rm } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { dataError } from '../data-error.js'
 import { type DataFile, localFile } from '../data-file.js'
-import { formatMarkersAmong, isWhole, unsupportedFormat, weightsAmong } from '../model-formats.js'
+import {
+  formatMarkersAmong,
+  isPeftAmong,
+  isWhole,
+  peftFiles,
+  unsupportedFormat,
+  weightsAmong,
+} from '../model-formats.js'
 import { copyToCache, writeToCache } from './cache.js'
 import { blockBytes, cachedFile } from './cached-file.js'
 import { contentsOf, type Needed } from './contents.js'
@@ -34,7 +41,11 @@ const described = [
 const filesAmong = (paths: readonly string[]): readonly string[] => [
   ...weightsAmong(paths),
   ...described.filter((path) => paths.includes(path)),
+  ...(isPeftAmong(paths) ? peftFiles : []),
 ]
+
+const isComplete = (paths: readonly string[]): boolean => isWhole(paths) || isPeftAmong(paths)
+const hasModel = async (folder: string): Promise<boolean> => isComplete(await readdir(folder).catch(() => []))
 
 const needed: Needed = (all) => {
   const paths = all.map(({ path }) => path)
@@ -65,18 +76,45 @@ export async function fetchModel(
     const { revision, contents } = await contentsOf(repository, place, needed)
     const pinned = { ...repository, revision }
     const folder = ownFolder(pinned, place)
-    if (!existsSync(join(folder, 'config.json')))
-      await download(pinned, needed(contents.files), place, fetching)
+    if (!(await hasModel(folder))) await download(pinned, needed(contents.files), place, fetching)
     return { revision, folder }
   }
   const kept = async (revision: string): Promise<Fetched | null> => {
     const pinned = { ...repository, revision }
     for (const folder of [ownFolder(pinned, place), snapshotOf(pinned, place)])
-      if (isWhole(await readdir(folder).catch(() => []))) return { revision, folder }
+      if (await hasModel(folder)) return { revision, folder }
     return null
   }
   return (await orLastKnown(repository, place, ask, kept)).folder
 }
+
+/**
+ * The text of a model's config.json, without its weights; null if it has none.
+ * @throws like `fetchModel`
+ */
+export async function fetchConfig(repository: Repository, place: HubEndpoint): Promise<string | null> {
+  const ask = async () => {
+    const { revision, contents } = await contentsOf(repository, place, needed)
+    const pinned = { ...repository, revision }
+    const file = contents.files.find(({ path }) => path === 'config.json')
+    if (file === undefined || file.bytes > maxConfigBytes) return { revision, text: null }
+    return (
+      (await kept(revision)) ?? {
+        revision,
+        text: Buffer.from(await rangesOf(file, pinned, place)(0, file.bytes)).toString(),
+      }
+    )
+  }
+  const kept = async (revision: string): Promise<{ revision: string; text: string | null } | null> => {
+    const folders = [ownFolder, snapshotOf].map((of) => of({ ...repository, revision }, place))
+    const path = folders.map((folder) => join(folder, 'config.json')).find((one) => existsSync(one))
+    return path === undefined ? null : { revision, text: await readFile(path, 'utf8') }
+  }
+  return (await orLastKnown(repository, place, ask, kept)).text
+}
+
+/** Real ones have a few thousand. */
+const maxConfigBytes = 2 ** 20
 
 async function download(
   model: Pinned,
@@ -122,7 +160,7 @@ async function checkForm({ name, revision }: Pinned, files: readonly DataFile[])
   const refusal = await unsupportedFormat({ name, source: name, revision, files })
   if (refusal !== null) throw dataError(refusal.message, refusal.remedy)
   const paths = files.map((file) => file.name)
-  if (isWhole(paths)) return
+  if (isComplete(paths)) return
   throw dataError(
     `${name} has no ${weightsAmong(paths).length === 0 ? 'safetensors weights' : 'config.json'}`,
     'choose a model that is saved as safetensors, or save it that way with transformers and give its folder',

@@ -66,7 +66,7 @@ export async function forecast(
   records: EventRecord[] = [],
 ): Promise<Forecast> {
   const { run } = file
-  const model = architectureOf(run.model, data)
+  const model = architectureOf(run.model, data, run.adapter)
   const clock = new VirtualClock()
   const short = shortened(file)
   // A recipe chooses its rounds by the end of the run, so it is told the real one, and is stopped early.

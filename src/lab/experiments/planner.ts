@@ -84,7 +84,7 @@ export async function planRun(
 ): Promise<RunPlan> {
   const forecastLater = (one: SwarmFile) => afterYield(() => forecast(one, data))
   const own = await forecastLater(file)
-  const needs = needsOf(file, own, architectureOf(file.run.model, data).layout.size)
+  const needs = needsOf(file, own, architectureOf(file.run.model, data, file.run.adapter).layout.size)
   const layouts = layoutsOf(file)
   let looked = 0
   const find = async (variant: Variant, longest: number) => {

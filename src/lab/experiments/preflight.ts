@@ -29,7 +29,7 @@ export async function checkRuns(
   for (const setting of sweep.settings)
     for (const values of examplesOf(sweep.changes(setting))) {
       const { run } = sweep.configure(values).swarm
-      const needs = canonicalJson([run.model, run.data, run.warmStart ?? null])
+      const needs = canonicalJson([run.model, run.data, run.warmStart ?? null, run.adapter ?? null])
       if (seen.has(needs)) continue
       seen.add(needs)
       try {

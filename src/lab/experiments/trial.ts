@@ -1,5 +1,6 @@
 // A trial runs one swarm file in virtual time with real gradients. Every peer is the production `step`, and
 // the records are the same as those of a real run.
+
 import { type Hash, peerId, type Version } from '../../base/ids.js'
 import { programVersion } from '../../base/node/program-version.js'
 import { sha256 } from '../../base/node/sha256.js'
@@ -8,6 +9,7 @@ import { initialParameters, warmStartOf } from '../../peer/checkpoints/warm-star
 import { loadDataset } from '../../peer/dataset/dataset.js'
 import { fittedRun } from '../../peer/dataset/fitted-run.js'
 import { effectiveGenesis, foundRun } from '../../peer/join/founding.js'
+import { cachedBase } from '../../peer/pretrained/base-file.js'
 import { runFigures, trainerSetup } from '../../peer/setup.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import { versionPath } from '../../peer/store/versioned-files.js'
@@ -122,7 +124,13 @@ async function prepare(written: SwarmFile, options: TrialOptions): Promise<Trial
   const start = await warmStartOf(run, dataset)
   const figures = runFigures({ run, ...start }, dataset)
   const microBatch = leastMicroBatch(peers)
-  const setup = trainerSetup(file, dataset, figures, { engine, device, threads, slowdown: 1, microBatch })
+  const setup = trainerSetup(
+    file,
+    dataset,
+    figures,
+    { engine, device, threads, slowdown: 1, microBatch },
+    start.frozen && cachedBase(start.frozen),
+  )
   // Without a random nonce, the same file and text always give the same run id.
   const genesis = { ...foundRun(file, manifest, start, peerId(peers[0].name)), nonce: 'virtual' }
   const inputs = { manifest, start, engine, device, threads, microBatch, program: programVersion() }

@@ -161,5 +161,7 @@ function describe(name: BulkName): string {
       return 'the held-out part of the corpus'
     case 'tokenizer':
       return 'the tokenizer'
+    case 'base':
+      return 'the base model'
   }
 }

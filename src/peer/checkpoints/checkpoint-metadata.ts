@@ -9,7 +9,7 @@ import type { CheckpointMetadata } from './checkpoints.js'
 
 export interface MetadataSource {
   readonly id: RunId
-  readonly genesis: Pick<Genesis, 'run' | 'data' | 'warmStart' | 'base'>
+  readonly genesis: Pick<Genesis, 'run' | 'data' | 'warmStart' | 'base' | 'frozen'>
   readonly figures: Pick<RunFigures, 'model'>
   /** Null if the run does not train on text. */
   readonly tokenizer: Tokenizer | null
@@ -17,7 +17,7 @@ export interface MetadataSource {
 
 /** @param loss null if this version was not validated */
 export function metadataOf(
-  { id, genesis: { run, data, warmStart, base }, figures: { model }, tokenizer }: MetadataSource,
+  { id, genesis: { run, data, warmStart, base, frozen }, figures: { model }, tokenizer }: MetadataSource,
   version: Version,
   loss: number | null,
   firstLoss: number | null = null,
@@ -30,6 +30,7 @@ export function metadataOf(
     ...(firstLoss !== null && { firstLoss }),
     ...(template !== undefined && { template }),
     ...(specialTokens !== undefined && { specialTokens }),
+    ...(frozen !== undefined && { adapted: { adapter: run.adapter, frozen } }),
     // Earlier versions of skein did not record the base.
     origin: { base: base ?? (warmStart === undefined ? undefined : {}), data },
   }

@@ -33,6 +33,8 @@ export interface CheckpointMetadata {
   readonly specialTokens?: unknown
   /** The model that the run started from and the manifest of its data, as plain data. */
   readonly origin?: unknown
+  /** If the parameters are adapters: their settings and their base, as plain data. */
+  readonly adapted?: unknown
   /** What a peer trained by itself from that version, as plain data; absent for a version of the run. */
   readonly apart?: unknown
 }
@@ -110,6 +112,7 @@ const metadataEntries = (metadata: CheckpointMetadata): Readonly<Record<string, 
   ...(metadata.template !== undefined && { template: metadata.template }),
   ...(metadata.specialTokens !== undefined && { specialTokens: JSON.stringify(metadata.specialTokens) }),
   ...(metadata.origin !== undefined && { origin: JSON.stringify(metadata.origin) }),
+  ...(metadata.adapted !== undefined && { adapted: JSON.stringify(metadata.adapted) }),
   ...(metadata.apart !== undefined && { apart: JSON.stringify(metadata.apart) }),
 })
 
@@ -188,6 +191,7 @@ function metadataOf(path: string, { metadata }: TensorFile): CheckpointMetadata 
   const template = metadata.get('template')
   const specialTokens = metadata.get('specialTokens')
   const origin = metadata.get('origin')
+  const adapted = metadata.get('adapted')
   const apart = metadata.get('apart')
   try {
     const firstLoss: number | null = JSON.parse(metadata.get('firstLoss') ?? 'null')
@@ -196,6 +200,7 @@ function metadataOf(path: string, { metadata }: TensorFile): CheckpointMetadata 
       ...(template !== undefined && { template }),
       ...(specialTokens !== undefined && { specialTokens: JSON.parse(specialTokens) }),
       ...(origin !== undefined && { origin: JSON.parse(origin) }),
+      ...(adapted !== undefined && { adapted: JSON.parse(adapted) }),
       ...(apart !== undefined && { apart: JSON.parse(apart) }),
       run: metadata.get('run') ?? '',
       version: Number(metadata.get('version')),

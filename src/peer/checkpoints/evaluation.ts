@@ -75,7 +75,7 @@ export class Evaluation {
     if (waitMs > 0) await pause(waitMs, undefined, { signal: this.#closed.signal })
     const own = engineBeside(this.beside, this.setup.device)
     const warn = (message: string) => this.report({ type: 'warning', message })
-    return this.open({ ...this.setup, ...own, slowdown: 1 }, warn)
+    return this.open({ ...this.setup, ...own, slowdown: 1, onlyReads: true }, warn)
   }
 
   /** Writes a sample once per version: how it continues the held-out text, or answers held-out questions. */

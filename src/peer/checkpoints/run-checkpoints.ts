@@ -7,6 +7,8 @@ import { UserError } from '../../base/user-error.js'
 import { isBuiltinTokenizer, openTokenizer } from '../../data/open-tokenizer.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
 import type { TrainedApart } from '../../protocol/core/apart/state.js'
+import { adapterSchema } from '../../protocol/swarmfile/adapter-schema.js'
+import { frozenBaseSchema } from '../../protocol/swarmfile/base-model.js'
 import { dataSchema, type SpecialTokens } from '../../protocol/swarmfile/data-schema.js'
 import { type ModelChoice, modelSchema } from '../../protocol/swarmfile/model-schema.js'
 import { isOfLanguage } from '../../training/model/config.js'
@@ -16,6 +18,7 @@ import { ensureFolder } from '../store/versioned-files.js'
 import { type MetadataSource, metadataOf } from './checkpoint-metadata.js'
 import { type CheckpointMetadata, pruneCheckpoints, saveApart, saveCheckpoint } from './checkpoints.js'
 import { customModelAmong, saveCustomModel } from './custom-model.js'
+import { keepBase } from './frozen-base.js'
 
 export interface CheckpointedRun extends MetadataSource {
   readonly folder: string
@@ -57,12 +60,13 @@ export async function writeApart(
 
 /** Stores the files that are not on every machine, without which the run cannot be used or resumed. */
 export async function saveModelFiles({
-  genesis: { run },
+  genesis: { run, frozen },
   tokenizer,
   folder,
 }: Pick<CheckpointedRun, 'genesis' | 'tokenizer' | 'folder'>): Promise<void> {
   if (tokenizer !== null) await keepTokenizer(tokenizer, join(folder, 'tokenizer.json'))
   if (run.model.module !== undefined) await saveCustomModel(run.model.module, join(folder, 'model.mjs'))
+  if (frozen !== undefined) await keepBase(frozen, folder)
 }
 
 /** Saves the tokenizer, without which checkpoints are useless. */
@@ -114,7 +118,10 @@ export interface CheckpointedModel {
   /** The name of its tokenizer. */
   readonly tokenizer: string
   readonly specialTokens?: SpecialTokens
+  readonly adapted?: z.infer<typeof adaptedSchema>
 }
+
+const adaptedSchema = z.object({ adapter: adapterSchema, frozen: frozenBaseSchema }).optional()
 
 /** The configured sizes along with the shape of the data, which together determine the others. */
 const sizesSchema = modelSchema
@@ -127,6 +134,12 @@ export function checkpointedModel(metadata: CheckpointMetadata | null): Checkpoi
   const sizes = sizesSchema.safeParse(metadata?.model)
   const tokenizer = dataSchema.shape.tokenizer.safeParse(metadata?.tokenizer)
   const special = dataSchema.shape.specialTokens.safeParse(metadata?.specialTokens)
-  if (!sizes.success || !tokenizer.success || !special.success) return null
-  return { ...sizes.data, tokenizer: tokenizer.data, ...(special.data && { specialTokens: special.data }) }
+  const adapted = adaptedSchema.safeParse(metadata?.adapted)
+  if (!sizes.success || !tokenizer.success || !special.success || !adapted.success) return null
+  return {
+    ...sizes.data,
+    tokenizer: tokenizer.data,
+    ...(special.data && { specialTokens: special.data }),
+    ...(adapted.data && { adapted: adapted.data }),
+  }
 }

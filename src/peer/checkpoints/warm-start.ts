@@ -1,49 +1,60 @@
 // The initial parameters of a run: random ones from its seed, or those of an existing model.
 
-import { stat } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
 import type { Hash } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { UserError } from '../../base/user-error.js'
 import { silentListener } from '../../data/corpus-source.js'
+import { copyToCache } from '../../data/hub/cache.js'
 import type { HubListener } from '../../data/hub/hub.js'
 import { isBuiltinTokenizer } from '../../data/open-tokenizer.js'
 import { sameTokens } from '../../data/same-tokens.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
 import type { Trainer } from '../../protocol/ports/trainer.js'
+import type { AdapterConfig } from '../../protocol/swarmfile/adapter-schema.js'
+import type { FrozenBase } from '../../protocol/swarmfile/base-model.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
-import { type Genesis, genesisDifference } from '../../protocol/swarmfile/genesis.js'
+import { genesisDifference, type Start } from '../../protocol/swarmfile/genesis.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { digestVector } from '../../protocol/vectors/digest.js'
 import { type Layout, viewOf, withFewerRows } from '../../protocol/vectors/layout.js'
+import { layerOf, targetsOf } from '../../training/model/adapters/lora.js'
 import type { Architecture } from '../../training/model/architecture.js'
 import { sizesOf } from '../../training/model/config.js'
 import { portableModel } from '../../training/model/custom/load.js'
 import { architectureOf, type DataShape, resolveAny } from '../../training/model/kinds.js'
 import type { Dataset } from '../dataset/dataset.js'
+import { cachedBase } from '../pretrained/base-file.js'
 import { ensureLocalModel, publicAddress } from '../pretrained/hub-model.js'
-import { isPretrained, readPretrained } from '../pretrained/pretrained.js'
-import { runPaths } from '../store/run-paths.js'
+import { decoderOf, thetaOf } from '../pretrained/pretrained.js'
 import { checkpointMetadata, loadCheckpoint } from './checkpoints.js'
-import { chooseCheckpoint } from './chosen-checkpoint.js'
+import { type BaseListener, baseOf } from './frozen-base.js'
 import { baseModelIn, originIn } from './origin.js'
 import { checkpointedModel } from './run-checkpoints.js'
+import {
+  checkpointAt,
+  hasAdapters,
+  isForeign,
+  mergedTensors,
+  openStoredModel,
+  type StoredModel,
+} from './stored-model.js'
 
 /**
- * @param from a run folder, a checkpoint, or a folder in the format of transformers (`run.warmStart`)
+ * @param from a run folder, a checkpoint, or a folder in the format of transformers or PEFT (`run.warmStart`)
  * @throws UserError if there is nothing to start from
  */
 export async function initialParameters(
   from: string | undefined,
-  { layout }: Architecture,
+  { layout, frozen }: Architecture,
   trainer: Pick<Trainer, 'initial'>,
 ): Promise<Float32Array> {
   if (from === undefined) return trainer.initial()
   const place = await ensureLocalModel(from)
-  if (isPretrained(place)) {
-    const { model, vocabulary, theta } = await readPretrained(place)
-    return withFewerRows(theta, architectureOf(model, { vocabulary }).layout, layout)
-  }
+  if (frozen !== undefined)
+    return (await hasAdapters(place)) ? (await openStoredModel(place)).adapters!.theta : trainer.initial()
+  if (await isConverted(place)) return wholeTheta(await openStoredModel(place), layout)
   let its = layout
   const { theta } = await loadCheckpoint(await checkpointAt(place), (metadata) => {
     const known = checkpointedModel(metadata)
@@ -54,26 +65,57 @@ export async function initialParameters(
   return withFewerRows(theta, its, layout)
 }
 
-/** What a run's genesis says about its warm start; empty if it has none. @throws like `warmStartDigest` */
+/** Whether the parameters are stored in another form than that of a run which trains all weights. */
+const isConverted = async (place: string): Promise<boolean> => isForeign(place) || hasAdapters(place)
+
+async function wholeTheta(stored: StoredModel, layout: Layout): Promise<Float32Array> {
+  const { model, vocabulary } = stored
+  const theta = await thetaOf({ model, vocabulary, tensors: mergedTensors(stored) })
+  return withFewerRows(theta, architectureOf(model, { vocabulary }).layout, layout)
+}
+
+/**
+ * What a run's genesis says about its warm start; empty if it has none. With adapters, it stores their base.
+ * @throws like `warmStartDigest`
+ */
 export async function warmStartOf(
   run: RunConfig,
   dataset: Pick<Dataset, 'tokens' | 'tokenizer' | 'manifest'>,
-  listener?: HubListener,
-): Promise<Pick<Genesis, 'warmStart' | 'warmStartFrom' | 'base' | 'nothingToForget'>> {
-  if (run.warmStart === undefined) return {}
-  const theta = await startingParameters(run.warmStart, run.model, dataset, listener)
-  const warmStartFrom = await publicAddress(run.warmStart, listener)
-  const place = await ensureLocalModel(run.warmStart, listener)
-  const origin = isPretrained(place) ? null : originIn(await checkpointMetadata(await checkpointAt(place)))
-  const nothingToForget =
-    origin?.data?.content === dataset.manifest.content ||
-    isUntrained(theta, layoutOf({ model: run.model, data: dataset.tokens }))
-  return {
+  listener?: BaseListener,
+): Promise<Start> {
+  const start = await startOf(run, dataset, listener)
+  if (start === null) return {}
+  const { place, theta, stored } = start
+  const origin = isForeign(place) ? null : originIn(await checkpointMetadata(await checkpointAt(place)))
+  const layout = architectureOf(run.model, dataset.tokens, run.adapter).layout
+  const nothingToForget = origin?.data?.content === dataset.manifest.content || isUntrained(theta, layout)
+  const folder = stored?.baseFolder ?? place
+  const common = {
     warmStart: digestVector(theta, sha256),
-    base: origin === null ? await baseModelIn(place) : { ...origin.base, isIndirect: true },
-    ...(warmStartFrom !== null && { warmStartFrom }),
+    base:
+      origin === null && folder === place
+        ? await baseModelIn(place)
+        : { ...(origin === null ? await baseModelIn(folder) : origin.base), isIndirect: true as const },
     ...(nothingToForget && { nothingToForget }),
   }
+  if (run.adapter !== undefined) return { ...common, frozen: await frozenOf(stored!, run.adapter, listener) }
+  const warmStartFrom = await publicAddress(run.warmStart!, listener)
+  return { ...common, ...(warmStartFrom !== null && { warmStartFrom }) }
+}
+
+/** Puts the base into the cache. */
+async function frozenOf(
+  stored: StoredModel,
+  { baseBits }: AdapterConfig,
+  listener?: BaseListener,
+): Promise<FrozenBase> {
+  if (stored.frozen !== undefined && stored.adapters?.adapter.baseBits === baseBits) {
+    const { path, ...frozen } = stored.frozen
+    if (!existsSync(cachedBase(frozen))) await copyToCache(cachedBase(frozen), path)
+    return frozen
+  }
+  const from = stored.baseFolder === undefined ? null : await publicAddress(stored.baseFolder, listener)
+  return { ...(await baseOf(stored, baseBits, listener)), ...(from !== null && { from }) }
 }
 
 /** People save a new model with transformers to choose its sizes. The first step moves every gain from 1. */
@@ -89,23 +131,61 @@ function isUntrained(theta: Float32Array, { tensors }: Layout): boolean {
  * @throws UserError if there is nothing to start from, or its model or tokenizer differs from the run's
  */
 export async function warmStartDigest(
-  { warmStart, model }: RunConfig,
+  run: RunConfig,
   dataset: Pick<Dataset, 'tokens' | 'tokenizer'>,
   listener?: HubListener,
 ): Promise<Hash | undefined> {
-  if (warmStart === undefined) return undefined
-  return digestVector(await startingParameters(warmStart, model, dataset, listener), sha256)
+  const start = await startOf(run, dataset, listener)
+  return start === null ? undefined : digestVector(start.theta, sha256)
 }
 
-async function startingParameters(
-  warmStart: string,
-  model: ModelChoice,
+/** The parameters of version 0 and where they are from; null if they come from the seed alone. */
+async function startOf(
+  { warmStart, model, adapter, seed }: RunConfig,
   { tokens, tokenizer }: Pick<Dataset, 'tokens' | 'tokenizer'>,
   listener: HubListener = silentListener,
-): Promise<Float32Array> {
-  const from = await ensureLocalModel(warmStart, listener)
-  const wanted: WarmStartRequest = { from, model, data: tokens, tokenizer }
-  return isPretrained(from) ? fromPretrained(wanted) : fromCheckpoint(wanted)
+): Promise<{ readonly place: string; readonly theta: Float32Array; readonly stored?: StoredModel } | null> {
+  if (warmStart === undefined && adapter !== undefined) throw noBase()
+  if (warmStart === undefined) return null
+  const place = await ensureLocalModel(warmStart, listener)
+  const wanted: WarmStartRequest = { from: place, model, data: tokens, tokenizer }
+  if (adapter === undefined && !(await isConverted(place)))
+    return { place, theta: await fromCheckpoint(wanted) }
+  const stored = await openStoredModel(place, listener)
+  if (stored.tokenizer !== null && tokenizer !== null && !sameTokens(stored.tokenizer, tokenizer))
+    throw otherTokenizer(wanted, stored.tokenizer.name)
+  checkSizes(wanted, stored.model, { vocabulary: stored.vocabulary })
+  if (adapter === undefined) return { place, stored, theta: await wholeTheta(stored, layoutOf(wanted)) }
+  if (stored.adapters !== undefined) checkAdapters(wanted, adapter, stored.adapters.adapter)
+  return {
+    place,
+    stored,
+    theta: stored.adapters?.theta ?? architectureOf(model, tokens, adapter).initial(seed),
+  }
+}
+
+export const noBase = (): UserError =>
+  new UserError(
+    'config',
+    'run.adapter trains adapters for a trained model, but none is given',
+    'name one with --from, as in --from hf://HuggingFaceTB/SmolLM2-135M-Instruct; to train from scratch, use skein up solo',
+  )
+
+function checkAdapters(
+  { from, model, data }: WarmStartRequest,
+  own: AdapterConfig,
+  its: AdapterConfig,
+): void {
+  const [here, there] = [own, its].map((adapter) => {
+    const layers = targetsOf(decoderOf(model, data.vocabulary), adapter).map(({ weight }) => layerOf(weight))
+    return canonicalJson({ rank: adapter.rank, alpha: adapter.alpha, targets: [...new Set(layers)] })
+  })
+  if (here === there) return
+  throw new UserError(
+    'config',
+    `run.adapter differs from the adapters in ${from}, which the run would continue: ${genesisDifference(here, there)}`,
+    'leave those keys out and give the model with --from; or merge the adapters with skein export, and start from the result',
+  )
 }
 
 /** What a run should start from. */
@@ -114,15 +194,6 @@ interface WarmStartRequest {
   readonly model: ModelChoice
   readonly data: DataShape
   readonly tokenizer: Tokenizer | null
-}
-
-async function fromPretrained(wanted: WarmStartRequest): Promise<Float32Array> {
-  const { model, vocabulary, theta, tokenizer } = await readPretrained(wanted.from)
-  const isOther = tokenizer !== null && wanted.tokenizer !== null && !sameTokens(tokenizer, wanted.tokenizer)
-  if (isOther) throw otherTokenizer(wanted, tokenizer.name)
-  const data = { vocabulary }
-  checkSizes(wanted, model, data)
-  return withFewerRows(theta, architectureOf(model, data).layout, layoutOf(wanted))
 }
 
 const layoutOf = ({ model, data }: Sized): Layout => architectureOf(model, data).layout
@@ -196,14 +267,3 @@ const shortName = (tokenizer: string): string =>
 
 const useBoth =
   'start with skein up FILE --from FOLDER, which also uses the sizes and tokenizer from there, or set run.model and run.data.tokenizer'
-
-async function checkpointAt(from: string): Promise<string> {
-  const found = await stat(from).catch(() => null)
-  const path = found?.isDirectory() ? (await chooseCheckpoint(runPaths(from).checkpoints))?.path : from
-  if (found !== null && path !== undefined) return path
-  throw new UserError(
-    'config',
-    `run.warmStart: there is no checkpoint at ${from}`,
-    'give a run folder with checkpoints, a safetensors file, or a folder written by `skein export` or transformers',
-  )
-}

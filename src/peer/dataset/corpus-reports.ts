@@ -15,7 +15,7 @@ export function corpusReports(
   reporter: Pick<Reporter, 'report' | 'warn'>,
   stop: AbortSignal,
   nowMs = () => performance.now(),
-): CorpusListener {
+): CorpusListener & { readonly rounding: (share: number) => void } {
   let next = nowMs() + EVERY_MS
   /** @param isDue reports it even if the last report was less than a second ago */
   const tell = (report: Report, isDue = false) => {
@@ -23,7 +23,7 @@ export function corpusReports(
     next = nowMs() + EVERY_MS
     reporter.report(report)
   }
-  const preparing = (doing: 'reading' | 'tokenizing') => {
+  const preparing = (doing: 'reading' | 'tokenizing' | 'rounding') => {
     let first: { readonly ms: number; readonly share: number } | null = null
     let before = 0
     return (share: number) => {
@@ -44,6 +44,7 @@ export function corpusReports(
     found: (look) => reporter.report({ type: 'text', ...look }),
     reading: preparing('reading'),
     tokenizing: preparing('tokenizing'),
+    rounding: preparing('rounding'),
     fetching: (what, bytes, total) =>
       tell({ type: 'transfer', what, bytes, total, donors: 0 }, bytes === total),
   }

@@ -70,7 +70,7 @@ export async function corpusFileFromMembers(wanted: CorpusFetch): Promise<TokenS
         `This machine has no copy of the run's text: fetching its ${trainTokens + heldOutTokens} tokens from members. To use a local copy instead, pass its path with --corpus.`,
       )
       const name = { kind: 'corpus' } as const
-      await asked(wanted, name, undefined, (donors) =>
+      await askMembers(wanted, name, undefined, (donors) =>
         mesh.fetchFile(name, donors, hash(content), path, { atMost: bytes }),
       )
       reporter.report({ type: 'corpus', bytes })
@@ -151,11 +151,11 @@ export function fetchFromMembers(
   options: FetchOptions,
   donors?: () => readonly PeerId[],
 ): Promise<Uint8Array> {
-  return asked(wanted, what, donors, (some) => wanted.mesh.fetch(what, some, expected, options))
+  return askMembers(wanted, what, donors, (some) => wanted.mesh.fetch(what, some, expected, options))
 }
 
 /** Retries, because this peer may meet other members, or one may finish reading what it was asked for. */
-async function asked<T>(
+export async function askMembers<T>(
   { mesh, stop, paths }: CorpusFetch,
   what: BulkName,
   donors = (): readonly PeerId[] => mesh.peers(),
@@ -172,12 +172,14 @@ async function asked<T>(
     }
     await new Promise((resolve) => setTimeout(resolve, PAUSE_MS))
   }
+  const byHand: Partial<Record<BulkName['kind'], string>> = {
+    tokenizer: `copy the run's tokenizer.json to ${paths.tokenizer}`,
+    base: `copy base.bin from the founder's checkpoints to ${dirname(paths.tokenizer)}`,
+  }
   throw new UserError(
     'data',
     `no member of the run provided its ${what.kind}: ${failure}`,
-    what.kind === 'tokenizer'
-      ? `check that a peer that has it is running, or copy the run's tokenizer.json to ${paths.tokenizer}`
-      : 'check that a peer that has it is running, or pass a copy of the text with --corpus',
+    `check that a peer that has it is running, or ${byHand[what.kind] ?? 'pass a copy of the text with --corpus'}`,
   )
 }
 
@@ -197,10 +199,13 @@ export class CorpusCopy {
   constructor(
     private readonly data: Pick<Dataset, 'tokens' | 'tokenizer' | 'canServe' | 'isUnread'>,
     private readonly shards: number,
+    /** The frozen weights, if the run has adapters and this peer trains them. */
+    private readonly base: BulkContent | null = null,
   ) {}
 
   /** Serves the training data that other peers need before they can train; null for anything else. */
   readonly serve = async (name: BulkName): Promise<Uint8Array | BulkContent | null> => {
+    if (name.kind === 'base') return this.base
     if (this.data.isUnread && name.kind !== 'tokenizer') return null
     switch (name.kind) {
       case 'corpus':

@@ -18,6 +18,7 @@ import {
   genesisText,
   parseGenesis,
   runIdOf,
+  type Start,
 } from '../../protocol/swarmfile/genesis.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
@@ -38,7 +39,7 @@ import { errorCode } from '../store/store-error.js'
 export function foundRun(
   swarm: SwarmFile,
   data: DataManifest,
-  start: Pick<Genesis, 'warmStart' | 'warmStartFrom' | 'base' | 'nothingToForget'>,
+  start: Start,
   founder: PeerId,
   run = swarm.run,
 ): Genesis {

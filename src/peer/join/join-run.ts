@@ -30,10 +30,12 @@ import { checkRole, emptyDataset, needsNoData } from '../holder.js'
 import type { Inbox } from '../inbox.js'
 import { checkNotOver, initialStopRule } from '../options/deadline.js'
 import type { PeerOptions } from '../options/peer-options.js'
+import { cachedBase } from '../pretrained/base-file.js'
 import type { Reporter } from '../reporter.js'
 import { runPaths, textsBeside } from '../store/run-paths.js'
 import { checkSameFile, checkSameRun, effectiveGenesis, foundRun, ownFile, withStopRule } from './founding.js'
 import { RunSearch } from './joining.js'
+import { localBase } from './local-base.js'
 import type { Membership } from './membership.js'
 
 export interface JoinedRun {
@@ -43,6 +45,8 @@ export interface JoinedRun {
   /** The genesis with this peer's own stop rule. */
   readonly effectiveGenesis: Genesis
   readonly dataset: Dataset
+  /** The path of the frozen weights, if the run has adapters and this peer trains. */
+  readonly base?: string
   /** Whether this peer founds the run. */
   readonly founds: boolean
   /** Whether the folder already has the genesis. */
@@ -79,7 +83,11 @@ export async function foundNewRun(
   const start = await warmStartOf(run, dataset, listener)
   const genesis = withStopRule(foundRun(swarm, dataset.manifest, start, self, run), initialStopRule(options))
   const cluster = clusterFor(options, genesis, { before: null, member: null })
-  return { ...entered(genesis, options, run.model, dataset, cluster), founds: true }
+  return {
+    ...entered(genesis, options, run.model, dataset, cluster),
+    founds: true,
+    base: start.frozen && cachedBase(start.frozen),
+  }
 }
 
 /**
@@ -103,7 +111,8 @@ export async function continueRun(
   const cluster = clusterFor(options, kept, { before: entering.before, member: null })
   const model = await modelOf(kept, options)
   const dataset = await datasetOf(kept, model, cluster, options, entering)
-  return { ...entered(kept, options, model, dataset, cluster), isKept: true }
+  const base = await baseOf(kept, cluster, options, entering)
+  return { ...entered(kept, options, model, dataset, cluster), isKept: true, base }
 }
 
 /** Looks for the run, then gets the text it trains on. */
@@ -125,7 +134,10 @@ export async function joinRun(options: PeerOptions, inbox: Inbox, entering: Join
     )
   const model = await modelOf(genesis, options)
   const dataset = await datasetOf(genesis, model, cluster, options, entering)
-  return entered(genesis, options, model, dataset, cluster)
+  return {
+    ...entered(genesis, options, model, dataset, cluster),
+    base: await baseOf(genesis, cluster, options, entering),
+  }
 }
 
 /**
@@ -166,23 +178,39 @@ const namesOf = ({ clusters }: Genesis): string => clusters.map(({ name }) => na
 const modelOf = ({ run }: Genesis, { model, swarm, folder }: PeerOptions): Promise<ModelChoice> =>
   findCustomModel(run.model, [model, swarm?.run.model.module], runPaths(folder).model)
 
+/** Members only serve data to peers that have entered the run. */
+function enterAt({ mesh, membership }: JoinContext, genesis: Genesis, cluster: string): void {
+  membership?.enter(genesis, () => ({ leader: null, leaderAddresses: [] }))
+  mesh.enter(runIdOf(genesis, sha256), cluster)
+}
+
+async function baseOf(
+  genesis: Genesis,
+  cluster: string,
+  { role, swarm, folder }: PeerOptions,
+  entering: JoinContext,
+): Promise<string | undefined> {
+  const { frozen, run, data: manifest } = genesis
+  if (frozen === undefined || run.adapter === undefined || role === 'holder') return undefined
+  const enter = () => enterAt(entering, genesis, cluster)
+  const wanted = { ...entering, manifest, paths: runPaths(folder), own: swarm?.run.warmStart, enter }
+  return localBase(frozen, run.adapter.baseBits, wanted)
+}
+
 /** Uses the text and tokenizer on this machine; anything missing is fetched from members. */
 async function datasetOf(
   genesis: Genesis,
   model: ModelChoice,
   cluster: string,
   options: PeerOptions,
-  { mesh, membership, reporter, stop }: JoinContext,
+  entering: JoinContext,
 ): Promise<Dataset> {
+  const { mesh, reporter, stop } = entering
   const { corpus, swarm, folder } = options
   const { data: manifest } = genesis
   checkRole(options, genesis.run, false)
   const wanted = { mesh, manifest, paths: runPaths(folder), reporter, stop }
-  // Members only serve data to peers that have entered the run.
-  const enter = () => {
-    membership?.enter(genesis, () => ({ leader: null, leaderAddresses: [] }))
-    mesh.enter(runIdOf(genesis, sha256), cluster)
-  }
+  const enter = () => enterAt(entering, genesis, cluster)
   if (manifest.tokenizer !== undefined) enter()
   const { run: asked } = genesis
   const data = await withTokenizer(genesis, wanted, swarm?.run.data.tokenizer ?? null)

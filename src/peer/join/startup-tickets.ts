@@ -53,5 +53,6 @@ export async function linkFor(
 /** Why browsers cannot take part in a run; null if they can. */
 export function whyNoBrowser({ run }: Pick<Genesis, 'run'>): string | null {
   if (run.model.kind === 'own') return 'its model is a program'
+  if (run.adapter !== undefined) return 'it trains adapters, which only the installed program can'
   return null
 }

@@ -38,6 +38,9 @@ export const whole = (least: number, most?: number) => (text: string) => {
 /** With less bandwidth, even heartbeats alone would delay each other. */
 const MIN_MEGABITS = 0.5
 
+/** A larger number is meant in megabytes or bytes. */
+const MAX_GIGABYTES = 1_000
+
 /** Users give Mbit/s, and the peer counts bytes per second. */
 const rate = {
   argument: 'rate',
@@ -64,7 +67,17 @@ export const commonOptions = {
   microBatch: {
     argument: 'n',
     parse: whole(1),
-    help: 'sequences processed at once, if a whole batch does not fit in memory; the result is the same; example: --micro-batch 2 (default: the whole batch)',
+    help: 'most sequences processed at once; the result is the same; example: --micro-batch 2 (default: as many as fit in memory)',
+  },
+  maxMemory: {
+    argument: 'gigabytes',
+    parse(text: string): number {
+      const value = Number(text.replace(/\s*GB?$/i, ''))
+      if (value > 0 && value <= MAX_GIGABYTES) return value
+      throw new RangeError('Expected a number of gigabytes, such as 4 or 1.5.')
+    },
+    convert: (gigabytes: number) => gigabytes * 1e9,
+    help: 'memory that each peer plans with, in GB; on a GPU, the memory of the GPU; example: --max-memory 4 (default: all that is free)',
   },
   cluster: {
     argument: 'name',

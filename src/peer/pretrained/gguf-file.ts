@@ -3,6 +3,7 @@ import { type GGUFTypedMetadata, GGUFValueType, serializeGgufMetadata } from '@h
 import { narrowToHalf } from '../../protocol/vectors/half.js'
 import { elements } from '../../protocol/vectors/layout.js'
 import { bytesUnder } from '../../protocol/vectors/vector.js'
+import type { GgufTensor } from '../../training/model/pretrained/gguf.js'
 import { writeFileAtomically } from '../store/atomic.js'
 
 export type GgufPrecision = 'f16' | 'q8_0'
@@ -18,11 +19,7 @@ type Known =
 export interface GgufContent {
   /** Lists of numbers contain integers. */
   readonly known: Readonly<Record<string, Known>>
-  readonly tensors: readonly {
-    readonly name: string
-    readonly shape: readonly number[]
-    readonly data: Float32Array
-  }[]
+  readonly tensors: readonly GgufTensor[]
 }
 
 /** Tensors start at multiples of this. */
@@ -40,10 +37,7 @@ const types = {
 } as const
 
 /** Only matrices are narrowed. Position embeddings stay F32 because llama.cpp requires it. */
-function typeOf(
-  { name, shape }: GgufContent['tensors'][number],
-  precision: GgufPrecision,
-): keyof typeof types {
+function typeOf({ name, shape }: GgufTensor, precision: GgufPrecision): keyof typeof types {
   if (shape.length < 2 || name.startsWith('position_embd.')) return 'f32'
   return precision === 'q8_0' && shape[shape.length - 1] % BLOCK === 0 ? 'q8_0' : 'f16'
 }
@@ -52,10 +46,10 @@ function typeOf(
 export const writeGguf = (path: string, content: GgufContent, precision: GgufPrecision): Promise<void> =>
   writeFileAtomically(path, encodeGguf(content, precision))
 
-export function* encodeGguf(
+export async function* encodeGguf(
   { known, tensors }: GgufContent,
   precision: GgufPrecision,
-): Generator<Uint8Array> {
+): AsyncGenerator<Uint8Array> {
   const metadata = {
     version: { value: 3, type: GGUFValueType.UINT32 },
     tensor_count: { value: BigInt(tensors.length), type: GGUFValueType.UINT64 },
@@ -77,7 +71,7 @@ export function* encodeGguf(
   yield* infos
   yield new Uint8Array(aligned(length) - length)
   for (const { tensor, type } of placed) {
-    const bytes = encoded(tensor.data, type)
+    const bytes = encoded(await tensor.values(), type)
     yield bytes
     yield new Uint8Array(aligned(bytes.length) - bytes.length)
   }
@@ -93,7 +87,7 @@ function entryOf(value: Known) {
 }
 
 /** The description of a tensor: name, dimensions from the innermost outwards, type and offset. */
-function infoOf({ name, shape }: GgufContent['tensors'][number], type: number, at: number): Uint8Array {
+function infoOf({ name, shape }: GgufTensor, type: number, at: number): Uint8Array {
   const text = new TextEncoder().encode(name)
   const bytes = new Uint8Array(8 + text.length + 4 + 8 * shape.length + 4 + 8)
   const view = new DataView(bytes.buffer)

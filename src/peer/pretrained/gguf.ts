@@ -1,13 +1,15 @@
 // Writes a trained model for llama.cpp and Ollama.
 import { join } from 'node:path'
 import { ggufTokenizer } from '../../data/tokenizers/gguf.js'
-import { ggufModel } from '../../training/model/pretrained/gguf.js'
+import type { Decoder } from '../../training/model/pretrained/decoder.js'
+import { ggufAdapters, ggufModel } from '../../training/model/pretrained/gguf.js'
 import { writeFileAtomically } from '../store/atomic.js'
 import { ensureFolder } from '../store/versioned-files.js'
 import { endOfAnswers, exportedTokens, type TokenConventions, tokenWarnings } from './exported-tokens.js'
 import { type GgufPrecision, writeGguf } from './gguf-file.js'
 import { modelfile } from './modelfile.js'
-import { decoderOf, type LanguageModel } from './pretrained.js'
+import type { Adapters } from './peft.js'
+import { decoderOf, type WholeModel } from './pretrained.js'
 
 /** The ids that llama.cpp uses for files with mostly this type. */
 const fileTypes: Readonly<Record<GgufPrecision, number>> = { f16: 1, q8_0: 7 }
@@ -21,14 +23,14 @@ const fileTypes: Readonly<Record<GgufPrecision, number>> = { f16: 1, q8_0: 7 }
  */
 export async function writeGgufModel(
   folder: string,
-  { model, vocabulary, theta }: LanguageModel,
+  { model, vocabulary, tensors: own }: WholeModel,
   speech: TokenConventions,
   precision: GgufPrecision,
 ): Promise<{ readonly path: string; readonly warnings: readonly string[] }> {
   const { tokenizer, template = null } = speech
   const { startOfText } = tokenizer
   const decoder = decoderOf(model, vocabulary)
-  const { architecture, integers, floats, tensors } = ggufModel(theta, decoder)
+  const { architecture, integers, floats, tensors } = ggufModel(own, decoder)
   const { cut, tokens, kinds, merges } = ggufTokenizer(tokenizer)
   const { bos, configBos, eos, pad, unk } = exportedTokens(speech)
   const ids = {
@@ -69,4 +71,24 @@ export async function writeGgufModel(
   await writeGguf(join(folder, name), { known, tensors }, precision)
   await writeFileAtomically(join(folder, 'Modelfile'), [new TextEncoder().encode(ollama.text)])
   return { path: join(folder, name), warnings }
+}
+
+/** Writes adapters for llama.cpp's `--lora`. @returns their path @throws UserError if it lacks the architecture */
+export async function writeGgufAdapters(
+  folder: string,
+  { adapter, theta }: Adapters,
+  decoder: Decoder,
+  precision: GgufPrecision,
+): Promise<string> {
+  const { architecture, tensors } = ggufAdapters(theta, decoder, adapter)
+  const known = {
+    'general.architecture': architecture,
+    'general.type': 'adapter',
+    'adapter.type': 'lora',
+    'adapter.lora.alpha': { float: adapter.alpha },
+  }
+  const path = join(folder, `adapter-${precision}.gguf`)
+  await ensureFolder(folder)
+  await writeGguf(path, { known, tensors }, precision)
+  return path
 }

@@ -9,31 +9,30 @@ import { idsOf, sameTokens } from '../../data/same-tokens.js'
 import { withSpecialTokens } from '../../data/special-tokens.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
+import type { LazyTensor } from '../../protocol/vectors/layout.js'
+import { elements } from '../../protocol/vectors/layout.js'
+import { bytesUnder } from '../../protocol/vectors/vector.js'
 import { resolveModel } from '../../training/model/config.js'
 import { resolveLlama } from '../../training/model/llama-sizes.js'
 import { configJson, sizesOf } from '../../training/model/pretrained/config.js'
 import type { Decoder } from '../../training/model/pretrained/decoder.js'
-import {
-  fromPretrained,
-  type NamedTensor,
-  tensorMismatch,
-  toPretrained,
-  withTokens,
-} from '../../training/model/pretrained/tensors.js'
+import { fromPretrained, tensorMismatch, tensorsFor } from '../../training/model/pretrained/tensors.js'
 import { writeFileAtomically } from '../store/atomic.js'
-import { readSafetensors, writeSafetensors } from '../store/safetensors-file.js'
+import type { StorableTensor } from '../store/safetensors.js'
+import { openSafetensors, writeSafetensors } from '../store/safetensors-file.js'
 import { storeError } from '../store/store-error.js'
 import { ensureFolder } from '../store/versioned-files.js'
 import { exportedTokens, type TokenConventions, tokenWarnings } from './exported-tokens.js'
 import { pretrainedTokens } from './pretrained-tokens.js'
 
-export interface LanguageModel {
+export interface WholeModel {
   readonly model: ModelChoice
   readonly vocabulary: number
-  readonly theta: Float32Array
+  /** By the names of transformers. */
+  readonly tensors: readonly LazyTensor[]
 }
 
-export interface PretrainedModel extends LanguageModel {
+export interface PretrainedModel extends WholeModel {
   /** The path of the parameters. */
   readonly path: string
   /** Null if the folder has none. */
@@ -55,41 +54,61 @@ export const isPretrained = (place: string): boolean => existsSync(join(place, C
  */
 export async function writePretrained(
   folder: string,
-  { model, vocabulary, theta }: LanguageModel,
+  { model, vocabulary, tensors }: WholeModel,
   speech: TokenConventions,
 ): Promise<readonly string[]> {
-  const { tokenizer, template = null } = speech
   const decoder = decoderOf(model, vocabulary)
   const config = configJson(decoder)
-  const { bos, configBos = bos, eos = [], pad, unk } = exportedTokens(speech)
-  const names = new Map([...idsOf(tokenizer)].map(([name, id]) => [id, name]))
-  const nameOf = (id = -1) => names.get(id) ?? null
+  const { bos, configBos = bos, eos = [], pad } = exportedTokens(speech)
   const ids = { bos_token_id: configBos ?? null, eos_token_id: eos[0] ?? null, pad_token_id: pad ?? null }
-  // Batches need one. config.json has only the model's own, because transformers does not train its embedding.
-  const filler = pad ?? tokenizer.endOfText ?? eos.at(0)
-  const warnings = tokenWarnings(speech, decoder, 'folder')
   const most = maxContextOf(decoder)
   await ensureFolder(folder)
   // config.json is written last, so if it exists, the other files do too.
-  await writeSafetensors(join(folder, WEIGHTS), toPretrained(theta, decoder), { format: 'pt' })
-  await writeText(join(folder, TOKENIZER), tokenizer.json())
-  await writeJson(join(folder, 'tokenizer_config.json'), {
-    tokenizer_class: 'PreTrainedTokenizerFast',
-    model_max_length: most,
-    clean_up_tokenization_spaces: false,
-    bos_token: nameOf(bos),
-    eos_token: nameOf(eos[0]),
-    pad_token: nameOf(filler),
-    unk_token: nameOf(unk),
-    ...(template !== null && { chat_template: template }),
-  })
+  await writeSafetensors(join(folder, WEIGHTS), tensors.map(storable), { format: 'pt' })
+  const warnings = await writeTokenizer(folder, decoder, speech)
   await writeJson(join(folder, 'generation_config.json'), {
-    ...{ do_sample: true, temperature: 0.8, ...ids, pad_token_id: filler ?? null },
+    ...{ do_sample: true, temperature: 0.8, ...ids, pad_token_id: fillerOf(speech) ?? null },
     ...(eos.length > 1 && { eos_token_id: eos }),
     ...(most <= SHORT && { max_length: most }),
   })
   await writeJson(join(folder, CONFIG), { ...config, ...ids })
   return warnings
+}
+
+function storable({ name, shape, read }: LazyTensor): StorableTensor {
+  const each = Float32Array.BYTES_PER_ELEMENT
+  const bytesAt = async (start: number, end: number) => bytesUnder(await read(start / each, end / each))
+  return { name, shape, data: { bytes: elements(shape) * each, read: bytesAt } }
+}
+
+/** Batches need one. config.json has only the model's own, because transformers does not train its embedding. */
+function fillerOf(speech: TokenConventions): number | undefined {
+  const { pad, eos } = exportedTokens(speech)
+  return pad ?? speech.tokenizer.endOfText ?? eos?.at(0)
+}
+
+/** @returns what will work differently in transformers */
+export async function writeTokenizer(
+  folder: string,
+  decoder: Decoder,
+  speech: TokenConventions,
+): Promise<readonly string[]> {
+  const { tokenizer, template = null } = speech
+  const { bos, eos = [], unk } = exportedTokens(speech)
+  const names = new Map([...idsOf(tokenizer)].map(([name, id]) => [id, name]))
+  const nameOf = (id = -1) => names.get(id) ?? null
+  await writeText(join(folder, TOKENIZER), tokenizer.json())
+  await writeJson(join(folder, 'tokenizer_config.json'), {
+    tokenizer_class: 'PreTrainedTokenizerFast',
+    model_max_length: maxContextOf(decoder),
+    clean_up_tokenization_spaces: false,
+    bos_token: nameOf(bos),
+    eos_token: nameOf(eos[0]),
+    pad_token: nameOf(fillerOf(speech)),
+    unk_token: nameOf(unk),
+    ...(template !== null && { chat_template: template }),
+  })
+  return tokenWarnings(speech, decoder, 'folder')
 }
 
 /** @throws UserError if transformers has no architecture for this kind of model */
@@ -113,21 +132,21 @@ const SHORT = 1024
 export const maxContextOf = ({ kind, config }: Decoder): number =>
   kind === 'llama' ? config.positions : config.context
 
-const writeJson = (path: string, value: unknown): Promise<void> =>
+export const writeJson = (path: string, value: unknown): Promise<void> =>
   writeText(path, `${JSON.stringify(value, null, 2)}\n`)
 const writeText = (path: string, text: string): Promise<void> =>
   writeFileAtomically(path, [new TextEncoder().encode(text)])
 
 /**
- * Reads such a folder, including one saved by transformers.
+ * Opens such a folder, including one saved by transformers.
  *
  * @throws UserError that says what is wrong with it
  */
-export async function readPretrained(folder: string): Promise<PretrainedModel> {
+export async function openPretrained(folder: string): Promise<PretrainedModel> {
   const { choice, vocabulary } = await readSizes(folder)
   const { path, tensors: floats } = await readWeights(folder)
   const decoder = decoderOf(choice, vocabulary)
-  const problem = tensorMismatch(floats, decoder)
+  const problem = await tensorMismatch(floats, decoder)
   if (problem !== null)
     throw new UserError(
       'storage',
@@ -137,20 +156,23 @@ export async function readPretrained(folder: string): Promise<PretrainedModel> {
   const plain = await tokenizerOf(folder, vocabulary)
   const tokenizer = plain && withSpecialTokens(plain, await pretrainedTokens(folder, plain))
   const used = tokenizer?.vocabulary ?? vocabulary
-  const tensors = used < vocabulary ? withTokens(floats, decoder, used) : floats
-  const theta = fromPretrained(tensors, decoderOf(choice, used))
-  return { path, model: choice, vocabulary: used, theta, tokenizer }
+  const tensors = tensorsFor(floats, decoderOf(choice, used))
+  return { path, model: choice, vocabulary: used, tensors, tokenizer }
 }
+
+/** All parameters in one vector. */
+export const thetaOf = ({ model, vocabulary, tensors }: WholeModel): Promise<Float32Array> =>
+  fromPretrained(tensors, decoderOf(model, vocabulary))
 
 interface Weights {
   readonly path: string
-  readonly tensors: readonly NamedTensor[]
+  readonly tensors: readonly LazyTensor[]
 }
 
 /** Large models are split into several files, with an index that tells which tensor is in which. */
 async function readWeights(folder: string): Promise<Weights> {
   const path = join(folder, WEIGHTS)
-  if (existsSync(path)) return { path, tensors: await tensorsIn(path) }
+  if (existsSync(path)) return { path, tensors: await openSafetensors(path) }
   const index = join(folder, INDEX)
   if (!existsSync(index))
     throw new UserError(
@@ -169,23 +191,20 @@ async function readWeights(folder: string): Promise<Weights> {
         : `${folder} has no ${missing}, which contains some of the parameters`,
       'copy the whole folder again',
     )
-  const tensors: NamedTensor[] = []
-  for (const file of files) tensors.push(...(await tensorsIn(join(folder, file))))
+  const tensors: LazyTensor[] = []
+  for (const file of files) tensors.push(...(await openSafetensors(join(folder, file))))
   return { path: index, tensors }
 }
 
 /** Only accepts file names beside the index. */
 const indexSchema = z.object({ weight_map: z.record(z.string(), z.string().regex(/^[\w-][\w.-]*$/)) })
 
-const tensorsIn = async (path: string): Promise<NamedTensor[]> =>
-  [...(await readSafetensors(path)).tensors.values()] as NamedTensor[]
-
 async function readSizes(folder: string) {
   const path = join(folder, CONFIG)
   return sizesOf(await readJson(path), path)
 }
 
-async function readJson(path: string): Promise<unknown> {
+export async function readJson(path: string): Promise<unknown> {
   let text: string
   try {
     text = await readFile(path, 'utf8')

@@ -3,7 +3,15 @@ import { existsSync, readdirSync, type Stats, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { UserError } from '../../base/user-error.js'
 import { type DataFile, localFile } from '../../data/data-file.js'
-import { asGguf, isWhole, type Refusal, unsupportedFormat, weightsAmong } from '../../data/model-formats.js'
+import {
+  asGguf,
+  isPeftAmong,
+  isWhole,
+  peftFiles,
+  type Refusal,
+  unsupportedFormat,
+  weightsAmong,
+} from '../../data/model-formats.js'
 import { runPaths } from '../store/run-paths.js'
 
 /** Leaves everything that it does not recognise to whoever reads the model. @throws UserError */
@@ -56,7 +64,7 @@ async function ofFolder(folder: string): Promise<Refusal | null> {
       .filter((name) => statOf(join(folder, name))?.isFile())
       .map(async (name) => ({ ...(await localFile(join(folder, name))), name })),
   )
-  const read = [...weightsAmong(names), 'tokenizer.json']
+  const read = [...weightsAmong(names), ...peftFiles, 'tokenizer.json']
   for (const file of files.filter(({ name }) => read.includes(name)))
     if (await isPointer(file)) return asPointer(join(folder, file.name))
   const refusal = await unsupportedFormat({ name: folder, source: folder, files })
@@ -92,7 +100,7 @@ async function ofFile(path: string): Promise<Refusal | null> {
   if (isPart || isWeights) {
     const refusal = await ofFolder(folder)
     if (refusal !== null) return refusal
-    if (isWhole(names))
+    if (isWhole(names) || isPeftAmong(names))
       return { message: `${path} is only one file of a model`, remedy: `give its folder, ${folder}` }
   }
   if (!isPickle) return null

@@ -1,11 +1,13 @@
 // Safetensors files on disk, written and read without copying the tensors.
 import { type FileHandle, open } from 'node:fs/promises'
+import { elements, type LazyTensor } from '../../protocol/vectors/layout.js'
 import { bytesUnder } from '../../protocol/vectors/vector.js'
 import { writeFileAtomically } from './atomic.js'
 import {
   arranged,
   byName,
   bytesIn,
+  type Header,
   headerLength,
   parseHeader,
   SafetensorsError,
@@ -52,11 +54,35 @@ export async function* piecesOf(data: StorableTensor['data'], most: number): Asy
  * @param withTensors false to read only the metadata
  * @throws StoreError that says what is wrong with it
  */
-export async function readSafetensors(path: string, withTensors = true): Promise<TensorFile> {
+export const readSafetensors = (path: string, withTensors = true): Promise<TensorFile> =>
+  reading(path, (handle) => readFrom(handle, withTensors))
+
+/** Checks the header of a file of floats. Values are read when they are needed. @throws like `readSafetensors` */
+export async function openSafetensors(path: string): Promise<readonly LazyTensor[]> {
+  const { spans, dataStart } = await reading(path, headerOf)
+  return spans.map((span) => {
+    const each = (span.end - span.begin) / elements(span.shape)
+    const read = async (begin: number, end: number) => {
+      const bytes = await readRange(path, dataStart + span.begin + begin * each, (end - begin) * each)
+      return tensorOf({ ...span, shape: [end - begin] }, bytes).data as Float32Array
+    }
+    return { name: span.name, shape: span.shape, read }
+  })
+}
+
+/** @throws StoreError */
+export const readRange = (path: string, position: number, length: number): Promise<Uint8Array> =>
+  reading(path, async (handle) => {
+    const bytes = new Uint8Array(length)
+    await readAll(handle, bytes, position)
+    return bytes
+  })
+
+async function reading<Result>(path: string, read: (handle: FileHandle) => Promise<Result>): Promise<Result> {
   try {
     const handle = await open(path, 'r')
     try {
-      return await readFrom(handle, withTensors)
+      return await read(handle)
     } finally {
       await handle.close()
     }
@@ -71,14 +97,18 @@ export async function readSafetensors(path: string, withTensors = true): Promise
   }
 }
 
-async function readFrom(handle: FileHandle, withTensors: boolean): Promise<TensorFile> {
+async function headerOf(handle: FileHandle): Promise<Header & { readonly dataStart: number }> {
   const { size } = await handle.stat()
   const start = new Uint8Array(Math.min(8, size))
   await readAll(handle, start, 0)
   const header = new Uint8Array(headerLength(start, size))
   await readAll(handle, header, start.length)
   const dataStart = start.length + header.length
-  const { metadata, spans } = parseHeader(header, size - dataStart)
+  return { ...parseHeader(header, size - dataStart), dataStart }
+}
+
+async function readFrom(handle: FileHandle, withTensors: boolean): Promise<TensorFile> {
+  const { metadata, spans, dataStart } = await headerOf(handle)
   const tensors: Tensor[] = []
   for (const span of withTensors ? spans : []) {
     const bytes = new Uint8Array(span.end - span.begin)

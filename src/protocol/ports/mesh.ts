@@ -45,6 +45,8 @@ export type BulkName =
   | { readonly kind: 'held-out' }
   /** The run's `tokenizer.json`, if its tokenizer is not built in. */
   | { readonly kind: 'tokenizer' }
+  /** The frozen weights under the run's adapters. */
+  | { readonly kind: 'base' }
 
 /** Content that a donor provides. It must not change during a transfer; the receiver would notice. */
 export interface BulkContent {

@@ -3,6 +3,7 @@ import type { CodecName } from '../../base/codec-names.js'
 import type { TokenArray, TokenFile } from '../../base/tokens.js'
 import type { Manifest } from '../core/messages.js'
 import type { RoundPlan } from '../inner/round-plan.js'
+import type { AdapterConfig } from '../swarmfile/adapter-schema.js'
 import type { Packing } from '../swarmfile/genesis.js'
 import type { InnerConfig } from '../swarmfile/inner-schema.js'
 import type { ModelChoice } from '../swarmfile/model-schema.js'
@@ -40,8 +41,16 @@ export interface PaceChange {
   readonly factor: number
 }
 
+/** What a model needs whose parameters are adapters. */
+export interface Adapted {
+  readonly adapter: AdapterConfig
+  /** The path of the file with its frozen weights. */
+  readonly base: string
+}
+
 export interface TrainerSetup {
   readonly model: ModelChoice
+  readonly adapted?: Adapted
   readonly inner: InnerConfig
   readonly seed: number
   readonly tokens: TokenSplit
@@ -64,6 +73,12 @@ export interface TrainerSetup {
   readonly paceChanges?: readonly PaceChange[]
   /** Maximum number of sequences to process at once; the whole batch by default. */
   readonly microBatch?: number
+  /** Bytes that the peer may use; all that are free by default. */
+  readonly maxMemory?: number
+  /** Bytes of those that it needs beside this trainer. */
+  readonly reserved?: number
+  /** Set if it only evaluates and generates, and so needs no plan for the memory of training. */
+  readonly onlyReads?: boolean
 }
 
 export interface EngineInfo {
@@ -95,12 +110,16 @@ export interface MemoryPlan {
   readonly optimizer: number
   readonly gradient: number
   readonly activations: number
+  /** The frozen weights under adapters. All peers of a machine share them. */
+  readonly base?: number
   /** Additional memory of the engine's libraries. */
   readonly runtime: number
   readonly total: number
   /** Sequences in a batch, and sequences processed at once. */
   readonly rows: number
   readonly microBatch: number
+  /** Set if activations are computed twice, so that fewer have to be kept. */
+  readonly recomputes?: true
 }
 
 /** A memory plan with the memory that was available when it was made. */

@@ -1,4 +1,4 @@
-// The model that a run started from, as far as an export's card names it. It never contains a path.
+// The model that a run started from: what an export's card says of it, and its frozen weights. Neither has a path.
 import * as z from 'zod'
 
 /** Whatever does not fit is left out, because this comes from other people's files. */
@@ -17,3 +17,16 @@ export const baseModelSchema = z.object({
 })
 
 export type BaseModel = z.infer<typeof baseModelSchema>
+
+/** The file with the frozen weights under a run's adapters. */
+export const frozenBaseSchema = z.strictObject({
+  content: z.string().regex(/^[0-9a-f]{64}$/),
+  bytes: z.number().int().positive(),
+  /** A Hugging Face model at a commit, from which every machine can make the file. */
+  from: z
+    .string()
+    .regex(/^hf:\/\/[\w.-]+\/[\w.-]+@[0-9a-f]{40}$/)
+    .optional(),
+})
+
+export type FrozenBase = z.infer<typeof frozenBaseSchema>

@@ -5,7 +5,7 @@ import * as z from 'zod'
 import { type PeerId, type RunId, runId, type Sha256 } from '../../base/ids.js'
 import { isObject } from '../../base/records.js'
 import { UserError } from '../../base/user-error.js'
-import { baseModelSchema } from './base-model.js'
+import { baseModelSchema, frozenBaseSchema } from './base-model.js'
 import { canonicalJson } from './canonical-json.js'
 import { fittedKeys } from './fitted.js'
 import { runSchema } from './run-schema.js'
@@ -102,6 +102,7 @@ const genesisSchema = z.strictObject({
     .optional()
     .describe('Where every peer can get these parameters: a Hugging Face model at a commit.'),
   base: baseModelSchema.optional().describe('The name and licence of that model, for the cards of exports.'),
+  frozen: frozenBaseSchema.optional().describe('The weights of that model, if the parameters are adapters.'),
   founder: z.string().transform((text) => text as PeerId),
   nonce: z.string().min(1),
 })
@@ -109,6 +110,8 @@ const genesisSchema = z.strictObject({
 export type Packing = z.infer<typeof packingSchema>
 export type DataManifest = z.infer<typeof dataManifestSchema>
 export type Genesis = z.infer<typeof genesisSchema>
+/** What it says about the model that the run starts from. */
+export type Start = Pick<Genesis, 'warmStart' | 'warmStartFrom' | 'base' | 'frozen' | 'nothingToForget'>
 
 /** The length of a run's training text, for records. Samples are not counted in tokens. */
 export const textLengthOf = ({ data: { sample, trainTokens } }: Genesis) => (sample ? {} : { trainTokens })

@@ -41,8 +41,13 @@ const foreignWidth = 256
 const smallVocabulary = 4096
 
 /** Decided once for the whole run, as the two optimizers keep different states. */
-function doesMuonWin({ model, inner, data, warmStart }: RunConfig): boolean {
-  if (!supportsMuon(model) || (warmStart !== undefined && sizesOf(model).width >= foreignWidth)) return false
+function doesMuonWin({ model, inner, data, warmStart, adapter }: RunConfig): boolean {
+  if (
+    !supportsMuon(model) ||
+    adapter !== undefined ||
+    (warmStart !== undefined && sizesOf(model).width >= foreignWidth)
+  )
+    return false
   return (
     stepCost(model, { ...inner, method: 'muon' }, data.tokenizer === 'byte' ? 256 : smallVocabulary) <=
     maxCost

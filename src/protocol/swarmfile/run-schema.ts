@@ -1,6 +1,7 @@
 // The schema of a run: every setting that defines it, with its unit, default and description.
 import * as z from 'zod'
 import { codecNames } from '../../base/codec-names.js'
+import { adapterSchema } from './adapter-schema.js'
 import { dataSchema } from './data-schema.js'
 import { innerSchema } from './inner-schema.js'
 import { modelSchema } from './model-schema.js'
@@ -151,7 +152,12 @@ export const runSchema = z.strictObject({
     .string()
     .optional()
     .describe(
-      'Model to start from: a run folder, a safetensors file, a folder in which transformers saved a Llama, Qwen2, Qwen3, GPT-2 or GPT-Neo, or hf://OWNER/NAME for a Hugging Face model.',
+      'Model to start from: a run folder, a safetensors file, a folder in which transformers saved a Llama, Qwen2, Qwen3, GPT-2 or GPT-Neo, one in which PEFT saved adapters for such a model, or hf://OWNER/NAME for a Hugging Face model.',
+    ),
+  adapter: adapterSchema
+    .optional()
+    .describe(
+      'Freezes the model of `warmStart`, and trains low-rank adapters (LoRA) for it. By default all weights are trained.',
     ),
   recipe: z
     .literal('auto')

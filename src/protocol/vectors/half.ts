@@ -10,7 +10,9 @@ let values: Float32Array | null = null
 export function widenHalf(halves: Uint16Array): Float32Array {
   values ??= Float32Array.from({ length: 2 ** 16 }, (_, bits) => widened(bits))
   const table = values
-  return Float32Array.from(halves, (bits) => table[bits])
+  const wide = new Float32Array(halves.length)
+  for (let i = 0; i < wide.length; i++) wide[i] = table[halves[i]]
+  return wide
 }
 
 function widened(bits: number): number {

@@ -13,6 +13,12 @@ export interface PlacedTensor extends TensorSpec {
   readonly size: number
 }
 
+/** A tensor whose values are read when they are needed, as a model may be larger than the memory. */
+export interface LazyTensor extends Omit<TensorSpec, 'decayed'> {
+  /** Elements [begin, end), which the caller must not change. */
+  read(begin: number, end: number): Promise<Float32Array>
+}
+
 export interface Layout {
   /** Ordered by offset, without gaps. */
   readonly tensors: readonly PlacedTensor[]

@@ -1,7 +1,7 @@
 // Opens the requested engine, or the fastest one that works on this machine.
 import { shipped } from '../../base/shipped-files.js'
 import { UserError } from '../../base/user-error.js'
-import type { IdleGpu } from '../../protocol/ports/trainer.js'
+import type { IdleGpu, TrainerSetup } from '../../protocol/ports/trainer.js'
 import type { Model } from '../model/model.js'
 import type { InnerOptions } from '../model/muon.js'
 import { type MakeEngine, selfCheck } from './checks/self-check.js'
@@ -12,8 +12,8 @@ import type { Engine } from './engine.js'
 import { numberLikeDriver } from './gpus.js'
 import { registerGradients } from './gradients.js'
 import { availableTo } from './memory/available-memory.js'
-import { footprintOf } from './memory/footprints.js'
-import { withMemoryPlan } from './memory/memory-plan.js'
+import { footprintsOf } from './memory/footprints.js'
+import { bestPlan, shortageOf } from './memory/memory-plan.js'
 import { checkDevice, type EngineName, parseEngineName, takesDevice } from './names.js'
 import { deviceEngine } from './onnx/device-engine.js'
 import { hostEngine } from './onnx/host-engine.js'
@@ -31,7 +31,7 @@ export interface EngineChoice {
 }
 
 /** What the engine will train. */
-export interface Work {
+export interface Work extends Pick<TrainerSetup, 'maxMemory' | 'reserved' | 'onlyReads'> {
   readonly model: Model
   readonly options: InnerOptions
   /** Rows in a batch. */
@@ -110,14 +110,26 @@ export async function openEngine(
   load: Loaders = loaders,
   gpu = providerForGpu(),
 ): Promise<Engine> {
+  return (await chooseEngine(choice, work, load, gpu))(work)
+}
+
+/** Makes the chosen engine. That takes no time, as programs are compiled when they are first needed. */
+type Chosen = (work: Work) => Promise<Engine>
+
+async function chooseEngine(
+  choice: EngineChoice,
+  work: Work,
+  load: Loaders,
+  gpu: ReturnType<typeof providerForGpu>,
+): Promise<Chosen> {
   registerGradients()
   const name = parseEngineName(choice.engine)
   checkDevice(name, choice.device)
-  if (name === 'auto') return openFastest(choice, work, load, gpu)
+  if (name === 'auto') return chooseFastest(choice, work, load, gpu)
   const make = fastEngines.some((fast) => fast === name)
     ? await checked(name, choice, work, load)
     : await load[name](choice)
-  return made(make, work, 'requested')
+  return (asked) => made(make, asked, 'requested')
 }
 
 /** @throws UserError if the engine is missing or gives wrong results */
@@ -146,12 +158,12 @@ interface Candidate {
 /** Records why an engine is not used. */
 type RuleOut = (name: ConcreteName, error: Error) => void
 
-async function openFastest(
+async function chooseFastest(
   choice: EngineChoice,
   work: Work,
   load: Loaders,
   gpu: ReturnType<typeof providerForGpu>,
-): Promise<Engine> {
+): Promise<Chosen> {
   const ruledOut: string[] = []
   let idleGpu: IdleGpu | undefined
   let lacksTorch = false
@@ -169,13 +181,15 @@ async function openFastest(
     (await fastestOf(candidates, work, ruleOut)) ?? (await lastResort(choice, load, ruledOut))
   for (const one of candidates) if (one.make !== make) one.make.discard?.()
   const others = ruledOut.length > 0 ? [`ruled out: ${ruledOut.join(', ')}`] : []
-  const engine = await made(make, work, why, ...others)
-  // A different engine may use the GPU just as well.
-  const usesGpu = mayUseGpu.includes(engine.name) || engine.free !== undefined
-  if (idleGpu === undefined || usesGpu) return engine
-  const { remedy } = idleGpu
-  const either = lacksTorch ? `${remedy}; or install PyTorch: ${torchInstallation}` : remedy
-  return { ...engine, idleGpu: { ...idleGpu, remedy: either } }
+  return async (asked) => {
+    const engine = await made(make, asked, why, ...others)
+    // A different engine may use the GPU just as well.
+    const usesGpu = mayUseGpu.includes(engine.name) || engine.free !== undefined
+    if (idleGpu === undefined || usesGpu) return engine
+    const { remedy } = idleGpu
+    const either = lacksTorch ? `${remedy}; or install PyTorch: ${torchInstallation}` : remedy
+    return { ...engine, idleGpu: { ...idleGpu, remedy: either } }
+  }
 }
 
 const shortReason = (error: Error): string =>
@@ -261,14 +275,34 @@ async function made(
 }
 
 /**
- * Opens an engine for training, with a plan of its memory. If memory is short, it throws when training is requested.
+ * Opens an engine that trains within the memory that there is. If that cannot be, it throws when training is requested.
  *
  * @throws UserError as `openEngine` does
  */
 export async function openPlanned(choice: EngineChoice, work: Work): Promise<Engine> {
-  const engine = await openEngine(choice, work)
-  const { model, options, batch: rows, microBatch = Number.POSITIVE_INFINITY } = work
-  const footprint = footprintOf(engine.name, { model, options }, engine.free !== undefined)
-  const available = engine.free === undefined ? availableTo(engine.name, choice.device) : engine.free
-  return withMemoryPlan(engine, footprint, { rows, microBatch }, available)
+  const make = await chooseEngine(choice, work, loaders, providerForGpu())
+  const first = await make(work)
+  const { model, options, batch: rows, microBatch = Number.POSITIVE_INFINITY, maxMemory, onlyReads } = work
+  if (onlyReads) return first
+  const free = first.free === undefined ? availableTo(first.name, choice.device) : first.free
+  const isOnGpu = first.free !== undefined || first.name === 'onnx-webgpu' || first.name === 'onnx-cuda'
+  const reserved = isOnGpu ? 0 : (work.reserved ?? 0)
+  const [unused, allowed] = [free ?? Number.POSITIVE_INFINITY, maxMemory ?? Number.POSITIVE_INFINITY]
+  const footprints = footprintsOf(first.name, { model, options }, first.free !== undefined)
+  const plan = await bestPlan(footprints, { rows, microBatch }, Math.min(unused, allowed) - reserved)
+  const engine = await make({
+    ...work,
+    model: { ...model, recomputes: plan.recomputes },
+    microBatch: plan.microBatch,
+  })
+  const memory = { ...plan, available: maxMemory === undefined ? free : Math.min(unused, allowed) }
+  // What is reserved is an estimate, and the system may find more. So only the user's limit is strict.
+  const shortage =
+    plan.total > unused
+      ? shortageOf(plan, unused, model)
+      : plan.total > allowed - reserved && shortageOf(plan, allowed - reserved, model, { reserved })
+  const refuse = () => {
+    throw shortage
+  }
+  return { ...engine, memory, ...(shortage && { train: refuse }) }
 }

@@ -4,7 +4,10 @@ import { packedLength, type RowSize } from '../../protocol/inner/packed-row.js'
 import type { Layout } from '../../protocol/vectors/layout.js'
 
 export interface Architecture {
+  /** Of the parameters that are trained. */
   readonly layout: Layout
+  /** If those are adapters, the number of parameters in their base. */
+  readonly frozen?: number
   /** Integers per row of a batch: the model's input and the targets. */
   readonly rowLength: number
   /** Set if rows are packed conversations. */

@@ -4,14 +4,16 @@
 import { type ModelConfig, NEO_WINDOW } from './config.js'
 import { expand, head, linear, norm } from './gpt-layers.js'
 import { keysOf, valuesOf, withKvCache } from './kv-cache.js'
-import type { Parameters, TextModel, TextPiece, TextRead } from './model.js'
+import type { TextModel, TextPiece, TextRead, Weights } from './model.js'
+import { embed } from './operations/embedding.js'
+import type { Matrix } from './operations/frozen.js'
 import { attendToPast, type PastShape, pastMask } from './operations/past-attention.js'
 import { tf } from './tensorflow.js'
 
-export const gptText = (config: ModelConfig): TextModel =>
+export const gptText = (config: ModelConfig): TextModel<Weights> =>
   withKvCache(config, (p, piece) => read(p, piece, config))
 
-function read(p: Parameters, { tokens, places, last, memory }: TextPiece, config: ModelConfig): TextRead {
+function read(p: Weights, { tokens, places, last, memory }: TextPiece, config: ModelConfig): TextRead {
   const { heads, headSize, context, family, layers } = config
   const isNeo = family === 'gpt-neo'
   const shape: PastShape = { context, heads, scale: isNeo ? 1 : 1 / Math.sqrt(headSize) }
@@ -21,7 +23,7 @@ function read(p: Parameters, { tokens, places, last, memory }: TextPiece, config
   const near = isNeo && context > NEO_WINDOW ? pastMask(first, n, context, NEO_WINDOW) : all
 
   let x_nD = tf.add(
-    tf.gather(p['embedding.tokens'] as tf.Tensor2D, tokens),
+    embed(p['embedding.tokens'] as Matrix, tokens),
     tf.gather(p['embedding.positions'] as tf.Tensor2D, places),
   ) as tf.Tensor2D
   const kept: Record<string, tf.Tensor> = {}

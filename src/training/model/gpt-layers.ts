@@ -1,19 +1,20 @@
 // The layers of a GPT, applied to rows of its residual stream, whichever tokens they belong to.
 // Shapes: N rows, D residual width, A attention width, V vocabulary.
 
-import type { Parameters } from './model.js'
+import type { Weights } from './model.js'
+import { logitsOf, type Matrix, times } from './operations/frozen.js'
 import { gelu } from './operations/gelu.js'
 import { layerNorm } from './operations/layer-norm.js'
 import { tf } from './tensorflow.js'
 
 /** Logits of the next token from rows of the decoder's output: [N, D] to [N, V]. */
-export function head(p: Parameters, x_ND: tf.Tensor2D): tf.Tensor2D {
-  return tf.matMul(x_ND, p['embedding.tokens'] as tf.Tensor2D, false, true)
+export function head(p: Weights, x_ND: tf.Tensor2D): tf.Tensor2D {
+  return logitsOf(x_ND, p['embedding.tokens'] as Matrix)
 }
 
 /** Some layers of GPT-Neo have no bias. */
-export function linear(p: Parameters, name: string, x_ND: tf.Tensor2D): tf.Tensor2D {
-  const y: tf.Tensor2D = tf.matMul(x_ND, p[`${name}.weight`] as tf.Tensor2D)
+export function linear(p: Weights, name: string, x_ND: tf.Tensor2D): tf.Tensor2D {
+  const y: tf.Tensor2D = times(x_ND, p[`${name}.weight`] as Matrix)
   const bias = p[`${name}.bias`] as tf.Tensor1D | undefined
   return bias ? tf.add(y, bias) : y
 }
@@ -22,9 +23,9 @@ export function linear(p: Parameters, name: string, x_ND: tf.Tensor2D): tf.Tenso
 const HIDDEN_BYTES = 8 * 2 ** 20
 
 /** The MLP, applied to as many rows at a time as the hidden layer allows. */
-export function expand(p: Parameters, name: string, x_ND: tf.Tensor2D): tf.Tensor2D {
+export function expand(p: Weights, name: string, x_ND: tf.Tensor2D): tf.Tensor2D {
   const N = x_ND.shape[0]
-  const hiddenBytes = N * p[`${name}.in.bias`].size * Float32Array.BYTES_PER_ELEMENT
+  const hiddenBytes = N * p[`${name}.in.bias`].shape[0] * Float32Array.BYTES_PER_ELEMENT
   const mlp = (x_nD: tf.Tensor2D) => linear(p, `${name}.out`, gelu(linear(p, `${name}.in`, x_nD)))
   if (hiddenBytes <= HIDDEN_BYTES) return mlp(x_ND)
   const size = Math.ceil(N / Math.ceil(hiddenBytes / HIDDEN_BYTES))
@@ -32,6 +33,6 @@ export function expand(p: Parameters, name: string, x_ND: tf.Tensor2D): tf.Tenso
   return tf.concat(tf.split<tf.Tensor2D>(x_ND, sizes, 0).map((x_nD) => mlp(x_nD)))
 }
 
-export function norm(p: Parameters, name: string, x_ND: tf.Tensor2D): tf.Tensor2D {
+export function norm(p: Weights, name: string, x_ND: tf.Tensor2D): tf.Tensor2D {
   return layerNorm(x_ND, p[`${name}.gain`] as tf.Tensor1D, p[`${name}.offset`] as tf.Tensor1D)
 }

@@ -5,9 +5,11 @@ import type { RowSize } from '../../protocol/inner/packed-row.js'
 import { type ModelConfig, NEO_WINDOW } from './config.js'
 import { gptText } from './gpt-generation.js'
 import { expand, linear, norm } from './gpt-layers.js'
-import type { Model, Parameters } from './model.js'
+import type { DecoderModel, Weights } from './model.js'
 import { type AttentionShape, causalAttention, type QueryBlock, queryBlocks } from './operations/attention.js'
+import { boundary } from './operations/boundary.js'
 import { embed } from './operations/embedding.js'
+import { FrozenMatrix, type Matrix } from './operations/frozen.js'
 import { tiedCrossEntropy, tiedCrossEntropyLoss } from './operations/tied-cross-entropy.js'
 import { gptArchitecture } from './parameters.js'
 import { tf } from './tensorflow.js'
@@ -16,12 +18,12 @@ import { predicting, type Tree } from './text-rows.js'
 /** Layers of the shallow model. The cost of further layers is proportional. */
 const FEW_LAYERS = 2
 
-export function gpt(config: ModelConfig, packed?: RowSize): Model {
+export function gpt(config: ModelConfig, packed?: RowSize): DecoderModel {
   const { context, layers } = config
   const architecture = gptArchitecture(config, packed)
-  const headInputs = (p: Parameters, rows: tf.Tensor2D) => {
+  const headInputs = (p: Weights, rows: tf.Tensor2D) => {
     const [x_KD, targets_K] = predicting(rows, packed, (tokens, tree) => decode(p, tokens, config, tree))
-    return [x_KD, p['embedding.tokens'] as tf.Tensor2D, targets_K] as const
+    return [x_KD, p['embedding.tokens'] as Matrix, targets_K] as const
   }
   return {
     ...architecture,
@@ -40,7 +42,7 @@ export function gpt(config: ModelConfig, packed?: RowSize): Model {
  * Residual stream after the last block, normalised: [T, B] token ids to [T B, D], rows by position first. T may be
  * below the context.
  */
-export function decode(p: Parameters, tokens_TB: tf.Tensor2D, config: ModelConfig, tree?: Tree): tf.Tensor2D {
+export function decode(p: Weights, tokens_TB: tf.Tensor2D, config: ModelConfig, tree?: Tree): tf.Tensor2D {
   const [T, B] = tokens_TB.shape
   const D = config.width
   const { heads, headSize, family } = config
@@ -49,7 +51,7 @@ export function decode(p: Parameters, tokens_TB: tf.Tensor2D, config: ModelConfi
   const all = queryBlocks(T, T, 1, tree)
   const near = isNeo && T > NEO_WINDOW ? queryBlocks(T, NEO_WINDOW, 1, tree) : all
 
-  const tokens_ND = embed(p['embedding.tokens'] as tf.Tensor2D, tf.reshape(tokens_TB, [T * B]))
+  const tokens_ND = embed(p['embedding.tokens'] as Matrix, tf.reshape(tokens_TB, [T * B]))
   const table_CD = p['embedding.positions'] as tf.Tensor2D
   const positions_TbD = tf.reshape(
     tree === undefined
@@ -59,6 +61,7 @@ export function decode(p: Parameters, tokens_TB: tf.Tensor2D, config: ModelConfi
   )
   let x_ND = tf.reshape(tf.add(tf.reshape(tokens_ND, [T, B, D]), positions_TbD), [T * B, D]) as tf.Tensor2D
   for (let layer = 0; layer < config.layers; layer++) {
+    x_ND = boundary(x_ND)
     const attention = `block.${layer}.attention`
     x_ND = tf.add(
       x_ND,
@@ -67,7 +70,7 @@ export function decode(p: Parameters, tokens_TB: tf.Tensor2D, config: ModelConfi
     const mlp = `block.${layer}.mlp`
     x_ND = tf.add(x_ND, expand(p, mlp, norm(p, `${mlp}.norm`, x_ND)))
   }
-  return norm(p, 'norm', x_ND)
+  return norm(p, 'norm', boundary(x_ND))
 }
 
 /**
@@ -75,13 +78,18 @@ export function decode(p: Parameters, tokens_TB: tf.Tensor2D, config: ModelConfi
  * larger.
  */
 function attend(
-  p: Parameters,
+  p: Weights,
   name: string,
   x_ND: tf.Tensor2D,
   blocks: readonly QueryBlock[],
   shape: AttentionShape,
 ): tf.Tensor2D {
-  const weights = tf.split(p[`${name}.in.weight`] as tf.Tensor2D, 3, 1)
+  const weight = p[`${name}.in.weight`] as Matrix
+  if (weight instanceof FrozenMatrix) {
+    const [q, k, v] = tf.split<tf.Tensor2D>(linear(p, `${name}.in`, norm(p, `${name}.norm`, x_ND)), 3, 1)
+    return causalAttention(q, k, v, blocks, shape)
+  }
+  const weights = tf.split(weight, 3, 1)
   const bias = p[`${name}.in.bias`] as tf.Tensor1D | undefined
   const biases = bias && tf.split(bias, 3)
   const input_ND = norm(p, `${name}.norm`, x_ND)

@@ -1,7 +1,9 @@
 // What is known about every kind of model without loading tensors.
 import type { TokenSplit } from '../../protocol/ports/trainer.js'
+import type { AdapterConfig } from '../../protocol/swarmfile/adapter-schema.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { elements } from '../../protocol/vectors/layout.js'
+import { loraArchitecture } from './adapters/lora.js'
 import type { Architecture } from './architecture.js'
 import { type ModelConfig, resolveModel, sizesOf } from './config.js'
 import type { CustomModule } from './custom/exports.js'
@@ -9,6 +11,7 @@ import { customArchitecture, customModule } from './custom/load.js'
 import { type LlamaConfig, llamaArchitecture, resolveLlama } from './llama-sizes.js'
 import { type MlpConfig, mlpArchitecture, resolveMlp } from './mlp-sizes.js'
 import { gptArchitecture } from './parameters.js'
+import type { Decoder } from './pretrained/decoder.js'
 import { type QuadraticConfig, quadraticArchitecture } from './quadratic-sizes.js'
 import { type ResnetConfig, resnetArchitecture, resolveResnet } from './resnet-sizes.js'
 
@@ -42,13 +45,15 @@ export function resolveAny(choice: ModelChoice, { vocabulary, sample = [] }: Dat
   }
 }
 
-export function architectureOf(choice: ModelChoice, data: DataShape): Architecture {
+export function architectureOf(choice: ModelChoice, data: DataShape, adapter?: AdapterConfig): Architecture {
   const any = resolveAny(choice, data)
+  const trained = (whole: Architecture, decoder: Decoder) =>
+    adapter === undefined ? whole : loraArchitecture(whole, decoder, adapter)
   switch (any.kind) {
     case 'gpt':
-      return gptArchitecture(any.config, data.packing?.row)
+      return trained(gptArchitecture(any.config, data.packing?.row), any)
     case 'llama':
-      return llamaArchitecture(any.config, data.packing?.row)
+      return trained(llamaArchitecture(any.config, data.packing?.row), any)
     case 'own':
       return customArchitecture(any.config, any.module)
     case 'resnet':

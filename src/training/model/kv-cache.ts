@@ -1,5 +1,5 @@
 // What a decoder keeps of the tokens already read: keys and values of every layer.
-import type { TextModel } from './model.js'
+import type { TextModel, Weights } from './model.js'
 
 export const keysOf = (layer: number): string => `keys.${layer}`
 export const valuesOf = (layer: number): string => `values.${layer}`
@@ -12,7 +12,10 @@ interface Sizes {
 }
 
 /** A decoder that reads a text piece by piece. */
-export function withKvCache({ layers, heads, context, headSize }: Sizes, read: TextModel['read']): TextModel {
+export function withKvCache(
+  { layers, heads, context, headSize }: Sizes,
+  read: TextModel<Weights>['read'],
+): TextModel<Weights> {
   const names = Array.from({ length: layers }, (_, layer) => [keysOf(layer), valuesOf(layer)]).flat()
   const size = [heads, context, headSize] as const
   const memory = Object.fromEntries(names.map((name) => [name, size]))

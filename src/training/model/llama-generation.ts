@@ -4,22 +4,24 @@
 import { keysOf, valuesOf, withKvCache } from './kv-cache.js'
 import { expand, headOf, inputsOf, norm } from './llama-layers.js'
 import type { LlamaConfig } from './llama-sizes.js'
-import type { Parameters, TextModel, TextPiece, TextRead } from './model.js'
+import type { TextModel, TextPiece, TextRead, Weights } from './model.js'
+import { embed } from './operations/embedding.js'
+import { logitsOf, type Matrix, times } from './operations/frozen.js'
 import { attendToPast, type PastShape, pastMask } from './operations/past-attention.js'
 import { anglesAt } from './operations/rope.js'
 import { tf } from './tensorflow.js'
 
-export const llamaText = (config: LlamaConfig): TextModel =>
+export const llamaText = (config: LlamaConfig): TextModel<Weights> =>
   withKvCache(config, (p, piece) => read(p, piece, config))
 
-function read(p: Parameters, { tokens, places, last, memory }: TextPiece, config: LlamaConfig): TextRead {
+function read(p: Weights, { tokens, places, last, memory }: TextPiece, config: LlamaConfig): TextRead {
   const { heads, headSize, context, layers, vocabulary } = config
   const shape: PastShape = { context, heads, scale: 1 / Math.sqrt(headSize) }
   const n = tokens.shape[0]
   const mask = pastMask(tf.cast(tf.slice(places, 0, 1), 'float32'), n, context)
   const turns = anglesAt(config, places)
 
-  let x_nD: tf.Tensor2D = tf.gather(p['embedding.tokens'] as tf.Tensor2D, tokens)
+  let x_nD: tf.Tensor2D = embed(p['embedding.tokens'] as Matrix, tokens)
   const kept: Record<string, tf.Tensor> = {}
   for (let layer = 0; layer < layers; layer++) {
     const attention = `block.${layer}.attention`
@@ -29,12 +31,12 @@ function read(p: Parameters, { tokens, places, last, memory }: TextPiece, config
     const { y_nA, keys, values } = attendToPast(inputs, past, mask, shape)
     kept[keysOf(layer)] = keys
     kept[valuesOf(layer)] = values
-    x_nD = tf.add(x_nD, tf.matMul(y_nA, p[`${attention}.out.weight`] as tf.Tensor2D))
+    x_nD = tf.add(x_nD, times(y_nA, p[`${attention}.out.weight`] as Matrix))
     const mlp = `block.${layer}.mlp`
     x_nD = tf.add(x_nD, expand(p, mlp, norm(p, `${mlp}.norm`, x_nD, config), config))
   }
   const last_1D: tf.Tensor2D = tf.gather(norm(p, 'norm', x_nD, config), last)
-  return { logits: tf.reshape(tf.matMul(last_1D, headOf(p), false, true), [vocabulary]), kept }
+  return { logits: tf.reshape(logitsOf(last_1D, headOf(p)), [vocabulary]), kept }
 }
 
 /** Repeats each head of keys or values for all queries that share it: [n, g k] to [n, h k]. */

@@ -1,18 +1,18 @@
 // The layers of a decoder like Llama, applied to rows of its residual stream, whichever tokens they belong to.
 // Shapes: N rows, D residual width, h heads of size k, of which g have their own keys and values.
 import type { LlamaConfig } from './llama-sizes.js'
-import type { Parameters } from './model.js'
+import type { Weights } from './model.js'
+import { FrozenMatrix, type Matrix, times } from './operations/frozen.js'
 import { rmsNorm } from './operations/rms-norm.js'
 import { type Angles, rotate } from './operations/rope.js'
 import { swiglu } from './operations/swiglu.js'
 import { tf } from './tensorflow.js'
 
-export const norm = (p: Parameters, name: string, x_ND: tf.Tensor2D, { epsilon }: LlamaConfig): tf.Tensor2D =>
+export const norm = (p: Weights, name: string, x_ND: tf.Tensor2D, { epsilon }: LlamaConfig): tf.Tensor2D =>
   rmsNorm(x_ND, p[`${name}.gain`] as tf.Tensor1D, epsilon)
 
 /** The matrix of the head, which some models do not share with the token embedding. */
-export const headOf = (p: Parameters): tf.Tensor2D =>
-  (p['embedding.head'] ?? p['embedding.tokens']) as tf.Tensor2D
+export const headOf = (p: Weights): Matrix => (p['embedding.head'] ?? p['embedding.tokens']) as Matrix
 
 /**
  * Queries of all heads side by side, [N, h k], and keys and values, [N, g k]. Queries and keys are rotated by
@@ -21,7 +21,7 @@ export const headOf = (p: Parameters): tf.Tensor2D =>
  * @param angles rotation angles of the T positions that the rows belong to, ordered by position first
  */
 export function inputsOf(
-  p: Parameters,
+  p: Weights,
   name: string,
   x_ND: tf.Tensor2D,
   angles: Angles,
@@ -33,7 +33,7 @@ export function inputsOf(
   const input_ND = norm(p, `${name}.norm`, x_ND, config)
   const bias = p[`${name}.in.bias`] as tf.Tensor1D | undefined
   const biases = bias && tf.split(bias, sizes)
-  const products = sideBySide(p[`${name}.in.weight`] as tf.Tensor2D, sizes, x_ND.shape[0])(input_ND)
+  const products = sideBySide(p[`${name}.in.weight`] as Matrix, sizes, x_ND.shape[0])(input_ND)
   const [q, k, v] = products.map((x_NA, part) =>
     biases ? (tf.add(x_NA, biases[part]) as tf.Tensor2D) : x_NA,
   )
@@ -45,29 +45,26 @@ export function inputsOf(
 }
 
 /** Multiplies N rows by each of several matrices that are stored as one. Splits whichever is smaller: it or the product. */
-function sideBySide(
-  weight_DM: tf.Tensor2D,
-  sizes: number[],
-  N: number,
-): (x_nD: tf.Tensor2D) => tf.Tensor2D[] {
+function sideBySide(weight_DM: Matrix, sizes: number[], N: number): (x_nD: tf.Tensor2D) => tf.Tensor2D[] {
+  if (weight_DM instanceof FrozenMatrix) return (x_nD) => weight_DM.products(x_nD)
   if (N < weight_DM.shape[0]) return (x_nD) => tf.split(tf.matMul(x_nD, weight_DM), sizes, 1)
   const weights = tf.split(weight_DM, sizes, 1)
   return (x_nD) => weights.map((weight) => tf.matMul(x_nD, weight))
 }
 
-const ofEachHead = (p: Parameters, name: string, x_NA: tf.Tensor2D, config: LlamaConfig): tf.Tensor2D =>
+const ofEachHead = (p: Weights, name: string, x_NA: tf.Tensor2D, config: LlamaConfig): tf.Tensor2D =>
   tf.reshape(norm(p, name, tf.reshape(x_NA, [-1, config.headSize]), config), x_NA.shape)
 
 /** Hidden values of an MLP computed at a time, in bytes, so that they fit in the processor's caches. */
 const HIDDEN_BYTES = 8 * 2 ** 20
 
 /** The MLP, applied to as many rows at a time as the hidden layer allows. */
-export function expand(p: Parameters, name: string, x_ND: tf.Tensor2D, { hidden }: LlamaConfig): tf.Tensor2D {
+export function expand(p: Weights, name: string, x_ND: tf.Tensor2D, { hidden }: LlamaConfig): tf.Tensor2D {
   const N = x_ND.shape[0]
-  const gateAndUp = sideBySide(p[`${name}.in.weight`] as tf.Tensor2D, [hidden, hidden], N)
+  const gateAndUp = sideBySide(p[`${name}.in.weight`] as Matrix, [hidden, hidden], N)
   const mlp = (x_nD: tf.Tensor2D): tf.Tensor2D => {
     const [gate, up] = gateAndUp(x_nD)
-    return tf.matMul(swiglu(gate, up), p[`${name}.out.weight`] as tf.Tensor2D)
+    return times(swiglu(gate, up), p[`${name}.out.weight`] as Matrix)
   }
   const parts = Math.ceil((N * hidden * Float32Array.BYTES_PER_ELEMENT) / HIDDEN_BYTES)
   if (parts === 1) return mlp(x_ND)

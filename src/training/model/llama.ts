@@ -6,9 +6,11 @@ import type { RowSize } from '../../protocol/inner/packed-row.js'
 import { llamaText } from './llama-generation.js'
 import { expand, headOf, inputsOf, norm } from './llama-layers.js'
 import { type LlamaConfig, llamaArchitecture } from './llama-sizes.js'
-import type { Model, Parameters } from './model.js'
+import type { DecoderModel, Weights } from './model.js'
 import { type AttentionShape, causalAttention, queryBlocks } from './operations/attention.js'
+import { boundary } from './operations/boundary.js'
 import { embed } from './operations/embedding.js'
+import { type Matrix, times } from './operations/frozen.js'
 import { angles, anglesAt } from './operations/rope.js'
 import { tiedCrossEntropy, tiedCrossEntropyLoss } from './operations/tied-cross-entropy.js'
 import { tf } from './tensorflow.js'
@@ -17,10 +19,10 @@ import { predicting, type Tree } from './text-rows.js'
 /** Layers of the shallow model. The cost of further layers is proportional. */
 const FEW_LAYERS = 2
 
-export function llama(config: LlamaConfig, packed?: RowSize): Model {
+export function llama(config: LlamaConfig, packed?: RowSize): DecoderModel {
   const { context, layers } = config
   const architecture = llamaArchitecture(config, packed)
-  const headInputs = (p: Parameters, rows: tf.Tensor2D) => {
+  const headInputs = (p: Weights, rows: tf.Tensor2D) => {
     const [x_KD, targets_K] = predicting(rows, packed, (tokens, tree) => decode(p, tokens, config, tree))
     return [x_KD, headOf(p), targets_K] as const
   }
@@ -41,21 +43,22 @@ export function llama(config: LlamaConfig, packed?: RowSize): Model {
  * Residual stream after the last block, normalised: [T, B] token ids to [T B, D], rows by position first. T may be
  * below the context.
  */
-export function decode(p: Parameters, tokens_TB: tf.Tensor2D, config: LlamaConfig, tree?: Tree): tf.Tensor2D {
+export function decode(p: Weights, tokens_TB: tf.Tensor2D, config: LlamaConfig, tree?: Tree): tf.Tensor2D {
   const [T, B] = tokens_TB.shape
   const { heads, keyHeads, headSize, layers } = config
   const shape: AttentionShape = { context: T, batch: B, heads: keyHeads, headSize }
   const blocks = queryBlocks(T, T, heads / keyHeads, tree)
   const turns = tree === undefined ? angles({ ...config, context: T }) : anglesAt(config, tree.positions_TB)
 
-  let x_ND = embed(p['embedding.tokens'] as tf.Tensor2D, tf.reshape(tokens_TB, [T * B]))
+  let x_ND = embed(p['embedding.tokens'] as Matrix, tf.reshape(tokens_TB, [T * B]))
   for (let layer = 0; layer < layers; layer++) {
+    x_ND = boundary(x_ND)
     const attention = `block.${layer}.attention`
     const [q, k, v] = inputsOf(p, attention, x_ND, turns, config)
     const y_NA = causalAttention(q, k, v, blocks, shape)
-    x_ND = tf.add(x_ND, tf.matMul(y_NA, p[`${attention}.out.weight`] as tf.Tensor2D))
+    x_ND = tf.add(x_ND, times(y_NA, p[`${attention}.out.weight`] as Matrix))
     const mlp = `block.${layer}.mlp`
     x_ND = tf.add(x_ND, expand(p, mlp, norm(p, `${mlp}.norm`, x_ND, config), config))
   }
-  return norm(p, 'norm', x_ND, config)
+  return norm(p, 'norm', boundary(x_ND), config)
 }

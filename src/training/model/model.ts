@@ -1,16 +1,30 @@
 // The interface of a model for engines and the trainer.
 
 import { UserError } from '../../base/user-error.js'
+import type { AdapterConfig } from '../../protocol/swarmfile/adapter-schema.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import type { Layout } from '../../protocol/vectors/layout.js'
+import type { BaseTensor } from './adapters/base-layout.js'
 import type { Architecture } from './architecture.js'
+import type { FrozenMatrix } from './operations/frozen.js'
 import type { Decoder } from './pretrained/decoder.js'
 import { tf } from './tensorflow.js'
 
 /** Parameters by the names of the layout. */
 export type Parameters = Readonly<Record<string, tf.Tensor>>
 
-export interface Model extends Architecture {
+/** What a decoder computes with: its parameters, or the tensors of its base. */
+export type Weights = Readonly<Record<string, tf.Tensor | FrozenMatrix>>
+
+/** The frozen model under a model's adapters. */
+export interface Base {
+  readonly path: string
+  readonly bytes: number
+  readonly tensors: readonly BaseTensor[]
+  readonly adapter: AdapterConfig
+}
+
+export interface Model<Given = Parameters> extends Architecture {
   readonly kind: ModelChoice['kind']
   /** The user's file that defines it, for messages; unset for built-in models. */
   readonly file?: string
@@ -19,16 +33,26 @@ export interface Model extends Architecture {
    * programs know.
    */
   readonly decoder?: Decoder
+  readonly base?: Base
+  /** Whether the gradient computes the inside of each block again, which saves memory and takes longer. */
+  readonly recomputes?: boolean
   /** Approximate multiplications and additions per row in a training step. */
   readonly operations: number
   /** Mean loss in nats per prediction of [B, rowLength]; used for gradients. */
-  loss(parameters: Parameters, rows: tf.Tensor2D): tf.Scalar
+  loss(parameters: Given, rows: tf.Tensor2D): tf.Scalar
   /** Used if no gradient is needed. */
-  evaluate(parameters: Parameters, rows: tf.Tensor2D): Evaluated
+  evaluate(parameters: Given, rows: tf.Tensor2D): Evaluated
   /** A version with fewer layers, whose speed allows an estimate for this one. */
   shallow(): Model
   /** Continues a text; null if it is not a language model. */
-  readonly text: TextModel | null
+  readonly text: TextModel<Given> | null
+}
+
+/** A model that can have adapters. */
+export interface DecoderModel extends Model<Weights> {
+  readonly decoder: Decoder
+  readonly text: TextModel<Weights>
+  shallow(): DecoderModel
 }
 
 export type Evaluated = {
@@ -39,12 +63,12 @@ export type Evaluated = {
 }
 
 /** Reads a text piece by piece. */
-export interface TextModel {
+export interface TextModel<Given = Parameters> {
   /** Largest number of tokens that it sees, T. */
   readonly context: number
   /** What it keeps of the tokens already read, by name: [heads, T, size], with positions along T. */
   readonly memory: Readonly<Record<string, readonly [heads: number, context: number, size: number]>>
-  read(parameters: Parameters, piece: TextPiece): TextRead
+  read(parameters: Given, piece: TextPiece): TextRead
 }
 
 export interface TextPiece {

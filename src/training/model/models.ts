@@ -1,22 +1,26 @@
 // Every kind of model, ready to be trained.
+
+import type { Adapted } from '../../protocol/ports/trainer.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
+import { adapted } from './adapters/adapted.js'
 import { customModel } from './custom/custom.js'
 import { gpt } from './gpt.js'
 import { type DataShape, resolveAny } from './kinds.js'
 import { llama } from './llama.js'
 import { mlp } from './mlp.js'
-import type { Model } from './model.js'
+import type { DecoderModel, Model } from './model.js'
 import { quadratic } from './quadratic.js'
 import { resnet } from './resnet.js'
 
 /** @throws UserError if the sizes do not fit together, or do not fit the data */
-export function modelOf(choice: ModelChoice, data: DataShape): Model {
+export function modelOf(choice: ModelChoice, data: DataShape, frozen?: Adapted): Model {
   const any = resolveAny(choice, data)
+  const withBase = (whole: DecoderModel): Model => (frozen === undefined ? whole : adapted(whole, frozen))
   switch (any.kind) {
     case 'gpt':
-      return gpt(any.config, data.packing?.row)
+      return withBase(gpt(any.config, data.packing?.row))
     case 'llama':
-      return llama(any.config, data.packing?.row)
+      return withBase(llama(any.config, data.packing?.row))
     case 'own':
       return customModel(any.config, any.module)
     case 'resnet':

@@ -14,6 +14,7 @@ import {
   progressText,
   quality,
 } from '../format/format.js'
+import { preparation } from '../format/preparation.js'
 import { recipeText } from '../format/recipe-text.js'
 import { activityOf, type PeerState, totalBytes } from '../state/peer-state.js'
 import { longestPreparing, type PreparingPeer, progressOf } from '../state/progress.js'
@@ -109,7 +110,7 @@ function preparingLine(
   { name, preparing: { doing, share, leftMs } }: PreparingPeer,
   columns: number,
 ): string {
-  return withBar(share, `${clean(name)} is ${doing} its text, about ${duration(leftMs)} left`, columns)
+  return withBar(share, `${clean(name)} is ${preparation(doing)}, about ${duration(leftMs)} left`, columns)
 }
 
 function withBar(share: number, words: string, columns: number): string {

@@ -15,6 +15,7 @@ import {
   progressText,
   quality,
 } from '../format/format.js'
+import { preparation } from '../format/preparation.js'
 import { recipeText } from '../format/recipe-text.js'
 import type { LossPoint } from '../state/loss-curve.js'
 import { progressOf } from '../state/progress.js'
@@ -211,7 +212,7 @@ export class PlainView implements View {
     const told = this.#preparingMs.get(peer)
     if (told !== undefined && this.#nowMs - told < PREPARING_MS) return null
     this.#preparingMs.set(peer, this.#nowMs)
-    return `is ${doing} its text: ${percent(share)}, about ${duration(leftMs)} left`
+    return `is ${preparation(doing)}: ${percent(share)}, about ${duration(leftMs)} left`
   }
 
   /** A new leader repeats what its predecessor reported, so unchanged voters are not shown again. */
@@ -247,13 +248,15 @@ function memoryLine(memory: MemoryReport): string {
   const { total, parameters, optimizer, gradient, activations, runtime, state, available, rows, microBatch } =
     memory
   const parts = Object.entries({
+    ...(memory.base !== undefined && { 'frozen base': memory.base }),
     ...{ parameters, optimizer, gradient, activations, runtime },
     ...(state !== undefined && { "the run's state": state }),
   })
   const listed = parts.map(([name, size]) => `${name} ${bytes(Math.round(size))}`).join(', ')
   const cut = microBatch < rows ? `, ${microBatch} of ${rows} sequences at once` : ''
+  const twice = memory.recomputes ? ', with activations computed twice' : ''
   const of = available === null ? 'of memory' : `of the ${bytes(available)} of memory available`
-  return `needs ${bytes(Math.round(total))} ${of}${cut}: ${listed}`
+  return `needs ${bytes(Math.round(total))} ${of}${cut}${twice}: ${listed}`
 }
 
 function appliedLine(state: SwarmState, record: Extract<RunRecord, { type: 'applied' }>): string {

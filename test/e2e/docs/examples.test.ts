@@ -75,7 +75,10 @@ describe('Ready-made swarms', () => {
     })
     assert.deepEqual(
       trained,
-      ['hierarchy', 'own-model', 'solo', 'trio', 'two-clusters'].map((name) => [`${name}.yaml`, 'int4']),
+      ['finetune', 'hierarchy', 'own-model', 'solo', 'trio', 'two-clusters'].map((name) => [
+        `${name}.yaml`,
+        'int4',
+      ]),
     )
   })
 })

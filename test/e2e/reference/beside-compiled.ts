@@ -3,7 +3,6 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fillNormal } from '../../../src/base/random-stream.js'
 import { createPeer } from '../../../src/index.js'
 import type { EventRecord } from '../../../src/protocol/core/reports.js'
 import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
@@ -16,6 +15,7 @@ import { llama } from '../../../src/training/model/llama.js'
 import { type LlamaChoice, resolveLlama } from '../../../src/training/model/llama-sizes.js'
 import type { Model } from '../../../src/training/model/model.js'
 import { relativeDifference } from '../../training/model/backend.js'
+import { shaken } from '../../training/model/with-adapters.js'
 
 const [V, rows] = [64, 3]
 const likeLlama = (choice: Partial<LlamaChoice>): Model =>
@@ -36,14 +36,6 @@ export const decoders: Readonly<Record<string, Model>> = {
   'a Qwen3': likeLlama({ variant: 'qwen3', headSize: 24 }),
 }
 
-/** Parameters far from their small initial values, so that every part of the model matters. */
-function thetaOf({ layout, initial }: Model): Float32Array {
-  const theta = new Float32Array(layout.size)
-  fillNormal(theta, 0.1, 1, 1)
-  for (const [i, value] of initial(1).entries()) theta[i] += value
-  return theta
-}
-
 /** In text, every fifth token is read but not predicted. */
 const batchOf = (model: Model): Int32Array =>
   model.decoder === undefined
@@ -59,7 +51,7 @@ const open = (engine: string, model: Model): Promise<Engine> =>
   )
 
 async function observed(engine: Engine, model: Model) {
-  const theta = thetaOf(model)
+  const theta = shaken(model)
   const none = () => new Float32Array(theta.length)
   const [training, reading] = [engine.train(theta, { m: none(), v: none(), updates: 0 }), engine.infer(theta)]
   const { loss, gradient } = await training.gradient(batchOf(model))

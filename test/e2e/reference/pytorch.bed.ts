@@ -1,11 +1,12 @@
 // Models saved by transformers give the same results here
 // as in PyTorch, including twenty steps of fine-tuning.
+
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { randomStream } from '../../../src/base/random-stream.js'
-import { decoderOf, readPretrained } from '../../../src/peer/pretrained/pretrained.js'
+import { decoderOf } from '../../../src/peer/pretrained/pretrained.js'
 import { readSafetensors } from '../../../src/peer/store/safetensors-file.js'
 import { learningRateAt } from '../../../src/protocol/inner/learning-rate.js'
 import { packedRow, type RowSize } from '../../../src/protocol/inner/packed-row.js'
@@ -15,6 +16,7 @@ import { openEngine } from '../../../src/training/engine/open-engine.js'
 import { modelOf } from '../../../src/training/model/models.js'
 import type { Decoder } from '../../../src/training/model/pretrained/decoder.js'
 import { toPretrained } from '../../../src/training/model/pretrained/tensors.js'
+import { readPretrained } from '../../peer/pretrained/model-folder.js'
 import { conversationsOf, flatOf, rowFor } from '../../training/engine/packed-rows.js'
 import { relativeDifference } from '../../training/model/backend.js'
 import { python, runPython, whyNoPython } from './python.js'

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict'
 import { probePython } from '../../../src/lab/bench/peers/contestants.js'
 import { torchCommand } from '../../../src/lab/bench/peers/torch-machines.js'
+import { withOwnCache } from '../../support/own-cache.js'
+import { smallDecoders, withAdapters } from '../../training/model/with-adapters.js'
 import { computesAsCompiled, decoders, trainsBesideCompiled } from './beside-compiled.js'
 import { missingTorch } from './torch-python.js'
 
@@ -11,6 +13,15 @@ describe('The engine torch', function () {
 
   for (const [name, model] of Object.entries(decoders))
     it(`computes ${name} as the compiled engine does`, () => computesAsCompiled('torch', model))
+
+  withOwnCache()
+  for (const [i, [name, whole]] of Object.entries(smallDecoders).entries()) {
+    const baseBits = ([4, 8, 16] as const)[i % 3]
+    it(`computes adapters for ${name} in ${baseBits} bits as the compiled engine does`, async () => {
+      const { model } = await withAdapters(whole, { baseBits })
+      await computesAsCompiled('torch', { ...model, recomputes: i % 2 === 0 })
+    })
+  }
 
   it('trains in the same run as a peer with another engine', () => trainsBesideCompiled('torch'))
 

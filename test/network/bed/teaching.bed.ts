@@ -1,4 +1,5 @@
 // Friends who fine-tune a model from their homes. They train at full speed, so this scenario runs alone.
+
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { chatml } from '../../../src/data/chat/chatml.js'
@@ -6,6 +7,7 @@ import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
 import { writePretrained } from '../../../src/peer/pretrained/pretrained.js'
 import { modelSchema } from '../../../src/protocol/swarmfile/model-schema.js'
 import { architectureOf } from '../../../src/training/model/kinds.js'
+import { wholeModel } from '../../peer/pretrained/model-folder.js'
 import { homesOn } from './homes.js'
 import { flockOn, onBed } from './on-bed.js'
 
@@ -22,11 +24,10 @@ describe('Three friends at home', () => {
     const model = modelSchema.parse({ kind: 'llama', preset: 'nano', context: 128 })
     const { vocabulary } = byteTokenizer
     const theta = architectureOf(model, { vocabulary }).initial(1)
-    await writePretrained(
-      folder,
-      { model, vocabulary, theta },
-      { tokenizer: byteTokenizer, template: chatml },
-    )
+    await writePretrained(folder, wholeModel(model, vocabulary, theta), {
+      tokenizer: byteTokenizer,
+      template: chatml,
+    })
     const corpus = flock().folder('chats.jsonl')
     const pairs = Object.entries({ crow: 'flies', goose: 'swims', fox: 'hides' })
     const chats = Array.from({ length: 600 }, (_, i) => pairs[i % pairs.length]).map(([who, what]) =>

@@ -1,4 +1,5 @@
 // What a run may start from: parameters for its own model and tokenizer, in any of several places.
+
 import assert from 'node:assert/strict'
 import { copyFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -20,6 +21,7 @@ import { withFewerRows } from '../../../src/protocol/vectors/layout.js'
 import { resolveModel } from '../../../src/training/model/config.js'
 import { loadCustomModel, portableModel } from '../../../src/training/model/custom/load.js'
 import { architectureOf } from '../../../src/training/model/kinds.js'
+import { wholeModel } from '../pretrained/model-folder.js'
 import { withFolder } from '../store/folders.js'
 
 const choice = modelSchema.parse({ preset: 'nano' })
@@ -36,11 +38,9 @@ const places: Readonly<Record<string, (folder: string) => Promise<string>>> = {
   },
   'a folder for transformers': async (folder) => {
     const place = join(folder, 'export')
-    await writePretrained(
-      place,
-      { model: choice, vocabulary, theta },
-      { tokenizer: await openTokenizer('byte') },
-    )
+    await writePretrained(place, wholeModel(choice, vocabulary, theta), {
+      tokenizer: await openTokenizer('byte'),
+    })
     return place
   },
 }

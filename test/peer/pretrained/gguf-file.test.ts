@@ -19,10 +19,10 @@ const content: GgufContent = {
     'tokenizer.ggml.add_bos_token': false,
   },
   tensors: [
-    { name: 'output_norm.weight', shape: [3], data: made(3, 1) },
-    { name: 'token_embd.weight', shape: [5, 64], data: made(320, 2) },
-    { name: 'blk.0.odd.weight', shape: [2, 7], data: made(14, 3) },
-    { name: 'position_embd.weight', shape: [2, 32], data: made(64, 4) },
+    { name: 'output_norm.weight', shape: [3], values: async () => made(3, 1) },
+    { name: 'token_embd.weight', shape: [5, 64], values: async () => made(320, 2) },
+    { name: 'blk.0.odd.weight', shape: [2, 7], values: async () => made(14, 3) },
+    { name: 'position_embd.weight', shape: [2, 32], values: async () => made(64, 4) },
   ],
 }
 
@@ -38,7 +38,7 @@ async function read(path: string) {
   return { metadata, tensorInfos, bytesOf }
 }
 
-const dataOf = (name: string): Float32Array => content.tensors.find((tensor) => tensor.name === name)!.data
+const dataOf = (name: string) => content.tensors.find((tensor) => tensor.name === name)!.values()
 
 describe('A file for llama.cpp', () => {
   it("has the model's metadata, matrices in 16 bits and everything else in 32", () =>
@@ -63,9 +63,9 @@ describe('A file for llama.cpp', () => {
         ],
       )
       const gain = new Float32Array(bytesOf('output_norm.weight', 12).buffer)
-      assert.deepEqual(gain, dataOf('output_norm.weight'))
+      assert.deepEqual(gain, await dataOf('output_norm.weight'))
       const halves = widenHalf(new Uint16Array(bytesOf('token_embd.weight', 640).buffer))
-      for (const [i, value] of dataOf('token_embd.weight').entries())
+      for (const [i, value] of (await dataOf('token_embd.weight')).entries())
         assert.ok(Math.abs(halves[i] - value) <= Math.abs(value) * 2 ** -11 + 2 ** -25)
     }))
 
@@ -79,7 +79,7 @@ describe('A file for llama.cpp', () => {
         [0, 8, 1, 0],
       )
       const bytes = bytesOf('token_embd.weight', 340)
-      const values = dataOf('token_embd.weight')
+      const values = await dataOf('token_embd.weight')
       for (let block = 0; block < 10; block++) {
         const own = bytes.slice(block * 34, (block + 1) * 34)
         const [scale] = widenHalf(new Uint16Array(own.slice(0, 2).buffer))

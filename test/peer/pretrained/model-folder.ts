@@ -2,13 +2,18 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { byteLevelJson } from '../../../src/data/tokenizers/byte-level.js'
-import { decoderOf } from '../../../src/peer/pretrained/pretrained.js'
+import {
+  decoderOf,
+  openPretrained,
+  thetaOf,
+  type WholeModel,
+} from '../../../src/peer/pretrained/pretrained.js'
 import { writeSafetensors } from '../../../src/peer/store/safetensors-file.js'
 import { ensureFolder } from '../../../src/peer/store/versioned-files.js'
-import { modelSchema } from '../../../src/protocol/swarmfile/model-schema.js'
+import { type ModelChoice, modelSchema } from '../../../src/protocol/swarmfile/model-schema.js'
 import { architectureOf } from '../../../src/training/model/kinds.js'
 import { configJson } from '../../../src/training/model/pretrained/config.js'
-import { toPretrained } from '../../../src/training/model/pretrained/tensors.js'
+import { lazy, toPretrained } from '../../../src/training/model/pretrained/tensors.js'
 
 export interface TinyModel {
   /** Their ids begin at `FIRST_ADDED`. */
@@ -124,4 +129,15 @@ export const toolModel: TinyModel = {
       chat_template: toolTemplate,
     },
   },
+}
+
+export const wholeModel = (model: ModelChoice, vocabulary: number, theta: Float32Array): WholeModel => ({
+  model,
+  vocabulary,
+  tensors: toPretrained(theta, decoderOf(model, vocabulary)).map(lazy),
+})
+
+export async function readPretrained(folder: string) {
+  const opened = await openPretrained(folder)
+  return { ...opened, theta: await thetaOf(opened) }
 }

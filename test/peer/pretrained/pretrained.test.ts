@@ -1,5 +1,6 @@
 // Models in the folder format of Hugging Face's transformers: what is written can be read back, and what does
 // not match is refused.
+
 import assert from 'node:assert/strict'
 import { cp, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -7,12 +8,13 @@ import { fileURLToPath } from 'node:url'
 import { packageRoot } from '../../../src/base/node/package-root.js'
 import { UserError } from '../../../src/base/user-error.js'
 import { openTokenizer } from '../../../src/data/open-tokenizer.js'
-import { readPretrained, writePretrained } from '../../../src/peer/pretrained/pretrained.js'
+import { writePretrained } from '../../../src/peer/pretrained/pretrained.js'
 import { readSafetensors, writeSafetensors } from '../../../src/peer/store/safetensors-file.js'
 import { modelSchema } from '../../../src/protocol/swarmfile/model-schema.js'
 import { architectureOf } from '../../../src/training/model/kinds.js'
 import type { NamedTensor } from '../../../src/training/model/pretrained/tensors.js'
 import { withFolder } from '../store/folders.js'
+import { readPretrained, wholeModel } from './model-folder.js'
 
 const byTransformers = fileURLToPath(new URL('test/training/model/pretrained/gpt2', packageRoot))
 
@@ -29,7 +31,7 @@ describe('A folder for transformers', () => {
         const model = modelSchema.parse({ kind, preset, layers: 3 })
         const { layout, initial } = architectureOf(model, { vocabulary })
         const theta = initial(5)
-        await writePretrained(folder, { model, vocabulary, theta }, { tokenizer })
+        await writePretrained(folder, wholeModel(model, vocabulary, theta), { tokenizer })
         const read = await readPretrained(folder)
         assert.deepEqual(read.theta, theta)
         assert.deepEqual(architectureOf(read.model, read).layout, layout)
@@ -50,7 +52,7 @@ describe('A folder for transformers', () => {
       const tokenizer = await openTokenizer('byte')
       const model = modelSchema.parse({ kind: 'llama', preset: 'nano' })
       const theta = architectureOf(model, { vocabulary: 300 }).initial(5)
-      await writePretrained(folder, { model, vocabulary: 300, theta }, { tokenizer })
+      await writePretrained(folder, wholeModel(model, 300, theta), { tokenizer })
       const read = await readPretrained(folder)
       const { layout } = architectureOf(model, { vocabulary: 256 })
       const [embedding] = layout.tensors

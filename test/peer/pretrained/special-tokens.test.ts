@@ -1,4 +1,5 @@
 // bos, eos and pad: read from a model's files, and used in the tokens of a run that starts from it.
+
 import assert from 'node:assert/strict'
 import { mkdtemp, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -13,11 +14,18 @@ import {
   loadDataset,
   readerVersionOf,
 } from '../../../src/peer/dataset/dataset.js'
-import { readPretrained } from '../../../src/peer/pretrained/pretrained.js'
 import { readSwarmFile } from '../../../src/peer/swarm-source.js'
 import { Workplace } from '../../cli/processes.js'
 import { assistant, jsonLines, user } from '../../data/chat/marked.js'
-import { baseModel, bosModel, chatModel, saveModel, type TinyModel, toolModel } from './model-folder.js'
+import {
+  baseModel,
+  bosModel,
+  chatModel,
+  readPretrained,
+  saveModel,
+  type TinyModel,
+  toolModel,
+} from './model-folder.js'
 
 describe('Special tokens', () => {
   const place = new Workplace()

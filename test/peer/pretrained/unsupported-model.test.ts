@@ -25,12 +25,17 @@ const lora = {
   'adapter_config.json': '{"peft_type": "LORA", "base_model_name_or_path": "geese/\\"base"}',
   'adapter_model.safetensors': weights('F32'),
 }
+const pickled = { 'adapter_config.json': lora['adapter_config.json'], 'adapter_model.bin': 'PK\x03\x04' }
 const pointer = `version https://git-lfs.github.com/spec/v1\noid sha256:${'0'.repeat(64)}\nsize 9\n`
 
 const forms: Readonly<Record<string, readonly [Files, RegExp, RegExp?]>> = {
-  'an adapter': [lora, /is an adapter for geese\/"base, not/, /merge_and_unload.*\n.*\("geese\/\\"base"\)/],
-  'an adapter with a config and a tokenizer': [
-    { ...lora, 'config.json': '{}', 'tokenizer.json': '{}' },
+  'an adapter in a pickle': [
+    pickled,
+    /is an adapter for geese\/"base, not/,
+    /merge_and_unload.*\n.*\("geese\/\\"base"\)/,
+  ],
+  'such an adapter with a config and a tokenizer': [
+    { ...pickled, 'config.json': '{}', 'tokenizer.json': '{}' },
     /is an adapter/,
     /AutoTokenizer\.from_pretrained\("[^"]*tiny"/,
   ],
@@ -83,7 +88,7 @@ describe('A model in another form', () => {
   it('is named if one of its files or the folder above it is given', async () => {
     const cases: readonly (readonly [Files, string, RegExp, RegExp?])[] = [
       [{ 'sha256-1f': 'GGUF\x03' }, 'sha256-1f', /is a GGUF file/],
-      [lora, 'adapter_model.safetensors', /is an adapter/],
+      [lora, 'adapter_model.safetensors', /is only one file of a model/, /^give its folder, .*tiny$/],
       [{ 'ckpt.pt': 'PK\x03\x04' }, 'ckpt.pt', /was saved by PyTorch/],
       [model({}, 'F32'), 'model.safetensors', /is only one file of a model/, /^give its folder, .*tiny$/],
       [{ 'config.json': '{}', 'model.safetensors': pointer }, '', /Git LFS pointer/, /git lfs pull/],
@@ -112,7 +117,7 @@ describe('A model in another form', () => {
   })
 
   it('is named by every command that takes a model', () =>
-    inFolder(lora, async (folder) => {
+    inFolder(pickled, async (folder) => {
       for (const args of [['up', '--from'], ['sample'], ['eval', '--corpus', 'builtin'], ['export']]) {
         const { code, stderr } = await answer([...args, folder])
         assert.equal(code, 8)

@@ -1,6 +1,6 @@
 // How much of a batch a tab processes at once.
 import assert from 'node:assert/strict'
-import { rowsAtOnce } from '../../../src/peer/tab/engine/tab-memory.js'
+import { tabPlan } from '../../../src/peer/tab/engine/tab-memory.js'
 import { registerGradients } from '../../../src/training/engine/gradients.js'
 import { modelOf } from '../../../src/training/model/models.js'
 import { tinySetup } from '../../training/engine/setup.js'
@@ -8,7 +8,7 @@ import { tinySetup } from '../../training/engine/setup.js'
 describe('A tab', () => {
   const { model: choice, inner: options, tokens } = tinySetup({})
   const work = { model: modelOf(choice, tokens), options, batch: 16 }
-  const rowsIn = (bytes: number) => rowsAtOnce('onnx-cuda', work, bytes)
+  const rowsIn = async (bytes: number) => (await tabPlan('onnx-cuda', work, bytes)).microBatch
 
   before(registerGradients)
 

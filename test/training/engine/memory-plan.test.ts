@@ -1,23 +1,24 @@
 // The memory plan: how much memory training needs, and the error if that is more than is available.
+
 import assert from 'node:assert/strict'
 import * as fc from 'fast-check'
 import { UserError } from '../../../src/base/user-error.js'
 import { minParametersOnDisk, stateBytes } from '../../../src/protocol/outer/memory.js'
 import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
 import { openBackend } from '../../../src/training/engine/eager/backends.js'
-import { eagerEngine } from '../../../src/training/engine/eager/eager.js'
 import { eagerPeakBytes } from '../../../src/training/engine/eager/eager-memory.js'
-import type { Engine } from '../../../src/training/engine/engine.js'
 import { EngineInUse } from '../../../src/training/engine/engine-in-use.js'
 import { registerGradients } from '../../../src/training/engine/gradients.js'
 import { LocalTrainer } from '../../../src/training/engine/local-trainer.js'
 import { footprintOf } from '../../../src/training/engine/memory/footprints.js'
 import {
+  bestPlan,
   type Footprint,
   planMemory,
-  withMemoryPlan,
+  shortageOf,
 } from '../../../src/training/engine/memory/memory-plan.js'
 import { microBatchSizes } from '../../../src/training/engine/memory/micro-batches.js'
+import { openPlanned } from '../../../src/training/engine/open-engine.js'
 import { resolveModel } from '../../../src/training/model/config.js'
 import { gpt } from '../../../src/training/model/gpt.js'
 import { layoutOf } from '../../../src/training/model/parameters.js'
@@ -107,56 +108,28 @@ describe('A memory plan', () => {
   })
 })
 
-const idle: Engine = {
-  name: 'idle',
-  reason: 'a test',
-  threads: 1,
-  train: () => assert.fail('trains'),
-  infer: () => assert.fail('infers'),
-}
+describe('The plan for too little memory', () => {
+  const batch = { rows: 8, microBatch: Number.POSITIVE_INFINITY }
+  const twice = footprint({ recomputes: true, activations: (rows) => Promise.resolve(rows * 0.25e6) })
 
-/** The error of an engine that refuses to train with this much memory. */
-async function refusal(
-  available: number,
-  rows: number,
-  microBatch: number,
-  of = footprint(),
-): Promise<UserError> {
-  const engine = await withMemoryPlan(idle, of, { rows, microBatch }, available)
-  try {
-    engine.train(new Float32Array(1), { m: new Float32Array(1), v: new Float32Array(1), updates: 0 })
-  } catch (error) {
-    assert.ok(error instanceof UserError, String(error))
-    return error
-  }
-  return assert.fail('it trains')
-}
-
-describe('The error for too little memory', () => {
-  it('lists what is needed and available, and the micro-batch that fits', async () => {
-    const { kind, message, remedy } = await refusal(17e6, 8, Number.POSITIVE_INFINITY)
-    assert.equal(kind, 'engine')
-    assert.equal(
-      message,
-      'training with 8 sequences needs 26 MB of memory (parameters 2 MB, optimizer 4 MB, gradient 1 MB, ' +
-        'activations 16 MB, runtime 3 MB), but only 17 MB is available',
-    )
-    assert.match(remedy, /17 MB is enough with --micro-batch 3$/)
+  it('takes the whole batch, then parts of it, and computes activations twice only if one row is too much', async () => {
+    const chosen = async (available: number) => {
+      const { microBatch, recomputes = false, total } = await bestPlan([footprint(), twice], batch, available)
+      return [microBatch, recomputes, total]
+    }
+    assert.deepEqual(await chosen(26e6), [8, false, 26e6])
+    assert.deepEqual(await chosen(17e6), [3, false, 17e6])
+    assert.deepEqual(await chosen(13e6), [1, false, 13e6])
+    assert.deepEqual(await chosen(12e6), [8, true, 12e6])
+    assert.deepEqual(await chosen(11.5e6), [2, true, 11.5e6])
+    assert.deepEqual(await chosen(1e6), [1, true, 11.25e6])
   })
 
-  it('suggests a smaller micro-batch if the requested one does not fit', async () => {
-    const { message, remedy } = await refusal(14e6, 8, 4)
-    assert.match(message, /^training with 4 of 8 sequences at a time needs 19 MB/)
-    assert.match(remedy, /--micro-batch 1$/)
+  it('never takes more rows at once than the user allows', async () => {
+    assert.equal((await bestPlan([footprint()], { rows: 8, microBatch: 4 }, 1e9)).microBatch, 4)
   })
 
-  it('says what to change if not even a single sequence fits', async () => {
-    const { remedy } = await refusal(12e6, 8, Number.POSITIVE_INFINITY)
-    assert.match(remedy, /^even one sequence at a time needs 13 MB: choose a smaller run\.model/)
-    assert.match((await refusal(9e6, 1, 1)).message, /^training with 1 sequence needs 12 MB/)
-  })
-
-  it('suggests a micro-batch that fits, and the largest one if uneven parts need no extra memory', async () => {
+  it('fits if any does, with the largest micro-batch if uneven parts need no extra memory', async () => {
     const batches = fc.integer({ min: 2, max: 40 })
     const needs = fc.array(fc.integer({ min: 0, max: 40 }), { minLength: 41, maxLength: 41 })
     const law = fc.asyncProperty(
@@ -168,47 +141,50 @@ describe('The error for too little memory', () => {
         // More sequences never need less memory.
         const needs = figures.toSorted((a, b) => a - b)
         const of = footprint({ keepsEachSize, activations: (size) => Promise.resolve(needs[size] * 1e6) })
-        const totalOf = async (most: number) => (await planMemory(of, rows, most)).total
-        fc.pre((await totalOf(rows)) > available * 1e6)
-        const { remedy } = await refusal(available * 1e6, rows, rows, of)
-        const named = Number(/--micro-batch (\d+)$/.exec(remedy)?.[1] ?? 0)
-        assert.equal(named > 0, (await totalOf(1)) <= available * 1e6)
-        if (named > 0) assert.ok((await totalOf(named)) <= available * 1e6)
-        for (let larger = named + 1; larger < rows && !keepsEachSize; larger++) {
-          const isSame = microBatchSizes(rows, larger)[0] === named
-          assert.ok(isSame || (await totalOf(larger)) > available * 1e6, `${larger} fits, not only ${named}`)
+        const fits = async (most: number) => (await planMemory(of, rows, most)).total <= available * 1e6
+        fc.pre(!(await fits(rows)))
+        const { total, microBatch } = await bestPlan([of], { rows, microBatch: rows }, available * 1e6)
+        assert.equal(total <= available * 1e6, await fits(1))
+        for (let larger = microBatch + 1; larger < rows && !keepsEachSize; larger++) {
+          const isSame = microBatchSizes(rows, larger)[0] === microBatch
+          assert.ok(isSame || !(await fits(larger)), `${larger} fits, not only ${microBatch}`)
         }
       },
     )
     await fc.assert(law, { numRuns: 50 })
   })
 
+  it('ends in an error that lists what is needed and available, and what would fit', async () => {
+    const plan = await bestPlan([footprint()], batch, 12e6)
+    const { kind, message, remedy } = shortageOf(plan, 12e6, {})
+    assert.equal(kind, 'engine')
+    assert.equal(
+      message,
+      'training needs at least 13 MB of memory (parameters 2 MB, optimizer 4 MB, gradient 2 MB, ' +
+        'activations 2 MB, runtime 3 MB), but only 12 MB is available',
+    )
+    assert.match(remedy, /^free some memory, or start a run with adapters .*skein up finetune/)
+    assert.match(shortageOf(plan, 12e6, {}, { reserved: 300e6 }).remedy, /^allow --max-memory 0\.4,/)
+  })
+
   it('stops training before the first step, but not evaluation', async () => {
     const setup = tinySetup()
     const model = gpt(resolveModel(setup.model, setup.tokens.vocabulary))
-    const engine = eagerEngine(await openBackend('wasm', 1), model, setup.inner)
-    const own = footprintOf('wasm', { model, options: setup.inner })
-    const batch = { rows: setup.inner.batch, microBatch: Number.POSITIVE_INFINITY }
-    const planned = await withMemoryPlan(engine, own, batch, 1e6)
+    const work = { model, options: setup.inner, batch: setup.inner.batch, maxMemory: 3e6, reserved: 2e6 }
+    const planned = await openPlanned({ engine: 'wasm', device: null, threads: 1 }, work)
     const inUse = new EngineInUse(planned, () => assert.fail('it is replaced'), assert.fail)
     const trainer = new LocalTrainer(inUse, model, setup)
     const theta = trainer.initial()
-    await assert.rejects(trainer.calibrate(theta), /needs \d+ MB of memory .* but only 1 MB is available/)
+    await assert.rejects(
+      trainer.calibrate(theta),
+      /at least \d+ MB of memory .* but --max-memory leaves it 1 MB/,
+    )
     const round = trainer.train(
       { theta, shard: 0, position: 0, steps: 1 },
       { isAborted: () => false, sleep: () => {}, onStep: () => assert.fail('a step') },
     )
     await assert.rejects(round, UserError)
     assert.ok((await trainer.evaluate(theta, 1)).loss > 0)
-  })
-
-  it('does not occur if the available memory is sufficient or unknown', async () => {
-    for (const available of [null, 26e6]) {
-      const engine = await withMemoryPlan(idle, footprint(), { rows: 8, microBatch: 8 }, available)
-      assert.equal(engine.train, idle.train)
-      assert.equal(engine.memory?.total, 26e6)
-      assert.equal(engine.memory?.available, available)
-    }
   })
 })
 

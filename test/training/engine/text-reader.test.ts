@@ -28,7 +28,8 @@ function ofGpt(config: ModelConfig): Read {
 
 function ofLlama(choice: LlamaChoice): Read {
   const config = resolveLlama(choice, 23)
-  const logits: Read['logits'] = (p, ids) => tf.matMul(llamas.decode(p, ids, config), headOf(p), false, true)
+  const logits: Read['logits'] = (p, ids) =>
+    tf.matMul(llamas.decode(p, ids, config), headOf(p) as tf.Tensor2D, false, true)
   return { model: llamas.llama(config), context: config.context, logits }
 }
 

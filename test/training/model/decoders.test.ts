@@ -25,7 +25,7 @@ function likeLlama(choice: Partial<LlamaChoice>): Decoder {
   const config = resolveLlama({ preset: 'nano', width: 16, context: 8, ...choice }, V)
   return {
     model: llamas.llama(config),
-    logits: (p, ids) => tf.matMul(llamas.decode(p, ids, config), headOf(p), false, true),
+    logits: (p, ids) => tf.matMul(llamas.decode(p, ids, config), headOf(p) as tf.Tensor2D, false, true),
   }
 }
 

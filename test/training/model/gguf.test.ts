@@ -6,7 +6,7 @@ import { llamaLayout, resolveLlama } from '../../../src/training/model/llama-siz
 import { layoutOf } from '../../../src/training/model/parameters.js'
 import type { Decoder } from '../../../src/training/model/pretrained/decoder.js'
 import { ggufModel } from '../../../src/training/model/pretrained/gguf.js'
-import { toPretrained } from '../../../src/training/model/pretrained/tensors.js'
+import { lazy, toPretrained } from '../../../src/training/model/pretrained/tensors.js'
 import { made } from './backend.js'
 
 const sizes = { preset: 'nano', layers: 1 } as const
@@ -30,24 +30,27 @@ const others: Readonly<Record<string, readonly string[]>> = {
   qwen3: ['token_embd', 'output_norm'],
 }
 
+const converted = (theta: Float32Array, decoder: Decoder) =>
+  ggufModel(toPretrained(theta, decoder).map(lazy), decoder)
+
 describe('A decoder for llama.cpp', () => {
   for (const [architecture, decoder] of Object.entries(decoders))
     it(`has the names that llama.cpp expects of a ${architecture}`, () => {
-      const model = ggufModel(thetaOf(decoder), decoder)
+      const model = converted(thetaOf(decoder), decoder)
       assert.equal(model.architecture, architecture)
       const expected = [...others[architecture], ...blocks[architecture].map((part) => `blk.0.${part}`)]
       const found = model.tensors.map(({ name }) => name).filter((name) => name.endsWith('.weight'))
       assert.deepEqual(found.sort(), expected.map((name) => `${name}.weight`).sort())
     })
 
-  it('makes rows of a Llama that are rotated together adjacent, and keeps those of a Qwen as they are', () => {
+  it('makes rows of a Llama that are rotated together adjacent, and keeps those of a Qwen as they are', async () => {
     for (const name of ['llama', 'qwen3']) {
       const decoder = decoders[name]
       const theta = thetaOf(decoder)
-      const queriesIn = (tensors: readonly { name: string; data: Float32Array }[], called: RegExp) =>
-        tensors.find((tensor) => called.test(tensor.name))!.data
-      const own = queriesIn(ggufModel(theta, decoder).tensors, /attn_q\.weight/)
-      const theirs = queriesIn(toPretrained(theta, decoder), /q_proj/)
+      const own = await converted(theta, decoder)
+        .tensors.find(({ name }) => name.includes('attn_q.weight'))!
+        .values()
+      const theirs = toPretrained(theta, decoder).find(({ name }) => name.includes('q_proj'))!.data
       const rowOf = (data: Float32Array, row: number) => data.slice(row * 32, (row + 1) * 32)
       // The second head of 16: its third pair is of values 2 and 10.
       const [first, second] = name === 'llama' ? [16 + 2, 16 + 10] : [16 + 4, 16 + 5]
@@ -59,7 +62,7 @@ describe('A decoder for llama.cpp', () => {
   it('is refused if it is a GPT-Neo, which llama.cpp does not support', () => {
     const neo: Decoder = { kind: 'gpt', config: resolveModel({ preset: 'neo-8m', width: 16, layers: 1 }, 11) }
     assert.throws(
-      () => ggufModel(thetaOf(neo), neo),
+      () => converted(thetaOf(neo), neo),
       (error) => error instanceof UserError && /no architecture for a GPT-Neo/.test(error.message),
     )
   })

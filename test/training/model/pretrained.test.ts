@@ -19,6 +19,7 @@ import { configJson, sizesOf } from '../../../src/training/model/pretrained/conf
 import type { Decoder } from '../../../src/training/model/pretrained/decoder.js'
 import {
   fromPretrained,
+  lazy,
   type NamedTensor,
   tensorMismatch,
   toPretrained,
@@ -46,16 +47,17 @@ const layoutFor = ({ kind, config }: Decoder) => (kind === 'llama' ? llamaLayout
 
 const logitsOf = (p: Parameters, tokens: tf.Tensor2D, { kind, config }: Decoder): tf.Tensor2D =>
   kind === 'llama'
-    ? tf.matMul(llamas.decode(p, tokens, config), headOf(p), false, true)
+    ? tf.matMul(llamas.decode(p, tokens, config), headOf(p) as tf.Tensor2D, false, true)
     : head(p, gpts.decode(p, tokens, config))
 
 for (const model of ['gpt2', 'gpt-neo', 'llama', 'qwen2', 'qwen3']) {
   describe(`A ${model} saved by transformers`, () => {
     onBackend('cpu')
     const { decoder, tensors } = read(model)
+    const mismatch = (given: readonly NamedTensor[]) => tensorMismatch(given.map(lazy), decoder)
 
-    it('gives the logits that transformers computed', () => {
-      const p = unpack(tf.tensor1d(fromPretrained(tensors, decoder)), layoutFor(decoder))
+    it('gives the logits that transformers computed', async () => {
+      const p = unpack(tf.tensor1d(await fromPretrained(tensors.map(lazy), decoder)), layoutFor(decoder))
       const expected: { tokens: number[]; logits: Record<string, number[]> } = jsonOf(model, 'logits.json')
       const tokens = tf.tensor2d(expected.tokens, [expected.tokens.length, 1], 'int32')
       const logits = logitsOf(p, tokens, decoder).arraySync() as number[][]
@@ -65,38 +67,35 @@ for (const model of ['gpt2', 'gpt-neo', 'llama', 'qwen2', 'qwen3']) {
       }
     })
 
-    it('keeps the same tensors, bit for bit, when it is written again', () => {
-      const again = toPretrained(fromPretrained(tensors, decoder), decoder)
+    it('keeps the same tensors, bit for bit, when it is written again', async () => {
+      const again = toPretrained(await fromPretrained(tensors.map(lazy), decoder), decoder)
       const sorted = (list: readonly NamedTensor[]) =>
         list.map((tensor) => ({ ...tensor })).sort((a, b) => (a.name < b.name ? -1 : 1))
       assert.deepEqual(sorted(again), sorted(tensors))
     })
 
-    it('is refused with an explanation if a tensor is missing, unexpected or of the wrong shape', () => {
+    it('is refused with an explanation if a tensor is missing, unexpected or of the wrong shape', async () => {
       const [first, ...others] = tensors
       const other = { ...first, name: 'score.weight' }
-      assert.match(tensorMismatch(others, decoder) ?? '', /^it has no tensor (h\.0|lm_head|embed_tokens)/)
-      assert.match(
-        tensorMismatch([{ ...first, shape: [7] }, ...others], decoder) ?? '',
-        /has shape \[7\], not \[/,
-      )
-      assert.match(tensorMismatch([...tensors, other], decoder) ?? '', /^it also has a tensor score\.weight/)
-      assert.equal(tensorMismatch(tensors, decoder), null)
+      assert.match((await mismatch(others)) ?? '', /^it has no tensor (h\.0|lm_head|embed_tokens)/)
+      assert.match((await mismatch([{ ...first, shape: [7] }, ...others])) ?? '', /has shape \[7\], not \[/)
+      assert.match((await mismatch([...tensors, other])) ?? '', /^it also has a tensor score\.weight/)
+      assert.equal(await mismatch(tensors), null)
     })
 
-    it('fits without the prefix for models with a head, and with the masks and the tied head of older files', () => {
+    it('fits without the prefix for models with a head, and with the masks and the tied head of older files', async () => {
       const bare = tensors.map((tensor) => ({
         ...tensor,
         name: tensor.name.replace(/^(transformer|model)\./, ''),
       }))
       const mask = { name: 'h.0.attn.bias', shape: [1, 1, 1, 1], data: made(1) }
-      assert.equal(tensorMismatch([...bare, mask], decoder), null)
+      assert.equal(await mismatch([...bare, mask]), null)
       if (bare.some(({ name }) => name === 'lm_head.weight')) return
       const embedding = bare.find(({ name }) => /^(wte|embed_tokens)\.weight$/.test(name))!
       const tied = { ...embedding, name: 'lm_head.weight' }
-      assert.equal(tensorMismatch([...bare, tied], decoder), null)
+      assert.equal(await mismatch([...bare, tied]), null)
       assert.match(
-        tensorMismatch([...bare, { ...tied, data: made(tied.data.length) }], decoder) ?? '',
+        (await mismatch([...bare, { ...tied, data: made(tied.data.length) }])) ?? '',
         /is not tied/,
       )
     })

@@ -9,7 +9,7 @@ import { refuseEmulation } from '../../../training/engine/onnx/providers.js'
 import type { EngineChoice, Work } from '../../../training/engine/open-engine.js'
 import { reasonOf } from '../../runtime/reason.js'
 import { memory, threads } from './limits.js'
-import { rowsAtOnce } from './tab-memory.js'
+import { tabPlan } from './tab-memory.js'
 
 type Kind = 'webgpu' | 'wasm'
 
@@ -70,12 +70,7 @@ async function fasterOf({ model, options, batch }: Work): Promise<Chosen> {
 async function engineOf(kind: Kind, work: Work): Promise<Engine> {
   const { model, options } = work
   const provider = providerOf[kind]
-  const engine = await deviceEngine(
-    provider,
-    model,
-    options,
-    0,
-    await rowsAtOnce(`onnx-${provider}`, work, memory),
-  )
+  const { microBatch, recomputes } = await tabPlan(`onnx-${provider}`, work, memory)
+  const engine = await deviceEngine(provider, { ...model, recomputes }, options, 0, microBatch)
   return Object.assign(engine, { name: `onnx-${kind}` })
 }

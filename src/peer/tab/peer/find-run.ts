@@ -77,7 +77,7 @@ async function firstAnswer(mesh: Mesh, { run, addresses }: Ticket) {
 }
 
 export const modelIn = ({ run, data: { vocabulary, sample } }: Genesis): Architecture =>
-  architectureOf(run.model, { vocabulary, ...(sample && { sample }) })
+  architectureOf(run.model, { vocabulary, ...(sample && { sample }) }, run.adapter)
 
 /** Bytes to download before training: text and parameters. */
 export const bytesToLoad = (genesis: Genesis): number =>

@@ -1,5 +1,6 @@
 // The recipe: the settings that a person would tune, from what the leader knows. docs/limits.md says how its
 // constants were found.
+import { sizesOf } from '../../inner/muon-work.js'
 import { isChosen } from '../../swarmfile/recipe.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import type { Horizon } from './horizon.js'
@@ -120,6 +121,8 @@ const rateFactors = { adamw: 0.35, warm: 0.25 }
 const maxForOwn = 3e-3
 /** The rate of a fine-tune, with either optimizer. A higher rate learns little more, and forgets much more. */
 const fineTune = { rates: { answers: 1e-3, text: 3.5e-4 }, parameters: -1 / 3, length: 150, machines: 4 }
+/** The rate of adapters, at the width that it was chosen for. */
+const adapters = { rates: { answers: 1e-3, text: 3.5e-4 }, width: 576, power: -0.5 }
 
 /**
  * The inner learning rate between warm-up and decay.
@@ -127,7 +130,8 @@ const fineTune = { rates: { answers: 1e-3, text: 3.5e-4 }, parameters: -1 / 3, l
  * @param length steps of the fastest worker in the whole run
  */
 export function innerRate(subject: ModelFacts, length: number, machines = 1): number {
-  const { run, parameters, tokensPerStep, isWarm, newData } = subject
+  const { run, parameters, tokensPerStep, isWarm } = subject
+  const newData = subject.newData ?? (run.adapter && 'text')
   if (!isChosen(run, 'inner.learningRate')) return run.inner.learningRate
   // Smaller models and shorter runs gain nothing from a still higher rate.
   const size = Math.max(1, parameters / fitted.parameters)
@@ -139,7 +143,11 @@ export function innerRate(subject: ModelFacts, length: number, machines = 1): nu
       machines ** powers.tokens,
       Math.min(machines, fineTune.machines),
     )
-    return rounded(fineTune.rates[newData] * size ** fineTune.parameters * byLength * together)
+    const alone =
+      run.adapter === undefined
+        ? fineTune.rates[newData] * size ** fineTune.parameters
+        : adapters.rates[newData] * (sizesOf(run.model).width / adapters.width) ** adapters.power
+    return rounded(alone * byLength * together)
   }
   const rate = rounded(
     fitted.rate *

@@ -3,6 +3,7 @@
 import type { Problem } from '../issues.js'
 import { group, isText, list, names, type Unvalidated } from '../unvalidated.js'
 import {
+  adapter,
   apart,
   compression,
   defaults,
@@ -39,6 +40,7 @@ export function crossChecks(raw: unknown): readonly Problem[] {
     ...synchronous(file),
     ...gradients(file),
     ...muon(file),
+    ...adapter(file),
     ...stopRule(file),
     ...faults(file),
   ]

@@ -181,6 +181,24 @@ export function muon(file: Unvalidated): readonly Problem[] {
   return [{ path: ['run', 'inner', 'method'], text }]
 }
 
+export function adapter(file: Unvalidated): readonly Problem[] {
+  const run = group(file.run)
+  if (run.adapter === undefined) return []
+  const { kind = defaults.model.kind } = group(run.model)
+  const problems: Problem[] = []
+  if (isText(kind) && isKind(kind) && kind !== 'gpt' && kind !== 'llama')
+    problems.push({
+      path: ['run', 'adapter'],
+      text: `run.adapter is for the linear layers of a gpt or llama, but run.model.kind is ${kind}; train all weights with --set run.adapter=null`,
+    })
+  if (group(run.inner).method === 'muon')
+    problems.push({
+      path: ['run', 'inner', 'method'],
+      text: 'run.inner.method: muon updates whole matrices, but run.adapter freezes them; set run.inner.method: adamw',
+    })
+  return problems
+}
+
 /** Workers that send gradients do not update parameters themselves. */
 export function gradients(file: Unvalidated): readonly Problem[] {
   const run = group(file.run)

@@ -16,6 +16,7 @@ import {
 } from '../engine.js'
 import { type PieceNumbers, type ReadNumbers, TextReader } from '../generation/text-reader.js'
 import { meanOverParts } from '../memory/micro-batches.js'
+import { UnusableEngine } from '../unusable.js'
 import type { Backend } from './backends.js'
 import { eagerGradient, eagerStep, rowsOf, type StepSettings } from './eager-step.js'
 
@@ -26,6 +27,14 @@ export function eagerEngine(
   options: InnerOptions,
   microBatch = Number.POSITIVE_INFINITY,
 ): Engine {
+  if (model.base !== undefined) {
+    const why = 'does not support adapters'
+    throw new UnusableEngine(
+      why,
+      `the engine ${backend.name} ${why}`,
+      'use --engine onnx-cpu, onnx-webgpu or torch',
+    )
+  }
   const settings = { model, options, microBatch }
   return {
     ...backend,

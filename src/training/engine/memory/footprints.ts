@@ -21,6 +21,19 @@ type TrainedModel = Omit<StepSettings, 'microBatch'>
  * @param isOnGpu whether an engine that supports both uses the GPU
  */
 export function footprintOf(engine: string, settings: TrainedModel, isOnGpu = false): Footprint {
+  const { base, recomputes } = settings.model
+  return { ...ofEngine(engine, settings, isOnGpu), base: base?.bytes, recomputes }
+}
+
+/** The footprints of the ways in which an engine can train a model, the fastest first. */
+export function footprintsOf(engine: string, settings: TrainedModel, isOnGpu = false): readonly Footprint[] {
+  const { model } = settings
+  const canRecompute = model.decoder !== undefined && (engine.startsWith('onnx-') || engine === 'torch')
+  const models = canRecompute ? [model, { ...model, recomputes: true }] : [model]
+  return models.map((one) => footprintOf(engine, { ...settings, model: one }, isOnGpu))
+}
+
+function ofEngine(engine: string, settings: TrainedModel, isOnGpu: boolean): Footprint {
   switch (engine) {
     case 'onnx-cpu':
       return { ...hostFootprint(settings.model), update: () => directionsBytes(settings) }

@@ -1,8 +1,8 @@
-// Predicts how much memory training will need before it starts, and what to do if that is too much.
+// Predicts how much memory training will need before it starts, and makes it fit.
 import { sum } from '../../../base/statistics.js'
 import { UserError } from '../../../base/user-error.js'
 import type { MemoryPlan } from '../../../protocol/ports/trainer.js'
-import type { Engine } from '../engine.js'
+import type { Model } from '../../model/model.js'
 import { microBatchSizes } from './micro-batches.js'
 
 /** Memory that an engine needs to train a model. */
@@ -11,6 +11,10 @@ export interface Footprint {
   readonly buffer: number
   /** Number of these buffers at the peak of a round, by content. */
   readonly buffers: { readonly parameters: number; readonly optimizer: number; readonly gradient: number }
+  /** Bytes of the frozen weights, if the parameters are adapters. */
+  readonly base?: number
+  /** Whether it is the footprint with activations that are computed twice. */
+  readonly recomputes?: boolean
   /** Bytes used by the engine's libraries. */
   readonly runtime: number
   /** Whether the memory for each size of micro-batch stays allocated between steps. */
@@ -30,7 +34,7 @@ export async function planMemory(
   rows: number,
   microBatch: number,
 ): Promise<MemoryPlan> {
-  const { buffer, buffers, runtime, keepsEachSize } = footprint
+  const { buffer, buffers, base, runtime, keepsEachSize, recomputes } = footprint
   const sizes = microBatchSizes(rows, microBatch)
   const needs: number[] = []
   // Sequential, because tracing switches the current backend.
@@ -43,59 +47,73 @@ export async function planMemory(
     gradient: (buffers.gradient + added) * buffer,
     activations: keepsEachSize ? sum(needs) : Math.max(...needs),
     runtime,
+    ...(base !== undefined && { base }),
   }
-  return { ...parts, total: sum(Object.values(parts)), rows, microBatch: sizes[0] }
+  return {
+    ...parts,
+    total: sum(Object.values(parts)),
+    rows,
+    microBatch: sizes[0],
+    ...(recomputes && { recomputes }),
+  }
 }
 
 /**
- * Adds the memory plan to an engine. If memory is short, the engine refuses to train and says what would fit.
- * It still evaluates and generates, which need less.
- * @param available bytes; null if unknown
+ * The fastest plan that fits, or else the smallest. Micro-batches cost little time, and computing activations twice
+ * about a third more.
+ *
+ * @param footprints of the ways to train, the fastest first
+ * @param available bytes
  */
-export async function withMemoryPlan(
-  engine: Engine,
-  footprint: Footprint,
-  batch: { readonly rows: number; readonly microBatch: number },
-  available: number | null,
-): Promise<Engine> {
-  const plan = await planMemory(footprint, batch.rows, batch.microBatch)
-  const planned = { ...engine, memory: { ...plan, available } }
-  if (available === null || plan.total <= available) return planned
-  const shortage = await shortageOf(plan, footprint, available)
-  return {
-    ...planned,
-    train: () => {
-      throw shortage
-    },
+export async function bestPlan(
+  footprints: readonly Footprint[],
+  { rows, microBatch }: Pick<MemoryPlan, 'rows' | 'microBatch'>,
+  available: number,
+): Promise<MemoryPlan> {
+  const tooLarge: MemoryPlan[] = []
+  for (const footprint of footprints) {
+    const whole = await planMemory(footprint, rows, microBatch)
+    if (whole.total <= available) return whole
+    const least = await planMemory(footprint, rows, 1)
+    if (least.total <= available) return (await fittingPlan(footprint, whole, available)) ?? least
+    tooLarge.push(whole, least)
   }
+  return tooLarge.reduce((least, plan) => (plan.total < least.total ? plan : least))
 }
 
-async function shortageOf(plan: MemoryPlan, footprint: Footprint, available: number): Promise<UserError> {
-  const { rows, microBatch, total } = plan
-  const what = microBatch < rows ? `${microBatch} of ${rows} sequences at a time` : sequences(rows)
+/** @param limit the user's, and what the peer needs of it beside training; unset if the free memory is what is short */
+export function shortageOf(
+  plan: MemoryPlan,
+  available: number,
+  { base }: Pick<Model, 'base'>,
+  limit?: { readonly reserved: number },
+): UserError {
+  const [has, more] =
+    limit === undefined
+      ? [`only ${megabytes(available)} is available`, 'free some memory']
+      : [
+          `--max-memory leaves it ${megabytes(Math.max(0, available))}`,
+          `allow --max-memory ${Math.ceil((plan.total + limit.reserved) / 1e8) / 10}`,
+        ]
+  const less = [
+    ...(base === undefined ? ['adapters for a trained model (skein up finetune)'] : []),
+    ...(base !== undefined && base.adapter.baseBits > 4
+      ? ['a base in 4 bits (--set run.adapter.baseBits=4)']
+      : []),
+    'a smaller model',
+  ]
   return new UserError(
     'engine',
-    `training with ${what} needs ${megabytes(total)} of memory (${partsOf(plan)}), but only ${megabytes(available)} is available`,
-    await remedyFor(plan, footprint, available),
+    `training needs at least ${megabytes(plan.total)} of memory (${partsOf(plan)}), but ${has}`,
+    `${more}, or start a run with ${less.join(', ')} or a shorter run.model.context`,
   )
-}
-
-async function remedyFor(plan: MemoryPlan, footprint: Footprint, available: number): Promise<string> {
-  const fitting = await fittingPlan(footprint, plan, available)
-  if (fitting !== null) {
-    const needs = `${megabytes(fitting.total)} is enough with --micro-batch ${fitting.microBatch}`
-    return `process the batch in parts, which is slower but gives the same result: ${needs}`
-  }
-  const least = await planMemory(footprint, plan.rows, 1)
-  const needs = `even one sequence at a time needs ${megabytes(least.total)}`
-  return `${needs}: choose a smaller run.model (width, layers, context), free some memory, or use a machine with more`
 }
 
 /**
  * Plan for the largest micro-batch that fits and is smaller than the given one; null if none fits. This is a
  * binary search, because each size has to be traced.
  */
-export async function fittingPlan(
+async function fittingPlan(
   footprint: Footprint,
   { rows, microBatch }: Pick<MemoryPlan, 'rows' | 'microBatch'>,
   available: number,
@@ -118,11 +136,17 @@ export async function fittingPlan(
   return fitting
 }
 
-function partsOf({ parameters, optimizer, gradient, activations, runtime }: MemoryPlan): string {
-  return Object.entries({ parameters, optimizer, gradient, activations, runtime })
+function partsOf({ base, parameters, optimizer, gradient, activations, runtime }: MemoryPlan): string {
+  return Object.entries({
+    ...(base !== undefined && { base }),
+    parameters,
+    optimizer,
+    gradient,
+    activations,
+    runtime,
+  })
     .map(([name, bytes]) => `${name} ${megabytes(bytes)}`)
     .join(', ')
 }
 
-const sequences = (count: number): string => (count === 1 ? '1 sequence' : `${count} sequences`)
 const megabytes = (bytes: number): string => `${Math.ceil(bytes / 1e6)} MB`

@@ -71,7 +71,7 @@ export class HostPrograms {
     return this.#get(`evaluation ${rows}`, () => traceEvaluation(this.model, rows))
   }
   reading(rows: number): Promise<HostProgram> {
-    const isLittle = rows === 1 && this.model.layout.size < FEW_PARAMETERS
+    const isLittle = rows === 1 && (this.model.frozen ?? this.model.layout.size) < FEW_PARAMETERS
     return this.#get(`reading ${rows}`, () => traceReading(this.model, rows), isLittle ? 1 : this.threads)
   }
 

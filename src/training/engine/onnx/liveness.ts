@@ -1,10 +1,6 @@
 // Predicts the memory that ONNX Runtime needs to run a graph. The runtime derives the order of execution and
 // the use of buffers from the graph alone; this file follows the same rules.
-import { type Graph, type Node, sameShape, sizeOf, type Value } from '../trace/graph.js'
-
-const bytesPerElement = { float32: 4, int32: 4, int64: 8, bool: 1 } as const
-
-const bytesOf = ({ type, shape }: Value): number => sizeOf(shape) * bytesPerElement[type]
+import { bytesOf, type Graph, type Node, sameShape, type Value } from '../trace/graph.js'
 
 /** Operators whose output is their first input with a different shape. */
 const aliases = new Set(['Reshape', 'Squeeze', 'Unsqueeze', 'Identity', 'Flatten'])
@@ -117,8 +113,7 @@ function assignBuffers(graph: Graph): Buffer[] {
   return all
 }
 
-const fits = (a: Value, b: Value): boolean =>
-  bytesPerElement[a.type] === bytesPerElement[b.type] && sameShape(a.shape, b.shape)
+const fits = (a: Value, b: Value): boolean => sameShape(a.shape, b.shape) && bytesOf(a) === bytesOf(b)
 
 /** How many times operators read each value. */
 function countUses({ nodes }: Graph): Map<number, number> {

@@ -3,6 +3,7 @@
 import type { Graph, Node, Value } from '../trace/graph.js'
 import { type RewriteContext, type Rule, rewrite } from '../trace/rewrite.js'
 import { type HostAddition, scatterByProduct, scatterOnHost } from '../trace/scatter.js'
+import { storedFirst } from '../trace/stored.js'
 
 /** @returns the graph, and the additions that the host does after each run */
 export function lowerForCpu(recorded: Graph): { graph: Graph; additions: HostAddition[] } {
@@ -16,7 +17,7 @@ export function lowerForCpu(recorded: Graph): { graph: Graph; additions: HostAdd
     productPlus,
     sumOfRows,
   ]
-  return { graph: leavesLast(rewrite(graph, rules)), additions }
+  return { graph: storedFirst(leavesLast(rewrite(graph, rules))), additions }
 }
 
 /**

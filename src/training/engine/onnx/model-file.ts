@@ -1,12 +1,18 @@
-// Writes a graph as an ONNX model file. Field numbers are those of onnx.proto (IR version 8).
+// Writes a graph as an ONNX model file. Field numbers are those of onnx.proto (IR version 10).
 
+import { basename } from 'node:path'
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { bytesUnder } from '../../../protocol/vectors/vector.js'
 import { onnxType } from '../trace/elementwise.js'
-import { type Attribute, type Graph, type Node, sizeOf, type Value } from '../trace/graph.js'
+import { type Attribute, bytesOf, type Graph, type Node, sizeOf, type Value } from '../trace/graph.js'
 
-const IR_VERSION = 8
-const OPERATOR_SETS = { '': 20, 'com.microsoft': 1 } as const
+const IR_VERSION = 10
+
+/** Scales for blocks came with version 21. Other graphs keep to 20, for which GPUs have more operators. */
+const operatorSetsOf = ({ nodes }: Graph) => ({
+  '': nodes.some(({ operator }) => operator === 'DequantizeLinear') ? 21 : 20,
+  'com.microsoft': 1,
+})
 
 /**
  * Uniform values with more elements than this are created
@@ -26,13 +32,17 @@ export function modelFile(graph: Graph, sequence?: string): Uint8Array {
     bytes(model, 7, graphProto(graph, names, sequence))
     const operatorSet = (domain: string, version: number) =>
       message((set) => integer(text(set, 1, domain), 2, version))
-    for (const [domain, version] of Object.entries(OPERATOR_SETS))
+    for (const [domain, version] of Object.entries(operatorSetsOf(graph)))
       bytes(model, 8, operatorSet(domain, version))
   })
 }
 
 /** The slash avoids conflicts with the names of inputs and outputs. */
 const innerName = (id: number): string => `/${id}`
+
+/** A stored tensor has one name however often it is used, so that it is loaded once. */
+const constantName = ({ id, shape, source }: Value): string =>
+  source.kind === 'stored' ? `/stored ${source.offset} ${shape}` : innerName(id)
 
 /** Names all values. The name of an output takes precedence over the generated name. */
 function nameValues(graph: Graph): Map<number, string> {
@@ -44,12 +54,12 @@ function nameValues(graph: Graph): Map<number, string> {
 }
 
 function graphProto(graph: Graph, names: Map<number, string>, sequence?: string): Uint8Array {
-  const nameOf = ({ id }: Value): string => names.get(id) ?? innerName(id)
+  const nameOf = (value: Value): string => names.get(value.id) ?? constantName(value)
   return message((proto) => {
-    const made = new Set<number>()
+    const made = new Set<string>()
     const use = (value: Value): void => {
-      if (names.has(value.id) || made.has(value.id)) return
-      made.add(value.id)
+      if (names.has(value.id) || made.has(nameOf(value))) return
+      made.add(nameOf(value))
       writeConstant(proto, value)
     }
     for (const node of graph.nodes) {
@@ -73,9 +83,13 @@ function graphProto(graph: Graph, names: Map<number, string>, sequence?: string)
   })
 }
 
-function writeConstant(proto: BinaryWriter, { id, type, shape, source }: Value): void {
-  const name = innerName(id)
-  if (source.kind === 'constant') {
+function writeConstant(proto: BinaryWriter, value: Value): void {
+  const { type, shape, source } = value
+  const name = constantName(value)
+  if (source.kind === 'stored') {
+    const place = { location: basename(source.path), offset: source.offset, length: bytesOf(value) }
+    bytes(proto, 5, tensorProto(name, onnxType[type], shape, place))
+  } else if (source.kind === 'constant') {
     bytes(proto, 5, tensorProto(name, onnxType[type], shape, source.data))
   } else if (source.kind === 'uniform' && sizeOf(shape) <= STORED_ELEMENTS) {
     bytes(proto, 5, tensorProto(name, onnxType[type], shape, filled(type, sizeOf(shape), source.value)))
@@ -98,6 +112,8 @@ function filled(type: Value['type'], length: number, value: number): ArrayBuffer
       return new BigInt64Array(length).fill(BigInt(value))
     case 'bool':
       return new Uint8Array(length).fill(value)
+    default:
+      throw new Error(`only stored tensors have the type ${type}`)
   }
 }
 
@@ -139,17 +155,22 @@ function attributeProto(name: string, value: Attribute): Uint8Array {
   })
 }
 
+/** @param data the values, or where they are in another file */
 function tensorProto(
   name: string,
   type: number,
   shape: readonly number[],
-  data: ArrayBufferView,
+  data: ArrayBufferView | { location: string; offset: number; length: number },
 ): Uint8Array {
   return message((tensor) => {
     for (const extent of shape) integer(tensor, 1, extent)
     integer(tensor, 2, type)
     text(tensor, 8, name)
-    bytes(tensor, 9, bytesUnder(data))
+    if (ArrayBuffer.isView(data)) return bytes(tensor, 9, bytesUnder(data))
+    const entry = ([key, value]: [string, unknown]) =>
+      message((pair) => text(text(pair, 1, key), 2, String(value)))
+    for (const one of Object.entries(data)) bytes(tensor, 13, entry(one))
+    return integer(tensor, 14, 1)
   })
 }
 

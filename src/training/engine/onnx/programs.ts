@@ -27,22 +27,30 @@ export const gradientName = (parameter: string): string => `gradient.${parameter
 
 /** Maps parameters and tokens to the loss in nats per prediction, and to its gradient for each parameter. */
 export function traceGradient(model: Model, rows: number): Promise<Graph> {
-  return trace({ ...leavesOf(model), tokens: tokensOf(model, rows) }, (inputs) => {
-    const tokens = inputs.tokens as tf.Tensor2D
-    const { loss, gradients } = lossAndGradients(inputs as Parameters, tokens, model)
-    const named = model.layout.tensors.map(({ name }, i) => [gradientName(name), gradients[i]] as const)
-    return { loss, ...Object.fromEntries(named) }
-  })
+  return trace(
+    { ...leavesOf(model), tokens: tokensOf(model, rows) },
+    (inputs) => {
+      const tokens = inputs.tokens as tf.Tensor2D
+      const { loss, gradients } = lossAndGradients(inputs as Parameters, tokens, model)
+      const named = model.layout.tensors.map(({ name }, i) => [gradientName(name), gradients[i]] as const)
+      return { loss, ...Object.fromEntries(named) }
+    },
+    model.recomputes,
+  )
 }
 
 /** Maps theta [P] and tokens to the loss and its gradient [P]. */
 export function traceFlatGradient(model: Model, rows: number): Promise<Graph> {
   const { layout } = model
-  return trace({ theta: float(layout.size), tokens: tokensOf(model, rows) }, ({ theta, tokens }) => {
-    const parameters = unpack(theta as tf.Tensor1D, layout)
-    const { loss, gradients } = lossAndGradients(parameters, tokens as tf.Tensor2D, model)
-    return { loss, gradient: flat(gradients) }
-  })
+  return trace(
+    { theta: float(layout.size), tokens: tokensOf(model, rows) },
+    ({ theta, tokens }) => {
+      const parameters = unpack(theta as tf.Tensor1D, layout)
+      const { loss, gradients } = lossAndGradients(parameters, tokens as tf.Tensor2D, model)
+      return { loss, gradient: flat(gradients) }
+    },
+    model.recomputes,
+  )
 }
 
 /** One update of flat tensors, given a gradient and its norm. */
@@ -110,10 +118,14 @@ export function traceStep(model: Model, rows: number, options: InnerOptions): Pr
     correction1: scalar,
     correction2: scalar,
   }
-  return trace(inputs, (tensors) => {
-    const outputs = trainingStep(tensors as unknown as StepInputs, model, options)
-    return { ...nextState(outputs), loss: outputs.loss, norm: outputs.norm }
-  })
+  return trace(
+    inputs,
+    (tensors) => {
+      const outputs = trainingStep(tensors as unknown as StepInputs, model, options)
+      return { ...nextState(outputs), loss: outputs.loss, norm: outputs.norm }
+    },
+    model.recomputes,
+  )
 }
 
 /** Maps parameters and tokens to the loss and, for classifiers, the accuracy. */

@@ -1,4 +1,5 @@
 // Loads ONNX Runtime and compiles graphs for it.
+import { dirname } from 'node:path'
 import type { InferenceSession, Tensor } from 'onnxruntime-node'
 import { type Graph, sizeOf } from '../trace/graph.js'
 import { UnusableEngine } from '../unusable.js'
@@ -53,7 +54,7 @@ export interface Program {
 
 export async function compile(graph: Graph, options: CompileOptions): Promise<Program> {
   const runtime = await loadRuntime()
-  const session = await runtime.InferenceSession.create(modelFile(graph), sessionOptions(options))
+  const session = await runtime.InferenceSession.create(modelFile(graph), sessionOptions(graph, options))
   return {
     run: async (feeds, fetches) => (await session.run(feeds, fetches)) as Readonly<Record<string, Tensor>>,
     dispose: () => session.release(),
@@ -77,7 +78,10 @@ const NOT_COPIED = 'Non tensor type is temporarily not supported.'
  */
 export async function compileInPlace(graph: Graph, options: CompileOptions): Promise<InPlaceProgram> {
   const runtime = await loadRuntime()
-  const session = await runtime.InferenceSession.create(modelFile(graph, UNCOPYABLE), sessionOptions(options))
+  const session = await runtime.InferenceSession.create(
+    modelFile(graph, UNCOPYABLE),
+    sessionOptions(graph, options),
+  )
   return async (feeds, outputs) => {
     try {
       await session.run(feeds, { ...outputs, [UNCOPYABLE]: null })
@@ -87,8 +91,11 @@ export async function compileInPlace(graph: Graph, options: CompileOptions): Pro
   }
 }
 
-function sessionOptions(options: CompileOptions): InferenceSession.SessionOptions {
+function sessionOptions(graph: Graph, options: CompileOptions): InferenceSession.SessionOptions {
   const { provider, device, threads, onDevice } = options
+  const stored = graph.nodes
+    .flatMap(({ inputs }) => inputs.map(({ source }) => source))
+    .find((source) => source.kind === 'stored')
   return {
     executionProviders: [executionProvider(provider, device)],
     intraOpNumThreads: threads,
@@ -104,6 +111,7 @@ function sessionOptions(options: CompileOptions): InferenceSession.SessionOption
       session: {
         // Every program has its own threads, which must not spin while another program computes.
         force_spinning_stop: '1',
+        ...(stored && { model_external_initializers_file_folder_path: dirname(stored.path) }),
         // An operator that WebGPU lacks must be an error instead of silently running on the CPU.
         ...(provider === 'webgpu' && { disable_cpu_ep_fallback: '1' }),
       },

@@ -32,6 +32,7 @@ if __name__ == "__main__":
 
 import torch
 import torch.nn.functional as F
+from torch.utils.checkpoint import checkpoint
 
 TYPES = {"float32": torch.float32, "int32": torch.int32}
 
@@ -66,23 +67,87 @@ def reply(answer, *vectors):
     answers.flush()
 
 
+def widened(values: torch.Tensor, scales: torch.Tensor | None) -> torch.Tensor:
+    """A matrix of a base in float32. Its format is in src/training/model/adapters/quantize.ts."""
+    if scales is None:
+        return values.float()
+    if values.shape[1] < 32 * scales.shape[1]:
+        values = torch.stack((values << 4 >> 4, values >> 4), -1)
+    return (values.reshape(*scales.shape, 32) * scales.float()[..., None]).flatten(1)
+
+
+class FrozenProduct(torch.autograd.Function):
+    """Widens the matrix again for the gradient, instead of keeping it in float32."""
+
+    @staticmethod
+    def forward(ctx, x: torch.Tensor, values: torch.Tensor, scales: torch.Tensor | None, turned: bool) -> torch.Tensor:
+        ctx.matrix = values, scales, turned
+        weight = widened(values, scales)
+        return x @ (weight.T if turned else weight)
+
+    @staticmethod
+    def backward(ctx, dy: torch.Tensor) -> tuple[torch.Tensor, None, None, None]:
+        values, scales, turned = ctx.matrix
+        weight = widened(values, scales).to(dy.dtype)
+        return dy @ (weight if turned else weight.T), None, None, None
+
+
+class Base:
+    """The frozen weights under adapters, by the names of skein's parameters. On a CPU they stay in their file."""
+
+    def __init__(self, device: torch.device, path: str, size: int, scale: float, tensors: list[dict]):
+        file = torch.from_file(path, size=size, dtype=torch.uint8)
+        self.scale = scale
+        self.matrices: dict[str, list[dict]] = {}
+        self.others: dict[str, torch.Tensor] = {}
+        for tensor in tensors:
+            name, shape, bits = tensor["name"], tensor["shape"], tensor["bits"]
+            count = math.prod(shape)
+            rest = file[tensor["offset"] :]
+            kind = {32: torch.float32, 16: torch.float16}.get(bits, torch.int8)
+            values = rest[: count * bits // 8].view(kind).view(*shape[:-1], -1).to(device)
+            if len(shape) == 1 or name == "embedding.positions":
+                self.others[name] = torch.cat([self.others[name], values]) if name in self.others else values.float()
+                continue
+            scales = None
+            if bits < 16:
+                scales = rest[count * bits // 8 :][: count // 16].view(torch.float16).view(shape[0], -1).to(device)
+            self.matrices.setdefault(name, []).append({**tensor, "values": values, "scales": scales})
+
+    def product(self, name: str, x: torch.Tensor, adapters: dict[str, torch.Tensor]) -> torch.Tensor:
+        parts = []
+        for layer in self.matrices[name]:
+            y = FrozenProduct.apply(x, layer["values"], layer["scales"], layer["turned"])
+            if "a" in layer:
+                y = y + F.linear(F.linear(x, adapters[layer["a"]]) * self.scale, adapters[layer["b"]])
+            parts.append(y)
+        return torch.cat(parts, -1)
+
+    def table(self, name: str) -> torch.Tensor:
+        return self.matrices.get(name, self.matrices["embedding.tokens"])[0]["values"]
+
+    def logits(self, x: torch.Tensor) -> torch.Tensor:
+        return torch.cat([FrozenProduct.apply(x, part, None, True) for part in self.table("embedding.head").split(4096)], -1)
+
+
 class Decoder:
     """GPT-2, GPT-Neo and the Llama family. Their parameters are defined in src/training/model/gpt.ts and llama.ts."""
 
-    def __init__(self, sizes, parameters):
-        self.p = parameters
+    def __init__(self, sizes, parameters, base: Base | None = None):
+        self.p = parameters if base is None else {**parameters, **base.others}
+        self.base, self.recomputes = base, sizes.get("recomputes", False)
         self.layers, self.epsilon, self.scale = sizes["layers"], sizes["epsilon"], sizes["scale"]
         self.heads, self.key_heads, self.head_size = sizes["heads"], sizes["keyHeads"], sizes["headSize"]
         # GPT-Neo: number of positions that every second layer sees.
         self.window = sizes["window"]
-        self.head = parameters.get("embedding.head", parameters["embedding.tokens"])
+        self.device = self.p["norm.gain"].device
         # Of a packed row, which src/protocol/inner/packed-row.ts describes; None if a row is one text.
         self.slots = sizes["slots"]
         self.turns = None
         if sizes["frequencies"] is not None:
             frequencies = torch.tensor(sizes["frequencies"], dtype=torch.float64)
             angles = torch.outer(torch.arange(sizes["context"], dtype=torch.float64), frequencies)
-            self.turns = [turn.to(self.head.device, torch.float32) for turn in (angles.cos(), angles.sin())]
+            self.turns = [turn.to(self.device, torch.float32) for turn in (angles.cos(), angles.sin())]
 
     def read(self, tokens, text=None, tree: tuple[torch.Tensor, torch.Tensor] | None = None):
         """Maps ids [B, n] to the normalised residual stream [B, n, D] of the last layer. With `text`, they continue it.
@@ -93,13 +158,21 @@ class Decoder:
         places = slice(first, first + tokens.shape[1]) if tree is None else tree[0]
         windows = (None, self.window)
         masks = [attention_mask(places, one, tokens.device) if tree is None else tree_attention_mask(*tree, one) for one in windows]
-        x = F.embedding(tokens, self.p["embedding.tokens"])
+        x = F.embedding(tokens, self.base.table("embedding.tokens") if self.base else self.p["embedding.tokens"]).float()
         if "embedding.positions" in self.p:
             x = x + self.p["embedding.positions"][places]
         for layer in range(self.layers):
-            x = x + self.attend(f"block.{layer}.attention", x, places, masks[layer % 2], text)
-            x = x + self.expand(f"block.{layer}.mlp", x)
+            given = f"block.{layer}", x, places, masks[layer % 2], text
+            is_twice = self.recomputes and torch.is_grad_enabled()
+            x = checkpoint(self.block, *given, use_reentrant=False) if is_twice else self.block(*given)
         return self.norm("norm", x)
+
+    def block(self, name: str, x: torch.Tensor, places, mask: torch.Tensor | None, text) -> torch.Tensor:
+        x = x + self.attend(f"{name}.attention", x, places, mask, text)
+        return x + self.expand(f"{name}.mlp", x)
+
+    def logits(self, x: torch.Tensor) -> torch.Tensor:
+        return self.base.logits(x) if self.base else x @ self.p.get("embedding.head", self.p["embedding.tokens"]).T
 
     def attend(self, name, x, places, mask, text):
         widths = [heads * self.head_size for heads in (self.heads, self.key_heads, self.key_heads)]
@@ -125,7 +198,7 @@ class Decoder:
         return self.linear(f"{name}.out", F.silu(gate) * up)
 
     def linear(self, name, x):
-        y = x @ self.p[f"{name}.weight"]
+        y = self.base.product(f"{name}.weight", x, self.p) if self.base else x @ self.p[f"{name}.weight"]
         bias = self.p.get(f"{name}.bias")
         return y if bias is None else y + bias
 
@@ -144,7 +217,7 @@ class Decoder:
             ids, positions, reaches = rows[:, : 3 * self.slots].chunk(3, 1)
             sources, targets = rows[:, 3 * self.slots :].chunk(2, 1)
             x = self.read(ids, tree=(positions, reaches)).take_along_dim(sources[..., None], 1)
-        logits = x.flatten(0, 1) @ self.head.T
+        logits = self.logits(x.flatten(0, 1))
         return F.cross_entropy(logits, targets.clamp(min=-1).flatten(), ignore_index=-1, reduction="sum")
 
 
@@ -197,13 +270,14 @@ class KeyValueCache:
 class Model:
     """The data that sessions share: sizes, options, and the position of each tensor."""
 
-    def __init__(self, device, threads, sizes, layout, decayed, options, muon=None, bf16=False):
+    def __init__(self, device, threads, sizes, layout, decayed, options, muon=None, bf16=False, base=None):
         torch.set_num_threads(threads)
         self.bf16 = bf16
         self.device, self.sizes, self.layout = device, sizes, layout
         self.decayed, self.options = decayed, options
         # The range of the flat vector that Muon updates, and the tensors in it; None with AdamW alone.
         self.muon = muon
+        self.base = base and Base(device, **base)
 
     def tensors(self, flat):
         """Named views of a flat vector."""
@@ -242,7 +316,7 @@ class Training:
         leaves = {name: view.detach().requires_grad_() for name, view in model.tensors(self.theta).items()}
         for name, view in model.tensors(self.gradient).items():
             leaves[name].grad = view
-        self.decoder = Decoder(model.sizes, leaves)
+        self.decoder = Decoder(model.sizes, leaves, model.base)
 
     def differentiate(self, tokens, most):
         """Returns the mean loss and the norm of its gradient, which it stores in `gradient`."""
@@ -305,7 +379,7 @@ class Inference:
 
     def __init__(self, model, theta):
         self.model = model
-        self.decoder = Decoder(model.sizes, model.tensors(theta.to(model.device)))
+        self.decoder = Decoder(model.sizes, model.tensors(theta.to(model.device)), model.base)
         self.text = KeyValueCache()
 
     def evaluate(self, tokens, most):
@@ -319,7 +393,7 @@ class Inference:
         new = tokens[self.text.length :]
         x = self.decoder.read(torch.tensor([new], device=self.model.device), self.text)
         self.text.tokens = tokens
-        return x[0, -1] @ self.decoder.head.T
+        return self.decoder.logits(x[0, -1])
 
 
 def best_device(index):

@@ -1,8 +1,9 @@
 // The engine `torch`: PyTorch in a separate process, on the GPU it finds or on the CPU.
 
 import type { InnerState } from '../../../protocol/ports/trainer.js'
+import { scaleOf, targetsOf } from '../../model/adapters/lora.js'
 import { NEO_WINDOW, NORM_EPSILON } from '../../model/config.js'
-import type { Model } from '../../model/model.js'
+import type { Base, Model } from '../../model/model.js'
 import { type InnerOptions, muonPart } from '../../model/muon.js'
 import { scaledFrequency } from '../../model/operations/rope-frequencies.js'
 import type { Decoder } from '../../model/pretrained/decoder.js'
@@ -121,20 +122,30 @@ function makerOf(torch: TorchProcess, found: TorchInfo, threads: number, bf16: b
 
 /** Describes a model for engine.py. @throws UnusableEngine if it does not support the model */
 export function describeModel(model: Model, options: InnerOptions, threads: number): object {
-  const { decoder, kind, layout, rowLength, predictions, packed } = model
+  const { decoder, kind, layout, rowLength, predictions, packed, recomputes, base } = model
   if (decoder === undefined) {
     const why = `does not support models of the kind ${kind}`
     throw new UnusableEngine(why, `the engine torch ${why}`, 'use another engine')
   }
   const { tensors, decayed } = layout
   return {
-    sizes: { ...sizesOf(decoder), rowLength, predictions, slots: packed?.slots ?? null },
+    sizes: { ...sizesOf(decoder), rowLength, predictions, slots: packed?.slots ?? null, recomputes },
+    base: base && describeBase(base, decoder),
     layout: tensors,
     decayed,
     options,
     muon: muonPart(model, options),
     threads,
   }
+}
+
+function describeBase({ path, bytes, tensors, adapter }: Base, decoder: Decoder): object {
+  const adapters = new Map(targetsOf(decoder, adapter).map(({ weight, a, b }) => [weight.name, { a, b }]))
+  const described = tensors.map(({ name, ours, shape, bits, offset, turned }) => ({
+    ...{ name: ours.name, shape, bits, offset, turned },
+    ...adapters.get(name),
+  }))
+  return { path, size: bytes, scale: scaleOf(adapter), tensors: described }
 }
 
 function sizesOf({ kind, config }: Decoder): object {

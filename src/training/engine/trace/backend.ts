@@ -91,8 +91,8 @@ export function elementTypeOf(dtype: tf.DataType): ElementType {
 }
 
 function dtypeOf(type: ElementType): tf.DataType {
-  if (type === 'int64') throw new TraceError('int64 stays inside a kernel')
-  return type
+  if (type === 'float32' || type === 'int32' || type === 'bool') return type
+  throw new TraceError(`${type} stays inside a kernel`)
 }
 
 function constantData(values: tf.BackendValues, dtype: tf.DataType): ElementArray {

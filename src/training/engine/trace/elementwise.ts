@@ -125,7 +125,16 @@ export const elementwise: Readonly<Record<string, KernelRecorder>> = {
 }
 
 /** Numbers of the element types in ONNX's TensorProto. */
-export const onnxType: Readonly<Record<ElementType, number>> = { float32: 1, int32: 6, int64: 7, bool: 9 }
+export const onnxType: Readonly<Record<ElementType, number>> = {
+  float32: 1,
+  int32: 6,
+  int64: 7,
+  bool: 9,
+  float16: 10,
+  uint32: 12,
+  int8: 3,
+  int4: 22,
+}
 
 function isUniform(value: Value, element: number): boolean {
   return value.source.kind === 'uniform' && value.source.value === element

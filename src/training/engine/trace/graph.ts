@@ -1,8 +1,18 @@
 // A recorded program: values with static shapes, and the ONNX operators that compute them.
 
-/** Element type of a tensor; a `bool` takes one byte. */
-export type ElementType = 'float32' | 'int32' | 'int64' | 'bool'
-export type ElementArray = Float32Array | Int32Array | BigInt64Array | Uint8Array
+/** Bytes per element, by type. The last four are those of stored tensors. */
+const elementBytes = {
+  float32: 4,
+  int32: 4,
+  int64: 8,
+  bool: 1,
+  float16: 2,
+  uint32: 4,
+  int8: 1,
+  int4: 0.5,
+} as const
+export type ElementType = keyof typeof elementBytes
+export type ElementArray = Float32Array | Int32Array | Uint32Array | BigInt64Array | Uint8Array
 
 /**
  * An attribute of an operator. ONNX distinguishes integers from
@@ -16,6 +26,8 @@ export type Attributes = Readonly<Record<string, Attribute>>
 export type Source =
   | { readonly kind: 'input'; readonly name: string }
   | { readonly kind: 'constant'; readonly data: ElementArray }
+  /** A constant that stays in a file, from this byte on. */
+  | { readonly kind: 'stored'; readonly path: string; readonly offset: number }
   /** Every element is `value`. It is expanded only for operators that need the full tensor. */
   | { readonly kind: 'uniform'; readonly value: number }
   /**
@@ -71,6 +83,8 @@ export class TraceError extends Error {
 /** Number of elements of a value with this shape. */
 export const sizeOf = (shape: readonly number[]): number => shape.reduce((size, extent) => size * extent, 1)
 
+export const bytesOf = ({ type, shape }: OutputSpec): number => sizeOf(shape) * elementBytes[type]
+
 export const sameShape = (a: readonly number[], b: readonly number[]): boolean =>
   a.length === b.length && a.every((extent, axis) => extent === b[axis])
 
@@ -85,6 +99,10 @@ export class GraphBuilder {
 
   constant(data: ElementArray, spec: OutputSpec): Value {
     return this.#value(spec, { kind: 'constant', data })
+  }
+
+  stored(path: string, offset: number, spec: OutputSpec): Value {
+    return this.#value(spec, { kind: 'stored', path, offset })
   }
 
   uniform(value: number, spec: OutputSpec): Value {

@@ -9,7 +9,9 @@ import { fused } from './fused.js'
 import { type Graph, TraceError } from './graph.js'
 import { refuseOthers, register } from './kernel.js'
 import { products } from './products.js'
+import { boundaries, resolveBoundaries } from './recompute.js'
 import { Recording } from './recording.js'
+import { storedTensors } from './stored.js'
 
 /** Shape and type of an input. */
 export interface TensorSpec {
@@ -25,6 +27,7 @@ export type Tensors = Readonly<Record<string, tf.Tensor>>
  * @param inputs the graph's inputs, by name
  * @param program computes the outputs from the inputs. It may
  *   compute gradients, but must not read the values of tensors
+ * @param recomputes whether gradients compute the inside of each block again
  * @returns the graph, with outputs named as in the program's result
  * @throws TraceError for unsupported operations, data-dependent
  *   control flow, and random numbers without a seed
@@ -32,6 +35,7 @@ export type Tensors = Readonly<Record<string, tf.Tensor>>
 export async function trace(
   inputs: Readonly<Record<string, TensorSpec>>,
   program: (tensors: Tensors) => Tensors,
+  recomputes = false,
 ): Promise<Graph> {
   const backend = tracingBackend()
   // Undefined if no backend has been chosen yet.
@@ -54,7 +58,7 @@ export async function trace(
       return { name, value: recording.full(backend.recorded(tensor)) }
     })
     refuseSharedNames(inputs, results)
-    return backend.graph.finish(named, outputs)
+    return resolveBoundaries(backend.graph.finish(named, outputs), recomputes)
   } finally {
     Math.random = random
     tf.engine().endScope()
@@ -77,7 +81,15 @@ function tracingBackend(): TracingBackend {
   if (tracing !== null) return tracing
   const backend = new TracingBackend()
   tf.registerBackend(TRACE_BACKEND, () => backend, 0)
-  register({ ...elementwise, ...arrays, ...products, ...convolutions, ...fused })
+  register({
+    ...elementwise,
+    ...arrays,
+    ...products,
+    ...convolutions,
+    ...fused,
+    ...storedTensors,
+    ...boundaries,
+  })
   registerComposed(TRACE_BACKEND)
   refuseOthers()
   tracing = backend

@@ -1,6 +1,7 @@
 // Looks up rows of a table by token, with its gradient as one scatter.
 import { tf } from '../tensorflow.js'
 import { withGradient } from './custom-gradient.js'
+import { FrozenMatrix, type Matrix } from './frozen.js'
 
 /** The definition, in plain operations: a product with one-hot rows. */
 export function plainEmbed(table_VD: tf.Tensor2D, tokens_N: tf.Tensor1D): tf.Tensor2D {
@@ -10,7 +11,8 @@ export function plainEmbed(table_VD: tf.Tensor2D, tokens_N: tf.Tensor1D): tf.Ten
 }
 
 /** Equals plainEmbed: [N] to [N, D]. The gradient adds each row of dy to the row of its token. */
-export function embed(table_VD: tf.Tensor2D, tokens_N: tf.Tensor1D): tf.Tensor2D {
+export function embed(table_VD: Matrix, tokens_N: tf.Tensor1D): tf.Tensor2D {
+  if (table_VD instanceof FrozenMatrix) return table_VD.rows(tokens_N)
   const forward = () => ({ value: tf.gather(table_VD, tokens_N) as tf.Tensor2D, saved: [tokens_N] })
   return withGradient([table_VD], forward, (dy_ND, [tokens]) => {
     return [addRows(tokens as tf.Tensor1D, dy_ND, table_VD.shape)]

@@ -3,10 +3,14 @@
 import { tf } from '../tensorflow.js'
 import { withGradient } from './custom-gradient.js'
 import { plainEmbed } from './embedding.js'
+import { FrozenMatrix, logitsOf, type Matrix } from './frozen.js'
 import { idsOf, sharesOf } from './targets.js'
 
 /** Preferred size of a block's logits in bytes: small enough for the processor's caches. */
 const BLOCK_BYTES = 16 * 2 ** 20
+
+/** Every block widens a frozen table twice. With this many tokens, that takes a tenth of its time. */
+const MIN_FROZEN_BLOCK = 128
 
 /** The definition, in plain operations: the mean over targets from 0 on of logsumexp(logits) - logits[target]. */
 export function plainTiedCrossEntropy(
@@ -22,11 +26,8 @@ export function plainTiedCrossEntropy(
 }
 
 /** Equals plainTiedCrossEntropy, and is finite for logits of any size. */
-export function tiedCrossEntropy(
-  x_ND: tf.Tensor2D,
-  embedding_VD: tf.Tensor2D,
-  targets_N: tf.Tensor1D,
-): tf.Scalar {
+export function tiedCrossEntropy(x_ND: tf.Tensor2D, embedding_VD: Matrix, targets_N: tf.Tensor1D): tf.Scalar {
+  const isFrozen = embedding_VD instanceof FrozenMatrix
   const forward = () => {
     const parts = tokenBlocks(x_ND, embedding_VD, targets_N).map((block) =>
       lossAndGradients(block, embedding_VD),
@@ -36,10 +37,12 @@ export function tiedCrossEntropy(
       parts.map(({ dx }) => dx),
       0,
     )
-    const dEmbedding_VD = tf.addN(parts.map(({ dEmbedding }) => dEmbedding))
-    return { value, saved: [dx_ND, dEmbedding_VD] }
+    return {
+      value,
+      saved: isFrozen ? [dx_ND] : [dx_ND, tf.addN(parts.flatMap(({ dEmbedding }) => dEmbedding ?? []))],
+    }
   }
-  return withGradient([x_ND, embedding_VD], forward, (dy, gradients) => {
+  return withGradient(isFrozen ? [x_ND] : [x_ND, embedding_VD], forward, (dy, gradients) => {
     return gradients.map((gradient) => tf.mul(gradient, dy))
   })
 }
@@ -47,11 +50,11 @@ export function tiedCrossEntropy(
 /** Mean cross-entropy under tied logits, without a gradient. */
 export function tiedCrossEntropyLoss(
   x_ND: tf.Tensor2D,
-  embedding_VD: tf.Tensor2D,
+  embedding_VD: Matrix,
   targets_N: tf.Tensor1D,
 ): tf.Scalar {
   const losses = tokenBlocks(x_ND, embedding_VD, targets_N).map(({ x, targets, shares }) => {
-    const logits_nV: tf.Tensor2D = tf.matMul(x, embedding_VD, false, true)
+    const logits_nV = logitsOf(x, embedding_VD)
     return lossOf(logits_nV, tf.softmax(logits_nV), targets, shares)
   })
   return tf.addN(losses)
@@ -65,10 +68,11 @@ interface TokenBlock {
   readonly shares: tf.Tensor2D
 }
 
-function tokenBlocks(x_ND: tf.Tensor2D, embedding_VD: tf.Tensor2D, targets_N: tf.Tensor1D): TokenBlock[] {
+function tokenBlocks(x_ND: tf.Tensor2D, embedding_VD: Matrix, targets_N: tf.Tensor1D): TokenBlock[] {
   const [[N, D], V] = [x_ND.shape, embedding_VD.shape[0]]
   // Every block adds to the gradient of the embedding, [V, D]: with 2 D tokens that is half as large as its logits.
-  const most = Math.max(2 * D, BLOCK_BYTES / (V * Float32Array.BYTES_PER_ELEMENT))
+  const least = embedding_VD instanceof FrozenMatrix ? MIN_FROZEN_BLOCK : 2 * D
+  const most = Math.max(least, BLOCK_BYTES / (V * Float32Array.BYTES_PER_ELEMENT))
   const size = Math.ceil(N / Math.ceil(N / most))
   const ids_N = idsOf(targets_N)
   const shares_N1 = sharesOf(targets_N)
@@ -87,13 +91,15 @@ function tokenBlocks(x_ND: tf.Tensor2D, embedding_VD: tf.Tensor2D, targets_N: tf
  */
 function lossAndGradients(
   { x: x_nD, targets: targets_n2, shares: shares_n1 }: TokenBlock,
-  embedding_VD: tf.Tensor2D,
-) {
-  const logits_nV: tf.Tensor2D = tf.matMul(x_nD, embedding_VD, false, true)
+  embedding_VD: Matrix,
+): { loss: tf.Scalar; dx: tf.Tensor2D; dEmbedding?: tf.Tensor2D } {
+  const logits_nV = logitsOf(x_nD, embedding_VD)
   const probabilities_nV: tf.Tensor2D = tf.softmax(logits_nV)
   const loss = lossOf(logits_nV, probabilities_nV, targets_n2, shares_n1)
   const chosen_n = tf.gatherND(probabilities_nV, targets_n2)
   const dLogits_nV = tf.tensorScatterUpdate(probabilities_nV, targets_n2, tf.sub(chosen_n, 1)) as tf.Tensor2D
+  if (embedding_VD instanceof FrozenMatrix)
+    return { loss, dx: tf.mul(embedding_VD.mixed(dLogits_nV), shares_n1) }
   const dx: tf.Tensor2D = tf.mul(tf.matMul(dLogits_nV, embedding_VD), shares_n1)
   const dEmbedding: tf.Tensor2D = tf.matMul(dLogits_nV, tf.mul(x_nD, shares_n1), true)
   return { loss, dx, dEmbedding }

@@ -1,17 +1,25 @@
 // Converts a decoder for llama.cpp and programs built on it: their names, order of rotary pairs, and terms
 // for sizes.
 import { UserError } from '../../../base/user-error.js'
+import type { AdapterConfig } from '../../../protocol/swarmfile/adapter-schema.js'
+import type { LazyTensor } from '../../../protocol/vectors/layout.js'
+import { viewOf } from '../../../protocol/vectors/layout.js'
+import { loraLayout, targetsOf } from '../adapters/lora.js'
 import { NORM_EPSILON } from '../config.js'
 import { scaledFrequency } from '../operations/rope-frequencies.js'
 import type { Decoder } from './decoder.js'
-import { type NamedTensor, toPretrained } from './tensors.js'
+import { lazy, namesOf, transposed, whole } from './tensors.js'
 
 export interface GgufModel {
   readonly architecture: string
   /** Keyed without the architecture's prefix. */
   readonly integers: Readonly<Record<string, number>>
   readonly floats: Readonly<Record<string, number>>
-  readonly tensors: readonly NamedTensor[]
+  readonly tensors: readonly GgufTensor[]
+}
+
+export interface GgufTensor extends Omit<LazyTensor, 'read'> {
+  values(): Promise<Float32Array>
 }
 
 const names: readonly (readonly [theirs: RegExp, name: string])[] = [
@@ -32,17 +40,42 @@ const names: readonly (readonly [theirs: RegExp, name: string])[] = [
 ]
 
 /** @throws UserError for an architecture that llama.cpp does not support */
-export function ggufModel(theta: Float32Array, decoder: Decoder): GgufModel {
-  const named = toPretrained(theta, decoder).map((tensor) => ({
-    ...tensor,
-    name: names.reduce((name, [theirs, own]) => name.replace(theirs, own), tensor.name),
-  }))
+export function ggufModel(tensors: readonly LazyTensor[], decoder: Decoder): GgufModel {
+  const named = tensors.map(renamed)
   return decoder.kind === 'gpt' ? ofGpt(named, decoder.config) : ofLlama(named, decoder.config)
+}
+
+const renamed = (tensor: LazyTensor): GgufTensor => ({
+  name: names.reduce((name, [theirs, own]) => name.replace(theirs, own), tensor.name),
+  shape: tensor.shape,
+  values: () => whole(tensor),
+})
+
+/** Adapters are named after their layers, and the rows of B are in the order of theirs. @throws like `ggufModel` */
+export function ggufAdapters(
+  theta: Float32Array,
+  decoder: Decoder,
+  adapter: AdapterConfig,
+): Pick<GgufModel, 'architecture' | 'tensors'> {
+  const { prefix } = namesOf(decoder)
+  const placed = new Map(loraLayout(decoder, adapter).tensors.map((tensor) => [tensor.name, tensor]))
+  const tensorOf = (own: string, name: string) => {
+    const tensor = placed.get(own)!
+    return renamed(lazy({ name, shape: tensor.shape, data: viewOf(theta, tensor) }))
+  }
+  const tensors = targetsOf(decoder, adapter).flatMap(({ weight: { name }, a, b }) => {
+    const up = tensorOf(b, `${prefix}${name}.lora_b`)
+    return [
+      tensorOf(a, `${prefix}${name}.lora_a`),
+      decoder.kind === 'llama' ? paired(up, decoder.config) : up,
+    ]
+  })
+  return { architecture: ggufModel([], decoder).architecture, tensors }
 }
 
 type ConfigOf<Kind extends Decoder['kind']> = Extract<Decoder, { readonly kind: Kind }>['config']
 
-function ofGpt(named: readonly NamedTensor[], config: ConfigOf<'gpt'>): GgufModel {
+function ofGpt(named: readonly GgufTensor[], config: ConfigOf<'gpt'>): GgufModel {
   const { family, context, width, layers, heads } = config
   if (family !== 'gpt2')
     throw new UserError(
@@ -65,23 +98,14 @@ function ofGpt(named: readonly NamedTensor[], config: ConfigOf<'gpt'>): GgufMode
   }
 }
 
-function turned(tensor: NamedTensor): NamedTensor {
+function turned(tensor: GgufTensor): GgufTensor {
   if (tensor.shape.length !== 2) return tensor
   const [rows, columns] = tensor.shape
-  const data = new Float32Array(tensor.data.length)
-  for (let row = 0; row < rows; row++)
-    for (let column = 0; column < columns; column++)
-      data[column * rows + row] = tensor.data[row * columns + column]
-  return { ...tensor, shape: [columns, rows], data }
+  return { ...tensor, shape: [columns, rows], values: async () => transposed(await tensor.values(), columns) }
 }
 
-function ofLlama(named: readonly NamedTensor[], config: ConfigOf<'llama'>): GgufModel {
+function ofLlama(named: readonly GgufTensor[], config: ConfigOf<'llama'>): GgufModel {
   const { variant, heads, keyHeads, headSize } = config
-  const headsOf: Readonly<Record<string, number>> = { attn_q: heads, attn_k: keyHeads }
-  const paired = (tensor: NamedTensor): NamedTensor => {
-    const count = headsOf[/\.(attn_[qk])\./.exec(tensor.name)?.[1] ?? '']
-    return variant === 'llama' && count !== undefined ? interleaved(tensor, count) : tensor
-  }
   return {
     architecture: variant,
     integers: {
@@ -97,7 +121,7 @@ function ofLlama(named: readonly NamedTensor[], config: ConfigOf<'llama'>): Gguf
       'rope.dimension_count': headSize,
     },
     floats: { 'attention.layer_norm_rms_epsilon': config.epsilon, 'rope.freq_base': config.theta },
-    tensors: [...named.map(paired), ...slowedDown(config)],
+    tensors: [...named.map((tensor) => paired(tensor, config)), ...slowedDown(config)],
   }
 }
 
@@ -105,24 +129,28 @@ function ofLlama(named: readonly NamedTensor[], config: ConfigOf<'llama'>): Gguf
  * In a Llama, the two values that are rotated together are adjacent in llama.cpp, and half a head apart in
  * transformers.
  */
-function interleaved(tensor: NamedTensor, heads: number): NamedTensor {
+function paired(tensor: GgufTensor, { variant, headSize }: ConfigOf<'llama'>): GgufTensor {
+  if (variant !== 'llama' || !/\.attn_[qk]\./.test(tensor.name)) return tensor
   const [rows, columns = 1] = tensor.shape
-  const half = rows / heads / 2
-  const data = new Float32Array(tensor.data.length)
-  for (let row = 0; row < rows; row++) {
-    const [head, place] = [Math.floor(row / (2 * half)), row % (2 * half)]
-    const from = head * 2 * half + (place % 2) * half + Math.floor(place / 2)
-    data.set(tensor.data.subarray(from * columns, (from + 1) * columns), row * columns)
+  const values = async () => {
+    const apart = await tensor.values()
+    const data = new Float32Array(apart.length)
+    for (let row = 0; row < rows; row++) {
+      const place = row % headSize
+      const from = row - place + ((place % 2) * headSize) / 2 + Math.floor(place / 2)
+      data.set(apart.subarray(from * columns, (from + 1) * columns), row * columns)
+    }
+    return data
   }
-  return { ...tensor, data }
+  return { ...tensor, values }
 }
 
 /** The factor by which each rotation is slowed down; empty if none is. */
-function slowedDown({ scaling, headSize, theta }: ConfigOf<'llama'>): NamedTensor[] {
+function slowedDown({ scaling, headSize, theta }: ConfigOf<'llama'>): GgufTensor[] {
   if (scaling === null) return []
   const data = Float32Array.from({ length: headSize / 2 }, (_, i) => {
     const frequency = theta ** ((-2 * i) / headSize)
     return frequency / scaledFrequency(frequency, scaling)
   })
-  return [{ name: 'rope_freqs.weight', shape: [data.length], data }]
+  return [{ name: 'rope_freqs.weight', shape: [data.length], values: async () => data }]
 }

@@ -1,6 +1,6 @@
 // Converts a decoder's parameters to the names and layouts of Hugging Face's transformers and back, without
 // changing a number.
-import { viewOf } from '../../../protocol/vectors/layout.js'
+import { elements, type LazyTensor, viewOf } from '../../../protocol/vectors/layout.js'
 import { type Counterpart, type Decoder, HEAD, type Names } from './decoder.js'
 import { gptNames } from './gpt-names.js'
 import { llamaNames } from './llama-names.js'
@@ -11,24 +11,56 @@ export interface NamedTensor {
   readonly data: Float32Array
 }
 
+export const lazy = ({ name, shape, data }: NamedTensor): LazyTensor => ({
+  name,
+  shape,
+  read: async (begin, end) => data.subarray(begin, end),
+})
+
+export const whole = (tensor: LazyTensor): Promise<Float32Array> => tensor.read(0, elements(tensor.shape))
+
+/** Values read at a time. */
+const SLICE = 2 ** 20
+
+export function slicesOf({ shape }: LazyTensor): (readonly [begin: number, end: number])[] {
+  const size = elements(shape)
+  return Array.from({ length: Math.ceil(size / SLICE) }, (_, i) => [
+    i * SLICE,
+    Math.min(size, (i + 1) * SLICE),
+  ])
+}
+
+export function transposed(values: Float32Array, columns: number): Float32Array {
+  const rows = values.length / columns
+  const result = new Float32Array(values.length)
+  for (let row = 0; row < rows; row++)
+    for (let column = 0; column < columns; column++)
+      result[column * rows + row] = values[row * columns + column]
+  return result
+}
+
 /** Masks and wavelengths that older files contain besides the parameters. */
 const isComputed = (name: string): boolean =>
   /\.attn\.(attention\.)?(masked_)?bias$|\.rotary_emb\.inv_freq$/.test(name)
 
-const namesOf = (decoder: Decoder): Names =>
+export const namesOf = (decoder: Decoder): Names =>
   decoder.kind === 'gpt' ? gptNames(decoder.config) : llamaNames(decoder.config)
+
+/** Its name in a model with a head. */
+export const fullName = ({ name }: Counterpart, { prefix }: Names): string =>
+  name === HEAD ? HEAD : prefix + name
 
 /**
  * Tensors in the form in which transformers saves them. If the layouts agree, they share the memory of
  * `theta`.
  */
 export function toPretrained(theta: Float32Array, decoder: Decoder): NamedTensor[] {
-  const { prefix, counterparts } = namesOf(decoder)
-  return counterparts.map((counterpart) => {
+  const names = namesOf(decoder)
+  return names.counterparts.map((counterpart) => {
     const { shape, ours, firstColumn, turned } = counterpart
-    const name = counterpart.name === HEAD ? HEAD : prefix + counterpart.name
+    const name = fullName(counterpart, names)
     const values = viewOf(theta, ours)
-    const size = shape.reduce((product, extent) => product * extent, 1)
+    const size = elements(shape)
     if (!turned) return { name, shape, data: values.subarray(firstColumn, firstColumn + size) }
     const data = new Float32Array(size)
     eachTurned(counterpart, (theirs, own) => {
@@ -39,7 +71,10 @@ export function toPretrained(theta: Float32Array, decoder: Decoder): NamedTensor
 }
 
 /** Explains why a file's tensors do not fit a model of these sizes; null if they do. */
-export function tensorMismatch(tensors: readonly NamedTensor[], decoder: Decoder): string | null {
+export async function tensorMismatch(
+  tensors: readonly LazyTensor[],
+  decoder: Decoder,
+): Promise<string | null> {
   const names = namesOf(decoder)
   const { counterparts, embedding } = names
   const given = byBareName(tensors, names)
@@ -52,47 +87,56 @@ export function tensorMismatch(tensors: readonly NamedTensor[], decoder: Decoder
   const known = new Set(counterparts.map(({ name }) => name))
   const other = [...given.keys()].find((name) => !known.has(name) && name !== HEAD && !isComputed(name))
   if (other !== undefined) return `it also has a tensor ${other}`
-  if (known.has(HEAD)) return null
-  const { data } = given.get(embedding)!
-  const isTied = given.get(HEAD)?.data.every((value, i) => value === data[i]) ?? true
+  const head = given.get(HEAD)
+  const isTied = known.has(HEAD) || head === undefined || (await areEqual(head, given.get(embedding)!))
   return isTied ? null : `its ${HEAD} is not tied to the token embedding`
 }
 
-/** Tensors that fit, without their entries for tokens from this one on. */
-export function withTokens(
-  tensors: readonly NamedTensor[],
-  decoder: Decoder,
-  vocabulary: number,
-): readonly NamedTensor[] {
-  const { prefix, embedding } = namesOf(decoder)
-  const ofTokens = [embedding, prefix + embedding, HEAD]
-  return tensors.map((tensor) => {
-    const { name, shape, data } = tensor
-    if (!ofTokens.includes(name)) return tensor
-    const [, width] = shape
-    return { name, shape: [vocabulary, width], data: data.subarray(0, vocabulary * width) }
-  })
+async function areEqual(a: LazyTensor, b: LazyTensor): Promise<boolean> {
+  if (a.shape.join() !== b.shape.join()) return false
+  for (const slice of slicesOf(a)) {
+    const [one, other] = [await a.read(...slice), await b.read(...slice)]
+    if (one.some((value, i) => value !== other[i])) return false
+  }
+  return true
+}
+
+/** The tensors that a decoder has, by their full names. If it has fewer tokens or positions, it takes the first. */
+export function tensorsFor(tensors: readonly LazyTensor[], decoder: Decoder): readonly LazyTensor[] {
+  const names = namesOf(decoder)
+  const given = byBareName(tensors, names)
+  return names.counterparts.map((one) => ({
+    ...given.get(one.name)!,
+    name: fullName(one, names),
+    shape: one.shape,
+  }))
 }
 
 /** The parameters from a file that fits. */
-export function fromPretrained(tensors: readonly NamedTensor[], decoder: Decoder): Float32Array {
+export async function fromPretrained(
+  tensors: readonly LazyTensor[],
+  decoder: Decoder,
+): Promise<Float32Array> {
   const names = namesOf(decoder)
   const given = byBareName(tensors, names)
   const theta = new Float32Array(names.layout.size)
   for (const counterpart of names.counterparts) {
-    const { name, ours, firstColumn, turned } = counterpart
-    const { data } = given.get(name)!
+    const { name, shape, ours, firstColumn, turned } = counterpart
+    const tensor = { ...given.get(name)!, shape }
     const values = viewOf(theta, ours)
-    if (!turned) values.set(data, firstColumn)
-    else
+    if (turned) {
+      const data = await whole(tensor)
       eachTurned(counterpart, (theirs, own) => {
         values[own] = data[theirs]
       })
+    } else
+      for (const [begin, end] of slicesOf(tensor))
+        values.set(await tensor.read(begin, end), firstColumn + begin)
   }
   return theta
 }
 
-const byBareName = (tensors: readonly NamedTensor[], { prefix }: Names): Map<string, NamedTensor> =>
+const byBareName = (tensors: readonly LazyTensor[], { prefix }: Names): Map<string, LazyTensor> =>
   new Map(
     tensors.map((tensor) => [
       tensor.name.startsWith(prefix) ? tensor.name.slice(prefix.length) : tensor.name,

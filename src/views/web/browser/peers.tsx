@@ -2,6 +2,7 @@
 import { useState } from 'preact/hooks'
 import { apartText } from '../../format/apart-text.js'
 import { bytes, duration, loss, percent } from '../../format/numbers.js'
+import { preparation } from '../../format/preparation.js'
 import { isAway, type PeerState, silentMs, totalBytes } from '../../state/peer-state.js'
 import { clusterOf, type SwarmState } from '../../state/swarm-state.js'
 import type { History } from '../history.js'
@@ -143,7 +144,7 @@ function doing(peer: PeerState, { clock }: History): string {
   const { phase, preparing, assigned, step, apart } = peer
   const silent = silentMs(peer, clock?.latestMs ?? 0)
   if (silent !== null) return `silent for ${duration(silent)}`
-  if (preparing !== null) return `${preparing.doing} its text, ${percent(preparing.share)}`
+  if (preparing !== null) return `${preparation(preparing.doing)}, ${percent(preparing.share)}`
   if (phase === 'training' && assigned) return `training, step ${step}`
   if (phase === 'apart' && apart !== null) return apartText(apart)
   return phaseLabels[phase] ?? phase

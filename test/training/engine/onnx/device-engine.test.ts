@@ -16,6 +16,9 @@ import { compile, loadRuntime, type Runtime } from '../../../../src/training/eng
 import { resolveModel } from '../../../../src/training/model/config.js'
 import { gpt } from '../../../../src/training/model/gpt.js'
 import { initialParameters } from '../../../../src/training/model/parameters.js'
+import { computesAsCompiled } from '../../../e2e/reference/beside-compiled.js'
+import { withOwnCache } from '../../../support/own-cache.js'
+import { smallDecoders, withAdapters } from '../../model/with-adapters.js'
 import { batchOf, freshState } from '../sessions.js'
 
 const config = resolveModel({ preset: 'nano', context: 8, layers: 1 }, 64)
@@ -70,6 +73,13 @@ describe('Training on WebGPU', () => {
     runtime = await loadRuntime()
     engine = await deviceEngine('webgpu', gpt(config), innerSchema.parse({}), 0)
   })
+
+  withOwnCache()
+  for (const baseBits of [16, 8, 4] as const)
+    it(`computes adapters on a base in ${baseBits} bits as the processor does`, async () => {
+      const { model } = await withAdapters(smallDecoders['a Qwen3'], { baseBits })
+      await computesAsCompiled('onnx-webgpu', { ...model, recomputes: baseBits === 4 })
+    })
 
   it('keeps parameters and moments on the device from the first step until they are read', async () => {
     const session = engine.train(theta, freshState(config))

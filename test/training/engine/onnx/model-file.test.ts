@@ -39,7 +39,7 @@ function assertWellFormed({ graph }: ModelProto): void {
 describe('The file of a graph', () => {
   it('names the versions of the format and of the operators', async () => {
     const { irVersion, producer, operatorSets, graph } = await fileOf(({ x }) => ({ y: tf.neg(x) }))
-    assert.equal(irVersion, 8)
+    assert.equal(irVersion, 10)
     assert.equal(producer, 'skein')
     assert.deepEqual(operatorSets, { '': 20, 'com.microsoft': 1 })
     assert.equal(graph.name, 'program')

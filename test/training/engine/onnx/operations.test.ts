@@ -155,7 +155,7 @@ describe('A compiled operation with a custom gradient', () => {
         tokens: integers([count], tokens),
         dy: floats([count, 6], 2),
       }
-      const of = (operation: typeof embed) =>
+      const of = (operation: typeof plainEmbed) =>
         differentiated(
           ({ tokens: ids }) =>
             (table) =>
@@ -165,7 +165,7 @@ describe('A compiled operation with a custom gradient', () => {
     })
   }
 
-  const crossEntropy = (operation: typeof tiedCrossEntropy): Program =>
+  const crossEntropy = (operation: typeof plainTiedCrossEntropy): Program =>
     differentiated(({ targets }) => (x, embedding) => {
       return operation(x as tf.Tensor2D, embedding as tf.Tensor2D, targets as tf.Tensor1D)
     })

@@ -1,0 +1,73 @@
+// Finds the base of a run with adapters on this machine, or makes it again from the model that it came from.
+import { existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { UserError } from '../../base/user-error.js'
+import { copyToCache } from '../../data/hub/cache.js'
+import type { HubListener } from '../../data/hub/hub.js'
+import type { BaseBits } from '../../protocol/swarmfile/adapter-schema.js'
+import type { FrozenBase } from '../../protocol/swarmfile/base-model.js'
+import { cachedBase, findBase, writeBase } from '../pretrained/base-file.js'
+import { ensureLocalModel } from '../pretrained/hub-model.js'
+import { decoderOf, openPretrained, type WholeModel } from '../pretrained/pretrained.js'
+
+export interface BaseListener extends HubListener {
+  /** Receives the progress of rounding a model, from 0 to 1. */
+  rounding?(done: number): void
+}
+
+export const baseIn = (checkpoints: string): string => join(checkpoints, 'base.bin')
+
+export const baseOf = (
+  { model, vocabulary, tensors }: WholeModel,
+  bits: BaseBits,
+  listener?: BaseListener,
+): Promise<FrozenBase> => writeBase(tensors, decoderOf(model, vocabulary), bits, listener?.rounding)
+
+/**
+ * The path of the base; null if it is neither here nor public.
+ *
+ * @param checkpoints the folder of the run's checkpoints
+ * @throws UserError if the public model cannot be fetched, or gives another base
+ */
+export async function ownOrPublicBase(
+  frozen: FrozenBase,
+  bits: BaseBits,
+  checkpoints: string,
+  listener?: BaseListener,
+): Promise<string | null> {
+  const found = await findBase(frozen, baseIn(checkpoints))
+  if (found !== null || frozen.from === undefined) return found
+  const made = await baseOf(
+    await openPretrained(await ensureLocalModel(frozen.from, listener)),
+    bits,
+    listener,
+  )
+  if (made.content === frozen.content) return cachedBase(frozen)
+  throw new UserError(
+    'data',
+    `${frozen.from} does not have the weights that the run's adapters were trained on`,
+    `copy ${cachedBase(frozen)} from a machine of the run`,
+  )
+}
+
+/** The base of a checkpoint with adapters. @throws UserError if there is none */
+export async function checkpointBase(
+  checkpoint: string,
+  frozen: FrozenBase,
+  bits: BaseBits,
+  listener?: BaseListener,
+): Promise<string> {
+  const path = await ownOrPublicBase(frozen, bits, dirname(checkpoint), listener)
+  if (path !== null) return path
+  throw new UserError(
+    'storage',
+    `${checkpoint} has only adapters, and the model under them is missing or damaged: ${baseIn(dirname(checkpoint))}`,
+    'copy base.bin there from the checkpoints of a peer that trained in the run',
+  )
+}
+
+/** A base that is not public has to outlive the cache. The link takes no space, unless the two are on different disks. */
+export async function keepBase(frozen: FrozenBase, checkpoints: string): Promise<void> {
+  const [kept, cached] = [baseIn(checkpoints), cachedBase(frozen)]
+  if (frozen.from === undefined && !existsSync(kept) && existsSync(cached)) await copyToCache(kept, cached)
+}

@@ -1,0 +1,92 @@
+// Opens a decoder wherever it is stored: in a checkpoint, or in a folder of transformers or PEFT.
+import { stat } from 'node:fs/promises'
+import { UserError } from '../../base/user-error.js'
+import { withSpecialTokens } from '../../data/special-tokens.js'
+import type { FrozenBase } from '../../protocol/swarmfile/base-model.js'
+import type { LazyTensor } from '../../protocol/vectors/layout.js'
+import { merged } from '../../training/model/adapters/lora.js'
+import { architectureOf } from '../../training/model/kinds.js'
+import { lazy, toPretrained } from '../../training/model/pretrained/tensors.js'
+import { baseTensors } from '../pretrained/base-file.js'
+import { type Adapters, isPeft, openPeft } from '../pretrained/peft.js'
+import { decoderOf, isPretrained, openPretrained, type PretrainedModel } from '../pretrained/pretrained.js'
+import { runPaths } from '../store/run-paths.js'
+import { type CheckpointMetadata, checkpointMetadata, loadCheckpoint } from './checkpoints.js'
+import { chooseCheckpoint } from './chosen-checkpoint.js'
+import { type BaseListener, checkpointBase } from './frozen-base.js'
+import { type CheckpointedModel, checkpointedModel, checkpointTokenizer } from './run-checkpoints.js'
+
+/** With adapters, its tensors are those of their base. */
+export interface StoredModel extends PretrainedModel {
+  readonly adapters?: Adapters
+  /** The folder in which transformers saved the tensors. */
+  readonly baseFolder?: string
+  /** The base of a checkpoint's adapters, and its path. */
+  readonly frozen?: FrozenBase & { readonly path: string }
+}
+
+/** Whether it is a folder of another program, and not one of skein's checkpoints. */
+export const isForeign = (place: string): boolean => isPeft(place) || isPretrained(place)
+
+export const hasAdapters = async (place: string): Promise<boolean> =>
+  isForeign(place)
+    ? isPeft(place)
+    : (await checkpointMetadata(await checkpointAt(place)))?.adapted !== undefined
+
+/** @param place a folder, or a checkpoint @throws UserError if it has no GPT or Llama */
+export async function openStoredModel(place: string, listener?: BaseListener): Promise<StoredModel> {
+  if (isPeft(place)) return openPeft(place, listener)
+  if (isPretrained(place)) return { ...(await openPretrained(place)), baseFolder: place }
+  const path = await checkpointAt(place)
+  const {
+    model,
+    data,
+    adapted,
+    tokenizer: name,
+    specialTokens,
+  } = contentOf(await checkpointMetadata(path), path)
+  const { vocabulary } = data
+  const decoder = decoderOf(model, vocabulary)
+  const { theta } = await loadCheckpoint(path, () => architectureOf(model, data, adapted?.adapter).layout)
+  const tokenizer = withSpecialTokens(await checkpointTokenizer(path, name), specialTokens)
+  const common = { path, model, vocabulary, tokenizer }
+  if (adapted === undefined) return { ...common, tensors: toPretrained(theta, decoder).map(lazy) }
+  const { adapter, frozen } = adapted
+  const base = await checkpointBase(path, frozen, adapter.baseBits, listener)
+  const tensors = baseTensors(base, decoder, adapter.baseBits)
+  return { ...common, tensors, adapters: { adapter, theta }, frozen: { ...frozen, path: base } }
+}
+
+/** The tensors of a model that computes the same without adapters. */
+export const mergedTensors = ({
+  model,
+  vocabulary,
+  tensors,
+  adapters,
+}: StoredModel): readonly LazyTensor[] =>
+  adapters === undefined
+    ? tensors
+    : merged(tensors, adapters.theta, decoderOf(model, vocabulary), adapters.adapter)
+
+/** @throws UserError if the metadata does not describe the model */
+export function contentOf(metadata: CheckpointMetadata | null, path: string): CheckpointedModel {
+  const known = checkpointedModel(metadata)
+  if (known !== null) return known
+  throw new UserError(
+    'storage',
+    `${path} does not say which model it contains`,
+    'use a checkpoint written by skein, which has the model and tokenizer in its metadata',
+  )
+}
+
+/** @throws UserError if there is none */
+export async function checkpointAt(from: string): Promise<string> {
+  const found = await stat(from).catch(() => null)
+  const path = found?.isDirectory() ? (await chooseCheckpoint(runPaths(from).checkpoints))?.path : from
+  if (found !== null && path !== undefined) return path
+  throw new UserError(
+    'config',
+    `run.warmStart: there is no checkpoint at ${from}`,
+    'give a run folder with checkpoints, a safetensors file, or a folder written by `skein export` or transformers',
+  )
+}

@@ -1,0 +1,28 @@
+// The schema of a run's adapters: low-rank matrices that are trained in place of a model's own weights (LoRA).
+import * as z from 'zod'
+import { count, positive } from './values.js'
+
+/** The names that transformers gives the linear layers in the blocks of a Llama or Qwen, of GPT-2 and of GPT-Neo. */
+export const linearLayers = [
+  ...['q_proj', 'k_proj', 'v_proj', 'o_proj', 'gate_proj', 'up_proj', 'down_proj'],
+  ...['c_attn', 'c_proj', 'c_fc', 'out_proj'],
+] as const
+
+export const adapterSchema = z.strictObject({
+  rank: count.max(1024).default(16).describe('r: the rank of the change to each weight matrix.'),
+  alpha: positive.default(32).describe('The change is multiplied by alpha / r.'),
+  targets: z
+    .array(z.enum(linearLayers))
+    .min(1)
+    .optional()
+    .describe('The layers that get adapters, by their names in transformers; all linear layers by default.'),
+  baseBits: z
+    .literal([16, 8, 4])
+    .default(16)
+    .describe(
+      'Bits for each weight in the linear layers of the frozen model. Fewer need less memory, but change it.',
+    ),
+})
+
+export type AdapterConfig = z.infer<typeof adapterSchema>
+export type BaseBits = AdapterConfig['baseBits']

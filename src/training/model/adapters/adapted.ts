@@ -1,0 +1,47 @@
+// A decoder whose own weights are frozen in a file, and whose parameters are adapters.
+import type { Adapted } from '../../../protocol/ports/trainer.js'
+import type { DecoderModel, Model, Parameters, Weights } from '../model.js'
+import { type FrozenLayer, FrozenMatrix, stored } from '../operations/frozen.js'
+import { tf } from '../tensorflow.js'
+import { type BaseTensor, baseBytes, baseLayout } from './base-layout.js'
+import { loraArchitecture, scaleOf, targetsOf } from './lora.js'
+
+/** @param tensors those of the file, which the model may use only in part */
+export function adapted(
+  whole: DecoderModel,
+  { adapter, base: path }: Adapted,
+  tensors = baseLayout(whole.decoder, adapter.baseBits),
+): Model {
+  const { decoder, text } = whole
+  const targets = new Map(targetsOf(decoder, adapter).map((target) => [target.weight.name, target]))
+  const partsOf = new Map<string, BaseTensor[]>(whole.layout.tensors.map(({ name }) => [name, []]))
+  for (const tensor of tensors) partsOf.get(tensor.ours.name)?.push(tensor)
+
+  const layerOf = (p: Parameters, weight: BaseTensor): FrozenLayer => {
+    const target = targets.get(weight.name)
+    if (target === undefined) return { weight }
+    const [a, b] = [p[target.a], p[target.b]] as tf.Tensor2D[]
+    return { weight, adapter: { a, b, scale: scaleOf(adapter) } }
+  }
+  const weightOf = (p: Parameters, name: string, parts: readonly BaseTensor[]) =>
+    parts[0].shape.length === 1 || name === 'embedding.positions'
+      ? tf.concat(parts.map((part) => stored(path, part)))
+      : new FrozenMatrix(
+          path,
+          parts.map((part) => layerOf(p, part)),
+        )
+  const weights = (p: Parameters): Weights =>
+    Object.fromEntries([...partsOf].map(([name, parts]) => [name, weightOf(p, name, parts)]))
+
+  return {
+    ...whole,
+    ...loraArchitecture(whole, decoder, adapter),
+    base: { path, adapter, tensors, bytes: baseBytes(tensors) },
+    // No gradients of the frozen weights.
+    operations: (whole.operations * 2) / 3,
+    loss: (p, rows) => whole.loss(weights(p), rows),
+    evaluate: (p, rows) => whole.evaluate(weights(p), rows),
+    shallow: () => adapted(whole.shallow(), { adapter, base: path }, tensors),
+    text: { ...text, read: (p, piece) => text.read(weights(p), piece) },
+  }
+}

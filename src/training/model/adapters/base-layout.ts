@@ -1,0 +1,68 @@
+// The base is the frozen model under a run's adapters. It is one file that engines map into memory, so all threads
+// and peers of a machine share a single copy. The file has no header: its layout follows from the model's sizes.
+import type { BaseBits } from '../../../protocol/swarmfile/adapter-schema.js'
+import { elements } from '../../../protocol/vectors/layout.js'
+import type { Counterpart, Decoder } from '../pretrained/decoder.js'
+import { namesOf } from '../pretrained/tensors.js'
+
+/** In 8 and 4 bits, this many consecutive values share a scale, as in llama.cpp's Q8_0 and Q4_0. */
+export const BLOCK = 32
+const ALIGNMENT = 64
+
+/** A tensor in the shape that transformers gives it. In 8 or 4 bits, its scales follow its values, in 16 bits each. */
+export interface StoredTensor {
+  readonly shape: readonly number[]
+  readonly bits: BaseBits | 32
+  /** In bytes. */
+  readonly offset: number
+}
+
+export type BaseTensor = Counterpart & StoredTensor
+
+export const valueBytes = ({ shape, bits }: Omit<StoredTensor, 'offset'>): number =>
+  (elements(shape) * bits) / 8
+
+export const storedBytes = (tensor: Omit<StoredTensor, 'offset'>): number =>
+  valueBytes(tensor) + (tensor.bits < 16 ? (2 * elements(tensor.shape)) / BLOCK : 0)
+
+/** Whether it is the matrix of a linear layer in a block. */
+export const isLinear = ({ ours }: Counterpart): boolean => ours.decayed && ours.name.startsWith('block.')
+
+const isPositions = ({ ours }: Counterpart): boolean => ours.name === 'embedding.positions'
+
+/** In the order of the file. A GPT's positions come last, so that runs with any context can use the same file. */
+export function baseLayout(decoder: Decoder, baseBits: BaseBits): readonly BaseTensor[] {
+  const { counterparts } = namesOf(decoder)
+  let end = 0
+  return counterparts
+    .toSorted((a, b) => Number(isPositions(a)) - Number(isPositions(b)))
+    .map((counterpart) => {
+      const offset = Math.ceil(end / ALIGNMENT) * ALIGNMENT
+      const tensor = { ...counterpart, bits: bitsOf(counterpart, baseBits), offset }
+      end = offset + storedBytes(tensor)
+      return tensor
+    })
+}
+
+/** Embeddings and head suffer most from rounding, and vectors take no room. */
+function bitsOf(counterpart: Counterpart, baseBits: BaseBits): StoredTensor['bits'] {
+  const { shape } = counterpart
+  if (shape.length === 1) return 32
+  return isLinear(counterpart) && shape[1] % BLOCK === 0 ? baseBits : 16
+}
+
+export function baseBytes(layout: readonly StoredTensor[]): number {
+  const last = layout[layout.length - 1]
+  return last.offset + storedBytes(last)
+}
+
+/** Some rows of a matrix in 16 or 32 bits. */
+export const rowsOf = (
+  { shape: [, width], bits, offset }: StoredTensor,
+  first: number,
+  count: number,
+): StoredTensor => ({
+  shape: [count, width],
+  bits,
+  offset: offset + (first * width * bits) / 8,
+})

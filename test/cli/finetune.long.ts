@@ -1,0 +1,145 @@
+// `skein up finetune` as people use it: train adapters, talk to them, and hand them on.
+import assert from 'node:assert/strict'
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { gguf } from '@huggingface/gguf'
+import { type RunRecord, recordsOf } from '../../src/protocol/records.js'
+import { assistant, jsonLines, user } from '../data/chat/marked.js'
+import { chatModel, saveModel } from '../peer/pretrained/model-folder.js'
+import { withOwnCache } from '../support/own-cache.js'
+import { realMain, run, Workplace } from './processes.js'
+
+describe('A fine-tune with adapters', () => {
+  const place = new Workplace()
+  const cache = withOwnCache()
+  const at = (...names: string[]) => join(place.folder, ...names)
+  const basesIn = (folder: string) => readdirSync(join(folder, 'skein', 'bases'))
+  const recordsIn = (stdout: string): RunRecord[] =>
+    stdout
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line))
+  const quick = ['--corpus', 'chats.jsonl', '--threads', '1', '--set', 'run.inner.learningRate=0.01']
+
+  async function skein(...args: string[]) {
+    const ended = await place.run(...args)
+    assert.equal(ended.code, 0, ended.stderr)
+    return ended
+  }
+  const lossOf = async (model: string): Promise<number> =>
+    JSON.parse((await skein('eval', model, '--corpus', 'chats.jsonl', '--batches', '2', '--json')).stdout)
+      .loss
+  const assertSame = (loss: number, other: number) =>
+    assert.ok(Math.abs(loss - other) < 1e-3, `${loss}, not ${other}`)
+  const firstLoss = (stdout: string) => recordsOf(recordsIn(stdout), 'validated')[0].loss
+
+  let trained: RunRecord[]
+  let loss: number
+  before(async () => {
+    await saveModel(at('model'), chatModel)
+    const chats = Array.from({ length: 200 }, (_, i) => ({
+      messages: [user(`Bird ${i}?`), assistant('ooo')],
+    }))
+    writeFileSync(at('chats.jsonl'), jsonLines(...chats))
+    trained = recordsIn(
+      (await skein('up', 'finetune', '--from', 'model', ...quick, '--out', 'run', '--json')).stdout,
+    )
+    loss = await lossOf('run')
+  })
+  after(() => place.leave())
+
+  it('learns, ends after its passes, and keeps the base once', async () => {
+    assert.ok(loss < (await lossOf('model')) - 0.3, `${loss}`)
+    assert.deepEqual(JSON.parse(readFileSync(at('run', 'genesis.json'), 'utf8')).run.stop, { epochs: 'auto' })
+    assert.match(
+      (await skein('sample', 'run', '--chat', 'Bird 7?', '--temperature', '0', '--length', '3')).stdout,
+      /^ooo/,
+    )
+    const [base] = basesIn(cache())
+    assert.equal(
+      statSync(at('run', 'checkpoints', 'base.bin')).ino,
+      statSync(join(cache(), 'skein', 'bases', base)).ino,
+    )
+  })
+
+  it('is the same model merged, and as a folder for PEFT', async () => {
+    await skein('export', 'run', '--out', 'merged')
+    await skein('export', 'run', '--adapter', '--out', 'peft')
+    for (const folder of ['merged', 'peft']) assertSame(await lossOf(folder), loss)
+    assert.match(readFileSync(at('peft', 'README.md'), 'utf8'), /library_name: peft.*LoRA of rank 16/s)
+    const refused = await place.run('export', 'merged', '--adapter')
+    assert.match(refused.stderr, /has no adapters.*leave out --adapter/s)
+  })
+
+  it('is written for llama.cpp, merged or alone', async () => {
+    await skein('export', 'run', '--gguf')
+    await skein('export', 'run', '--gguf', '--adapter')
+    const read = (...names: string[]) => gguf(at('run', ...names), { allowLocalFile: true })
+    const [whole, alone] = [
+      await read('export', 'model-f16.gguf'),
+      await read('export-adapter', 'adapter-f16.gguf'),
+    ]
+    const linear = whole.tensorInfos.filter(
+      ({ name, shape }) => name.startsWith('blk.') && shape.length === 2,
+    )
+    assert.deepEqual(
+      alone.tensorInfos.map(({ name, shape }) => [name, shape]),
+      linear.flatMap(({ name, shape: [inputs, outputs] }) => [
+        [`${name}.lora_a`, [inputs, 16n]],
+        [`${name}.lora_b`, [16n, outputs]],
+      ]),
+    )
+  })
+
+  it('is where further runs start, with adapters or with all weights', async () => {
+    await skein('export', 'run', '--adapter', '--out', 'handed-on')
+    const last = recordsOf(trained, 'validated').at(-1)!.loss
+    for (const [file, from] of [
+      ['finetune', 'run'],
+      ['finetune', 'handed-on'],
+      ['solo', 'run'],
+    ]) {
+      const { stdout } = await skein('up', file, '--from', from, ...quick, '--stop-after', '1', '--json')
+      assertSame(firstLoss(stdout), last)
+    }
+    const other = await place.run('up', 'finetune', '--from', 'run', ...quick, '--set', 'run.adapter.rank=4')
+    assert.match(other.stderr, /rank is 4 here and 16 there/)
+  })
+
+  it('in 4 bits resumes and answers without the model and the cache, and says what merging means', async () => {
+    await saveModel(at('lost'), chatModel)
+    const env = { XDG_CACHE_HOME: at('lost-cache') }
+    const own = (...args: string[]) => run(realMain, args, place.folder, env)
+    const begun = await own(
+      'up',
+      'finetune',
+      '--from',
+      'lost',
+      ...quick,
+      '--set',
+      'run.adapter.baseBits=4',
+      '--stop-after',
+      '1',
+      '--out',
+      'small',
+    )
+    assert.equal(begun.code, 0, begun.stderr)
+    for (const folder of ['lost', 'lost-cache']) rmSync(at(folder), { recursive: true })
+    const resumed = await own('up', '--resume', '--out', 'small', '--stop-after', '2')
+    assert.match(resumed.stdout, /version 2 of 2/, resumed.stderr)
+    assert.match(
+      (await own('export', 'small')).stderr,
+      /trained on a base in 4 bits\. They are merged into those rounded weights/,
+    )
+    rmSync(at('small', 'checkpoints', 'base.bin'))
+    assert.match((await own('sample', 'small', 'a')).stderr, /has only adapters.*copy base\.bin there/s)
+  })
+
+  it('needs a model, and names the memory that would do', async () => {
+    const bare = await place.run('up', 'finetune', '--corpus', 'chats.jsonl')
+    assert.match(bare.stderr, /but none is given.*--from/s)
+    const asked = ['up', 'finetune', '--from', 'model', ...quick, '--stop-after', '1', '--max-memory']
+    const { stderr } = await place.run(...asked, '0.1')
+    await skein(...asked, /allow --max-memory ([\d.]+),/.exec(stderr)?.[1] ?? assert.fail(stderr))
+  })
+})
