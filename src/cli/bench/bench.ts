@@ -4,6 +4,7 @@ import type { CommandContext, ExitCode } from '../context.js'
 import { addBenchCodec } from './bench-codec.js'
 import { addBenchEngine } from './bench-engine.js'
 import { addBenchFailover } from './bench-failover.js'
+import { addBenchFinetune } from './bench-finetune.js'
 import { addBenchIdle } from './bench-idle.js'
 import { addBenchLab } from './bench-lab.js'
 import { addBenchNetwork } from './bench-network.js'
@@ -29,4 +30,5 @@ export function addBench(program: Command, context: CommandContext, exit: (code:
   addBenchLab(bench, context, exit)
   addBenchPlan(bench, context, exit)
   addBenchPeers(bench, context, exit)
+  addBenchFinetune(bench, context, exit)
 }

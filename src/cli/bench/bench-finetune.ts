@@ -1,0 +1,104 @@
+// `skein bench finetune`: compares a fine-tune with adapters with the same one in TRL.
+import { basename } from 'node:path'
+import type { Command } from 'commander'
+import type { FinetuneRow } from '../../lab/bench/finetune/finetune-bench.js'
+import type { BenchResult } from '../../lab/bench/result.js'
+import { bytes, clean, loss } from '../../views/format/format.js'
+import { type Column, tableLines } from '../../views/terminal/table.js'
+import type { CommandContext, ExitCode } from '../context.js'
+import { fetchModelArgument } from '../model-argument.js'
+import { collect } from '../run-options.js'
+import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
+import { machineLines } from './bench-table.js'
+
+interface BenchFinetuneOptions {
+  readonly from: string
+  readonly corpus: string
+  readonly test: readonly string[]
+  readonly python: string
+  readonly json: boolean
+}
+
+/** Adds the command. */
+export function addBenchFinetune(
+  bench: Command,
+  context: CommandContext,
+  exit: (code: ExitCode) => void,
+): void {
+  bench
+    .command('finetune')
+    .summary('compares a fine-tune with the same one in TRL')
+    .description(
+      'Runs `skein up finetune` on the processor, and then TRL with PEFT for the same passes, at the same rate and rank. Measures time and memory of each from start to end. TRL learns only the last answer of a conversation.',
+    )
+    .requiredOption(
+      '--corpus <file>',
+      'conversations, as JSON Lines with `messages`; example: --corpus chats.jsonl',
+    )
+    .option(
+      '--from <model>',
+      'folder of a model saved by transformers, or hf://OWNER/NAME; example: --from my-model',
+      'hf://HuggingFaceTB/SmolLM2-135M-Instruct',
+    )
+    .option(
+      '--test <path>',
+      'text to measure the loss of both results on; may be repeated; example: --test test.jsonl',
+      collect,
+      [],
+    )
+    .option(
+      '--python <command>',
+      'command that runs a Python with TRL and PEFT; example: --python trl/bin/python',
+      'python3',
+    )
+    .option('--json', 'prints one JSON document and nothing else; example: --json > finetune.json', false)
+    .addHelpText('after', '\nExample:\n  skein bench finetune --corpus chats.jsonl --python trl/bin/python')
+    .action(async (options: BenchFinetuneOptions) => exit(await benchFinetune(context, options)))
+}
+
+async function benchFinetune(
+  { io, script }: CommandContext,
+  options: BenchFinetuneOptions,
+): Promise<ExitCode> {
+  const { corpus, test: tests, python, json } = options
+  const model = await fetchModelArgument(options.from, io)
+  const stop = new AbortController()
+  const stopListening = onInterrupt(() => stop.abort())
+  const began = (what: string) => json || io.stderr.write(`fine-tuning with ${what} ...\n`)
+  try {
+    const { measureFinetune } = await import('../../lab/bench/finetune/finetune-bench.js')
+    const result = await measureFinetune({ model, corpus, tests, python, script }, began, stop.signal)
+    io.stdout.write(`${json ? JSON.stringify(result, null, 2) : linesOf(result, tests).join('\n')}\n`)
+    return 0
+  } catch (error) {
+    if (stop.signal.aborted) return INTERRUPTED
+    throw error
+  } finally {
+    stopListening()
+  }
+}
+
+function linesOf({ machine, rows }: BenchResult<FinetuneRow>, tests: readonly string[]): string[] {
+  const column = (title: string, text: (row: FinetuneRow) => string): Column<FinetuneRow> => ({
+    title,
+    align: 'right',
+    spare: 0,
+    text,
+  })
+  const columns = [
+    { ...column('trainer', ({ trainer }) => trainer), align: 'left' as const },
+    column('passes', ({ passes }) => String(passes)),
+    column('rate', ({ rate }) => String(rate)),
+    column('seconds', ({ seconds }) => seconds.toFixed(0)),
+    column('memory', ({ peakBytes }) => (peakBytes === null ? '' : bytes(peakBytes))),
+    ...tests.map((test, i) => column(`loss on ${clean(basename(test))}`, ({ losses }) => loss(losses[i]))),
+  ]
+  const ratio = (rows[1].seconds / rows[0].seconds).toFixed(2)
+  return [
+    ...machineLines(machine),
+    '',
+    ...tableLines(rows, columns, Number.POSITIVE_INFINITY),
+    '',
+    `skein is ${ratio} times as fast as TRL.`,
+  ]
+}

@@ -1,0 +1,39 @@
+"""Fine-tunes with TRL and PEFT as their manuals show it: python with_trl.py JOB, where JOB is JSON. Without one, prints the versions."""
+
+import json
+import sys
+
+import peft
+import torch
+import trl
+from datasets import Dataset
+
+
+def train(model: str, corpus: str, out: str, passes: float, rate: float, rank: int, alpha: float) -> None:
+    with open(corpus, encoding="utf-8-sig") as lines:
+        conversations = [json.loads(line)["messages"] for line in lines if line.strip()]
+    pairs = Dataset.from_list([{"prompt": messages[:-1], "completion": messages[-1:]} for messages in conversations])
+    # Both defaults, bfloat16 and checkpointing, would make it slower on a processor.
+    settings = trl.SFTConfig(
+        output_dir=out,
+        num_train_epochs=passes,
+        learning_rate=rate,
+        per_device_train_batch_size=8,
+        bf16=False,
+        gradient_checkpointing=False,
+        use_cpu=True,
+        save_strategy="no",
+        report_to=[],
+        disable_tqdm=True,
+        model_init_kwargs={"dtype": torch.float32},
+    )
+    lora = peft.LoraConfig(r=rank, lora_alpha=alpha, target_modules="all-linear", task_type="CAUSAL_LM")
+    trainer = trl.SFTTrainer(model, args=settings, train_dataset=pairs, peft_config=lora)
+    trainer.train()
+    trainer.save_model(out)
+
+
+if len(sys.argv) > 1:
+    train(**json.loads(sys.argv[1]))
+else:
+    print(f"{torch.__version__}, TRL {trl.__version__}, PEFT {peft.__version__}")
