@@ -9,8 +9,8 @@ import { idsOf, sharesOf } from './targets.js'
 /** Preferred size of a block's logits in bytes: small enough for the processor's caches. */
 const BLOCK_BYTES = 16 * 2 ** 20
 
-/** Every block widens a frozen table twice. With this many tokens, that takes a tenth of its time. */
-const MIN_FROZEN_BLOCK = 128
+/** Every block widens a frozen table twice. With this many tokens, that takes a fifth of its time. */
+const MIN_FROZEN_BLOCK = 96
 
 /** The definition, in plain operations: the mean over targets from 0 on of logsumexp(logits) - logits[target]. */
 export function plainTiedCrossEntropy(
@@ -98,8 +98,12 @@ function lossAndGradients(
   const loss = lossOf(logits_nV, probabilities_nV, targets_n2, shares_n1)
   const chosen_n = tf.gatherND(probabilities_nV, targets_n2)
   const dLogits_nV = tf.tensorScatterUpdate(probabilities_nV, targets_n2, tf.sub(chosen_n, 1)) as tf.Tensor2D
-  if (embedding_VD instanceof FrozenMatrix)
-    return { loss, dx: tf.mul(embedding_VD.mixed(dLogits_nV), shares_n1) }
+  if (embedding_VD instanceof FrozenMatrix) {
+    const dx: tf.Tensor2D = tf.mul(embedding_VD.mixed(dLogits_nV), shares_n1)
+    // Adds 0, so that dx comes first. Otherwise the probabilities of all blocks would wait for the backward pass.
+    const corner = tf.reshape(tf.slice(dx, [0, 0], [1, 1]), [])
+    return { loss: tf.add(loss, tf.sub(corner, corner)), dx }
+  }
   const dx: tf.Tensor2D = tf.mul(tf.matMul(dLogits_nV, embedding_VD), shares_n1)
   const dEmbedding: tf.Tensor2D = tf.matMul(dLogits_nV, tf.mul(x_nD, shares_n1), true)
   return { loss, dx, dEmbedding }
