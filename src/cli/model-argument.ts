@@ -28,9 +28,13 @@ export const withModelProgress = <Result>(
   )
 
 /** @returns the path of the model on this machine, where the base of adapters then is too @throws UserError */
-export const fetchModelArgument = (place: string, io: Pick<Io, 'stderr'>): Promise<string> =>
+export const fetchModelArgument = (
+  place: string,
+  io: Pick<Io, 'stderr'>,
+  accept?: BaseListener['accept'],
+): Promise<string> =>
   withModelProgress(io, `looking for ${place}`, async (listener) => {
-    const path = await ensureLocalModel(place, listener)
+    const path = await ensureLocalModel(place, { ...listener, accept })
     if (isPeft(path)) await fetchPeftBase(path, listener)
     return path
   })

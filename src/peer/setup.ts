@@ -57,13 +57,20 @@ export function runFigures(
 }
 
 /** Node, the program and its threads. */
-const programBytes = 250e6
+export const programBytes = 250e6
 
-/** Long conversations make large batches. Parts of this many tokens are no slower, and need less memory. */
-const slotsAtOnce = 2_048
+/**
+ * Parts of this many tokens are no slower than larger ones, and need less memory. Each part adds up a whole gradient,
+ * which takes no time for adapters.
+ */
+const tokensAtOnce = { conversations: 2_048, adapters: 512 }
 
-const rowsAtOnce = ({ packed }: Architecture): number | null =>
-  packed === undefined ? null : Math.max(1, Math.floor(slotsAtOnce / packed.slots))
+/** Null for the whole batch. */
+export function rowsAtOnce({ packed, predictions, frozen }: Architecture): number | null {
+  if (packed === undefined && frozen === undefined) return null
+  const most = tokensAtOnce[frozen === undefined ? 'conversations' : 'adapters']
+  return Math.max(1, Math.floor(most / (packed?.slots ?? predictions)))
+}
 
 /** @param base the path of the frozen weights, if the run has adapters */
 export function trainerSetup(

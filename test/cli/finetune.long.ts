@@ -1,6 +1,6 @@
 // `skein up finetune` as people use it: train adapters, talk to them, and hand them on.
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gguf } from '@huggingface/gguf'
 import { type RunRecord, recordsOf } from '../../src/protocol/records.js'
@@ -133,6 +133,13 @@ describe('A fine-tune with adapters', () => {
     )
     rmSync(at('small', 'checkpoints', 'base.bin'))
     assert.match((await own('sample', 'small', 'a')).stderr, /has only adapters.*copy base\.bin there/s)
+  })
+
+  it('is foreseen by skein doctor from the configuration alone', async () => {
+    mkdirSync(at('sizes'))
+    copyFileSync(at('model', 'config.json'), at('sizes', 'config.json'))
+    const { stdout } = await skein('doctor', 'sizes', '--listen', '127.0.0.1')
+    assert.match(stdout, /pass {2}model +sizes has .*pass {2}memory .*tokens an hour.*the base in the cache/s)
   })
 
   it('needs a model, and names the memory that would do', async () => {

@@ -1,11 +1,14 @@
 // `skein doctor`: whether this machine can train or join a run, and what to do if it cannot.
 
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
+import { isHubReference } from '../../data/hub/reference.js'
 import type { DoctorRequest } from '../../peer/doctor/doctor.js'
 import type { Fact } from '../../peer/doctor/facts.js'
 import { readPsk } from '../../peer/options/psk.js'
-import type { GivenOptions } from '../../peer/options/table.js'
+import { type GivenOptions, optionTable } from '../../peer/options/table.js'
 import { readSwarmFile } from '../../peer/swarm-source.js'
 import { isLoopbackOnly } from '../../protocol/ports/paths.js'
 import { isTicket } from '../../protocol/wire/ticket.js'
@@ -26,7 +29,7 @@ import {
 import { readTarget, type Target } from '../targets.js'
 import { looksLikeAddress } from './status.js'
 
-interface DoctorOptions extends EngineOptions, Pick<GivenOptions, 'corpus' | 'microBatch'> {
+interface DoctorOptions extends EngineOptions, Pick<GivenOptions, 'corpus' | 'microBatch' | 'maxMemory'> {
   readonly column?: string
   readonly model?: string
   readonly out: string
@@ -45,10 +48,13 @@ const LISTENS: readonly string[] = ['/ip4/0.0.0.0/tcp/0', '/ip4/0.0.0.0/tcp/0/ws
 export function addDoctor(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   const command = program
     .command('doctor')
-    .argument('[file-ticket-or-address]', 'swarm file, ticket, or multiaddr of a peer')
+    .argument(
+      '[file-ticket-or-address]',
+      'swarm file, ticket, multiaddr of a peer, or a model to fine-tune: its folder or hf://OWNER/NAME',
+    )
     .summary('checks whether this machine can train or join a run, and says how to fix any problem')
     .description(
-      'Checks Node, network, engine, memory and disk on this machine. Given a swarm file, it also checks the model and the text. Given a ticket or an address, it also checks whether the run can be reached, by which path and how fast, and whether it would let this peer in, without joining it. Exits with 0 if training or joining would work, otherwise with 1.',
+      'Checks Node, network, engine, memory and disk on this machine. Given a swarm file, it also checks the model and the text. Given a trained model, it says what fine-tuning it needs and how fast that would be, without downloading it. Given a ticket or an address, it also checks whether the run can be reached, by which path and how fast, and whether it would let this peer in, without joining it. Exits with 0 if training or joining would work, otherwise with 1.',
     )
     .option('--corpus <path>', 'text to train on, read the way a peer would; example: --corpus ~/books')
     .option(
@@ -74,13 +80,14 @@ export function addDoctor(program: Command, context: CommandContext, exit: (code
     .option('--upnp', 'asks the router whether it forwards ports by UPnP; example: --upnp', false)
     .option('--psk <file>', 'key of a private network (a swarm.key file); example: --psk swarm.key')
     .addOption(optionFor('microBatch'))
+    .addOption(optionFor('maxMemory'))
     .option('--json', 'prints one JSON document and nothing else; example: --json > doctor.json', false)
     .action(async (given: string | undefined) =>
       exit(await doctor(context, given ?? null, command.optsWithGlobals<DoctorOptions>())),
     )
   addEngineOptions(command).addHelpText(
     'after',
-    '\nExamples:\n  skein doctor\n  skein doctor peers/trio.yaml --corpus ~/books\n  skein doctor skein1...',
+    '\nExamples:\n  skein doctor\n  skein doctor peers/trio.yaml --corpus ~/books\n  skein doctor hf://HuggingFaceTB/SmolLM2-360M-Instruct\n  skein doctor skein1...',
   )
 }
 
@@ -105,13 +112,15 @@ async function doctor(
   return works ? 0 : 1
 }
 
-type Given = Pick<DoctorRequest, 'swarm' | 'addresses' | 'run' | 'invitation'>
+type Given = Pick<DoctorRequest, 'swarm' | 'addresses' | 'run' | 'invitation' | 'trained'>
 
 const nothingGiven: Given = { swarm: null, addresses: [], run: null, invitation: null }
 
 /** An unreadable argument counts as a failed check; the machine is examined anyway. */
 function readGiven(given: string | null, tell: (fact: Fact) => void): Given {
   if (given === null) return nothingGiven
+  if (isHubReference(given) || existsSync(join(given, 'config.json')))
+    return { ...nothingGiven, swarm: readSwarmFile('finetune', []), trained: given }
   const name = isTicket(given) ? 'ticket' : looksLikeAddress(given) ? 'address' : 'file'
   try {
     if (name === 'file') {
@@ -171,6 +180,7 @@ function requestOf(options: DoctorOptions, given: Given): DoctorRequest {
     device: deviceOf(options),
     threads: threadsFor(undefined, Math.max(1, local.length)),
     microBatch: microBatch ?? null,
+    maxMemory: options.maxMemory === undefined ? null : optionTable.maxMemory.convert(options.maxMemory),
     log: (line) => {
       if (verbose) process.stderr.write(`doctor: ${line}\n`)
     },

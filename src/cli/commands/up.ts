@@ -8,6 +8,7 @@ import { cutsIn, faultsOf, supportedOn } from '../../lab/faults/schedule.js'
 import { checkDeadline, setsStopRule } from '../../peer/options/deadline.js'
 import { readPsk } from '../../peer/options/psk.js'
 import { certificateOf, checkLink } from '../../peer/options/resolve.js'
+import { optionTable } from '../../peer/options/table.js'
 import { chooseRunFolder, discardUnstarted } from '../../peer/store/run-folder.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import { lastingPath, readSwarmFile, readSwarmText } from '../../peer/swarm-source.js'
@@ -61,7 +62,7 @@ export function addUp(program: Command, context: CommandContext, exit: (code: Ex
     )
     .option(
       '--from <folder>',
-      'starts from a trained model, with its sizes and tokenizer: a run folder, a folder written by `skein export`, a model saved by transformers (Llama, Qwen2, Qwen3, GPT-2, GPT-Neo), or hf://OWNER/NAME from Hugging Face; example: --from runs/trio/export',
+      'starts from a trained model, with its sizes and tokenizer: a run folder, a folder written by `skein export`, a model saved by transformers (Llama, Qwen2, Qwen3, GPT-2, GPT-Neo), adapters for one saved by PEFT, or hf://OWNER/NAME from Hugging Face; example: --from runs/trio/export',
     )
     .action(async (file: string | undefined) => exit(await start(context, command, file)))
   addNetworkOptions(
@@ -78,6 +79,7 @@ Examples:
   skein up peers/trio.yaml --web
   skein up --resume --out runs/trio
   skein up peers/trio.yaml --from runs/trio/export --corpus ~/books
+  skein up finetune --from hf://HuggingFaceTB/SmolLM2-135M-Instruct --corpus chats.jsonl
   skein up peers/storm.yaml
 
 Each peer listens on a port of its own. The first peer uses the ports given with --listen and --announce, and the others
@@ -103,7 +105,7 @@ async function begun(
 ): Promise<StartOptions<UpOptions>> {
   const typed = command.optsWithGlobals<UpOptions>()
   const file = named ?? (typed.from === undefined ? 'trio' : 'solo')
-  const set = [...typed.set, ...(await assignmentsFrom(typed.from, file, typed.set, context))]
+  const set = [...typed.set, ...(await assignmentsFrom(typed, file, context))]
   return { file, original: lastingPath(file), options: { ...typed, set } }
 }
 
@@ -126,14 +128,15 @@ async function resumed(
 }
 
 async function assignmentsFrom(
-  model: string | undefined,
+  { from: model, set, maxMemory }: UpOptions,
   file: string,
-  set: readonly string[],
   { io }: CommandContext,
 ): Promise<readonly string[]> {
   if (model === undefined) return []
-  const { warmStartAssignments } = await import('../supervisor/warm-start-options.js')
-  return warmStartAssignments(await fetchModelArgument(model, io), { file, set }, checkpointNote(io))
+  const { checkBeforeDownload, warmStartAssignments } = await import('../supervisor/warm-start-options.js')
+  const limit = maxMemory === undefined ? null : optionTable.maxMemory.convert(maxMemory)
+  const accept = (config: string) => checkBeforeDownload(model, config, { file, set }, limit)
+  return warmStartAssignments(await fetchModelArgument(model, io, accept), { file, set }, checkpointNote(io))
 }
 
 /**

@@ -56,6 +56,8 @@ export function checksOf(fact: Fact): readonly Check[] {
       return [mdnsCheck(fact)]
     case 'upnp':
       return [upnpCheck(fact)]
+    case 'trained-model':
+      return [trainedModelCheck(fact)]
     case 'unreadable':
       return [problem(fact.name, fact.problem)]
     case 'file':
@@ -179,9 +181,20 @@ function gpuCheck({ engine }: FactAbout<'engine'>): Check[] {
   return [warn('gpu', `there is a GPU, but ${name} cannot use it: ${why}`, remedy)]
 }
 
+function trainedModelCheck({ place, parameters, baseBits }: FactAbout<'trained-model'>): Check {
+  const what = `${clean(place)} has ${count(parameters)} parameters; skein up finetune trains adapters for it`
+  return baseBits === 16
+    ? pass('model', what)
+    : warn(
+        'model',
+        `${what}, but its base does not fit in 16 bits`,
+        `add --set run.adapter.baseBits=${baseBits}, as the checks below assume`,
+      )
+}
+
 function memoryCheck({ plan }: FactAbout<'memory'>): Check {
   const { total, available, rows, microBatch } = plan
-  const needs = `training and holding the run's state need ${bytes(Math.round(total))}, with ${microBatch} of ${rows} sequences at once`
+  const needs = `training and holding the run's state need ${bytes(Math.round(total))}, with ${microBatch} of ${rows} sequences at once${plan.recomputes ? ' and activations computed twice' : ''}`
   if (available === null) return pass('memory', `${needs}; the device does not report how much it has`)
   const what = `${needs}; ${bytes(Math.round(available))} available`
   return total <= available
@@ -189,10 +202,13 @@ function memoryCheck({ plan }: FactAbout<'memory'>): Check {
     : fail('memory', what, 'join with --role worker, or close other programs')
 }
 
-function stepCheck({ stepsPerSecond, batch }: FactAbout<'step'>): Check {
-  return isProblem(stepsPerSecond)
-    ? problem('step', stepsPerSecond)
-    : pass('step', `${stepsPerSecond.toPrecision(3)} steps per second, with batches of ${batch}`)
+function stepCheck({ stepsPerSecond, batch, tokens }: FactAbout<'step'>): Check {
+  if (isProblem(stepsPerSecond)) return problem('step', stepsPerSecond)
+  const hourly =
+    tokens === undefined
+      ? ''
+      : `: about ${count(Number((3600 * stepsPerSecond * tokens).toPrecision(2)))} tokens an hour`
+  return pass('step', `${stepsPerSecond.toPrecision(3)} steps per second, with batches of ${batch}${hourly}`)
 }
 
 function diskCheck({ folder, space }: FactAbout<'disk'>): Check {

@@ -3,7 +3,10 @@ import { UserError } from '../../base/user-error.js'
 import { openTokenizer } from '../../data/open-tokenizer.js'
 import { sameTokens } from '../../data/same-tokens.js'
 import { modelDifference } from '../../peer/checkpoints/warm-start.js'
+import { checkCanFit } from '../../peer/least-memory.js'
+import { decoderOf, sizesIn } from '../../peer/pretrained/pretrained.js'
 import { readSwarmText } from '../../peer/swarm-source.js'
+import { adapterSchema } from '../../protocol/swarmfile/adapter-schema.js'
 import { dataSchema } from '../../protocol/swarmfile/data-schema.js'
 import { SwarmDocument } from '../../protocol/swarmfile/document.js'
 import { type ModelChoice, modelSchema } from '../../protocol/swarmfile/model-schema.js'
@@ -42,6 +45,20 @@ export async function warmStartAssignments(
       ? [`run.adapter=${JSON.stringify({ ...trained.adapter, ...adapter })}`]
       : []),
   ]
+}
+
+/** @param config the text of the model's config.json @throws UserError if skein cannot train it here as asked */
+export function checkBeforeDownload(
+  from: string,
+  config: string,
+  { file, set }: SwarmArguments,
+  maxMemory: number | null,
+): void {
+  const { choice, vocabulary } = sizesIn(config, from)
+  const { run } = new SwarmDocument(readSwarmText(file), file, set).value as Written
+  const adapter = adapterSchema.optional().safeParse(run?.adapter ?? undefined)
+  // Invalid values are reported later, when the whole file is checked.
+  if (adapter.success) checkCanFit(decoderOf(choice, vocabulary), adapter.data, maxMemory)
 }
 
 /** Undefined if the preset says the same, so that the context can follow the data. */

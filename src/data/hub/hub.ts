@@ -22,6 +22,8 @@ export type Fetching = (what: string, bytes: number, total: number) => void
 /** Receives the progress of downloads, and warnings when the hub asks to wait. */
 export interface HubListener extends Waiting {
   readonly fetching: Fetching
+  /** Gets a model's config.json before its weights are downloaded, and throws to prevent that. */
+  readonly accept?: (config: string) => void
 }
 
 /** @throws UserError that says what is unavailable: the data set, its revision, the part, or the hub itself */

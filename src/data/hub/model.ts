@@ -1,7 +1,7 @@
 // Downloads a Hugging Face model to a local folder, except for the files that Hugging Face's libraries have cached.
 import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { readdir, readFile, rm } from 'node:fs/promises'
+import { readdir, rm } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { dataError } from '../data-error.js'
 import { type DataFile, localFile } from '../data-file.js'
@@ -17,7 +17,7 @@ import { copyToCache, writeToCache } from './cache.js'
 import { blockBytes, cachedFile } from './cached-file.js'
 import { contentsOf, type Needed } from './contents.js'
 import type { Caches, HubEndpoint } from './endpoint.js'
-import type { Fetching } from './hub.js'
+import type { Fetching, HubListener } from './hub.js'
 import { huggingFaceFolder } from './huggingface-home.js'
 import { orLastKnown } from './last-known.js'
 import type { ListedFile } from './listed-file.js'
@@ -71,12 +71,13 @@ export async function fetchModel(
   repository: Repository,
   place: HubEndpoint,
   fetching: Fetching,
+  accept?: HubListener['accept'],
 ): Promise<string> {
   const ask = async (): Promise<Fetched> => {
     const { revision, contents } = await contentsOf(repository, place, needed)
     const pinned = { ...repository, revision }
     const folder = ownFolder(pinned, place)
-    if (!(await hasModel(folder))) await download(pinned, needed(contents.files), place, fetching)
+    if (!(await hasModel(folder))) await download(pinned, needed(contents.files), place, fetching, accept)
     return { revision, folder }
   }
   const kept = async (revision: string): Promise<Fetched | null> => {
@@ -93,34 +94,24 @@ export async function fetchModel(
  * @throws like `fetchModel`
  */
 export async function fetchConfig(repository: Repository, place: HubEndpoint): Promise<string | null> {
-  const ask = async () => {
-    const { revision, contents } = await contentsOf(repository, place, needed)
-    const pinned = { ...repository, revision }
-    const file = contents.files.find(({ path }) => path === 'config.json')
-    if (file === undefined || file.bytes > maxConfigBytes) return { revision, text: null }
-    return (
-      (await kept(revision)) ?? {
-        revision,
-        text: Buffer.from(await rangesOf(file, pinned, place)(0, file.bytes)).toString(),
-      }
-    )
-  }
-  const kept = async (revision: string): Promise<{ revision: string; text: string | null } | null> => {
-    const folders = [ownFolder, snapshotOf].map((of) => of({ ...repository, revision }, place))
-    const path = folders.map((folder) => join(folder, 'config.json')).find((one) => existsSync(one))
-    return path === undefined ? null : { revision, text: await readFile(path, 'utf8') }
-  }
-  return (await orLastKnown(repository, place, ask, kept)).text
+  const { revision, contents } = await contentsOf(repository, place, needed)
+  const file = contents.files.find(({ path }) => path === 'config.json')
+  if (file === undefined) return null
+  return textOf({ bytes: file.bytes, read: rangesOf(file, { ...repository, revision }, place) })
 }
 
 /** Real ones have a few thousand. */
 const maxConfigBytes = 2 ** 20
+
+const textOf = async ({ bytes, read }: Pick<DataFile, 'bytes' | 'read'>): Promise<string> =>
+  Buffer.from(await read(0, Math.min(bytes, maxConfigBytes))).toString()
 
 async function download(
   model: Pinned,
   listed: readonly ListedFile[],
   place: HubEndpoint,
   fetching: Fetching,
+  accept?: HubListener['accept'],
 ): Promise<void> {
   const copies = new Map<ListedFile, string | null>()
   for (const file of listed) copies.set(file, await theirCopy(model, file, place))
@@ -131,6 +122,8 @@ async function download(
     return cachedFile({ name, bytes: file.bytes, fetch: rangesOf(file, model, place) }, blocksOf(file), had)
   }
   await checkForm(model, await Promise.all(listed.map((file) => open(file))))
+  const config = listed.find(({ path }) => path === 'config.json')
+  if (config !== undefined) accept?.(await textOf(await open(config)))
   const files = filesAmong(listed.map(({ path }) => path)).flatMap((path) =>
     listed.filter((file) => file.path === path),
   )

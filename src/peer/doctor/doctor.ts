@@ -1,10 +1,15 @@
 // The complete examination: the machine, the swarm if one is given, and whether training would work.
 import type { RunId } from '../../base/ids.js'
+import { adapterSchema } from '../../protocol/swarmfile/adapter-schema.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { type RunConfig, runSchema } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import type { Invitation } from '../../protocol/wire/certificates.js'
+import { architectureOf } from '../../training/model/kinds.js'
 import { customModelAmong } from '../checkpoints/custom-model.js'
+import { fittingBits, usableMemory } from '../least-memory.js'
+import { configOf } from '../pretrained/hub-model.js'
+import { decoderOf, sizesIn } from '../pretrained/pretrained.js'
 import { type OnFact, problemOf, type WithProgress } from './facts.js'
 import { examineMachine, type MachineRequest } from './machine.js'
 import { examineSwarm } from './swarm.js'
@@ -28,6 +33,10 @@ export interface DoctorRequest extends MachineRequest {
   readonly device: number | null
   readonly threads: number
   readonly microBatch: number | null
+  /** In bytes. */
+  readonly maxMemory: number | null
+  /** A model to fine-tune with the run of `swarm`: a folder, or hf://OWNER/NAME. */
+  readonly trained?: string
   readonly log: (line: string) => void
 }
 
@@ -45,6 +54,8 @@ export async function examine(request: DoctorRequest, tell: OnFact, watch: WithP
       names: ['swarm'],
       why: 'no ticket, address or relay was given',
     })
+  if (request.trained !== undefined && swarm !== null)
+    return examineTrained(request, request.trained, swarm.run, tell, watch)
   const genesis = asksOthers(request) ? await examineSwarm(request, tell, watch) : null
   const asked: RunConfig = genesis?.run ?? swarm?.run ?? runSchema.parse({})
   const places = [request.model, swarm?.run.model.module].flatMap((path) => path ?? [])
@@ -61,6 +72,27 @@ export async function examine(request: DoctorRequest, tell: OnFact, watch: WithP
   const path = corpus ?? named
   const text = path === null ? null : { path, isGiven: corpus !== null }
   await examineTraining({ ...request, run, genesis, text }, tell, watch)
+}
+
+/** Needs only the model's configuration. Its base gets the most bits that leave room for the rest. */
+async function examineTrained(
+  request: DoctorRequest,
+  place: string,
+  asked: RunConfig,
+  tell: OnFact,
+  watch: WithProgress,
+): Promise<void> {
+  const sizes = await watch(`looking for ${place}`, async () => sizesIn(await configOf(place), place)).catch(
+    (error) => tell({ about: 'unreadable', name: 'model', problem: problemOf(error, 'check the name') }),
+  )
+  if (sizes === undefined) return
+  const { choice: model, vocabulary } = sizes
+  const usual = asked.adapter ?? adapterSchema.parse({})
+  const baseBits = fittingBits(decoderOf(model, vocabulary), usual, usableMemory(request.maxMemory)) ?? 4
+  tell({ about: 'trained-model', place, parameters: architectureOf(model, sizes).layout.size, baseBits })
+  const run = { ...asked, model, adapter: { ...usual, baseBits } }
+  const text = request.corpus === null ? null : { path: request.corpus, isGiven: true }
+  await examineTraining({ ...request, run, genesis: null, text, vocabulary }, tell, watch)
 }
 
 const asksOthers = ({ addresses, relays }: DoctorRequest): boolean => addresses.length + relays.length > 0

@@ -26,7 +26,11 @@ export type Fact =
     }
   | { readonly about: 'upnp'; readonly found: ForwardingRouter; readonly isPrivate: boolean }
   /** The given swarm file, ticket or address cannot be read. */
-  | { readonly about: 'unreadable'; readonly name: 'file' | 'ticket' | 'address'; readonly problem: Problem }
+  | {
+      readonly about: 'unreadable'
+      readonly name: 'file' | 'ticket' | 'address' | 'model'
+      readonly problem: Problem
+    }
   | {
       readonly about: 'file'
       readonly path: string
@@ -107,8 +111,20 @@ export type Fact =
           }
         | Problem
     }
+  | {
+      readonly about: 'trained-model'
+      readonly place: string
+      readonly parameters: number
+      readonly baseBits: number
+    }
   | { readonly about: 'memory'; readonly plan: MemoryReport }
-  | { readonly about: 'step'; readonly stepsPerSecond: number | Problem; readonly batch: number }
+  | {
+      readonly about: 'step'
+      readonly stepsPerSecond: number | Problem
+      readonly batch: number
+      /** In a step of a language model. */
+      readonly tokens?: number
+    }
   | {
       readonly about: 'disk'
       readonly folder: string

@@ -10,16 +10,19 @@ import { needsWide } from '../../data/tokenizer.js'
 import { allocateRecords } from '../../protocol/inner/sample-records.js'
 import { stateBytes } from '../../protocol/outer/memory.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
-import { type Trainer, type TrainerSetup, withState } from '../../protocol/ports/trainer.js'
+import { type EngineInfo, type Trainer, type TrainerSetup, withState } from '../../protocol/ports/trainer.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { openTrainer } from '../../training/engine/threads/thread-trainer.js'
-import { isOfLanguage } from '../../training/model/config.js'
+import { isOfLanguage, predictionsOf } from '../../training/model/config.js'
 import { architectureOf, type DataShape } from '../../training/model/kinds.js'
 import { checkDataset, loadDataset, readerVersionOf } from '../dataset/dataset.js'
 import { isMissingHere } from '../join/join-run.js'
+import { decoderOf } from '../pretrained/pretrained.js'
+import { programBytes, rowsAtOnce } from '../setup.js'
 import { textsBeside } from '../store/run-paths.js'
 import { errorCode } from '../store/store-error.js'
+import { withBlankBase } from './blank-base.js'
 import { isProblem, type OnFact, type Problem, problemOf, type WithProgress } from './facts.js'
 
 /** An engine that has not taken a few steps within this time is too slow to be of use. */
@@ -41,6 +44,10 @@ export interface TrainingRequest {
   readonly device: number | null
   readonly threads: number
   readonly microBatch: number | null
+  /** In bytes. */
+  readonly maxMemory: number | null
+  /** That of a trained model, whose tokenizer is not here. */
+  readonly vocabulary?: number
   /** The folder in which the run would be stored. */
   readonly folder: string
 }
@@ -51,11 +58,16 @@ export async function examineTraining(
   watch: WithProgress,
 ): Promise<void> {
   const { tokens, data } = await examineCorpus(request, tell, watch)
-  const parameters = await examineEngine(request, data ?? (await builtinData(request)), tell, watch)
-  const { folder, run } = request
+  const { folder, run, vocabulary } = request
+  const shape = vocabulary === undefined ? (data ?? (await builtinData(request))) : { vocabulary }
+  let base = 0
+  const parameters = await withBlankBase(run, shape.vocabulary, async (adapted) => {
+    if (adapted !== undefined) base = (await stat(adapted.base)).size
+    return examineEngine(request, { ...calibrationSetup(request, shape), adapted }, tell, watch)
+  })
   const space = await spaceIn(folder)
-  const neededBytes = replicaBytes(parameters ?? 0, run.checkpoints.keep, tokens)
-  const keeps = `${SNAPSHOTS} snapshots, ${ROUNDS} rounds, ${run.checkpoints.keep + 1} checkpoints${tokens > 0 ? ', the tokens of the text' : ''}`
+  const neededBytes = replicaBytes(parameters ?? 0, run.checkpoints.keep, tokens) + base
+  const keeps = `${SNAPSHOTS} snapshots, ${ROUNDS} rounds, ${run.checkpoints.keep + 1} checkpoints${tokens > 0 ? ', the tokens of the text' : ''}${base > 0 ? ', the base in the cache' : ''}`
   tell({ about: 'disk', folder, space: isProblem(space) ? space : { ...space, neededBytes, keeps } })
 }
 
@@ -157,14 +169,14 @@ async function examineHub(
 /** The model's parameter count; null if no engine could open it. */
 async function examineEngine(
   request: TrainingRequest,
-  data: DataShape,
+  setup: TrainerSetup,
   tell: OnFact,
   watch: WithProgress,
 ): Promise<number | null> {
   const warnings: string[] = []
   let trainer: Trainer
   try {
-    const open = () => openTrainer(calibrationSetup(request, data), (warning) => warnings.push(warning))
+    const open = () => openTrainer(setup, (warning) => warnings.push(warning))
     trainer = await watch('trying engines', open)
   } catch (error) {
     tell({ about: 'engine', engine: problemOf(error, 'choose another engine with --engine') })
@@ -178,13 +190,34 @@ async function examineEngine(
     const isShort = memory !== undefined && memory.available !== null && memory.total > memory.available
     if (isShort) tell({ about: 'skipped', names: ['step'], why: 'there is not enough memory' })
     else {
-      const stepsPerSecond = await watch('timing a training step', () => measuredSpeed(trainer))
-      tell({ about: 'step', stepsPerSecond, batch: request.run.inner.batch })
+      const stepsPerSecond = await watch('timing a training step', () =>
+        setup.adapted === undefined ? measuredSpeed(trainer) : estimatedSpeed(setup, trainer.info),
+      )
+      const { model, inner } = setup
+      const tokens = isOfLanguage(model) ? inner.batch * predictionsOf(model) : undefined
+      tell({ about: 'step', stepsPerSecond, batch: inner.batch, tokens })
     }
     return parameters
   } finally {
     await trainer.close()
   }
+}
+
+const TIMED_LAYERS = 2
+
+/** A whole step of a large model would take minutes. So one row is timed on its first layers. */
+async function estimatedSpeed(setup: TrainerSetup, { name, memory }: EngineInfo): Promise<number | Problem> {
+  const { model, inner, tokens } = setup
+  const layers = Math.min(TIMED_LAYERS, decoderOf(model, tokens.vocabulary).config.layers)
+  const shallow = { ...model, layers }
+  const [some, all] = [shallow, model].map((one) => architectureOf(one, tokens).layout.size)
+  const trainer = await openTrainer(
+    { ...setup, engine: name, model: shallow, inner: { ...inner, batch: 1 } },
+    () => {},
+  )
+  const speed = await measuredSpeed(trainer).finally(() => trainer.close())
+  // Two passes through the model, or three.
+  return isProblem(speed) ? speed : ((speed * some) / all / inner.batch) * (memory?.recomputes ? 2 / 3 : 1)
 }
 
 async function measuredSpeed(trainer: Trainer): Promise<number | Problem> {
@@ -205,10 +238,12 @@ async function measuredSpeed(trainer: Trainer): Promise<number | Problem> {
 
 /** Uses made-up tokens, because a step's speed does not depend on them. */
 function calibrationSetup(
-  { run, engine, device, threads, microBatch }: TrainingRequest,
+  { run, engine, device, threads, microBatch: asked, maxMemory }: TrainingRequest,
   { vocabulary, sample }: DataShape,
 ): TrainerSetup {
-  const { rowLength } = architectureOf(run.model, { vocabulary, sample })
+  const model = architectureOf(run.model, { vocabulary, sample }, run.adapter)
+  const { rowLength } = model
+  const microBatch = asked ?? rowsAtOnce(model)
   const made = (rows: number) =>
     sample === undefined
       ? tokensFrom(
@@ -228,6 +263,8 @@ function calibrationSetup(
     threads,
     slowdown: 1,
     ...(microBatch !== null && { microBatch }),
+    maxMemory: maxMemory ?? undefined,
+    reserved: programBytes + stateBytes(model.layout.size, run.outer.method),
   }
 }
 

@@ -28,9 +28,11 @@ import { shardsFromMembers } from '../dataset/fetched-shards.js'
 import { fittedRun } from '../dataset/fitted-run.js'
 import { checkRole, emptyDataset, needsNoData } from '../holder.js'
 import type { Inbox } from '../inbox.js'
+import { checkCanFit } from '../least-memory.js'
 import { checkNotOver, initialStopRule } from '../options/deadline.js'
 import type { PeerOptions } from '../options/peer-options.js'
 import { cachedBase } from '../pretrained/base-file.js'
+import { decoderOf } from '../pretrained/pretrained.js'
 import type { Reporter } from '../reporter.js'
 import { runPaths, textsBeside } from '../store/run-paths.js'
 import { checkSameFile, checkSameRun, effectiveGenesis, foundRun, ownFile, withStopRule } from './founding.js'
@@ -187,11 +189,12 @@ function enterAt({ mesh, membership }: JoinContext, genesis: Genesis, cluster: s
 async function baseOf(
   genesis: Genesis,
   cluster: string,
-  { role, swarm, folder }: PeerOptions,
+  { role, swarm, folder, maxMemory }: PeerOptions,
   entering: JoinContext,
 ): Promise<string | undefined> {
   const { frozen, run, data: manifest } = genesis
   if (frozen === undefined || run.adapter === undefined || role === 'holder') return undefined
+  checkCanFit(decoderOf(run.model, manifest.vocabulary), run.adapter, maxMemory)
   const enter = () => enterAt(entering, genesis, cluster)
   const wanted = { ...entering, manifest, paths: runPaths(folder), own: swarm?.run.warmStart, enter }
   return localBase(frozen, run.adapter.baseBits, wanted)

@@ -1,4 +1,7 @@
 // Finds a trained model on this machine, after fetching it if it is on Hugging Face.
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { UserError } from '../../base/user-error.js'
 import { silentListener } from '../../data/corpus-source.js'
 import type { HubListener } from '../../data/hub/hub.js'
 import { hubModel, isHubReference } from '../../data/hub/reference.js'
@@ -22,7 +25,12 @@ export async function ensureLocalModel(
 
 async function downloaded(place: string, listener: HubListener): Promise<string> {
   const [{ fetchModel }, { hubEndpoint }] = await library()
-  return fetchModel(hubModel(place), await hubEndpoint(process.env, listener), listener.fetching)
+  return fetchModel(
+    hubModel(place),
+    await hubEndpoint(process.env, listener),
+    listener.fetching,
+    listener.accept,
+  )
 }
 
 /**
@@ -37,4 +45,14 @@ export async function publicAddress(
   const folder = await ensureLocalModel(place, listener)
   const [{ fetchedFrom }, { cachesOf }] = await library()
   return fetchedFrom(folder, cachesOf(process.env))
+}
+
+/** The text of a model's config.json. Downloads nothing else. @throws UserError if there is none */
+export async function configOf(place: string, listener: HubListener = silentListener): Promise<string> {
+  const [{ fetchConfig }, { hubEndpoint }] = await library()
+  const text = isHubReference(place)
+    ? await fetchConfig(hubModel(place), await hubEndpoint(process.env, listener))
+    : await readFile(join(place, 'config.json'), 'utf8').catch(() => null)
+  if (text !== null) return text
+  throw new UserError('data', `${place} has no config.json`, 'give a whole model that transformers saved')
 }

@@ -16,6 +16,7 @@ import { resolveModel } from '../../training/model/config.js'
 import { resolveLlama } from '../../training/model/llama-sizes.js'
 import { configJson, sizesOf } from '../../training/model/pretrained/config.js'
 import type { Decoder } from '../../training/model/pretrained/decoder.js'
+import type { PretrainedSizes } from '../../training/model/pretrained/sizes.js'
 import { fromPretrained, tensorMismatch, tensorsFor } from '../../training/model/pretrained/tensors.js'
 import { writeFileAtomically } from '../store/atomic.js'
 import type { StorableTensor } from '../store/safetensors.js'
@@ -211,6 +212,16 @@ export async function readJson(path: string): Promise<unknown> {
   } catch (error) {
     throw storeError('read', path, error)
   }
+  return parseJson(text, path)
+}
+
+/** @param place where the model is @throws UserError if the text of its config.json describes none that skein trains */
+export const sizesIn = (config: string, place: string): PretrainedSizes => {
+  const path = `${place}/${CONFIG}`
+  return sizesOf(parseJson(config, path), path)
+}
+
+function parseJson(text: string, path: string): unknown {
   try {
     return JSON.parse(text)
   } catch (cause) {

@@ -1,0 +1,57 @@
+// Refuses a model that cannot fit in memory, from its sizes alone, so that nobody downloads it in vain.
+import { UserError } from '../base/user-error.js'
+import { roundBytes } from '../protocol/outer/memory.js'
+import { type AdapterConfig, adapterSchema, type BaseBits } from '../protocol/swarmfile/adapter-schema.js'
+import { freeGpuMemory } from '../training/engine/gpus.js'
+import { availableMemory } from '../training/engine/memory/available-memory.js'
+import { baseBytes, baseLayout } from '../training/model/adapters/base-layout.js'
+import { loraLayout } from '../training/model/adapters/lora.js'
+import type { Decoder } from '../training/model/pretrained/decoder.js'
+import { namesOf } from '../training/model/pretrained/tensors.js'
+import { bytes } from '../views/format/format.js'
+
+/** Without activations, which depend on the data and can be kept small. */
+const leastBytes = (decoder: Decoder, adapter?: AdapterConfig): number =>
+  adapter === undefined
+    ? roundBytes(namesOf(decoder).layout.size)
+    : baseBytes(baseLayout(decoder, adapter.baseBits)) + roundBytes(loraLayout(decoder, adapter).size)
+
+/** For activations, the run's state and the program. */
+const HEADROOM = 1.3
+
+/** In bytes. @param maxMemory the user's limit */
+export const usableMemory = (maxMemory: number | null): number =>
+  Math.min(Math.max(availableMemory(), freeGpuMemory(null) ?? 0), maxMemory ?? Number.POSITIVE_INFINITY)
+
+/** The most bits for a base that leave room for the rest; undefined if none do. */
+export const fittingBits = (
+  decoder: Decoder,
+  adapter: AdapterConfig,
+  available: number,
+): BaseBits | undefined =>
+  ([16, 8, 4] as const).find(
+    (baseBits) => HEADROOM * leastBytes(decoder, { ...adapter, baseBits }) <= available,
+  )
+
+/** @throws UserError that names a run which would fit */
+export function checkCanFit(
+  decoder: Decoder,
+  adapter: AdapterConfig | undefined,
+  maxMemory: number | null,
+): void {
+  const [needed, available] = [leastBytes(decoder, adapter), usableMemory(maxMemory)]
+  if (needed <= available) return
+  const fitting = fittingBits(decoder, adapter ?? adapterSchema.parse({}), available)
+  const has =
+    available === maxMemory
+      ? `--max-memory allows only ${bytes(available)}`
+      : `only ${bytes(available)} is available`
+  const smaller = fitting === 16 ? '' : ` --set run.adapter.baseBits=${fitting}`
+  throw new UserError(
+    'engine',
+    `training ${adapter === undefined ? 'all weights of' : 'adapters for'} this model needs more than ${bytes(needed)} of memory, but ${has}`,
+    fitting === undefined
+      ? 'choose a smaller model, or a machine with more memory; `skein doctor hf://OWNER/NAME` says what a model needs'
+      : `start the run with skein up finetune${smaller}, which needs less`,
+  )
+}
