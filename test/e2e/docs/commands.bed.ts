@@ -79,7 +79,7 @@ function supply(folder: string, page: string): void {
 
 describe('The commands of', () => {
   const shell = new Shell()
-  /** What stands in for each placeholder. A tiny model replaces the pretrained one, which needs 9 GB to train. */
+  /** What stands in for each placeholder. A tiny model replaces the pretrained one, which takes minutes to train. */
   const real = {
     'hf://HuggingFaceTB/SmolLM2-135M-Instruct': join(shell.home, 'model'),
     'skein1...': '',
