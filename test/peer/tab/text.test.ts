@@ -56,6 +56,12 @@ describe("A tab's text", () => {
     assert.deepEqual(asked[1].donors, [member])
   })
 
+  it('has its first shard at once if it consists of conversations, to measure the speed on', async () => {
+    const { tokens: split } = await textFor(source({ packing: { context: 16 } }), true)
+    const end = trainTokens / shards
+    assert.deepEqual((split.train as Uint16Array).slice(0, end), tokens.slice(0, end))
+  })
+
   it('is requested by shard number if no peer has the whole corpus', async () => {
     const { tokens: split, ensureShard } = await textFor(source({ byShards: { heldOut: '' } }), true)
     await ensureShard(3, [replica])

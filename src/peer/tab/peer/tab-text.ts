@@ -44,7 +44,12 @@ export function initialBytes(genesis: Genesis, isShared: boolean): number {
 /** @throws Error if the text is only available by shards, and the page cannot use them */
 export async function textFor(source: Source, isShared: boolean): Promise<TabText> {
   const { genesis } = source
-  if (isByShards(genesis, isShared)) return textByShards(source)
+  if (isByShards(genesis, isShared)) {
+    const text = textByShards(source)
+    // The speed is measured on the first shard. Zeros do for plain text, but they are no conversations.
+    if (genesis.data.packing !== undefined) await text.ensureShard(0, [])
+    return text
+  }
   if (genesis.data.byShards !== undefined)
     throw new Error(
       'The text of this run is too large for a page loaded over http: ask for a link that begins with https (--link-at).',
