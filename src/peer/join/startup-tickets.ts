@@ -7,6 +7,7 @@ import type { Report } from '../../protocol/core/reports.js'
 import { type Genesis, runIdOf } from '../../protocol/swarmfile/genesis.js'
 import { limitsOf } from '../../protocol/wire/certificates.js'
 import { writeTicket } from '../../protocol/wire/ticket.js'
+import { BASE_COPIES, gigabytes, PAGE_BYTES } from '../tab/engine/page-memory.js'
 import type { Membership } from './membership.js'
 
 type Shared = Pick<Extract<Report, { type: 'listening' }>, 'ticket' | 'allows'>
@@ -51,8 +52,9 @@ export async function linkFor(
 }
 
 /** Why browsers cannot take part in a run; null if they can. */
-export function whyNoBrowser({ run }: Pick<Genesis, 'run'>): string | null {
+export function whyNoBrowser({ run, frozen }: Pick<Genesis, 'run' | 'frozen'>): string | null {
   if (run.model.kind === 'own') return 'its model is a program'
-  if (run.adapter !== undefined) return 'it trains adapters, which only the installed program can'
+  if (frozen !== undefined && BASE_COPIES * frozen.bytes > PAGE_BYTES)
+    return `its base model takes ${gigabytes(BASE_COPIES * frozen.bytes)} in a page, which gets at most ${gigabytes(PAGE_BYTES)}; join with the installed program, or start a run with a smaller base (run.adapter.baseBits)`
   return null
 }

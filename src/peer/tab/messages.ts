@@ -18,6 +18,8 @@ export interface InvitedRun {
   readonly name: string
   readonly run: string
   readonly parameters: number
+  /** If the parameters are adapters: the size of their base, and whether an earlier visit has kept it. */
+  readonly base: { readonly bytes: number; readonly isKept: boolean } | null
   /** Whether the model generates text. */
   readonly writes: boolean
   /** Download size before training starts. */

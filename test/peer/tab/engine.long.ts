@@ -1,11 +1,18 @@
 // The engine of a tab in a real browser, compared with Node's. Skipped if there is no browser.
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import type { Browser, Page } from 'playwright-core'
-import type { Round, RoundResult } from '../../../src/protocol/ports/trainer.js'
+import type { Adapted, Round, RoundResult } from '../../../src/protocol/ports/trainer.js'
+import type { BaseBits } from '../../../src/protocol/swarmfile/adapter-schema.js'
 import { openTrainer } from '../../../src/training/engine/threads/thread-trainer.js'
+import { BLOCK } from '../../../src/training/model/adapters/base-layout.js'
+import { llama } from '../../../src/training/model/llama.js'
+import { resolveLlama } from '../../../src/training/model/llama-sizes.js'
 import { PageServer } from '../../../src/views/web/server.js'
+import { withOwnCache } from '../../support/own-cache.js'
 import { tinySetup } from '../../training/engine/setup.js'
 import { relativeDifference } from '../../training/model/backend.js'
+import { withAdapters } from '../../training/model/with-adapters.js'
 import { openBrowser } from '../../views/web/browsers.js'
 
 interface Given {
@@ -38,7 +45,26 @@ function trainInTab({ setup, round }: Given): Promise<{ moment: number[]; meanLo
   })
 }
 
+/** The URL of a file's copy in the page. */
+const blobIn = (page: Page, path: string): Promise<string> =>
+  page.evaluate((bytes) => URL.createObjectURL(new Blob([Uint8Array.from(bytes)])), [...readFileSync(path)])
+
+/** Narrower matrices would stay in 16 bits. */
+const blockWide = { width: BLOCK }
+
+/** Adapters for the Llama of the tiny setup. */
+async function adaptersOver(baseBits: BaseBits): Promise<Adapted> {
+  const { model: sizes, tokens } = tinySetup()
+  const { model, adapter } = await withAdapters(
+    llama(resolveLlama({ ...sizes, ...blockWide }, tokens.vocabulary)),
+    { baseBits },
+  )
+  assert.ok(model.base!.tensors.some(({ bits }) => bits === baseBits))
+  return { adapter, base: model.base!.path }
+}
+
 describe('The engine of a tab', () => {
+  withOwnCache()
   let browser: Browser
   let server: PageServer
 
@@ -58,9 +84,14 @@ describe('The engine of a tab', () => {
     engine: string,
     kind: 'gpt' | 'llama' = 'gpt',
     method: 'adamw' | 'muon' = 'adamw',
+    adapted?: Adapted,
   ): Promise<void> {
-    const usual = tinySetup({ engine })
-    const setup = { ...usual, model: { ...usual.model, kind }, inner: { ...usual.inner, method } }
+    const usual = tinySetup({ engine, adapted })
+    const setup = {
+      ...usual,
+      model: { ...usual.model, kind, ...(adapted && blockWide) },
+      inner: { ...usual.inner, method },
+    }
     const own = await openTrainer({ ...setup, engine: 'onnx-cpu' }, () => {})
     const theta = await own.initial()
     const round = { theta, shard: 0, position: 0, steps: 5 }
@@ -70,7 +101,8 @@ describe('The engine of a tab', () => {
     await page.goto(url.href, { timeout: 60_000 })
     const { train, heldOut, ...rest } = setup.tokens
     const tokens = { train: [...(train as Uint16Array)], heldOut: [...(heldOut as Uint16Array)], ...rest }
-    const given = { setup: { ...setup, tokens }, round: { ...round, theta: [...theta] } }
+    const inPage = adapted && { ...adapted, base: await blobIn(page, adapted.base) }
+    const given = { setup: { ...setup, tokens, adapted: inPage }, round: { ...round, theta: [...theta] } }
     const { moment, meanLoss } = await page.evaluate(trainInTab, given)
     await page.close()
     assert.ok(Math.abs(meanLoss - expected.meanLoss) < 1e-5)
@@ -90,19 +122,34 @@ describe('The engine of a tab', () => {
   it('gets them with a page from another machine, too', async () =>
     trainsAsNode(await browser.newPage(), 'friend.test', 'auto'))
 
-  it('gets them on a GPU, which is emulated here', async function () {
-    const emulated = [
-      '--enable-unsafe-webgpu',
-      '--use-webgpu-adapter=swiftshader',
-      '--enable-features=Vulkan',
-    ]
-    const withGpu = await openBrowser(this, emulated)
-    try {
+  // The two hosts get different builds of the runtime.
+  for (const host of ['127.0.0.1', 'friend.test'])
+    for (const bits of [16, 8, 4] as const)
+      it(`gets them for adapters over a base in ${bits} bits, with a page from ${host}`, async () =>
+        trainsAsNode(await browser.newPage(), host, 'auto', 'llama', 'adamw', await adaptersOver(bits)))
+
+  describe('on a GPU, which is emulated here', () => {
+    let withGpu: Browser
+    before(async function () {
+      const emulated = [
+        '--enable-unsafe-webgpu',
+        '--use-webgpu-adapter=swiftshader',
+        '--enable-features=Vulkan',
+      ]
+      withGpu = await openBrowser(this, emulated)
+    })
+    after(() => withGpu?.close())
+
+    it('gets them, too', async () => {
       for (const kind of ['gpt', 'llama'] as const)
         await trainsAsNode(await withGpu.newPage(), '127.0.0.1', 'onnx-webgpu', kind)
       await trainsAsNode(await withGpu.newPage(), '127.0.0.1', 'onnx-webgpu', 'llama', 'muon')
-    } finally {
-      await withGpu.close()
-    }
+    })
+
+    for (const bits of [16, 8, 4] as const)
+      it(`gets them for adapters over a base in ${bits} bits`, async () => {
+        const adapted = await adaptersOver(bits)
+        await trainsAsNode(await withGpu.newPage(), '127.0.0.1', 'onnx-webgpu', 'llama', 'adamw', adapted)
+      })
   })
 })

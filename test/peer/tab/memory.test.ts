@@ -1,9 +1,12 @@
 // How much of a batch a tab processes at once.
 import assert from 'node:assert/strict'
+import { whyNoBrowser } from '../../../src/peer/join/startup-tickets.js'
 import { tabPlan } from '../../../src/peer/tab/engine/tab-memory.js'
+import { adapterSchema } from '../../../src/protocol/swarmfile/adapter-schema.js'
 import { registerGradients } from '../../../src/training/engine/gradients.js'
 import { modelOf } from '../../../src/training/model/models.js'
 import { tinySetup } from '../../training/engine/setup.js'
+import { tinySwarm } from '../peers.js'
 
 describe('A tab', () => {
   const { model: choice, inner: options, tokens } = tinySetup({})
@@ -20,5 +23,24 @@ describe('A tab', () => {
 
   it('refuses a model that is too large, and says what can train it', async () => {
     await assert.rejects(rowsIn(1e6), /takes 0\.1 GB, but a page gets only 0\.0 GB\. A peer in Node/)
+  })
+
+  const adapted = modelOf(choice, tokens, { adapter: adapterSchema.parse({}), base: 'unread' })
+
+  it('plans for two copies of a base', async () => {
+    const large = { ...work, model: { ...adapted, base: { ...adapted.base!, bytes: 1e9 } } }
+    await assert.rejects(tabPlan('onnx-cuda', large, 2e9), /takes 2\.1 GB/)
+  })
+
+  it('splits a batch into equal parts over a base, so that one session is enough', async () => {
+    const { microBatch } = await tabPlan('onnx-cuda', { ...work, model: adapted, microBatch: 6 }, 4e9)
+    assert.equal(microBatch, 4)
+  })
+
+  it('gets no link to a run whose base fits in no page', () => {
+    const { run } = tinySwarm()
+    const why = (bytes: number) => whyNoBrowser({ run, frozen: { content: '', bytes } })
+    assert.equal(why(270e6), null)
+    assert.match(why(3.4e9) ?? '', /takes 6\.8 GB in a page, which gets at most 3\.5 GB/)
   })
 })

@@ -16,7 +16,9 @@ describe('A visit of a tab to a run', () => {
 
   it('loads, trains, and counts its contributions', () => {
     const transfer = record({ type: 'transfer', what: 'the corpus', bytes: 30, total: 120, donors: 1 })
-    assert.equal(told(loading, transfer).loaded, 0.25)
+    assert.deepEqual(told(loading, transfer).download, { what: 'the corpus', bytes: 30, total: 120 })
+    const last = record({ type: 'transfer', what: 'the corpus', bytes: 120, total: 120, donors: 1 })
+    assert.equal(told(loading, transfer, last).download, null)
     const step = (at: number, loss: number) =>
       record({
         ...{ type: 'step-loss', assignment: 'a1' as never, version: 0 },

@@ -1,13 +1,11 @@
 // How many threads and how much memory the tab uses, within the browser's limits and with some left for the user.
+import { PAGE_BYTES } from './page-memory.js'
 
 /** Half of the cores. Threads need shared memory, which browsers give only to cross-origin isolated pages. */
 export const threads = crossOriginIsolated ? Math.max(1, Math.min(4, navigator.hardwareConcurrency >> 1)) : 1
-
-/** WebAssembly can address 4 GiB, and the runtime and the text need some of that. */
-const MAX_BYTES = 3.5e9
 
 /** Memory of the machine in GiB, rounded, if the browser reveals it. */
 const { deviceMemory } = navigator as { readonly deviceMemory?: number }
 
 /** Bytes available for training: at most half of the machine's memory. */
-export const memory = Math.min(MAX_BYTES, (deviceMemory ?? Number.POSITIVE_INFINITY) * 2 ** 29)
+export const memory = Math.min(PAGE_BYTES, (deviceMemory ?? Number.POSITIVE_INFINITY) * 2 ** 29)

@@ -70,7 +70,8 @@ async function fasterOf({ model, options, batch }: Work): Promise<Chosen> {
 async function engineOf(kind: Kind, work: Work): Promise<Engine> {
   const { model, options } = work
   const provider = providerOf[kind]
-  const { microBatch, recomputes } = await tabPlan(`onnx-${provider}`, work, memory)
-  const engine = await deviceEngine(provider, { ...model, recomputes }, options, 0, microBatch)
+  const plan = work.onlyReads ? null : await tabPlan(`onnx-${provider}`, work, memory)
+  const planned = { ...model, recomputes: plan?.recomputes }
+  const engine = await deviceEngine(provider, planned, options, 0, plan?.microBatch)
   return Object.assign(engine, { name: `onnx-${kind}` })
 }

@@ -3,6 +3,9 @@ import type { MemoryPlan } from '../../../protocol/ports/trainer.js'
 import { footprintsOf } from '../../../training/engine/memory/footprints.js'
 import { bestPlan } from '../../../training/engine/memory/memory-plan.js'
 import type { Work } from '../../../training/engine/open-engine.js'
+import { storedBytes } from '../../../training/model/adapters/base-layout.js'
+import type { Model } from '../../../training/model/model.js'
+import { BASE_COPIES, gigabytes } from './page-memory.js'
 
 /**
  * @param engine the engine whose memory use is planned
@@ -13,11 +16,24 @@ export async function tabPlan(
   engine: 'onnx-webgpu' | 'onnx-cuda',
   { model, options, batch: rows, microBatch = rows }: Work,
   available: number,
-): Promise<MemoryPlan> {
-  const needed = await bestPlan(footprintsOf(engine, { model, options }), { rows, microBatch }, available)
-  if (needed.total <= available) return needed
-  const gigabytes = (bytes: number) => `${(bytes / 1e9).toFixed(1)} GB`
+): Promise<Pick<MemoryPlan, 'microBatch' | 'recomputes'>> {
+  const base = model.base && bytesInPage(model.base)
+  const footprints = footprintsOf(engine, { model, options }).map((footprint) => ({ ...footprint, base }))
+  const needed = await bestPlan(footprints, { rows, microBatch }, available)
+  if (needed.total <= available)
+    return base === undefined ? needed : { ...needed, microBatch: equalParts(needed) }
   throw new Error(
     `This model is too large for a browser on this machine: training it takes ${gigabytes(needed.total)}, but a page gets only ${gigabytes(available)}. A peer in Node can use all of the memory: ask for a ticket instead of a link.`,
   )
+}
+
+/** A session has the embeddings twice if they are also the head: whole, and in parts. No tensor is larger. */
+const bytesInPage = ({ bytes, tensors }: NonNullable<Model['base']>): number =>
+  BASE_COPIES * bytes + Math.max(...tensors.map(storedBytes))
+
+/** Parts of two sizes would take two sessions, each with a copy of the base. */
+function equalParts({ rows, microBatch }: MemoryPlan): number {
+  let size = microBatch
+  while (rows % size !== 0) size--
+  return size
 }

@@ -26,7 +26,7 @@ export function App({ visit, name, train, stop, again, take, write, save }: AppP
         <h1>{run === null ? 'skein' : `skein: ${run.name}`}</h1>
         {run !== null && (
           <p>
-            run {run.run.slice(0, 8)}, {count(run.parameters)} parameters
+            run {run.run.slice(0, 8)}, {count(run.parameters)} parameters{run.base !== null && ' in adapters'}
           </p>
         )}
       </header>
@@ -121,6 +121,13 @@ function Invitation({ run, name, train }: InvitationProps) {
         graphics card if the browser allows that. You can leave it in the background. Nothing is installed,
         and none of your files are read. The other machines will see your network address.
       </p>
+      {run.base !== null && (
+        <p>
+          {run.base.isKept
+            ? `This browser has the base model (${bytes(run.base.bytes)}) from an earlier visit.`
+            : `The download includes the base model (${bytes(run.base.bytes)}), which this browser keeps for your next visit.`}
+        </p>
+      )}
       <form onSubmit={submit}>
         <label>
           Your name, as the others will see it
@@ -138,10 +145,13 @@ function Invitation({ run, name, train }: InvitationProps) {
   )
 }
 
+/** A step over a base may take many seconds. */
+const digitsOf = (speed: number): number => (speed < 1 ? 2 : speed < 10 ? 1 : 0)
+
 function Training({ visit, stop, take }: Pick<AppProps, 'visit' | 'stop' | 'take'>) {
-  const { stage, engine, loaded, stepsPerSecond, standing, doing, warning, isPaused } = visit
+  const { stage, engine, download, stepsPerSecond, standing, doing, warning, isPaused } = visit
   const facts: readonly (readonly [string, string])[] = [
-    ['steps/s', stepsPerSecond === null ? '…' : stepsPerSecond.toFixed(stepsPerSecond < 10 ? 1 : 0)],
+    ['steps/s', stepsPerSecond === null ? '…' : stepsPerSecond.toFixed(digitsOf(stepsPerSecond))],
     ['steps', count(visit.steps)],
     ['rounds contributed', ofAll(visit)],
     ['loss', visit.loss === null ? '…' : loss(visit.loss)],
@@ -163,8 +173,16 @@ function Training({ visit, stop, take }: Pick<AppProps, 'visit' | 'stop' | 'take
       </button>
       {stage === 'loading' ? (
         <>
-          <p role="status">Downloading the text and preparing the engine…</p>
-          <progress value={loaded || undefined} aria-label="loading" />
+          <p role="status">
+            {download === null
+              ? 'Preparing the text and the engine…'
+              : `Downloading ${download.what}: ${bytes(download.bytes)} of ${bytes(download.total)}…`}
+          </p>
+          {download === null ? (
+            <progress key="waiting" aria-label="loading" />
+          ) : (
+            <progress value={download.bytes} max={download.total} aria-label="loading" />
+          )}
         </>
       ) : (
         <>

@@ -8,8 +8,8 @@ export interface Visit {
   /** Null until a member has described the run. */
   readonly run: InvitedRun | null
   readonly why: string | null
-  /** Share of the text that has been downloaded. */
-  readonly loaded: number
+  /** The download that the tab waits for before it trains, if any. */
+  readonly download: { readonly what: string; readonly bytes: number; readonly total: number } | null
   readonly engine: { readonly name: string; readonly reason: string; readonly threads: number } | null
   readonly stepsPerSecond: number | null
   readonly steps: number
@@ -39,7 +39,7 @@ export const newVisit: Visit = {
   stage: 'looking',
   run: null,
   why: null,
-  loaded: 0,
+  download: null,
   engine: null,
   stepsPerSecond: null,
   steps: 0,
@@ -82,8 +82,10 @@ export function afterEvent(visit: Visit, told: TabEvent): Visit {
 
 function changeBy(visit: Visit, record: EventRecord): Partial<Visit> {
   switch (record.type) {
-    case 'transfer':
-      return visit.stage === 'loading' ? { loaded: record.bytes / Math.max(1, record.total) } : {}
+    case 'transfer': {
+      const { what, bytes, total } = record
+      return visit.stage === 'loading' ? { download: bytes < total ? { what, bytes, total } : null } : {}
+    }
     case 'engine': {
       const { engine: name, reason, threads, stepsPerSecond } = record
       return { stage: 'training', engine: { name, reason, threads }, stepsPerSecond }

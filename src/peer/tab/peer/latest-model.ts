@@ -38,7 +38,8 @@ export async function tokenizerOf({ genesis, mesh, member }: FoundRun): Promise<
 /** A setup without the training text, which generating does not need. */
 function withoutText({ tokens, ...setup }: TrainerSetup): TrainerSetup {
   const none = new Uint16Array(0)
-  return { ...setup, tokens: { ...tokens, train: none, heldOut: none }, shards: 1, scheduleSteps: [1] }
+  const empty = { ...tokens, train: none, heldOut: none }
+  return { ...setup, tokens: empty, shards: 1, scheduleSteps: [1], onlyReads: true }
 }
 
 export class LatestModel {
@@ -67,11 +68,19 @@ export class LatestModel {
       endings,
       seed: Date.now() % 2 ** 31,
     }
-    await writer.generate(held.theta, order, (token) => {
-      written.push(token)
-      // A character may take several tokens, so the last one is hidden while it may be incomplete.
-      show(tokenizer.decode(written).replace(/\uFFFD$/, ''))
-    })
+    try {
+      await writer.generate(held.theta, order, (token) => {
+        written.push(token)
+        // A character may take several tokens, so the last one is hidden while it may be incomplete.
+        show(tokenizer.decode(written).replace(/\uFFFD$/, ''))
+      })
+    } finally {
+      // Only the end of its thread gives back the memory for its copy of the base.
+      if (this.setup.adapted !== undefined) {
+        this.#writer = null
+        await writer.close()
+      }
+    }
     show(tokenizer.decode(written))
   }
 

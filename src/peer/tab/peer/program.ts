@@ -11,6 +11,7 @@ import type { RtcOpenRequest } from '../rtc-messages.js'
 import { peerConnections } from '../stand-ins/webrtc.js'
 import { setShare } from '../stand-ins/workers.js'
 import { bytesToLoad, type FoundRun, findRun, modelIn } from './find-run.js'
+import { isKept } from './tab-base.js'
 import { TabPeer } from './tab-peer.js'
 
 /** Download size of ONNX Runtime, which is twice as large with GPU support. */
@@ -49,11 +50,13 @@ async function carryOut(order: TabCommand): Promise<void> {
 async function find(ticket: string, identity: Uint8Array): Promise<void> {
   found = await findRun(ticket, identity, { report: (report) => reporter.report(report) })
   const { genesis } = found
-  const bytes = bytesToLoad(genesis) + engineBytes
+  const { name, frozen } = genesis
+  const base = frozen === undefined ? null : { bytes: frozen.bytes, isKept: await isKept(frozen) }
+  const bytes = bytesToLoad(genesis) + engineBytes + (base === null || base.isKept ? 0 : base.bytes)
   const run = runIdOf(genesis, sha256)
   const { layout } = modelIn(genesis)
   const writes = isOfLanguage(genesis.run.model)
-  tell({ is: 'found', run: { name: genesis.name, run, parameters: layout.size, writes, bytes, identity } })
+  tell({ is: 'found', run: { name, run, parameters: layout.size, base, writes, bytes, identity } })
 }
 
 async function train(run: FoundRun, name: string): Promise<void> {

@@ -33,6 +33,7 @@ import type { StorableSnapshot } from '../../store/snapshot.js'
 import type { FoundRun } from './find-run.js'
 import { LatestModel, tokenizerOf } from './latest-model.js'
 import { StoredInnerState } from './stored-inner-state.js'
+import { fetchedBase, keptBase } from './tab-base.js'
 import { type TabText, textFor } from './tab-text.js'
 import { type HeldTheta, Thetas } from './thetas.js'
 
@@ -70,7 +71,7 @@ export class TabPeer {
     )
   }
 
-  /** Downloads the text and prepares the engine. */
+  /** Downloads the text and any base, and prepares the engine. */
   static async open(found: FoundRun, name: string, reporter: Reporter): Promise<TabPeer> {
     const { mesh, membership } = found
     // What a tab trained apart would be lost with the tab.
@@ -80,8 +81,10 @@ export class TabPeer {
     const [text, tokenizer] = await Promise.all([textFor(found, crossOriginIsolated), tokenizerOf(found)])
     const { tokens } = text
     const figures = runFigures(genesis, { tokens })
-    const setup = trainerSetup(genesis, { tokens }, figures, usual)
-    const trainer = await openTrainer(setup, (text) => reporter.warn(text))
+    const warn = (message: string) => reporter.warn(message)
+    const setupWith = (base?: string) => trainerSetup(genesis, { tokens }, figures, usual, base)
+    const setup = setupWith(await baseUrl(found, setupWith('not downloaded'), warn))
+    const trainer = await openTrainer(setup, warn)
     const parameters = figures.model.layout.size
     const speed = await trainer.calibrate(new Float32Array(parameters))
     const inner = await StoredInnerState.open(mesh.self)
@@ -210,6 +213,27 @@ export class TabPeer {
       fail,
     })
   }
+}
+
+/**
+ * Where the tab's threads read the base; undefined if the run has none.
+ *
+ * @throws Error before the download if training with `setup` does not fit in the page
+ */
+async function baseUrl(
+  { genesis: { frozen }, mesh, member }: FoundRun,
+  setup: TrainerSetup,
+  warn: (message: string) => void,
+): Promise<string | undefined> {
+  if (frozen === undefined) return undefined
+  const kept = await keptBase(frozen, warn)
+  if (kept !== null) return URL.createObjectURL(kept)
+  // The member may be a holder, which has no base. The others connect while the memory is planned.
+  await mesh.askForPeers(member)
+  // An engine that is named plans its memory when it opens, but reads no base before its first step.
+  await (await openTrainer({ ...setup, engine: 'onnx-wasm' }, warn)).close()
+  const donors = [...new Set([member, ...mesh.peers()])]
+  return URL.createObjectURL(await fetchedBase(frozen, mesh, donors, warn))
 }
 
 /** Options of every tab: a worker that never holds the run's state. */

@@ -1,7 +1,8 @@
 // Replaces onnxruntime-node with onnxruntime-web, so that the compiled engine runs unchanged.
 import type * as ort from 'onnxruntime-web'
 import { threads } from '../engine/limits.js'
-import { rest } from './own-thread.js'
+import { rest, workerData } from './own-thread.js'
+import { basename } from './path.js'
 
 /** The build with GPU support is twice as large to download. */
 const runtime: typeof ort =
@@ -17,19 +18,51 @@ type Options = ort.InferenceSession.SessionOptions
 export const { Tensor, env } = runtime
 export const listSupportedBackends = () => [{ name: 'webgpu' }]
 
+/** The only session with a base. Each has its own copy, so one is released before the next is made. */
+let withBase: { readonly model: Uint8Array; readonly session: ort.InferenceSession } | null = null
+
+/** Makes the session again if another has taken its place. A tab names its base by the URL of a blob. */
+async function sessionWithBase(
+  model: Uint8Array,
+  options: Options,
+  url: string,
+): Promise<ort.InferenceSession> {
+  if (withBase?.model === model) return withBase.session
+  await releaseBase()
+  const externalData = [{ path: basename(url), data: await (await fetch(url)).blob() }]
+  withBase = { model, session: await runtime.InferenceSession.create(model, { ...options, externalData }) }
+  return withBase.session
+}
+
+async function releaseBase(): Promise<void> {
+  const session = withBase?.session
+  withBase = null
+  await session?.release()
+}
+
+/** The base, if the options are for a graph that reads it. */
+const baseFor = ({ extra }: Options): string | undefined =>
+  'model_external_initializers_file_folder_path' in Object(extra?.session)
+    ? workerData?.setup.adapted?.base
+    : undefined
+
 export const InferenceSession = {
-  async create(model: Uint8Array, { executionProviders = [], preferredOutputLocation }: Options) {
+  async create(model: Uint8Array, given: Options) {
+    const { executionProviders = [], preferredOutputLocation } = given
     const [provider] = executionProviders as readonly { readonly name: string }[]
-    const session = await runtime.InferenceSession.create(model, {
+    const options: Options = {
       executionProviders: [provider?.name === 'webgpu' ? 'webgpu' : 'wasm'],
       graphOptimizationLevel: 'disabled',
       enableMemPattern: false,
       ...(preferredOutputLocation !== undefined && { preferredOutputLocation }),
-    })
+    }
+    const base = baseFor(given)
+    const own = base === undefined ? await runtime.InferenceSession.create(model, options) : null
     const stays = (name: string) => name in ((preferredOutputLocation as object | undefined) ?? {})
     return {
-      release: () => session.release(),
+      release: () => own?.release() ?? releaseBase(),
       run: async (feeds: Readonly<Record<string, ort.Tensor>>, fetches: Fetches) => {
+        const session = own ?? (await sessionWithBase(model, options, base as string))
         const beganMs = performance.now()
         const outputs: Record<string, ort.Tensor> = { ...(await session.run(feeds, Object.keys(fetches))) }
         for (const [name, into] of Object.entries(fetches)) {

@@ -1,9 +1,10 @@
 // Replaces node:worker_threads in the training thread. Wait for `begin` before using it.
+import type { ThreadSetup } from '../../../training/engine/threads/calls.js'
 import { setImmediate, setTimeout } from './timers.js'
 import type { Exit, Share } from './workers.js'
 
 interface StartMessage {
-  readonly workerData: { readonly aborted: Int32Array }
+  readonly workerData: ThreadSetup
 }
 type Heard = StartMessage | { readonly aborted: number } | Share | object | null
 
