@@ -1,5 +1,6 @@
-// Flat buffers for a model's parameters, moments and gradient, in one WebAssembly memory. Kernels process
-// whole buffers, and programs read and write single tensors in them, without copies.
+// Flat buffers for a model's parameters, moments and gradient, in WebAssembly memory. Kernels process
+// long ranges of them, and programs read and write single tensors in them, without copies.
+import { sum } from '../../../base/statistics.js'
 import { UserError } from '../../../base/user-error.js'
 import type { Layout, PlacedTensor } from '../../../protocol/vectors/layout.js'
 import { type FlatKernels, flatKernels, LANES } from './flat-kernels.js'
@@ -7,94 +8,123 @@ import { type FlatKernels, flatKernels, LANES } from './flat-kernels.js'
 const FLOAT = Float32Array.BYTES_PER_ELEMENT
 const PAGE = 65536
 
-/** The limit of 32-bit addresses. */
-const MAX_BYTES = 2 ** 32
+/** The limit of 32-bit addresses, less some room for padding. */
+const MAX_BYTES = 2 ** 32 - 1024
+
+/** Consecutive parameters: where they begin in the layout, and their number. */
+type Range = Pick<PlacedTensor, 'offset' | 'size'>
+
+/** The same floats of every buffer, in one memory. */
+export interface Stretch {
+  readonly kernels: FlatKernels
+  /** The byte offset in each buffer. */
+  readonly pointers: readonly number[]
+  /** In floats, including padding. */
+  readonly length: number
+}
 
 /** Consecutive parameters that have the same update. */
-export interface Section {
-  /** Where it begins in the layout, and its number of parameters. */
-  readonly offset: number
-  readonly size: number
-  /** Where it begins in a buffer, and its length there, in floats. */
-  readonly start: number
-  readonly length: number
+export interface Section extends Range, Stretch {
+  /** Its values in each buffer. */
+  readonly views: readonly Float32Array[]
 }
 
 /** Each section is padded with zeros to whole SIMD vectors, so no vector belongs to two. The zeros stay zero. */
 export class FlatBuffers {
-  /** Length of each buffer in floats, including padding. */
-  readonly length: number
-  readonly sections: readonly Section[]
+  /** One for each memory. A large model needs several, and is divided between two tensors. */
+  readonly parts: Stretch[] = []
+  readonly sections: Section[] = []
 
-  readonly kernels: FlatKernels
-  readonly #memory: WebAssembly.Memory
-
-  /** @param cuts offsets at which a section begins, besides the one where weight decay ends */
+  /**
+   * @param cuts offsets at which a section begins, besides the one where weight decay ends
+   * @param maxBytes of one memory; a parameter so that tests can use small ones
+   * @throws UserError if a single tensor does not fit into a memory
+   */
   constructor(
     private readonly layout: Layout,
     count: number,
     compiled: WebAssembly.Module,
     cuts: readonly number[] = [],
+    maxBytes = MAX_BYTES,
   ) {
-    const bounds = [...new Set([0, ...cuts, layout.decayed, layout.size])].sort((a, b) => a - b)
-    let length = 0
-    this.sections = bounds.slice(1).map((end, i) => {
-      const size = end - bounds[i]
-      const section = { offset: bounds[i], size, start: length, length: padded(size) }
-      length += section.length
-      return section
-    })
-    this.length = length
+    const borders = bordersOf(layout, Math.floor(maxBytes / FLOAT / count))
+    for (const { offset, size } of rangesBetween(borders)) {
+      const inside = [...cuts, layout.decayed].filter((cut) => cut > offset && cut < offset + size)
+      this.#addPart(rangesBetween([offset, ...inside, offset + size]), count, compiled)
+    }
+  }
+
+  #addPart(ranges: readonly Range[], count: number, compiled: WebAssembly.Module): void {
+    const length = sum(ranges.map(({ size }) => padded(size)))
     const pages = Math.ceil((count * length * FLOAT) / PAGE)
-    this.#memory = new WebAssembly.Memory({ initial: pages, maximum: pages })
-    this.kernels = flatKernels(compiled, this.#memory)
+    const memory = new WebAssembly.Memory({ initial: pages, maximum: pages })
+    const kernels = flatKernels(compiled, memory)
+    const pointersAt = (start: number) =>
+      Array.from({ length: count }, (_, i) => (i * length + start) * FLOAT)
+    this.parts.push({ kernels, pointers: pointersAt(0), length })
+    let start = 0
+    for (const range of ranges) {
+      const pointers = pointersAt(start)
+      const views = pointers.map((pointer) => new Float32Array(memory.buffer, pointer, range.size))
+      this.sections.push({ ...range, kernels, pointers, length: padded(range.size), views })
+      start += padded(range.size)
+    }
   }
 
-  /** The byte offset of a buffer, or of the float `start` in it. */
-  pointer(buffer: number, start = 0): number {
-    return (buffer * this.length + start) * FLOAT
-  }
-
-  /** The part of a buffer that holds a tensor or a section. */
-  view(buffer: number, { offset, size }: Pick<PlacedTensor, 'offset' | 'size'>): Float32Array {
+  /** The part of a buffer that holds a tensor. */
+  view(buffer: number, { offset, size }: Range): Float32Array {
     const section = this.sections.findLast((one) => one.offset <= offset)!
-    return new Float32Array(
-      this.#memory.buffer,
-      this.pointer(buffer, section.start + offset - section.offset),
-      size,
-    )
+    const from = offset - section.offset
+    return section.views[buffer].subarray(from, from + size)
   }
 
-  write(buffer: number, values: Float32Array): void {
-    for (const section of this.sections)
-      this.view(buffer, section).set(values.subarray(section.offset, section.offset + section.size))
+  /** Copies values into a buffer, starting at its element `at`. */
+  write(buffer: number, values: Float32Array, at = 0): void {
+    for (const range of this.#rangesIn(at, at + values.length))
+      this.view(buffer, range).set(values.subarray(range.offset - at, range.offset - at + range.size))
   }
 
-  /** All values of a buffer: a view of the memory, or a copy if there is padding between them. */
-  read(buffer: number): Float32Array {
-    const { size } = this.layout
-    if (this.sections.every(({ start, offset }) => start === offset))
-      return this.view(buffer, { offset: 0, size })
-    const values = new Float32Array(size)
-    for (const section of this.sections) values.set(this.view(buffer, section), section.offset)
+  /** Values of a buffer, all by default: a view of the memory, or a copy if they are not side by side in it. */
+  read(buffer: number, from = 0, to = this.layout.size): Float32Array {
+    const views = this.#rangesIn(from, to).map((range) => this.view(buffer, range))
+    const [{ buffer: memory, byteOffset }] = views
+    const last = views[views.length - 1]
+    if (last.buffer === memory && last.byteOffset + last.byteLength === byteOffset + (to - from) * FLOAT)
+      return new Float32Array(memory, byteOffset, to - from)
+    const values = new Float32Array(to - from)
+    let at = 0
+    for (const view of views) {
+      values.set(view, at)
+      at += view.length
+    }
     return values
   }
+
+  /** [from, to), divided where sections begin. */
+  #rangesIn(from: number, to: number): Range[] {
+    const inside = this.sections.map(({ offset }) => offset).filter((cut) => cut > from && cut < to)
+    return rangesBetween([from, ...inside, to])
+  }
 }
 
-/** @throws UserError if `count` buffers of the layout exceed the address space of WebAssembly */
-export function checkFlatBuffers(layout: Layout, count: number): void {
-  const bytes = count * bytesOf(layout)
-  if (bytes <= MAX_BYTES) return
-  throw new UserError(
-    'engine',
-    `the engine onnx-cpu supports at most 4 GiB of parameters, gradient and optimizer state, but this model has ${(bytes / 2 ** 30).toFixed(1)} GiB`,
-    'use a GPU with --engine onnx-webgpu or onnx-cuda, or choose a smaller run.model',
-  )
+/** The offsets at which memories begin and end. @param most parameters in one */
+function bordersOf({ tensors, size: all }: Layout, most: number): number[] {
+  const borders = [0]
+  for (const { name, offset, size } of tensors) {
+    if (size > most)
+      throw new UserError(
+        'engine',
+        `the engine onnx-cpu trains tensors of at most ${most} values, but ${name} has ${size}`,
+        'use another engine with --engine, or choose a smaller run.model',
+      )
+    if (offset + size - borders[borders.length - 1] > most) borders.push(offset)
+  }
+  return [...borders, all]
 }
 
-/** Bytes of one buffer. */
-export function bytesOf({ size, decayed }: Layout): number {
-  return (padded(decayed) + padded(size - decayed)) * FLOAT
+function rangesBetween(offsets: readonly number[]): Range[] {
+  const bounds = [...new Set(offsets)].sort((a, b) => a - b)
+  return bounds.slice(1).map((end, i) => ({ offset: bounds[i], size: end - bounds[i] }))
 }
 
 const padded = (count: number): number => Math.ceil(count / LANES) * LANES

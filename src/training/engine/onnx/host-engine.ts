@@ -3,7 +3,7 @@
 import type { Model } from '../../model/model.js'
 import { type InnerOptions, muonPart } from '../../model/muon.js'
 import type { Engine } from '../engine.js'
-import { checkFlatBuffers, FlatBuffers } from './flat-buffers.js'
+import { FlatBuffers } from './flat-buffers.js'
 import { compileFlatKernels } from './flat-kernels.js'
 import { HostInference } from './host-inference.js'
 import { HostPrograms } from './host-programs.js'
@@ -12,7 +12,7 @@ import { loadRuntime } from './runtime.js'
 
 /**
  * @param microBatch maximum number of rows processed at once
- * @throws UserError if ONNX Runtime fails to load, or the model is too large for this engine
+ * @throws UserError if ONNX Runtime fails to load
  */
 export async function hostEngine(
   model: Model,
@@ -21,7 +21,6 @@ export async function hostEngine(
   microBatch = Number.POSITIVE_INFINITY,
 ): Promise<Engine> {
   const count = buffersFor(microBatch)
-  checkFlatBuffers(model.layout, count)
   const muon = muonPart(model, options)
   const cuts = muon === null ? [] : [muon.first, muon.end]
   const programs = new HostPrograms(await loadRuntime(), model, threads, microBatch, muon)

@@ -1,6 +1,7 @@
 // Compiled training steps on the CPU. Parameters, moments and gradient are flat buffers in this process.
 // Programs read and write them through views and kernels update them in place, so a step copies none of them.
 
+import { sum } from '../../../base/statistics.js'
 import type { InnerState } from '../../../protocol/ports/trainer.js'
 import { biasCorrections } from '../../model/adamw.js'
 import type { InnerOptions, MuonPart } from '../../model/muon.js'
@@ -8,7 +9,7 @@ import { type Gradient, isFiniteStep, type StepMetrics, type TrainingSession } f
 import { microBatches, runningMean } from '../memory/micro-batches.js'
 import type { Graph } from '../trace/graph.js'
 import type { HostAddition } from '../trace/scatter.js'
-import type { FlatBuffers, Section } from './flat-buffers.js'
+import type { FlatBuffers } from './flat-buffers.js'
 import type { HostPrograms, Tensors } from './host-programs.js'
 import { directionName, gradientName } from './programs.js'
 import { tensorFor } from './runtime.js'
@@ -62,16 +63,13 @@ export class HostTraining implements TrainingSession {
   /** Returns the loss, and stores its gradient in GRADIENT. */
   async #differentiate(tokens: Int32Array): Promise<number> {
     const { model, microBatch } = this.programs
-    const { kernels, length } = this.buffers
     let mean = 0
     for (const part of microBatches(tokens, model, microBatch)) {
       const into = part.first === 0 ? GRADIENT : PARTIAL
       const loss = await this.#differentiatePart(part.tokens, part.rows, into)
       mean = runningMean(mean, loss, part.weight)
       // GRADIENT is a running mean too: each micro-batch moves it towards its own gradient, by its weight.
-      if (into === PARTIAL) {
-        kernels.draw(this.buffers.pointer(GRADIENT), this.buffers.pointer(PARTIAL), length, part.weight)
-      }
+      if (into === PARTIAL) this.#draw(GRADIENT, PARTIAL, part.weight)
     }
     return mean
   }
@@ -109,7 +107,16 @@ export class HostTraining implements TrainingSession {
   }
 
   #norm(): number {
-    return Math.sqrt(this.buffers.kernels.squares(this.buffers.pointer(GRADIENT), this.buffers.length))
+    const { parts } = this.buffers
+    return Math.sqrt(
+      sum(parts.map(({ kernels, pointers, length }) => kernels.squares(pointers[GRADIENT], length))),
+    )
+  }
+
+  /** Moves one buffer towards another, by this fraction of the distance. */
+  #draw(moved: number, towards: number, share: number): void {
+    for (const { kernels, pointers, length } of this.buffers.parts)
+      kernels.draw(pointers[moved], pointers[towards], length, share)
   }
 
   async #update(norm: number, learningRate: number): Promise<void> {
@@ -119,26 +126,24 @@ export class HostTraining implements TrainingSession {
     const clipped = norm > clip ? clip / norm : 1
     const scale2 = 1 / correction2
     const rate = learningRate / correction1
-    const { kernels, sections } = this.buffers
+    const { sections } = this.buffers
     const { model, muon } = this.programs
-    for (const section of sections) {
-      const { offset, length } = section
-      const [theta, m, v, gradient] = this.#pointers(section)
-      const shrink = offset < model.layout.decayed ? 1 - learningRate * weightDecay : 1
-      if (offset !== muon?.first) {
-        kernels.adamw(theta, m, v, gradient, length, clipped, beta1, beta2, scale2, epsilon, rate, shrink)
-        continue
-      }
-      // As muon in src/training/model/muon.ts. The gradient's buffer takes Nesterov's momentum, and then its direction.
-      kernels.mix(m, gradient, length, beta1, (1 - beta1) * clipped)
-      kernels.mix(gradient, m, length, (1 - beta1) * clipped, beta1)
-      await this.#orthogonalize(muon)
-      kernels.mix(theta, gradient, length, shrink, -learningRate)
+    const shrinkAt = (offset: number) => (offset < model.layout.decayed ? 1 - learningRate * weightDecay : 1)
+    const ofMuon = sections.filter(({ offset }) => muon !== null && offset >= muon.first && offset < muon.end)
+    for (const { kernels, pointers, offset, length } of sections.filter((one) => !ofMuon.includes(one))) {
+      const [theta, m, v, gradient] = pointers
+      const shrink = shrinkAt(offset)
+      kernels.adamw(theta, m, v, gradient, length, clipped, beta1, beta2, scale2, epsilon, rate, shrink)
     }
-  }
-
-  #pointers({ start }: Section): number[] {
-    return [THETA, M, V, GRADIENT].map((buffer) => this.buffers.pointer(buffer, start))
+    if (muon === null) return
+    // As muon in src/training/model/muon.ts. The gradient's buffer takes Nesterov's momentum, and then its direction.
+    for (const { kernels, pointers, length } of ofMuon) {
+      kernels.mix(pointers[M], pointers[GRADIENT], length, beta1, (1 - beta1) * clipped)
+      kernels.mix(pointers[GRADIENT], pointers[M], length, (1 - beta1) * clipped, beta1)
+    }
+    await this.#orthogonalize(muon)
+    for (const { kernels, pointers, offset, length } of ofMuon)
+      kernels.mix(pointers[THETA], pointers[GRADIENT], length, shrinkAt(offset), -learningRate)
   }
 
   /** In place: a direction depends on all of its momentum, so that has been read before it is overwritten. */
@@ -161,10 +166,9 @@ export class HostTraining implements TrainingSession {
   }
 
   async pull(anchor: Float32Array, share: number): Promise<void> {
-    const { buffers } = this
     // The gradient is not needed between steps, so its buffer can hold the anchor.
-    buffers.write(GRADIENT, anchor)
-    buffers.kernels.draw(buffers.pointer(THETA), buffers.pointer(GRADIENT), buffers.length, share)
+    this.buffers.write(GRADIENT, anchor)
+    this.#draw(THETA, GRADIENT, share)
   }
 
   async read(): Promise<{ theta: Float32Array; inner: InnerState }> {

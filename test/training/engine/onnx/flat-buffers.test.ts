@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import * as fc from 'fast-check'
 import { UserError } from '../../../../src/base/user-error.js'
 import { layOut } from '../../../../src/protocol/vectors/layout.js'
-import { checkFlatBuffers, FlatBuffers } from '../../../../src/training/engine/onnx/flat-buffers.js'
+import { FlatBuffers } from '../../../../src/training/engine/onnx/flat-buffers.js'
 import {
   compileFlatKernels,
   type FlatKernels,
@@ -20,7 +20,8 @@ const layout = layOut([
 ])
 
 describe('Flat buffers', () => {
-  const open = async (count: number) => new FlatBuffers(layout, count, await compileFlatKernels())
+  const open = async (count: number, maxBytes?: number) =>
+    new FlatBuffers(layout, count, await compileFlatKernels(), [], maxBytes)
 
   it('return what was written to each of them, and have each tensor in its place', async () => {
     const buffers = await open(3)
@@ -38,19 +39,42 @@ describe('Flat buffers', () => {
   it('have zeros between the decayed part and the rest, so that no SIMD vector contains both', async () => {
     const buffers = await open(1)
     buffers.write(0, new Float32Array(layout.size).fill(2))
-    assert.equal(buffers.sections[1].start, 12)
-    assert.equal(buffers.length, 20)
-    const squares = (first: number, count: number) =>
-      buffers.kernels.squares(buffers.pointer(0) + first, count)
-    assert.deepEqual([squares(0, 12), squares(48, 8)], [4 * 9, 4 * 7])
+    const { sections, parts } = buffers
+    assert.equal(sections[1].pointers[0], 48)
+    assert.equal(parts[0].length, 20)
+    const squares = sections.map(({ kernels, pointers, length }) => kernels.squares(pointers[0], length))
+    assert.deepEqual(squares, [4 * 9, 4 * 7])
   })
 
-  it('are refused if they need addresses of more than 32 bits', () => {
-    const large = layOut([{ name: 'weight', shape: [2 ** 14, 2 ** 14], decayed: true }])
-    checkFlatBuffers(large, 4)
+  it('are divided between tensors if one memory is too small, and can be written and read across the border', async () => {
+    const buffers = await open(2, 2 * 14 * 4)
+    assert.deepEqual(
+      buffers.parts.map(({ length }) => length),
+      [12 + 8, 4],
+    )
+    const expected = new Float32Array(layout.size)
+    const ranges = fc
+      .uniqueArray(fc.nat(layout.size), { minLength: 2, maxLength: 2 })
+      .map((two) => two.sort((a, b) => a - b))
+    const law = fc.property(ranges, ranges, fc.nat(), ([from, to], read, seed) => {
+      expected.set(made(to - from, seed), from)
+      buffers.write(1, expected.slice(from, to), from)
+      assert.deepEqual(buffers.read(1, ...read), expected.subarray(...read))
+    })
+    fc.assert(law)
+    assert.deepEqual(buffers.read(0), new Float32Array(layout.size))
+  })
+
+  it('hold more than 4 GiB, but no single tensor that needs as much', async () => {
+    const kernels = await compileFlatKernels()
+    const weight = (name: string) => ({ name, shape: [2 ** 14, 2 ** 13], decayed: true })
+    const large = layOut(['a', 'b', 'c'].map(weight))
+    const buffers = new FlatBuffers(large, 5, kernels)
+    buffers.write(4, Float32Array.of(7), large.size - 1)
+    assert.equal(buffers.view(4, large.tensors[2]).at(-1), 7)
     assert.throws(
-      () => checkFlatBuffers(large, 5),
-      (error: unknown) => error instanceof UserError && /this model has 5\.0 GiB$/.test(error.message),
+      () => new FlatBuffers(large, 8, kernels),
+      (error: unknown) => error instanceof UserError && /but a has 134217728$/.test(error.message),
     )
   })
 })

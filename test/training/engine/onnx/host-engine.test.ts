@@ -1,13 +1,19 @@
 // The compiled CPU engine: bitwise the same results in every
 // run and on any number of threads, and programs compiled once.
+
 import assert from 'node:assert/strict'
 import { innerSchema } from '../../../../src/protocol/swarmfile/inner-schema.js'
 import type { Engine } from '../../../../src/training/engine/engine.js'
 import { registerGradients } from '../../../../src/training/engine/gradients.js'
+import { FlatBuffers } from '../../../../src/training/engine/onnx/flat-buffers.js'
+import { compileFlatKernels } from '../../../../src/training/engine/onnx/flat-kernels.js'
 import { hostEngine } from '../../../../src/training/engine/onnx/host-engine.js'
+import { HostPrograms } from '../../../../src/training/engine/onnx/host-programs.js'
+import { HostTraining } from '../../../../src/training/engine/onnx/host-training.js'
 import { loadRuntime } from '../../../../src/training/engine/onnx/runtime.js'
 import { type ModelConfig, resolveModel } from '../../../../src/training/model/config.js'
 import { gpt } from '../../../../src/training/model/gpt.js'
+import { muonPart } from '../../../../src/training/model/muon.js'
 import { initialParameters } from '../../../../src/training/model/parameters.js'
 import { batchOf, bitsOf, freshState, stateOf } from '../sessions.js'
 
@@ -60,6 +66,33 @@ describe('Compiled training on the CPU', () => {
       assert.equal(results.size, 1)
     })
   }
+})
+
+describe('Compiled training in several memories', () => {
+  for (const method of ['adamw', 'muon'] as const)
+    it(`with ${method}, micro-batches and a pull gives the same bits as in one`, async () => {
+      registerGradients()
+      const model = gpt(nano)
+      // Unclipped, because the squares of the gradient are summed in another order.
+      const inner = { ...options, method, clip: 1e9 }
+      const muon = muonPart(model, inner)
+      const programs = new HostPrograms(await loadRuntime(), model, 1, 2, muon)
+      const cuts = muon === null ? [] : [muon.first, muon.end]
+      const kernels = await compileFlatKernels()
+      const trainedIn = async (maxBytes?: number) => {
+        const buffers = new FlatBuffers(model.layout, 5, kernels, cuts, maxBytes)
+        const session = new HostTraining(programs, inner, buffers, () => {}, startOf(nano), freshState(nano))
+        await session.step(batchOf(nano, 3, 0), 1e-3)
+        await session.pull(startOf(nano), 0.5)
+        const { norm } = await session.step(batchOf(nano, 3, 1), 1e-3)
+        return { parts: buffers.parts.length, norm, bits: bitsOf(await stateOf(session)) }
+      }
+      const largest = Math.max(...model.layout.tensors.map(({ size }) => size))
+      const [one, several] = [await trainedIn(), await trainedIn(5 * 4 * largest)]
+      assert.ok(one.parts === 1 && several.parts > 3)
+      assert.ok(Math.abs(several.norm / one.norm - 1) < 1e-12)
+      assert.ok(several.bits === one.bits)
+    })
 })
 
 describe('The sessions of the compiled engine', () => {
