@@ -7,11 +7,11 @@ export const sliceValues = 2 ** 18
 export async function inSlices(
   { yieldToEventLoop }: { readonly yieldToEventLoop: () => Promise<void> },
   length: number,
-  work: (from: number, to: number) => void,
+  work: (from: number, to: number) => void | Promise<void>,
   slice = sliceValues,
 ): Promise<void> {
   for (let from = 0; from < length; from += slice) {
     if (from > 0) await yieldToEventLoop()
-    work(from, Math.min(from + slice, length))
+    await work(from, Math.min(from + slice, length))
   }
 }

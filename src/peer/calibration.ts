@@ -21,7 +21,7 @@ export async function calibrate(
   const { parameters, name: engine, reason, threads, memory } = trainer.info
   // Speed does not depend on the parameters. A custom model gets its real ones, because this also checks
   // that they are usable.
-  const initial = config.model.kind === 'own' ? trainer.initial() : new Float32Array(parameters)
+  const initial = config.model.kind === 'own' ? trainer.initial() : undefined
   const speed = await withNotices(
     reporter,
     preparingEngine(parameters),

@@ -4,7 +4,6 @@ import { dirname, join } from 'node:path'
 import { type PeerId, peerId } from '../base/ids.js'
 import { retryIfLocked } from '../base/node/retry-if-locked.js'
 import type { UserError } from '../base/user-error.js'
-import type { WorkerRecord, WorkerRecords } from '../protocol/inner/worker-record.js'
 import { apartPath } from './checkpoints/checkpoints.js'
 import { DurableLog, entryCodec } from './durable-log.js'
 import { writeFileAtomically } from './store/atomic.js'
@@ -15,7 +14,6 @@ import { PayloadStore } from './store/payloads.js'
 import { type HeldLog, ReplicaLog } from './store/replica-log.js'
 import { type PeerPaths, peerPaths, type ReplicaPaths, type RunPaths, runPaths } from './store/run-paths.js'
 import { errorCode, storeError } from './store/store-error.js'
-import { loadWorkerRecord, saveWorkerRecord, settleContribution } from './store/worker-record.js'
 
 /** What a replica stores, opened. */
 export interface ReplicaDisk {
@@ -88,16 +86,6 @@ export class PeerDisk {
       if (errorCode(error) === 'ENOENT') return null
       throw storeError('read', replica, error)
     }
-  }
-
-  workerRecord(): Promise<WorkerRecord | null> {
-    return loadWorkerRecord(this.paths.worker)
-  }
-
-  /** Where the worker's rounds are stored durably. */
-  readonly workerRecords: WorkerRecords = {
-    save: (round) => saveWorkerRecord(this.paths.worker, round),
-    settle: (assignment, outcome) => settleContribution(this.paths.worker, assignment, outcome),
   }
 
   /** Removes the rounds of a worker that starts afresh, since it has nothing to resend. */

@@ -2,6 +2,7 @@
 
 import { programVersion } from '../base/node/program-version.js'
 import type { HeldState } from '../protocol/core/state.js'
+import { isLarge } from '../protocol/outer/memory.js'
 import type { Trainer } from '../protocol/ports/trainer.js'
 import { textLengthOf } from '../protocol/swarmfile/genesis.js'
 import type { openTrainer } from '../training/engine/threads/thread-trainer.js'
@@ -21,7 +22,6 @@ import { routingHandlers, serveFrom } from './message-router.js'
 import { preparingEngine, withNotices } from './notices.js'
 import { allStop, type PeerOutcome } from './options/peer-options.js'
 import { outcomeOf } from './outcome.js'
-import type { PeerDisk } from './peer-disk.js'
 import { loopDelay } from './real-world.js'
 import { ReplicaStates, type ReplicaStatesParts } from './replica-states.js'
 import { reasonOf } from './runtime/reason.js'
@@ -39,6 +39,7 @@ import { AddressWatch } from './status/address-watch.js'
 import { Monitor } from './status/monitor.js'
 import { PeerRefresh } from './status/peer-refresh.js'
 import { stopRules } from './stop-rules.js'
+import { WorkerFiles } from './store/worker-files.js'
 import { type SavedRounds, SwarmMemberships } from './swarm-memberships.js'
 
 export interface NodeParts extends ReplicaStatesParts {
@@ -67,6 +68,7 @@ export class PeerNode {
   readonly #results: Results
   readonly #apart: ApartCheckpointer
   readonly #ownStates: ReplicaStates
+  readonly #workerFiles: WorkerFiles
   #trainer: Trainer | null = null
   #evaluation: Evaluation | null = null
   #swarms: SwarmMemberships | null = null
@@ -86,6 +88,7 @@ export class PeerNode {
     this.#results = new Results(this.#checkpointed(), isWarm, () => this.#swarms, parts.reporter.report)
     this.#apart = this.#openApart()
     this.#ownStates = new ReplicaStates(parts, this.#figures, this.#results.keeper.offer)
+    this.#workerFiles = new WorkerFiles(parts.disk.paths, isLarge(this.#figures.model.layout.size))
     this.#keepsGenesis = isKept || founds
     this.#broken.catch(() => {})
   }
@@ -125,6 +128,7 @@ export class PeerNode {
       if (leftOut !== null) await this.#apart.close()
       await this.#keepNewest()
       await this.#apart.close()
+      await this.#keepInner()
       const evaluation = this.parts.options.role === 'holder' ? null : this.#evaluation
       if (ending.outcome === 'finished' && evaluation !== null)
         await unlessStopped(this.#results.writeSample(evaluation, upper ?? driver.state), stop)
@@ -149,11 +153,13 @@ export class PeerNode {
     this.#watch?.close()
     this.#peerRefresh?.close()
     await this.#swarms?.upper?.close()
-    await this.#ownStates.closeUpper()
     this.#swarms?.driver.close()
     await this.#trainer?.close()
     await this.#evaluation?.close()
+    // Last, because the engines read from these files.
+    await this.#ownStates.closeUpper()
     await this.#ownStates.close()
+    this.#workerFiles.close()
   }
 
   async #start(stop: AbortSignal): Promise<void> {
@@ -205,9 +211,9 @@ export class PeerNode {
       resumed: options.resume,
       program: programVersion(),
     })
-    const record = options.resume && trains ? await restoreRecord(disk, trainer) : null
     if (options.resume && trains) await this.#apart.restore()
     const speed = trains ? await calibrate(this.parts, trainer, stop) : null
+    const record = options.resume && trains ? await this.#workerFiles.restore(trainer) : null
     const held = await this.#ownStates.begin(trainer)
     const hasUpperLog = (await disk.owner(disk.paths.upper)) !== null
     if (speed !== null) this.#evaluation.holdBack(1000 / speed)
@@ -234,6 +240,7 @@ export class PeerNode {
         account: this.#account,
         evaluation,
         apart: this.#apart,
+        workerFiles: this.#workerFiles,
         bestStore: this.#results.keeper,
         checkpoint: (...checkpoint) => this.#results.keeper.keep(...checkpoint),
         corpus,
@@ -307,15 +314,13 @@ export class PeerNode {
       .close()
       .catch((error) => this.parts.reporter.warn(`Could not save a checkpoint: ${reasonOf(error)}`))
   }
-}
 
-/** Restores a worker's inner state, and returns the rest of its record. */
-async function restoreRecord(disk: PeerDisk, trainer: Trainer): Promise<SavedRounds | null> {
-  const record = await disk.workerRecord()
-  if (record === null) return null
-  const { inner, ...rest } = record
-  await trainer.restore(inner)
-  return rest
+  async #keepInner(): Promise<void> {
+    if (this.#trainer === null || this.parts.options.role === 'holder') return
+    await this.#workerFiles
+      .finish(this.#trainer)
+      .catch((error) => this.parts.reporter.warn(`Could not save the optimizer's state: ${reasonOf(error)}`))
+  }
 }
 
 /** Waits for optional work, but only until the peer is asked to stop; closing it then ends the work. */

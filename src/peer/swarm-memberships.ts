@@ -2,6 +2,7 @@
 
 import type { PeerId, Version } from '../base/ids.js'
 import { copiedBytes } from '../base/node/copying.js'
+import type { Vector } from '../base/vectors.js'
 import type { EffectOf } from '../protocol/core/events.js'
 import { replicasOf } from '../protocol/core/leading/admission.js'
 import type { Report } from '../protocol/core/reports.js'
@@ -17,6 +18,7 @@ import { realWorld } from './real-world.js'
 import type { ReplicaStates, ReplicaStatesParts } from './replica-states.js'
 import { ApartWork } from './runtime/apart/apart-work.js'
 import type { BestStore } from './runtime/best-version.js'
+import { code, type Uncoded } from './runtime/coding.js'
 import type { Dispatch, Driver, OutwardEffect } from './runtime/driver.js'
 import type { ExecutorParts } from './runtime/executor.js'
 import { vectorBytes } from './runtime/payload-check.js'
@@ -30,6 +32,7 @@ import { OuterThreadDied } from './state/outer-thread.js'
 import { upperStatusOf } from './status/status.js'
 import type { StorableSnapshot } from './store/snapshot.js'
 import { StoreError } from './store/store-error.js'
+import type { WorkerFiles } from './store/worker-files.js'
 
 /** A worker's record without its inner state, which the trainer has. */
 export type SavedRounds = Omit<WorkerRecord, 'inner'>
@@ -46,6 +49,7 @@ export interface SwarmMembershipsParts extends ReplicaStatesParts {
     readonly account: UsageMeter
     readonly evaluation: Evaluation
     readonly apart: ApartCheckpointer
+    readonly workerFiles: WorkerFiles
     readonly bestStore: BestStore
     /** Called before each effect is carried out. */
     readonly before: (effect: OutwardEffect, state: PeerState) => void
@@ -118,7 +122,7 @@ export class SwarmMemberships {
   }
 
   /** The parameters of a version of the run; in a hierarchical run, of the upper model. */
-  theta(version: Version): Promise<Float32Array | undefined> {
+  theta(version: Version): Promise<Vector | undefined> {
     return (this.upper ?? this.#peer.best).theta(version)
   }
 
@@ -188,12 +192,18 @@ export class SwarmMemberships {
   }
 
   #takeRounds(dispatch: Dispatch) {
-    const { trainer, disk, setup, common, record, entered, mesh } = this.parts
-    const { account, fail } = common
+    const { trainer, setup, common, record, entered, mesh } = this.parts
+    const { account, fail, workerFiles } = common
     const ensureShard = async (shard: number) =>
       entered.dataset.ensureShard?.(shard, () => replicasKnownTo(this.driver.state))
-    const shared = { trainer, time: account, world: realWorld, dispatch, fail, ensureShard }
-    const rounds = new Rounds({ ...shared, records: disk.workerRecords, run: setup.run })
+    const encode = (uncoded: Uncoded) => code(uncoded, realWorld)
+    const shared = { trainer, code: encode, time: account, world: realWorld, dispatch, fail, ensureShard }
+    const rounds = new Rounds({
+      ...shared,
+      records: workerFiles,
+      newVector: workerFiles.newVector,
+      run: setup.run,
+    })
     if (record !== null) rounds.restore(record)
     this.#rounds = rounds
     return { rounds, apart: new ApartWork({ ...shared, setup, rounds, mesh, records: common.apart }) }

@@ -1,9 +1,10 @@
 // A trainer for peers whose training results don't matter. It needs no engine or thread, and moves all
 // parameters towards zero in about the time that an engine takes.
+
 import { setTimeout as after } from 'node:timers/promises'
+import { wholeOf } from '../../src/base/vectors.js'
 import { RoundAborted, type Trainer } from '../../src/protocol/ports/trainer.js'
 import { norm } from '../../src/protocol/vectors/vector.js'
-import { code } from '../../src/training/engine/threads/coding.js'
 import type { openTrainer } from '../../src/training/engine/threads/thread-trainer.js'
 import { architectureOf } from '../../src/training/model/kinds.js'
 
@@ -22,9 +23,10 @@ export const openFakeTrainer: typeof openTrainer = async ({ model, tokens, seed,
     info: { name: 'fake', reason: 'for tests', threads: 1, parameters },
     initial: async () => new Float32Array(parameters).map((_, i) => 1 + ((seed + i) % 7)),
     calibrate: async () => 1000 / stepMs,
-    train: async ({ theta, steps }, onStep) => {
+    train: async ({ theta: start, steps }, onStep) => {
       stop = new AbortController()
       const { signal } = stop
+      const theta = await wholeOf(start)
       const loss = lossOf(theta)
       for (let step = 1; step <= steps; step++) {
         await after(stepMs, null, { signal }).catch(() => {
@@ -37,9 +39,9 @@ export const openFakeTrainer: typeof openTrainer = async ({ model, tokens, seed,
       return { gradient, inner, meanLoss: loss, steps, trainMs: steps * stepMs, emulatedMs: 0 }
     },
     abort: () => stop.abort(),
-    code: async (uncoded) => code(uncoded),
+    inner: async () => ({ m: zeros(), v: zeros(), updates: 0 }),
     restore: async () => {},
-    evaluate: async (theta, batches) => ({ loss: lossOf(theta), tokens: batches }),
+    evaluate: async (theta, batches) => ({ loss: lossOf(await wholeOf(theta)), tokens: batches }),
     generate: async (_, { prompt }) => [...prompt],
     close: async () => stop.abort(),
   }

@@ -165,7 +165,8 @@ export class VirtualDisk implements DurablePayloads, DurableEntries, DurableSnap
       this.#durable((content) => {
         const { assignment } = round.contribution.manifest
         const sequence = (content.rounds.at(-1)?.sequence ?? 0) + 1
-        const saved = { sequence, assignment, outcome: null, settledAt: null, round }
+        // Simulated peers keep no vectors in files.
+        const saved = { sequence, assignment, outcome: null, settledAt: null, round: round as FinishedRound }
         content.rounds = counting([...content.rounds, saved])
       }),
     settle: (assignment, outcome) =>

@@ -3,6 +3,7 @@
 import type { CodecName } from '../../base/codec-names.js'
 import { ApartWork } from '../../peer/runtime/apart/apart-work.js'
 import type { BestStore } from '../../peer/runtime/best-version.js'
+import type { Uncoded } from '../../peer/runtime/coding.js'
 import type { Dispatch, Driver } from '../../peer/runtime/driver.js'
 import { Rounds } from '../../peer/runtime/rounds.js'
 import { type ReplicaStore, SwarmPeer } from '../../peer/runtime/swarm-peer.js'
@@ -17,6 +18,7 @@ import { type MeshParts, VirtualMesh } from './mesh.js'
 import { savedTheta, VirtualStates } from './outer-states.js'
 import type { OuterSteps } from './outer-steps.js'
 import type { Memory, Open, SimulatedPeer } from './peer.js'
+import { inMemory } from './task.js'
 import { type TrainerParts, VirtualTrainer } from './trainer.js'
 
 export interface ProcessParts extends MeshParts, TrainerParts {
@@ -91,7 +93,8 @@ export const openProcess: OpenPeer = (parts, peer, setup, snapshots) => {
     const time = { begin: () => account.begin(), stepped: () => {}, roundDone: () => {} }
     const { workerRecords: records, apartRecords, workerRecord: kept } = disk
     const ensureShard = async () => {}
-    const shared = { trainer, time, world, dispatch, fail, ensureShard }
+    const code = (uncoded: Uncoded) => trainer.code(uncoded, world)
+    const shared = { trainer, code, time, world, dispatch, fail, ensureShard }
     const rounds = new Rounds({ ...shared, records, run: setup.run })
     if (kept !== null) {
       trainer.restore(kept.inner)
@@ -104,7 +107,7 @@ export const openProcess: OpenPeer = (parts, peer, setup, snapshots) => {
 const bestStoreOf = ({ disk }: SimulatedPeer): BestStore => ({
   keepBest: async ({ best: { version } }, held) => {
     const theta = await held()
-    if (theta !== undefined) disk.best = { version, theta }
+    if (theta !== undefined) disk.best = { version, theta: inMemory(theta) }
     return disk.best?.version === version
   },
   open: async (version) => (disk.best?.version === version ? savedTheta(disk.best.theta) : null),
@@ -134,7 +137,7 @@ export function commonParts(parts: ProcessParts, peer: SimulatedPeer): UpperPeer
     deltaBase: async () => ({}),
     checkpoint: async (version, _, loss) => parts.checkpoint(peer, { type: 'checkpoint', version, loss }),
     evaluate: async (theta) => {
-      const found = await clock.result(task.evaluate(theta))
+      const found = await clock.result(task.evaluate(inMemory(theta)))
       await processes.passed(peer, validationMs)
       return found
     },

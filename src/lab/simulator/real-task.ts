@@ -1,5 +1,6 @@
 // Computes real gradients for a simulation. One engine trains for all workers in turn, and each worker has
 // its own inner optimizer state.
+import { copyOf } from '../../base/vectors.js'
 import type { InnerState, Round, Trainer } from '../../protocol/ports/trainer.js'
 import type { SimulatedTask, TrainedRound, Validation } from './task.js'
 
@@ -31,8 +32,8 @@ export class RealTask implements SimulatedTask {
         losses.push(loss),
       )
       // Copied, because the next round overwrites the engine's memory.
-      const own = { ...inner, m: inner.m.slice(), v: inner.v.slice() }
-      return { gradient: gradient.slice(), loss: meanLoss, losses, inner: own }
+      const own = { ...inner, m: await copyOf(inner.m), v: await copyOf(inner.v) }
+      return { gradient: await copyOf(gradient), loss: meanLoss, losses, inner: own }
     })
   }
 

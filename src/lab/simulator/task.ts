@@ -1,6 +1,8 @@
 // The training task of a simulation: either an exact toy without delay, or the
 // real model with real gradients.
+
 import type { PeerId } from '../../base/ids.js'
+import { isHandle, type Vector } from '../../base/vectors.js'
 import type { PeerSetup } from '../../protocol/core/state.js'
 import type { Evaluation, InnerState, Round } from '../../protocol/ports/trainer.js'
 
@@ -42,4 +44,10 @@ export interface SimulatedTask {
   ): TrainedRound | Promise<TrainedRound>
   /** Evaluates on held-out data. @param batches those of a validation by default */
   evaluate(theta: Float32Array, batches?: number): Validation | Promise<Validation>
+}
+
+/** Simulated peers keep no vectors in files. */
+export function inMemory(vector: Vector): Float32Array {
+  if (isHandle(vector)) throw new Error('a simulated peer was given a handle instead of an array')
+  return vector
 }

@@ -1,27 +1,28 @@
 // The trainer of a simulated worker: the device determines the duration of its steps,
 // and the task their result.
+
 import type { PeerId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
+import { type Coded, code, type Uncoded } from '../../peer/runtime/coding.js'
 import type { UsageMeter } from '../../peer/runtime/usage.js'
+import type { World } from '../../peer/runtime/world.js'
 import { gradientsIn, type LocalRules } from '../../protocol/inner/local-step.js'
 import { cutAt, maxSteps, shouldContinue } from '../../protocol/inner/round-plan.js'
 import {
-  type Coded,
   type InnerState,
   type Round,
   RoundAborted,
   type RoundResult,
   type StepProgress,
   type Trainer,
-  type Uncoded,
 } from '../../protocol/ports/trainer.js'
 import { codecNamed, codecsOf } from '../../protocol/vectors/codec.js'
 import { lengthOf, wholeVector } from '../../protocol/vectors/fragments.js'
 import { chunkLayoutOf } from '../../protocol/wire/chunks.js'
-import { code } from '../../training/engine/threads/coding.js'
 import type { VirtualClock } from './clock.js'
 import { type Pace, stepsMs } from './pace.js'
 import type { SimulatedTask, Validation } from './task.js'
+import { inMemory } from './task.js'
 
 /**
  * Failures of a round: the engine fails; the pseudo-gradient is not finite or far too large; its norm differs
@@ -54,7 +55,7 @@ export const noInner: InnerState = { m: new Float32Array(0), v: new Float32Array
 /** Operations of a process that has died never complete. */
 const never = new Promise<never>(() => {})
 
-export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'code'> {
+export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort'> {
   /** The inner optimizer's state after the latest round. */
   #inner: InnerState | null = null
   #sabotage: TrainerFault | null = null
@@ -66,7 +67,7 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'code'>
     private readonly parts: TrainerParts,
   ) {}
 
-  restore(inner: InnerState): void {
+  restore(inner: InnerState | null): void {
     this.#inner = inner
   }
 
@@ -78,11 +79,12 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'code'>
     while (steps < maxSteps(planned) && shouldContinue(planned, steps, msOf(steps))) steps++
     const trainMs = msOf(steps)
     const round = cutAt(planned, steps)
+    const theta = inMemory(round.theta)
     await this.#passed(trainMs, steps)
     this.#sabotage = sabotage(peer.name)
     if (this.#sabotage === 'engine-fails') throw new Error('the engine failed')
     const { gradient, loss, losses, inner } = await clock.result(
-      task.train(round.theta, round, this.#inner, peer.id),
+      task.train(theta, round, this.#inner, peer.id),
     )
     if (this.#closed) return never
     this.#inner = inner ?? noInner
@@ -105,8 +107,9 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'code'>
     this.#cancel?.()
   }
 
-  async code(uncoded: Uncoded): Promise<Coded> {
-    const coded = code(uncoded)
+  /** Encodes the latest round, with the fault that was drawn for it. */
+  async code(uncoded: Uncoded, world: Pick<World, 'yieldToEventLoop'>): Promise<Coded> {
+    const coded = await code(uncoded, world)
     if (this.#sabotage === 'wrong-norm') return { ...coded, norm: 2 * coded.norm }
     if (this.#sabotage !== 'not-finite') return coded
     const { codec: name, density, gradient, fragment = wholeVector(gradient) } = uncoded

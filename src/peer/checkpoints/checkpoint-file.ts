@@ -1,9 +1,10 @@
 // Uses a checkpoint where it is on disk, so that a large one is neither held in memory nor written twice.
+
 import { type FileHandle, open } from 'node:fs/promises'
-import { bytesUnder } from '../../protocol/vectors/vector.js'
+import type { Vector } from '../../base/vectors.js'
 import { writeAll } from '../store/atomic.js'
-import { type Content, headerLength, SafetensorsError } from '../store/safetensors.js'
-import { readAll } from '../store/safetensors-file.js'
+import { type Content, contentOf, headerLength, SafetensorsError } from '../store/safetensors.js'
+import { piecesOf, readAll } from '../store/safetensors-file.js'
 import { errorCode, storeError } from '../store/store-error.js'
 
 /** A safetensors file begins with the length of its header. */
@@ -30,15 +31,16 @@ export function openTheta(path: string): Promise<(Content & { close(): void }) |
 }
 
 /** Whether a checkpoint has exactly these parameters. After a recovery, a version's number may stand for others. */
-export async function holdsTheta(path: string, theta: Float32Array): Promise<boolean> {
+export async function holdsTheta(path: string, theta: Vector): Promise<boolean> {
   const content = await openTheta(path)
   if (content === null) return false
   try {
-    const bytes = bytesUnder(theta)
-    if (content.bytes !== bytes.length) return false
-    for (let start = 0; start < bytes.length; start += pieceBytes) {
-      const piece = bytes.subarray(start, start + pieceBytes)
+    const own = contentOf(theta)
+    if (content.bytes !== own.bytes) return false
+    let start = 0
+    for await (const piece of piecesOf(own, pieceBytes)) {
       if (Buffer.compare(piece, await content.read(start, start + piece.length)) !== 0) return false
+      start += piece.length
     }
     return true
   } finally {

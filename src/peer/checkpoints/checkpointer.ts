@@ -1,9 +1,11 @@
 // Saves the newest and the best model that a peer has, whoever leads the run. Peers that share a run folder write
 // one at a time, and only what is not there yet.
+
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as after } from 'node:timers/promises'
 import type { Version } from '../../base/ids.js'
+import { type Vector, whileKept } from '../../base/vectors.js'
 import type { EffectOf } from '../../protocol/core/events.js'
 import type { Report } from '../../protocol/core/reports.js'
 import type { BestStore } from '../runtime/best-version.js'
@@ -24,7 +26,7 @@ const patienceMs = 10_000
 interface Model {
   readonly version: Version
   /** Undefined if it is no longer held. */
-  readonly theta: () => Promise<Float32Array | undefined>
+  readonly theta: () => Promise<Vector | undefined>
 }
 
 export interface CheckpointerParts {
@@ -33,7 +35,7 @@ export interface CheckpointerParts {
   /** Writes a checkpoint. @returns its path */
   readonly write: (
     version: Version,
-    theta: Float32Array,
+    theta: Vector,
     loss: number | null,
     firstLoss: number | null,
   ) => Promise<string>
@@ -72,7 +74,7 @@ export class Checkpointer implements BestStore {
   }
 
   /** Writes and reports a version for which the run requires a checkpoint. @throws StoreError */
-  async keep(version: Version, theta: Float32Array, loss: number | null): Promise<void> {
+  async keep(version: Version, theta: Vector, loss: number | null): Promise<void> {
     await this.#turns.take(() => this.#require({ version, theta: async () => theta }, loss))
   }
 
@@ -169,9 +171,15 @@ export class Checkpointer implements BestStore {
   ): Promise<string | null> {
     const path = versionPath(this.parts.folder, version)
     const values = await theta()
-    const isThere = values === undefined ? existsSync(path) : await holdsTheta(path, values)
-    if (isThere && ((await noteLosses(path, { loss, firstLoss })) || values === undefined)) return path
-    return values === undefined ? null : this.parts.write(version, values, loss, firstLoss)
+    const losses = { loss, firstLoss }
+    if (values === undefined) {
+      await noteLosses(path, losses)
+      return existsSync(path) ? path : null
+    }
+    return whileKept(values, async () => {
+      const isThere = (await holdsTheta(path, values)) && (await noteLosses(path, losses))
+      return isThere ? path : this.parts.write(version, values, loss, firstLoss)
+    })
   }
 
   async #alone<Result>(work: () => Promise<Result>): Promise<Result> {

@@ -2,9 +2,10 @@
 
 import { stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import type { Vector } from '../../base/vectors.js'
 import { type Layout, viewOf } from '../../protocol/vectors/layout.js'
 import { sweepTemporary } from '../store/atomic.js'
-import { encodeSafetensors, type Tensor, type TensorFile } from '../store/safetensors.js'
+import { contentOf, encodeSafetensors, type Tensor, type TensorFile } from '../store/safetensors.js'
 import { readSafetensors, writeSafetensors } from '../store/safetensors-file.js'
 import { errorCode, StoreError, storeError } from '../store/store-error.js'
 import {
@@ -57,7 +58,7 @@ const format = 'skein-1'
  */
 export async function saveCheckpoint(
   folder: string,
-  theta: Float32Array,
+  theta: Vector,
   layout: Layout,
   metadata: CheckpointMetadata,
   keep: number,
@@ -82,13 +83,18 @@ export async function pruneCheckpoints(
 
 async function writeCheckpoint(
   path: string,
-  theta: Float32Array,
+  theta: Vector,
   layout: Layout,
   metadata: CheckpointMetadata,
 ): Promise<void> {
   await ensureFolder(dirname(path))
   await sweepTemporary(dirname(path))
-  await writeSafetensors(path, tensorsOf(theta, layout), metadataEntries(metadata))
+  const tensors = layout.tensors.map(({ name, shape, offset, size }) => ({
+    name,
+    shape,
+    data: contentOf(theta, offset, offset + size),
+  }))
+  await writeSafetensors(path, tensors, metadataEntries(metadata))
 }
 
 /** A checkpoint as the bytes of its file. */

@@ -5,6 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { Version } from '../../base/ids.js'
 import { openTokens } from '../../base/node/token-file.js'
 import { idOf, type Tokens } from '../../base/tokens.js'
+import { type Vector, whileKept } from '../../base/vectors.js'
 import { endsOf } from '../../data/special-tokens.js'
 import type { Answered, Report } from '../../protocol/core/reports.js'
 import type { Trainer, TrainerSetup } from '../../protocol/ports/trainer.js'
@@ -79,13 +80,13 @@ export class Evaluation {
   }
 
   /** Writes a sample once per version: how it continues the held-out text, or answers held-out questions. */
-  writeSample(version: Version, theta: Float32Array, seed: number): Promise<void> {
+  writeSample(version: Version, theta: Vector, seed: number): Promise<void> {
     if (this.#latest?.version !== version)
-      this.#latest = { version, written: this.#write(version, theta, seed) }
+      this.#latest = { version, written: whileKept(theta, () => this.#write(version, theta, seed)) }
     return this.#latest.written
   }
 
-  async #write(version: Version, theta: Float32Array, seed: number): Promise<void> {
+  async #write(version: Version, theta: Vector, seed: number): Promise<void> {
     const { tokenizer, tokens } = this.dataset
     if (tokenizer === null) return
     const engine = await this.engine()
@@ -118,7 +119,7 @@ export class Evaluation {
    */
   async showProgress(
     { version, loss }: { readonly version: Version; readonly loss: number },
-    theta: () => Promise<Float32Array | undefined>,
+    theta: () => Promise<Vector | undefined>,
     { seed, isWarm }: { readonly seed: number; readonly isWarm: boolean },
   ): Promise<void> {
     if (version === 0 ? !isWarm || this.#asked.length === 0 : loss >= this.#lowestLoss) return

@@ -2,6 +2,7 @@
 
 import { openTokens } from '../../base/node/token-file.js'
 import { idOf, isStart, type Tokens } from '../../base/tokens.js'
+import type { Vector } from '../../base/vectors.js'
 import { endTokensOf } from '../../data/chat/end-tokens.js'
 import { type ChatTemplate, templateOf } from '../../data/chat/template.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
@@ -66,7 +67,7 @@ export function questionsIn(
 /** The likeliest answer, token by token. */
 export async function answerTo(
   { question, expected, ...order }: Question,
-  theta: Float32Array,
+  theta: Vector,
   engine: Pick<Trainer, 'generate'>,
   tokenizer: Tokenizer,
 ): Promise<Answered> {

@@ -1,6 +1,7 @@
 // What a peer has to show for its run: checkpoints, and samples of what they write.
 
 import type { Version } from '../../base/ids.js'
+import { type Vector, wholeOf } from '../../base/vectors.js'
 import type { Report } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
 import { isFineTune } from '../../protocol/swarmfile/recipe.js'
@@ -12,7 +13,7 @@ import { type CheckpointedRun, pruneCheckpointsOf, writeCheckpoint } from './run
 export interface HeldRun {
   readonly state: PeerState
   /** Undefined if the version is no longer in memory. */
-  theta(version: Version): Promise<Float32Array | undefined>
+  theta(version: Version): Promise<Vector | undefined>
 }
 
 export class Results {
@@ -30,7 +31,8 @@ export class Results {
     this.#isFineTune = isFineTune(run.genesis.run, isWarm)
     this.keeper = new Checkpointer({
       folder: run.folder,
-      write: (...checkpoint) => writeCheckpoint(run, ...checkpoint),
+      write: async (version, theta, ...losses) =>
+        writeCheckpoint(run, version, await wholeOf(theta), ...losses),
       prune: () => pruneCheckpointsOf(run),
       firstLoss: () => validation()?.initial ?? null,
       isBestResult: this.#isFineTune,

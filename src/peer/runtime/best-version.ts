@@ -1,5 +1,7 @@
 // Gets the best version of a run onto the disk, and from there to peers that lack it.
+
 import type { Version } from '../../base/ids.js'
+import { keep, type Vector, whileKept } from '../../base/vectors.js'
 import type { EffectOf } from '../../protocol/core/events.js'
 import type { BulkContent } from '../../protocol/ports/mesh.js'
 import type { Dispatch } from './driver.js'
@@ -13,7 +15,7 @@ export interface BestStore {
    * @param theta undefined if the version is not in memory
    * @returns whether the store has it now
    */
-  keepBest(effect: EffectOf<'keep-best'>, theta: () => Promise<Float32Array | undefined>): Promise<boolean>
+  keepBest(effect: EffectOf<'keep-best'>, theta: () => Promise<Vector | undefined>): Promise<boolean>
   /** The bytes of a version's theta; null if the store does not have it. */
   open(version: Version): Promise<Uint8Array | BulkContent | null>
 }
@@ -21,7 +23,7 @@ export interface BestStore {
 export interface BestParts {
   /** Absent if this peer keeps no checkpoints. */
   readonly store: BestStore | undefined
-  readonly held: (version: Version) => Promise<Float32Array | undefined>
+  readonly held: (version: Version) => Promise<Vector | undefined>
   readonly mesh: Pick<SwarmMesh, 'fetch'>
   readonly parameters: number
   readonly warn: (message: string) => void
@@ -30,19 +32,26 @@ export interface BestParts {
 
 export class BestVersion {
   /** By the time that its loss is in the ledger, the outer state may have dropped it for newer versions. */
-  #validated: { readonly version: Version; readonly theta: Float32Array } | null = null
+  #validated: { readonly version: Version; readonly theta: Vector; readonly release: () => void } | null =
+    null
 
   constructor(private readonly parts: BestParts) {}
 
   /** Holds on to a validated version while `tell` makes its loss known, and until it is saved if it may be the best. */
-  validated(version: Version, theta: Float32Array, tell: () => void): void {
-    this.#validated = { version, theta }
+  validated(version: Version, theta: Vector, tell: () => void): void {
+    this.#forget()
+    this.#validated = { version, theta, release: keep(theta) }
     tell()
-    if (version === 0 || this.parts.store === undefined) this.#validated = null
+    if (version === 0 || this.parts.store === undefined) this.#forget()
+  }
+
+  #forget(): void {
+    this.#validated?.release()
+    this.#validated = null
   }
 
   /** Undefined if the version is not in memory. */
-  async theta(version: Version): Promise<Float32Array | undefined> {
+  async theta(version: Version): Promise<Vector | undefined> {
     return this.#validated?.version === version ? this.#validated.theta : this.parts.held(version)
   }
 
@@ -54,7 +63,7 @@ export class BestVersion {
     const { dispatch, warn } = this.parts
     const { version } = effect.best
     const done = (problem: string | null) => {
-      if (this.#validated?.version === version) this.#validated = null
+      if (this.#validated?.version === version) this.#forget()
       if (effect.donors !== null) dispatch({ type: 'best-kept', version, problem })
       else if (problem !== null) warn(`Could not save version ${version}, the best so far: ${problem}`)
     }
@@ -70,7 +79,8 @@ export class BestVersion {
     const { best, donors } = effect
     const { version, digest } = best
     const own = this.#validated?.version === version ? this.#validated.theta : undefined
-    if ((await store.keepBest(effect, async () => own ?? held(version))) || donors === null) return
+    const save = () => store.keepBest(effect, async () => own ?? held(version))
+    if ((await (own === undefined ? save() : whileKept(own, save))) || donors === null) return
     const atMost = vectorBytes({ parameters })
     const bytes = await mesh.fetch({ kind: 'theta', version }, donors, digest, { atMost })
     const { buffer, byteOffset } =

@@ -1,6 +1,7 @@
 // Carries out what the core decides, by passing each outward effect to the part responsible for it.
 
 import type { PeerId, Version } from '../../base/ids.js'
+import { type Vector, whileKept } from '../../base/vectors.js'
 import type { EffectOf } from '../../protocol/core/events.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import type { FinalStats, Manifest, Message } from '../../protocol/core/messages.js'
@@ -20,11 +21,11 @@ import type { Work } from './work.js'
 /** The parameter vectors (theta) that a peer holds. */
 export interface ServedThetas {
   /**
-   * Undefined if the version is no longer held. The returned array never changes, however long it is used.
+   * Undefined if the version is no longer held. The vector never changes; a handle has to be kept to stay readable.
    */
-  theta(version: Version): Promise<Float32Array | undefined>
+  theta(version: Version): Promise<Vector | undefined>
   /** A version's theta, as the bytes that are sent to other peers. */
-  givenTheta(version: Version): Promise<Uint8Array | undefined>
+  givenTheta(version: Version): Promise<Uint8Array | BulkContent | undefined>
 }
 
 export interface ExecutorParts {
@@ -37,9 +38,9 @@ export interface ExecutorParts {
   readonly duties: Omit<ReplicaDuties<{ readonly ledger: LedgerState }>, never>
   readonly fetches: ModelFetches
   readonly best: BestVersion
-  readonly checkpoint: (version: Version, theta: Float32Array, loss: number | null) => Promise<void>
+  readonly checkpoint: (version: Version, theta: Vector, loss: number | null) => Promise<void>
   /** Evaluates on the held-out text while training goes on. */
-  readonly evaluate: (theta: Float32Array) => Promise<Pick<Evaluation, 'loss' | 'accuracy'>>
+  readonly evaluate: (theta: Vector) => Promise<Pick<Evaluation, 'loss' | 'accuracy'>>
   /** Reports what this peer did, once all of it is known. */
   readonly conclude: (say: (account: FinalStats) => void) => void
   /** Serves what this peer trains on to peers that lack it. */
@@ -193,11 +194,13 @@ export class Executor {
     const validate = async () => {
       const theta = await held
       if (theta === undefined) throw new Error('this peer no longer has it')
-      const { loss, accuracy } = await evaluate(theta)
-      if (!Number.isFinite(loss)) throw new Error(`the loss is ${loss}`)
-      best.validated(version, theta, () =>
-        dispatch({ type: 'validated', version, loss, ...(accuracy !== undefined && { accuracy }) }),
-      )
+      await whileKept(theta, async () => {
+        const { loss, accuracy } = await evaluate(theta)
+        if (!Number.isFinite(loss)) throw new Error(`the loss is ${loss}`)
+        best.validated(version, theta, () =>
+          dispatch({ type: 'validated', version, loss, ...(accuracy !== undefined && { accuracy }) }),
+        )
+      })
     }
     validate().catch((error) => dispatch({ type: 'validation-failed', version, reason: reasonOf(error) }))
   }
@@ -208,7 +211,7 @@ export class Executor {
     const write = async () => {
       const theta = await held
       if (theta === undefined) throw new Error(`this peer no longer has version ${version}`)
-      await checkpoint(version, theta, loss)
+      await whileKept(theta, () => checkpoint(version, theta, loss))
     }
     write().catch((error: Error) =>
       report({ type: 'warning', message: `Could not save a checkpoint: ${error.message}` }),

@@ -1,6 +1,8 @@
 // Computes where a worker starts a round, and the residual that it has not sent yet. Works in
 // slices, so that the thread can do other work in between.
+
 import { inSlices } from '../../base/slices.js'
+import { sliceOf, type Vector, type WritableVector } from '../../base/vectors.js'
 import type { Codec } from '../../protocol/vectors/codec.js'
 import {
   positionAfter,
@@ -19,27 +21,28 @@ export interface UnmergedContribution {
   readonly codec: Codec
   readonly fragment: Fragment
   /** How encoding it changed the residual; null if it was lossless. */
-  readonly residual: Residual | null
+  readonly residual: Residual<Vector> | null
 }
 
 export class Positions {
   constructor(private readonly world: Pick<World, 'yieldToEventLoop'>) {}
 
   /** The worker's position after a contribution of all parameters that started at `start`. */
-  async after(
-    start: Float32Array,
-    { payload, codec, residual }: UnmergedContribution,
-  ): Promise<Float32Array> {
-    return this.#made(start.length, (from, to) => {
+  async after(start: Vector, { payload, codec, residual }: UnmergedContribution): Promise<Float32Array> {
+    return this.#made(start.length, async (from, to) => {
       const sent = codec.decode(payload.subarray(codec.encodedBytes(from), codec.encodedBytes(to)), to - from)
-      return positionAfter(start.subarray(from, to), sent, residual && partOf(residual, from, to))
+      return positionAfter(
+        await sliceOf(start, from, to),
+        sent,
+        residual && (await partOf(residual, from, to)),
+      )
     })
   }
 
   /** Where a round ended that started at `start` and moved by `gradient`. */
-  endOf(start: Float32Array, gradient: Float32Array): Promise<Float32Array> {
-    return this.#made(start.length, (from, to) =>
-      subtract(start.subarray(from, to), gradient.subarray(from, to)),
+  endOf(start: Vector, gradient: Vector): Promise<Float32Array> {
+    return this.#made(start.length, async (from, to) =>
+      subtract(await sliceOf(start, from, to), await sliceOf(gradient, from, to)),
     )
   }
 
@@ -57,11 +60,10 @@ export class Positions {
     return moved
   }
 
-  /** The residual without the share of a round that was not applied. */
-  async without(residual: Float32Array, made: Residual): Promise<Float32Array> {
-    if (residual === made.after) return made.before
-    return this.#made(residual.length, (from, to) =>
-      withoutRound(residual.subarray(from, to), partOf(made, from, to)),
+  /** Writes the residual without the share of a round that was not applied. */
+  without(residual: Vector, made: Residual<Vector>, into: WritableVector): Promise<void> {
+    return inSlices(this.world, residual.length, async (from, to) =>
+      into.set(withoutRound(await sliceOf(residual, from, to), await partOf(made, from, to)), from),
     )
   }
 
@@ -71,14 +73,14 @@ export class Positions {
    * @param unapplied contributions that the residual counts as applied
    */
   async continuedFrom(
-    theta: Float32Array,
-    residual: Float32Array | null,
+    theta: Vector,
+    residual: Vector | null,
     unapplied: readonly UnmergedContribution[],
   ): Promise<Float32Array> {
     const position = await this.#copied(theta)
     if (residual !== null)
-      await inSlices(this.world, position.length, (from, to) =>
-        subtractInPlace(position, residual.subarray(from, to), from),
+      await inSlices(this.world, position.length, async (from, to) =>
+        subtractInPlace(position, await sliceOf(residual, from, to), from),
       )
     for (const { payload, codec, fragment } of unapplied)
       await inSlices(this.world, lengthOf(fragment), (from, to) => {
@@ -113,18 +115,21 @@ export class Positions {
     return drift
   }
 
-  #copied(values: Float32Array): Promise<Float32Array> {
-    return this.#made(values.length, (from, to) => values.subarray(from, to))
+  #copied(values: Vector): Promise<Float32Array> {
+    return this.#made(values.length, (from, to) => sliceOf(values, from, to))
   }
 
-  async #made(length: number, part: (from: number, to: number) => Float32Array): Promise<Float32Array> {
+  async #made(
+    length: number,
+    part: (from: number, to: number) => Promise<Float32Array>,
+  ): Promise<Float32Array> {
     const made = new Float32Array(length)
-    await inSlices(this.world, length, (from, to) => made.set(part(from, to), from))
+    await inSlices(this.world, length, async (from, to) => made.set(await part(from, to), from))
     return made
   }
 }
 
-const partOf = ({ before, after }: Residual, from: number, to: number): Residual => ({
-  before: before.subarray(from, to),
-  after: after.subarray(from, to),
+const partOf = async ({ before, after }: Residual<Vector>, from: number, to: number): Promise<Residual> => ({
+  before: await sliceOf(before, from, to),
+  after: await sliceOf(after, from, to),
 })

@@ -2,6 +2,7 @@
 
 import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Hash, Version } from '../../base/ids.js'
+import { type Vector, type WritableVector, whileKept } from '../../base/vectors.js'
 import type { Assignment, Verdict } from '../../protocol/core/ledger/entries.js'
 import type { Manifest } from '../../protocol/core/messages.js'
 import type { WorkerRecord, WorkerRecords } from '../../protocol/inner/worker-record.js'
@@ -12,6 +13,7 @@ import { codecNamed, codecsOf } from '../../protocol/vectors/codec.js'
 import type { Residual } from '../../protocol/vectors/error-feedback.js'
 import { fragmentAt } from '../../protocol/vectors/fragments.js'
 import type { MixingState } from '../../protocol/vectors/mixing.js'
+import type { Coded, Uncoded } from './coding.js'
 import type { Dispatch } from './driver.js'
 import { Positions, type UnmergedContribution } from './positions.js'
 import { reasonOf } from './reason.js'
@@ -34,12 +36,12 @@ interface PendingContribution {
   readonly manifest: Manifest
   readonly bytes: Uint8Array
   /** How encoding it changed the residual; null if it was lossless. */
-  readonly residual: Residual | null
+  readonly residual: Residual<Vector> | null
 }
 
 /** Where a round starts; in a run with mixing, also the drift and the contributions that were applied. */
 interface Start {
-  readonly position: Float32Array
+  readonly position: Vector
   readonly drift: Float32Array | null
   readonly takenIn: readonly AssignmentId[]
 }
@@ -51,7 +53,10 @@ interface RunningRound {
 }
 
 export interface RoundParts {
-  readonly trainer: Pick<Trainer, 'train' | 'abort' | 'code'>
+  readonly trainer: Pick<Trainer, 'train' | 'abort'>
+  readonly code: (uncoded: Uncoded) => Promise<Coded>
+  /** Makes room for a residual; in memory by default. */
+  readonly newVector?: (length: number) => Promise<WritableVector>
   readonly records: WorkerRecords
   readonly run: RoundRules
   readonly time: TimeTracker
@@ -66,11 +71,11 @@ export class Rounds implements Work {
   /** Finished contributions that are still needed, oldest first. */
   readonly #kept = new Map<AssignmentId, PendingContribution>()
   /** What encoding has lost so far, counting unsettled rounds as applied; null if nothing. */
-  #residual: Float32Array | null = null
+  #residual: Vector | null = null
   /** A pool of buffers for residuals, each as large as the parameters, reused once no longer needed. */
-  readonly #memory: Float32Array[] = []
+  readonly #memory: WritableVector[] = []
   /** Residuals of rejected contributions, until they have been taken out of `#residual`. */
-  readonly #undone = new Set<Residual>()
+  readonly #undone = new Set<Residual<Vector>>()
   /** The state after the latest round; null if the run does not use mixing. */
   #standing: MixingState | null = null
   /** This worker's contributions that have been applied since then, with their fragments. */
@@ -101,7 +106,7 @@ export class Rounds implements Work {
 
   train(
     assignment: Assignment,
-    theta: () => Promise<Float32Array | undefined>,
+    theta: () => Promise<Vector | undefined>,
     without: readonly AssignmentId[],
     codec: CodecName,
   ): void {
@@ -161,19 +166,30 @@ export class Rounds implements Work {
   async #run(
     attempt: Attempt,
     assignment: Assignment,
-    theta: () => Promise<Float32Array | undefined>,
+    theta: () => Promise<Vector | undefined>,
     without: readonly AssignmentId[],
     codec: CodecName,
   ): Promise<void> {
-    const held = heldAt(assignment.base, theta)
-    const start = await this.startFrom(held, without)
-    const begun = await this.#begin(attempt, assignment, start)
+    const begun = await this.#start(attempt, assignment, heldAt(assignment.base, theta), without)
     if (begun === null) return
     const result = await begun.result
     this.parts.time.roundDone(result.emulatedMs)
     const finished = this.#turns.take(() => this.#finish(attempt, assignment, begun.start, result, codec))
     this.#taken = finished.catch(() => {})
     await finished
+  }
+
+  /** Keeps the version until the trainer has it, as the round may have to wait for its data. */
+  async #start(
+    attempt: Attempt,
+    assignment: Assignment,
+    held: Promise<Vector>,
+    without: readonly AssignmentId[],
+  ): Promise<RunningRound | null> {
+    const starting = this.startFrom(held, without)
+    // Avoids an unhandled rejection meanwhile; a failure still fails this round.
+    starting.catch(() => {})
+    return whileKept(await held, async () => this.#begin(attempt, assignment, await starting))
   }
 
   /** Null if the round has been aborted. */
@@ -199,11 +215,11 @@ export class Rounds implements Work {
     return this.#taken
   }
 
-  async startFrom(held: Promise<Float32Array>, without: readonly AssignmentId[]): Promise<Start> {
+  async startFrom(held: Promise<Vector>, without: readonly AssignmentId[]): Promise<Start> {
     const { fragments } = this.parts.run
     // Chosen now: anything settled earlier changes the residual first, anything later does not count yet.
     const own = without.flatMap((id) => this.#kept.get(id) ?? [])
-    const unapplied = ({ length }: Float32Array) =>
+    const unapplied = ({ length }: Vector) =>
       own.map(
         ({ manifest, bytes: payload, residual }): UnmergedContribution => ({
           ...{ payload, residual },
@@ -237,9 +253,13 @@ export class Rounds implements Work {
     return { codec, fragment: fragmentAt(parameters, fragmentCount(this.parts.run), fragment) }
   }
 
-  async #residualWithout(made: Residual | null): Promise<Float32Array | null> {
+  async #residualWithout(made: Residual<Vector> | null): Promise<Vector | null> {
     const residual = this.#residual
-    return made === null || residual === null ? residual : this.#positions.without(residual, made)
+    if (made === null || residual === null) return residual
+    if (residual === made.after) return made.before
+    const rest = await this.#memoryFor(residual.length)
+    await this.#positions.without(residual, made, rest)
+    return rest
   }
 
   async #finish(
@@ -255,8 +275,13 @@ export class Rounds implements Work {
     const { gradient, steps, meanLoss: loss, trainMs, inner } = result
     const { density, feedback } = this.parts.run.compression
     const of = fragment === undefined ? {} : { fragment }
-    const into = this.#memoryFor(gradient.length)
-    const { payload, cut, norm, residual } = await this.parts.trainer.code({
+    const into = await this.#memoryFor(gradient.length, before)
+    const {
+      payload,
+      cut,
+      norm,
+      residual: after,
+    } = await this.parts.code({
       gradient,
       residual: before,
       into,
@@ -266,7 +291,6 @@ export class Rounds implements Work {
       feedback,
     })
     if (attempt.aborted) return
-    const after = residual === null ? null : into
     const manifest = {
       assignment: id,
       base,
@@ -299,23 +323,21 @@ export class Rounds implements Work {
     this.parts.dispatch({ type: 'trained', manifest })
   }
 
-  #memoryFor(length: number): Float32Array {
+  /** @param spared a vector that is in use although no round refers to it yet */
+  async #memoryFor(length: number, spared: Vector | null = null): Promise<WritableVector> {
     const kept = [...this.#kept.values()].flatMap(({ residual }) => residual ?? [])
     const needed = [...kept, ...this.#undone].flatMap(({ before, after }) => [before, after])
-    const inUse = new Set([this.#residual, ...needed])
+    const inUse = new Set([this.#residual, spared, ...needed])
     const free = this.#memory.find((values) => !inUse.has(values))
     if (free !== undefined) return free
-    const values = new Float32Array(new SharedArrayBuffer(length * Float32Array.BYTES_PER_ELEMENT))
+    const values = (await this.parts.newVector?.(length)) ?? new Float32Array(length)
     this.#memory.push(values)
     return values
   }
 }
 
 /** @throws Error if the version is no longer held here */
-export async function heldAt(
-  version: Version,
-  theta: () => Promise<Float32Array | undefined>,
-): Promise<Float32Array> {
+export async function heldAt(version: Version, theta: () => Promise<Vector | undefined>): Promise<Vector> {
   const values = await theta()
   if (values === undefined) throw new Error(`this peer no longer has version ${version}`)
   return values

@@ -1,6 +1,8 @@
 // What the runtime needs of a worker, whether that is a trainer or a whole cluster.
+
 import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Hash } from '../../base/ids.js'
+import type { Vector } from '../../base/vectors.js'
 import type { Assignment, Verdict } from '../../protocol/core/ledger/entries.js'
 import type { Manifest } from '../../protocol/core/messages.js'
 import type { StepProgress } from '../../protocol/ports/trainer.js'
@@ -16,7 +18,7 @@ export interface Work {
    */
   train(
     assignment: Assignment,
-    theta: () => Promise<Float32Array | undefined>,
+    theta: () => Promise<Vector | undefined>,
     without: readonly AssignmentId[],
     codec: CodecName,
   ): void

@@ -37,6 +37,8 @@ export const vectorsOf = ({ theta, slots }: State): Readonly<Record<string, Vect
 })
 
 export class HeldStates {
+  /** Places that others still read. */
+  spared: readonly VectorIndex[] = []
   #newest: State
   /** The thetas of recent versions, oldest first. */
   readonly #thetas = new Map<Version, Vector>()
@@ -73,7 +75,11 @@ export class HeldStates {
 
   /** Finds places for `count` vectors that a step will write: the first unused ones, starting at `first`. */
   free(count: number, first: VectorIndex = 0): Vector[] {
-    const used = new Set([...fixedIndexes, ...[...this.#thetas.values()].map(({ place }) => place)])
+    const used = new Set([
+      ...fixedIndexes,
+      ...this.spared,
+      ...[...this.#thetas.values()].map(({ place }) => place),
+    ])
     for (const { vectors } of this.#slots.values())
       for (const { place } of Object.values(vectors)) used.add(place)
     const free: Vector[] = []

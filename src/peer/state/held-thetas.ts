@@ -1,8 +1,10 @@
 // The thetas of the latest versions, from which rounds start; those of a large state are read from its file.
+
 import type { Version } from '../../base/ids.js'
+import type { Vector, VectorHandle } from '../../base/vectors.js'
 import { thetasKept } from '../../protocol/outer/memory.js'
 import type { VectorFile } from '../store/vector-file.js'
-import type { TransferableVector } from './outer-calls.js'
+import { notHeld, type TransferableVector } from './outer-calls.js'
 import type { VectorIndex } from './outer-vectors.js'
 
 interface Theta {
@@ -14,8 +16,8 @@ interface Theta {
 /** The theta of a large state, read from the file on demand. */
 interface ThetaInFile {
   readonly place: VectorIndex
-  /** The array last read, as long as something else still uses it. */
-  read: WeakRef<Float32Array> | null
+  /** How many users keep it, even after it has become too old to be held. */
+  users: number
 }
 
 /** Fetched thetas of a large model to keep on a mere worker: the one to train from and the newest. */
@@ -23,6 +25,7 @@ const largeFetched = 2
 
 export class HeldThetas {
   readonly #all = new Map<Version, Theta | ThetaInFile>()
+  readonly #kept = new Set<ThetaInFile>()
   #spare: TransferableVector | null = null
 
   constructor(
@@ -39,25 +42,43 @@ export class HeldThetas {
     return Math.max(...this.#all.keys())
   }
 
-  /** Undefined if it is no longer held. The returned array never changes, however long it is used. */
-  async get(version: Version): Promise<Float32Array | undefined> {
+  /** The places in the file that must not be reused. */
+  get kept(): VectorIndex[] {
+    return [...this.#kept].map(({ place }) => place)
+  }
+
+  /** Undefined if it is no longer held. The vector never changes; a handle has to be kept to stay readable. */
+  get(version: Version): Vector | undefined {
     const theta = this.#all.get(version)
     if (theta === undefined) return undefined
-    if ('place' in theta) return this.#read(version, theta)
+    if ('place' in theta) return this.#handle(version, theta)
     theta.own = null
     return theta.values
   }
 
-  async #read(version: Version, theta: ThetaInFile): Promise<Float32Array | undefined> {
-    const known = theta.read?.deref()
-    if (known !== undefined) return known
-    const file = this.file()
-    const bytes = await file.bytes(theta.place, 0, file.length * Float32Array.BYTES_PER_ELEMENT)
-    // The place may have been reused meanwhile.
-    if (this.#all.get(version) !== theta) return undefined
-    const values = new Float32Array(bytes.buffer)
-    theta.read = new WeakRef(values)
-    return values
+  #handle(version: Version, theta: ThetaInFile): VectorHandle {
+    const { length, place, read } = this.file().vector(theta.place)
+    const check = () => {
+      if (this.#all.get(version) !== theta && theta.users === 0) throw notHeld(version)
+    }
+    return {
+      length,
+      place,
+      read: async (from, to) => {
+        const values = await read(from, to)
+        // The place may have been reused meanwhile.
+        check()
+        return values
+      },
+      keep: () => {
+        check()
+        theta.users++
+        this.#kept.add(theta)
+        return () => {
+          if (--theta.users === 0) this.#kept.delete(theta)
+        }
+      },
+    }
   }
 
   /** Adds a theta that was fetched from another peer. */
@@ -70,7 +91,7 @@ export class HeldThetas {
   }
 
   addFromFile(version: Version, place: VectorIndex): void {
-    this.#keep(version, { place, read: null })
+    this.#keep(version, { place, users: 0 })
   }
 
   #keep(newest: Version, theta: Theta | ThetaInFile): void {

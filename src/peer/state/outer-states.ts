@@ -5,13 +5,15 @@ import type { CodecName } from '../../base/codec-names.js'
 import type { Hash, Version } from '../../base/ids.js'
 import { copiedBytes, copiedVector, copyToParts, joined, vectorOf } from '../../base/node/copying.js'
 import { inSlices } from '../../base/slices.js'
+import { isHandle, keep, type Vector, wholeOf } from '../../base/vectors.js'
 import type { ApplyEntry, OuterBody } from '../../protocol/core/ledger/entries.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import { basesOf } from '../../protocol/outer/delay-compensation.js'
 import { fragmentCount } from '../../protocol/outer/fragments.js'
-import { minParametersOnDisk, statesKept } from '../../protocol/outer/memory.js'
+import { isLarge, statesKept } from '../../protocol/outer/memory.js'
 import { mergedSlot } from '../../protocol/outer/merge.js'
 import type { Snapshot, StateDigests } from '../../protocol/outer/snapshot.js'
+import type { BulkContent } from '../../protocol/ports/mesh.js'
 import { bytesUnder } from '../../protocol/vectors/vector.js'
 import { realWorld } from '../real-world.js'
 import type { ServedThetas } from '../runtime/executor.js'
@@ -19,7 +21,7 @@ import type { FetchedThetas } from '../runtime/model-fetches.js'
 import type { CodedReport, LatestStates } from '../runtime/replica-duties.js'
 import { SerialQueue } from '../runtime/serial-queue.js'
 import type { ReplicaPaths } from '../store/run-paths.js'
-import type { Content } from '../store/safetensors.js'
+import { type Content, contentOf } from '../store/safetensors.js'
 import { decodeSnapshot, type StorableSnapshot, snapshotPieces } from '../store/snapshot.js'
 import { VectorFile } from '../store/vector-file.js'
 import { HeldThetas } from './held-thetas.js'
@@ -41,7 +43,7 @@ import type { VectorIndex } from './outer-vectors.js'
  *
  * @param theta undefined once it is no longer held
  */
-export type OnHeld = (version: Version, theta: () => Promise<Float32Array | undefined>) => void
+export type OnHeld = (version: Version, theta: () => Promise<Vector | undefined>) => void
 
 /** What belongs to a version besides its vectors. */
 interface Held extends StateDigests {
@@ -59,7 +61,7 @@ export interface LargeState {
 
 /** Null if the state is held in memory. */
 export const largeState = ({ vectors }: ReplicaPaths, parameters: number): LargeState | null =>
-  parameters < minParametersOnDisk ? null : { path: vectors, parameters }
+  isLarge(parameters) ? { path: vectors, parameters } : null
 
 /**
  * Calls that change the state are carried out in the order in which they are made. Once the thread has died,
@@ -160,6 +162,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
         ...bases,
       }
       const transfer = [spare, coded?.bytes].flatMap((array) => (array ? [array.buffer as ArrayBuffer] : []))
+      await this.#spareKept()
       return this.#hold(await this.#running().call('apply', [params], transfer), ledger)
     })
   }
@@ -181,6 +184,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
       if (this.#newest !== version - 1) throw notHeld(version - 1)
       const params = { version, upper: await vectorOf(upper), ...rest }
       const transfer = [params.upper.buffer]
+      await this.#spareKept()
       const made = await this.#running().call('merge', [params], transfer)
       if (ledger.parent !== null)
         this.onHeld(ledger.parent.version, async () => new Float32Array(upper.slice().buffer))
@@ -212,18 +216,19 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
     return this.#thetas.has(version)
   }
 
-  /** Undefined if it is no longer held. The returned array never changes, however long it is used. */
-  theta(version: Version): Promise<Float32Array | undefined> {
+  /** Undefined if it is no longer held. The vector never changes; a handle has to be kept to stay readable. */
+  async theta(version: Version): Promise<Vector | undefined> {
     return this.#thetas.get(version)
   }
 
-  newestTheta(): Promise<Uint8Array | undefined> {
-    return this.givenTheta(this.#thetas.newest)
+  async newestTheta(): Promise<Uint8Array | undefined> {
+    const theta = this.#thetas.get(this.#thetas.newest)
+    return theta && bytesUnder(await wholeOf(theta))
   }
 
-  async givenTheta(version: Version): Promise<Uint8Array | undefined> {
-    const theta = await this.theta(version)
-    return theta && bytesUnder(theta)
+  async givenTheta(version: Version): Promise<Uint8Array | BulkContent | undefined> {
+    const theta = this.#thetas.get(version)
+    return theta && (isHandle(theta) ? { ...contentOf(theta), close: keep(theta) } : bytesUnder(theta))
   }
 
   /**
@@ -241,8 +246,9 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
   }
 
   async #copyOf({ phases, ledger, digest, stateDigest }: Held): Promise<Snapshot | undefined> {
-    const theta = await this.theta(ledger.version)
-    if (theta === undefined) return undefined
+    const held = this.#thetas.get(ledger.version)
+    if (held === undefined) return undefined
+    const theta = await wholeOf(held)
     const slots = await this.#running().call('slotsOf', [stateDigest])
     return slots === null ? undefined : { outer: { theta, slots, phases }, ledger, digest, stateDigest }
   }
@@ -272,6 +278,11 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
     await this.#thread?.close(new Error('the outer states were closed'))
     this.#file?.close()
     this.#file = null
+  }
+
+  /** Called before the thread writes to the file. Thetas that are kept from then on are among those that it holds anyway. */
+  async #spareKept(): Promise<void> {
+    if (this.large !== null) await this.#running().call('spare', [this.#thetas.kept])
   }
 
   #opened(): VectorFile {
@@ -313,6 +324,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
     const file = this.#file
     const thread = this.#running()
     const vectors = [theta, ...Object.values(slots)]
+    await this.#spareKept()
     const [first, ...others] = await thread.call('allocate', [vectors.length])
     for (const [i, values] of vectors.entries()) {
       const place = [first, ...others][i]

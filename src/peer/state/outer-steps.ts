@@ -115,6 +115,11 @@ export class OuterSteps {
     return this.#made(state, digests, () => theta)
   }
 
+  /** Leaves these places alone, until the next call. */
+  spare(places: readonly VectorIndex[]): void {
+    if (this.#held !== null) this.#held.spared = places
+  }
+
   /** Finds unused places where the vectors of a large state can be written, ready for `adopt`. */
   allocate(count: number): VectorIndex[] {
     const free = this.#held?.free(count).map(({ place }) => place)

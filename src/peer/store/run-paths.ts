@@ -46,6 +46,8 @@ export interface PeerPaths extends ReplicaPaths {
   readonly partial: string
   /** Folder of the worker's rounds. */
   readonly worker: string
+  /** What the codec has not sent of a large model, while the peer runs. */
+  readonly residuals: string
   /** Replicas of the run and their last known addresses. */
   readonly contacts: string
   /** What this machine's user has asked the running peer to do. */
@@ -85,6 +87,7 @@ export function peerPaths(root: string, peer: string): PeerPaths {
     upper: replicaPaths(join(own, 'above')),
     partial: join(own, 'partial'),
     worker: join(own, 'worker'),
+    residuals: join(own, 'residuals'),
     contacts: join(own, 'contacts.json'),
     orders: join(own, 'orders.json'),
     status: join(own, 'status.json'),

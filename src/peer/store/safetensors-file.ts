@@ -1,5 +1,8 @@
 // Safetensors files on disk, written and read without copying the tensors.
+
 import { type FileHandle, open } from 'node:fs/promises'
+import { vectorIn } from '../../base/node/file-vector.js'
+import type { FilePlace, VectorHandle } from '../../base/vectors.js'
 import { elements, type LazyTensor } from '../../protocol/vectors/layout.js'
 import { bytesUnder } from '../../protocol/vectors/vector.js'
 import { writeFileAtomically } from './atomic.js'
@@ -70,6 +73,26 @@ export async function openSafetensors(path: string): Promise<readonly LazyTensor
   })
 }
 
+/** A safetensors file whose F32 tensors are read when they are needed, as long as it stays where it is. */
+export interface VectorsInFile {
+  readonly metadata: ReadonlyMap<string, string>
+  readonly tensors: ReadonlyMap<string, Omit<Tensor, 'data'> & { readonly data: VectorHandle }>
+}
+
+/** Reads only the header, and leaves out tensors of other types. @throws like `readSafetensors` */
+export const openVectors = async (path: string): Promise<VectorsInFile> =>
+  vectorsAt(path, await reading(path, headerOf))
+
+function vectorsAt(file: FilePlace['file'], { metadata, spans, dataStart }: PlacedHeader): VectorsInFile {
+  const tensors = spans
+    .filter(({ dtype }) => dtype === 'F32')
+    .map(({ name, shape, begin }) => {
+      const data = vectorIn({ file, position: dataStart + begin, length: elements(shape) })
+      return [name, { name, shape, data }] as const
+    })
+  return { metadata, tensors: new Map(tensors) }
+}
+
 /** @throws StoreError */
 export const readRange = (path: string, position: number, length: number): Promise<Uint8Array> =>
   reading(path, async (handle) => {
@@ -97,7 +120,9 @@ async function reading<Result>(path: string, read: (handle: FileHandle) => Promi
   }
 }
 
-async function headerOf(handle: FileHandle): Promise<Header & { readonly dataStart: number }> {
+type PlacedHeader = Header & { readonly dataStart: number }
+
+async function headerOf(handle: FileHandle): Promise<PlacedHeader> {
   const { size } = await handle.stat()
   const start = new Uint8Array(Math.min(8, size))
   await readAll(handle, start, 0)

@@ -1,7 +1,9 @@
 // The safetensors format: a JSON header that lists the tensors and their offsets, then their bytes. A header
 // from elsewhere is checked in full before any data is read. Data is little-endian, like every platform this
 // program has engines for, so it is written as it is in memory.
+
 import { isObject } from '../../base/records.js'
+import { sliceOf, type Vector } from '../../base/vectors.js'
 import { bf16 } from '../../protocol/vectors/bf16.js'
 import { widenHalf } from '../../protocol/vectors/half.js'
 import { elements } from '../../protocol/vectors/layout.js'
@@ -29,6 +31,18 @@ export interface Content {
 
 /** A tensor to be written; `Content` holds F32 values. */
 export type StorableTensor = Omit<Tensor, 'data'> & { readonly data: Tensor['data'] | Content }
+
+/** The bytes of a vector, or of its values in [from, to). */
+export function contentOf(vector: Vector, from = 0, to = vector.length): Content {
+  return {
+    bytes: (to - from) * bytesOf.F32,
+    read: async (start, end) => {
+      const first = Math.floor(start / bytesOf.F32)
+      const values = await sliceOf(vector, from + first, from + Math.ceil(end / bytesOf.F32))
+      return bytesUnder(values).subarray(start - first * bytesOf.F32, end - first * bytesOf.F32)
+    },
+  }
+}
 
 export interface TensorFile {
   readonly metadata: ReadonlyMap<string, string>

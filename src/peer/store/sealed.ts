@@ -3,9 +3,15 @@
 import { createHash } from 'node:crypto'
 import { setImmediate } from 'node:timers/promises'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
-import { bytesIn, type StorableTensor, type TensorFile } from './safetensors.js'
-import { piecesOf, readSafetensors, writeSafetensors } from './safetensors-file.js'
-import { StoreError } from './store-error.js'
+import { bytesIn, contentOf, type StorableTensor, type TensorFile } from './safetensors.js'
+import {
+  openVectors,
+  piecesOf,
+  readSafetensors,
+  type VectorsInFile,
+  writeSafetensors,
+} from './safetensors-file.js'
+import { StoreError, storeError } from './store-error.js'
 
 const sealKey = 'sha256'
 /** Bytes hashed without a pause: about a millisecond, so the thread keeps answering the network. */
@@ -24,8 +30,27 @@ export async function writeSealed(
 /** @throws StoreError if the file cannot be read, is malformed, or does not match its seal */
 export async function readSealed(path: string): Promise<TensorFile> {
   const file = await readSafetensors(path)
-  const { [sealKey]: seal, ...metadata } = Object.fromEntries(file.metadata)
-  if (seal === (await sealOf([...file.tensors.values()], metadata))) return file
+  await checkSeal(path, [...file.tensors.values()], file.metadata)
+  return file
+}
+
+/** Like `readSealed` for a file of F32 tensors, which stay in it. */
+export async function openSealed(path: string): Promise<VectorsInFile> {
+  const file = await openVectors(path)
+  const tensors = [...file.tensors.values()].map((tensor) => ({ ...tensor, data: contentOf(tensor.data) }))
+  await checkSeal(path, tensors, file.metadata).catch((error) => {
+    throw error instanceof StoreError ? error : storeError('read', path, error)
+  })
+  return file
+}
+
+async function checkSeal(
+  path: string,
+  tensors: readonly StorableTensor[],
+  all: TensorFile['metadata'],
+): Promise<void> {
+  const { [sealKey]: seal, ...metadata } = Object.fromEntries(all)
+  if (seal === (await sealOf(tensors, metadata))) return
   throw new StoreError(
     path,
     `${path} is damaged: its content does not match its checksum`,

@@ -1,8 +1,10 @@
 // Vectors of equal length in a file of their own. The system caches as much of it as fits into memory, and
 // none of it counts as the process's own. One thread writes the vectors while others read them.
+
 import { closeSync, openSync, readSync, read as readThen, rmSync, writeSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { promisify } from 'node:util'
+import type { WritableHandle } from '../../base/vectors.js'
 import { bytesUnder } from '../../protocol/vectors/vector.js'
 import { storeError } from './store-error.js'
 import { ensureFolder } from './versioned-files.js'
@@ -100,6 +102,18 @@ export class VectorFile {
       throw storeError('read', this.opened.path, error)
     }
     return bytes
+  }
+
+  /** A vector as a handle, which other threads can read too. */
+  vector(place: number): WritableHandle {
+    const { length } = this
+    return {
+      length,
+      place: { file: this.opened.descriptor, position: this.#offset(place, 0), length },
+      read: async (from, to) =>
+        new Float32Array((await this.bytes(place, from * floatBytes, to * floatBytes)).buffer),
+      set: (values, at) => this.write(place, values, at),
+    }
   }
 
   close(): void {

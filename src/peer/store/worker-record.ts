@@ -1,7 +1,10 @@
 // What a worker saves before it publishes: one file per round, with the contribution and the states after it.
+
 import type { AssignmentId } from '../../base/ids.js'
+import type { Vector } from '../../base/vectors.js'
 import type { Manifest } from '../../protocol/core/messages.js'
 import { type FinishedRound, RecordOfRounds, type WorkerRecord } from '../../protocol/inner/worker-record.js'
+import type { InnerState } from '../../protocol/ports/trainer.js'
 import { sweepTemporary } from './atomic.js'
 import {
   markSettled,
@@ -11,7 +14,7 @@ import {
   removeSuperseded,
   roundFiles,
 } from './round-files.js'
-import { SafetensorsError, type Tensor, type TensorFile } from './safetensors.js'
+import { contentOf, SafetensorsError, type StorableTensor, type TensorFile } from './safetensors.js'
 import { readSealed, writeSealed } from './sealed.js'
 import { StoreError } from './store-error.js'
 import { ensureFolder } from './versioned-files.js'
@@ -27,13 +30,13 @@ const residualNames = { before: 'residual.before', after: 'residual.after' } as 
  *
  * @throws StoreError; the record is then unchanged
  */
-export async function saveWorkerRecord(folder: string, round: FinishedRound): Promise<void> {
+export async function saveWorkerRecord(folder: string, round: FinishedRound<Vector>): Promise<void> {
   await ensureFolder(folder)
   await sweepTemporary(folder)
   const { contribution, inner } = round
   const path = await nextRoundPath(folder, contribution.manifest.assignment)
   await writeSealed(path, tensorsOf(round), {
-    updates: String(inner.updates),
+    ...(inner !== null && { updates: String(inner.updates) }),
     manifest: JSON.stringify(contribution.manifest),
   })
   await removeSuperseded(folder)
@@ -66,9 +69,26 @@ export async function settleContribution(
   await removeSuperseded(folder)
 }
 
-function tensorsOf({ contribution, inner, residual, thetaEnd, drift }: FinishedRound): Tensor[] {
-  const vector = (name: string, data: Tensor['data']): Tensor => ({ name, shape: [data.length], data })
-  const tensors = [vector('m', inner.m), vector('v', inner.v), vector(payloadName, contribution.payload)]
+const vector = (name: string, values: Vector): StorableTensor => ({
+  name,
+  shape: [values.length],
+  data: contentOf(values),
+})
+
+export const momentTensors = ({ m, v }: InnerState<Vector>): StorableTensor[] => [
+  vector('m', m),
+  vector('v', v),
+]
+
+function tensorsOf({
+  contribution: { payload },
+  inner,
+  residual,
+  thetaEnd,
+  drift,
+}: FinishedRound<Vector>): StorableTensor[] {
+  const tensors = inner === null ? [] : momentTensors(inner)
+  tensors.push({ name: payloadName, shape: [payload.length], data: payload })
   if (residual !== null) {
     tensors.push(vector(residualNames.before, residual.before), vector(residualNames.after, residual.after))
   }
@@ -105,7 +125,9 @@ function roundFrom({ metadata, tensors }: TensorFile): FinishedRound {
   if (manifest === undefined) throw missing('manifest')
   return {
     contribution: { manifest: JSON.parse(manifest) as Manifest, payload },
-    inner: { m: vector('m'), v: vector('v'), updates: Number(metadata.get('updates')) },
+    inner: metadata.has('updates')
+      ? { m: vector('m'), v: vector('v'), updates: Number(metadata.get('updates')) }
+      : null,
     residual: tensors.has(residualNames.after)
       ? { before: vector(residualNames.before), after: vector(residualNames.after) }
       : null,

@@ -2,6 +2,7 @@
 // continue from the same state.
 
 import type { AssignmentId } from '../../base/ids.js'
+import type { Vector } from '../../base/vectors.js'
 import type { Verdict } from '../core/ledger/entries.js'
 import type { Manifest } from '../core/messages.js'
 import type { InnerState } from '../ports/trainer.js'
@@ -13,11 +14,12 @@ export interface FinishedContribution {
 }
 
 /** The results of one round. */
-export interface FinishedRound {
+export interface FinishedRound<Values extends Vector = Float32Array> {
   readonly contribution: FinishedContribution
-  readonly inner: InnerState
+  /** Null if it is not stored with every round. */
+  readonly inner: InnerState<Values> | null
   /** What the codec lost, to be sent with the next pseudo-gradient (error feedback); null if nothing was lost. */
-  readonly residual: Residual | null
+  readonly residual: Residual<Values> | null
   /** Parameters at the end of the round; null if no round continues from them. */
   readonly thetaEnd: Float32Array | null
   /** How far the worker stays away from theta, in runs that use mixing. */
@@ -33,8 +35,8 @@ export interface OpenContribution extends FinishedContribution {
 export interface WorkerRecord {
   /** Contributions without a verdict, oldest first. */
   readonly contributions: readonly OpenContribution[]
-  /** The inner optimizer's state after the newest round. */
-  readonly inner: InnerState
+  /** The inner optimizer's state after the newest round; null if it was not stored with it. */
+  readonly inner: InnerState | null
   /** Everything that codecs have lost so far, without refused or expired rounds; null if nothing was lost. */
   readonly residual: Float32Array | null
   /** Parameters at the end of the newest round. */
@@ -48,7 +50,7 @@ export interface WorkerRecord {
 /** Storage for these records. */
 export interface WorkerRecords {
   /** Adds a round, which becomes the newest one. Resolves once it is durable. */
-  save(round: FinishedRound): Promise<void>
+  save(round: FinishedRound<Vector>): Promise<void>
   /** Records the verdict on an assignment. */
   settle(assignment: AssignmentId, outcome: Verdict['kind']): Promise<void>
 }

@@ -18,6 +18,8 @@ export const statesKept = 4
 
 /** From this many parameters on, the state is kept in a file, as it would take more than a gigabyte of memory. */
 export const minParametersOnDisk = 2 ** 24
+/** Whether vectors of this length are kept in files, passed by handle, and copied as little as possible. */
+export const isLarge = (parameters: number): boolean => parameters >= minParametersOnDisk
 /** Vectors read from that file: one for peers that request them, and two for the engine that validates. */
 const READ = 3
 

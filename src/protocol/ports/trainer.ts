@@ -1,13 +1,11 @@
 // The port through which a peer trains: one engine in its own thread, called once per round.
-import type { CodecName } from '../../base/codec-names.js'
 import type { TokenArray, TokenFile } from '../../base/tokens.js'
-import type { Manifest } from '../core/messages.js'
+import type { Vector } from '../../base/vectors.js'
 import type { RoundPlan } from '../inner/round-plan.js'
 import type { AdapterConfig } from '../swarmfile/adapter-schema.js'
 import type { Packing } from '../swarmfile/genesis.js'
 import type { InnerConfig } from '../swarmfile/inner-schema.js'
 import type { ModelChoice } from '../swarmfile/model-schema.js'
-import type { Fragment } from '../vectors/fragments.js'
 
 /**
  * The tokens of a corpus, split into training and held-out parts. Arrays use shared memory, so that threads
@@ -141,16 +139,16 @@ export const withState = (plan: MemoryReport, state: number): MemoryReport => ({
  * The inner optimizer's state, which belongs to the worker: it is never sent, and not reset between rounds. Empty for
  * workers that send gradients.
  */
-export interface InnerState {
-  readonly m: Float32Array
-  readonly v: Float32Array
+export interface InnerState<Values extends Vector = Float32Array> {
+  readonly m: Values
+  readonly v: Values
   /** Number of updates so far, which determines the bias correction. */
   readonly updates: number
 }
 
 export interface Round {
   /** Parameters to start from, flat. Not modified. */
-  readonly theta: Float32Array
+  readonly theta: Vector
   readonly shard: number
   /** Number of local steps assigned on the shard before this round. */
   readonly position: number
@@ -171,42 +169,16 @@ export interface StepProgress {
   readonly ms: number
 }
 
-/** Gradient and inner state are in the trainer's memory and are overwritten by the next round. */
+/** Gradient and inner state are in the trainer's memory and are overwritten by the next round. Large ones are handles. */
 export interface RoundResult {
   /** theta_start - theta_end, flat; or the gradient itself, depending on `inner.method`. */
-  readonly gradient: Float32Array
-  readonly inner: InnerState
+  readonly gradient: Vector
+  readonly inner: InnerState<Vector>
   readonly meanLoss: number
   readonly steps: number
   /** Wall-clock time of the local steps including emulated slowdown, and the emulated part alone. */
   readonly trainMs: number
   readonly emulatedMs: number
-}
-
-/** A round's pseudo-gradient before compression. */
-export interface Uncoded {
-  readonly gradient: Float32Array
-  /** What earlier compression lost (error feedback); null if nothing was ever lost. */
-  readonly residual: Float32Array | null
-  /** Shared memory of the gradient's length that receives what this compression loses. */
-  readonly into?: Float32Array
-  readonly codec: CodecName
-  /** The fragment to send; everything by default. */
-  readonly fragment?: Fragment
-  /** The run's density setting, for the codec that needs it. */
-  readonly density: number
-  /** The share of the residual that is kept; all of it by default. */
-  readonly feedback?: number
-}
-
-/** A compressed pseudo-gradient, and what stays with the worker. */
-export interface Coded {
-  readonly payload: Uint8Array
-  readonly cut: Pick<Manifest, 'payload' | 'bytes' | 'chunkBytes' | 'chunks'>
-  /** Norm of the decoded values. */
-  readonly norm: number
-  /** Everything that compression has lost so far; null if nothing was ever lost. */
-  readonly residual: Float32Array | null
 }
 
 export interface Evaluation {
@@ -249,30 +221,32 @@ export interface Trainer {
   readonly info: EngineInfo
   /** The initial parameters, determined by the run's seed. */
   initial(): Promise<Float32Array>
-  /** Measures steps per second, including emulated slowdown, over a few steps that are discarded. */
-  calibrate(theta: Float32Array): Promise<number>
+  /**
+   * Measures steps per second, including emulated slowdown, over a few steps that are discarded. With a large model,
+   * this takes twice the memory after `restore` or a round.
+   *
+   * @param theta zeros by default
+   */
+  calibrate(theta?: Float32Array): Promise<number>
   /**
    * Takes `steps` local steps. Rejects with RoundAborted after `abort`. The inner state is then
    * unchanged, unless the round had already finished: in that case the new state is kept, as for a
-   * round whose contribution is refused.
+   * round whose contribution is refused. A large model may have no copy to return to, and then its inner
+   * state includes every step that was taken.
    */
   train(round: Round, onStep: (report: StepProgress) => void): Promise<RoundResult>
   abort(): void
-  /** Compresses the result of a round. Rejects if it is not finite. The given arrays are not modified. */
-  code(uncoded: Uncoded): Promise<Coded>
   /** Restores a saved inner state after a restart. */
-  restore(inner: InnerState): Promise<void>
+  restore(inner: InnerState<Vector>): Promise<void>
+  /** The inner state once the current round is over, until the next one begins. */
+  inner(): Promise<InnerState<Vector>>
   /**
    * Mean loss over `batches` held-out batches, always the same ones.
    *
    * @param onShare receives the progress, from 0 to 1
    */
-  evaluate(theta: Float32Array, batches: number, onShare?: (done: number) => void): Promise<Evaluation>
+  evaluate(theta: Vector, batches: number, onShare?: (done: number) => void): Promise<Evaluation>
   /** Continues a text. @param onToken receives each token as soon as it is known */
-  generate(
-    theta: Float32Array,
-    order: GenerationRequest,
-    onToken?: (token: number) => void,
-  ): Promise<number[]>
+  generate(theta: Vector, order: GenerationRequest, onToken?: (token: number) => void): Promise<number[]>
   close(): Promise<void>
 }

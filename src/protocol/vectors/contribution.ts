@@ -1,6 +1,6 @@
 // Checks whether the numbers in a decoded pseudo-gradient allow it to be applied.
 import type { Manifest } from '../core/messages.js'
-import { firstNonFinite } from './vector.js'
+import { firstNonFinite, sumOfSquares } from './vector.js'
 
 /**
  * Relative tolerance for the norm. Summing in a different order or precision changes it by far less, and
@@ -11,13 +11,11 @@ const normTolerance = 1e-3
 /** A check that processes the values piece by piece, in order. */
 export class ContributionCheck {
   #values = 0
-  /** Sum of squares in float64, from first to last. Squares of finite fp32 values cannot overflow it. */
   #squares = 0
   #bad: string | null = null
 
   add(values: Float32Array): void {
-    let squares = this.#squares
-    for (let i = 0; i < values.length; i++) squares += values[i] * values[i]
+    const squares = sumOfSquares(values, this.#squares)
     this.#squares = squares
     // The sum becomes non-finite exactly when a value is not finite.
     const bad = this.#bad === null && !Number.isFinite(squares) ? firstNonFinite(values) : -1

@@ -13,16 +13,17 @@
 // In a run with fragments, a round sends only one of them. Its progress in the others goes into the residual like
 // everything else that was not sent, until it is their turn.
 
+import type { Vector } from '../../base/vectors.js'
 import type { Codec } from './blocks.js'
 import { type Fragment, lengthOf, wholeVector } from './fragments.js'
-import { firstNonFinite, norm } from './vector.js'
+import { firstNonFinite, subtract, sumOfSquares } from './vector.js'
 
 /** How encoding a round's pseudo-gradient changed the residual. */
-export interface Residual {
+export interface Residual<Values extends Vector = Float32Array> {
   /** Everything lost up to then. */
-  readonly before: Float32Array
+  readonly before: Values
   /** Everything lost now. This is valid if the round is applied, or as long as it has no verdict. */
-  readonly after: Float32Array
+  readonly after: Values
 }
 
 export interface Compressed {
@@ -31,10 +32,9 @@ export interface Compressed {
   readonly residual: Residual | null
   /** Euclidean norm of the decoded values. */
   readonly norm: number
+  /** Its square, from which the next slice continues. */
+  readonly squares: number
 }
-
-/** Smallest number of values to decode at a time. */
-const minSlice = 2 ** 18
 
 /**
  * Encodes a pseudo-gradient together with what was lost before.
@@ -42,8 +42,8 @@ const minSlice = 2 ** 18
  * @param g must be finite
  * @param before null if nothing was ever lost
  * @param fragment the part to send
- * @param whole receives what is lost now
  * @param feedback the share of `before` that is kept
+ * @param earlier if `g` is a slice: where it begins, and `squares` of the slice before it
  * @throws Error if the sum is not finite
  */
 export function compress(
@@ -51,31 +51,27 @@ export function compress(
   before: Float32Array | null,
   codec: Codec,
   fragment: Fragment = wholeVector(g),
-  whole: Float32Array = new Float32Array(g.length),
   feedback = 1,
+  earlier = { at: 0, squares: 0 },
 ): Compressed {
-  const { start, end } = fragment
+  const measured = (sent: Float32Array) => {
+    const squares = sumOfSquares(sent, earlier.squares)
+    return { squares, norm: Math.sqrt(squares) }
+  }
   if (before === null && codec.name === 'fp32' && lengthOf(fragment) === g.length) {
-    return { payload: codec.encode(g), residual: null, norm: norm(g) }
+    return { payload: codec.encode(g), residual: null, ...measured(g) }
   }
   const lost = before ?? new Float32Array(g.length)
+  const whole = new Float32Array(g.length)
   for (let i = 0; i < g.length; i++) whole[i] = g[i] + feedback * lost[i]
   const bad = firstNonFinite(whole)
-  if (bad >= 0) throw new Error(`together with the residual it is ${whole[bad]} at parameter ${bad}`)
-  const payload = codec.encode(whole.subarray(start, end))
-  // Decodes in slices of whole blocks, as a large payload would take as much memory as the parameters.
-  const sliceLength = Math.ceil(minSlice / codec.block) * codec.block
-  let squares = 0
-  for (let from = 0; from < end - start; from += sliceLength) {
-    const to = Math.min(from + sliceLength, end - start)
-    const slice = payload.subarray(codec.encodedBytes(from), codec.encodedBytes(to))
-    const sent = codec.decode(slice, to - from)
-    for (let i = 0; i < sent.length; i++) {
-      whole[start + from + i] -= sent[i]
-      squares += sent[i] * sent[i]
-    }
-  }
-  return { payload, residual: { before: lost, after: whole }, norm: Math.sqrt(squares) }
+  if (bad >= 0)
+    throw new Error(`together with the residual it is ${whole[bad]} at parameter ${earlier.at + bad}`)
+  const due = whole.subarray(fragment.start, fragment.end)
+  const payload = codec.encode(due)
+  const sent = codec.decode(payload, due.length)
+  subtract(due, sent, due)
+  return { payload, residual: { before: lost, after: whole }, ...measured(sent) }
 }
 
 /** The residual after a round that counted as applied turned out not to be. The given vectors stay unchanged. */

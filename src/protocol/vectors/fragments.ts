@@ -36,4 +36,4 @@ export function fragmentAt(parameters: number, count: number, index: number): Fr
 export const lengthOf = ({ start, end }: Fragment): number => end - start
 
 /** All parameters as a single fragment. */
-export const wholeVector = ({ length }: Float32Array): Fragment => ({ start: 0, end: length })
+export const wholeVector = ({ length }: { readonly length: number }): Fragment => ({ start: 0, end: length })

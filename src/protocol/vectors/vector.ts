@@ -18,12 +18,15 @@ export function subtract(
   return difference
 }
 
-/** Euclidean norm, summed in float64 from first to last. Squares of finite fp32 values cannot overflow it. */
-export function norm(values: Float32Array): number {
-  let squares = 0
+/** Adds the squares to `sum` in float64, from first to last. Squares of finite fp32 values cannot overflow it. */
+export function sumOfSquares(values: Float32Array, sum = 0): number {
+  let squares = sum
   for (let i = 0; i < values.length; i++) squares += values[i] * values[i]
-  return Math.sqrt(squares)
+  return squares
 }
+
+/** Euclidean norm. */
+export const norm = (values: Float32Array): number => Math.sqrt(sumOfSquares(values))
 
 /** Index of the first element that is NaN or infinite; -1 if all are finite. */
 export function firstNonFinite(values: Float32Array): number {

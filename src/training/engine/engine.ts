@@ -1,5 +1,6 @@
 // The interface of engines, which execute models: they hold
 // parameters on a device, take training steps and compute logits.
+import type { WritableHandle } from '../../base/vectors.js'
 import type { IdleGpu, InnerState, MemoryReport } from '../../protocol/ports/trainer.js'
 
 export interface Engine {
@@ -19,8 +20,21 @@ export interface Engine {
    * before the session's first result.
    */
   train(theta: Float32Array, inner: InnerState): TrainingSession
+  /**
+   * For engines whose sessions are in this process's memory: lets a trainer keep its state in one of them, from round
+   * to round, instead of in a copy.
+   */
+  stateOf?(session: TrainingSession): SessionState
   /** Evaluates and generates with the given parameters, which must not change until the session ends. */
   infer(theta: Float32Array): InferenceSession
+}
+
+/** What the steps of a session update in place. */
+export interface SessionState {
+  readonly theta: WritableHandle
+  readonly m: WritableHandle
+  readonly v: WritableHandle
+  updates: number
 }
 
 export interface StepMetrics {

@@ -4,10 +4,12 @@ import { openSplit } from '../../base/node/token-file.js'
 import { randomStream } from '../../base/random-stream.js'
 import { mean } from '../../base/statistics.js'
 import { UserError } from '../../base/user-error.js'
+import { copyInto, fill, sliceOf, type Vector } from '../../base/vectors.js'
 import type { Reading } from '../../protocol/inner/batches.js'
 import { localStep } from '../../protocol/inner/local-step.js'
 import { readingOf } from '../../protocol/inner/reading.js'
 import { positionAt, shouldContinue } from '../../protocol/inner/round-plan.js'
+import { isLarge } from '../../protocol/outer/memory.js'
 import {
   type Evaluation,
   type GenerationRequest,
@@ -22,6 +24,7 @@ import { subtract } from '../../protocol/vectors/vector.js'
 import { type Model, textOf } from '../model/model.js'
 import { isCalibrated } from './calibration-length.js'
 import { requireFiniteStart } from './checks/finite-start.js'
+import { freshInner } from './checks/self-check.js'
 import {
   type Engine,
   type InferenceSession,
@@ -35,6 +38,7 @@ import { sample } from './generation/sampling.js'
 import { StopSequences } from './generation/stop-sequences.js'
 import { meansWith, predictedOf } from './memory/micro-batches.js'
 import { Pace } from './pace.js'
+import { Room, TrainingState } from './training-state.js'
 
 /**
  * Inner state of a worker that sends gradients. It makes no updates, so there is nothing to save or restore.
@@ -62,7 +66,9 @@ export class LocalTrainer {
   readonly #size: number
   readonly #data: Reading
   readonly #pace: Pace
-  #inner: InnerState
+  readonly #state: TrainingState
+  /** Not shared, because ONNX Runtime does not accept that. */
+  readonly #evaluated = new Room((length) => new Float32Array(length))
 
   constructor(
     private readonly engine: EngineInUse,
@@ -70,30 +76,27 @@ export class LocalTrainer {
     private readonly setup: TrainerSetup,
     /** Whether the trainer is closing, which ends a calibration, an evaluation or a generation. */
     private readonly isClosing: () => boolean = () => false,
+    /** A parameter so that tests can treat a small model as a large one. */
+    large = isLarge(model.layout.size),
   ) {
     this.#size = model.layout.size
     this.#data = readingOf(openSplit(setup.tokens), model.rowLength)
     this.#pace = new Pace(setup, performance.now())
-    const vector = () => new Float32Array(new SharedArrayBuffer(this.#size * Float32Array.BYTES_PER_ELEMENT))
-    this.#inner = { m: vector(), v: vector(), updates: 0 }
+    this.#state = new TrainingState(this.#size, large)
   }
 
-  /** The optimizer's state between rounds, in shared memory. The end of a round updates it in place. */
-  get inner(): InnerState {
-    return this.#inner
+  /** The optimizer's state between rounds. Rounds update it in place. */
+  get inner(): InnerState<Vector> {
+    return this.setup.inner.method === 'gradient' ? nothing : this.#state.inner
   }
 
-  restore(inner: InnerState): void {
+  async restore(inner: InnerState<Vector>): Promise<void> {
     if (this.setup.inner.method === 'gradient') return
     this.#checkSize(inner.m, 'first moment')
     this.#checkSize(inner.v, 'second moment')
-    this.#keep(inner)
-  }
-
-  #keep({ m, v, updates }: InnerState): void {
-    this.#inner.m.set(m)
-    this.#inner.v.set(v)
-    this.#inner = { ...this.#inner, updates }
+    await this.engine.do("the restoring of the optimizer's state", (engine) =>
+      this.#state.restore(engine, inner),
+    )
   }
 
   initial(): Float32Array {
@@ -101,8 +104,10 @@ export class LocalTrainer {
   }
 
   /** Measures steps per second. An emulated slowdown is included by calculation instead of sleeping. */
-  async calibrate(theta: Float32Array): Promise<number> {
-    return this.#session('the calibration', theta, async (session) => {
+  async calibrate(theta: Float32Array = new Float32Array(this.#size)): Promise<number> {
+    this.#checkSize(theta, 'theta')
+    const begin = (engine: Engine) => engine.train(theta, freshInner(this.#size))
+    return this.#on('the calibration', begin, async (session) => {
       const tokens = this.#batch(0, 0)
       const operations = this.model.operations * this.setup.inner.batch
       const times: number[] = []
@@ -119,18 +124,17 @@ export class LocalTrainer {
   }
 
   /**
-   * Takes the round's local steps. If it fails, the inner state does not change.
+   * Takes the round's local steps. If it fails, the inner state does not change, unless the engine has the only copy.
    *
-   * @param into receives the resulting gradient; new memory by default, and may be the round's theta
+   * @param into receives the resulting gradient, unless the trainer has room for it; new memory by default, and may be
+   * the round's theta
    * @throws RoundAborted at most one step after the abort
    * @throws UserError that names the step if its loss or gradient is not finite
    */
-  async train(
-    round: Round,
-    control: RoundControl,
-    into: Float32Array = new Float32Array(this.#size),
-  ): Promise<RoundResult> {
-    return this.#session('the round', round.theta, async (session) => {
+  async train(round: Round, control: RoundControl, into?: Float32Array): Promise<RoundResult> {
+    this.#checkSize(round.theta, 'theta')
+    const begin = (engine: Engine) => this.#state.begin(engine, round.theta)
+    return this.#on('the round', begin, async ({ session, finish, room }) => {
       let sent: Float32Array | null = null
       let trainMs = 0
       let emulatedMs = 0
@@ -152,22 +156,23 @@ export class LocalTrainer {
         if (loss !== null) losses.push(loss)
         control.onStep({ step, loss: losses[losses.length - 1], learningRate, ms })
       }
-      const end = sent === null ? await session.read() : null
       if (control.isAborted()) throw new RoundAborted('aborted after the last step')
-      // Nothing may fail from here on: another engine could not
-      // restart the round, as its initial state is overwritten.
-      if (end !== null) {
-        subtract(round.theta, end.theta, into)
-        this.#keep(end.inner)
-      } else if (sent !== null) into.set(sent)
-      const inner = end === null ? nothing : this.#inner
-      return { gradient: into, inner, meanLoss: mean(losses), steps, trainMs, emulatedMs }
+      const gradient = room ?? into ?? new Float32Array(this.#size)
+      if (sent === null) {
+        const end = await finish()
+        // The engine must not fail from here on: another one could not
+        // restart the round, as its initial state is overwritten.
+        await fill(gradient, async (from, to) =>
+          subtract(await sliceOf(round.theta, from, to), await sliceOf(end, from, to)),
+        )
+      } else await copyInto(gradient, sent)
+      return { gradient, inner: this.inner, meanLoss: mean(losses), steps, trainMs, emulatedMs }
     })
   }
 
   /** Mean loss and accuracy over all predictions in the held-out batches. */
   async evaluate(
-    theta: Float32Array,
+    theta: Vector,
     batches: number,
     onShare: (done: number) => void = () => {},
   ): Promise<Evaluation> {
@@ -200,7 +205,7 @@ export class LocalTrainer {
       endings = [],
       seed,
       ...sampling
-    }: GenerationRequest & { readonly theta: Float32Array },
+    }: GenerationRequest & { readonly theta: Vector },
     onToken: (token: number) => void = () => {},
   ): Promise<number[]> {
     this.#checkSize(theta, 'theta')
@@ -236,7 +241,7 @@ export class LocalTrainer {
   async #step(session: TrainingSession, round: Round, step: number): Promise<StepResult> {
     const given = localStep(this.setup, round, step)
     if (given.kind === 'pull') {
-      await session.pull(round.theta, given.share)
+      await session.pull(await this.#state.whole(round.theta), given.share)
       return { loss: null, learningRate: 0, gradient: null }
     }
     const tokens = this.#batch(round.shard, positionAt(round, step), round.order)
@@ -257,27 +262,18 @@ export class LocalTrainer {
     return this.#data.batch(inner.batch, shard, shards, place, order)
   }
 
-  #session<T>(what: string, theta: Float32Array, work: (session: TrainingSession) => Promise<T>): Promise<T> {
+  #inference<T>(what: string, theta: Vector, work: (session: InferenceSession) => Promise<T>): Promise<T> {
     this.#checkSize(theta, 'theta')
-    return this.#on(what, (engine) => engine.train(theta, this.#inner), work)
-  }
-
-  #inference<T>(
-    what: string,
-    theta: Float32Array,
-    work: (session: InferenceSession) => Promise<T>,
-  ): Promise<T> {
-    this.#checkSize(theta, 'theta')
-    return this.#on(what, (engine) => engine.infer(theta), work)
+    return this.#on(what, async (engine) => engine.infer(await this.#evaluated.of(theta)), work)
   }
 
   #on<Session extends { dispose(): void }, T>(
     what: string,
-    begin: (engine: Engine) => Session,
+    begin: (engine: Engine) => Session | Promise<Session>,
     work: (session: Session) => Promise<T>,
   ): Promise<T> {
     return this.engine.do(what, async (engine) => {
-      const session = begin(engine)
+      const session = await begin(engine)
       try {
         return await work(session)
       } finally {
@@ -286,7 +282,7 @@ export class LocalTrainer {
     })
   }
 
-  #checkSize(values: Float32Array, what: string): void {
+  #checkSize(values: Vector, what: string): void {
     if (values.length === this.#size) return
     throw new UserError(
       'training',

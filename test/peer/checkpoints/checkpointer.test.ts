@@ -20,7 +20,7 @@ describe('A keeper of the model', () => {
   function keeper(now = () => 0) {
     const reports: Report[] = []
     const written: [Version, number | null][] = []
-    const write = async (version: Version, _: Float32Array, loss: number | null) => {
+    const write = async (version: Version, _: unknown, loss: number | null) => {
       written.push([version, loss])
       writeFileSync(versionPath(folder, version), '')
       return versionPath(folder, version)

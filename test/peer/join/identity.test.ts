@@ -9,7 +9,7 @@ import { PeerDisk } from '../../../src/peer/peer-disk.js'
 import { restoreReplica } from '../../../src/peer/restore.js'
 import { OuterStates } from '../../../src/peer/state/outer-states.js'
 import { saveSnapshot } from '../../../src/peer/store/snapshot.js'
-import { saveWorkerRecord } from '../../../src/peer/store/worker-record.js'
+import { loadWorkerRecord, saveWorkerRecord } from '../../../src/peer/store/worker-record.js'
 import type { HardState } from '../../../src/protocol/core/events.js'
 import { emptyLedger } from '../../../src/protocol/core/ledger/ledger.js'
 import type { Genesis } from '../../../src/protocol/swarmfile/genesis.js'
@@ -169,10 +169,10 @@ describe('A starting peer', () => {
     await saveWorkerRecord(own('worker'), round)
     const resumed = await start(genesis)
     assert.deepEqual(resumed.key, before.key)
-    assert.equal((await open[0].workerRecord())?.contributions.length, 1)
+    assert.equal((await loadWorkerRecord(own('worker')))?.contributions.length, 1)
     const anew = await start(null)
     assert.deepEqual(anew.key, before.key)
-    assert.equal(await open[0].workerRecord(), null)
+    assert.equal(await loadWorkerRecord(own('worker')), null)
   })
 
   it('is new to its run if it crashed before it had a log, but not if others had admitted it or its folder was lost', async () => {

@@ -1,14 +1,20 @@
 // Rounds of a worker whose contributions are compressed: whatever was not sent is not lost.
+
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { type AssignmentId, assignmentId } from '../../../src/base/ids.js'
+import { copyOf, type Vector } from '../../../src/base/vectors.js'
+import { inMemory } from '../../../src/lab/simulator/task.js'
+import { realWorld } from '../../../src/peer/real-world.js'
+import { code, type Uncoded } from '../../../src/peer/runtime/coding.js'
+import { peerPaths } from '../../../src/peer/store/run-paths.js'
+import { WorkerFiles } from '../../../src/peer/store/worker-files.js'
 import { saveWorkerRecord, settleContribution } from '../../../src/peer/store/worker-record.js'
 import type { Verdict } from '../../../src/protocol/core/ledger/entries.js'
 import type { FinishedRound, WorkerRecords } from '../../../src/protocol/inner/worker-record.js'
-import type { Round, RoundResult, Trainer, Uncoded } from '../../../src/protocol/ports/trainer.js'
+import type { Round, RoundResult, Trainer } from '../../../src/protocol/ports/trainer.js'
 import { type CodecChoice, type CodecName, codecs, codecsOf } from '../../../src/protocol/vectors/codec.js'
 import { norm } from '../../../src/protocol/vectors/vector.js'
-import { code } from '../../../src/training/engine/threads/coding.js'
 import { withFolder } from '../store/folders.js'
 import { withQuickDisk } from '../store/logs.js'
 import { assignment, from, restarted, resultOf, roundsOf, roundsWith, theta } from './worker-rounds.js'
@@ -31,8 +37,8 @@ describe('Compressed rounds', () => {
   )
 
   /** A worker with a real record, which may crash and restart between any two rounds or verdicts. */
-  async function worker(folder: string) {
-    const saved: FinishedRound[] = []
+  async function worker(folder: string, newVector?: WorkerFiles['newVector']) {
+    const saved: FinishedRound<Vector>[] = []
     let next: readonly number[] = []
     /** Verdicts still being written to disk. */
     const settling = new Map<AssignmentId, () => void>()
@@ -52,7 +58,7 @@ describe('Compressed rounds', () => {
       gradient: vectorOf(next),
       inner: { m: new Float32Array(length), v: new Float32Array(length), updates: 1 },
     })
-    const start = () => restarted(folder, train, { records, run: { compression: settings } })
+    const start = () => restarted(folder, train, { records, run: { compression: settings }, newVector })
     let life = await start()
     let made = 0
     return {
@@ -79,45 +85,48 @@ describe('Compressed rounds', () => {
     }
   }
 
-  it('carry over what was not sent of applied ones, whatever the order of verdicts and restarts', () =>
-    withQuickDisk(() =>
-      fc.assert(
-        fc.asyncProperty(fc.array(action, { maxLength: 14 }), (actions) =>
-          withFolder(async (folder) => {
-            const one = await worker(folder)
-            const truth = new Map<AssignmentId, Float32Array>()
-            const open: AssignmentId[] = []
-            for (const act of actions) {
-              if (act.kind === 'restart') await one.restart()
-              else if (act.kind === 'round') {
-                const id = await one.round(act.g, act.codec)
-                truth.set(id, vectorOf(act.g))
-                open.push(id)
-              } else {
-                const [id] = open.splice(act.which, 1)
-                if (id === undefined) continue
-                one.verdict(id, act.outcome)
-                if (act.outcome !== 'apply') truth.delete(id)
+  for (const where of ['memory', 'a file'])
+    it(`carry over in ${where} what was not sent of applied ones, whatever the order of verdicts and restarts`, () =>
+      withQuickDisk(() =>
+        fc.assert(
+          fc.asyncProperty(fc.array(action, { maxLength: 14 }), (actions) =>
+            withFolder(async (folder) => {
+              const files = new WorkerFiles(peerPaths(folder, 'anser'), where === 'a file')
+              const one = await worker(folder, files.newVector)
+              const truth = new Map<AssignmentId, Float32Array>()
+              const open: AssignmentId[] = []
+              for (const act of actions) {
+                if (act.kind === 'restart') await one.restart()
+                else if (act.kind === 'round') {
+                  const id = await one.round(act.g, act.codec)
+                  truth.set(id, vectorOf(act.g))
+                  open.push(id)
+                } else {
+                  const [id] = open.splice(act.which, 1)
+                  if (id === undefined) continue
+                  one.verdict(id, act.outcome)
+                  if (act.outcome !== 'apply') truth.delete(id)
+                }
               }
-            }
-            // One more round without loss, which sends everything still owed.
-            const last = await one.round(new Array<number>(length).fill(0), 'fp32')
-            const counted = one.saved.filter(({ contribution: { manifest } }) => {
-              return manifest.assignment === last || truth.has(manifest.assignment)
-            })
-            for (let i = 0; i < length; i++) {
-              const expected = [...truth.values()].reduce((sum, g) => sum + g[i], 0)
-              const sent = counted.reduce((sum, { contribution: { manifest, payload } }) => {
-                const codec = codings.get(manifest.codec) ?? assert.fail()
-                return sum + codec.decode(payload, length)[i]
-              }, 0)
-              assert.ok(Math.abs(sent - expected) < 1e-2, `${sent} was sent of ${expected}`)
-            }
-          }),
+              // One more round without loss, which sends everything still owed.
+              const last = await one.round(new Array<number>(length).fill(0), 'fp32')
+              files.close()
+              const counted = one.saved.filter(({ contribution: { manifest } }) => {
+                return manifest.assignment === last || truth.has(manifest.assignment)
+              })
+              for (let i = 0; i < length; i++) {
+                const expected = [...truth.values()].reduce((sum, g) => sum + g[i], 0)
+                const sent = counted.reduce((sum, { contribution: { manifest, payload } }) => {
+                  const codec = codings.get(manifest.codec) ?? assert.fail()
+                  return sum + codec.decode(payload, length)[i]
+                }, 0)
+                assert.ok(Math.abs(sent - expected) < 1e-2, `${sent} was sent of ${expected}`)
+              }
+            }),
+          ),
+          { numRuns: 40 },
         ),
-        { numRuns: 40 },
-      ),
-    ))
+      ))
 
   it('save the residual before and after with the payload, and report the norm of the decoded values', () =>
     withFolder(async (folder) => {
@@ -135,7 +144,7 @@ describe('Compressed rounds', () => {
     const starts: Float32Array[] = []
     const g = [1, 0.3]
     const train = async ({ theta: start }: Round) => {
-      starts.push(start)
+      starts.push(inMemory(start))
       return resultOf(g)
     }
     const { rounds, events } = roundsWith(train, { run: { compression: settings } })
@@ -154,16 +163,17 @@ describe('Compressed rounds', () => {
       settle: (id) => (id === assignmentId(1) ? gate : Promise.resolve()),
     }
     const [befores, afters]: Float32Array[][] = [[], []]
-    const trainer = {
-      train: async () => resultOf([1 + befores.length / 8, 0.3]),
-      code: async (uncoded: Uncoded) => {
-        befores.push(uncoded.residual?.slice() ?? new Float32Array(2))
-        const coded = code(uncoded)
-        afters.push(coded.residual?.slice() ?? assert.fail('nothing was lost'))
-        return coded
-      },
-    } as unknown as Trainer
-    const { rounds, events } = roundsOf(trainer, { records, run: { compression: settings } })
+    const watched = async (uncoded: Uncoded) => {
+      befores.push(await copyOf(uncoded.residual ?? new Float32Array(2)))
+      const coded = await code(uncoded, realWorld)
+      afters.push(await copyOf(coded.residual ?? assert.fail('nothing was lost')))
+      return coded
+    }
+    const { rounds, events } = roundsWith(async () => resultOf([1 + befores.length / 8, 0.3]), {
+      records,
+      run: { compression: settings },
+      code: watched,
+    })
     const train = (id: number) =>
       rounds.train({ ...assignment, id: assignmentId(id) }, from(theta), [], 'int4')
     for (const id of [1, 2]) {
@@ -186,7 +196,7 @@ describe('Compressed rounds', () => {
     const settled: unknown[] = []
     let tell = () => {}
     const wasSettled = new Promise<void>((resolve) => (tell = resolve))
-    const befores: (Float32Array | null)[] = []
+    const befores: (Vector | null)[] = []
     const records: WorkerRecords = {
       save: async () => {
         if (befores.length === 1) rounds.abort()
@@ -198,13 +208,13 @@ describe('Compressed rounds', () => {
     }
     const trainer = {
       train: async () => resultOf([1, 0.3]),
-      code: async (uncoded: Uncoded) => {
-        befores.push(uncoded.residual)
-        return code(uncoded)
-      },
       abort: () => {},
     } as unknown as Trainer
-    const { rounds, events } = roundsOf(trainer, { records, run: { compression: settings } })
+    const watched = (uncoded: Uncoded) => {
+      befores.push(uncoded.residual)
+      return code(uncoded, realWorld)
+    }
+    const { rounds, events } = roundsOf(trainer, { records, run: { compression: settings }, code: watched })
     rounds.train(assignment, from(theta), [], 'int4')
     await wasSettled
     rounds.train({ ...assignment, id: assignmentId(8) }, from(theta), [], 'int4')

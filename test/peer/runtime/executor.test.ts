@@ -38,6 +38,7 @@ function executorOver(methods: Partial<Mesh>, fragments = 1) {
   const noTrainer = {} as Trainer
   const rounds = new Rounds({
     trainer: noTrainer,
+    code: () => assert.fail('nothing should be encoded'),
     records: { save: () => Promise.resolve(), settle: () => Promise.resolve() },
     run: { compression: exact },
     time: account,

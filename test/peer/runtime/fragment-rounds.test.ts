@@ -1,7 +1,9 @@
 // Rounds that send one fragment each: the worker continues from its own position, mixed with others' results.
+
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { type AssignmentId, assignmentId } from '../../../src/base/ids.js'
+import { inMemory } from '../../../src/lab/simulator/task.js'
 import { saveWorkerRecord, settleContribution } from '../../../src/peer/store/worker-record.js'
 import type { Verdict } from '../../../src/protocol/core/ledger/entries.js'
 import type { WorkerRecords } from '../../../src/protocol/inner/worker-record.js'
@@ -35,7 +37,7 @@ describe('Rounds that send one fragment each', () => {
       settle: (id, outcome) => settleContribution(folder, id, outcome).then(() => settled()),
     }
     const train = async ({ theta: start }: Round): Promise<RoundResult> => {
-      starts.push(start.slice())
+      starts.push(inMemory(start).slice())
       const inner = { m: new Float32Array(length), v: new Float32Array(length), updates: 1 }
       return { ...resultOf([]), gradient: Float32Array.from(g), inner }
     }
@@ -129,7 +131,7 @@ describe('Rounds that send one fragment each', () => {
     it(`start after a contribution that their version lacks, even if the verdict arrives just then: ${outcome}`, async () => {
       const starts: Float32Array[] = []
       const train = async ({ theta: start }: Round): Promise<RoundResult> => {
-        starts.push(start.slice())
+        starts.push(inMemory(start).slice())
         return { ...resultOf([]), gradient: new Float32Array(length).fill(0.25) }
       }
       const run = { compression: { ...compression }, fragments: { count, mixing: 0 } }

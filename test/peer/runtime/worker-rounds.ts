@@ -2,13 +2,13 @@
 
 import { assignmentId, hash } from '../../../src/base/ids.js'
 import { realWorld } from '../../../src/peer/real-world.js'
-import { type RoundRules, Rounds } from '../../../src/peer/runtime/rounds.js'
+import { code } from '../../../src/peer/runtime/coding.js'
+import { type RoundParts, type RoundRules, Rounds } from '../../../src/peer/runtime/rounds.js'
 import { UsageMeter } from '../../../src/peer/runtime/usage.js'
 import { loadWorkerRecord } from '../../../src/peer/store/worker-record.js'
 import type { Assignment } from '../../../src/protocol/core/ledger/entries.js'
 import type { WorkerRecords } from '../../../src/protocol/inner/worker-record.js'
 import type { RoundResult, Trainer } from '../../../src/protocol/ports/trainer.js'
-import { code } from '../../../src/training/engine/threads/coding.js'
 import { alice, Events, exact, unexpected } from '../fakes.js'
 
 export const assignment: Assignment = {
@@ -39,7 +39,7 @@ export const resultOf = (gradient: number[]): RoundResult => ({
 export const noRecords: WorkerRecords = { save: () => Promise.resolve(), settle: () => Promise.resolve() }
 
 /** What rounds need besides a trainer. */
-export interface Surroundings {
+export interface Surroundings extends Partial<Pick<RoundParts, 'code' | 'newVector'>> {
   readonly records?: WorkerRecords
   readonly run?: RoundRules
   readonly fail?: (error: unknown) => void
@@ -47,7 +47,7 @@ export interface Surroundings {
 
 export function roundsOf(
   trainer: Trainer,
-  { records = noRecords, run = { compression: exact }, fail = unexpected }: Surroundings = {},
+  { records = noRecords, run = { compression: exact }, fail = unexpected, ...rest }: Surroundings = {},
 ) {
   const events = new Events()
   const account = new UsageMeter(() => 0)
@@ -64,13 +64,15 @@ export function roundsOf(
       dispatch,
       fail,
       ensureShard,
+      code: (uncoded) => code(uncoded, realWorld),
+      ...rest,
     }),
   }
 }
 
 /** Like `roundsOf`, with a trainer that has only a `train` method. */
 export const roundsWith = (train: Trainer['train'], surroundings?: Surroundings) =>
-  roundsOf({ train, code: async (uncoded) => code(uncoded) } as Trainer, surroundings)
+  roundsOf({ train } as Trainer, surroundings)
 
 /** Like `roundsWith`, for a worker that restarts from its folder, with no round settled since. */
 export async function restarted(folder: string, train: Trainer['train'], surroundings: Surroundings) {

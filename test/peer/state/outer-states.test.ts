@@ -1,4 +1,5 @@
 // The versions that a replica holds, made in a separate thread.
+
 import assert from 'node:assert/strict'
 import { mkdtempSync, readdirSync, rmdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -7,6 +8,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { assignmentId, hash } from '../../../src/base/ids.js'
 import { contentName } from '../../../src/base/node/content-name.js'
 import { sha256 } from '../../../src/base/node/sha256.js'
+import { copyOf, keep, sliceOf, type Vector } from '../../../src/base/vectors.js'
 import { type LargeState, OuterStates } from '../../../src/peer/state/outer-states.js'
 import { OuterThreadDied } from '../../../src/peer/state/outer-thread.js'
 import type { Content } from '../../../src/peer/store/safetensors.js'
@@ -27,6 +29,7 @@ import {
 } from '../../../src/protocol/outer/snapshot.js'
 import { type CodecChoice, codecs } from '../../../src/protocol/vectors/codec.js'
 import { fragmentAt } from '../../../src/protocol/vectors/fragments.js'
+import { bytesUnder } from '../../../src/protocol/vectors/vector.js'
 import { madeVectors, outerOptions } from '../../protocol/paper/made.js'
 import { alice, exact } from '../fakes.js'
 import { encodeSnapshot } from '../store/encoded.js'
@@ -69,6 +72,11 @@ const made = Array.from({ length: 9 }, () => contributionOf(vector(parameters, 1
 const expected: Snapshot[] = [firstSnapshot(theta, ledgerAt(0), { outer: config }, sha256)]
 for (const [at, { entry, g }] of made.entries())
   expected.push(nextSnapshot(expected[at], entry, ledgerAt(at + 1), [g], { outer: config }, sha256))
+async function thetaOf(states: OuterStates, version: number): Promise<Float32Array | undefined> {
+  const held = await states.theta(version)
+  return held && copyOf(held)
+}
+
 /** A snapshot with all its vectors in memory. */
 async function wholeOf(asked: Promise<StorableSnapshot | undefined>): Promise<Snapshot | undefined> {
   const snapshot = await asked
@@ -172,7 +180,7 @@ function suite(where: 'in memory' | 'in a file'): void {
   it('keep the thetas of six versions and the complete states of four', async () => {
     const states = await takenTo(9)
     for (const [version, { outer }] of expected.entries()) {
-      assert.deepEqual(await states.theta(version), version > 3 ? outer.theta : undefined)
+      assert.deepEqual(await thetaOf(states, version), version > 3 ? outer.theta : undefined)
       const whole = await wholeOf(states.snapshot(version))
       assert.deepEqual(whole, version > 5 ? expected[version] : undefined)
       if (where === 'in a file') continue
@@ -182,15 +190,44 @@ function suite(where: 'in memory' | 'in a file'): void {
     }
   })
 
-  it('never change a theta that they have returned', async () => {
+  it('never change a theta that they have returned and that is kept', async () => {
     const states = await founded()
-    const given = new Map<number, Float32Array>()
+    const given = new Map<number, Vector>()
     for (const [at, { entry, payload }] of made.entries()) {
       if (at !== 1) given.set(at, (await states.theta(at)) ?? assert.fail(`version ${at} is missing`))
+      for (const values of given.values()) keep(values)
       await states.apply(entry, ledgerAt(at + 1), payload)
     }
-    for (const [version, values] of given) assert.deepEqual(values, expected[version].outer.theta)
+    await states.install(expected[2])
+    await states.apply(made[2].entry, ledgerAt(3), made[2].payload)
+    for (const [version, values] of given)
+      assert.deepEqual(await copyOf(values), expected[version].outer.theta)
   })
+
+  it('serve a theta for as long as the transfer takes', async () => {
+    const states = await founded()
+    const given = (await states.givenTheta(0)) ?? assert.fail()
+    for (const [at, { entry, payload }] of made.entries())
+      await states.apply(entry, ledgerAt(at + 1), payload)
+    assert.deepEqual(
+      'read' in given ? await given.read(3, 17) : given.subarray(3, 17),
+      bytesUnder(theta).subarray(3, 17),
+    )
+  })
+
+  if (where === 'in a file')
+    it('refuse to read or keep an old theta once nobody keeps it', async () => {
+      const states = await founded()
+      const first = (await states.theta(0)) ?? assert.fail()
+      const [one, other] = [keep(first), keep(first)]
+      one()
+      for (const [at, { entry, payload }] of made.entries())
+        await states.apply(entry, ledgerAt(at + 1), payload)
+      assert.deepEqual(await sliceOf(first, 1, 3), theta.subarray(1, 3))
+      other()
+      await assert.rejects(sliceOf(first, 1, 3), /does not have version 0/)
+      assert.throws(() => keep(first), /does not have version 0/)
+    })
 
   it('continue after a broken version from the one before, and report what broke', async () => {
     const states = await takenTo(1)
@@ -241,8 +278,8 @@ function suite(where: 'in memory' | 'in a file'): void {
     const states = await takenTo(6)
     await states.install(expected[4])
     // In a file its place may have been reused by then.
-    assert.deepEqual(await states.theta(3), where === 'in memory' ? expected[3].outer.theta : undefined)
-    assert.deepEqual(await states.theta(4), expected[4].outer.theta)
+    assert.deepEqual(await thetaOf(states, 3), where === 'in memory' ? expected[3].outer.theta : undefined)
+    assert.deepEqual(await thetaOf(states, 4), expected[4].outer.theta)
     assert.equal(await states.theta(5), undefined)
   })
 

@@ -1,7 +1,9 @@
 // The engine of a tab in a real browser, compared with Node's. Skipped if there is no browser.
+
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import type { Browser, Page } from 'playwright-core'
+import { inMemory } from '../../../src/lab/simulator/task.js'
 import type { Adapted, Round, RoundResult } from '../../../src/protocol/ports/trainer.js'
 import type { BaseBits } from '../../../src/protocol/swarmfile/adapter-schema.js'
 import { openTrainer } from '../../../src/training/engine/threads/thread-trainer.js'
@@ -38,7 +40,7 @@ function trainInTab({ setup, round }: Given): Promise<{ moment: number[]; meanLo
   return new Promise((resolve, reject) => {
     thread.onmessage = ({ data: { error, result } }) => {
       if (error) reject(new Error(error.message))
-      else if (result) resolve({ moment: [...result.inner.m], meanLoss: result.meanLoss })
+      else if (result) resolve({ moment: [...(result.inner.m as Float32Array)], meanLoss: result.meanLoss })
     }
     thread.postMessage({ workerData: { setup: { ...setup, tokens }, aborted: new Int32Array(1) } })
     thread.postMessage({ method: 'train', args: [{ ...round, theta: Float32Array.from(round.theta) }, 1] })
@@ -106,7 +108,7 @@ describe('The engine of a tab', () => {
     const { moment, meanLoss } = await page.evaluate(trainInTab, given)
     await page.close()
     assert.ok(Math.abs(meanLoss - expected.meanLoss) < 1e-5)
-    assert.ok(relativeDifference(Float32Array.from(moment), expected.inner.m) < 1e-4)
+    assert.ok(relativeDifference(Float32Array.from(moment), inMemory(expected.inner.m)) < 1e-4)
     await own.close()
   }
 

@@ -122,7 +122,7 @@ describe('Error feedback that decays (SparseLoCo)', () => {
   it('is e <- beta e + g; sent = top(e); e <- e - sent', () => {
     const before = Float32Array.from({ length: 64 }, (_, i) => Math.sin(i))
     const g = Float32Array.from({ length: 64 }, (_, i) => Math.cos(3 * i))
-    const { payload, residual } = compress(g, before, codecs.int4, undefined, undefined, 0.95)
+    const { payload, residual } = compress(g, before, codecs.int4, undefined, 0.95)
     const e = g.map((value, i) => value + 0.95 * before[i])
     assert.deepEqual(payload, codecs.int4.encode(e))
     const sent = codecs.int4.decode(payload, e.length)

@@ -1,6 +1,8 @@
 // Classifiers and quadratics, trained on their built-in samples with the trainer that peers use.
+
 import assert from 'node:assert/strict'
 import { openSamples } from '../../../src/data/samples/open-samples.js'
+import { inMemory } from '../../../src/lab/simulator/task.js'
 import type { Evaluation, TrainerSetup } from '../../../src/protocol/ports/trainer.js'
 import { dataSchema } from '../../../src/protocol/swarmfile/data-schema.js'
 import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
@@ -36,7 +38,7 @@ async function trained(engine: 'onnx-cpu' | 'wasm', setup: TrainerSetup, steps: 
     meanLoss,
     before,
     after: await trainer.evaluate(
-      theta.map((value, i) => value - gradient[i]),
+      theta.map((value, i) => value - inMemory(gradient)[i]),
       4,
     ),
   }

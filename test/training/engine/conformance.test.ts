@@ -1,8 +1,10 @@
 // One suite for every engine that works on this machine. Its
 // results and its state must match TensorFlow.js's cpu backend.
+
 import assert from 'node:assert/strict'
 import * as tf from '@tensorflow/tfjs-core'
 import { UserError } from '../../../src/base/user-error.js'
+import { inMemory } from '../../../src/lab/simulator/task.js'
 import { RoundAborted } from '../../../src/protocol/ports/trainer.js'
 import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
 import { type MakeEngine, selfCheck } from '../../../src/training/engine/checks/self-check.js'
@@ -240,7 +242,7 @@ function suite(load: (() => Promise<MakeEngine>) | null): void {
       const local = await trainer()
       const start = local.initial()
       const first = await local.train({ theta: start, shard: 0, position: 0, steps: 2 }, quiet)
-      const middle = start.map((value, i) => value - first.gradient[i])
+      const middle = start.map((value, i) => value - inMemory(first.gradient)[i])
       const before = copyOf(first.inner)
       const second = { theta: middle, shard: 0, position: 2, steps: 5 }
       if (abortedAfter !== null) {
@@ -251,7 +253,7 @@ function suite(load: (() => Promise<MakeEngine>) | null): void {
         assert.deepEqual(local.inner, before)
       }
       const { gradient, inner, meanLoss } = await local.train(second, quiet)
-      return `${bitsOf({ theta: gradient, inner })} ${meanLoss}`
+      return `${bitsOf({ theta: inMemory(gradient), inner: copyOf(inner) })} ${meanLoss}`
     }
     const expected = await rounds(null)
     for (const abortedAfter of [0, 3, 5]) assert.equal(await rounds(abortedAfter), expected)

@@ -3,14 +3,13 @@
 import { setTimeout as after } from 'node:timers/promises'
 import { parentPort } from 'node:worker_threads'
 import { serve } from '../../../src/base/node/thread-calls.js'
-import type { Round } from '../../../src/protocol/ports/trainer.js'
 
 const began: number[] = []
 serve(parentPort, {
   info: () => ({ name: 'deaf', reason: 'a test', threads: 1, parameters: 1 }),
-  async train({ theta }: Round) {
+  async train({ theta }: { readonly theta: Float32Array }) {
     await after(50)
     began.push(theta[0])
-    return began
+    return { gradient: Float32Array.from(began), inner: {} }
   },
 })

@@ -1,4 +1,5 @@
 // Engines that fail in the middle of a round: another engine replaces them once, and the round restarts.
+
 import assert from 'node:assert/strict'
 import { UserError } from '../../../src/base/user-error.js'
 import { RoundAborted, type Trainer } from '../../../src/protocol/ports/trainer.js'
@@ -11,6 +12,7 @@ import { openTrainer } from '../../../src/training/engine/threads/thread-trainer
 import { resolveModel } from '../../../src/training/model/config.js'
 import { gpt } from '../../../src/training/model/gpt.js'
 import { failingAt } from './failing-engine.js'
+import { copyOf } from './sessions.js'
 import { tinySetup } from './setup.js'
 
 const setup = tinySetup()
@@ -64,14 +66,14 @@ describe('A round on an engine that fails', () => {
   it('fails with both reasons if the second engine fails too, now or in a later round', async () => {
     const { trainer, warnings } = await failing(4, async () => failingAt(8, await wasm()))
     const theta = trainer.initial()
-    const before = (await trainer.train({ ...round, theta }, quiet)).inner
+    const before = copyOf((await trainer.train({ ...round, theta }, quiet)).inner)
     await assert.rejects(trainer.train({ ...round, theta }, quiet), (error: unknown) => {
       return (
         error instanceof UserError && error.kind === 'engine' && error.message.split('was lost').length === 3
       )
     })
     assert.equal(warnings.length, 1)
-    assert.equal(trainer.inner, before)
+    assert.deepEqual(trainer.inner, before)
   })
 
   it('fails with both reasons if no other engine opens', async () => {

@@ -1,8 +1,10 @@
 // Rounds on an engine in this thread: their results and side effects.
+
 import assert from 'node:assert/strict'
 import * as tf from '@tensorflow/tfjs-core'
 import { openTokens } from '../../../src/base/node/token-file.js'
 import { UserError } from '../../../src/base/user-error.js'
+import { inMemory } from '../../../src/lab/simulator/task.js'
 import { learningRateAt } from '../../../src/protocol/inner/learning-rate.js'
 import { localStep } from '../../../src/protocol/inner/local-step.js'
 import { RoundAborted, type StepProgress, type TrainerSetup } from '../../../src/protocol/ports/trainer.js'
@@ -57,7 +59,7 @@ describe('A round', () => {
     const onStep = (report: StepProgress) => reports.push(report)
     const result = await trainer.train({ theta, shard: 1, position: 3, steps: 4 }, { ...quiet, onStep })
     assert.deepEqual(theta, untouched)
-    assert.ok(result.gradient.some((value) => value !== 0))
+    assert.ok(inMemory(result.gradient).some((value) => value !== 0))
     assert.deepEqual(
       reports.map((report) => report.step),
       [1, 2, 3, 4],
@@ -76,7 +78,7 @@ describe('A round', () => {
     const start = await trainer.evaluate(theta, 4)
     const { gradient } = await trainer.train({ theta, shard: 0, position: 0, steps: 40 }, quiet)
     const end = await trainer.evaluate(
-      theta.map((value, i) => value - gradient[i]),
+      theta.map((value, i) => value - inMemory(gradient)[i]),
       4,
     )
     assert.ok(end.loss < 0.8 * start.loss, `${end.loss} against ${start.loss}`)
@@ -89,12 +91,13 @@ describe('A round', () => {
     const once = await whole.train({ theta, shard: 0, position: 0, steps: 6 }, quiet)
     const parts = await trainerOf(setup)
     const first = await parts.train({ theta, shard: 0, position: 0, steps: 3 }, quiet)
-    const middle = theta.map((value, i) => value - first.gradient[i])
+    const middle = theta.map((value, i) => value - inMemory(first.gradient)[i])
     // theta_start - (theta_start - theta_end) can differ from
     // theta_end in the last bits, so moments need a tolerance.
     const second = await parts.train({ theta: middle, shard: 0, position: 3, steps: 3 }, quiet)
     assert.equal(second.inner.updates, once.inner.updates)
-    for (let i = 0; i < theta.length; i++) assert.ok(Math.abs(second.inner.m[i] - once.inner.m[i]) < 1e-5)
+    for (let i = 0; i < theta.length; i++)
+      assert.ok(Math.abs(inMemory(second.inner.m)[i] - inMemory(once.inner.m)[i]) < 1e-5)
   })
 
   it('stops within a step if it is aborted, without changing the inner state', async () => {
@@ -146,15 +149,15 @@ describe('A round', () => {
     assert.equal(steps, 1)
     // There is no inner state to save.
     assert.deepEqual([inner.m.length, inner.v.length, inner.updates], [0, 0, 0])
-    trainer.restore(inner)
+    await trainer.restore(inner)
     const again = await trainer.train({ theta, shard: 1, position: 3, steps: 1 }, quiet)
     assert.deepEqual(again.gradient, gradient)
-    assert.ok(Math.abs(norm(gradient) - 0.5) < 1e-6)
+    assert.ok(Math.abs(norm(inMemory(gradient)) - 0.5) < 1e-6)
     const stepping = await trainerOf(tinySetup({ inner: { ...setup.inner, clip: 0.5 } }))
     const step = await stepping.train({ theta, shard: 1, position: 3, steps: 1 }, quiet)
     // AdamW's first moment after one update.
-    const moment = gradient.map((value) => value * (1 - setup.inner.beta1))
-    assert.ok(norm(subtract(moment, step.inner.m)) < 1e-6)
+    const moment = inMemory(gradient).map((value) => value * (1 - setup.inner.beta1))
+    assert.ok(norm(subtract(moment, inMemory(step.inner.m))) < 1e-6)
   })
 
   it('with pulls reports every step, updates the inner state only for gradients, and is bitwise reproducible', async () => {
@@ -216,8 +219,8 @@ describe('A round', () => {
     const trainer = await trainerOf(setup)
     const foreign = trainer.train({ theta: new Float32Array(7), shard: 0, position: 0, steps: 1 }, quiet)
     await assert.rejects(foreign, /theta has 7 values, but the model has \d+ parameters/)
-    assert.throws(
-      () => trainer.restore({ m: new Float32Array(7), v: new Float32Array(7), updates: 1 }),
+    await assert.rejects(
+      trainer.restore({ m: new Float32Array(7), v: new Float32Array(7), updates: 1 }),
       /first moment/,
     )
   })
@@ -252,7 +255,7 @@ describe('Generated text', () => {
     const trainer = await trainerOf(setup)
     const theta = trainer.initial()
     const { gradient } = await trainer.train({ theta, shard: 0, position: 0, steps: 80 }, quiet)
-    const trained = theta.map((value, i) => value - gradient[i])
+    const trained = theta.map((value, i) => value - inMemory(gradient)[i])
     const prompt = [...openTokens(setup.tokens.heldOut).subarray(0, 12)]
     const text = await trainer.generate({ theta: trained, prompt, length: 20, temperature: 0, seed: 1 })
     const whole = [...prompt, ...text]

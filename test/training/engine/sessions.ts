@@ -1,6 +1,8 @@
 // Inputs and comparisons for tests of training sessions.
 
 import { randomStream } from '../../../src/base/random-stream.js'
+import type { Vector } from '../../../src/base/vectors.js'
+import { inMemory } from '../../../src/lab/simulator/task.js'
 import type { InnerState } from '../../../src/protocol/ports/trainer.js'
 import type { TrainingSession } from '../../../src/training/engine/engine.js'
 import type { ModelConfig } from '../../../src/training/model/config.js'
@@ -24,7 +26,11 @@ export async function stateOf(session: TrainingSession) {
   return { theta: theta.slice(), inner: copyOf(inner) }
 }
 
-export const copyOf = ({ m, v, updates }: InnerState): InnerState => ({ m: m.slice(), v: v.slice(), updates })
+export const copyOf = ({ m, v, updates }: InnerState<Vector>): InnerState => ({
+  m: inMemory(m).slice(),
+  v: inMemory(v).slice(),
+  updates,
+})
 
 /** Parameters and state as text, for bitwise comparison. */
 export function bitsOf({ theta, inner }: { theta: Float32Array; inner: InnerState }): string {

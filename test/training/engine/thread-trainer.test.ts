@@ -1,12 +1,8 @@
 // The trainer in its thread, as used by a peer.
 import assert from 'node:assert/strict'
-import { sha256 } from '../../../src/base/node/sha256.js'
 import { UserError } from '../../../src/base/user-error.js'
 import { RoundAborted, type Trainer, type TrainerSetup } from '../../../src/protocol/ports/trainer.js'
 import { modelSchema } from '../../../src/protocol/swarmfile/model-schema.js'
-import { codecs } from '../../../src/protocol/vectors/codec.js'
-import { compress } from '../../../src/protocol/vectors/error-feedback.js'
-import { chunkLayoutOf } from '../../../src/protocol/wire/chunks.js'
 import { openTrainer } from '../../../src/training/engine/threads/thread-trainer.js'
 import { copyOf } from './sessions.js'
 import { tinySetup } from './setup.js'
@@ -74,28 +70,6 @@ describe('A trainer in its thread', () => {
     )
   })
 
-  it('encodes a pseudo-gradient and the residual of earlier ones, without changing either', async () => {
-    const gradient = Float32Array.from({ length: 1000 }, (_, i) => Math.sin(i))
-    const residual = gradient.map((value) => value / 100)
-    const [before, lost] = [gradient.slice(), residual.slice()]
-    const coded = await trainer.code({ gradient, residual, codec: 'int4', density: 1 })
-    const expected = compress(gradient, residual, codecs.int4)
-    assert.deepEqual(coded.payload, expected.payload)
-    assert.deepEqual(coded.residual, expected.residual?.after)
-    assert.deepEqual(coded.cut, chunkLayoutOf(expected.payload, sha256))
-    assert.equal(coded.norm, expected.norm)
-    assert.deepEqual([gradient, residual], [before, lost])
-  })
-
-  it('refuses to encode values that are not finite, and names them', async () => {
-    const gradient = Float32Array.of(1, Number.NaN)
-    const nan = trainer.code({ gradient, residual: null, codec: 'int8', density: 1 })
-    await assert.rejects(nan, /is NaN at parameter 1; it is not sent/)
-    const large = Float32Array.of(3e38)
-    const overflow = trainer.code({ gradient: large, residual: large, codec: 'int8', density: 1 })
-    await assert.rejects(overflow, /together with the residual it is Infinity at parameter 0/)
-  })
-
   it('aborts a round within a step, without changing the inner state', async () => {
     const theta = await trainer.initial()
     await trainer.train({ theta, shard: 0, position: 0, steps: 2 }, ignore)
@@ -124,7 +98,7 @@ describe('A trainer in its thread', () => {
     const second = from(2)
     await assert.rejects(first, RoundAborted)
     // The thread reports the memory content at the end of each round.
-    assert.deepEqual(await second, [1, 2])
+    assert.deepEqual((await second).gradient, Float32Array.of(1, 2))
   })
 
   it('can be closed during native code: it rejects this and all later calls, and the process survives', async () => {

@@ -1,13 +1,16 @@
 // Carries out the rounds of a worker without a leader, each continuing from the previous one, and merges their result
 // with the run's model.
+
 import type { AssignmentId, Hash } from '../../../base/ids.js'
+import { type Vector, wholeOf } from '../../../base/vectors.js'
 import type { EffectOf } from '../../../protocol/core/events.js'
 import type { Manifest } from '../../../protocol/core/ledger/manifest.js'
 import type { PeerSetup } from '../../../protocol/core/state.js'
 import type { ApartRecords } from '../../../protocol/inner/apart-records.js'
 import { mergeBatches, mergeChoice, mixBatches } from '../../../protocol/outer/apart.js'
-import { type Coded, RoundAborted, type Trainer } from '../../../protocol/ports/trainer.js'
+import { RoundAborted, type Trainer } from '../../../protocol/ports/trainer.js'
 import { firstNonFinite } from '../../../protocol/vectors/vector.js'
+import type { Coded } from '../coding.js'
 import type { Dispatch } from '../driver.js'
 import { Positions } from '../positions.js'
 import { reasonOf } from '../reason.js'
@@ -15,9 +18,9 @@ import { type Attempt, heldAt, type RoundParts, type Rounds } from '../rounds.js
 import type { SwarmMesh } from '../swarm-mesh.js'
 import { ModelCopies } from './model-copies.js'
 
-export interface ApartParts extends Pick<RoundParts, 'time' | 'world' | 'fail' | 'ensureShard'> {
+export interface ApartParts extends Pick<RoundParts, 'code' | 'time' | 'world' | 'fail' | 'ensureShard'> {
   readonly setup: Pick<PeerSetup, 'run' | 'parameters'>
-  readonly trainer: Pick<Trainer, 'train' | 'code'> & {
+  readonly trainer: Pick<Trainer, 'train'> & {
     evaluate(theta: Float32Array, batches: number): Promise<{ readonly loss: number }>
   }
   /** The regular rounds, which use the same trainer. */
@@ -27,7 +30,7 @@ export interface ApartParts extends Pick<RoundParts, 'time' | 'world' | 'fail' |
   readonly dispatch: Dispatch
 }
 
-type Theta = () => Promise<Float32Array | undefined>
+type Theta = () => Promise<Vector | undefined>
 
 export class ApartWork {
   /** Where the first of these rounds began; null after a restart. */
@@ -95,7 +98,8 @@ export class ApartWork {
   async #train(attempt: Attempt, effect: EffectOf<'train-apart'>, theta: Theta): Promise<void> {
     const { trainer, rounds, time, dispatch, ensureShard, records, setup } = this.parts
     const { from, round, mix } = effect
-    const origin = from && (await rounds.startFrom(heldAt(from.base, theta), from.without)).position
+    const origin =
+      from && (await wholeOf((await rounds.startFrom(heldAt(from.base, theta), from.without)).position))
     let position = origin ?? (await this.#latest())
     await ensureShard(round.shard)
     await rounds.trainerIsFree()
@@ -128,7 +132,7 @@ export class ApartWork {
   async #merge(attempt: Attempt, effect: EffectOf<'merge-apart'>, held: Theta): Promise<void> {
     const { rounds, dispatch, setup } = this.parts
     const { id: assignment, base } = effect.assignment
-    const theta = await heldAt(base, held)
+    const theta = await wholeOf(await heldAt(base, held))
     const own = await this.#latest()
     await rounds.trainerIsFree()
     const origin = effect.isNew ? this.#origin : null
@@ -187,6 +191,6 @@ export class ApartWork {
 
   /** The run's codec relies on later rounds to make up for its error. Here there are none. */
   #exactly(values: Float32Array): Promise<Coded> {
-    return this.parts.trainer.code({ gradient: values, residual: null, codec: 'fp32', density: 1 })
+    return this.parts.code({ gradient: values, residual: null, codec: 'fp32', density: 1 })
   }
 }

@@ -2,6 +2,7 @@
 // out its rounds, and what it sends is what the cluster's ledger says.
 
 import type { AssignmentId, PeerId, Version } from '../../../base/ids.js'
+import { type Vector, wholeOf } from '../../../base/vectors.js'
 import type { EffectOf, NewEvent } from '../../../protocol/core/events.js'
 import { modelHeld } from '../../../protocol/core/following/newest.js'
 import type { Verdict } from '../../../protocol/core/ledger/entries.js'
@@ -29,7 +30,7 @@ export interface SpeakerParts {
     readonly keepModel: (version: Version, bytes: Uint8Array) => Promise<void>
   }
   /** The parameters of a version of the upper swarm, if this peer holds them itself. */
-  readonly theta: (version: Version) => Promise<Float32Array | undefined>
+  readonly theta: (version: Version) => Promise<Vector | undefined>
   readonly send: (to: PeerId, message: Message) => void
   readonly warn: (message: string) => void
 }
@@ -158,7 +159,7 @@ export class Speaker {
     const { mesh, theta, cluster, setup } = this.parts
     const contributions = cluster.contributions()
     const held = await theta(version)
-    const here = held === undefined ? await contributions.held(digest) : bytesUnder(held)
+    const here = held === undefined ? await contributions.held(digest) : bytesUnder(await wholeOf(held))
     const others = donors.filter((donor) => donor !== mesh.self)
     const bytes =
       here ?? (await mesh.fetch({ kind: 'theta', version }, others, digest, { atMost: vectorBytes(setup) }))

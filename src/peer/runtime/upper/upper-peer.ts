@@ -2,6 +2,7 @@
 // cluster, and speaks for the cluster while it leads it.
 
 import type { PeerId, Version } from '../../../base/ids.js'
+import type { Vector } from '../../../base/vectors.js'
 import { replicasOf } from '../../../protocol/core/leading/admission.js'
 import { isVoter } from '../../../protocol/core/ledger/configuration.js'
 import type { LedgerState } from '../../../protocol/core/ledger/ledger.js'
@@ -92,7 +93,7 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
     return this.#speakers.of(cluster)
   }
 
-  async theta(version: Version): Promise<Float32Array | undefined> {
+  async theta(version: Version): Promise<Vector | undefined> {
     return this.#opened?.states.theta(version)
   }
 

@@ -3,6 +3,7 @@
 
 import type { PeerId } from '../../../base/ids.js'
 import { sha256 } from '../../../base/node/sha256.js'
+import { wholeOf } from '../../../base/vectors.js'
 import type { Tokenizer } from '../../../data/tokenizer.js'
 import type { EffectOf } from '../../../protocol/core/events.js'
 import type { PeerStatus } from '../../../protocol/ports/status.js'
@@ -13,6 +14,7 @@ import { routingHandlers } from '../../message-router.js'
 import type { PeerOptions } from '../../options/peer-options.js'
 import { realWorld } from '../../real-world.js'
 import type { Reporter } from '../../reporter.js'
+import { code } from '../../runtime/coding.js'
 import { reasonOf } from '../../runtime/reason.js'
 import { Rounds } from '../../runtime/rounds.js'
 import { clusterMesh } from '../../runtime/swarm-mesh.js'
@@ -86,7 +88,7 @@ export class TabPeer {
     const setup = setupWith(await baseUrl(found, setupWith('not downloaded'), warn))
     const trainer = await openTrainer(setup, warn)
     const parameters = figures.model.layout.size
-    const speed = await trainer.calibrate(new Float32Array(parameters))
+    const speed = await trainer.calibrate()
     const inner = await StoredInnerState.open(mesh.self)
     const before = inner?.load(parameters) ?? null
     if (before !== null) await trainer.restore(before)
@@ -188,7 +190,14 @@ export class TabPeer {
       work: (dispatch) => ({
         rounds: new Rounds({
           trainer,
-          records: { save: async ({ inner }) => this.inner?.save(inner), settle: done },
+          code: (uncoded) => code(uncoded, realWorld),
+          records: {
+            save: async ({ inner }) => {
+              if (inner !== null)
+                this.inner?.save({ ...inner, m: await wholeOf(inner.m), v: await wholeOf(inner.v) })
+            },
+            settle: done,
+          },
           run: genesis.run,
           time: this.#account,
           world: realWorld,

@@ -35,6 +35,7 @@ export async function hostEngine(
       const buffers = free.pop() ?? new FlatBuffers(model.layout, count, kernels, cuts)
       return new HostTraining(programs, options, buffers, (given) => free.push(given), theta, inner)
     },
+    stateOf: (session) => (session as HostTraining).state,
     infer: (theta) => new HostInference(programs, theta),
   }
 }

@@ -2,10 +2,17 @@
 // Programs read and write them through views and kernels update them in place, so a step copies none of them.
 
 import { sum } from '../../../base/statistics.js'
+import type { WritableHandle } from '../../../base/vectors.js'
 import type { InnerState } from '../../../protocol/ports/trainer.js'
 import { biasCorrections } from '../../model/adamw.js'
 import type { InnerOptions, MuonPart } from '../../model/muon.js'
-import { type Gradient, isFiniteStep, type StepMetrics, type TrainingSession } from '../engine.js'
+import {
+  type Gradient,
+  isFiniteStep,
+  type SessionState,
+  type StepMetrics,
+  type TrainingSession,
+} from '../engine.js'
 import { microBatches, runningMean } from '../memory/micro-batches.js'
 import type { Graph } from '../trace/graph.js'
 import type { HostAddition } from '../trace/scatter.js'
@@ -30,7 +37,7 @@ export const buffersFor = (microBatch: number): number => (Number.isFinite(micro
 export class HostTraining implements TrainingSession {
   readonly #fetches = new Map<Graph, Tensors[]>()
   #muonTensors: readonly [feeds: Tensors, outputs: Tensors] | null = null
-  #updates: number
+  readonly state: SessionState
   /**
    * Whether the buffers were returned. This must happen only
    * once, as another session may be using them afterwards.
@@ -49,7 +56,12 @@ export class HostTraining implements TrainingSession {
     buffers.write(THETA, theta)
     buffers.write(M, inner.m)
     buffers.write(V, inner.v)
-    this.#updates = inner.updates
+    const handle = (buffer: number): WritableHandle => ({
+      length: programs.model.layout.size,
+      read: async (from, to) => buffers.read(buffer, from, to),
+      set: (values, at) => buffers.write(buffer, values, at),
+    })
+    this.state = { theta: handle(THETA), m: handle(M), v: handle(V), updates: inner.updates }
   }
 
   async step(tokens: Int32Array, learningRate: number): Promise<StepMetrics> {
@@ -121,8 +133,8 @@ export class HostTraining implements TrainingSession {
 
   async #update(norm: number, learningRate: number): Promise<void> {
     const { beta1, beta2, epsilon, clip, weightDecay } = this.options
-    this.#updates += 1
-    const [correction1, correction2] = biasCorrections(this.options, this.#updates)
+    this.state.updates += 1
+    const [correction1, correction2] = biasCorrections(this.options, this.state.updates)
     const clipped = norm > clip ? clip / norm : 1
     const scale2 = 1 / correction2
     const rate = learningRate / correction1
@@ -172,7 +184,7 @@ export class HostTraining implements TrainingSession {
   }
 
   async read(): Promise<{ theta: Float32Array; inner: InnerState }> {
-    const inner = { m: this.buffers.read(M), v: this.buffers.read(V), updates: this.#updates }
+    const inner = { m: this.buffers.read(M), v: this.buffers.read(V), updates: this.state.updates }
     return { theta: this.buffers.read(THETA), inner }
   }
 

@@ -1,13 +1,16 @@
 // What a peer's main thread may ask of its training thread, and what it hears from it.
+import type { FilePlace } from '../../../base/vectors.js'
 import type {
   EngineInfo,
+  Evaluation,
+  GenerationRequest,
+  InnerState,
   Round,
   RoundResult,
   StepProgress,
   TrainerSetup,
 } from '../../../protocol/ports/trainer.js'
 import type { LocalTrainer } from '../local-trainer.js'
-import type { code } from './coding.js'
 
 /** Passed to the thread when it starts. */
 export interface ThreadSetup {
@@ -19,12 +22,32 @@ export interface ThreadSetup {
 /** Stops every call. The thread ends as soon as it is not in native code. */
 export const CLOSING = -1
 
-export interface TrainingService
-  extends Pick<LocalTrainer, 'initial' | 'calibrate' | 'restore' | 'evaluate' | 'generate'> {
+/** A vector on its way to the thread: its values, or where the thread can read them. */
+export type Passed = Float32Array | FilePlace
+
+/** The vectors that the thread keeps. */
+export type KeptName = 'gradient' | 'm' | 'v'
+
+/** A vector on its way from the thread: its values, or null if they have to be asked for with `slice`. */
+export type Returned = Float32Array | null
+
+export type InnerOf<Values> = Omit<InnerState, 'm' | 'v'> & Readonly<Record<'m' | 'v', Values>>
+
+export type ReturnedRound = Omit<RoundResult, 'gradient' | 'inner'> & {
+  readonly gradient: Returned
+  readonly inner: InnerOf<Returned>
+}
+
+export interface TrainingService extends Pick<LocalTrainer, 'initial' | 'calibrate'> {
   /** Of the first engine. */
   info(): EngineInfo
-  train(round: Round, id: number): Promise<RoundResult>
-  code: typeof code
+  train(round: Omit<Round, 'theta'> & { readonly theta: Passed }, id: number): Promise<ReturnedRound>
+  restore(inner: InnerOf<Passed>): Promise<void>
+  /** Nested, so that its arrays are not handed over. */
+  inner(): Pick<ReturnedRound, 'inner'>
+  slice(name: KeptName, from: number, to: number): Promise<Float32Array>
+  evaluate(theta: Passed, batches: number): Promise<Evaluation>
+  generate(order: GenerationRequest & { readonly theta: Passed }): Promise<number[]>
 }
 
 export interface TrainingProgress {

@@ -1,9 +1,12 @@
 // The training thread's side: it owns the engine and answers calls one at a time.
+
 import { readlinkSync } from 'node:fs'
 import os from 'node:os'
 import { basename } from 'node:path'
 import { parentPort, workerData } from 'node:worker_threads'
+import { vectorIn } from '../../../base/node/file-vector.js'
 import { type Report, serve } from '../../../base/node/thread-calls.js'
+import { isHandle, sliceOf, type Vector } from '../../../base/vectors.js'
 import type { EngineInfo } from '../../../protocol/ports/trainer.js'
 import { loadCustomModel } from '../../model/custom/load.js'
 import { modelOf } from '../../model/models.js'
@@ -15,12 +18,13 @@ import type { EngineName } from '../names.js'
 import type { EngineChoice, Work } from '../open-engine.js'
 import {
   CLOSING,
+  type Passed,
   type Replacement,
+  type Returned,
   type ThreadSetup,
   type TrainingProgress,
   type TrainingService,
 } from './calls.js'
-import { code } from './coding.js'
 
 /**
  * Niceness of the thread. Its priority is below that of the
@@ -58,18 +62,33 @@ async function openService(openEngine: OpenEngine): Promise<TrainingService> {
   })
   const trainer = new LocalTrainer(inUse, model, setup, isClosing)
   const info = infoOf(engine, parameters)
+  let gradient: Vector = new Float32Array()
+  const inner = () => {
+    const { m, v, updates } = trainer.inner
+    return { m: returned(m), v: returned(v), updates }
+  }
   return {
     info: () => info,
     initial: () => trainer.initial(),
     calibrate: (theta) => trainer.calibrate(theta),
-    // The result overwrites theta, which nobody needs after the round.
-    train: (round, id) => trainer.train(round, controlOf(id), round.theta),
-    code,
-    restore: (inner) => trainer.restore(inner),
-    evaluate: (theta, batches) => trainer.evaluate(theta, batches, report),
-    generate: (generation) => trainer.generate(generation, report),
+    train: async ({ theta, ...round }, id) => {
+      // The result overwrites theta, which nobody needs after the round.
+      const into = isHandle(theta) ? undefined : theta
+      const result = await trainer.train({ ...round, theta: opened(theta) }, controlOf(id), into)
+      gradient = result.gradient
+      return { ...result, gradient: returned(gradient), inner: inner() }
+    },
+    restore: ({ m, v, updates }) => trainer.restore({ m: opened(m), v: opened(v), updates }),
+    inner: () => ({ inner: inner() }),
+    // A copy, as the answer is handed over.
+    slice: async (name, from, to) => (await sliceOf({ ...trainer.inner, gradient }[name], from, to)).slice(),
+    evaluate: (theta, batches) => trainer.evaluate(opened(theta), batches, report),
+    generate: ({ theta, ...order }) => trainer.generate({ ...order, theta: opened(theta) }, report),
   }
 }
+
+const opened = (vector: Passed): Vector => (isHandle(vector) ? vectorIn(vector) : vector)
+const returned = (vector: Vector): Returned => (isHandle(vector) ? null : vector)
 
 /**
  * The compiled CPU engine works on most machines. If that is the one that failed, `wasm` works everywhere.

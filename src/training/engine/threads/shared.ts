@@ -1,6 +1,9 @@
 // Passes large arrays to another thread without blocking this one. Shared memory is reused and other memory
 // is transferred, so that nothing waits for the garbage collector, which would run late.
+
 import { copiedVector, copyInSlices, sliceBytes } from '../../../base/node/copying.js'
+import { copyOf, isHandle, type Vector } from '../../../base/vectors.js'
+import type { Passed } from './calls.js'
 
 /**
  * Copies values for a message that transfers them. They must not change before the promise resolves.
@@ -10,6 +13,15 @@ import { copiedVector, copyInSlices, sliceBytes } from '../../../base/node/copyi
 export async function transferable(values: Float32Array, transfer: ArrayBuffer[]): Promise<Float32Array> {
   if (values.byteLength <= sliceBytes) return values
   const copy = await copiedVector(values)
+  transfer.push(copy.buffer)
+  return copy
+}
+
+/** Like `transferable`, but the other thread reads a vector in a file by itself. */
+export async function passed(vector: Vector, transfer: ArrayBuffer[]): Promise<Passed> {
+  if (!isHandle(vector)) return transferable(vector, transfer)
+  if (vector.place !== undefined) return vector.place
+  const copy = await copyOf(vector)
   transfer.push(copy.buffer)
   return copy
 }

@@ -1,9 +1,10 @@
 // The main thread's side of the trainer, which forwards every call to the training thread.
+
 import { ServiceThread } from '../../../base/node/thread-calls.js'
 import { deserializeError, type SerializedError } from '../../../base/serialized-error.js'
 import { UserError } from '../../../base/user-error.js'
+import { isHandle, type Vector, whileKept } from '../../../base/vectors.js'
 import {
-  type Coded,
   type EngineInfo,
   type Evaluation,
   type GenerationRequest,
@@ -14,16 +15,18 @@ import {
   type StepProgress,
   type Trainer,
   type TrainerSetup,
-  type Uncoded,
 } from '../../../protocol/ports/trainer.js'
 import {
   CLOSING,
+  type InnerOf,
+  type KeptName,
   type Replacement,
+  type Returned,
   type ThreadSetup,
   type TrainingProgress,
   type TrainingService,
 } from './calls.js'
-import { SharedMemory, transferable } from './shared.js'
+import { passed, SharedMemory, transferable } from './shared.js'
 
 /** The thread's program. */
 const program = new URL('./thread.js', import.meta.url)
@@ -57,8 +60,6 @@ class ThreadTrainer implements Trainer {
   readonly #aborted = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
   /** The parameters at the start of the current round, which its result then overwrites. */
   readonly #theta = new SharedMemory()
-  /** The error that earlier lossy encoding left to add to the next contribution. */
-  readonly #residual = new SharedMemory()
   #rounds = 0
   /** The id of the latest round, until it is answered. */
   #running: number | null = null
@@ -81,24 +82,31 @@ class ThreadTrainer implements Trainer {
     return this.#thread.callInTurn('initial', async () => [])
   }
 
-  calibrate(theta: Float32Array): Promise<number> {
-    return this.#thread.callInTurn('calibrate', async (transfer) => [await transferable(theta, transfer)])
+  calibrate(theta?: Float32Array): Promise<number> {
+    return this.#thread.callInTurn('calibrate', async (transfer) => [
+      theta && (await transferable(theta, transfer)),
+    ])
   }
 
-  async train(round: Round, onStep: (report: StepProgress) => void): Promise<RoundResult> {
+  async train({ theta, ...round }: Round, onStep: (report: StepProgress) => void): Promise<RoundResult> {
     if (this.#running !== null && !this.#isAborted(this.#running) && !this.#thread.hasEnded)
       throw new Error('a round is already running: abort it or wait for it')
     const id = ++this.#rounds
     const earlier = this.#over
-    const answer = this.#thread.callInTurn(
-      'train',
-      async () => {
-        await earlier
-        return [{ ...round, theta: await this.#theta.of(round.theta) }, id]
-      },
-      (step) => {
-        if (!this.#isAborted(id)) onStep(step)
-      },
+    const answer = whileKept(theta, () =>
+      this.#thread.callInTurn(
+        'train',
+        async (transfer) => {
+          await earlier
+          return [
+            { ...round, theta: await (isHandle(theta) ? passed(theta, transfer) : this.#theta.of(theta)) },
+            id,
+          ]
+        },
+        (step) => {
+          if (!this.#isAborted(id)) onStep(step)
+        },
+      ),
     )
     this.#running = id
     this.#over = answer.catch(() => {})
@@ -106,7 +114,11 @@ class ThreadTrainer implements Trainer {
       const result = await answer
       // The round finished before the thread noticed the abort.
       if (this.#isAborted(id)) throw new RoundAborted('aborted as the round finished')
-      return result
+      return {
+        ...result,
+        gradient: this.#kept('gradient', result.gradient),
+        inner: this.#innerOf(result.inner),
+      }
     } finally {
       if (this.#running === id) this.#running = null
     }
@@ -116,41 +128,34 @@ class ThreadTrainer implements Trainer {
     if (this.#running !== null && !this.#thread.hasEnded) this.#stop(this.#running)
   }
 
-  code(uncoded: Uncoded): Promise<Coded> {
-    const { gradient, residual } = uncoded
-    return this.#thread.callInTurn('code', async (transfer) => [
-      {
-        ...uncoded,
-        gradient:
-          gradient.buffer instanceof SharedArrayBuffer ? gradient : await transferable(gradient, transfer),
-        residual: residual === null ? null : await this.#residual.of(residual),
-      },
-    ])
-  }
-
-  restore({ m, v, updates }: InnerState): Promise<void> {
+  restore({ m, v, updates }: InnerState<Vector>): Promise<void> {
     return this.#thread.callInTurn('restore', async (transfer) => [
-      { m: await transferable(m, transfer), v: await transferable(v, transfer), updates },
+      { m: await passed(m, transfer), v: await passed(v, transfer), updates },
     ])
   }
 
-  evaluate(theta: Float32Array, batches: number, onShare?: (done: number) => void): Promise<Evaluation> {
-    return this.#thread.callInTurn(
-      'evaluate',
-      async (transfer) => [await transferable(theta, transfer), batches],
-      onShare,
+  async inner(): Promise<InnerState<Vector>> {
+    const { inner } = await this.#thread.callInTurn('inner', async () => [])
+    return this.#innerOf(inner)
+  }
+
+  evaluate(theta: Vector, batches: number, onShare?: (done: number) => void): Promise<Evaluation> {
+    return whileKept(theta, () =>
+      this.#thread.callInTurn(
+        'evaluate',
+        async (transfer) => [await passed(theta, transfer), batches],
+        onShare,
+      ),
     )
   }
 
-  generate(
-    theta: Float32Array,
-    order: GenerationRequest,
-    onToken?: (token: number) => void,
-  ): Promise<number[]> {
-    return this.#thread.callInTurn(
-      'generate',
-      async (transfer) => [{ ...order, theta: await transferable(theta, transfer) }],
-      onToken,
+  generate(theta: Vector, order: GenerationRequest, onToken?: (token: number) => void): Promise<number[]> {
+    return whileKept(theta, () =>
+      this.#thread.callInTurn(
+        'generate',
+        async (transfer) => [{ ...order, theta: await passed(theta, transfer) }],
+        onToken,
+      ),
     )
   }
 
@@ -158,6 +163,15 @@ class ThreadTrainer implements Trainer {
   close(): Promise<void> {
     this.#stop(CLOSING)
     return this.#thread.close(new RoundAborted('the trainer was closed'))
+  }
+
+  #innerOf({ m, v, updates }: InnerOf<Returned>): InnerState<Vector> {
+    return { m: this.#kept('m', m), v: this.#kept('v', v), updates }
+  }
+
+  #kept(name: KeptName, values: Returned): Vector {
+    const read = (from: number, to: number) => this.#thread.call('slice', [name, from, to])
+    return values ?? { length: this.info.parameters, read }
   }
 
   #isAborted(round: number): boolean {

@@ -1,0 +1,108 @@
+// What a trainer keeps from round to round: the optimizer's state, and room for the parameters.
+
+import { copyInto, isHandle, type Vector, type WritableVector } from '../../base/vectors.js'
+import type { InnerState } from '../../protocol/ports/trainer.js'
+import { freshInner } from './checks/self-check.js'
+import type { Engine, SessionState, TrainingSession } from './engine.js'
+
+/** A session for one round. */
+export interface RoundSession {
+  readonly session: TrainingSession
+  /**
+   * Ends the round: its inner state becomes the trainer's.
+   *
+   * @returns the parameters that it ended with
+   */
+  finish(): Promise<Vector>
+  /** Where the round's result can go without taking more memory; null if there is no such place. */
+  readonly room: WritableVector | null
+  dispose(): void
+}
+
+/** Memory into which handles are read. It is reused, because the garbage collector would free it late. */
+export class Room {
+  #values: Float32Array | null = null
+
+  constructor(private readonly allocate: (length: number) => Float32Array) {}
+
+  /** An array is returned as it is. */
+  async of(vector: Vector): Promise<Float32Array> {
+    if (!isHandle(vector)) return vector
+    this.#values ??= this.allocate(vector.length)
+    await copyInto(this.#values, vector)
+    return this.#values
+  }
+}
+
+const shared = (length: number): Float32Array =>
+  new Float32Array(new SharedArrayBuffer(length * Float32Array.BYTES_PER_ELEMENT))
+
+export class TrainingState {
+  /** In shared memory, which takes no room until it is written. Unused while a session lasts. */
+  readonly #copy: { readonly m: Float32Array; readonly v: Float32Array; updates: number }
+  #lasting: {
+    readonly engine: Engine
+    readonly session: TrainingSession
+    readonly state: SessionState
+  } | null = null
+  readonly #start = new Room(shared)
+
+  /** @param isLarge whether to do without a copy of the optimizer's state, on engines that allow it */
+  constructor(
+    private readonly size: number,
+    private readonly isLarge: boolean,
+  ) {
+    this.#copy = { m: shared(size), v: shared(size), updates: 0 }
+  }
+
+  get inner(): InnerState<Vector> {
+    const { m, v, updates } = this.#lasting?.state ?? this.#copy
+    return { m, v, updates }
+  }
+
+  async restore(engine: Engine, inner: InnerState<Vector>): Promise<void> {
+    await this.#moveTo(engine)
+    await this.#take(inner)
+  }
+
+  /** The parameters as an array, which the next call may overwrite. */
+  whole(theta: Vector): Promise<Float32Array> {
+    return this.#start.of(theta)
+  }
+
+  async begin(engine: Engine, theta: Vector): Promise<RoundSession> {
+    await this.#moveTo(engine)
+    if (this.#lasting !== null) {
+      const { session, state } = this.#lasting
+      await copyInto(state.theta, theta)
+      return { session, finish: async () => state.theta, room: state.theta, dispose: () => {} }
+    }
+    const start = await this.whole(theta)
+    const session = engine.train(start, this.#copy)
+    const finish = async () => {
+      const end = await session.read()
+      await this.#take(end.inner)
+      return end.theta
+    }
+    return { session, finish, room: start === theta ? null : start, dispose: () => session.dispose() }
+  }
+
+  /** Puts the optimizer's state where this engine needs it. */
+  async #moveTo(engine: Engine): Promise<void> {
+    if (this.#lasting?.engine === engine) return
+    const { inner } = this
+    if (this.isLarge && engine.stateOf !== undefined) {
+      const session = engine.train(new Float32Array(this.size), freshInner(this.size))
+      this.#lasting = { engine, session, state: engine.stateOf(session) }
+    } else if (this.#lasting === null) return
+    else this.#lasting = null
+    await this.#take(inner)
+  }
+
+  async #take({ m, v, updates }: InnerState<Vector>): Promise<void> {
+    const held = this.#lasting?.state ?? this.#copy
+    await copyInto(held.m, m)
+    await copyInto(held.v, v)
+    held.updates = updates
+  }
+}

@@ -1,0 +1,49 @@
+// A pseudo-gradient that is encoded in slices gives the same bytes as if it were encoded at once.
+import assert from 'node:assert/strict'
+import { sha256 } from '../../../src/base/node/sha256.js'
+import { sliceValues } from '../../../src/base/slices.js'
+import { realWorld } from '../../../src/peer/real-world.js'
+import { code } from '../../../src/peer/runtime/coding.js'
+import { codecsOf } from '../../../src/protocol/vectors/codec.js'
+import { compress } from '../../../src/protocol/vectors/error-feedback.js'
+import { fragmentAt } from '../../../src/protocol/vectors/fragments.js'
+import { chunkLayoutOf } from '../../../src/protocol/wire/chunks.js'
+
+describe('Encoding in slices', () => {
+  const length = 3 * sliceValues + 1001
+  const gradient = Float32Array.from({ length }, (_, i) => Math.sin(i))
+  const lost = gradient.map((value, i) => value / (3 + (i % 7)))
+  const [density, feedback] = [0.05, 0.9]
+
+  for (const codec of codecsOf({ codec: 'auto', density }).values())
+    it(`gives the payload, hashes, norm and residual of ${codec.name}, without changing what it is given`, async () => {
+      const untouched = [gradient.slice(), lost.slice()]
+      for (const residual of [null, lost])
+        for (const fragment of [undefined, fragmentAt(length, 3, 1)]) {
+          const coded = await code(
+            { gradient, residual, codec: codec.name, fragment, density, feedback },
+            realWorld,
+          )
+          const { payload, norm, residual: made } = compress(gradient, residual, codec, fragment, feedback)
+          const expected = {
+            payload,
+            cut: chunkLayoutOf(payload, sha256),
+            norm,
+            residual: made?.after ?? null,
+          }
+          assert.deepEqual(coded, expected)
+        }
+      assert.deepEqual([gradient, lost], untouched)
+    })
+
+  it('refuses values that are not finite, and names them', async () => {
+    const lastIs = (value: number) => new Float32Array(sliceValues + 2).fill(value, -1)
+    const nan = code({ gradient: lastIs(Number.NaN), residual: null, codec: 'int8', density }, realWorld)
+    await assert.rejects(nan, /is NaN at parameter 262145; it is not sent/)
+    const overflow = code(
+      { gradient: lastIs(3e38), residual: lastIs(3e38), codec: 'int8', density },
+      realWorld,
+    )
+    await assert.rejects(overflow, /together with the residual it is Infinity at parameter 262145/)
+  })
+})
