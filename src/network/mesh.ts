@@ -5,6 +5,7 @@ import type { Address, Channel, Manifest, Message, Topic } from '../protocol/cor
 import type {
   BulkName,
   BulkSource,
+  Fetched,
   FetchOptions,
   Hello,
   HelloAnswer,
@@ -121,6 +122,11 @@ class Libp2pMesh implements Mesh {
   ): Promise<Uint8Array> {
     const { run, bulk } = this.network
     return bulk.fetcher.fetch(run.entered(), name, donors, expected, options)
+  }
+
+  fetchLarge(...request: Parameters<Mesh['fetchLarge']>): Promise<Fetched> {
+    const { bulk, run } = this.network
+    return bulk.fetcher.fetchLarge(run.entered(), ...request)
   }
 
   fetchFile(

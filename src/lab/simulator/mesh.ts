@@ -95,6 +95,8 @@ export class VirtualMesh implements Omit<SwarmMesh, 'traffic'>, NetworkEnd {
     await processes.passed(peer, failureMs)
     throw new Error('no reachable peer has it')
   }
+
+  readonly fetchLarge = this.fetch.bind(this)
 }
 
 const topicName = (topic: Topic): string =>

@@ -105,4 +105,5 @@ const methodsOf = (mesh: VirtualMesh) => ({
   publishContribution: mesh.publishContribution.bind(mesh),
   arriving: mesh.arriving.bind(mesh),
   fetch: mesh.fetch.bind(mesh),
+  fetchLarge: mesh.fetchLarge,
 })

@@ -1,11 +1,13 @@
 // Stores the chunks of a download: in memory, in a file, or both, so that a restarted peer can resume. The
 // file contains no index; its chunks are found again by their hashes.
+
 import { type FileHandle, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import type { Hash } from '../../base/ids.js'
 import { retryIfLocked } from '../../base/node/retry-if-locked.js'
 import { sha256 } from '../../base/node/sha256.js'
+import type { BulkContent, FetchedFile } from '../../protocol/ports/mesh.js'
 import { messageOf } from '../errors.js'
 import type { ChunkMemory } from './chunk-buffers.js'
 import { type ChunkList, ChunkSet } from './chunk-list.js'
@@ -55,11 +57,8 @@ export class MemoryStore implements ChunkStore {
   }
 
   /** Copies the chunks that this content shares with another one. */
-  async adopt(deltaBase: Uint8Array): Promise<void> {
-    for (let index = 0; index < this.list.count; index++) {
-      const chunk = deltaBase.subarray(this.list.start(index), this.list.end(index))
-      await setImmediate()
-      if (this.found.has(index) || sha256(chunk) !== this.list.hashes[index]) continue
+  async adopt(deltaBase: BulkContent): Promise<void> {
+    for await (const [index, chunk] of sharedChunks(this.list, this.found, deltaBase)) {
       this.bytes.set(chunk, this.list.start(index))
       this.found.add(index)
     }
@@ -73,6 +72,20 @@ export class MemoryStore implements ChunkStore {
 
   read(index: number): Uint8Array {
     return this.bytes.subarray(this.list.start(index), this.list.end(index))
+  }
+}
+
+/** The chunks that are not found yet, and that another content has at the same positions. */
+async function* sharedChunks(
+  list: ChunkList,
+  found: ChunkSet,
+  other: BulkContent,
+): AsyncGenerator<[index: number, Uint8Array]> {
+  for (let index = 0; index < list.count && list.end(index) <= other.bytes; index++) {
+    if (found.has(index)) continue
+    await setImmediate()
+    const chunk = await other.read(list.start(index), list.end(index))
+    if (sha256(chunk) === list.hashes[index]) yield [index, chunk]
   }
 }
 
@@ -111,11 +124,23 @@ export class FileStore implements ChunkStore {
     return this.thread.take({ chunk, expected, path: path + PART, position })
   }
 
-  async read(index: number): Promise<Uint8Array> {
-    const bytes = new Uint8Array(this.list.size(index))
-    const { bytesRead } = await this.handle.read(bytes, 0, bytes.byteLength, this.list.start(index))
-    if (bytesRead < bytes.byteLength) throw new Error(`${this.path}${PART} ends before chunk ${index}`)
-    return bytes
+  read(index: number): Promise<Uint8Array> {
+    return readFrom(this.handle, this.path, this.list.start(index), this.list.end(index))
+  }
+
+  /** Copies the chunks that this content shares with another one. */
+  async adopt(deltaBase: BulkContent): Promise<void> {
+    for await (const [index, chunk] of sharedChunks(this.list, this.found, deltaBase)) {
+      const { bytesWritten } = await this.handle.write(chunk, 0, chunk.length, this.list.start(index))
+      if (bytesWritten === chunk.length) this.found.add(index)
+    }
+  }
+
+  /** Called when the content is complete: opens the file for its user, who can read it even after `remove`. */
+  async handOver(): Promise<FetchedFile> {
+    const handle = await open(this.path + PART, 'r')
+    const read = (start: number, end: number) => readFrom(handle, this.path, start, end)
+    return { bytes: this.list.bytes, descriptor: handle.fd, read, close: () => void handle.close() }
   }
 
   /** Called when the content is complete: flushes the file to disk and gives it its final name. */
@@ -142,6 +167,13 @@ export class FileStore implements ChunkStore {
       if (sha256(await this.read(index)) === this.list.hashes[index]) this.found.add(index)
     }
   }
+}
+
+async function readFrom(handle: FileHandle, path: string, start: number, end: number): Promise<Uint8Array> {
+  const bytes = new Uint8Array(end - start)
+  const { bytesRead } = await handle.read(bytes, 0, bytes.byteLength, start)
+  if (bytesRead < bytes.byteLength) throw new Error(`${path}${PART} ends before byte ${end}`)
+  return bytes
 }
 
 /**

@@ -3,11 +3,13 @@
 import { join } from 'node:path'
 import type { Hash, PeerId, RunId } from '../../base/ids.js'
 import { UserError } from '../../base/user-error.js'
-import type { BulkName, FetchOptions, FetchProgress } from '../../protocol/ports/mesh.js'
+import { isLarge } from '../../protocol/outer/memory.js'
+import type { BulkName, Fetched, FetchOptions, FetchProgress } from '../../protocol/ports/mesh.js'
 import type { ChunkList } from './chunk-list.js'
 import { FileStore, MemoryStore, MIN_RESUMABLE_BYTES } from './chunk-store.js'
 import { ChunkThread } from './chunk-thread.js'
 import { type ChunkDestination, Download, type DownloadParts } from './download.js'
+import { viewOf } from './offers.js'
 
 export interface FetcherParts extends DownloadParts {
   /** Called about once a second during a transfer that takes longer than that, and when it ends. */
@@ -15,6 +17,14 @@ export interface FetcherParts extends DownloadParts {
   /** Where to keep unfinished large downloads; null to keep none. */
   readonly folder: string | null
 }
+
+type Request = [
+  run: RunId,
+  name: BulkName,
+  donors: readonly PeerId[],
+  expected: Hash | null,
+  options?: FetchOptions,
+]
 
 export class Fetcher {
   readonly #downloads = new Set<Download>()
@@ -28,31 +38,37 @@ export class Fetcher {
    *
    * @throws UserError with the answers of all donors
    */
-  async fetch(
-    run: RunId,
-    name: BulkName,
-    donors: readonly PeerId[],
-    expected: Hash | null,
-    options: FetchOptions = {},
-  ): Promise<Uint8Array> {
-    let bytes: Uint8Array = new Uint8Array(0)
+  fetch(...request: Request): Promise<Uint8Array> {
+    return this.#fetch(() => false, ...request) as Promise<Uint8Array>
+  }
+
+  /** Like `fetch`, but leaves a large content in its file. */
+  fetchLarge(...request: Request): Promise<Fetched> {
+    return this.#fetch((bytes) => isLarge(bytes / Float32Array.BYTES_PER_ELEMENT), ...request)
+  }
+
+  async #fetch(
+    staysInFile: (bytes: number) => boolean,
+    ...[run, name, donors, expected, options = {}]: Request
+  ): Promise<Fetched> {
+    let fetched: Fetched = new Uint8Array(0)
     const openStore = async (list: ChunkList): Promise<ChunkDestination> => {
       const { folder } = this.parts
       const isKept = folder !== null && list.bytes >= MIN_RESUMABLE_BYTES
       const file = isKept ? await FileStore.open(list, join(folder, list.name), this.#thread) : null
-      const store = new MemoryStore(list, file)
-      await store.load()
+      const store = file !== null && staysInFile(list.bytes) ? file : new MemoryStore(list, file)
+      if (store instanceof MemoryStore) await store.load()
       const { deltaBase } = options
       if (deltaBase !== undefined)
-        await store.adopt(typeof deltaBase === 'function' ? await deltaBase(list.bytes) : deltaBase)
+        await store.adopt(typeof deltaBase === 'function' ? deltaBase(list.bytes) : viewOf(deltaBase))
       const finish = async () => {
-        bytes = store.bytes
+        fetched = store instanceof MemoryStore ? store.bytes : await store.handOver()
         await file?.remove()
       }
       return { store, finish, close: async () => file?.close() }
     }
     await this.#run(run, name, donors, expected, openStore, options)
-    return bytes
+    return fetched
   }
 
   /** Downloads a content to a file. */

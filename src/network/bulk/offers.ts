@@ -101,7 +101,7 @@ export class Offers {
   }
 }
 
-const viewOf = (bytes: Uint8Array): BulkContent => ({
+export const viewOf = (bytes: Uint8Array): BulkContent => ({
   bytes: bytes.byteLength,
   read: (start, end) => bytes.subarray(start, end),
 })

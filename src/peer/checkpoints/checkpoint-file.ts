@@ -4,7 +4,7 @@ import { type FileHandle, open } from 'node:fs/promises'
 import type { Vector } from '../../base/vectors.js'
 import { writeAll } from '../store/atomic.js'
 import { type Content, contentOf, headerLength, SafetensorsError } from '../store/safetensors.js'
-import { piecesOf, readAll } from '../store/safetensors-file.js'
+import { piecesOf, readAll, readBetween } from '../store/safetensors-file.js'
 import { errorCode, storeError } from '../store/store-error.js'
 
 /** A safetensors file begins with the length of its header. */
@@ -21,11 +21,7 @@ export const lossText = (loss: number | null): string => JSON.stringify(loss).pa
 export function openTheta(path: string): Promise<(Content & { close(): void }) | null> {
   return opened(path, 'r', async (handle, first, size) => ({
     bytes: size - first,
-    read: async (start, end) => {
-      const piece = new Uint8Array(end - start)
-      await readAll(handle, piece, first + start)
-      return piece
-    },
+    read: (start, end) => readBetween(handle, first + start, first + end),
     close: () => void handle.close(),
   }))
 }

@@ -1,8 +1,7 @@
 // The run's initial parameters, made or found on this machine, which saves early members a download.
-import { copyInSlices } from '../../base/node/copying.js'
 import { ServiceThread } from '../../base/node/thread-calls.js'
 import { outerOptimizer } from '../../protocol/outer/optimizer.js'
-import type { BulkName, FetchOptions } from '../../protocol/ports/mesh.js'
+import type { BulkContent, BulkName, FetchOptions } from '../../protocol/ports/mesh.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { bytesUnder } from '../../protocol/vectors/vector.js'
 import type { InitialModelReader, InitialModelRequest } from './initial-model-worker.js'
@@ -41,9 +40,14 @@ export class InitialVersion {
 }
 
 /** Lays out theta as in an initial snapshot: the vectors come last, theta first, the others all zeros. */
-async function endingIn(theta: Uint8Array, zeros: number, length: number): Promise<Uint8Array> {
-  const all = new Uint8Array(length)
-  const at = length - zeros - theta.length
-  if (at >= 0) await copyInSlices(theta, all.subarray(at, at + theta.length))
-  return all
+function endingIn(theta: Uint8Array, zeros: number, bytes: number): BulkContent {
+  const at = bytes - zeros - theta.length
+  return {
+    bytes,
+    read: (start, end) => {
+      const piece = new Uint8Array(end - start)
+      if (end > at) piece.set(theta.subarray(Math.max(0, start - at), end - at), Math.max(0, at - start))
+      return piece
+    },
+  }
 }

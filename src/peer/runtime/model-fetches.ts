@@ -2,6 +2,7 @@
 
 import type { Hash, Version } from '../../base/ids.js'
 import type { EffectOf } from '../../protocol/core/events.js'
+import type { Fetched } from '../../protocol/ports/mesh.js'
 import type { Dispatch } from './driver.js'
 import { vectorBytes } from './payload-check.js'
 import { reasonOf } from './reason.js'
@@ -11,14 +12,14 @@ import type { SwarmMesh } from './swarm-mesh.js'
 /** The parameter vectors (theta) that a peer holds, with or without the rest of the outer state. */
 export interface FetchedThetas {
   holdsTheta(version: Version): boolean
-  /** Adds a vector received from another peer. */
-  takeTheta(version: Version, bytes: Uint8Array): Promise<void>
+  /** Adds a vector received from another peer. Its file, if it has one, is closed once it is no longer needed. */
+  takeTheta(version: Version, fetched: Fetched): Promise<void>
   /** The vector of the newest version held. */
   newestTheta(): Promise<Uint8Array | undefined>
 }
 
 export interface FetchParts {
-  readonly mesh: Pick<SwarmMesh, 'fetch'>
+  readonly mesh: Pick<SwarmMesh, 'fetchLarge'>
   readonly states: FetchedThetas
   readonly deltaBase: DeltaBase
   /** The model's parameter count. */
@@ -74,6 +75,6 @@ export class ModelFetches {
     const similar = fragments === 1 ? undefined : await states.newestTheta()
     const name = { kind: 'theta', version } as const
     const hint = similar === undefined ? await deltaBase(name) : { deltaBase: similar }
-    await states.takeTheta(version, await mesh.fetch(name, donors, digest, { atMost, ...hint }))
+    await states.takeTheta(version, await mesh.fetchLarge(name, donors, digest, { atMost, ...hint }))
   }
 }

@@ -8,7 +8,7 @@ import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import type { LogPoint, Message } from '../../protocol/core/messages.js'
 import type { Report } from '../../protocol/core/reports.js'
 import { type StateDigests, VersionBroken } from '../../protocol/outer/snapshot.js'
-import type { BulkContent, BulkName, FetchOptions } from '../../protocol/ports/mesh.js'
+import type { BulkContent, BulkName, Fetched, FetchOptions } from '../../protocol/ports/mesh.js'
 import type { ChunkLayout } from '../../protocol/wire/chunks.js'
 import type { Contributions } from './contributions.js'
 import type { Dispatch } from './driver.js'
@@ -62,20 +62,20 @@ export interface LatestStates<Whole> {
   /** A version's snapshot, as the bytes that are sent to other peers. */
   encoded(version: Version): Promise<Uint8Array | undefined>
   /** The ledger of a received snapshot. @throws Error if the bytes are not a snapshot */
-  ledgerIn(bytes: Uint8Array): LedgerState
+  ledgerIn(bytes: Fetched): LedgerState | Promise<LedgerState>
   /**
    * Replaces the current state with a received snapshot.
    *
    * @throws Error if the bytes do not match the digest
    */
-  receive(bytes: Uint8Array, stateDigest: Hash): Promise<{ readonly ledger: LedgerState } & StateDigests>
+  receive(bytes: Fetched, stateDigest: Hash): Promise<{ readonly ledger: LedgerState } & StateDigests>
 }
 
 /** Finds content similar to what is about to be fetched, so that only the differences are sent. */
 export type DeltaBase = (name: BulkName) => Promise<Pick<FetchOptions, 'deltaBase'>>
 
 export interface ReplicaParts<Whole> {
-  readonly mesh: Pick<SwarmMesh, 'fetch'>
+  readonly mesh: Pick<SwarmMesh, 'fetchLarge'>
   readonly log: DurableEntries
   readonly snapshots: DurableSnapshots<Whole>
   readonly states: LatestStates<Whole>
@@ -245,8 +245,10 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
     const options = { atMost: maxSnapshotBytes(parameters), ...(await deltaBase(name)) }
     let failure: unknown = new Error('no connected peer has it')
     for (const donor of donors) {
+      let fetched: Fetched | undefined
       try {
-        const bytes = await mesh.fetch(name, [donor], null, options)
+        const bytes = await mesh.fetchLarge(name, [donor], null, options)
+        fetched = bytes
         // Superseded by a newer request.
         if (fetch !== this.#fetches) return
         const installed = this.#installing.then(() => this.#install(bytes, stateDigest, least))
@@ -255,15 +257,17 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
       } catch (error) {
         if (isFatal(error)) throw error
         failure = error
+      } finally {
+        if (fetched !== undefined && 'close' in fetched) fetched.close()
       }
     }
     throw failure
   }
 
-  async #install(bytes: Uint8Array, stateDigest: Hash, least: Index): Promise<void> {
+  async #install(bytes: Fetched, stateDigest: Hash, least: Index): Promise<void> {
     const { states, snapshots, dispatch } = this.parts
     // Checked first, because after a failure the core continues from the state that it had.
-    const { index } = states.ledgerIn(bytes)
+    const { index } = await states.ledgerIn(bytes)
     if (index < least) throw new Error(`it ends at entry ${index}, before the end of this peer's own`)
     const { ledger, digest } = await states.receive(bytes, stateDigest)
     const snapshot = await states.snapshot(ledger.version)

@@ -14,6 +14,7 @@ export type SwarmMesh = Pick<
   | 'publishContribution'
   | 'arriving'
   | 'fetch'
+  | 'fetchLarge'
   | 'traffic'
 >
 
@@ -32,6 +33,7 @@ export function clusterMesh(mesh: Mesh, swarm: string): SwarmMesh {
       mesh.publishContribution(topic, manifest, payload, swarm),
     arriving: (payload) => mesh.arriving(payload),
     fetch: (name, donors, expected, options) => mesh.fetch(named(name), donors, expected, options),
+    fetchLarge: (name, ...rest) => mesh.fetchLarge(named(name), ...rest),
     traffic: () => mesh.traffic(),
   }
 }
@@ -65,6 +67,8 @@ export function upperMesh(
     arriving: (payload) => mesh.arriving(payload),
     fetch: async (name, donors, expected, options) =>
       (await reach.here(name)) ?? mesh.fetch(name, reach.peers(donors), expected, options),
+    fetchLarge: async (name, donors, ...rest) =>
+      (await reach.here(name)) ?? mesh.fetchLarge(name, reach.peers(donors), ...rest),
     traffic: () => mesh.traffic(),
   }
 }

@@ -1,8 +1,10 @@
 // The thetas of the latest versions, from which rounds start; those of a large state are read from its file.
 
 import type { Version } from '../../base/ids.js'
+import { vectorIn } from '../../base/node/file-vector.js'
 import type { Vector, VectorHandle } from '../../base/vectors.js'
 import { thetasKept } from '../../protocol/outer/memory.js'
+import type { FetchedFile } from '../../protocol/ports/mesh.js'
 import type { VectorFile } from '../store/vector-file.js'
 import { notHeld, type TransferableVector } from './outer-calls.js'
 import type { VectorIndex } from './outer-vectors.js'
@@ -13,9 +15,10 @@ interface Theta {
   own: TransferableVector | null
 }
 
-/** The theta of a large state, read from the file on demand. */
+/** The theta of a large model, read from a file on demand. */
 interface ThetaInFile {
-  readonly place: VectorIndex
+  /** Its place in the file of the state, or the file in which it was fetched. */
+  readonly place: VectorIndex | FetchedFile
   /** How many users keep it, even after it has become too old to be held. */
   users: number
 }
@@ -44,7 +47,7 @@ export class HeldThetas {
 
   /** The places in the file that must not be reused. */
   get kept(): VectorIndex[] {
-    return [...this.#kept].map(({ place }) => place)
+    return [...this.#kept].flatMap(({ place }) => (typeof place === 'number' ? [place] : []))
   }
 
   /** Undefined if it is no longer held. The vector never changes; a handle has to be kept to stay readable. */
@@ -57,7 +60,8 @@ export class HeldThetas {
   }
 
   #handle(version: Version, theta: ThetaInFile): VectorHandle {
-    const { length, place, read } = this.file().vector(theta.place)
+    const { length, place, read } =
+      typeof theta.place === 'number' ? this.file().vector(theta.place) : vectorInFile(theta.place)
     const check = () => {
       if (this.#all.get(version) !== theta && theta.users === 0) throw notHeld(version)
     }
@@ -65,6 +69,7 @@ export class HeldThetas {
       length,
       place,
       read: async (from, to) => {
+        check()
         const values = await read(from, to)
         // The place may have been reused meanwhile.
         check()
@@ -75,7 +80,9 @@ export class HeldThetas {
         theta.users++
         this.#kept.add(theta)
         return () => {
-          if (--theta.users === 0) this.#kept.delete(theta)
+          if (--theta.users > 0) return
+          this.#kept.delete(theta)
+          if (this.#all.get(version) !== theta) closeFile(theta)
         }
       },
     }
@@ -84,6 +91,10 @@ export class HeldThetas {
   /** Adds a theta that was fetched from another peer. */
   fetched(version: Version, values: Float32Array): void {
     this.#keep(version, { values, own: null })
+  }
+
+  fetchedFile(version: Version, place: FetchedFile): void {
+    this.#keep(version, { place, users: 0 })
   }
 
   made(version: Version, values: TransferableVector): void {
@@ -95,22 +106,33 @@ export class HeldThetas {
   }
 
   #keep(newest: Version, theta: Theta | ThetaInFile): void {
+    this.#drop(newest)
     this.#all.set(newest, theta)
     for (const [version, old] of this.#all) {
       if (version > newest - thetasKept) continue
-      this.#all.delete(version)
+      this.#drop(version)
       if ('own' in old) this.#spare ??= old.own
     }
     if (!this.isOnDisk) return
-    const fetched = [...this.#all].filter(([, held]) => 'own' in held)
-    for (const [version] of fetched.slice(0, -largeFetched)) this.#all.delete(version)
+    const fetched = [...this.#all].filter(([, held]) => !isInState(held))
+    for (const [version] of fetched.slice(0, -largeFetched)) this.#drop(version)
+  }
+
+  #drop(version: Version): void {
+    const theta = this.#all.get(version)
+    this.#all.delete(version)
+    if (theta !== undefined && 'place' in theta && theta.users === 0) closeFile(theta)
+  }
+
+  /** Closes the files of fetched thetas. */
+  close(): void {
+    for (const [version, theta] of this.#all) if ('place' in theta && !isInState(theta)) this.#drop(version)
   }
 
   /** A different state replaces the current one: only earlier thetas can belong to its history as well. */
   beginAt(begun: Version): void {
     this.#spare = null
-    for (const [version, theta] of this.#all)
-      if (version > begun || 'place' in theta) this.#all.delete(version)
+    for (const [version, theta] of this.#all) if (version > begun || isInState(theta)) this.#drop(version)
   }
 
   /** A buffer that is no longer needed, if there is one. */
@@ -119,4 +141,13 @@ export class HeldThetas {
     this.#spare = null
     return spare
   }
+}
+
+const isInState = (theta: Theta | ThetaInFile): boolean => 'place' in theta && typeof theta.place === 'number'
+
+const vectorInFile = ({ descriptor, bytes }: FetchedFile): VectorHandle =>
+  vectorIn({ file: descriptor, position: 0, length: bytes / Float32Array.BYTES_PER_ELEMENT })
+
+function closeFile({ place }: ThetaInFile): void {
+  if (typeof place !== 'number') place.close()
 }

@@ -5,7 +5,7 @@ import type { CodecName } from '../../base/codec-names.js'
 import type { Hash, Version } from '../../base/ids.js'
 import { copiedBytes, copiedVector, copyToParts, joined, vectorOf } from '../../base/node/copying.js'
 import { inSlices } from '../../base/slices.js'
-import { isHandle, keep, type Vector, wholeOf } from '../../base/vectors.js'
+import { copyOf, isHandle, keep, sliceOf, type Vector, wholeOf } from '../../base/vectors.js'
 import type { ApplyEntry, OuterBody } from '../../protocol/core/ledger/entries.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import { basesOf } from '../../protocol/outer/delay-compensation.js'
@@ -13,7 +13,7 @@ import { fragmentCount } from '../../protocol/outer/fragments.js'
 import { isLarge, statesKept } from '../../protocol/outer/memory.js'
 import { mergedSlot } from '../../protocol/outer/merge.js'
 import type { Snapshot, StateDigests } from '../../protocol/outer/snapshot.js'
-import type { BulkContent } from '../../protocol/ports/mesh.js'
+import type { BulkContent, Fetched } from '../../protocol/ports/mesh.js'
 import { bytesUnder } from '../../protocol/vectors/vector.js'
 import { realWorld } from '../real-world.js'
 import type { ServedThetas } from '../runtime/executor.js'
@@ -22,7 +22,7 @@ import type { CodedReport, LatestStates } from '../runtime/replica-duties.js'
 import { SerialQueue } from '../runtime/serial-queue.js'
 import type { ReplicaPaths } from '../store/run-paths.js'
 import { type Content, contentOf } from '../store/safetensors.js'
-import { decodeSnapshot, type StorableSnapshot, snapshotPieces } from '../store/snapshot.js'
+import { fetchedSnapshot, type SnapshotOf, type StorableSnapshot, snapshotPieces } from '../store/snapshot.js'
 import { VectorFile } from '../store/vector-file.js'
 import { HeldThetas } from './held-thetas.js'
 import {
@@ -58,6 +58,9 @@ export interface LargeState {
   readonly path: string
   readonly parameters: number
 }
+
+const copied = (values: Vector): Promise<TransferableVector> =>
+  isHandle(values) ? copyOf(values) : copiedVector(values)
 
 /** Null if the state is held in memory. */
 export const largeState = ({ vectors }: ReplicaPaths, parameters: number): LargeState | null =>
@@ -109,12 +112,12 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
    * @throws Error if the snapshot does not match its own state digest or comes from a different optimizer;
    * the current state then stays
    */
-  install({ outer, ledger, stateDigest }: Snapshot): Promise<StateDigests> {
+  install({ outer, ledger, stateDigest }: SnapshotOf<Vector>): Promise<StateDigests> {
     return this.#turns.take(() => this.#install(outer, ledger, stateDigest))
   }
 
-  ledgerIn(bytes: Uint8Array): LedgerState {
-    return decodeSnapshot(bytes, 'views').ledger
+  async ledgerIn(bytes: Fetched): Promise<LedgerState> {
+    return (await fetchedSnapshot(bytes)).ledger
   }
 
   /**
@@ -122,9 +125,9 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
    *
    * @throws Error if the bytes are not a snapshot or do not match the digest; the current state then stays
    */
-  receive(bytes: Uint8Array, stateDigest: Hash): Promise<{ readonly ledger: LedgerState } & StateDigests> {
+  receive(bytes: Fetched, stateDigest: Hash): Promise<{ readonly ledger: LedgerState } & StateDigests> {
     return this.#turns.take(async () => {
-      const { outer, ledger } = decodeSnapshot(bytes, 'views')
+      const { outer, ledger } = await fetchedSnapshot(bytes)
       return { ledger, ...(await this.#install(outer, ledger, stateDigest)) }
     })
   }
@@ -203,8 +206,10 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
     this.#announce(version)
   }
 
-  async takeTheta(version: Version, bytes: Uint8Array): Promise<void> {
-    this.holdTheta(version, await vectorOf(bytes))
+  async takeTheta(version: Version, fetched: Fetched): Promise<void> {
+    if (fetched instanceof Uint8Array) return this.holdTheta(version, await vectorOf(fetched))
+    this.#thetas.fetchedFile(version, fetched)
+    this.#announce(version)
   }
 
   /** Whether the vectors are read from a file on demand. */
@@ -276,6 +281,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
   async close(): Promise<void> {
     this.#closed = true
     await this.#thread?.close(new Error('the outer states were closed'))
+    this.#thetas.close()
     this.#file?.close()
     this.#file = null
   }
@@ -298,14 +304,14 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
   }
 
   async #install(
-    outer: Snapshot['outer'],
+    outer: SnapshotOf<Vector>['outer'],
     ledger: LedgerState,
     expected: Hash | null,
   ): Promise<StateDigests> {
     if (this.large !== null) return this.#write(this.large, outer, ledger, expected)
-    const theta = await copiedVector(outer.theta)
+    const theta = await copied(outer.theta)
     const slots: Record<string, TransferableVector> = {}
-    for (const [name, values] of Object.entries(outer.slots)) slots[name] = await copiedVector(values)
+    for (const [name, values] of Object.entries(outer.slots)) slots[name] = await copied(values)
     const state = { theta, slots, phases: outer.phases }
     const transfer = [theta, ...Object.values(slots)].map(({ buffer }) => buffer)
     const made = await this.#running().call('install', [state, ledger.version, expected], transfer)
@@ -316,7 +322,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
   /** Writes a large state to the file, where the thread finds it. */
   async #write(
     { path, parameters }: LargeState,
-    { theta, slots, phases }: Snapshot['outer'],
+    { theta, slots, phases }: SnapshotOf<Vector>['outer'],
     ledger: LedgerState,
     expected: Hash | null,
   ): Promise<StateDigests> {
@@ -330,7 +336,9 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
       const place = [first, ...others][i]
       if (values.length !== parameters)
         throw new Error(`it has ${values.length} values, but the model has ${parameters}`)
-      await inSlices(realWorld, parameters, (from, to) => file.write(place, values.subarray(from, to), from))
+      await inSlices(realWorld, parameters, async (from, to) =>
+        file.write(place, await sliceOf(values, from, to), from),
+      )
     }
     const named = Object.fromEntries(Object.keys(slots).map((name, i) => [name, others[i]]))
     const places = { theta: first, slots: named }

@@ -3,6 +3,7 @@
 import { type FileHandle, open } from 'node:fs/promises'
 import { vectorIn } from '../../base/node/file-vector.js'
 import type { FilePlace, VectorHandle } from '../../base/vectors.js'
+import type { BulkContent, FetchedFile } from '../../protocol/ports/mesh.js'
 import { elements, type LazyTensor } from '../../protocol/vectors/layout.js'
 import { bytesUnder } from '../../protocol/vectors/vector.js'
 import { writeFileAtomically } from './atomic.js'
@@ -83,6 +84,10 @@ export interface VectorsInFile {
 export const openVectors = async (path: string): Promise<VectorsInFile> =>
   vectorsAt(path, await reading(path, headerOf))
 
+/** Like `openVectors`, for a download. @throws SafetensorsError */
+export const fetchedVectors = async ({ bytes, read, descriptor }: FetchedFile): Promise<VectorsInFile> =>
+  vectorsAt(descriptor, await headerIn(bytes, read))
+
 function vectorsAt(file: FilePlace['file'], { metadata, spans, dataStart }: PlacedHeader): VectorsInFile {
   const tensors = spans
     .filter(({ dtype }) => dtype === 'F32')
@@ -95,11 +100,7 @@ function vectorsAt(file: FilePlace['file'], { metadata, spans, dataStart }: Plac
 
 /** @throws StoreError */
 export const readRange = (path: string, position: number, length: number): Promise<Uint8Array> =>
-  reading(path, async (handle) => {
-    const bytes = new Uint8Array(length)
-    await readAll(handle, bytes, position)
-    return bytes
-  })
+  reading(path, (handle) => readBetween(handle, position, position + length))
 
 async function reading<Result>(path: string, read: (handle: FileHandle) => Promise<Result>): Promise<Result> {
   try {
@@ -124,23 +125,28 @@ type PlacedHeader = Header & { readonly dataStart: number }
 
 async function headerOf(handle: FileHandle): Promise<PlacedHeader> {
   const { size } = await handle.stat()
-  const start = new Uint8Array(Math.min(8, size))
-  await readAll(handle, start, 0)
-  const header = new Uint8Array(headerLength(start, size))
-  await readAll(handle, header, start.length)
-  const dataStart = start.length + header.length
-  return { ...parseHeader(header, size - dataStart), dataStart }
+  return headerIn(size, (start, end) => readBetween(handle, start, end))
+}
+
+async function headerIn(size: number, read: BulkContent['read']): Promise<PlacedHeader> {
+  const start = await read(0, Math.min(8, size))
+  const dataStart = start.length + headerLength(start, size)
+  return { ...parseHeader(await read(start.length, dataStart), size - dataStart), dataStart }
 }
 
 async function readFrom(handle: FileHandle, withTensors: boolean): Promise<TensorFile> {
   const { metadata, spans, dataStart } = await headerOf(handle)
   const tensors: Tensor[] = []
-  for (const span of withTensors ? spans : []) {
-    const bytes = new Uint8Array(span.end - span.begin)
-    await readAll(handle, bytes, dataStart + span.begin)
-    tensors.push(tensorOf(span, bytes))
-  }
+  for (const span of withTensors ? spans : [])
+    tensors.push(tensorOf(span, await readBetween(handle, dataStart + span.begin, dataStart + span.end)))
   return { metadata, tensors: byName(tensors) }
+}
+
+/** @throws like `readAll` */
+export async function readBetween(handle: FileHandle, start: number, end: number): Promise<Uint8Array> {
+  const bytes = new Uint8Array(end - start)
+  await readAll(handle, bytes, start)
+  return bytes
 }
 
 /** Fills `bytes` from a position in the file. @throws SafetensorsError if the file ends too early */

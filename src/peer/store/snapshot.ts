@@ -1,8 +1,11 @@
 // Snapshots as safetensors, the same on disk and on the wire: vectors are tensors, the ledger is metadata.
+
 import { open } from 'node:fs/promises'
 import { hash } from '../../base/ids.js'
+import type { Vector } from '../../base/vectors.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import type { Snapshot } from '../../protocol/outer/snapshot.js'
+import type { Fetched } from '../../protocol/ports/mesh.js'
 import { sweepTemporary } from './atomic.js'
 import {
   bytesIn,
@@ -10,10 +13,9 @@ import {
   decodeSafetensors,
   encodeSafetensors,
   SafetensorsError,
-  type TensorFile,
 } from './safetensors.js'
-import { readAll } from './safetensors-file.js'
-import { readSealed, writeSealed } from './sealed.js'
+import { fetchedVectors, readBetween } from './safetensors-file.js'
+import { openSealed, writeSealed } from './sealed.js'
 import { errorCode, StoreError, storeError } from './store-error.js'
 import { ensureFolder, keepNewestVersions, listVersions, versionPath } from './versioned-files.js'
 
@@ -22,14 +24,17 @@ const kept = 2
 const thetaName = 'theta'
 const slotPrefix = 'slot.'
 
-/** A snapshot to be written. Its vectors may be read on demand. */
-export type StorableSnapshot = Omit<Snapshot, 'outer'> & {
+/** A snapshot whose vectors need not be in memory. */
+export type SnapshotOf<Values> = Omit<Snapshot, 'outer'> & {
   readonly outer: {
-    readonly theta: Float32Array | Content
-    readonly slots: Readonly<Record<string, Float32Array | Content>>
+    readonly theta: Values
+    readonly slots: Readonly<Record<string, Values>>
     readonly phases: readonly number[]
   }
 }
+
+/** A snapshot to be written. */
+export type StorableSnapshot = SnapshotOf<Float32Array | Content>
 
 /** Saves a snapshot durably and removes all but the newest two. @throws StoreError */
 export async function saveSnapshot(folder: string, snapshot: StorableSnapshot): Promise<void> {
@@ -56,11 +61,7 @@ export async function openSnapshot(
     const { size: bytes } = await handle.stat()
     return {
       bytes,
-      read: async (start, end) => {
-        const piece = new Uint8Array(end - start)
-        await readAll(handle, piece, start)
-        return piece
-      },
+      read: (start, end) => readBetween(handle, start, end),
       close: () => void handle.close(),
     }
   } catch (error) {
@@ -71,17 +72,17 @@ export async function openSnapshot(
 
 /**
  * The newest intact snapshot, with descriptions of what was wrong with newer ones; null if there never was a
- * snapshot.
+ * snapshot. Its vectors stay in the file.
  *
  * @throws StoreError if there are snapshots but none is intact
  */
 export async function loadSnapshot(
   folder: string,
-): Promise<{ readonly snapshot: Snapshot; readonly damaged: readonly string[] } | null> {
+): Promise<{ readonly snapshot: SnapshotOf<Vector>; readonly damaged: readonly string[] } | null> {
   const damaged: string[] = []
   for (const { path } of await listVersions(folder)) {
     try {
-      return { snapshot: snapshotFrom(await readSealed(path)), damaged }
+      return { snapshot: snapshotFrom(await openSealed(path)), damaged }
     } catch (error) {
       if (!(error instanceof StoreError || error instanceof SafetensorsError)) throw error
       damaged.push(error instanceof StoreError ? error.message : `${path}: ${error.message}`)
@@ -105,8 +106,14 @@ export const snapshotPieces = (snapshot: Snapshot): Uint8Array[] =>
  * tell
  */
 export function decodeSnapshot(bytes: Uint8Array, as?: 'copies' | 'views'): Snapshot {
-  return snapshotFrom(decodeSafetensors(bytes, as))
+  return snapshotFrom<Float32Array>(decodeSafetensors(bytes, as))
 }
+
+/** Copies nothing. @throws like `decodeSnapshot` */
+export const fetchedSnapshot = async (fetched: Fetched): Promise<SnapshotOf<Vector>> =>
+  fetched instanceof Uint8Array
+    ? decodeSnapshot(fetched, 'views')
+    : snapshotFrom(await fetchedVectors(fetched))
 
 function tensorsOf<Data extends Float32Array | Content>({
   outer,
@@ -133,15 +140,21 @@ function metadataOf({ ledger, outer, digest, stateDigest }: StorableSnapshot): R
   }
 }
 
-function snapshotFrom({ metadata, tensors }: TensorFile): Snapshot {
+function snapshotFrom<Values extends Vector>({
+  metadata,
+  tensors,
+}: {
+  readonly metadata: ReadonlyMap<string, string>
+  readonly tensors: ReadonlyMap<string, { readonly data: Values | Uint8Array }>
+}): SnapshotOf<Values> {
   const text = (key: string): string => {
     const value = metadata.get(key)
     if (value === undefined) throw new SafetensorsError(`it is not a snapshot: its metadata has no ${key}`)
     return value
   }
-  const vector = (name: string): Float32Array => {
+  const vector = (name: string): Values => {
     const data = tensors.get(name)?.data
-    if (data instanceof Float32Array) return data
+    if (data !== undefined && !(data instanceof Uint8Array)) return data
     throw new SafetensorsError(`it is not a snapshot: it has no F32 tensor ${name}`)
   }
   const slots = [...tensors.keys()].filter((name) => name.startsWith(slotPrefix))

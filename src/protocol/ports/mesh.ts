@@ -63,6 +63,15 @@ export type BulkSource = (
   name: BulkName,
 ) => Uint8Array | BulkContent | null | Promise<Uint8Array | BulkContent | null>
 
+/** A download in an open file, which is gone once it is closed. */
+export interface FetchedFile extends BulkContent {
+  readonly descriptor: number
+  close(): void
+}
+
+/** A download, in memory or in a file. */
+export type Fetched = Uint8Array | FetchedFile
+
 /** The progress of a download. */
 export interface FetchProgress {
   /** Verified bytes, including any that were already here. */
@@ -83,7 +92,7 @@ export interface FetchOptions {
    * Local content, or a function that produces it, that may have some chunks in common at the same positions.
    * Those are not downloaded.
    */
-  readonly deltaBase?: Uint8Array | ((bytes: number) => Promise<Uint8Array>)
+  readonly deltaBase?: Uint8Array | ((bytes: number) => BulkContent)
   /** The range of bytes that is needed, excluding the end; others may be missing. Everything by default. */
   readonly only?: { readonly from: number; readonly to: number }
 }
@@ -194,6 +203,13 @@ export interface Mesh {
     expected: Hash | null,
     options?: FetchOptions,
   ): Promise<Uint8Array>
+  /** Like `fetch`, but content as large as a large model stays on the disk, if this peer has one. */
+  fetchLarge(
+    name: BulkName,
+    donors: readonly PeerId[],
+    expected: Hash | null,
+    options?: FetchOptions,
+  ): Promise<Fetched>
   /** Downloads to a file, whose name ends in `.part` until it is complete. */
   fetchFile(
     name: BulkName,

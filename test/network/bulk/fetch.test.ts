@@ -1,4 +1,5 @@
 // Bulk transfers: verified by chunk, from several donors, resumable, and limited by the reader.
+
 import assert from 'node:assert/strict'
 import { mkdtemp, open, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -9,6 +10,7 @@ import { contentName } from '../../../src/base/node/content-name.js'
 import { ChunkList } from '../../../src/network/bulk/chunk-list.js'
 import { BULK_PROTOCOL, PIECE_HEADER_BYTES } from '../../../src/network/bulk/donor.js'
 import { source } from '../../../src/network/flow/streams.js'
+import { minParametersOnDisk } from '../../../src/protocol/outer/memory.js'
 import type { FetchProgress } from '../../../src/protocol/ports/mesh.js'
 import { CONTROL_CAP_BYTES, decode, encode } from '../../../src/protocol/wire/codec.js'
 import { bulkAnswerSchema } from '../../../src/protocol/wire/frames.js'
@@ -216,6 +218,22 @@ describe('A fetch', () => {
     assert.equal(contentName(fetched), contentName(bytes))
     assert(other.mesh.traffic().sent.bulk < bytes.byteLength - 6 * 2 ** 20)
     assert.deepEqual(await readdir(partial), [])
+    await rm(partial, { recursive: true })
+  })
+
+  it('of something as large as a large model leaves it in a file without a name, and uses existing chunks', async () => {
+    const partial = await mkdtemp(inFolder(tmpdir(), 'skein-large-'))
+    const [taker, donor] = await Promise.all([startPeer({ partial }), startPeer()])
+    await join(taker, donor)
+    const bytes = payloadOf(4 * minParametersOnDisk)
+    donor.mesh.serve(() => bytes)
+    const deltaBase = bytes.slice(0, -CHUNK_BYTES).fill(0, 0, 9)
+    const fetched = await taker.mesh.fetchLarge(name, [donor.mesh.self], contentName(bytes), { deltaBase })
+    assert.ok(!(fetched instanceof Uint8Array))
+    assert.deepEqual(await readdir(partial), [])
+    assert.equal(contentName(await fetched.read(0, fetched.bytes)), contentName(bytes))
+    fetched.close()
+    assert(taker.mesh.traffic().received.bulk < 2.2 * CHUNK_BYTES)
     await rm(partial, { recursive: true })
   })
 

@@ -20,7 +20,9 @@ describe('The first version of a run', () => {
     const snapshot = encodeSnapshot(firstSnapshot(theta, emptyLedger([1], alice), { outer }, sha256))
     const { deltaBase } = await first.deltaBase({ kind: 'snapshot', version: 0 })
     assert.ok(typeof deltaBase === 'function')
-    const made = await deltaBase(snapshot.length)
+    const { read } = deltaBase(snapshot.length)
+    const cuts = [0, 3, 4_001, 6e6, 9e6, snapshot.length]
+    const made = Buffer.concat(await Promise.all(cuts.slice(1).map((end, i) => read(cuts[i], end))))
     const header = snapshot.length - 3 * theta.byteLength
     assert.ok(header > 0 && Buffer.compare(made.subarray(header), snapshot.subarray(header)) === 0)
   })

@@ -1,7 +1,7 @@
 // The versions that a replica holds, made in a separate thread.
 
 import assert from 'node:assert/strict'
-import { mkdtempSync, readdirSync, rmdirSync } from 'node:fs'
+import { closeSync, mkdtempSync, openSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
@@ -12,12 +12,7 @@ import { copyOf, keep, sliceOf, type Vector } from '../../../src/base/vectors.js
 import { type LargeState, OuterStates } from '../../../src/peer/state/outer-states.js'
 import { OuterThreadDied } from '../../../src/peer/state/outer-thread.js'
 import type { Content } from '../../../src/peer/store/safetensors.js'
-import {
-  decodeSnapshot,
-  loadSnapshot,
-  type StorableSnapshot,
-  saveSnapshot,
-} from '../../../src/peer/store/snapshot.js'
+import { decodeSnapshot, type StorableSnapshot, saveSnapshot } from '../../../src/peer/store/snapshot.js'
 import type { ApplyEntry } from '../../../src/protocol/core/ledger/entries.js'
 import { emptyLedger, type LedgerState } from '../../../src/protocol/core/ledger/ledger.js'
 import {
@@ -27,12 +22,13 @@ import {
   snapshotOf,
   VersionBroken,
 } from '../../../src/protocol/outer/snapshot.js'
+import type { FetchedFile } from '../../../src/protocol/ports/mesh.js'
 import { type CodecChoice, codecs } from '../../../src/protocol/vectors/codec.js'
 import { fragmentAt } from '../../../src/protocol/vectors/fragments.js'
 import { bytesUnder } from '../../../src/protocol/vectors/vector.js'
 import { madeVectors, outerOptions } from '../../protocol/paper/made.js'
 import { alice, exact } from '../fakes.js'
-import { encodeSnapshot } from '../store/encoded.js'
+import { encodeSnapshot, loadWholeSnapshot } from '../store/encoded.js'
 import { withFolder } from '../store/folders.js'
 
 const parameters = 5
@@ -72,6 +68,23 @@ const made = Array.from({ length: 9 }, () => contributionOf(vector(parameters, 1
 const expected: Snapshot[] = [firstSnapshot(theta, ledgerAt(0), { outer: config }, sha256)]
 for (const [at, { entry, g }] of made.entries())
   expected.push(nextSnapshot(expected[at], entry, ledgerAt(at + 1), [g], { outer: config }, sha256))
+/** Bytes as the network leaves them in a file, which counts how often it is closed. */
+function fetchedIn(folder: string, bytes: Uint8Array): FetchedFile & { closed: number } {
+  const path = join(folder, contentName(bytes))
+  writeFileSync(path, bytes)
+  const file = {
+    bytes: bytes.length,
+    descriptor: openSync(path, 'r'),
+    read: (start: number, end: number) => bytes.subarray(start, end),
+    closed: 0,
+    close: () => {
+      file.closed++
+      closeSync(file.descriptor)
+    },
+  }
+  return file
+}
+
 async function thetaOf(states: OuterStates, version: number): Promise<Float32Array | undefined> {
   const held = await states.theta(version)
   return held && copyOf(held)
@@ -283,6 +296,44 @@ function suite(where: 'in memory' | 'in a file'): void {
     assert.equal(await states.theta(5), undefined)
   })
 
+  it('continue from a snapshot that was fetched to a file, unless it is cut short', () =>
+    withFolder(async (folder) => {
+      const states = opened()
+      const { stateDigest } = expected[5]
+      const bytes = encodeSnapshot(expected[5])
+      const [whole, cut] = [fetchedIn(folder, bytes), fetchedIn(folder, bytes.subarray(0, -1))]
+      await assert.rejects(states.receive(cut, stateDigest), /its tensors take up/)
+      assert.deepEqual(await states.ledgerIn(whole), ledgerAt(5))
+      await states.receive(whole, stateDigest)
+      for (const file of [whole, cut]) file.close()
+      assert.deepEqual(await wholeOf(states.snapshot(5)), expected[5])
+    }))
+
+  if (where === 'in a file')
+    it('leave two fetched thetas in their files, and close the others once nobody keeps them', () =>
+      withFolder(async (folder) => {
+        const states = opened()
+        const files = [0, 1, 2, 3].map((version) =>
+          fetchedIn(folder, bytesUnder(expected[version].outer.theta)),
+        )
+        await states.takeTheta(0, files[0])
+        const first = (await states.theta(0)) ?? assert.fail()
+        const release = keep(first)
+        for (const version of [1, 2, 3]) await states.takeTheta(version, files[version])
+        assert.deepEqual(
+          files.map(({ closed }) => closed),
+          [0, 1, 0, 0],
+        )
+        assert.deepEqual(await copyOf(first), expected[0].outer.theta)
+        assert.deepEqual(await thetaOf(states, 3), expected[3].outer.theta)
+        release()
+        await states.close()
+        assert.deepEqual(
+          files.map(({ closed }) => closed),
+          [1, 1, 1, 1],
+        )
+      }))
+
   it('continue from the bytes of a snapshot', async () => {
     const states = opened()
     const { stateDigest } = expected[5]
@@ -332,7 +383,7 @@ function suite(where: 'in memory' | 'in a file'): void {
       const snapshot = (await states.snapshot(2)) ?? assert.fail('version 2 is missing')
       const { entry, payload } = made[2]
       await Promise.all([saveSnapshot(folder, snapshot), states.apply(entry, ledgerAt(3), payload)])
-      assert.deepEqual((await loadSnapshot(folder))?.snapshot, expected[2])
+      assert.deepEqual((await loadWholeSnapshot(folder))?.snapshot, expected[2])
       if (where === 'in a file') return
       const { outer, ledger } = decodeSnapshot(
         (await states.encoded(3)) ?? assert.fail('version 3 is missing'),

@@ -15,7 +15,7 @@ import { decodeSnapshot, loadSnapshot, saveSnapshot } from '../../../src/peer/st
 import { emptyLedger } from '../../../src/protocol/core/ledger/ledger.js'
 import type { Snapshot } from '../../../src/protocol/outer/snapshot.js'
 import { layOut } from '../../../src/protocol/vectors/layout.js'
-import { encodeSnapshot } from './encoded.js'
+import { encodeSnapshot, loadWholeSnapshot } from './encoded.js'
 import { flipBit, withFolder } from './folders.js'
 
 const ramp = (length: number, start = 0): Float32Array =>
@@ -108,7 +108,7 @@ describe('A snapshot', () => {
       const snapshots = join(folder, 'snapshots')
       assert.equal(await loadSnapshot(snapshots), null)
       for (const version of [0, 5, 7]) await saveSnapshot(snapshots, snapshotAt(version))
-      assert.deepEqual(await loadSnapshot(snapshots), { snapshot: snapshotAt(7), damaged: [] })
+      assert.deepEqual(await loadWholeSnapshot(snapshots), { snapshot: snapshotAt(7), damaged: [] })
       assert.equal((await readdir(snapshots)).length, 2)
     }))
 
@@ -118,7 +118,7 @@ describe('A snapshot', () => {
         for (const version of [5, 7]) await saveSnapshot(folder, snapshotAt(version))
         const newest = join(folder, 'version-000007.safetensors')
         await flipBit(newest, byteFromEnd)
-        const loaded = await loadSnapshot(folder)
+        const loaded = await loadWholeSnapshot(folder)
         assert.deepEqual(loaded?.snapshot, snapshotAt(5))
         assert.equal(loaded.damaged.length, 1)
         assert(loaded.damaged[0].includes(newest))
