@@ -4,7 +4,7 @@ import type { Hash, Sha256 } from './ids.js'
 
 /** Smallest chunk size. 256 KiB to 1 MiB crossed a gossip mesh fastest; 10 Mbit/s carry 256 KiB in 200 ms. */
 export const CHUNK_BYTES = 256 * 1024
-/** Largest chunk size. Gossip messages over 4 MiB are lost, and the envelope and signature need room too. */
+/** Largest chunk in gossip. Its messages over 4 MiB are lost, and the envelope and signature need room too. */
 export const MAX_CHUNK_BYTES = 2 * 1024 * 1024
 /** Most chunks per piece of content. Each takes 66 bytes, and the whole list has to fit in a control message. */
 export const MAX_CHUNKS = 768

@@ -4,7 +4,7 @@ import { EventEmitter } from 'node:events'
 import type { Hash, PeerId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import type { Manifest } from '../../protocol/core/messages.js'
-import { Assembly, chunkLayoutProblem } from '../../protocol/wire/chunks.js'
+import { Assembly, chunkLayoutProblem, fitsGossip } from '../../protocol/wire/chunks.js'
 import type { ChunkFrame } from '../../protocol/wire/frames.js'
 
 /**
@@ -73,7 +73,7 @@ export class Assembler extends EventEmitter<Events> {
       this.emit('refused', author, 'manifest', flaw)
       return
     }
-    if (!this.fits(manifest, swarm)) {
+    if (!fitsGossip(manifest) || !this.fits(manifest, swarm)) {
       this.#settled.add(key(author, manifest.payload))
       this.emit('incomplete', author, manifest, swarm)
       return

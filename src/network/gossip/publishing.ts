@@ -6,7 +6,7 @@ import type { PeerId, RunId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import type { Manifest } from '../../protocol/core/messages.js'
 import { NoSubscribers } from '../../protocol/ports/mesh.js'
-import { chunkLayoutProblem } from '../../protocol/wire/chunks.js'
+import { chunkLayoutProblem, fitsGossip } from '../../protocol/wire/chunks.js'
 import { seal } from '../../protocol/wire/envelope.js'
 import { type ChunkFrame, type ContributionFrame, DIRECT_SUBSCRIBERS } from '../../protocol/wire/frames.js'
 import type { Gossip } from './gossip.js'
@@ -43,6 +43,7 @@ export class Publisher {
     const frame: ContributionFrame = { type: 'contribution', manifest }
     const recipients = await this.gossip.publish(topic, seal(run, frame), 'everyone')
     if (recipients === 0) throw new NoSubscribers(topic)
+    if (!fitsGossip(manifest)) return
     const published = { run, topic, manifest, chunks: splitIntoChunks(payload, manifest.chunkBytes) }
     const group = new PacingGroup((peer) => this.gossip.waitForRoom(peer), this.#lagging)
     for (const index of published.chunks.keys()) {

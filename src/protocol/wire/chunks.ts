@@ -6,20 +6,18 @@ import type { Manifest } from '../core/messages.js'
 /** The fields of a contribution's manifest that describe the chunks of its payload. */
 export type ChunkLayout = Pick<Manifest, 'payload' | 'bytes' | 'chunkBytes' | 'chunks'>
 
-/** Splits a payload into chunks and hashes them. @throws RangeError if it is too large for gossip */
+/** Whether gossip can carry the chunks. If not, it carries only the manifest, and the payload is fetched. */
+export const fitsGossip = ({ chunkBytes }: ChunkLayout): boolean => chunkBytes <= MAX_CHUNK_BYTES
+
+/** Splits a payload into chunks and hashes them. */
 export function chunkLayoutOf(payload: Uint8Array, sha256: Sha256): ChunkLayout {
   const bytes = payload.byteLength
   const chunkBytes = chunkBytesOf(bytes)
-  if (chunkBytes > MAX_CHUNK_BYTES) {
-    throw new RangeError(
-      `a payload of ${bytes} bytes needs chunks of ${chunkBytes} bytes, but gossip can carry at most ${MAX_CHUNK_BYTES}`,
-    )
-  }
   const chunks = splitIntoChunks(payload, chunkBytes).map(sha256)
   return { payload: nameOfChunks(bytes, chunks, sha256), bytes, chunkBytes, chunks }
 }
 
-/** The manifest of a contribution: the data of the round and the chunks of the payload. @throws as `chunkLayoutOf` */
+/** The manifest of a contribution: the data of the round and the chunks of the payload. */
 export function manifestOf(
   round: Omit<Manifest, keyof ChunkLayout>,
   payload: Uint8Array,

@@ -2,7 +2,7 @@
 
 import * as z from 'zod'
 import { codecNames } from '../../base/codec-names.js'
-import { MAX_CHUNK_BYTES, MAX_CHUNKS } from '../../base/content.js'
+import { MAX_CHUNKS } from '../../base/content.js'
 import type { Manifest } from '../core/ledger/manifest.js'
 import { apartFields, measuredSchema } from './apart.js'
 import { assignmentIdSchema, exactly, hashSchema, speed, whole } from './fields.js'
@@ -16,7 +16,7 @@ export const manifestSchema = exactly<Manifest>()(
     fragment: whole.optional(),
     payload: hashSchema,
     bytes: z.int().positive(),
-    chunkBytes: z.int().positive().max(MAX_CHUNK_BYTES),
+    chunkBytes: z.int().positive(),
     chunks: z.array(hashSchema).min(1).max(MAX_CHUNKS).readonly(),
     norm: z.number().nonnegative(),
     speed,

@@ -1,8 +1,9 @@
 // Contributions published in chunks over gossip, and what happens if chunks are lost.
+
 import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
-import { nameOfChunks, splitIntoChunks } from '../../../src/base/content.js'
-import { assignmentId, type PeerId } from '../../../src/base/ids.js'
+import { MAX_CHUNK_BYTES, MAX_CHUNKS, nameOfChunks, splitIntoChunks } from '../../../src/base/content.js'
+import { assignmentId, type Hash, type PeerId } from '../../../src/base/ids.js'
 import { contentName } from '../../../src/base/node/content-name.js'
 import { sha256 } from '../../../src/base/node/sha256.js'
 import { CONTROL_PROTOCOL } from '../../../src/network/direct/control.js'
@@ -138,6 +139,24 @@ describe('A contribution', () => {
     const pulled = await replica.mesh.fetch({ kind: 'payload', hash: manifest.payload }, [lost.from], null)
     assert.equal(contentName(pulled), manifest.payload)
     assert.equal(replica.told.filter(({ what }) => what === 'contribution').length, 0)
+  })
+
+  it('whose chunks are too large for gossip is only announced, so that it is fetched at once', async () => {
+    const [worker, replica] = await Promise.all([startPeer(), startPeer()])
+    replica.mesh.subscribe(gradients)
+    await join(worker, replica)
+    await gossips(worker, gradients, [replica])
+    const chunkBytes = 2 * MAX_CHUNK_BYTES
+    const chunks = new Array<Hash>(MAX_CHUNKS / 2 + 1).fill(sha256(new Uint8Array(chunkBytes)))
+    const bytes = chunks.length * chunkBytes
+    const cut = { payload: nameOfChunks(bytes, chunks, sha256), bytes, chunkBytes, chunks }
+    const manifest = { ...contributionOf(payloadOf(10)), ...cut }
+    await worker.mesh.publishContribution(gradients, manifest, new Uint8Array(bytes))
+    await until(
+      () => replica.mesh.arriving(cut.payload) || replica.told.some(({ what }) => what === 'incomplete'),
+    )
+    assert.equal(replica.mesh.arriving(cut.payload), false)
+    assert.deepEqual((await replica.heard('incomplete')).manifest, manifest)
   })
 
   it('without subscribers is rejected instead of being silently lost', async () => {
