@@ -7,6 +7,7 @@ import { errorCode, storeError } from './store-error.js'
 
 /** Maximum bytes per write. The system's limit is 2 GiB; smaller pieces let other writes in between. */
 const pieceBytes = 16 * 2 ** 20
+const minHoleBytes = 2 ** 20
 /** Readable by all, writable by the owner: the usual mode of a file. */
 const usualMode = 0o644
 /** The process id and a counter keep the temporary names of concurrent writers apart. */
@@ -58,7 +59,7 @@ async function writeAside(
   try {
     const handle = await open(temporary, 'wx', mode)
     try {
-      for await (const piece of pieces) await writeAll(handle, piece)
+      await writeSparse(handle, pieces)
       await handle.sync()
     } finally {
       await handle.close()
@@ -73,6 +74,23 @@ async function writeAside(
     beingWritten.delete(temporary)
   }
 }
+
+/** Leaves holes for large pieces of zeros, such as an outer optimizer's empty buffer, which then take no room. */
+async function writeSparse(handle: FileHandle, pieces: Pieces): Promise<void> {
+  let [position, written] = [0, 0]
+  for await (const piece of pieces) {
+    const start = position
+    position += piece.length
+    if (piece.length >= minHoleBytes && isZeros(piece)) continue
+    await writeAll(handle, piece, start)
+    written = position
+  }
+  if (written < position) await handle.truncate(position)
+}
+
+/** Each byte equals the next, which is much faster to compare than to loop over. */
+const isZeros = (bytes: Uint8Array): boolean =>
+  bytes[0] === 0 && Buffer.compare(bytes.subarray(1), bytes.subarray(0, -1)) === 0
 
 /** A name beside `path` that no other writer uses and that `sweepTemporary` recognises. */
 function temporaryPath(path: string): string {

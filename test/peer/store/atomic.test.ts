@@ -1,7 +1,7 @@
 // Atomic writes, on real disks and on full ones.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { readdir, readFile, writeFile } from 'node:fs/promises'
+import { readdir, readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { UserError } from '../../../src/base/user-error.js'
 import { createFileOnce, sweepTemporary, writeFileAtomically } from '../../../src/peer/store/atomic.js'
@@ -23,6 +23,16 @@ describe('An atomic write', () => {
       await writeFileAtomically(path, [bytes('second '), bytes('version')])
       assert.equal(await readFile(path, 'utf8'), 'second version')
       assert.deepEqual(await readdir(folder), ['a'])
+    }))
+
+  it('takes no room for large pieces of zeros, wherever they are', () =>
+    withFolder(async (folder) => {
+      const path = join(folder, 'a')
+      const zeros = new Uint8Array(2 ** 22)
+      const pieces = [zeros, zeros.slice().fill(1, -1), zeros, bytes('a'), zeros]
+      await writeFileAtomically(path, pieces)
+      assert.ok((await readFile(path)).equals(Buffer.concat(pieces)))
+      assert.ok((await stat(path)).blocks * 512 < 2 * zeros.length)
     }))
 
   it('keeps the old file and leaves nothing half-written if the disk is full', () =>
