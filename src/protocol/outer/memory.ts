@@ -1,13 +1,6 @@
 // Estimates a peer's memory for vectors as long as the parameters, for a round and for the run's state.
 import { outerOptimizer } from './optimizer.js'
 
-/**
- * Vectors needed for a round on a CPU. Parameters: as received, at the start of the round, and as trained.
- * Optimizer: two moments as trained, and as the previous round left them. Gradient: the gradient itself, and
- * the residual before and after.
- */
-export const roundVectors = { parameters: 3, optimizer: 4, gradient: 3 } as const
-
 /** Number of versions whose parameters are kept, for workers that start from them. */
 export const thetasKept = 6
 /**
@@ -20,8 +13,8 @@ export const statesKept = 4
 export const minParametersOnDisk = 2 ** 24
 /** Whether vectors of this length are kept in files, passed by handle, and copied as little as possible. */
 export const isLarge = (parameters: number): boolean => parameters >= minParametersOnDisk
-/** Vectors read from that file: one for peers that request them, and two for the engine that validates. */
-const READ = 3
+/** Vectors read from that file: one for the engine that validates, and one for the checkpoint being written. */
+const READ = 2
 
 /** Vectors for outer steps: the newest theta, the pseudo-gradient, zeros, and theta in the validating engine. */
 const OTHERS = 4
@@ -29,7 +22,7 @@ const OTHERS = 4
 /** Size in bytes of the run's state, once there have been several versions. */
 export function stateBytes(parameters: number, method: string): number {
   const held = thetasKept + statesKept * outerOptimizer(method).slots.length + OTHERS
-  return (parameters < minParametersOnDisk ? held : READ) * Float32Array.BYTES_PER_ELEMENT * parameters
+  return (isLarge(parameters) ? READ : held) * Float32Array.BYTES_PER_ELEMENT * parameters
 }
 
 /** Vectors of a peer without a leader: where it began and where it is, two copies to offer, a companion's, and their average. */
@@ -38,8 +31,26 @@ const APART = 6
 /** Additional bytes while a peer trains without a leader. */
 export const apartBytes = (parameters: number): number => APART * Float32Array.BYTES_PER_ELEMENT * parameters
 
-/** Size in bytes of a round, without activations. */
+/**
+ * Vectors needed for a round on a CPU. Parameters: as received, at the start of the round, and as trained.
+ * Optimizer: two moments as trained, and as the previous round left them. Gradient: the gradient itself, and
+ * the residual before and after. A large model has the received parameters and the residuals in files, and
+ * one vector counts for its encoded contributions.
+ *
+ * @param isInPlace whether the engine keeps the only copy of a large model's parameters and moments
+ */
+export function roundVectors(
+  parameters: number,
+  isInPlace: boolean,
+): Readonly<Record<'parameters' | 'optimizer' | 'gradient', number>> {
+  if (!isLarge(parameters)) return { parameters: 3, optimizer: 4, gradient: 3 }
+  return isInPlace
+    ? { parameters: 1, optimizer: 2, gradient: 2 }
+    : { parameters: 2, optimizer: 4, gradient: 2 }
+}
+
+/** Size in bytes of a round on the usual engine, without activations. */
 export function roundBytes(parameters: number): number {
-  const { parameters: own, optimizer, gradient } = roundVectors
+  const { parameters: own, optimizer, gradient } = roundVectors(parameters, true)
   return (own + optimizer + gradient) * Float32Array.BYTES_PER_ELEMENT * parameters
 }

@@ -59,7 +59,7 @@ const COMPILED_RUNTIME = 80e6
 function hostFootprint(model: Model): Footprint {
   return {
     buffer: bufferBytes(model.layout),
-    buffers: roundVectors,
+    buffers: roundVectors(model.layout.size, true),
     runtime: COMPILED_RUNTIME,
     keepsEachSize: true,
     activations: memoized(async (rows) => {
@@ -101,7 +101,7 @@ const TORCH_RUNTIME = 450e6
 function torchFootprint(model: Model, isOnGpu: boolean): Footprint {
   const { parameters, optimizer, gradient } = isOnGpu
     ? { parameters: 0, optimizer: 0, gradient: 0 }
-    : roundVectors
+    : roundVectors(model.layout.size, false)
   const { layout, predictions, vocabulary } = model
   const largest = Math.max(...layout.tensors.map(({ size }) => size))
   const { activations, ...host } = hostFootprint(model)
@@ -126,7 +126,7 @@ const EAGER_RUNTIME = 80e6
 function eagerFootprint(settings: TrainedModel): Footprint {
   return {
     buffer: bufferBytes(settings.model.layout),
-    buffers: { ...roundVectors, gradient: 1 },
+    buffers: { ...roundVectors(settings.model.layout.size, false), gradient: 1 },
     runtime: EAGER_RUNTIME,
     keepsEachSize: false,
     activations: memoized((rows) => eagerPeakBytes(settings, rows)),
