@@ -1,15 +1,21 @@
 // Peers with a model so large that the run's state is kept in a file: joining, leaving and resuming.
+
 import assert from 'node:assert/strict'
+import { stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import { roundFiles } from '../../src/peer/store/round-files.js'
+import { peerPaths } from '../../src/peer/store/run-paths.js'
+import { readSafetensors } from '../../src/peer/store/safetensors-file.js'
 import { minParametersOnDisk } from '../../src/protocol/outer/memory.js'
 import { endless, Nest, ticketOf, tinySwarm } from './peers.js'
 
 describe('A run with a large model', () => {
   const nest = new Nest()
-  before(() => nest.open())
-  after(() => nest.close())
+  beforeEach(() => nest.open())
+  afterEach(() => nest.close())
+  const model = { preset: 'nano', width: 1216, heads: 16, layers: 1 }
 
   it('provides its state to a replica that joins, and continues with it after a stop', async () => {
-    const model = { preset: 'nano', width: 1216, heads: 16, layers: 1 }
     const swarm = tinySwarm({ model, compression: { codec: 'int4' }, ...endless }, ['anser', 'branta'])
     const anser = nest.start({ name: 'anser', founder: true, swarm })
     const branta = nest.start({ name: 'branta', cluster: 'south', ...(await ticketOf(anser)) })
@@ -24,5 +30,40 @@ describe('A run with a large model', () => {
     const again = nest.start({ name: 'anser', founder: true, swarm, resume: true })
     const { version: next } = await again.next('applied')
     assert.equal(next, (last?.version ?? 0) + 1)
+  })
+
+  it("is trained by a worker from fetched files, which writes small rounds and keeps its optimizer's state over a stop", async () => {
+    const changes = {
+      model: { ...model, context: 8 },
+      compression: { codec: 'int4' },
+      localSteps: 1,
+      ...endless,
+    }
+    const swarm = tinySwarm(changes, ['anser', 'branta'])
+    const anser = nest.start({ name: 'anser', founder: true, swarm, engine: 'onnx-cpu' })
+    const worker = {
+      name: 'branta',
+      cluster: 'south',
+      role: 'worker',
+      engine: 'onnx-cpu',
+      ...(await ticketOf(anser)),
+    } as const
+    const { worker: folder } = peerPaths(nest.folder('branta'), 'branta')
+    const ofWorker = () => anser.of('applied').filter((told) => told.worker === 'branta').length
+    const updatesAfter = async (rounds: number, resume: boolean) => {
+      const enough = ofWorker() + rounds
+      const branta = nest.start({ ...worker, resume })
+      await anser.next('applied', () => ofWorker() >= enough)
+      await branta.stop()
+      return Number(
+        (await readSafetensors(join(folder, 'optimizer.safetensors'), false)).metadata.get('updates'),
+      )
+    }
+    const first = await updatesAfter(4, false)
+    assert.ok(first >= 4)
+    const { parameters } = await anser.next('run-started')
+    for (const { path } of await roundFiles(folder)) assert.ok((await stat(path)).size < parameters)
+    // The first may be one from before the stop.
+    assert.ok((await updatesAfter(2, true)) > first)
   })
 })
