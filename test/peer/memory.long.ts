@@ -4,7 +4,9 @@ import { minParametersOnDisk, thetasKept } from '../../src/protocol/outer/memory
 import { type RunRecord, recordsOf } from '../../src/protocol/records.js'
 import { realMain, run, Workplace } from '../cli/processes.js'
 
-const printPeak = "process.on('exit',()=>console.error('peak',process.resourceUsage().maxRSS*1024))"
+/** Not `maxRSS`, which a process inherits from the one that starts it. */
+const printPeak = encodeURIComponent(`import { readFileSync } from 'node:fs'
+process.on('exit', () => console.error(readFileSync('/proc/self/status', 'utf8')))`)
 
 describe('The peak memory of a peer', () => {
   const place = new Workplace()
@@ -41,13 +43,16 @@ describe('The peak memory of a peer', () => {
     return {
       parameters: recordsOf(records, 'run-started')[0].parameters,
       planned: recordsOf(records, 'engine')[0].memory?.total ?? assert.fail('there is no plan'),
-      peak: Math.max(...[...stderr.matchAll(/^peak (\d+)$/gm)].map(([, bytes]) => Number(bytes))),
+      peak: Math.max(
+        ...[...stderr.matchAll(/^VmHWM:\s+(\d+) kB$/gm)].map(([, kibibytes]) => 1024 * Number(kibibytes)),
+      ),
     }
   }
 
   // The plan leaves out Node and the program itself, which a tiny model shows.
   let tiny: Awaited<ReturnType<typeof measured>>
-  before(async () => {
+  before(async function () {
+    if (process.platform !== 'linux') this.skip()
     tiny = await measured(64)
   })
 
