@@ -1,6 +1,8 @@
 // The end of a run: it is summed up whoever is lost, and everyone gets the final version.
+
 import assert from 'node:assert/strict'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
+import { finalStatsMs } from '../../../src/protocol/core/deadlines.js'
 import { outcomes, simulate, trio } from './swarms.js'
 
 const versions = 30
@@ -26,6 +28,20 @@ describe('A run that has ended', () => {
     await swarm.run(120_000)
     assert.deepEqual(outcomes(swarm), everybody)
     for (const name of Object.keys(everybody)) assert.equal(newestOf(swarm, name), versions, name)
+  })
+
+  it('is summed up with its last version and loss, however long the outer step to it takes', async () => {
+    const swarm = simulate({ devices: [trio[0]], changes: { startPeers: 1, stop: { versions } } })
+    const handle = swarm.handle.bind(swarm)
+    swarm.handle = (peer, news) => {
+      if (news.type !== 'outer-applied' || news.version < versions) return handle(peer, news)
+      swarm.clock.after(3 * finalStatsMs - 1, () => handle(peer, news))
+    }
+    await swarm.startAll().run()
+    const [summary] = swarm.of('run-finished')
+    assert.equal(summary.versions, versions)
+    assert.equal(summary.loss, swarm.of('validated').find(({ version }) => version === versions)?.loss)
+    assert.ok(swarm.of('warning').every(({ message }) => !message.includes('in time')))
   })
 
   it('is summed up by another peer if its leader is lost at any point of this', async () => {

@@ -126,7 +126,9 @@ export function extendFinish(ctx: StepContext): void {
 /** Stops waiting for members that disappeared without notice. */
 export function onFinishTimeout(ctx: StepContext): void {
   if (ctx.state.finishing === null || ctx.state.ended) return
-  if (ctx.state.lead !== null && !isJudging(ctx.state)) chooseResult(ctx)
+  if (isComputingResult(ctx.state))
+    return emit(ctx, { type: 'set-timer', name: 'farewell', afterMs: finalStatsMs })
+  if (ctx.state.lead !== null) chooseResult(ctx)
   if (awaitsResult(ctx)) return emit(ctx, { type: 'set-timer', name: 'farewell', afterMs: heartbeatMs })
   sendFinalStats(ctx)
   const { lead } = ctx.state
@@ -137,6 +139,10 @@ export function onFinishTimeout(ctx: StepContext): void {
   report(ctx, { type: 'warning', message })
   conclude(ctx)
 }
+
+/** With a large model, the leader's own last outer step and validation may take longer than it waits for others. */
+const isComputingResult = ({ lead, replica, validation }: PeerState): boolean =>
+  lead !== null && (replica?.busy === true || validation.running !== null)
 
 /** Validating and saving a large model may take longer than anyone waits for a silent peer. */
 function awaitsResult({ state, at }: StepContext): boolean {
