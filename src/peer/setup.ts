@@ -43,7 +43,7 @@ export function runFigures(
   const model = architectureOf(run.model, tokens, run.adapter)
   const sizes = readingOf(openSplit(tokens), model.rowLength).shardSizes(run.data.shards)
   const inRow = tokens.packing === undefined ? model.predictions : tokens.train.length / tokens.packing.rows
-  const pass = passOf(sum(sizes) / run.inner.batch, tokens.packing?.answerTokens)
+  const pass = passOf(sum(sizes) / run.inner.batch, tokens.packing?.answerTokens, run.adapter !== undefined)
   const scheduleSteps = shardScheduleSteps(scheduledSteps(run, inRow, pass), sizes)
   return {
     model,

@@ -6,6 +6,7 @@ import { dataError } from '../../data/data-error.js'
 import { shardAt } from '../../protocol/inner/batches.js'
 import { sequencesIn } from '../../protocol/inner/conversations.js'
 import { stepsOfPasses } from '../../protocol/inner/passes.js'
+import { adapterWeightDecay } from '../../protocol/outer/recipe/tuning.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'
 import { innerSchema } from '../../protocol/swarmfile/inner-schema.js'
 import { isChosen } from '../../protocol/swarmfile/recipe.js'
@@ -37,10 +38,21 @@ export function fittedRun(written: RunConfig, dataset: Dataset): RunConfig {
       packing.context !== predictionsOf(written.model) && { 'model.context': packing.context }),
   })
   if (isSmall) checkShards(dataset, run.data.shards)
-  const steps = stepsOfPasses(run.stop, runFigures({ run }, dataset).pass)
-  if (steps === undefined || !isChosen(run, 'inner.warmupSteps')) return run
+  const { pass, model, tokensPerStep } = runFigures({ run }, dataset)
+  const steps = stepsOfPasses(run.stop, pass)
+  if (steps === undefined) return run
+  const newData = packing === undefined ? 'text' : 'answers'
   return withValues(run, {
-    'inner.warmupSteps': Math.min(run.inner.warmupSteps, Math.ceil(warmupShare * steps)),
+    ...(isChosen(run, 'inner.warmupSteps') && {
+      'inner.warmupSteps': Math.min(run.inner.warmupSteps, Math.ceil(warmupShare * steps)),
+    }),
+    ...(run.adapter !== undefined &&
+      isChosen(run, 'inner.weightDecay') && {
+        'inner.weightDecay': adapterWeightDecay(
+          { run, parameters: model.layout.size, tokensPerStep, newData },
+          steps,
+        ),
+      }),
   })
 }
 

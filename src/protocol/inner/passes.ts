@@ -11,12 +11,18 @@ export interface Pass {
 /** Data that takes this many steps is read once, a quarter of it twice, and so on. */
 const onePass = 700
 /** Short answers are facts, which have to be seen often. Long ones are learned by heart after two passes. */
-const answerOfOnePass = 400
+const answerOfOnePass = { whole: 400, adapters: 1_200 }
 const [passesOfText, mostPasses] = [2, 8]
 
-/** @param answerTokens targets in a conversation, on average; undefined for other data */
-export function passOf(steps: number, answerTokens = Number.POSITIVE_INFINITY): Pass {
-  const byAnswers = Math.max(passesOfText, Math.sqrt(answerOfOnePass / answerTokens))
+/**
+ * @param answerTokens targets in a conversation, on average; undefined for other data
+ * @param hasAdapters those learn facts more slowly
+ */
+export function passOf(steps: number, answerTokens = Number.POSITIVE_INFINITY, hasAdapters = false): Pass {
+  const byAnswers = Math.max(
+    passesOfText,
+    Math.sqrt(answerOfOnePass[hasAdapters ? 'adapters' : 'whole'] / answerTokens),
+  )
   return { steps, auto: Math.max(1, Math.round(Math.min(mostPasses, byAnswers, Math.sqrt(onePass / steps)))) }
 }
 

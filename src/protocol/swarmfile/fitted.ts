@@ -7,6 +7,7 @@ export const fittedKeys = [
   'inner.batch',
   'inner.minLearningRate',
   'inner.warmupSteps',
+  'inner.weightDecay',
   'model.context',
 ] as const
 

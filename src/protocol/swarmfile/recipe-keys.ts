@@ -8,6 +8,7 @@ export const recipeKeys = [
   'inner.method',
   'inner.minLearningRate',
   'inner.warmupSteps',
+  'inner.weightDecay',
   'localSteps',
   'outer.bufferSize',
   'outer.learningRate',

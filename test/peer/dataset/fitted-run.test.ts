@@ -140,6 +140,17 @@ describe('The end of a fine-tune', () => {
     assert.deepEqual(stopRules(genesis, genesis.run.stop, options, 0).requestedStop, { versions: 12 })
   })
 
+  it('pulls adapters back to their base, less in a long run, unless the decay is given', async () => {
+    const decayOf = async (...set: string[]) =>
+      (await founded(chats(20), from, 'run.inner.learningRate=0.001', ...set)).genesis.run.inner.weightDecay
+    const adapter = 'run.adapter={}'
+    assert.deepEqual(
+      [await decayOf(), await decayOf(adapter), await decayOf(adapter, 'run.inner.weightDecay=0.1')],
+      [0.1, 12, 0.1],
+    )
+    assert.ok((await decayOf(adapter, 'run.stop.epochs=500')) < 2)
+  })
+
   it('leaves the warm-up a tenth of the run', async () => {
     assert.equal((await founded(chats(20), from)).genesis.run.inner.warmupSteps, 2)
     assert.equal(

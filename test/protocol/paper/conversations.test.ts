@@ -156,6 +156,7 @@ describe('The rows of a run on conversations', () => {
       [10, 25, 125, undefined].map((answer) => passOf(2, answer).auto),
       [6, 4, 2, 2],
     )
+    assert.deepEqual([passOf(12, 18).auto, passOf(12, 18, true).auto], [5, 8])
     assert.equal(passesOf({ epochs: 0.5 }, passOf(25)), 0.5)
   })
 })

@@ -160,6 +160,17 @@ export function innerRate(subject: ModelFacts, length: number, machines = 1): nu
   return run.model.kind === 'own' ? Math.min(rate, maxForOwn) : rate
 }
 
+/** Rate times decay, summed over a run; and the steps of a run below which it is less. */
+const adapterDecay = { sum: 1.2, steps: 100 }
+
+/**
+ * The weight decay of adapters, which pulls the model back to its base, so that it forgets far less. It follows the
+ * length of the run, as a long one must still remember its first data at the end.
+ */
+export function adapterWeightDecay(subject: ModelFacts, length: number): number {
+  return rounded(adapterDecay.sum / innerRate(subject, length) / Math.max(length, adapterDecay.steps))
+}
+
 /** Validating takes at most this share of the leader's time, unless the run would then be validated too seldom. */
 const validatingShare = 0.02
 const minValidations = 8
