@@ -104,7 +104,9 @@ describe('A browser that opened the link of a run', () => {
     await page.getByText('This machine is training').waitFor()
     const before = anser.records.length
     const isLater = (record: EventRecord) => anser.records.indexOf(record) >= before
-    await anser.next('applied', (record) => isHers(record) && isLater(record))
+    // The first may have been sent before the reload.
+    const first = await anser.next('applied', (record) => isHers(record) && isLater(record))
+    await anser.next('applied', (record) => isHers(record) && record.version > first.version)
     // AdamW continued with its previous state.
     assert(updates > 0 && (await page.evaluate(updatesKept)) > updates)
     // It returned before anyone noticed, or joined again. Either way it is the same peer.

@@ -35,7 +35,7 @@ export class StoredInnerState {
       const folder = await root.getDirectoryHandle('adamw', { create: true })
       await forgetOld(folder)
       const file = (await folder.getFileHandle(peer, { create: true })) as StoredFile
-      return new StoredInnerState(await file.createSyncAccessHandle())
+      return new StoredInnerState(await handleOf(file))
     } catch {
       return null
     }
@@ -70,6 +70,17 @@ export class StoredInnerState {
 
   close(): void {
     this.handle.close()
+  }
+}
+
+/** After a reload, the thread of the old page may hold the file's lock for a moment. */
+async function handleOf(file: StoredFile, tries = 20): Promise<Handle> {
+  try {
+    return await file.createSyncAccessHandle()
+  } catch (error) {
+    if (tries === 1 || (error as Error).name !== 'NoModificationAllowedError') throw error
+    await new Promise((resolve) => setTimeout(resolve, 250))
+    return handleOf(file, tries - 1)
   }
 }
 
