@@ -15,6 +15,8 @@ export const minParametersOnDisk = 2 ** 24
 export const isLarge = (parameters: number): boolean => parameters >= minParametersOnDisk
 /** Vectors read from that file: one for the engine that validates, and one for the checkpoint being written. */
 const READ = 2
+/** Slices on their way between threads and files, until they are collected: measured 100 to 350 MB. */
+const SLICE_BYTES = 150e6
 
 /** Vectors for outer steps: the newest theta, the pseudo-gradient, zeros, and theta in the validating engine. */
 const OTHERS = 4
@@ -22,7 +24,8 @@ const OTHERS = 4
 /** Size in bytes of the run's state, once there have been several versions. */
 export function stateBytes(parameters: number, method: string): number {
   const held = thetasKept + statesKept * outerOptimizer(method).slots.length + OTHERS
-  return (isLarge(parameters) ? READ : held) * Float32Array.BYTES_PER_ELEMENT * parameters
+  const vector = Float32Array.BYTES_PER_ELEMENT * parameters
+  return isLarge(parameters) ? READ * vector + SLICE_BYTES : held * vector
 }
 
 /** Vectors of a peer without a leader: where it began and where it is, two copies to offer, a companion's, and their average. */
