@@ -8,8 +8,7 @@ import { baseBytes, baseLayout } from '../training/model/adapters/base-layout.js
 import { loraLayout } from '../training/model/adapters/lora.js'
 import type { Decoder } from '../training/model/pretrained/decoder.js'
 import { namesOf } from '../training/model/pretrained/tensors.js'
-
-const gigabytes = (bytes: number): string => `${(bytes / 1e9).toFixed(2)} GB`
+import { bytes as size } from '../views/format/numbers.js'
 
 /** Without activations, which depend on the data and can be kept small. */
 const leastBytes = (decoder: Decoder, adapter?: AdapterConfig): number =>
@@ -45,12 +44,12 @@ export function checkCanFit(
   const fitting = fittingBits(decoder, adapter ?? adapterSchema.parse({}), available)
   const has =
     available === maxMemory
-      ? `--max-memory allows only ${gigabytes(available)}`
-      : `only ${gigabytes(available)} is available`
+      ? `--max-memory allows only ${size(available)}`
+      : `only ${size(available)} is available`
   const smaller = fitting === 16 ? '' : ` --set run.adapter.baseBits=${fitting}`
   throw new UserError(
     'engine',
-    `training ${adapter === undefined ? 'all weights of' : 'adapters for'} this model needs more than ${gigabytes(needed)} of memory, but ${has}`,
+    `training ${adapter === undefined ? 'all weights of' : 'adapters for'} this model needs more than ${size(needed)} of memory, but ${has}`,
     fitting === undefined
       ? 'choose a smaller model, or a machine with more memory; `skein doctor hf://OWNER/NAME` says what a model needs'
       : `start the run with skein up finetune${smaller}, which needs less`,

@@ -2,7 +2,7 @@
 import { UserError } from '../../base/user-error.js'
 import { openTokenizer } from '../../data/open-tokenizer.js'
 import { sameTokens } from '../../data/same-tokens.js'
-import { modelDifference } from '../../peer/checkpoints/warm-start.js'
+import { modelDifference } from '../../peer/checkpoints/warm-start-checks.js'
 import { checkCanFit } from '../../peer/least-memory.js'
 import { decoderOf, sizesIn } from '../../peer/pretrained/pretrained.js'
 import { readSwarmText } from '../../peer/swarm-source.js'

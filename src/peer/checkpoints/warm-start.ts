@@ -7,30 +7,23 @@ import { UserError } from '../../base/user-error.js'
 import { silentListener } from '../../data/corpus-source.js'
 import { copyToCache } from '../../data/hub/cache.js'
 import type { HubListener } from '../../data/hub/hub.js'
-import { isBuiltinTokenizer } from '../../data/open-tokenizer.js'
 import { sameTokens } from '../../data/same-tokens.js'
-import type { Tokenizer } from '../../data/tokenizer.js'
 import type { Trainer } from '../../protocol/ports/trainer.js'
 import type { AdapterConfig } from '../../protocol/swarmfile/adapter-schema.js'
-import type { FrozenBase } from '../../protocol/swarmfile/base-model.js'
-import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
-import { genesisDifference, type Start } from '../../protocol/swarmfile/genesis.js'
-import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
+import type { BaseModel, FrozenBase } from '../../protocol/swarmfile/base-model.js'
+import type { Start } from '../../protocol/swarmfile/genesis.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { digestVector } from '../../protocol/vectors/digest.js'
 import { type Layout, viewOf, withFewerRows } from '../../protocol/vectors/layout.js'
-import { layerOf, targetsOf } from '../../training/model/adapters/lora.js'
 import type { Architecture } from '../../training/model/architecture.js'
-import { sizesOf } from '../../training/model/config.js'
-import { portableModel } from '../../training/model/custom/load.js'
-import { architectureOf, type DataShape, resolveAny } from '../../training/model/kinds.js'
+import { architectureOf } from '../../training/model/kinds.js'
 import type { Dataset } from '../dataset/dataset.js'
 import { cachedBase } from '../pretrained/base-file.js'
 import { ensureLocalModel, publicAddress } from '../pretrained/hub-model.js'
-import { decoderOf, thetaOf } from '../pretrained/pretrained.js'
+import { thetaOf } from '../pretrained/pretrained.js'
 import { checkpointMetadata, loadCheckpoint } from './checkpoints.js'
 import { type BaseListener, baseOf } from './frozen-base.js'
-import { baseModelIn, originIn } from './origin.js'
+import { baseModelIn, type Origin, originIn } from './origin.js'
 import { checkpointedModel } from './run-checkpoints.js'
 import {
   checkpointAt,
@@ -40,6 +33,13 @@ import {
   openStoredModel,
   type StoredModel,
 } from './stored-model.js'
+import {
+  checkAdapters,
+  checkSizes,
+  layoutOf,
+  otherTokenizer,
+  type WarmStartRequest,
+} from './warm-start-checks.js'
 
 /**
  * @param from a run folder, a checkpoint, or a folder in the format of transformers or PEFT (`run.warmStart`)
@@ -87,20 +87,29 @@ export async function warmStartOf(
   if (start === null) return {}
   const { place, theta, stored } = start
   const origin = isForeign(place) ? null : originIn(await checkpointMetadata(await checkpointAt(place)))
-  const layout = architectureOf(run.model, dataset.tokens, run.adapter).layout
+  const { layout } = architectureOf(run.model, dataset.tokens, run.adapter)
   const nothingToForget = origin?.data?.content === dataset.manifest.content || isUntrained(theta, layout)
-  const folder = stored?.baseFolder ?? place
-  const common = {
+  return {
     warmStart: digestVector(theta, sha256),
-    base:
-      origin === null && folder === place
-        ? await baseModelIn(place)
-        : { ...(origin === null ? await baseModelIn(folder) : origin.base), isIndirect: true as const },
+    base: await baseModelOf(start, origin),
     ...(nothingToForget && { nothingToForget }),
+    ...(run.adapter === undefined
+      ? await addressOf(run.warmStart!, listener)
+      : { frozen: await frozenOf(stored!, run.adapter, listener) }),
   }
-  if (run.adapter !== undefined) return { ...common, frozen: await frozenOf(stored!, run.adapter, listener) }
-  const warmStartFrom = await publicAddress(run.warmStart!, listener)
-  return { ...common, ...(warmStartFrom !== null && { warmStartFrom }) }
+}
+
+/** The model to name in cards. It is indirect if an earlier run or its adapters lie in between. */
+async function baseModelOf({ place, stored }: FirstVersion, origin: Origin | null): Promise<BaseModel> {
+  if (origin !== null) return { ...origin.base, isIndirect: true }
+  const folder = stored?.baseFolder ?? place
+  return { ...(await baseModelIn(folder)), ...(folder !== place && { isIndirect: true }) }
+}
+
+/** Where other peers get the model; empty if it is not public. */
+async function addressOf(from: string, listener?: HubListener): Promise<Pick<Start, 'warmStartFrom'>> {
+  const warmStartFrom = await publicAddress(from, listener)
+  return warmStartFrom === null ? {} : { warmStartFrom }
 }
 
 /** Puts the base into the cache. */
@@ -139,12 +148,19 @@ export async function warmStartDigest(
   return start === null ? undefined : digestVector(start.theta, sha256)
 }
 
-/** The parameters of version 0 and where they are from; null if they come from the seed alone. */
+/** The parameters of version 0, and where they are from. */
+interface FirstVersion {
+  readonly place: string
+  readonly theta: Float32Array
+  readonly stored?: StoredModel
+}
+
+/** Null if the parameters come from the seed alone. */
 async function startOf(
   { warmStart, model, adapter, seed }: RunConfig,
   { tokens, tokenizer }: Pick<Dataset, 'tokens' | 'tokenizer'>,
   listener: HubListener = silentListener,
-): Promise<{ readonly place: string; readonly theta: Float32Array; readonly stored?: StoredModel } | null> {
+): Promise<FirstVersion | null> {
   if (warmStart === undefined && adapter !== undefined) throw noBase()
   if (warmStart === undefined) return null
   const place = await ensureLocalModel(warmStart, listener)
@@ -164,39 +180,12 @@ async function startOf(
   }
 }
 
-export const noBase = (): UserError =>
+const noBase = (): UserError =>
   new UserError(
     'config',
     'run.adapter trains adapters for a trained model, but none is given',
     'name one with --from, as in --from hf://HuggingFaceTB/SmolLM2-135M-Instruct; to train from scratch, use skein up solo',
   )
-
-function checkAdapters(
-  { from, model, data }: WarmStartRequest,
-  own: AdapterConfig,
-  its: AdapterConfig,
-): void {
-  const [here, there] = [own, its].map((adapter) => {
-    const layers = targetsOf(decoderOf(model, data.vocabulary), adapter).map(({ weight }) => layerOf(weight))
-    return canonicalJson({ rank: adapter.rank, alpha: adapter.alpha, targets: [...new Set(layers)] })
-  })
-  if (here === there) return
-  throw new UserError(
-    'config',
-    `run.adapter differs from the adapters in ${from}, which the run would continue: ${genesisDifference(here, there)}`,
-    'leave those keys out and give the model with --from; or merge the adapters with skein export, and start from the result',
-  )
-}
-
-/** What a run should start from. */
-interface WarmStartRequest {
-  readonly from: string
-  readonly model: ModelChoice
-  readonly data: DataShape
-  readonly tokenizer: Tokenizer | null
-}
-
-const layoutOf = ({ model, data }: Sized): Layout => architectureOf(model, data).layout
 
 async function fromCheckpoint(wanted: WarmStartRequest): Promise<Float32Array> {
   const layout = layoutOf(wanted)
@@ -213,57 +202,3 @@ async function fromCheckpoint(wanted: WarmStartRequest): Promise<Float32Array> {
   })
   return withFewerRows(theta, its, layout)
 }
-
-/**
- * Describes how a model differs from the one it should start from, in kind, sizes or program; '' if it does
- * not. Shapes are not enough, because they are the same for models that differ only in their number of heads.
- * A GPT for shorter texts can start from one for longer texts, using its first positions.
- */
-export function modelDifference(wanted: Sized, its: Sized): string {
-  const sizes = [wanted, its].map(({ model, data }): { readonly context?: number } => sizesFor(model, data))
-  const isShorter = wanted.model.kind === 'gpt' && (sizes[0].context ?? 0) <= (sizes[1].context ?? 0)
-  const [here, there] = [wanted, its].map(({ model }, i) => {
-    const context = isShorter ? sizes[0].context : sizes[i].context
-    return canonicalJson({ kind: model.kind, ...sizes[i], context, module: portableModel(model).module })
-  })
-  return genesisDifference(here, there)
-}
-
-function sizesFor(model: ModelChoice, data: DataShape): object {
-  if (model.kind === 'gpt' || model.kind === 'own') return sizesOf(model, data.vocabulary)
-  const { kind, config } = resolveAny(model, data)
-  // With rotary positions, a model is the same whatever the length of its texts.
-  return kind === 'llama' ? { ...config, context: undefined, positions: undefined } : config
-}
-
-type Sized = Pick<WarmStartRequest, 'model' | 'data'>
-
-function checkSizes(
-  { from, model, data }: WarmStartRequest,
-  itsModel: ModelChoice,
-  itsData: DataShape,
-): void {
-  const difference = modelDifference({ model, data }, { model: itsModel, data: itsData })
-  if (difference === '') return
-  throw new UserError(
-    'config',
-    `run.warmStart: ${from} contains a different model from the one that the run trains: ${difference}`,
-    useBoth,
-  )
-}
-
-function otherTokenizer({ from, tokenizer }: WarmStartRequest, its: string): UserError {
-  const [own, other] = [tokenizer?.name ?? '', its].map(shortName)
-  return new UserError(
-    'config',
-    `run.warmStart: ${from} was trained with the tokenizer ${other}, but this run uses ${own}`,
-    useBoth,
-  )
-}
-
-/** Shortened, because a tokenizer file is named by the hash of its content. */
-const shortName = (tokenizer: string): string =>
-  isBuiltinTokenizer(tokenizer) ? tokenizer : `${tokenizer.slice(0, 12)}...`
-
-const useBoth =
-  'start with skein up FILE --from FOLDER, which also uses the sizes and tokenizer from there, or set run.model and run.data.tokenizer'

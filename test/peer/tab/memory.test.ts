@@ -22,14 +22,14 @@ describe('A tab', () => {
   })
 
   it('refuses a model that is too large, and says what can train it', async () => {
-    await assert.rejects(rowsIn(1e6), /takes 0\.1 GB, but a page gets only 0\.0 GB\. A peer in Node/)
+    await assert.rejects(rowsIn(1e6), /takes 80\.\d MB, but a page gets only 1\.00 MB\. A peer in Node/)
   })
 
   const adapted = modelOf(choice, tokens, { adapter: adapterSchema.parse({}), base: 'unread' })
 
   it('plans for two copies of a base', async () => {
     const large = { ...work, model: { ...adapted, base: { ...adapted.base!, bytes: 1e9 } } }
-    await assert.rejects(tabPlan('onnx-cuda', large, 2e9), /takes 2\.1 GB/)
+    await assert.rejects(tabPlan('onnx-cuda', large, 2e9), /takes 2\.08 GB/)
   })
 
   it('splits a batch into equal parts over a base, so that one session is enough', async () => {
@@ -41,6 +41,6 @@ describe('A tab', () => {
     const { run } = tinySwarm()
     const why = (bytes: number) => whyNoBrowser({ run, frozen: { content: '', bytes } })
     assert.equal(why(270e6), null)
-    assert.match(why(3.4e9) ?? '', /takes 6\.8 GB in a page, which gets at most 3\.5 GB/)
+    assert.match(why(3.4e9) ?? '', /takes 6\.80 GB in a page, which gets at most 3\.50 GB/)
   })
 })

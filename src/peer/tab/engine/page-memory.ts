@@ -5,5 +5,3 @@ export const PAGE_BYTES = 3.5e9
 
 /** onnxruntime-web reads the whole file of a base into memory, and copies its tensors from there into a session. */
 export const BASE_COPIES = 2
-
-export const gigabytes = (bytes: number): string => `${(bytes / 1e9).toFixed(1)} GB`

@@ -5,7 +5,8 @@ import { bestPlan } from '../../../training/engine/memory/memory-plan.js'
 import type { Work } from '../../../training/engine/open-engine.js'
 import { storedBytes } from '../../../training/model/adapters/base-layout.js'
 import type { Model } from '../../../training/model/model.js'
-import { BASE_COPIES, gigabytes } from './page-memory.js'
+import { bytes as size } from '../../../views/format/numbers.js'
+import { BASE_COPIES } from './page-memory.js'
 
 /**
  * @param engine the engine whose memory use is planned
@@ -23,7 +24,7 @@ export async function tabPlan(
   if (needed.total <= available)
     return base === undefined ? needed : { ...needed, microBatch: equalParts(needed) }
   throw new Error(
-    `This model is too large for a browser on this machine: training it takes ${gigabytes(needed.total)}, but a page gets only ${gigabytes(available)}. A peer in Node can use all of the memory: ask for a ticket instead of a link.`,
+    `This model is too large for a browser on this machine: training it takes ${size(needed.total)}, but a page gets only ${size(available)}. A peer in Node can use all of the memory: ask for a ticket instead of a link.`,
   )
 }
 
@@ -33,7 +34,7 @@ const bytesInPage = ({ bytes, tensors }: NonNullable<Model['base']>): number =>
 
 /** Parts of two sizes would take two sessions, each with a copy of the base. */
 function equalParts({ rows, microBatch }: MemoryPlan): number {
-  let size = microBatch
-  while (rows % size !== 0) size--
-  return size
+  let part = microBatch
+  while (rows % part !== 0) part--
+  return part
 }
