@@ -4,6 +4,7 @@ import { roundBytes } from '../protocol/outer/memory.js'
 import { type AdapterConfig, adapterSchema, type BaseBits } from '../protocol/swarmfile/adapter-schema.js'
 import { freeGpuMemory } from '../training/engine/gpus.js'
 import { availableMemory } from '../training/engine/memory/available-memory.js'
+import { OTHER_MACHINE } from '../training/engine/memory/memory-plan.js'
 import { baseBytes, baseLayout } from '../training/model/adapters/base-layout.js'
 import { loraLayout } from '../training/model/adapters/lora.js'
 import type { Decoder } from '../training/model/pretrained/decoder.js'
@@ -33,25 +34,33 @@ export const fittingBits = (
     (baseBits) => HEADROOM * leastBytes(decoder, { ...adapter, baseBits }) <= available,
   )
 
-/** @throws UserError that names a run which would fit */
+/**
+ * @param hasJoined whether the run exists, so that its settings cannot be changed
+ * @throws UserError that names a run which would fit, or what a peer that has joined can do
+ */
 export function checkCanFit(
   decoder: Decoder,
   adapter: AdapterConfig | undefined,
   maxMemory: number | null,
+  hasJoined = false,
 ): void {
   const [needed, available] = [leastBytes(decoder, adapter), usableMemory(maxMemory)]
   if (needed <= available) return
-  const fitting = fittingBits(decoder, adapter ?? adapterSchema.parse({}), available)
-  const has =
+  const [has, more] =
     available === maxMemory
-      ? `--max-memory allows only ${size(available)}`
-      : `only ${size(available)} is available`
-  const smaller = fitting === 16 ? '' : ` --set run.adapter.baseBits=${fitting}`
+      ? [`--max-memory allows only ${size(available)}`, 'allow more with --max-memory']
+      : [`only ${size(available)} is available`, 'free some memory']
   throw new UserError(
     'engine',
     `training ${adapter === undefined ? 'all weights of' : 'adapters for'} this model needs more than ${size(needed)} of memory, but ${has}`,
-    fitting === undefined
-      ? 'choose a smaller model, or a machine with more memory; `skein doctor hf://OWNER/NAME` says what a model needs'
-      : `start the run with skein up finetune${smaller}, which needs less`,
+    hasJoined ? `${more}, or ${OTHER_MACHINE}` : smallerRun(decoder, adapter, available),
   )
+}
+
+function smallerRun(decoder: Decoder, adapter: AdapterConfig | undefined, available: number): string {
+  const fitting = fittingBits(decoder, adapter ?? adapterSchema.parse({}), available)
+  if (fitting === undefined)
+    return 'choose a smaller model, or a machine with more memory; `skein doctor hf://OWNER/NAME` says what a model needs'
+  const smaller = fitting === 16 ? '' : ` --set run.adapter.baseBits=${fitting}`
+  return `start the run with skein up finetune${smaller}, which needs less`
 }

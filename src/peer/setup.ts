@@ -81,7 +81,7 @@ export function trainerSetup(
     PeerOptions,
     'engine' | 'device' | 'threads' | 'slowdown' | 'stepMs' | 'paceChanges' | 'microBatch'
   > &
-    Partial<Pick<PeerOptions, 'maxMemory' | 'role'>>,
+    Partial<Pick<PeerOptions, 'maxMemory' | 'role' | 'swarm'>>,
   base?: string,
 ): TrainerSetup {
   const microBatch = options.microBatch ?? rowsAtOnce(figures.model)
@@ -101,6 +101,7 @@ export function trainerSetup(
     paceChanges: options.paceChanges,
     ...(microBatch !== null && { microBatch }),
     maxMemory: options.maxMemory ?? undefined,
+    hasJoined: options.swarm === null,
     reserved:
       programBytes +
       (options.role === 'worker' ? 0 : stateBytes(figures.model.layout.size, run.outer.method)),

@@ -34,6 +34,12 @@ describe('A model that cannot fit in memory', () => {
       })
   })
 
+  it('is refused to a peer that has joined with a remedy that leaves the run as it is', () => {
+    assert.throws(() => checkCanFit(decoder, adapter, 0.8e9, true), {
+      remedy: 'allow more with --max-memory, or join from a machine with more memory',
+    })
+  })
+
   it('is refused before its weights are downloaded', async () => {
     const place = new Workplace()
     const files = { 'config.json': config, 'model.safetensors': 'never read' }

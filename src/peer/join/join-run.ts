@@ -194,7 +194,7 @@ async function baseOf(
 ): Promise<string | undefined> {
   const { frozen, run, data: manifest } = genesis
   if (frozen === undefined || run.adapter === undefined || role === 'holder') return undefined
-  checkCanFit(decoderOf(run.model, manifest.vocabulary), run.adapter, maxMemory)
+  checkCanFit(decoderOf(run.model, manifest.vocabulary), run.adapter, maxMemory, true)
   const enter = () => enterAt(entering, genesis, cluster)
   const wanted = { ...entering, manifest, paths: runPaths(folder), own: swarm?.run.warmStart, enter }
   return localBase(frozen, run.adapter.baseBits, wanted)

@@ -77,6 +77,8 @@ export interface TrainerSetup {
   readonly reserved?: number
   /** Set if it only evaluates and generates, and so needs no plan for the memory of training. */
   readonly onlyReads?: boolean
+  /** Set if the run is somebody else's, so that remedies must not ask for other settings. */
+  readonly hasJoined?: boolean
 }
 
 export interface EngineInfo {

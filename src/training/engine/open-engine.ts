@@ -31,7 +31,7 @@ export interface EngineChoice {
 }
 
 /** What the engine will train. */
-export interface Work extends Pick<TrainerSetup, 'maxMemory' | 'reserved' | 'onlyReads'> {
+export interface Work extends Pick<TrainerSetup, 'maxMemory' | 'reserved' | 'onlyReads' | 'hasJoined'> {
   readonly model: Model
   readonly options: InnerOptions
   /** Rows in a batch. */
@@ -299,8 +299,8 @@ export async function openPlanned(choice: EngineChoice, work: Work): Promise<Eng
   // What is reserved is an estimate, and the system may find more. So only the user's limit is strict.
   const shortage =
     plan.total > unused
-      ? shortageOf(plan, unused, model)
-      : plan.total > allowed - reserved && shortageOf(plan, allowed - reserved, model, { reserved })
+      ? shortageOf(plan, unused, work)
+      : plan.total > allowed - reserved && shortageOf(plan, allowed - reserved, work, { reserved })
   const refuse = () => {
     throw shortage
   }

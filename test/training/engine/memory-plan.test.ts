@@ -156,7 +156,7 @@ describe('The plan for too little memory', () => {
 
   it('ends in an error that lists what is needed and available, and what would fit', async () => {
     const plan = await bestPlan([footprint()], batch, 12e6)
-    const { kind, message, remedy } = shortageOf(plan, 12e6, {})
+    const { kind, message, remedy } = shortageOf(plan, 12e6, { model: {} })
     assert.equal(kind, 'engine')
     assert.equal(
       message,
@@ -164,7 +164,14 @@ describe('The plan for too little memory', () => {
         'activations 2 MB, runtime 3 MB), but only 12 MB is available',
     )
     assert.match(remedy, /^free some memory, or start a run with adapters .*skein up finetune/)
-    assert.match(shortageOf(plan, 12e6, {}, { reserved: 300e6 }).remedy, /^allow --max-memory 0\.4,/)
+    assert.match(
+      shortageOf(plan, 12e6, { model: {} }, { reserved: 300e6 }).remedy,
+      /^allow --max-memory 0\.4,/,
+    )
+    assert.equal(
+      shortageOf(plan, 12e6, { model: {}, hasJoined: true }).remedy,
+      'free some memory, or join from a machine with more memory',
+    )
   })
 
   it('stops training before the first step, but not evaluation', async () => {

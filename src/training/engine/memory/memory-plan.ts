@@ -81,11 +81,14 @@ export async function bestPlan(
   return tooLarge.reduce((least, plan) => (plan.total < least.total ? plan : least))
 }
 
+/** All that is left to a peer which has joined a run, and cannot get more memory. */
+export const OTHER_MACHINE = 'join from a machine with more memory'
+
 /** @param limit the user's, and what the peer needs of it beside training; unset if the free memory is what is short */
 export function shortageOf(
   plan: MemoryPlan,
   available: number,
-  { base }: Pick<Model, 'base'>,
+  { model: { base }, hasJoined }: { readonly model: Pick<Model, 'base'>; readonly hasJoined?: boolean },
   limit?: { readonly reserved: number },
 ): UserError {
   const [has, more] =
@@ -105,7 +108,7 @@ export function shortageOf(
   return new UserError(
     'engine',
     `training needs at least ${megabytes(plan.total)} of memory (${partsOf(plan)}), but ${has}`,
-    `${more}, or start a run with ${less.join(', ')} or a shorter run.model.context`,
+    `${more}, or ${hasJoined ? OTHER_MACHINE : `start a run with ${less.join(', ')} or a shorter run.model.context`}`,
   )
 }
 
