@@ -1,5 +1,5 @@
 // Continues a text with a decoder like Llama, keeping keys and values of the tokens already read.
-// Shapes: n new tokens, T positions in the text, D residual width, h heads of size k.
+// Shapes: n new tokens, T positions in the text, D residual width.
 
 import { keysOf, valuesOf, withKvCache } from './kv-cache.js'
 import { expand, headOf, inputsOf, norm } from './llama-layers.js'
@@ -12,10 +12,10 @@ import { anglesAt } from './operations/rope.js'
 import { tf } from './tensorflow.js'
 
 export const llamaText = (config: LlamaConfig): TextModel<Weights> =>
-  withKvCache(config, (p, piece) => read(p, piece, config))
+  withKvCache({ ...config, heads: config.keyHeads }, (p, piece) => read(p, piece, config))
 
 function read(p: Weights, { tokens, places, last, memory }: TextPiece, config: LlamaConfig): TextRead {
-  const { heads, headSize, context, layers, vocabulary } = config
+  const { keyHeads: heads, headSize, context, layers, vocabulary } = config
   const shape: PastShape = { context, heads, scale: 1 / Math.sqrt(headSize) }
   const n = tokens.shape[0]
   const mask = pastMask(tf.cast(tf.slice(places, 0, 1), 'float32'), n, context)
@@ -26,8 +26,7 @@ function read(p: Weights, { tokens, places, last, memory }: TextPiece, config: L
   for (let layer = 0; layer < layers; layer++) {
     const attention = `block.${layer}.attention`
     const past = { keys: memory[keysOf(layer)], values: memory[valuesOf(layer)] }
-    const [q, k, v] = inputsOf(p, attention, x_nD, turns, config)
-    const inputs = [q, repeated(k, config), repeated(v, config)]
+    const inputs = inputsOf(p, attention, x_nD, turns, config)
     const { y_nA, keys, values } = attendToPast(inputs, past, mask, shape)
     kept[keysOf(layer)] = keys
     kept[valuesOf(layer)] = values
@@ -37,11 +36,4 @@ function read(p: Weights, { tokens, places, last, memory }: TextPiece, config: L
   }
   const last_1D: tf.Tensor2D = tf.gather(norm(p, 'norm', x_nD, config), last)
   return { logits: tf.reshape(logitsOf(last_1D, headOf(p)), [vocabulary]), kept }
-}
-
-/** Repeats each head of keys or values for all queries that share it: [n, g k] to [n, h k]. */
-function repeated(x_nj: tf.Tensor2D, { heads, keyHeads, headSize }: LlamaConfig): tf.Tensor2D {
-  if (heads === keyHeads) return x_nj
-  const times = tf.ones([1, 1, heads / keyHeads, 1])
-  return tf.reshape(tf.mul(tf.reshape(x_nj, [-1, keyHeads, 1, headSize]), times), [-1, heads * headSize])
 }

@@ -1,11 +1,12 @@
 // Attention of new positions to earlier ones, whose keys and values were kept, and to each other.
-// Shapes: n new positions, T kept ones, h heads of size k, A = h k.
+// Shapes: n new positions, T kept ones, h heads of size k for keys and values, each shared by r heads for queries.
 import { tf } from '../tensorflow.js'
 import { causalMask, MASKED } from './attention.js'
 
 export interface PastShape {
   /** T. */
   readonly context: number
+  /** h. */
   readonly heads: number
   /** Scale of the scores. */
   readonly scale: number
@@ -27,7 +28,7 @@ export function pastMask(first: tf.Tensor1D, n: number, T: number, window = T): 
 }
 
 /**
- * @param inputs queries, keys and values of the new positions, [n, A] each
+ * @param inputs queries [n, h r k], and keys and values [n, h k], of the new positions
  * @param past keys and values by position, [h, T, k]
  * @returns the output of the heads, and keys and values of the new positions, [h, n, k]
  */
@@ -38,15 +39,19 @@ export function attendToPast(
   { context: T, heads, scale }: PastShape,
 ) {
   const n = inputs[0].shape[0] as number
-  const byHead = (x_nA: tf.Tensor): tf.Tensor3D => tf.transpose(tf.reshape(x_nA, [n, heads, -1]), [1, 0, 2])
+  const size = past.keys.shape[2] as number
+  // Queries that share keys are further rows of one matrix, [h, r n, k].
+  const byHead = (x_nA: tf.Tensor): tf.Tensor3D =>
+    tf.reshape(tf.transpose(tf.reshape(x_nA, [n, -1, size]), [1, 0, 2]), [heads, -1, size])
   const [queries, keys, values] = inputs.map(byHead)
   const scaled = tf.mul(queries, scale)
   const scores = tf.concat(
     [past.keys, keys].map((known) => tf.matMul(scaled, known, false, true)),
     2,
   )
-  const [toPast_hnT, toNew_hnn] = tf.split(tf.softmax(tf.add(scores, mask)), [T, n], 2)
+  const masked = tf.reshape(tf.add(tf.reshape(scores, [-1, n, T + n]), mask), scores.shape)
+  const [toPast_hnT, toNew_hnn] = tf.split(tf.softmax(masked), [T, n], 2)
   const y_hnk = tf.add(tf.matMul(toPast_hnT, past.values), tf.matMul(toNew_hnn, values))
-  const y_nA: tf.Tensor2D = tf.reshape(tf.transpose(y_hnk, [1, 0, 2]), [n, -1])
+  const y_nA: tf.Tensor2D = tf.reshape(tf.transpose(tf.reshape(y_hnk, [-1, n, size]), [1, 0, 2]), [n, -1])
   return { y_nA, keys, values }
 }
