@@ -1,6 +1,6 @@
 // Tries the engine before a peer asks for work, and tells the user how fast it is and what it needs.
-import { apartBytes, stateBytes } from '../protocol/outer/memory.js'
-import { type EngineInfo, type Trainer, withState } from '../protocol/ports/trainer.js'
+import { apartBytes } from '../protocol/outer/memory.js'
+import type { EngineInfo, Trainer } from '../protocol/ports/trainer.js'
 import { preparingEngine, withNotices } from './notices.js'
 import type { ReplicaStatesParts } from './replica-states.js'
 
@@ -28,13 +28,9 @@ export async function calibrate(
     Promise.resolve(initial).then((theta) => trainer.calibrate(theta)),
   )
   stop.throwIfAborted()
-  const needed =
-    memory && options.role !== 'worker'
-      ? withState(memory, stateBytes(parameters, config.outer.method))
-      : memory
-  reporter.report({ type: 'engine', engine, reason, threads, stepsPerSecond: speed, memory: needed })
+  reporter.report({ type: 'engine', engine, reason, threads, stepsPerSecond: speed, memory })
   const trainsApart = config.apart === 'train' && options.role !== 'holder'
-  const shortage = needed && memoryWarning(needed, trainsApart ? apartBytes(parameters) : 0)
+  const shortage = memory && memoryWarning(memory, trainsApart ? apartBytes(parameters) : 0)
   if (shortage) reporter.warn(shortage)
   const { stepMs = Number.POSITIVE_INFINITY } = options
   if (1000 / speed > TOO_SLOW * stepMs)

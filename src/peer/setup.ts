@@ -12,7 +12,7 @@ import { type Pass, passOf } from '../protocol/inner/passes.js'
 import { readingOf } from '../protocol/inner/reading.js'
 import { stateBytes } from '../protocol/outer/memory.js'
 import type { Mesh } from '../protocol/ports/mesh.js'
-import type { TrainerSetup } from '../protocol/ports/trainer.js'
+import type { Beside, TrainerSetup } from '../protocol/ports/trainer.js'
 import type { Genesis } from '../protocol/swarmfile/genesis.js'
 import { clusterRun, noData, shardsOf, upperRun } from '../protocol/swarmfile/hierarchy.js'
 import type { HierarchyConfig } from '../protocol/swarmfile/run-schema.js'
@@ -57,7 +57,16 @@ export function runFigures(
 }
 
 /** Node, the program and its threads. */
-export const programBytes = 250e6
+const PROGRAM_BYTES = 250e6
+
+export const besideTrainer = (
+  { layout }: Architecture,
+  { outer }: Genesis['run'],
+  role?: PeerOptions['role'],
+): Beside => ({
+  program: PROGRAM_BYTES,
+  ...(role !== 'worker' && { state: stateBytes(layout.size, outer.method) }),
+})
 
 /**
  * Parts of this many tokens are no slower than larger ones, and need less memory. Each part adds up a whole gradient,
@@ -102,9 +111,7 @@ export function trainerSetup(
     ...(microBatch !== null && { microBatch }),
     maxMemory: options.maxMemory ?? undefined,
     hasJoined: options.swarm === null,
-    reserved:
-      programBytes +
-      (options.role === 'worker' ? 0 : stateBytes(figures.model.layout.size, run.outer.method)),
+    beside: besideTrainer(figures.model, run, options.role),
   }
 }
 

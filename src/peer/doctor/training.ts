@@ -8,9 +8,8 @@ import { isHubReference } from '../../data/hub/reference.js'
 import { openTokenizer } from '../../data/open-tokenizer.js'
 import { needsWide } from '../../data/tokenizer.js'
 import { allocateRecords } from '../../protocol/inner/sample-records.js'
-import { stateBytes } from '../../protocol/outer/memory.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
-import { type EngineInfo, type Trainer, type TrainerSetup, withState } from '../../protocol/ports/trainer.js'
+import type { EngineInfo, Trainer, TrainerSetup } from '../../protocol/ports/trainer.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { openTrainer } from '../../training/engine/threads/thread-trainer.js'
@@ -19,7 +18,7 @@ import { architectureOf, type DataShape } from '../../training/model/kinds.js'
 import { checkDataset, loadDataset, readerVersionOf } from '../dataset/dataset.js'
 import { isMissingHere } from '../join/join-run.js'
 import { decoderOf } from '../pretrained/pretrained.js'
-import { programBytes, rowsAtOnce } from '../setup.js'
+import { besideTrainer, rowsAtOnce } from '../setup.js'
 import { textsBeside } from '../store/run-paths.js'
 import { errorCode } from '../store/store-error.js'
 import { withBlankBase } from './blank-base.js'
@@ -63,7 +62,7 @@ export async function examineTraining(
   let base = 0
   const parameters = await withBlankBase(run, shape.vocabulary, async (adapted) => {
     if (adapted !== undefined) base = (await stat(adapted.base)).size
-    return examineEngine(request, { ...calibrationSetup(request, shape), adapted }, tell, watch)
+    return examineEngine({ ...calibrationSetup(request, shape), adapted }, tell, watch)
   })
   const space = await spaceIn(folder)
   const neededBytes = replicaBytes(parameters ?? 0, run.checkpoints.keep, tokens) + base
@@ -167,12 +166,7 @@ async function examineHub(
 }
 
 /** The model's parameter count; null if no engine could open it. */
-async function examineEngine(
-  request: TrainingRequest,
-  setup: TrainerSetup,
-  tell: OnFact,
-  watch: WithProgress,
-): Promise<number | null> {
+async function examineEngine(setup: TrainerSetup, tell: OnFact, watch: WithProgress): Promise<number | null> {
   const warnings: string[] = []
   let trainer: Trainer
   try {
@@ -183,8 +177,7 @@ async function examineEngine(
     return null
   }
   try {
-    const { name, reason, threads, parameters, memory: training, idleGpu } = trainer.info
-    const memory = training && withState(training, stateBytes(parameters, request.run.outer.method))
+    const { name, reason, threads, parameters, memory, idleGpu } = trainer.info
     tell({ about: 'engine', engine: { name, reason, threads, parameters, warnings, idleGpu } })
     if (memory !== undefined) tell({ about: 'memory', plan: memory })
     const isShort = memory !== undefined && memory.available !== null && memory.total > memory.available
@@ -264,7 +257,7 @@ function calibrationSetup(
     slowdown: 1,
     ...(microBatch !== null && { microBatch }),
     maxMemory: maxMemory ?? undefined,
-    reserved: programBytes + stateBytes(model.layout.size, run.outer.method),
+    beside: besideTrainer(model, run),
   }
 }
 

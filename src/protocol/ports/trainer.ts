@@ -73,8 +73,7 @@ export interface TrainerSetup {
   readonly microBatch?: number
   /** Bytes that the peer may use; all that are free by default. */
   readonly maxMemory?: number
-  /** Bytes of those that it needs beside this trainer. */
-  readonly reserved?: number
+  readonly beside?: Beside
   /** Set if it only evaluates and generates, and so needs no plan for the memory of training. */
   readonly onlyReads?: boolean
   /** Set if the run is somebody else's, so that remedies must not ask for other settings. */
@@ -122,20 +121,21 @@ export interface MemoryPlan {
   readonly recomputes?: true
 }
 
-/** A memory plan with the memory that was available when it was made. */
-export interface MemoryReport extends MemoryPlan {
-  /** Bytes; null if the engine's device does not report it. */
-  readonly available: number | null
-  /** Additional memory for holding the run's state, included in `total`. */
+/** Bytes that a peer needs beside its trainer. */
+export interface Beside {
+  /** Node, the program and its threads. */
+  readonly program: number
+  /** Set if the peer holds the run's state, and so may have to validate it. */
   readonly state?: number
 }
 
-/** The plan of a peer that also holds the run's state. */
-export const withState = (plan: MemoryReport, state: number): MemoryReport => ({
-  ...plan,
-  state,
-  total: plan.total + state,
-})
+/** A memory plan with the memory that was available when it was made. Except on a GPU, `total` is the whole peer's. */
+export interface MemoryReport extends MemoryPlan, Partial<Beside> {
+  /** Bytes; null if the engine's device does not report it. */
+  readonly available: number | null
+  /** For the second engine, which validates and writes samples. */
+  readonly validation?: number
+}
 
 /**
  * The inner optimizer's state, which belongs to the worker: it is never sent, and not reset between rounds. Empty for

@@ -1,5 +1,6 @@
 // Opens the requested engine, or the fastest one that works on this machine.
 import { shipped } from '../../base/shipped-files.js'
+import { sum } from '../../base/statistics.js'
 import { UserError } from '../../base/user-error.js'
 import type { IdleGpu, TrainerSetup } from '../../protocol/ports/trainer.js'
 import type { Model } from '../model/model.js'
@@ -12,7 +13,7 @@ import type { Engine } from './engine.js'
 import { numberLikeDriver } from './gpus.js'
 import { registerGradients } from './gradients.js'
 import { availableTo } from './memory/available-memory.js'
-import { footprintsOf } from './memory/footprints.js'
+import { footprintsOf, validationBytes } from './memory/footprints.js'
 import { bestPlan, shortageOf } from './memory/memory-plan.js'
 import { checkDevice, type EngineName, parseEngineName, takesDevice } from './names.js'
 import { deviceEngine } from './onnx/device-engine.js'
@@ -31,7 +32,7 @@ export interface EngineChoice {
 }
 
 /** What the engine will train. */
-export interface Work extends Pick<TrainerSetup, 'maxMemory' | 'reserved' | 'onlyReads' | 'hasJoined'> {
+export interface Work extends Pick<TrainerSetup, 'maxMemory' | 'beside' | 'onlyReads' | 'hasJoined'> {
   readonly model: Model
   readonly options: InnerOptions
   /** Rows in a batch. */
@@ -286,7 +287,8 @@ export async function openPlanned(choice: EngineChoice, work: Work): Promise<Eng
   if (onlyReads) return first
   const free = first.free === undefined ? availableTo(first.name, choice.device) : first.free
   const isOnGpu = first.free !== undefined || first.name === 'onnx-webgpu' || first.name === 'onnx-cuda'
-  const reserved = isOnGpu ? 0 : (work.reserved ?? 0)
+  const beside = isOnGpu ? {} : await besideTraining(work)
+  const reserved = sum(Object.values(beside))
   const [unused, allowed] = [free ?? Number.POSITIVE_INFINITY, maxMemory ?? Number.POSITIVE_INFINITY]
   const footprints = footprintsOf(first.name, { model, options }, first.free !== undefined)
   const plan = await bestPlan(footprints, { rows, microBatch }, Math.min(unused, allowed) - reserved)
@@ -295,7 +297,8 @@ export async function openPlanned(choice: EngineChoice, work: Work): Promise<Eng
     model: { ...model, recomputes: plan.recomputes },
     microBatch: plan.microBatch,
   })
-  const memory = { ...plan, available: maxMemory === undefined ? free : Math.min(unused, allowed) }
+  const available = maxMemory === undefined ? free : Math.min(unused, allowed)
+  const memory = { ...plan, ...beside, total: plan.total + reserved, available }
   // What is reserved is an estimate, and the system may find more. So only the user's limit is strict.
   const shortage =
     plan.total > unused
@@ -305,4 +308,9 @@ export async function openPlanned(choice: EngineChoice, work: Work): Promise<Eng
     throw shortage
   }
   return { ...engine, memory, ...(shortage && { train: refuse }) }
+}
+
+async function besideTraining({ beside, model, batch, microBatch = batch }: Work) {
+  if (beside?.state === undefined) return { ...beside }
+  return { ...beside, validation: await validationBytes(model, Math.min(batch, microBatch)) }
 }

@@ -248,11 +248,15 @@ function memoryLine(memory: MemoryReport): string {
   const { total, parameters, optimizer, gradient, activations, runtime, state, available, rows, microBatch } =
     memory
   const parts = Object.entries({
-    ...(memory.base !== undefined && { 'frozen base': memory.base }),
+    'frozen base': memory.base,
     ...{ parameters, optimizer, gradient, activations, runtime },
-    ...(state !== undefined && { "the run's state": state }),
+    "the run's state": state,
+    validation: memory.validation,
+    program: memory.program,
   })
-  const listed = parts.map(([name, size]) => `${name} ${bytes(Math.round(size))}`).join(', ')
+  const listed = parts
+    .flatMap(([name, size]) => (size === undefined ? [] : `${name} ${bytes(Math.round(size))}`))
+    .join(', ')
   const cut = microBatch < rows ? `, ${microBatch} of ${rows} sequences at once` : ''
   const twice = memory.recomputes ? ', with activations computed twice' : ''
   const of = available === null ? 'of memory' : `of the ${bytes(available)} of memory available`

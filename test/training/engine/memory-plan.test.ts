@@ -177,7 +177,13 @@ describe('The plan for too little memory', () => {
   it('stops training before the first step, but not evaluation', async () => {
     const setup = tinySetup()
     const model = gpt(resolveModel(setup.model, setup.tokens.vocabulary))
-    const work = { model, options: setup.inner, batch: setup.inner.batch, maxMemory: 3e6, reserved: 2e6 }
+    const work = {
+      model,
+      options: setup.inner,
+      batch: setup.inner.batch,
+      maxMemory: 3e6,
+      beside: { program: 2e6 },
+    }
     const planned = await openPlanned({ engine: 'wasm', device: null, threads: 1 }, work)
     const inUse = new EngineInUse(planned, () => assert.fail('it is replaced'), assert.fail)
     const trainer = new LocalTrainer(inUse, model, setup)

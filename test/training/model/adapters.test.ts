@@ -173,8 +173,9 @@ describe('Activations that are computed twice', () => {
     const choice = { engine: 'onnx-cpu', device: null, threads: 1 }
     const work = { model: deep(3), options, batch: 1 }
     const free = (await openPlanned(choice, work)).memory!
-    const tight = (await openPlanned(choice, { ...work, maxMemory: free.total + 1e6 - 1, reserved: 1e6 }))
-      .memory!
+    const tight = (
+      await openPlanned(choice, { ...work, maxMemory: free.total + 1e6 - 1, beside: { program: 1e6 } })
+    ).memory!
     assert.deepEqual(
       [free.recomputes, tight.recomputes, tight.base],
       [undefined, true, work.model.base?.bytes],

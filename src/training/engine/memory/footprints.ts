@@ -1,8 +1,9 @@
 // Memory needed to train a model on each engine: the number of
 // buffers, and how the size of the activations is predicted.
 
+import { sum } from '../../../base/statistics.js'
 import { roundVectors } from '../../../protocol/outer/memory.js'
-import type { Layout } from '../../../protocol/vectors/layout.js'
+import { elements, type Layout } from '../../../protocol/vectors/layout.js'
 import type { Model } from '../../model/model.js'
 import { muonPart } from '../../model/muon.js'
 import { eagerPeakBytes } from '../eager/eager-memory.js'
@@ -10,7 +11,7 @@ import type { StepSettings } from '../eager/eager-step.js'
 import { peakBytes } from '../onnx/liveness.js'
 import { lowerForCpu } from '../onnx/lower-cpu.js'
 import { lowerForCuda, lowerForWebgpu } from '../onnx/lower-gpu.js'
-import { traceDirections, traceGradient, traceStep } from '../onnx/programs.js'
+import { traceDirections, traceEvaluation, traceGradient, traceStep } from '../onnx/programs.js'
 import type { Footprint } from './memory-plan.js'
 
 /** The model and its training options. */
@@ -67,6 +68,25 @@ function hostFootprint(model: Model): Footprint {
       return peakBytes(graph) * ALLOCATOR_OVERHEAD
     }),
   }
+}
+
+/** A thread with the libraries. */
+const VALIDATING_THREAD = 45e6
+/** The compiled programs that evaluate and generate, for each tensor of the model. */
+const PROGRAMS_PER_TENSOR = 0.2e6
+
+/** The second engine, without its copy of the parameters. Every layer reuses the memory of the one before it. */
+export async function validationBytes(model: Model, rows: number): Promise<number> {
+  // Other models may have operations that cannot be traced.
+  if (model.decoder === undefined) return VALIDATING_THREAD
+  const { graph } = lowerForCpu(await traceEvaluation(model.shallow(), rows))
+  const cached = sum(Object.values(model.text?.memory ?? {}).map(elements))
+  return (
+    VALIDATING_THREAD +
+    PROGRAMS_PER_TENSOR * model.layout.tensors.length +
+    peakBytes(graph) * ALLOCATOR_OVERHEAD +
+    cached * Float32Array.BYTES_PER_ELEMENT
+  )
 }
 
 /** Muon's directions are computed by a program of their own, which keeps its memory between steps. */

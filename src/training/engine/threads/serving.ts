@@ -48,11 +48,11 @@ const report = (progress: TrainingProgress[keyof TrainingProgress]): void => pos
 async function openService(openEngine: OpenEngine): Promise<TrainingService> {
   lowerPriority()
   const { engine: name, device, threads, inner: options, microBatch } = setup
-  const { maxMemory, reserved, onlyReads, hasJoined } = setup
+  const { maxMemory, beside, onlyReads, hasJoined } = setup
   await loadCustomModel(setup.model)
   const model = modelOf(setup.model, setup.tokens, setup.adapted)
   const parameters = model.layout.size
-  const work = { model, options, batch: options.batch, microBatch, maxMemory, reserved, onlyReads, hasJoined }
+  const work = { model, options, batch: options.batch, microBatch, maxMemory, beside, onlyReads, hasJoined }
   const engine = await openEngine({ engine: name, device, threads }, work)
   if (setup.model.module !== undefined) await refuseLookahead(engine, model, setup.model.module)
   const replace = (failed: Engine) => {
