@@ -11,9 +11,10 @@ import type { LazyTensor } from '../../protocol/vectors/layout.js'
 import { elements } from '../../protocol/vectors/layout.js'
 import {
   type BaseTensor,
+  BLOCK,
   baseBytes,
   baseLayout,
-  storedBytes,
+  valueBytes,
 } from '../../training/model/adapters/base-layout.js'
 import { dequantize, quantize } from '../../training/model/adapters/quantize.js'
 import type { Decoder } from '../../training/model/pretrained/decoder.js'
@@ -85,20 +86,26 @@ async function* encoded(
 /** The tensors of a base as engines compute with them. */
 export function baseTensors(path: string, decoder: Decoder, baseBits: BaseBits): readonly LazyTensor[] {
   const names = namesOf(decoder)
-  return baseLayout(decoder, baseBits).map((tensor) => {
-    const { shape, bits, offset } = tensor
-    const read = async (begin: number, end: number) => {
-      if (bits >= 16)
-        return dequantize(
-          await readRange(path, offset + (begin * bits) / 8, ((end - begin) * bits) / 8),
-          end - begin,
-          bits,
-        )
-      return dequantize(await readRange(path, offset, storedBytes(tensor)), elements(shape), bits).subarray(
-        begin,
-        end,
-      )
-    }
-    return { name: fullName(tensor, names), shape, read }
-  })
+  return baseLayout(decoder, baseBits).map((tensor) => ({
+    name: fullName(tensor, names),
+    shape: tensor.shape,
+    read: (begin, end) => readValues(path, tensor, begin, end),
+  }))
+}
+
+async function readValues(
+  path: string,
+  tensor: BaseTensor,
+  begin: number,
+  end: number,
+): Promise<Float32Array> {
+  const { bits, offset } = tensor
+  const values = (from: number, to: number) =>
+    readRange(path, offset + (from * bits) / 8, ((to - from) * bits) / 8)
+  if (bits >= 16) return dequantize(await values(begin, end), end - begin, bits)
+  const [first, last] = [Math.floor(begin / BLOCK), Math.ceil(end / BLOCK)]
+  const levels = await values(first * BLOCK, last * BLOCK)
+  const scales = await readRange(path, offset + valueBytes(tensor) + 2 * first, 2 * (last - first))
+  const blocks = dequantize(Buffer.concat([levels, scales]), (last - first) * BLOCK, bits)
+  return blocks.subarray(begin - first * BLOCK, end - first * BLOCK)
 }

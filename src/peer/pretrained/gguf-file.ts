@@ -71,9 +71,9 @@ export async function* encodeGguf(
   yield* infos
   yield new Uint8Array(aligned(length) - length)
   for (const { tensor, type } of placed) {
-    const bytes = encoded(await tensor.values(), type)
-    yield bytes
-    yield new Uint8Array(aligned(bytes.length) - bytes.length)
+    for await (const slice of tensor.slices()) yield encoded(slice, type)
+    const bytes = types[type].bytes(elements(tensor.shape))
+    yield new Uint8Array(aligned(bytes) - bytes)
   }
 }
 

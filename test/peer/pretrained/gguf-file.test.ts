@@ -6,8 +6,10 @@ import { gguf } from '@huggingface/gguf'
 import { type GgufContent, writeGguf } from '../../../src/peer/pretrained/gguf-file.js'
 import { widenHalf } from '../../../src/protocol/vectors/half.js'
 import { made } from '../../training/model/backend.js'
+import { valuesOf } from '../../training/model/gguf-values.js'
 import { withFolder } from '../store/folders.js'
 
+const embedding = made(320, 2)
 const content: GgufContent = {
   known: {
     'general.architecture': 'llama',
@@ -19,10 +21,14 @@ const content: GgufContent = {
     'tokenizer.ggml.add_bos_token': false,
   },
   tensors: [
-    { name: 'output_norm.weight', shape: [3], values: async () => made(3, 1) },
-    { name: 'token_embd.weight', shape: [5, 64], values: async () => made(320, 2) },
-    { name: 'blk.0.odd.weight', shape: [2, 7], values: async () => made(14, 3) },
-    { name: 'position_embd.weight', shape: [2, 32], values: async () => made(64, 4) },
+    { name: 'output_norm.weight', shape: [3], slices: () => [made(3, 1)] },
+    {
+      name: 'token_embd.weight',
+      shape: [5, 64],
+      slices: () => [embedding.subarray(0, 96), embedding.subarray(96)],
+    },
+    { name: 'blk.0.odd.weight', shape: [2, 7], slices: () => [made(14, 3)] },
+    { name: 'position_embd.weight', shape: [2, 32], slices: () => [made(64, 4)] },
   ],
 }
 
@@ -38,7 +44,7 @@ async function read(path: string) {
   return { metadata, tensorInfos, bytesOf }
 }
 
-const dataOf = (name: string) => content.tensors.find((tensor) => tensor.name === name)!.values()
+const dataOf = (name: string) => valuesOf(content.tensors.find((tensor) => tensor.name === name)!)
 
 describe('A file for llama.cpp', () => {
   it("has the model's metadata, matrices in 16 bits and everything else in 32", () =>

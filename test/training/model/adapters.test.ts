@@ -1,6 +1,7 @@
 // LoRA (arXiv 2106.09685) over a frozen base, against the same model with all of its weights.
 import assert from 'node:assert/strict'
 import * as fc from 'fast-check'
+import { baseTensors } from '../../../src/peer/pretrained/base-file.js'
 import { adapterSchema } from '../../../src/protocol/swarmfile/adapter-schema.js'
 import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
 import { viewOf } from '../../../src/protocol/vectors/layout.js'
@@ -185,6 +186,7 @@ describe('Activations that are computed twice', () => {
 })
 
 describe('The rounding of a base', () => {
+  withOwnCache()
   const blocks = fc.float32Array({ minLength: 2 * BLOCK, maxLength: 2 * BLOCK, min: -8, max: 8, noNaN: true })
 
   for (const bits of [8, 4] as const)
@@ -203,6 +205,21 @@ describe('The rounding of a base', () => {
         }
       })
       fc.assert(law, { numRuns: 50 })
+    })
+
+  for (const baseBits of [16, 8, 4] as const)
+    it(`in ${baseBits} bits is read back in any part`, async () => {
+      const { model } = await withAdapters(smallLlama(), { baseBits })
+      const tensors = baseTensors(model.base!.path, model.decoder!, baseBits)
+      const matrix = tensors.find(({ name }) => name.includes('up_proj'))!
+      const all = await matrix.read(0, 48 * 32)
+      for (const [begin, end] of [
+        [0, 1],
+        [33, 95],
+        [64, 128],
+        [1_501, 1_536],
+      ])
+        assert.deepEqual(await matrix.read(begin, end), all.slice(begin, end))
     })
 
   it('in 16 bits keeps the values of bfloat16, except for a trace of the smallest', () => {

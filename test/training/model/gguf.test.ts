@@ -8,6 +8,7 @@ import type { Decoder } from '../../../src/training/model/pretrained/decoder.js'
 import { ggufModel } from '../../../src/training/model/pretrained/gguf.js'
 import { lazy, toPretrained } from '../../../src/training/model/pretrained/tensors.js'
 import { made } from './backend.js'
+import { valuesOf } from './gguf-values.js'
 
 const sizes = { preset: 'nano', layers: 1 } as const
 const decoders: Readonly<Record<string, Decoder>> = {
@@ -47,9 +48,9 @@ describe('A decoder for llama.cpp', () => {
     for (const name of ['llama', 'qwen3']) {
       const decoder = decoders[name]
       const theta = thetaOf(decoder)
-      const own = await converted(theta, decoder)
-        .tensors.find(({ name }) => name.includes('attn_q.weight'))!
-        .values()
+      const own = await valuesOf(
+        converted(theta, decoder).tensors.find(({ name }) => name.includes('attn_q.weight'))!,
+      )
       const theirs = toPretrained(theta, decoder).find(({ name }) => name.includes('q_proj'))!.data
       const rowOf = (data: Float32Array, row: number) => data.slice(row * 32, (row + 1) * 32)
       // The second head of 16: its third pair is of values 2 and 10.

@@ -8,7 +8,7 @@ import { loraLayout, targetsOf } from '../adapters/lora.js'
 import { NORM_EPSILON } from '../config.js'
 import { scaledFrequency } from '../operations/rope-frequencies.js'
 import type { Decoder } from './decoder.js'
-import { lazy, namesOf, transposed, whole } from './tensors.js'
+import { lazy, namesOf, slicesOf, transposed, whole } from './tensors.js'
 
 export interface GgufModel {
   readonly architecture: string
@@ -19,7 +19,8 @@ export interface GgufModel {
 }
 
 export interface GgufTensor extends Omit<LazyTensor, 'read'> {
-  values(): Promise<Float32Array>
+  /** Its values in order. All slices but the last are multiples of any block's size. */
+  slices(): AsyncIterable<Float32Array> | Iterable<Float32Array>
 }
 
 const names: readonly (readonly [theirs: RegExp, name: string])[] = [
@@ -45,10 +46,16 @@ export function ggufModel(tensors: readonly LazyTensor[], decoder: Decoder): Ggu
   return decoder.kind === 'gpt' ? ofGpt(named, decoder.config) : ofLlama(named, decoder.config)
 }
 
-const renamed = (tensor: LazyTensor): GgufTensor => ({
+const renamed = (tensor: LazyTensor): LazyTensor => ({
+  ...tensor,
   name: names.reduce((name, [theirs, own]) => name.replace(theirs, own), tensor.name),
-  shape: tensor.shape,
-  values: () => whole(tensor),
+})
+
+const unchanged = (tensor: LazyTensor): GgufTensor => ({
+  ...tensor,
+  async *slices() {
+    for (const slice of slicesOf(tensor)) yield await tensor.read(...slice)
+  },
 })
 
 /** Adapters are named after their layers, and the rows of B are in the order of theirs. @throws like `ggufModel` */
@@ -66,8 +73,8 @@ export function ggufAdapters(
   const tensors = targetsOf(decoder, adapter).flatMap(({ weight: { name }, a, b }) => {
     const up = tensorOf(b, `${prefix}${name}.lora_b`)
     return [
-      tensorOf(a, `${prefix}${name}.lora_a`),
-      decoder.kind === 'llama' ? paired(up, decoder.config) : up,
+      unchanged(tensorOf(a, `${prefix}${name}.lora_a`)),
+      decoder.kind === 'llama' ? paired(up, decoder.config) : unchanged(up),
     ]
   })
   return { architecture: ggufModel([], decoder).architecture, tensors }
@@ -75,7 +82,7 @@ export function ggufAdapters(
 
 type ConfigOf<Kind extends Decoder['kind']> = Extract<Decoder, { readonly kind: Kind }>['config']
 
-function ofGpt(named: readonly GgufTensor[], config: ConfigOf<'gpt'>): GgufModel {
+function ofGpt(named: readonly LazyTensor[], config: ConfigOf<'gpt'>): GgufModel {
   const { family, context, width, layers, heads } = config
   if (family !== 'gpt2')
     throw new UserError(
@@ -94,17 +101,22 @@ function ofGpt(named: readonly GgufTensor[], config: ConfigOf<'gpt'>): GgufModel
     },
     floats: { 'attention.layer_norm_epsilon': NORM_EPSILON },
     // In transformers, the matrices of its layers are [in, out].
-    tensors: named.map((tensor) => (/^blk\..*\.weight$/.test(tensor.name) ? turned(tensor) : tensor)),
+    tensors: named.map((tensor) =>
+      /^blk\..*\.weight$/.test(tensor.name) ? turned(tensor) : unchanged(tensor),
+    ),
   }
 }
 
-function turned(tensor: GgufTensor): GgufTensor {
-  if (tensor.shape.length !== 2) return tensor
+function turned(tensor: LazyTensor): GgufTensor {
+  if (tensor.shape.length !== 2) return unchanged(tensor)
   const [rows, columns] = tensor.shape
-  return { ...tensor, shape: [columns, rows], values: async () => transposed(await tensor.values(), columns) }
+  async function* slices() {
+    yield transposed(await whole(tensor), columns)
+  }
+  return { name: tensor.name, shape: [columns, rows], slices }
 }
 
-function ofLlama(named: readonly GgufTensor[], config: ConfigOf<'llama'>): GgufModel {
+function ofLlama(named: readonly LazyTensor[], config: ConfigOf<'llama'>): GgufModel {
   const { variant, heads, keyHeads, headSize } = config
   return {
     architecture: variant,
@@ -129,20 +141,20 @@ function ofLlama(named: readonly GgufTensor[], config: ConfigOf<'llama'>): GgufM
  * In a Llama, the two values that are rotated together are adjacent in llama.cpp, and half a head apart in
  * transformers.
  */
-function paired(tensor: GgufTensor, { variant, headSize }: ConfigOf<'llama'>): GgufTensor {
-  if (variant !== 'llama' || !/\.attn_[qk]\./.test(tensor.name)) return tensor
+function paired(tensor: LazyTensor, { variant, headSize }: ConfigOf<'llama'>): GgufTensor {
+  if (variant !== 'llama' || !/\.attn_[qk]\./.test(tensor.name)) return unchanged(tensor)
   const [rows, columns = 1] = tensor.shape
-  const values = async () => {
-    const apart = await tensor.values()
+  async function* slices() {
+    const apart = await whole(tensor)
     const data = new Float32Array(apart.length)
     for (let row = 0; row < rows; row++) {
       const place = row % headSize
       const from = row - place + ((place % 2) * headSize) / 2 + Math.floor(place / 2)
       data.set(apart.subarray(from * columns, (from + 1) * columns), row * columns)
     }
-    return data
+    yield data
   }
-  return { ...tensor, values }
+  return { ...tensor, slices }
 }
 
 /** The factor by which each rotation is slowed down; empty if none is. */
@@ -152,5 +164,5 @@ function slowedDown({ scaling, headSize, theta }: ConfigOf<'llama'>): GgufTensor
     const frequency = theta ** ((-2 * i) / headSize)
     return frequency / scaledFrequency(frequency, scaling)
   })
-  return [{ name: 'rope_freqs.weight', shape: [data.length], values: async () => data }]
+  return [{ name: 'rope_freqs.weight', shape: [data.length], slices: () => [data] }]
 }
