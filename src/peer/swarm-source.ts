@@ -88,7 +88,7 @@ const usual = 'give the path of a YAML file or the name of a ready-made one, for
 function noSwarmFile(subject: string, why: string, cause: unknown, path = subject): UserError {
   const given = /\s/.test(path) ? `"${path}"` : path
   const toLearn = `to train on it: skein up solo --corpus ${given}`
-  const toBegin = `to continue training this model: skein up solo --from ${given}`
+  const toBegin = `to continue training this model: skein up finetune --from ${given}`
   const isModel = existsSync(join(path, 'config.json'))
   const remedy = isHubReference(path) ? `${toLearn}; ${toBegin}` : isModel ? toBegin : toLearn
   return new UserError('config', `${subject} ${why}`, remedy, { cause })

@@ -85,8 +85,8 @@ describe('A swarm file', () => {
     assert.deepEqual(remedies.slice(0, 4), [
       'to train on it: skein up solo --corpus "my book.txt"',
       'to train on it: skein up solo --corpus .',
-      'to continue training this model: skein up solo --from model',
-      'to train on it: skein up solo --corpus hf://openai-community/gpt2; to continue training this model: skein up solo --from hf://openai-community/gpt2',
+      'to continue training this model: skein up finetune --from model',
+      'to train on it: skein up solo --corpus hf://openai-community/gpt2; to continue training this model: skein up finetune --from hf://openai-community/gpt2',
     ])
     assert.doesNotMatch(remedies[4] ?? '', /--corpus/)
   })

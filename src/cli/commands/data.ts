@@ -5,6 +5,7 @@ import { type Command, Option } from 'commander'
 import type { CorpusListener } from '../../data/corpus-source.js'
 import { ofArgument } from '../../data/data-error.js'
 import { textCacheFolder } from '../../data/text-builder.js'
+import { isForeign } from '../../peer/checkpoints/stored-model.js'
 import { loadDataset } from '../../peer/dataset/dataset.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import { runSchema } from '../../protocol/swarmfile/run-schema.js'
@@ -14,7 +15,7 @@ import { commandLine } from '../command-line.js'
 import type { CommandContext } from '../context.js'
 import { fetchModelArgument } from '../model-argument.js'
 import { warningOn, withProgress } from '../output/progress.js'
-import { describeModel, tokenizerSetting } from '../trained-model.js'
+import { type DescribedModel, describeModel, tokenizerSetting } from '../trained-model.js'
 
 interface DataOptions {
   readonly column?: string
@@ -54,7 +55,8 @@ export function addData(program: Command, { io }: CommandContext): void {
     .addHelpText('after', '\nExample:\n  skein data stories.csv --column story')
     .action(async (corpus: string, options: DataOptions) => {
       const { column, tokenizer, from, json } = options
-      const tokens = from === undefined ? { tokenizer } : await settingsOf(await fetchModelArgument(from, io))
+      const trained = from === undefined ? null : await describeModel(await fetchModelArgument(from, io))
+      const tokens = trained === null ? { tokenizer } : settingsOf(trained)
       const run = runSchema.parse({ data: { corpus, column, ...tokens, shards: 1 }, model: { context: 1 } })
       let look: CorpusSummary | null = null
       const found = (one: CorpusSummary) => {
@@ -76,28 +78,35 @@ export function addData(program: Command, { io }: CommandContext): void {
       } finally {
         await rm(texts, { recursive: true, force: true })
       }
-      if (look !== null) io.stdout.write(json ? `${JSON.stringify(look)}\n` : describe(look, corpus, options))
+      if (look !== null)
+        io.stdout.write(json ? `${JSON.stringify(look)}\n` : describe(look, corpus, options, trained))
     })
 }
 
 /** The keys of `run.data` that a run takes over from a trained model. */
-async function settingsOf(place: string) {
-  const trained = await describeModel(place)
-  return {
-    tokenizer: tokenizerSetting(trained),
-    template: trained.template ?? undefined,
-    specialTokens: trained.tokenizer.special,
-  }
+const settingsOf = (trained: DescribedModel) => ({
+  tokenizer: tokenizerSetting(trained),
+  template: trained.template ?? undefined,
+  specialTokens: trained.tokenizer.special,
+})
+
+/** A run that trained all weights goes on in that way. Three copies of its model rarely fit on one machine. */
+function swarmFileFor(trained: DescribedModel | null): string {
+  if (trained === null) return 'peers/trio.yaml'
+  return trained.adapter !== undefined || isForeign(trained.place) ? 'finetune' : 'peers/solo.yaml'
 }
 
-function describe(look: CorpusSummary, corpus: string, { column, from }: DataOptions): string {
+function describe(
+  look: CorpusSummary,
+  corpus: string,
+  { column, from }: DataOptions,
+  trained: DescribedModel | null,
+): string {
   const named = [
     ...(column === undefined ? [] : ['--column', column]),
     ...(from === undefined ? [] : ['--from', from]),
   ]
-  // Three copies of a pretrained model rarely fit on one machine.
-  const file = from === undefined ? 'peers/trio.yaml' : 'peers/solo.yaml'
-  const next = commandLine(['up', file, '--corpus', corpus, ...named])
+  const next = commandLine(['up', swarmFileFor(trained), '--corpus', corpus, ...named])
   const beginning = cleanLines(look.example.trim()).split('\n')
   return [
     ...textFacts(look).map(([name, value]) => `${name.padEnd(10)}${value}`),
