@@ -68,7 +68,7 @@ const unset = z.union([z.null(), z.literal(false), z.strictObject({}), z.tuple([
 /** Plain LoRA. Most variants also show in tensors that skein does not know. */
 const configSchema = z.looseObject({
   peft_type: z.literal('LORA'),
-  base_model_name_or_path: z.string().min(1).max(500),
+  base_model_name_or_path: z.string().max(500).nullish(),
   revision: z
     .string()
     .regex(/^[\w.-]+$/)
@@ -135,13 +135,15 @@ export async function openPeft(folder: string, listener?: HubListener): Promise<
 /** As in PEFT, the name is a path if there is such a folder. */
 async function placeOfBase(folder: string, config: PeftConfig): Promise<string> {
   const { base_model_name_or_path: name, revision } = config
+  const remedy = `set base_model_name_or_path in ${join(folder, CONFIG)} to the folder of that model, or to its OWNER/NAME on Hugging Face`
+  if (!name) throw new UserError('storage', `${folder} does not say which model its adapters are for`, remedy)
   for (const path of [name, resolve(folder, '..', name)])
     if (existsSync(path) && isWhole(await namesIn(path))) return path
   if (/^\w[\w.-]*\/[\w.-]+$/.test(name)) return `hf://${name}${revision == null ? '' : `@${revision}`}`
   throw new UserError(
     'storage',
     `${folder} has adapters for the model ${name}, but there is no such folder`,
-    `set base_model_name_or_path in ${join(folder, CONFIG)} to the folder of that model, or to its OWNER/NAME on Hugging Face`,
+    remedy,
   )
 }
 

@@ -100,5 +100,9 @@ describe('A folder of PEFT', () => {
       message: /adapters for the model \/gone\/model, but there is no such folder/,
       remedy: /^set base_model_name_or_path in /,
     })
+    await assert.rejects(openPeft((await saved({ base_model_name_or_path: null })).folder), {
+      message: /does not say which model its adapters are for/,
+      remedy: /^set base_model_name_or_path in /,
+    })
   })
 })
