@@ -67,8 +67,27 @@ describe('A fine-tune with adapters', () => {
     await skein('export', 'run', '--adapter', '--out', 'peft')
     for (const folder of ['merged', 'peft']) assertSame(await lossOf(folder), loss)
     assert.match(readFileSync(at('peft', 'README.md'), 'utf8'), /library_name: peft.*LoRA of rank 16/s)
-    const refused = await place.run('export', 'merged', '--adapter')
-    assert.match(refused.stderr, /has no adapters.*leave out --adapter/s)
+    for (const part of ['--adapter', '--base'])
+      assert.match(
+        (await place.run('export', 'merged', part)).stderr,
+        RegExp(`has no adapters.*leave out ${part}`, 's'),
+      )
+    const [merged, original] = ['merged', 'model'].map((name) => statSync(at(name, 'model.safetensors')).size)
+    assert.ok(merged < 0.55 * original, `${merged} bytes, from ${original} in 32 bits`)
+  })
+
+  it('gives back its base, with a card that claims no training', async () => {
+    assert.match((await skein('export', 'run', '--base')).stdout, /up finetune --from run.export-base\n$/)
+    assertSame(await lossOf(join('run', 'export-base')), await lossOf('model'))
+    assert.doesNotMatch(readFileSync(at('run', 'export-base', 'README.md'), 'utf8'), /LoRA|fine-tune|loss/)
+  })
+
+  it('is what skein data suggests, for its own result and for a model of transformers', async () => {
+    for (const from of ['run', 'model'])
+      assert.match(
+        (await skein('data', 'chats.jsonl', '--from', from)).stdout,
+        /next: .* up finetune --corpus/,
+      )
   })
 
   it('is written for llama.cpp, merged or alone', async () => {

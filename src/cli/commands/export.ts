@@ -4,22 +4,20 @@ import { statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { type Command, Option } from 'commander'
 import { UserError } from '../../base/user-error.js'
-import { templateOf } from '../../data/chat/template.js'
 import { hubModel, isHubReference } from '../../data/hub/reference.js'
-import { plainTokens } from '../../data/special-tokens.js'
 import { baseModelIn, type Origin } from '../../peer/checkpoints/origin.js'
 import { mergedTensors, openStoredModel, type StoredModel } from '../../peer/checkpoints/stored-model.js'
 import type { TokenConventions } from '../../peer/pretrained/exported-tokens.js'
 import type { GgufPrecision } from '../../peer/pretrained/gguf-file.js'
 import { writePeft } from '../../peer/pretrained/peft.js'
-import { decoderOf, maxContextOf, writePretrained } from '../../peer/pretrained/pretrained.js'
+import { decoderOf, writePretrained } from '../../peer/pretrained/pretrained.js'
 import { writeFileAtomically } from '../../peer/store/atomic.js'
 import { namesIn } from '../../peer/store/versioned-files.js'
 import { architectureOf } from '../../training/model/kinds.js'
 import { type CheckpointOption, checkpointNote, checkpointOption } from '../checkpoint-option.js'
-import { commandLine, quoted } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { fetchModelArgument, MODEL_ARGUMENT_HELP, withModelProgress } from '../model-argument.js'
+import { adapterUsage, folderUsage, ggufUsage } from '../output/export-usage.js'
 import { modelCard } from '../output/model-card.js'
 import { warningOn, withProgress } from '../output/progress.js'
 import { type DescribedModel, withModel } from '../trained-model.js'
@@ -28,6 +26,7 @@ interface ExportOptions extends CheckpointOption {
   readonly out?: string
   readonly gguf?: GgufPrecision
   readonly adapter?: boolean
+  readonly base?: boolean
 }
 
 const precisions: readonly GgufPrecision[] = ['f16', 'q8_0']
@@ -39,11 +38,11 @@ export function addExport(program: Command, context: CommandContext, exit: (code
     .argument('<run-folder>', MODEL_ARGUMENT_HELP)
     .summary('exports the model of a run for Hugging Face transformers, or for llama.cpp and Ollama')
     .description(
-      'Writes the model of a run, with its tokenizer and a model card, as a folder that Hugging Face transformers can load as a GPT-2, GPT-Neo, Llama, Qwen2 or Qwen3. Adapters are merged into their base. `skein up FILE --from FOLDER` starts from exactly the same parameters.',
+      'Writes the model of a run, with its tokenizer and a model card, as a folder that Hugging Face transformers can load as a GPT-2, GPT-Neo, Llama, Qwen2 or Qwen3. `skein up FILE --from FOLDER` starts from exactly the same parameters. Adapters are merged into their base, and the result is rounded to 16 bits.',
     )
     .option(
       '--out <dir>',
-      'new folder to write to; example: --out stories (default: the folder export in the run folder, or export-adapter, which is overwritten; NAME for hf://OWNER/NAME)',
+      'new folder to write to; example: --out stories (default: the folder export in the run folder, or export-adapter or export-base, which is overwritten; NAME for hf://OWNER/NAME)',
     )
     .addOption(
       new Option(
@@ -57,6 +56,12 @@ export function addExport(program: Command, context: CommandContext, exit: (code
       '--adapter',
       'writes only the adapters of a fine-tune, for PEFT, or with --gguf for llama.cpp; example: --adapter',
     )
+    .addOption(
+      new Option(
+        '--base',
+        'writes only the frozen model under the adapters; example: --base --gguf',
+      ).conflicts('adapter'),
+    )
     .addOption(checkpointOption())
     .addHelpText('after', '\nExample:\n  skein export runs/trio --out stories')
     .action(async (place: string, options: ExportOptions) => {
@@ -66,10 +71,9 @@ export function addExport(program: Command, context: CommandContext, exit: (code
 }
 
 async function write({ io }: CommandContext, place: string, options: ExportOptions): Promise<void> {
-  const { out, gguf, adapter = false, checkpoint } = options
-  // Downloaded models live in a cache, so the export must go elsewhere.
-  const named = out ?? (isHubReference(place) ? basename(hubModel(place).name) : undefined)
-  if (named !== undefined) await checkIsEmpty(named)
+  const { out, gguf, checkpoint } = options
+  const part = options.adapter ? 'adapter' : options.base ? 'base' : 'whole'
+  if (out !== undefined || isHubReference(place)) await checkIsEmpty(out ?? usualFolder(place, part))
   const source = await fetchModelArgument(place, io)
   const open = async (trained: DescribedModel) => ({
     trained,
@@ -78,27 +82,44 @@ async function write({ io }: CommandContext, place: string, options: ExportOptio
     ),
   })
   const { trained, stored } = await withModel(source, open, checkpoint, checkpointNote(io))
-  const beside = statSync(source).isDirectory() ? source : dirname(source)
-  const folder = named ?? join(beside, adapter ? 'export-adapter' : 'export')
+  const folder = out ?? usualFolder(place, part)
   const origin = trained.origin ?? { base: await baseModelIn(stored.baseFolder ?? source) }
   const { tokenizer, template, name } = trained
   const speech = { tokenizer, template, learnedAnswers: origin.data?.learned !== undefined }
-  const job = { trained, stored, origin, speech, folder, gguf, what: `${name} of ${place}` }
-  const { lines, warnings } = await withProgress(io, `writing ${folder}`, () =>
-    adapter ? writeAdapters(job) : writeWhole(job),
-  )
+  const what = `${name} of ${place}`
+  if (part !== 'whole' && stored.adapters === undefined)
+    throw new UserError(
+      'usage',
+      `--${part}: ${what} has no adapters, as all of its weights were trained`,
+      `leave out --${part}`,
+    )
+  const job = { place, trained, stored, origin, speech, folder, gguf, what }
+  const { lines, warnings } = await withProgress(io, `writing ${folder}`, () => writers[part](job))
   const parameters = architectureOf(trained.model, trained.data).layout.size
-  const card = modelCard(
-    { ...trained, parameters },
-    origin,
-    gguf !== undefined ? 'gguf' : adapter ? 'peft' : 'transformers',
-  )
+  const library = gguf !== undefined ? 'gguf' : part === 'adapter' ? 'peft' : 'transformers'
+  const card =
+    part === 'base'
+      ? modelCard({ name, parameters, losses: { own: null, first: null } }, { base: origin.base }, library)
+      : modelCard({ ...trained, parameters }, origin, library)
   await writeFileAtomically(join(folder, 'README.md'), [new TextEncoder().encode(card)])
   warnings.forEach(warningOn(io))
   io.stdout.write([...lines, ''].join('\n'))
 }
 
+type Part = 'whole' | 'adapter' | 'base'
+
+function usualFolder(place: string, part: Part): string {
+  // Downloaded models live in a cache, so the export must go elsewhere.
+  if (isHubReference(place)) return `${basename(hubModel(place).name)}${part === 'base' ? '-base' : ''}`
+  return join(
+    statSync(place).isDirectory() ? place : dirname(place),
+    part === 'whole' ? 'export' : `export-${part}`,
+  )
+}
+
 interface Job {
+  /** As the user typed it. */
+  readonly place: string
   readonly trained: DescribedModel
   readonly stored: StoredModel
   readonly origin: Origin
@@ -118,93 +139,69 @@ interface Written {
 /** Loaded on demand, so that --help does not wait for it. */
 const ggufWriter = () => import('../../peer/pretrained/gguf.js')
 
-async function writeWhole({ trained, stored, speech, folder, gguf, what }: Job): Promise<Written> {
-  const content = { ...stored, tensors: mergedTensors(stored) }
-  const rounded = ofRoundedBase(
-    trained,
-    'They are merged into those rounded weights, so this model answers as it did in the run, but is less precise than the original, and loses more if it is quantized again.',
-  )
+const writers: Readonly<Record<Part, (job: Job) => Promise<Written>>> = {
+  whole: (job) =>
+    writeModel(
+      job,
+      mergedTensors(job.stored),
+      'They are merged into those rounded weights, so this model answers as it did in the run, but is less precise than the original, and loses more if it is quantized again.',
+    ),
+  base: (job) =>
+    writeModel(
+      { ...job, what: `the base of ${job.place}` },
+      job.stored.tensors,
+      'These are those rounded weights, which are less precise than the original.',
+    ),
+  adapter: writeAdapters,
+}
+
+/** @param ifRounded what it means for these tensors if the base has fewer than 16 bits */
+async function writeModel(
+  { trained, stored, origin, speech, folder, gguf, what }: Job,
+  tensors: StoredModel['tensors'],
+  ifRounded: string,
+): Promise<Written> {
+  const content = { ...stored, tensors }
+  const rounded = ofRoundedBase(trained, ifRounded)
   if (gguf === undefined) {
-    const warnings = await writePretrained(folder, content, speech)
-    return {
-      lines: folderUsage(what, folder, trained.template !== null),
-      warnings: [...warnings, ...rounded],
-    }
+    // A base has no more bits. Not bfloat16, whose three fewer would round away much of what adapters add.
+    const warnings = await writePretrained(folder, content, speech, stored.adapters === undefined ? 32 : 16)
+    return { lines: folderUsage(what, folder, trained, origin), warnings: [...warnings, ...rounded] }
   }
   const { path, warnings } = await (await ggufWriter()).writeGgufModel(folder, content, speech, gguf)
   return { lines: ggufUsage(what, folder, path, trained), warnings: [...warnings, ...rounded] }
 }
 
-async function writeAdapters({ trained, stored, origin, speech, folder, gguf, what }: Job): Promise<Written> {
+async function writeAdapters({
+  place,
+  trained,
+  stored,
+  origin,
+  speech,
+  folder,
+  gguf,
+  what,
+}: Job): Promise<Written> {
   const { adapters, frozen, model, vocabulary } = stored
-  if (adapters === undefined)
-    throw new UserError(
-      'usage',
-      `--adapter: ${what} has no adapters, as all of its weights were trained`,
-      'leave out --adapter',
-    )
   const decoder = decoderOf(model, vocabulary)
   const own = origin.base?.isIndirect ? {} : (origin.base ?? {})
   const base = frozen?.from === undefined ? own : hubModel(frozen.from)
-  const warnings = ofRoundedBase(trained, 'On the original weights they give slightly different answers.')
-  const holds = `holds the adapters of ${what}, for ${base.name ?? 'the model that the run started from'}.`
-  if (gguf !== undefined) {
-    const path = await (await ggufWriter()).writeGgufAdapters(folder, adapters, decoder, gguf)
-    const command = shellCommand(['llama-cli', '-m', 'BASE.gguf', '--lora', path])
-    return {
-      lines: [`${path} ${holds} To use them with llama.cpp and that model as BASE.gguf:`, `  ${command}`],
-      warnings,
-    }
+  const rounded = ofRoundedBase(trained, 'On the original weights they give slightly different answers.')
+  const about = { what, place, baseName: base.name, trained }
+  const baseFolder = usualFolder(place, 'base')
+  if (gguf === undefined) {
+    const warnings = await writePeft(folder, adapters!, decoder, base, speech)
+    return { lines: adapterUsage(about, folder, baseFolder), warnings: [...warnings, ...rounded] }
   }
-  const others = await writePeft(folder, adapters, decoder, base, speech)
-  const lines = [
-    `${folder} ${holds} To use them in Python, with that model loaded as base:`,
-    '  from peft import PeftModel',
-    `  model = PeftModel.from_pretrained(base, ${JSON.stringify(folder)})`,
-  ]
-  return { lines, warnings: [...others, ...warnings] }
+  const { writeGgufAdapters, ggufName } = await ggufWriter()
+  const path = await writeGgufAdapters(folder, adapters!, decoder, gguf)
+  return { lines: adapterUsage(about, path, join(baseFolder, ggufName(gguf)), gguf), warnings: rounded }
 }
 
 const ofRoundedBase = ({ adapter }: DescribedModel, consequence: string): readonly string[] =>
   adapter === undefined || adapter.baseBits === 16
     ? []
     : [`The adapters were trained on a base in ${adapter.baseBits} bits. ${consequence}`]
-
-const PROMPT = 'Once upon a time'
-const QUESTION = 'Who flies south?'
-
-const folderUsage = (what: string, folder: string, answers: boolean): readonly string[] => [
-  `${folder} holds ${what}. To use it in Python:`,
-  '  from transformers import pipeline',
-  answers
-    ? `  print(pipeline("text-generation", ${JSON.stringify(folder)})([{"role": "user", "content": "${QUESTION}"}])[0]["generated_text"][-1]["content"])`
-    : `  print(pipeline("text-generation", ${JSON.stringify(folder)})("${PROMPT}")[0]["generated_text"])`,
-  'To train it further:',
-  `  ${commandLine(['up', 'peers/trio.yaml', '--from', folder])}`,
-]
-
-function ggufUsage(what: string, folder: string, path: string, trained: DescribedModel): readonly string[] {
-  const { model, data, tokenizer, template } = trained
-  const reach = maxContextOf(decoderOf(model, data.vocabulary))
-  // llama.cpp would write on beyond the context, and aborts if a GPT has no more positions.
-  const room = (prompt: string): number => reach - plainTokens(tokenizer, prompt).length
-  const limit = (prompt: string) => ['-n', String(Math.max(1, room(prompt)))]
-  const prompt = room(PROMPT) > 0 ? PROMPT : PROMPT[0]
-  const llama =
-    template === null
-      ? ['llama-completion', '-m', path, '-no-cnv', ...limit(prompt), '-p', prompt]
-      : ['llama-cli', '-m', path, ...limit(templateOf(template).ask([{ role: 'user', content: QUESTION }]))]
-  return [
-    `${path} holds ${what}. To use it with llama.cpp:`,
-    `  ${shellCommand(llama)}`,
-    'With Ollama:',
-    `  ${shellCommand(['ollama', 'create', 'my-model', '-f', join(folder, 'Modelfile')])}`,
-    `  ${shellCommand(['ollama', 'run', 'my-model', template === null ? prompt : QUESTION])}`,
-  ]
-}
-
-/** A command line, quoted for the shell. */
-const shellCommand = (words: readonly string[]): string => words.map((word) => quoted(word)).join(' ')
 
 /** The user's own files may have the same names as the exported ones. */
 async function checkIsEmpty(folder: string): Promise<void> {

@@ -14,6 +14,8 @@ import { decoderOf, type WholeModel } from './pretrained.js'
 /** The ids that llama.cpp uses for files with mostly this type. */
 const fileTypes: Readonly<Record<GgufPrecision, number>> = { f16: 1, q8_0: 7 }
 
+export const ggufName = (precision: GgufPrecision): string => `model-${precision}.gguf`
+
 /**
  * Writes the model, and the Modelfile with which Ollama imports it.
  *
@@ -64,7 +66,7 @@ export async function writeGgufModel(
     ...Object.fromEntries(roles),
     ...(template !== null && { 'tokenizer.chat_template': template }),
   }
-  const name = `model-${precision}.gguf`
+  const name = ggufName(precision)
   const ollama = modelfile(name, template, startOfText === undefined ? '' : tokens[startOfText])
   const warnings = [...tokenWarnings(speech, decoder, 'gguf'), ...ollama.warnings]
   await ensureFolder(folder)

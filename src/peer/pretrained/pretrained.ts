@@ -11,7 +11,7 @@ import type { Tokenizer } from '../../data/tokenizer.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import type { LazyTensor } from '../../protocol/vectors/layout.js'
 import { elements } from '../../protocol/vectors/layout.js'
-import { bytesUnder } from '../../protocol/vectors/vector.js'
+import { quantize } from '../../training/model/adapters/quantize.js'
 import { resolveModel } from '../../training/model/config.js'
 import { resolveLlama } from '../../training/model/llama-sizes.js'
 import { configJson, sizesOf } from '../../training/model/pretrained/config.js'
@@ -50,6 +50,7 @@ export const isPretrained = (place: string): boolean => existsSync(join(place, C
 /**
  * Writes the folder, overwriting existing files.
  *
+ * @param bits of the matrices in the file. transformers computes in 32 either way, as skein does
  * @returns what will work differently in transformers
  * @throws UserError if transformers has no architecture for the model, before anything is written
  */
@@ -57,6 +58,7 @@ export async function writePretrained(
   folder: string,
   { model, vocabulary, tensors }: WholeModel,
   speech: TokenConventions,
+  bits: 16 | 32 = 32,
 ): Promise<readonly string[]> {
   const decoder = decoderOf(model, vocabulary)
   const config = configJson(decoder)
@@ -65,7 +67,8 @@ export async function writePretrained(
   const most = maxContextOf(decoder)
   await ensureFolder(folder)
   // config.json is written last, so if it exists, the other files do too.
-  await writeSafetensors(join(folder, WEIGHTS), tensors.map(storable), { format: 'pt' })
+  const stored = tensors.map((tensor) => storable(tensor, tensor.shape.length > 1 ? bits : 32))
+  await writeSafetensors(join(folder, WEIGHTS), stored, { format: 'pt' })
   const warnings = await writeTokenizer(folder, decoder, speech)
   await writeJson(join(folder, 'generation_config.json'), {
     ...{ do_sample: true, temperature: 0.8, ...ids, pad_token_id: fillerOf(speech) ?? null },
@@ -76,10 +79,10 @@ export async function writePretrained(
   return warnings
 }
 
-function storable({ name, shape, read }: LazyTensor): StorableTensor {
-  const each = Float32Array.BYTES_PER_ELEMENT
-  const bytesAt = async (start: number, end: number) => bytesUnder(await read(start / each, end / each))
-  return { name, shape, data: { bytes: elements(shape) * each, read: bytesAt } }
+function storable({ name, shape, read }: LazyTensor, bits: 16 | 32): StorableTensor {
+  const each = bits / 8
+  const bytesAt = async (start: number, end: number) => quantize(await read(start / each, end / each), bits)
+  return { name, shape, data: { dtype: `F${bits}`, bytes: elements(shape) * each, read: bytesAt } }
 }
 
 /** Batches need one. config.json has only the model's own, because transformers does not train its embedding. */

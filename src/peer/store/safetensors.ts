@@ -25,11 +25,13 @@ export interface Tensor {
 
 /** Bytes that are read only when needed. */
 export interface Content {
+  /** F32 by default. */
+  readonly dtype?: 'F32' | 'F16'
   readonly bytes: number
   read(start: number, end: number): Promise<Uint8Array>
 }
 
-/** A tensor to be written; `Content` holds F32 values. */
+/** A tensor to be written. */
 export type StorableTensor = Omit<Tensor, 'data'> & { readonly data: Tensor['data'] | Content }
 
 /** The bytes of a vector, or of its values in [from, to). */
@@ -67,7 +69,8 @@ export interface Header {
 const bytesOf = { F32: 4, F16: 2, BF16: 2, U8: 1, BOOL: 1 } as const
 type Dtype = keyof typeof bytesOf
 const isDtype = (dtype: unknown): dtype is Dtype => typeof dtype === 'string' && Object.hasOwn(bytesOf, dtype)
-const dtypeOf = (data: StorableTensor['data']): Dtype => (data instanceof Uint8Array ? 'U8' : 'F32')
+const dtypeOf = (data: StorableTensor['data']): Dtype =>
+  data instanceof Uint8Array ? 'U8' : (('dtype' in data ? data.dtype : undefined) ?? 'F32')
 export const bytesIn = (data: StorableTensor['data']): number =>
   'byteLength' in data ? data.byteLength : data.bytes
 

@@ -72,7 +72,7 @@ export class Server {
   }
 }
 
-export const serveGguf = (file: string): Promise<Server> =>
+export const serveGguf = (file: string, ...options: readonly string[]): Promise<Server> =>
   Server.start(programOf('llama.cpp'), [
     '-m',
     file,
@@ -84,6 +84,7 @@ export const serveGguf = (file: string): Promise<Server> =>
     '1',
     '-np',
     '1',
+    ...options,
   ])
 
 /** Keeps Ollama's keys and models in `home`, and keeps it off the internet. */

@@ -1,0 +1,99 @@
+// What `skein export` prints: the commands that use what it wrote.
+import { join } from 'node:path'
+import { templateOf } from '../../data/chat/template.js'
+import { plainTokens } from '../../data/special-tokens.js'
+import type { Origin } from '../../peer/checkpoints/origin.js'
+import type { GgufPrecision } from '../../peer/pretrained/gguf-file.js'
+import { decoderOf, maxContextOf } from '../../peer/pretrained/pretrained.js'
+import { commandLine, quoted } from '../command-line.js'
+import type { DescribedModel } from '../trained-model.js'
+
+const PROMPT = 'Once upon a time'
+const QUESTION = 'Who flies south?'
+
+/** @param what the model's name in messages */
+export function folderUsage(
+  what: string,
+  folder: string,
+  { template, adapter }: DescribedModel,
+  { base }: Origin,
+): readonly string[] {
+  // Three copies of a pretrained model rarely fit on one machine.
+  const file = adapter === undefined && base?.name === undefined ? 'peers/trio.yaml' : 'finetune'
+  return [
+    `${folder} holds ${what}. To use it in Python:`,
+    '  from transformers import pipeline',
+    template !== null
+      ? `  print(pipeline("text-generation", ${JSON.stringify(folder)})([{"role": "user", "content": "${QUESTION}"}])[0]["generated_text"][-1]["content"])`
+      : `  print(pipeline("text-generation", ${JSON.stringify(folder)})("${PROMPT}")[0]["generated_text"])`,
+    'To train it further:',
+    `  ${commandLine(['up', file, '--from', folder])}`,
+  ]
+}
+
+export const ggufUsage = (
+  what: string,
+  folder: string,
+  path: string,
+  trained: DescribedModel,
+): readonly string[] => [
+  `${path} holds ${what}. To use it with llama.cpp:`,
+  `  ${llamaCommand(trained, ['-m', path])}`,
+  'With Ollama:',
+  `  ${shellCommand(['ollama', 'create', 'my-model', '-f', join(folder, 'Modelfile')])}`,
+  `  ${shellCommand(['ollama', 'run', 'my-model', trained.template === null ? promptFor(trained) : QUESTION])}`,
+]
+
+interface ExportedAdapters {
+  readonly what: string
+  /** Where they were exported from. */
+  readonly place: string
+  readonly baseName: string | undefined
+  readonly trained: DescribedModel
+}
+
+/**
+ * Names the run's own base. Unlike the original, that has the run's chat template and rounding.
+ *
+ * @param basePath where `--base` writes it
+ */
+export const adapterUsage = (
+  { what, place, baseName, trained }: ExportedAdapters,
+  path: string,
+  basePath: string,
+  gguf?: GgufPrecision,
+): readonly string[] => [
+  `${path} holds the adapters of ${what}, for ${baseName ?? 'the model that the run started from'}. To write that model too:`,
+  `  ${commandLine(['export', place, '--base', ...(gguf === undefined ? [] : ['--gguf', gguf])])}`,
+  ...(gguf === undefined
+    ? [
+        'To use both in Python:',
+        '  from peft import PeftModel',
+        '  from transformers import AutoModelForCausalLM',
+        `  model = PeftModel.from_pretrained(AutoModelForCausalLM.from_pretrained(${JSON.stringify(basePath)}), ${JSON.stringify(path)})`,
+      ]
+    : ['To use both with llama.cpp:', `  ${llamaCommand(trained, ['-m', basePath, '--lora', path])}`]),
+]
+
+/** @param files the options that name the model */
+function llamaCommand(trained: DescribedModel, files: readonly string[]): string {
+  const { template } = trained
+  const prompt =
+    template === null ? promptFor(trained) : templateOf(template).ask([{ role: 'user', content: QUESTION }])
+  // llama.cpp would write on beyond the context, and aborts if a GPT has no more positions.
+  const limit = ['-n', String(Math.max(1, roomAfter(prompt, trained)))]
+  return shellCommand(
+    template === null
+      ? ['llama-completion', ...files, '-no-cnv', ...limit, '-p', prompt]
+      : ['llama-cli', ...files, ...limit],
+  )
+}
+
+/** In tokens. */
+const roomAfter = (prompt: string, { model, data, tokenizer }: DescribedModel): number =>
+  maxContextOf(decoderOf(model, data.vocabulary)) - plainTokens(tokenizer, prompt).length
+
+const promptFor = (trained: DescribedModel): string => (roomAfter(PROMPT, trained) > 0 ? PROMPT : PROMPT[0])
+
+/** A command line, quoted for the shell. */
+const shellCommand = (words: readonly string[]): string => words.map((word) => quoted(word)).join(' ')
