@@ -65,6 +65,8 @@ export async function fetchedBase(
     warn(
       `This browser could not keep the base model (${reasonOf(error) || (error as Error).name}), so the next visit downloads it again. To avoid that, free some disk space and allow this page to store data.`,
     )
+    // The store may still have a damaged one.
+    return base
   }
   // The stored one is on disk, and takes no memory.
   return (await stored(frozen)) ?? base
