@@ -9,7 +9,7 @@ export type TabCommand =
   | { readonly do: 'stop' }
   /** `share` of the time in which the tab may compute; 0 pauses it. */
   | { readonly do: 'take'; readonly share: number }
-  /** Has the model continue a text. Ignored until there is a version. */
+  /** Has the model continue a text, or answer it. Ignored until there is a version. */
   | { readonly do: 'write'; readonly prompt: string }
   | { readonly do: 'save' }
 
@@ -22,6 +22,8 @@ export interface InvitedRun {
   readonly base: { readonly bytes: number; readonly isKept: boolean } | null
   /** Whether the model generates text. */
   readonly writes: boolean
+  /** Whether it has a chat template, and so takes questions. */
+  readonly answers: boolean
   /** Download size before training starts. */
   readonly bytes: number
   /** Key of this tab's peer, kept for a reload. */
@@ -32,8 +34,8 @@ export type TabEvent =
   | { readonly is: 'found'; readonly run: InvitedRun }
   | { readonly is: 'record'; readonly record: EventRecord }
   | { readonly is: 'standing'; readonly standing: PeerStatus }
-  /** The whole text so far. */
-  | { readonly is: 'text'; readonly text: string; readonly isWhole: boolean }
+  /** The whole text so far, and why it broke off, if it did. */
+  | { readonly is: 'text'; readonly text: string; readonly isWhole: boolean; readonly failure?: string }
   | { readonly is: 'file'; readonly name: string; readonly content: Blob }
   | { readonly is: 'ended'; readonly finished: boolean }
   | { readonly is: 'failed'; readonly why: string }

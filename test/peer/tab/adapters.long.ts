@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { rename, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Browser, BrowserContext, Page } from 'playwright-core'
+import { chatml } from '../../../src/data/chat/chatml.js'
 import type { PeerOptions } from '../../../src/peer/options/peer-options.js'
 import { readTicket } from '../../../src/protocol/wire/ticket.js'
 import { PageServer } from '../../../src/views/web/server.js'
@@ -42,12 +43,12 @@ describe('A browser that opened the link of a run with adapters', () => {
     await nest.close()
   })
 
-  async function founding(name: string, context: number): Promise<Partial<PeerOptions>> {
+  async function founding(name: string, context: number, template?: string): Promise<Partial<PeerOptions>> {
     const files = { ...baseModel.files, 'config.json': { max_position_embeddings: context } }
     const folder = await saveModel(nest.folder(name), { ...baseModel, files })
     const swarm = tinySwarm({
       ...{ warmStart: folder, model: { kind: 'llama', preset: 'nano', context }, adapter: {} },
-      data: { shards: 4, heldOut: 0.1, tokenizer: join(folder, 'tokenizer.json') },
+      data: { shards: 4, heldOut: 0.1, tokenizer: join(folder, 'tokenizer.json'), template },
       ...{ ...endless, membership: 'ticket', grace: 'all' },
     })
     return { founder: true, swarm, link: true, listen }
@@ -63,11 +64,11 @@ describe('A browser that opened the link of a run with adapters', () => {
     return page
   }
 
-  async function contribute(page: Page, name: string): Promise<void> {
+  async function contribute(page: Page, name: string, to = anser): Promise<void> {
     await page.getByRole('textbox').fill(name)
     await page.getByRole('button', { name: 'Train with us' }).click()
     await page.getByText('This machine is training').waitFor()
-    await anser.next('applied', ({ worker }) => worker === name)
+    await to.next('applied', ({ worker }) => worker === name)
   }
 
   async function leave(page: Page): Promise<void> {
@@ -108,6 +109,29 @@ describe('A browser that opened the link of a run with adapters', () => {
     await contribute(third, 'mira')
     await third.getByText(/was damaged, so it is downloaded again/).waitFor()
     await leave(third)
+  })
+
+  it("asks a chat model by the run's template, and shows why that failed, also after training", async () => {
+    const picky = `{% if messages[0].content == 'Ducks?' %}{{ raise_exception('only geese') }}{% endif %}${chatml}`
+    const chen = nest.start({ name: 'chen', engine: 'onnx-cpu', ...(await founding('chat', 64, picky)) })
+    const page = await invited(await browser.newContext(), /download includes the base model/, chen)
+    await contribute(page, 'paula', chen)
+    const ask = async (question: string) => {
+      await page.getByLabel('Question for the model').fill(question)
+      await page.getByRole('button', { name: 'Ask' }).click()
+    }
+    await ask('Geese?')
+    await page.locator('blockquote', { hasText: /^Geese\?./s }).waitFor()
+    await page.getByRole('button', { name: 'Pause' }).click()
+    await page.getByRole('button', { name: 'Stop' }).click()
+    await page.getByText(/^Stopped after/).waitFor()
+    await ask('Ducks?')
+    await page
+      .getByRole('alert')
+      .getByText(/rejects the conversation: only geese/)
+      .waitFor()
+    await page.close()
+    await chen.stop()
   })
 
   it('gets the base from another member if the link is from a holder, which has none', async () => {

@@ -32,6 +32,20 @@ describe('A tab', () => {
     await assert.rejects(tabPlan('onnx-cuda', large, 2e9), /takes 2\.08 GB/)
   })
 
+  it('leaves room for the thread that writes, but trains without it rather than not at all', async () => {
+    const large = { ...work, model: { ...adapted, base: { ...adapted.base!, bytes: 0.5e9 } } }
+    const roomy = await tabPlan('onnx-cuda', large, 8e9)
+    const writer = 8e9 - roomy.available!
+    assert.ok(writer > 1e9, `${writer}`)
+    const inMemory = async (bytes: number) => {
+      const { microBatch, total, available } = await tabPlan('onnx-cuda', large, bytes)
+      return { microBatch, canWrite: total <= available! }
+    }
+    assert.deepEqual(await inMemory(roomy.total + writer + 1), { microBatch: 16, canWrite: true })
+    assert.deepEqual(await inMemory(roomy.total + writer - 1), { microBatch: 8, canWrite: true })
+    assert.deepEqual(await inMemory(roomy.total), { microBatch: 16, canWrite: false })
+  })
+
   it('splits a batch into equal parts over a base, so that one session is enough', async () => {
     const { microBatch } = await tabPlan('onnx-cuda', { ...work, model: adapted, microBatch: 6 }, 4e9)
     assert.equal(microBatch, 4)

@@ -73,5 +73,5 @@ async function engineOf(kind: Kind, work: Work): Promise<Engine> {
   const plan = work.onlyReads ? null : await tabPlan(`onnx-${provider}`, work, memory)
   const planned = { ...model, recomputes: plan?.recomputes }
   const engine = await deviceEngine(provider, planned, options, 0, plan?.microBatch)
-  return Object.assign(engine, { name: `onnx-${kind}` })
+  return Object.assign(engine, { name: `onnx-${kind}`, memory: plan ?? undefined })
 }

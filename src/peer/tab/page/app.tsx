@@ -13,7 +13,7 @@ interface AppProps {
   readonly again: () => void
   /** Changes how much of the machine's time is used. */
   readonly take: (of: Partial<Pick<Visit, 'isEasy' | 'isPaused'>>) => void
-  /** Has the model continue a text. */
+  /** Has the model continue a text, or answer it. */
   readonly write: (prompt: string) => void
   readonly save: () => void
 }
@@ -69,11 +69,15 @@ function Model({
       {run?.writes && (
         <form onSubmit={submit}>
           <label>
-            Text for the model to continue
-            <input name="prompt" defaultValue="Once upon a time" required />
+            {run.answers ? 'Question for the model' : 'Text for the model to continue'}
+            <input
+              name="prompt"
+              defaultValue={run.answers ? 'Who flies south?' : 'Once upon a time'}
+              required
+            />
           </label>
           <button type="submit" disabled={isPaused || (text !== null && !text.isWhole)}>
-            Write
+            {run.answers ? 'Ask' : 'Write'}
           </button>
         </form>
       )}
@@ -83,8 +87,14 @@ function Model({
       {text !== null && (
         <blockquote aria-live="polite">
           <b>{text.prompt}</b>
+          {run?.answers && <br />}
           {text.text}
         </blockquote>
+      )}
+      {text?.failure !== undefined && (
+        <p role="alert" class="bad">
+          {text.failure}
+        </p>
       )}
     </section>
   )

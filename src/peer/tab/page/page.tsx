@@ -97,6 +97,8 @@ function train(as: string): void {
 function stop(): void {
   forgetTraining()
   order({ do: 'stop' })
+  // Otherwise the model could never write again.
+  take({ isPaused: false })
   const stopped = thread
   setTimeout(() => {
     if (visit.stage !== 'loading' && visit.stage !== 'training') return

@@ -20,7 +20,12 @@ export interface Visit {
   /** Version of the run's model that the tab has. */
   readonly version: number
   /** Text written by that model; null until the user asks for one. */
-  readonly text: { readonly prompt: string; readonly text: string; readonly isWhole: boolean } | null
+  readonly text: {
+    readonly prompt: string
+    readonly text: string
+    readonly isWhole: boolean
+    readonly failure?: string
+  } | null
   /** Status reported by the leader. */
   readonly standing: PeerStatus | null
   /** Version of the run in the leader's first report. Each contributed round makes a new version. */
@@ -67,10 +72,10 @@ export function afterEvent(visit: Visit, told: TabEvent): Visit {
         standing: told.standing,
         since: visit.standing === null ? told.standing.version : visit.since,
       }
-    case 'text':
-      return visit.text === null
-        ? visit
-        : { ...visit, text: { ...visit.text, text: told.text, isWhole: told.isWhole } }
+    case 'text': {
+      const { is: _, ...written } = told
+      return visit.text === null ? visit : { ...visit, text: { ...visit.text, ...written } }
+    }
     case 'file':
       return visit
     case 'ended':

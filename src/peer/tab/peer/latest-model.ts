@@ -1,17 +1,18 @@
-// Lets the user try the tab's newest version: it continues a text, and can be downloaded.
+// Lets the user try the tab's newest version: it continues a text or answers a question, and can be downloaded.
 import { hash } from '../../../base/ids.js'
 import { sha256 } from '../../../base/node/sha256.js'
 import { isBuiltinTokenizer, openRunTokenizer } from '../../../data/open-tokenizer.js'
-import { endsOf, plainTokens, withSpecialTokens } from '../../../data/special-tokens.js'
+import { withSpecialTokens } from '../../../data/special-tokens.js'
 import type { Tokenizer } from '../../../data/tokenizer.js'
 import { TOKENIZER_BYTES } from '../../../data/tokenizers/bounds.js'
 import type { Trainer, TrainerSetup } from '../../../protocol/ports/trainer.js'
 import { runIdOf } from '../../../protocol/swarmfile/genesis.js'
 import { openTrainer } from '../../../training/engine/threads/thread-trainer.js'
 import { isOfLanguage } from '../../../training/model/config.js'
-import { metadataOf } from '../../checkpoints/checkpoint-metadata.js'
+import { metadataOf, templateOfRun } from '../../checkpoints/checkpoint-metadata.js'
 import { checkpointBytes } from '../../checkpoints/checkpoints.js'
 import { type FoundRun, modelIn } from './find-run.js'
+import { requestFor } from './prompt.js'
 import type { HeldTheta } from './thetas.js'
 
 /** Long enough to judge the model, short enough not to wait long. */
@@ -44,32 +45,32 @@ function withoutText({ tokens, ...setup }: TrainerSetup): TrainerSetup {
 
 export class LatestModel {
   /** A second engine next to the one that trains, opened when the user first asks for a text. */
-  #writer: Promise<Trainer> | null = null
+  #writer: Trainer | null = null
 
+  /** @param hasRoom whether the page has the memory for a second engine now */
   constructor(
     private readonly found: FoundRun,
     private readonly setup: TrainerSetup,
     private readonly tokenizer: Tokenizer | null,
     private readonly newest: () => HeldTheta | null,
+    private readonly hasRoom: () => boolean,
   ) {}
 
-  /** @param show is called with the whole text so far, after every token */
+  /** One at a time. @param show is called with the whole text so far, after every token */
   async write(prompt: string, show: (text: string) => void): Promise<void> {
     const { tokenizer } = this
     const held = this.newest()
     if (tokenizer === null || held === null) return
-    this.#writer ??= openTrainer(withoutText(this.setup), () => {})
-    const writer = await this.#writer
+    if (!this.hasRoom())
+      throw new Error(
+        'This machine has too little memory to run the model while it trains. Try again when the run is over, or click Stop first.',
+      )
+    const request = await requestFor(prompt, tokenizer, templateOfRun(this.found.genesis, tokenizer))
+    this.#writer ??= await openTrainer(withoutText(this.setup), () => {})
+    const writer = this.#writer
     const written: number[] = []
-    const endings = endsOf(tokenizer).map((id) => [id])
-    const order = {
-      ...sampling,
-      prompt: [...plainTokens(tokenizer, prompt)],
-      endings,
-      seed: Date.now() % 2 ** 31,
-    }
     try {
-      await writer.generate(held.theta, order, (token) => {
+      await writer.generate(held.theta, { ...sampling, ...request, seed: Date.now() % 2 ** 31 }, (token) => {
         written.push(token)
         // A character may take several tokens, so the last one is hidden while it may be incomplete.
         show(tokenizer.decode(written).replace(/\uFFFD$/, ''))

@@ -4,6 +4,7 @@ import { sha256 } from '../../../base/node/sha256.js'
 import { generateIdentity } from '../../../network/identity.js'
 import { runIdOf } from '../../../protocol/swarmfile/genesis.js'
 import { isOfLanguage } from '../../../training/model/config.js'
+import { templateOfRun } from '../../checkpoints/checkpoint-metadata.js'
 import { Reporter } from '../../reporter.js'
 import { reasonOf } from '../../runtime/reason.js'
 import type { TabCommand, TabEvent } from '../messages.js'
@@ -37,10 +38,7 @@ async function carryOut(order: TabCommand): Promise<void> {
     case 'take':
       return setShare(order.share)
     case 'write':
-      // A failure to write must not stop the training.
-      return peer === null
-        ? undefined
-        : write(peer, order.prompt).catch((error) => reporter.warn(reasonOf(error)))
+      return peer === null ? undefined : write(peer, order.prompt)
     case 'save':
       for (const file of peer?.model.files() ?? []) tell({ is: 'file', ...file })
       return
@@ -56,7 +54,8 @@ async function find(ticket: string, identity: Uint8Array): Promise<void> {
   const run = runIdOf(genesis, sha256)
   const { layout } = modelIn(genesis)
   const writes = isOfLanguage(genesis.run.model)
-  tell({ is: 'found', run: { name, run, parameters: layout.size, base, writes, bytes, identity } })
+  const answers = templateOfRun(genesis, null) !== undefined
+  tell({ is: 'found', run: { name, run, parameters: layout.size, base, writes, answers, bytes, identity } })
 }
 
 async function train(run: FoundRun, name: string): Promise<void> {
@@ -65,17 +64,15 @@ async function train(run: FoundRun, name: string): Promise<void> {
   tell({ is: 'ended', finished: await peer.train((standing) => tell({ is: 'standing', standing })) })
 }
 
+/** A failure to write must not stop the training. */
 async function write({ model }: TabPeer, prompt: string): Promise<void> {
   let text = ''
-  const show = (isWhole: boolean) => tell({ is: 'text', text, isWhole })
-  try {
-    await model.write(prompt, (written) => {
-      text = written
-      show(false)
-    })
-  } finally {
-    show(true)
+  const show = (written: string) => {
+    text = written
+    tell({ is: 'text', text, isWhole: false })
   }
+  const failure = await model.write(prompt, show).then(() => undefined, reasonOf)
+  tell({ is: 'text', text, isWhole: true, failure })
 }
 
 addEventListener('message', ({ data }: MessageEvent<TabCommand>) => {

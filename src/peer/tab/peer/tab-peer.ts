@@ -54,6 +54,7 @@ export class TabPeer {
   readonly #peer: SwarmPeer<StorableSnapshot>
   /** The run's model, in hierarchical runs, where each cluster also has its own. */
   #upper: HeldTheta | null = null
+  #isOver = false
 
   private constructor(
     private readonly found: FoundRun,
@@ -68,8 +69,13 @@ export class TabPeer {
     tokenizer: Tokenizer | null,
   ) {
     this.#peer = this.#made()
-    this.model = new LatestModel(found, setup, tokenizer, () =>
-      this.#isFlat ? this.#thetas.newest : this.#upper,
+    this.model = new LatestModel(
+      found,
+      // Choosing the engine again would take trial steps of training, and their memory.
+      { ...setup, engine: trainer.info.name },
+      tokenizer,
+      () => (this.#isFlat ? this.#thetas.newest : this.#upper),
+      () => this.#hasRoomToWrite,
     )
   }
 
@@ -144,8 +150,14 @@ export class TabPeer {
       peerRefresh.close()
       this.inner?.close()
       await this.trainer.close()
+      this.#isOver = true
       await mesh.close()
     }
+  }
+
+  get #hasRoomToWrite(): boolean {
+    const { total = 0, available = null } = this.trainer.info.memory ?? {}
+    return this.#isOver || available === null || total <= available
   }
 
   get #isFlat(): boolean {

@@ -1,0 +1,19 @@
+// Turns what the user of a tab has typed into the model's input.
+import { endTokensOf } from '../../../data/chat/end-tokens.js'
+import { endsOf, plainTokens } from '../../../data/special-tokens.js'
+import type { Tokenizer } from '../../../data/tokenizer.js'
+import type { GenerationRequest } from '../../../protocol/ports/trainer.js'
+
+/** The prompt's tokens, and those at which to stop. With a chat template, the prompt is a question. */
+export async function requestFor(
+  prompt: string,
+  tokenizer: Tokenizer,
+  source: string | undefined,
+): Promise<Pick<GenerationRequest, 'prompt' | 'endings'>> {
+  if (source === undefined)
+    return { prompt: [...plainTokens(tokenizer, prompt)], endings: endsOf(tokenizer).map((id) => [id]) }
+  // Only tabs that ask a question download Jinja.
+  const template = (await import('../../../data/chat/template.js')).templateOf(source)
+  const question = template.ask([{ role: 'user', content: prompt }])
+  return { prompt: [...tokenizer.encode(question)], endings: endTokensOf(template, tokenizer) }
+}
