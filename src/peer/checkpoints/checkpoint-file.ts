@@ -1,6 +1,7 @@
 // Uses a checkpoint where it is on disk, so that a large one is neither held in memory nor written twice.
 
 import { type FileHandle, open } from 'node:fs/promises'
+import { vectorIn } from '../../base/node/file-vector.js'
 import type { Vector } from '../../base/vectors.js'
 import { writeAll } from '../store/atomic.js'
 import { type Content, contentOf, headerLength, SafetensorsError } from '../store/safetensors.js'
@@ -24,6 +25,14 @@ export function openTheta(path: string): Promise<(Content & { close(): void }) |
     read: (start, end) => readBetween(handle, first + start, first + end),
     close: () => void handle.close(),
   }))
+}
+
+/** Like `openTheta`, as a vector that any thread can read. */
+export function thetaIn(path: string): Promise<Vector | null> {
+  return opened(path, 'r', async (handle, position, size) => {
+    await handle.close()
+    return vectorIn({ file: path, position, length: (size - position) / Float32Array.BYTES_PER_ELEMENT })
+  })
 }
 
 /** Whether a checkpoint has exactly these parameters. After a recovery, a version's number may stand for others. */

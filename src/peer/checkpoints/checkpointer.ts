@@ -14,7 +14,7 @@ import { SerialQueue } from '../runtime/serial-queue.js'
 import { type FolderLock, tryLock } from '../store/folder-lock.js'
 import { listVersions, versionPath } from '../store/versioned-files.js'
 import { markBest, markedBest } from './best-checkpoint.js'
-import { holdsTheta, noteLosses, openTheta } from './checkpoint-file.js'
+import { holdsTheta, noteLosses, openTheta, thetaIn } from './checkpoint-file.js'
 
 /** The share of time that writing may take during the run, because the disk has other work to do. */
 const writingShare = 0.02
@@ -106,12 +106,9 @@ export class Checkpointer implements BestStore {
     return this.#turns.take(() => openTheta(versionPath(this.parts.folder, version)))
   }
 
-  /** Undefined if the version is not on disk. @throws StoreError */
-  async read(version: Version): Promise<Float32Array | undefined> {
-    const file = await this.open(version)
-    if (file === null) return undefined
-    const bytes = await file.read(0, file.bytes).finally(file.close)
-    return new Float32Array(bytes.buffer)
+  /** Reads a version from its file, for as long as that is kept. Undefined if it is not on disk. @throws StoreError */
+  async read(version: Version): Promise<Vector | undefined> {
+    return (await this.#turns.take(() => thetaIn(versionPath(this.parts.folder, version)))) ?? undefined
   }
 
   /** Writes the newest version to disk before the peer stops. @throws StoreError */

@@ -1,7 +1,7 @@
 // What a peer has to show for its run: checkpoints, and samples of what they write.
 
 import type { Version } from '../../base/ids.js'
-import { type Vector, wholeOf } from '../../base/vectors.js'
+import type { Vector } from '../../base/vectors.js'
 import type { Report } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
 import { isFineTune } from '../../protocol/swarmfile/recipe.js'
@@ -31,8 +31,7 @@ export class Results {
     this.#isFineTune = isFineTune(run.genesis.run, isWarm)
     this.keeper = new Checkpointer({
       folder: run.folder,
-      write: async (version, theta, ...losses) =>
-        writeCheckpoint(run, version, await wholeOf(theta), ...losses),
+      write: (...checkpoint) => writeCheckpoint(run, ...checkpoint),
       prune: () => pruneCheckpointsOf(run),
       firstLoss: () => validation()?.initial ?? null,
       isBestResult: this.#isFineTune,

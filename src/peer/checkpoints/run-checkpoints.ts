@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path'
 import * as z from 'zod'
 import type { Version } from '../../base/ids.js'
 import { UserError } from '../../base/user-error.js'
+import type { Vector } from '../../base/vectors.js'
 import { isBuiltinTokenizer, openTokenizer } from '../../data/open-tokenizer.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
 import type { TrainedApart } from '../../protocol/core/apart/state.js'
@@ -28,7 +29,7 @@ export interface CheckpointedRun extends MetadataSource {
 export async function writeCheckpoint(
   run: CheckpointedRun,
   version: Version,
-  theta: Float32Array,
+  theta: Vector,
   loss: number | null,
   firstLoss: number | null = null,
 ): Promise<string> {

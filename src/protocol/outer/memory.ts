@@ -13,8 +13,8 @@ export const statesKept = 4
 export const minParametersOnDisk = 2 ** 24
 /** Whether vectors of this length are kept in files, passed by handle, and copied as little as possible. */
 export const isLarge = (parameters: number): boolean => parameters >= minParametersOnDisk
-/** Vectors read from that file: one for the engine that validates, and one for the checkpoint being written. */
-const READ = 2
+/** Vectors read whole from that file: one for the engine that validates. */
+const READ = 1
 /** Slices on their way between threads and files, until they are collected: measured 100 to 350 MB. */
 const SLICE_BYTES = 150e6
 

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { copyOf } from '../../../src/base/vectors.js'
 import { Checkpointer } from '../../../src/peer/checkpoints/checkpointer.js'
 import {
   loadCheckpoint,
@@ -75,7 +76,7 @@ describe('The checkpoint of the best version', () => {
     const restarted = keeper()
     await restarted.keep(12, thetaOf(12), null)
     assert.deepEqual(await versions(), [12, 2])
-    assert.deepEqual(await restarted.read(2), thetaOf(2))
+    assert.deepEqual(await copyOf((await restarted.read(2)) ?? assert.fail()), thetaOf(2))
     await keepBest(restarted, 10)
     assert.deepEqual(await versions(), [12, 10])
     assert.equal(await restarted.read(2), undefined)
