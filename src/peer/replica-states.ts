@@ -19,8 +19,10 @@ import { ensureLocalModel } from './pretrained/hub-model.js'
 import type { Reporter } from './reporter.js'
 import { beginReplica, restoreReplica } from './restore.js'
 import { reasonOf } from './runtime/reason.js'
+import { withSnapshot } from './runtime/replica-duties.js'
 import type { RunFigures } from './setup.js'
-import { largeState, type OnHeld, OuterStates } from './state/outer-states.js'
+import { largeState } from './state/installing.js'
+import { type OnHeld, OuterStates } from './state/outer-states.js'
 import { SnapshotFiles } from './state/snapshot-files.js'
 import { type Opened, openUpper } from './upper-disk.js'
 
@@ -160,8 +162,7 @@ export class ReplicaStates {
   }
 
   async #save(version: Version): Promise<void> {
-    const snapshot = await this.states.snapshot(version)
-    if (snapshot !== undefined) await this.snapshots.save(snapshot)
+    await withSnapshot(this.states, version, async (held) => held && this.snapshots.save(held))
   }
 
   async closeUpper(): Promise<void> {

@@ -29,6 +29,8 @@ interface Pending {
 export interface ThreadOptions {
   readonly workerData?: unknown
   readonly resourceLimits?: ResourceLimits
+  /** False to leave the files that it has opened open when it ends. */
+  readonly trackUnmanagedFds?: boolean
   /** The error with which all calls fail if the thread ends unexpectedly. */
   readonly died?: (why: string, cause?: Error, exitCode?: number) => Error
   /** Rebuilds the errors that methods throw, if callers need classes other than UserError. */

@@ -10,6 +10,7 @@ import type { CodedReport, LatestStates } from '../../peer/runtime/replica-dutie
 import { SerialQueue } from '../../peer/runtime/serial-queue.js'
 import type { OuterBody } from '../../protocol/core/ledger/entries.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
+import type { NeededVersions } from '../../protocol/core/needed-versions.js'
 import { statesKept, thetasKept } from '../../protocol/outer/memory.js'
 import { unreported } from '../../protocol/outer/merge.js'
 import type { Snapshot, StateDigests } from '../../protocol/outer/snapshot.js'
@@ -52,6 +53,7 @@ export class VirtualStates implements LatestStates<Snapshot>, FetchedThetas, Ser
   readonly isOnDisk = false
   readonly #turns = new SerialQueue()
   #newest: Version
+  #oldestWhole: Version = 0
 
   constructor(
     readonly held: Map<Version, Snapshot>,
@@ -102,9 +104,19 @@ export class VirtualStates implements LatestStates<Snapshot>, FetchedThetas, Ser
     return undefined
   }
 
+  keepOnly(needed: NeededVersions): void {
+    for (const version of this.held.keys()) {
+      if (version >= this.#newest) continue
+      if (!needed.state(version)) this.#oldestWhole = Math.max(this.#oldestWhole, version + 1)
+      if (this.#whole(version) === undefined && !needed.theta(version)) this.held.delete(version)
+    }
+  }
+
   /** The version, if a real replica would still have all of its state, and not only theta. */
   #whole(version: Version): Snapshot | undefined {
-    return version > this.#newest - statesKept ? this.held.get(version) : undefined
+    return version > this.#newest - statesKept && version >= this.#oldestWhole
+      ? this.held.get(version)
+      : undefined
   }
 
   async theta(version: Version): Promise<Float32Array | undefined> {
@@ -148,6 +160,7 @@ export class VirtualStates implements LatestStates<Snapshot>, FetchedThetas, Ser
       if (given?.stateDigest !== stateDigest || !this.parts.outerSteps.isGenuine(given.outer))
         throw new Error('the state digest does not match')
       this.held.clear()
+      this.#oldestWhole = 0
       this.#newest = given.ledger.version
       this.held.set(this.#newest, given)
       return given

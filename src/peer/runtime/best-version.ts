@@ -74,12 +74,13 @@ export class BestVersion {
   }
 
   async #keep(effect: EffectOf<'keep-best'>): Promise<void> {
-    const { store, mesh, parameters, held } = this.parts
+    const { store, mesh, parameters } = this.parts
     if (store === undefined) return
     const { best, donors } = effect
     const { version, digest } = best
-    const own = this.#validated?.version === version ? this.#validated.theta : undefined
-    const save = () => store.keepBest(effect, async () => own ?? held(version))
+    // Kept at once, as the outer state drops a version whose loss is in the ledger.
+    const own = await this.theta(version)
+    const save = () => store.keepBest(effect, async () => own)
     if ((await (own === undefined ? save() : whileKept(own, save))) || donors === null) return
     const atMost = vectorBytes({ parameters })
     const bytes = await mesh.fetch({ kind: 'theta', version }, donors, digest, { atMost })

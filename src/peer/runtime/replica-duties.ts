@@ -6,6 +6,7 @@ import type { EffectOf, HardState } from '../../protocol/core/events.js'
 import { type Entry, type OuterBody, payloadsOf } from '../../protocol/core/ledger/entries.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import type { LogPoint, Message } from '../../protocol/core/messages.js'
+import type { NeededVersions } from '../../protocol/core/needed-versions.js'
 import type { Report } from '../../protocol/core/reports.js'
 import { type StateDigests, VersionBroken } from '../../protocol/outer/snapshot.js'
 import type { BulkContent, BulkName, Fetched, FetchOptions } from '../../protocol/ports/mesh.js'
@@ -59,6 +60,10 @@ export interface LatestStates<Whole> {
   report(codec: CodecName): Promise<CodedReport>
   /** Undefined if the version is no longer held. */
   snapshot(version: Version): Promise<Whole | undefined>
+  /** Keeps a snapshot that is read from disk readable, until the returned function is called. */
+  keepState?(version: Version): () => void
+  /** Drops the versions that nobody needs any more. */
+  keepOnly?(needed: NeededVersions): void
   /** A version's snapshot, as the bytes that are sent to other peers. */
   encoded(version: Version): Promise<Uint8Array | undefined>
   /** The ledger of a received snapshot. @throws Error if the bytes are not a snapshot */
@@ -69,6 +74,20 @@ export interface LatestStates<Whole> {
    * @throws Error if the bytes do not match the digest
    */
   receive(bytes: Fetched, stateDigest: Hash): Promise<{ readonly ledger: LedgerState } & StateDigests>
+}
+
+/** @param use gets undefined if the version is no longer held */
+export async function withSnapshot<Whole, Result>(
+  states: LatestStates<Whole>,
+  version: Version,
+  use: (snapshot: Whole | undefined) => Promise<Result>,
+): Promise<Result> {
+  const release = states.keepState?.(version)
+  try {
+    return await use(await states.snapshot(version))
+  } finally {
+    release?.()
+  }
 }
 
 /** Finds content similar to what is about to be fetched, so that only the differences are sent. */
@@ -183,15 +202,14 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
   saveSnapshot({ version, ledger }: EffectOf<'save-snapshot'>): void {
     const { states, snapshots, report, dispatch } = this.parts
     const installs = this.#installs
-    const save = async () => {
-      const held = await states.snapshot(version)
+    const save = async (held: Whole | undefined) => {
       if (held === undefined) throw new Error('this peer no longer has it')
       if (installs !== this.#installs) return
       await snapshots.save({ ...held, ledger })
       if (installs === this.#installs)
         dispatch({ type: 'snapshot-saved', index: ledger.index, term: ledger.term })
     }
-    save().catch((error) =>
+    withSnapshot(states, version, save).catch((error) =>
       report({
         type: 'warning',
         message: `Could not save a snapshot of version ${version}: ${reasonOf(error)}`,
@@ -216,14 +234,14 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
   }
 
   /** A transfer may take longer than a version stays in memory, but an open file remains readable. */
-  async #snapshotFromFile(version: Version): Promise<BulkContent | null> {
+  #snapshotFromFile(version: Version): Promise<BulkContent | null> {
     const { states, snapshots } = this.parts
-    const kept = await snapshots.open(version)
-    if (kept !== null) return kept
-    const held = await states.snapshot(version)
-    if (held === undefined) return null
-    await snapshots.save(held)
-    return snapshots.open(version)
+    return withSnapshot(states, version, async (held) => {
+      const kept = await snapshots.open(version)
+      if (kept !== null || held === undefined) return kept
+      await snapshots.save(held)
+      return snapshots.open(version)
+    })
   }
 
   fetchSnapshot(effect: EffectOf<'fetch-snapshot'>): void {

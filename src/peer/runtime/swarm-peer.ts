@@ -1,6 +1,7 @@
 // A peer's part in one swarm: its core, the driver, and everything that carries out the core's decisions.
 
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
+import { neededVersions } from '../../protocol/core/needed-versions.js'
 import type { Report } from '../../protocol/core/reports.js'
 import type { PeerSetup, PeerState } from '../../protocol/core/state.js'
 import { fragmentCount } from '../../protocol/outer/fragments.js'
@@ -105,7 +106,11 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
       parts.before(effect, this.driver.state)
       this.#executor.carryOut(effect)
     }
-    this.driver = new Driver(setup, carryOut, world, parts.witness)
+    const stepped = (before: PeerState, after: PeerState): void => {
+      parts.witness.stepped?.(before, after)
+      if (after.replica !== before.replica) states.keepOnly?.(neededVersions(after))
+    }
+    this.driver = new Driver(setup, carryOut, world, { ...parts.witness, stepped })
   }
 
   /** Returns what another peer has asked for, or null if this peer does not have it. */

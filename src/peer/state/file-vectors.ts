@@ -1,14 +1,14 @@
-// Vectors of a large outer state, kept in a file. A step brings them into memory piece by piece.
+// Vectors of a large outer state, kept in files. A step brings them into memory piece by piece.
 import type { Hash } from '../../base/ids.js'
 import { ContentHasher } from '../../base/node/content-name.js'
 import type { Rule } from '../../protocol/outer/rule.js'
 import type { Fragment } from '../../protocol/vectors/fragments.js'
 import { bytesUnder } from '../../protocol/vectors/vector.js'
-import type { VectorFile } from '../store/vector-file.js'
+import type { VectorFiles } from '../store/vector-files.js'
 import type { KernelCompiler } from './outer-kernels.js'
 import { OuterVectors, type StepVectors, type VectorIndex, type Vectors } from './outer-vectors.js'
 
-/** Floats per piece. */
+/** Floats per piece: whole blocks of every codec. */
 const usualPieceLength = 2 ** 20
 /** The most vectors that a rule reads and writes. */
 const workPlaces = 16
@@ -22,7 +22,7 @@ export class FileVectors implements Vectors {
    * @param pieceLength a parameter so that tests can use small pieces
    */
   constructor(
-    private readonly file: VectorFile,
+    private readonly file: VectorFiles,
     readonly places: number,
     compile: KernelCompiler,
     private readonly pieceLength = usualPieceLength,
@@ -41,8 +41,9 @@ export class FileVectors implements Vectors {
   read<Buffer extends ArrayBufferLike = ArrayBuffer>(
     place: VectorIndex,
     values: Float32Array<Buffer>,
+    at = 0,
   ): Float32Array<Buffer> {
-    this.file.read(place, values)
+    this.file.read(place, values, at)
     return values
   }
 
@@ -65,7 +66,7 @@ export class FileVectors implements Vectors {
   applyRule(
     rule: Rule,
     scalars: Readonly<Record<string, number>>,
-    { read, written }: StepVectors,
+    { read, written, g }: StepVectors,
     stretch?: Fragment,
   ): boolean {
     const at = (names: readonly string[], first: VectorIndex) =>
@@ -73,7 +74,10 @@ export class FileVectors implements Vectors {
     const places = { read: at(rule.reads, 0), written: at(rule.writes, rule.reads.length) }
     let areFinite = true
     for (const { start, end } of this.#pieces(stretch)) {
-      for (const name of rule.reads) this.#load(read[name], places.read[name], start, end)
+      for (const name of rule.reads) {
+        if (name === 'g' && g !== undefined) this.#room(places.read.g, end - start).set(g(start, end))
+        else this.#load(read[name], places.read[name], start, end)
+      }
       areFinite = this.#work.applyRule(rule, scalars, places, { start: 0, end: end - start }) && areFinite
       for (const name of rule.writes) {
         const [made] = this.#work.views(places.written[name])
@@ -83,13 +87,14 @@ export class FileVectors implements Vectors {
     return areFinite
   }
 
-  /** Reads a piece into working memory and sets the rest of its place to 0. */
+  /** Reads a piece into working memory. */
   #load(place: VectorIndex, to: VectorIndex, start: number, end: number): Float32Array {
-    const [view] = this.#work.views(to)
-    const piece = view.subarray(0, end - start)
-    this.file.read(place, piece, start)
-    view.fill(0, piece.length)
-    return piece
+    return this.read(place, this.#room(to, end - start), start)
+  }
+
+  /** Working memory for a piece. The rest of its place is set to 0. */
+  #room(place: VectorIndex, length: number): Float32Array {
+    return this.#work.views(place)[0].fill(0, length).subarray(0, length)
   }
 
   *#pieces({ start: first, end: last }: Fragment = { start: 0, end: this.length }): Generator<Fragment> {

@@ -5,7 +5,7 @@ import { statesKept } from '../../protocol/outer/memory.js'
 import type { Rule } from '../../protocol/outer/rule.js'
 import { digestsOf, type StateDigests } from '../../protocol/outer/snapshot.js'
 import { type Fragment, lengthOf } from '../../protocol/vectors/fragments.js'
-import type { TransferableState, TransferableVector } from './outer-calls.js'
+import type { InUse, TransferableState, TransferableVector } from './outer-calls.js'
 import type { VectorIndex, Vectors } from './outer-vectors.js'
 
 /** The place for incoming pseudo-gradients, and one that always contains zeros. */
@@ -38,18 +38,14 @@ export const vectorsOf = ({ theta, slots }: State): Readonly<Record<string, Vect
 
 export class HeldStates {
   /** Places that others still read. */
-  spared: readonly VectorIndex[] = []
+  #spared: readonly VectorIndex[] = []
   #newest: State
-  /** The thetas of recent versions, oldest first. */
-  readonly #thetas = new Map<Version, Vector>()
   /** Slots of recent versions, oldest first, by state digest: other histories reuse version numbers. */
   readonly #slots = new Map<Hash, Slots>()
 
-  /** @param thetas how many to keep */
   constructor(
     readonly vectors: Vectors,
     readonly zeros: Vector,
-    private readonly thetas: number,
     first: State,
     digests: StateDigests,
   ) {
@@ -64,8 +60,6 @@ export class HeldStates {
   /** Advances to the next state. */
   advance(next: State, { stateDigest }: StateDigests): void {
     this.#newest = next
-    this.#thetas.set(next.version, next.theta)
-    this.#thetas.delete(next.version - this.thetas)
     this.#slots.set(stateDigest, next.slots)
     for (const old of this.#slots.keys()) {
       if (this.#slots.size <= statesKept) break
@@ -73,13 +67,16 @@ export class HeldStates {
     }
   }
 
+  /** Forgets all older states but these, and leaves these places alone until the next call. */
+  spare({ states, places }: InUse): void {
+    this.#spared = places
+    for (const [digest, slots] of this.#slots)
+      if (slots !== this.#newest.slots && !states.includes(digest)) this.#slots.delete(digest)
+  }
+
   /** Finds places for `count` vectors that a step will write: the first unused ones, starting at `first`. */
   free(count: number, first: VectorIndex = 0): Vector[] {
-    const used = new Set([
-      ...fixedIndexes,
-      ...this.spared,
-      ...[...this.#thetas.values()].map(({ place }) => place),
-    ])
+    const used = new Set([...fixedIndexes, ...this.#spared, this.#newest.theta.place])
     for (const { vectors } of this.#slots.values())
       for (const { place } of Object.values(vectors)) used.add(place)
     const free: Vector[] = []

@@ -1,11 +1,11 @@
-// The thetas of the latest versions, from which rounds start; those of a large state are read from its file.
+// The thetas of the latest versions, from which rounds start; those of a large state are read from their files.
 
 import type { Version } from '../../base/ids.js'
 import { vectorIn } from '../../base/node/file-vector.js'
 import type { Vector, VectorHandle } from '../../base/vectors.js'
 import { thetasKept } from '../../protocol/outer/memory.js'
 import type { FetchedFile } from '../../protocol/ports/mesh.js'
-import type { VectorFile } from '../store/vector-file.js'
+import type { VectorFiles } from '../store/vector-files.js'
 import { notHeld, type TransferableVector } from './outer-calls.js'
 import type { VectorIndex } from './outer-vectors.js'
 
@@ -17,7 +17,7 @@ interface Theta {
 
 /** The theta of a large model, read from a file on demand. */
 interface ThetaInFile {
-  /** Its place in the file of the state, or the file in which it was fetched. */
+  /** Its place in the files of the state, or the file in which it was fetched. */
   readonly place: VectorIndex | FetchedFile
   /** How many users keep it, even after it has become too old to be held. */
   users: number
@@ -33,8 +33,10 @@ export class HeldThetas {
 
   constructor(
     private readonly isOnDisk: boolean,
-    /** The file of a large state. */
-    private readonly file: () => VectorFile,
+    /** The files of a large state. */
+    private readonly file: () => VectorFiles,
+    /** Called when nobody keeps a theta any more. */
+    private readonly onReleased: () => void,
   ) {}
 
   has(version: Version): boolean {
@@ -45,9 +47,11 @@ export class HeldThetas {
     return Math.max(...this.#all.keys())
   }
 
-  /** The places in the file that must not be reused. */
-  get kept(): VectorIndex[] {
-    return [...this.#kept].flatMap(({ place }) => (typeof place === 'number' ? [place] : []))
+  /** The places that must not be reused. */
+  get places(): VectorIndex[] {
+    return [...this.#all.values(), ...this.#kept].flatMap((theta) =>
+      'place' in theta && typeof theta.place === 'number' ? [theta.place] : [],
+    )
   }
 
   /** Undefined if it is no longer held. The vector never changes; a handle has to be kept to stay readable. */
@@ -70,10 +74,8 @@ export class HeldThetas {
       place,
       read: async (from, to) => {
         check()
-        const values = await read(from, to)
         // The place may have been reused meanwhile.
-        check()
-        return values
+        return read(from, to).finally(check)
       },
       keep: () => {
         check()
@@ -82,7 +84,9 @@ export class HeldThetas {
         return () => {
           if (--theta.users > 0) return
           this.#kept.delete(theta)
-          if (this.#all.get(version) !== theta) closeFile(theta)
+          if (this.#all.get(version) === theta) return
+          closeFile(theta)
+          this.onReleased()
         }
       },
     }
@@ -108,14 +112,18 @@ export class HeldThetas {
   #keep(newest: Version, theta: Theta | ThetaInFile): void {
     this.#drop(newest)
     this.#all.set(newest, theta)
-    for (const [version, old] of this.#all) {
-      if (version > newest - thetasKept) continue
-      this.#drop(version)
-      if ('own' in old) this.#spare ??= old.own
-    }
+    this.keepOnly((version) => version > newest - thetasKept)
     if (!this.isOnDisk) return
     const fetched = [...this.#all].filter(([, held]) => !isInState(held))
     for (const [version] of fetched.slice(0, -largeFetched)) this.#drop(version)
+  }
+
+  keepOnly(isNeeded: (version: Version) => boolean): void {
+    for (const [version, old] of this.#all) {
+      if (isNeeded(version)) continue
+      this.#drop(version)
+      if ('own' in old) this.#spare ??= old.own
+    }
   }
 
   #drop(version: Version): void {

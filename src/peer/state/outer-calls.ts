@@ -8,7 +8,7 @@ import type { Bases } from '../../protocol/outer/delay-compensation.js'
 import type { WholeState } from '../../protocol/outer/fragments.js'
 import type { OuterRules, StateDigests } from '../../protocol/outer/snapshot.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
-import type { OpenVectorFile } from '../store/vector-file.js'
+import type { OpenVectorFiles } from '../store/vector-files.js'
 import type { VectorIndex } from './outer-vectors.js'
 
 /** A vector with its own buffer, which can be transferred between threads. */
@@ -19,7 +19,7 @@ export interface TransferableState extends WholeState {
   readonly slots: Readonly<Record<string, TransferableVector>>
 }
 
-/** The places of a version's vectors in the file of a large state. */
+/** The places of a version's vectors in the files of a large state. */
 export interface StateIndexes {
   readonly theta: VectorIndex
   readonly slots: Readonly<Record<string, VectorIndex>>
@@ -30,6 +30,14 @@ export type NewVersion = StateDigests & { readonly phases: readonly number[] } &
     | { readonly theta: TransferableVector; readonly places: null }
     | { readonly theta: null; readonly places: StateIndexes }
   )
+
+/** What the main thread still needs of earlier versions. */
+export interface InUse {
+  /** By their digests. */
+  readonly states: readonly Hash[]
+  /** Of the vectors in files. */
+  readonly places: readonly VectorIndex[]
+}
 
 /** An encoded payload. */
 export interface CodedPayload {
@@ -43,11 +51,11 @@ export type OuterSetup = OuterRules & Pick<RunConfig, 'compression'>
 /** What the thread is given at startup. */
 export interface ThreadSetup {
   readonly setup: OuterSetup
-  /** The file with the vectors of a large state; null if they are in memory. */
-  readonly file: OpenVectorFile | null
+  /** The files with the vectors of a large state; null if they are in memory. */
+  readonly file: OpenVectorFiles | null
 }
 
-/** A large state that has been written to the file. */
+/** A large state that has been written to its files. */
 export interface FileState {
   readonly places: StateIndexes
   readonly phases: readonly number[]

@@ -3,39 +3,35 @@
 
 import type { CodecName } from '../../base/codec-names.js'
 import type { Hash, Version } from '../../base/ids.js'
-import { copiedBytes, copiedVector, copyToParts, joined, vectorOf } from '../../base/node/copying.js'
-import { inSlices } from '../../base/slices.js'
-import { copyOf, isHandle, keep, sliceOf, type Vector, wholeOf } from '../../base/vectors.js'
+import { copiedBytes, copyToParts, joined, vectorOf } from '../../base/node/copying.js'
+import { isHandle, keep, type Vector, wholeOf } from '../../base/vectors.js'
 import type { ApplyEntry, OuterBody } from '../../protocol/core/ledger/entries.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
+import type { NeededVersions } from '../../protocol/core/needed-versions.js'
 import { basesOf } from '../../protocol/outer/delay-compensation.js'
 import { fragmentCount } from '../../protocol/outer/fragments.js'
-import { isLarge, statesKept } from '../../protocol/outer/memory.js'
 import { mergedSlot } from '../../protocol/outer/merge.js'
 import type { Snapshot, StateDigests } from '../../protocol/outer/snapshot.js'
 import type { BulkContent, Fetched } from '../../protocol/ports/mesh.js'
 import { bytesUnder } from '../../protocol/vectors/vector.js'
-import { realWorld } from '../real-world.js'
 import type { ServedThetas } from '../runtime/executor.js'
 import type { FetchedThetas } from '../runtime/model-fetches.js'
 import type { CodedReport, LatestStates } from '../runtime/replica-duties.js'
 import { SerialQueue } from '../runtime/serial-queue.js'
-import type { ReplicaPaths } from '../store/run-paths.js'
-import { type Content, contentOf } from '../store/safetensors.js'
+import { contentOf } from '../store/safetensors.js'
 import { fetchedSnapshot, type SnapshotOf, type StorableSnapshot, snapshotPieces } from '../store/snapshot.js'
-import { VectorFile } from '../store/vector-file.js'
-import { HeldThetas } from './held-thetas.js'
+import { VectorFiles } from '../store/vector-files.js'
+import type { HeldThetas } from './held-thetas.js'
+import { type Held, HeldVersions } from './held-versions.js'
+import { type LargeState, transferable, writeState } from './installing.js'
 import {
   type CodedPayload,
   type MergeRequest,
   type NewVersion,
   notHeld,
   type OuterSetup,
-  type StateIndexes,
-  type TransferableVector,
 } from './outer-calls.js'
 import { type OuterThread, outerWorker, startOuterThread } from './outer-thread.js'
-import type { VectorIndex } from './outer-vectors.js'
 
 /**
  * Called with each version of the model once it is held. In a cluster's swarm these are the versions merged
@@ -45,38 +41,18 @@ import type { VectorIndex } from './outer-vectors.js'
  */
 export type OnHeld = (version: Version, theta: () => Promise<Vector | undefined>) => void
 
-/** What belongs to a version besides its vectors. */
-interface Held extends StateDigests {
-  readonly ledger: LedgerState
-  readonly phases: readonly number[]
-  /** The places of a large state's vectors. */
-  readonly places: StateIndexes | null
-}
-
-/** The file for a large state, which takes up a multiple of the parameters but is rarely needed. */
-export interface LargeState {
-  readonly path: string
-  readonly parameters: number
-}
-
-const copied = (values: Vector): Promise<TransferableVector> =>
-  isHandle(values) ? copyOf(values) : copiedVector(values)
-
-/** Null if the state is held in memory. */
-export const largeState = ({ vectors }: ReplicaPaths, parameters: number): LargeState | null =>
-  isLarge(parameters) ? { path: vectors, parameters } : null
-
 /**
  * Calls that change the state are carried out in the order in which they are made. Once the thread has died,
  * all calls reject with OuterThreadDied, but thetas remain available.
  */
 export class OuterStates implements LatestStates<StorableSnapshot>, FetchedThetas, ServedThetas {
   readonly #thetas: HeldThetas
-  readonly #held = new Map<Version, Held>()
+  readonly #held: HeldVersions
   #thread: OuterThread | null = null
-  #file: VectorFile | null = null
+  #files: VectorFiles | null = null
   #inbox: readonly Uint8Array[] | null = null
-  #newest: Version | null = null
+  /** Until it has taken effect. */
+  #needed: NeededVersions | null = null
   #closed = false
   readonly #turns = new SerialQueue()
 
@@ -90,7 +66,9 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
     private readonly onHeld: OnHeld = () => {},
     private readonly large: LargeState | null = null,
   ) {
-    this.#thetas = new HeldThetas(large !== null, () => this.#opened())
+    const discard = () => void this.#turns.take(() => this.#discardUnused())
+    this.#held = new HeldVersions(large !== null, () => this.#opened(), discard)
+    this.#thetas = this.#held.thetas
   }
 
   /** Creates the state of a new run. */
@@ -151,7 +129,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
       const { payload: hash, codec, fragment = 0, weight, learningRate, tuned, apart } = entry
       const { version } = ledger
       const inbox = this.#inbox
-      if (this.#newest !== version - 1) throw notHeld(version - 1)
+      if (this.#held.newest !== version - 1) throw notHeld(version - 1)
       let coded: CodedPayload | null = null
       // Uncompressed payloads are copied straight to where they are needed; the thread decodes all others.
       if (inbox !== null && codec === 'fp32' && fragmentCount(this.setup) === 1)
@@ -184,7 +162,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
   ): Promise<StateDigests> {
     return this.#turns.take(async () => {
       const { version } = ledger
-      if (this.#newest !== version - 1) throw notHeld(version - 1)
+      if (this.#held.newest !== version - 1) throw notHeld(version - 1)
       const params = { version, upper: await vectorOf(upper), ...rest }
       const transfer = [params.upper.buffer]
       await this.#spareKept()
@@ -243,31 +221,28 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
   async snapshot(version: Version): Promise<StorableSnapshot | undefined> {
     const held = this.#held.get(version)
     if (held === undefined) return undefined
-    const { phases, places, ...rest } = held
-    if (places === null) return this.#copyOf(held)
-    const slots = Object.entries(places.slots).map(([name, place]) => [name, this.#contentAt(held, place)])
-    const theta = this.#contentAt(held, places.theta)
-    return { outer: { theta, slots: Object.fromEntries(slots), phases }, ...rest }
+    return held.places === null ? this.#copyOf(held) : this.#held.inFiles(held, held.places)
+  }
+
+  keepState(version: Version): () => void {
+    return this.#held.keep(version)
+  }
+
+  /** Waits for a turn of the event loop, so that whoever has just been given a theta can still keep it. */
+  keepOnly(needed: NeededVersions): void {
+    if (this.#needed === null)
+      setImmediate(() => {
+        if (this.#needed !== null) this.#held.keepOnly(this.#needed)
+        this.#needed = null
+      })
+    this.#needed = needed
   }
 
   async #copyOf({ phases, ledger, digest, stateDigest }: Held): Promise<Snapshot | undefined> {
     const held = this.#thetas.get(ledger.version)
     if (held === undefined) return undefined
-    const theta = await wholeOf(held)
-    const slots = await this.#running().call('slotsOf', [stateDigest])
+    const [theta, slots] = await Promise.all([wholeOf(held), this.#running().call('slotsOf', [stateDigest])])
     return slots === null ? undefined : { outer: { theta, slots, phases }, ledger, digest, stateDigest }
-  }
-
-  #contentAt(held: Held, place: VectorIndex): Content {
-    const file = this.#opened()
-    return {
-      bytes: file.length * Float32Array.BYTES_PER_ELEMENT,
-      read: async (start, end) => {
-        const bytes = await file.bytes(place, start, end)
-        if (this.#held.get(held.ledger.version) !== held) throw notHeld(held.ledger.version)
-        return bytes
-      },
-    }
   }
 
   /** Encodes a state in memory as the bytes that are sent to other peers. */
@@ -282,24 +257,35 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
     this.#closed = true
     await this.#thread?.close(new Error('the outer states were closed'))
     this.#thetas.close()
-    this.#file?.close()
-    this.#file = null
+    this.#files?.close()
+    this.#files = null
   }
 
-  /** Called before the thread writes to the file. Thetas that are kept from then on are among those that it holds anyway. */
+  /** Called before the thread writes. What is kept from then on is among what is held now. */
   async #spareKept(): Promise<void> {
-    if (this.large !== null) await this.#running().call('spare', [this.#thetas.kept])
+    await this.#discardUnused()
+    await this.#running().call('spare', [this.#held.inUse])
   }
 
-  #opened(): VectorFile {
-    if (this.#file === null) throw new Error('the outer states were closed')
-    return this.#file
+  /** Only in turn, because the places that a step writes are not in use yet. */
+  async #discardUnused(): Promise<void> {
+    const files = this.#files
+    if (files === null) return
+    const { places } = this.#held.inUse
+    await Promise.all(
+      files.places.filter((place) => !places.includes(place)).map((place) => files.discard(place)),
+    )
+  }
+
+  #opened(): VectorFiles {
+    if (this.#files === null) throw new Error('the outer states were closed')
+    return this.#files
   }
 
   /** Started on first use, because workers that only train don't need the thread. */
   #running(): OuterThread {
     if (this.#closed) throw new Error('the outer states were closed')
-    this.#thread ??= startOuterThread({ setup: this.setup, file: this.#file?.opened ?? null }, this.entry)
+    this.#thread ??= startOuterThread({ setup: this.setup, file: this.#files?.opened ?? null }, this.entry)
     return this.#thread
   }
 
@@ -309,59 +295,38 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
     expected: Hash | null,
   ): Promise<StateDigests> {
     if (this.large !== null) return this.#write(this.large, outer, ledger, expected)
-    const theta = await copied(outer.theta)
-    const slots: Record<string, TransferableVector> = {}
-    for (const [name, values] of Object.entries(outer.slots)) slots[name] = await copied(values)
-    const state = { theta, slots, phases: outer.phases }
-    const transfer = [theta, ...Object.values(slots)].map(({ buffer }) => buffer)
+    const state = await transferable(outer)
+    const transfer = [state.theta, ...Object.values(state.slots)].map(({ buffer }) => buffer)
     const made = await this.#running().call('install', [state, ledger.version, expected], transfer)
     this.#inbox = await this.#running().call('inbox', [])
     return this.#begin(made, ledger)
   }
 
-  /** Writes a large state to the file, where the thread finds it. */
+  /** Writes a large state to files, where the thread finds it. */
   async #write(
     { path, parameters }: LargeState,
-    { theta, slots, phases }: SnapshotOf<Vector>['outer'],
+    outer: SnapshotOf<Vector>['outer'],
     ledger: LedgerState,
     expected: Hash | null,
   ): Promise<StateDigests> {
-    this.#file ??= await VectorFile.create(path, parameters)
-    const file = this.#file
-    const thread = this.#running()
-    const vectors = [theta, ...Object.values(slots)]
+    this.#files ??= await VectorFiles.create(path, parameters)
     await this.#spareKept()
-    const [first, ...others] = await thread.call('allocate', [vectors.length])
-    for (const [i, values] of vectors.entries()) {
-      const place = [first, ...others][i]
-      if (values.length !== parameters)
-        throw new Error(`it has ${values.length} values, but the model has ${parameters}`)
-      await inSlices(realWorld, parameters, async (from, to) =>
-        file.write(place, await sliceOf(values, from, to), from),
-      )
-    }
-    const named = Object.fromEntries(Object.keys(slots).map((name, i) => [name, others[i]]))
-    const places = { theta: first, slots: named }
-    const { version } = ledger
-    return this.#begin(await thread.call('adopt', [{ places, phases, version, expected }]), ledger)
+    const thread = this.#running()
+    const free = await thread.call('allocate', [1 + Object.keys(outer.slots).length])
+    const state = { places: await writeState(this.#opened(), outer, free), phases: outer.phases }
+    return this.#begin(await thread.call('adopt', [{ ...state, version: ledger.version, expected }]), ledger)
   }
 
   /** Replaces everything held, which belongs to another history. */
   #begin(made: NewVersion, ledger: LedgerState): StateDigests {
-    this.#held.clear()
-    this.#thetas.beginAt(ledger.version)
+    this.#held.beginAt(ledger.version)
     return this.#hold(made, ledger)
   }
 
-  #hold({ theta, places, phases, digest, stateDigest }: NewVersion, ledger: LedgerState): StateDigests {
-    const { version } = ledger
-    this.#newest = version
-    this.#held.set(version, { ledger, phases, digest, stateDigest, places })
-    for (const held of this.#held.keys()) if (held <= version - statesKept) this.#held.delete(held)
-    if (theta === null) this.#thetas.addFromFile(version, places.theta)
-    else this.#thetas.made(version, theta)
-    this.#announce(version)
-    return { digest, stateDigest }
+  #hold(made: NewVersion, ledger: LedgerState): StateDigests {
+    this.#held.add(made, ledger)
+    this.#announce(ledger.version)
+    return { digest: made.digest, stateDigest: made.stateDigest }
   }
 
   #announce(version: Version): void {

@@ -2,27 +2,18 @@
 
 import type { Hash, Version } from '../../base/ids.js'
 import { contentName } from '../../base/node/content-name.js'
-import { sha256 } from '../../base/node/sha256.js'
-import { sliceValues } from '../../base/slices.js'
-import {
-  type Bases,
-  baseIn,
-  compensated,
-  isBaseSlot,
-  withBases,
-} from '../../protocol/outer/delay-compensation.js'
-import { fragmentCount, type WholeState, withPhase } from '../../protocol/outer/fragments.js'
-import { statesKept, thetasKept } from '../../protocol/outer/memory.js'
-import { merge, mergedSlot, unreported } from '../../protocol/outer/merge.js'
+import { type Bases, baseIn, isBaseSlot, withBases } from '../../protocol/outer/delay-compensation.js'
+import { fragmentCount, withPhase } from '../../protocol/outer/fragments.js'
+import { statesKept } from '../../protocol/outer/memory.js'
+import { mergedSlot } from '../../protocol/outer/merge.js'
 import { type OuterOptimizer, optimizerFor, outerOptimizer } from '../../protocol/outer/optimizer.js'
 import { checkFinite, type OuterRules, optionsAt, type StateDigests } from '../../protocol/outer/snapshot.js'
-import { checkLength } from '../../protocol/vectors/blocks.js'
 import { type Codec, type CodecName, codecNamed } from '../../protocol/vectors/codec.js'
-import { type Fragment, fragmentAt, lengthOf } from '../../protocol/vectors/fragments.js'
-import { bytesUnder, firstNonFinite, norm } from '../../protocol/vectors/vector.js'
-import { chunkLayoutOf } from '../../protocol/wire/chunks.js'
+import { fragmentAt } from '../../protocol/vectors/fragments.js'
+import { bytesUnder } from '../../protocol/vectors/vector.js'
 import type { CodedReport } from '../runtime/replica-duties.js'
-import type { VectorFile } from '../store/vector-file.js'
+import type { VectorFiles } from '../store/vector-files.js'
+import { mergedState, reportOf } from './cluster-steps.js'
 import { FileVectors } from './file-vectors.js'
 import {
   digestsIn,
@@ -36,8 +27,8 @@ import {
   zerosIndex,
 } from './held-states.js'
 import {
-  type CodedPayload,
   type FileState,
+  type InUse,
   type MergeRequest,
   type NewVersion,
   notHeld,
@@ -47,6 +38,7 @@ import {
 } from './outer-calls.js'
 import type { KernelCompiler } from './outer-kernels.js'
 import { OuterVectors, type VectorIndex, type Vectors } from './outer-vectors.js'
+import { adjusted, decoded, slicesAt } from './pseudo-gradient.js'
 
 export class OuterSteps {
   readonly #optimizer: OuterOptimizer
@@ -68,7 +60,7 @@ export class OuterSteps {
     private readonly codecs: ReadonlyMap<CodecName, Codec>,
     private readonly compile: KernelCompiler,
     private readonly partLength?: number,
-    private readonly file: VectorFile | null = null,
+    private readonly file: VectorFiles | null = null,
   ) {
     this.#optimizer = outerOptimizer(rules.outer.method)
     const { slots } = this.#optimizer
@@ -111,13 +103,13 @@ export class OuterSteps {
     const digests = digestsAsExpected(vectors, state, expected)
     vectors.write(state.theta.place, theta)
     for (const [name, values] of given) vectors.write(state.slots.vectors[name].place, values)
-    this.#held = new HeldStates(vectors, this.#zeros, 1, state, digests)
+    this.#held = new HeldStates(vectors, this.#zeros, state, digests)
     return this.#made(state, digests, () => theta)
   }
 
-  /** Leaves these places alone, until the next call. */
-  spare(places: readonly VectorIndex[]): void {
-    if (this.#held !== null) this.#held.spared = places
+  /** Forgets all older states but these, and leaves these places alone until the next call. */
+  spare(inUse: InUse): void {
+    this.#held?.spare(inUse)
   }
 
   /** Finds unused places where the vectors of a large state can be written, ready for `adopt`. */
@@ -144,7 +136,7 @@ export class OuterSteps {
       slots: { phases, vectors: this.#slotsWith(Object.fromEntries(placed)) },
     }
     const digests = digestsAsExpected(vectors, state, expected)
-    const held = new HeldStates(vectors, this.#zeros, thetasKept, state, digests)
+    const held = new HeldStates(vectors, this.#zeros, state, digests)
     this.#held = held
     return this.#made(state, digests, () => held.copyAt(places.theta))
   }
@@ -190,16 +182,19 @@ export class OuterSteps {
     if (digest !== payload) throw new Error(`the payload does not match its hash ${payload}`)
     const { phases } = newest.slots
     const fragment = fragmentAt(vectors.length, phases.length, index)
-    if (coded !== null) this.#decode(vectors, coded, fragment)
-
     const { rule, scalars, phase } = optimizerFor(this.#optimizer.name, isApart, tuned).step(
       phases[index],
       optionsAt(this.rules.outer, learningRate),
     )
     const before = vectorsOf(newest)
-    if (bases !== undefined) this.#compensate(held, baseIn(before, newest.version, bases.own))
+    const at = ({ place }: Pick<Vector, 'place'>) => slicesAt(vectors, place)
+    let g = coded === null ? undefined : decoded(codecNamed(this.codecs, coded.codec), coded.bytes, fragment)
+    if (bases !== undefined) {
+      const base = baseIn(before, newest.version, bases.own)
+      g = adjusted(g ?? at({ place: inboxIndex }), at(newest.theta), at(base), this.rules.outer.compensation)
+    }
     const changed = held.roomFor(rule, fragment)
-    const places = { read: { ...placesOf(before), g: inboxIndex }, written: placesOf(changed) }
+    const places = { read: { ...placesOf(before), g: inboxIndex }, written: placesOf(changed), g }
     const finite = vectors.applyRule(rule, { ...scalars, weight }, places, fragment)
     const { theta, ...slots } = { ...before, ...changed }
     const next: State = {
@@ -218,68 +213,24 @@ export class OuterSteps {
     return made
   }
 
-  /** Adjusts the pseudo-gradient in the inbox to the newest theta, using the plain implementation. */
-  #compensate(held: HeldStates, base: Vector): void {
-    const [g, theta, then] = [inboxIndex, held.newest.theta.place, base.place].map((place) =>
-      held.copyAt(place),
-    )
-    held.vectors.write(inboxIndex, compensated(g, theta, then, this.rules.outer.compensation))
-  }
-
   /**
-   * Merges the theta of an upper swarm, using the plain implementation because this is rare.
+   * Merges the theta of an upper swarm.
    *
    * @throws like `apply`
    */
-  merge({ version, upper, sent, afresh }: MergeRequest): NewVersion {
+  merge(request: MergeRequest): NewVersion {
+    const { version } = request
     const held = this.#installed()
-    const { vectors, newest } = held
-    const { hierarchy } = this.rules
-    if (newest.version !== version - 1) throw notHeld(version - 1)
-    if (hierarchy === undefined) throw new Error('there is no upper swarm')
-    if (upper.length !== vectors.length)
-      throw new Error(`it has ${upper.length} values, but theta has ${vectors.length}`)
-    const reported =
-      sent === null ? null : codecNamed(this.codecs, sent.codec).decode(sent.bytes, vectors.length)
-    const rule = afresh ? { ...hierarchy, carry: false } : hierarchy
-    const next = merge(this.#mergeState(), upper, reported, rule)
-    checkFinite(next, version)
-    const [theta, merged] = held.free(2)
-    vectors.write(theta.place, next.theta)
-    vectors.write(merged.place, next.slots[mergedSlot])
-    const { phases, vectors: others } = newest.slots
-    const made: State = { version, theta, slots: { phases, vectors: { ...others, [mergedSlot]: merged } } }
-    const digests = digestsIn(vectors, made)
+    if (held.newest.version !== version - 1) throw notHeld(version - 1)
+    const made = mergedState(held, request, this.rules.hierarchy, this.codecs)
+    const digests = digestsIn(held.vectors, made)
     held.advance(made, digests)
-    return this.#made(made, digests, () => held.copyAt(theta.place))
+    return this.#made(made, digests, () => held.copyAt(made.theta.place))
   }
 
-  /**
-   * Encodes what the cluster has moved up to the newest version and not reported yet. Encoding losses are
-   * included in the next report.
-   *
-   * @throws Error if any of the values is not finite
-   */
-  report(name: CodecName): CodedReport {
-    const moved = unreported(this.#mergeState())
-    const bad = firstNonFinite(moved)
-    if (bad >= 0) throw new Error(`the cluster's movement is ${moved[bad]} at parameter ${bad}`)
-    const codec = codecNamed(this.codecs, name)
-    const payload = codec.encode(moved)
-    return { payload, cut: chunkLayoutOf(payload, sha256), norm: norm(codec.decode(payload, moved.length)) }
-  }
-
-  /** Copies of theta and of the point from which the cluster's movement is counted. */
-  #mergeState(): WholeState {
-    const held = this.#installed()
-    const { theta, slots } = held.newest
-    const merged = slots.vectors[mergedSlot]
-    if (merged === undefined) throw new Error('there is no upper swarm')
-    return {
-      theta: held.copyAt(theta.place),
-      slots: { [mergedSlot]: held.copyAt(merged.place) },
-      phases: slots.phases,
-    }
+  /** @throws like `reportOf` */
+  report(codec: CodecName): CodedReport {
+    return reportOf(this.#installed(), codecNamed(this.codecs, codec))
   }
 
   /** Copies of a state's slots; null if they are no longer held. */
@@ -292,17 +243,6 @@ export class OuterSteps {
     if (this.#held === null || this.file !== null || this.#spare.length > 0) return
     // Filled, because the system only allocates memory once it is written to.
     this.#spare.push(new Float32Array(this.#held.vectors.length).fill(0))
-  }
-
-  #decode(vectors: Vectors, { codec: name, bytes }: CodedPayload, fragment: Fragment): void {
-    const codec = codecNamed(this.codecs, name)
-    const length = lengthOf(fragment)
-    checkLength(name, bytes, length, codec.encodedBytes(length))
-    for (let from = 0; from < length; from += sliceValues) {
-      const to = Math.min(from + sliceValues, length)
-      const slice = bytes.subarray(codec.encodedBytes(from), codec.encodedBytes(to))
-      vectors.write(inboxIndex, codec.decode(slice, to - from), fragment.start + from)
-    }
   }
 
   #installed(): HeldStates {

@@ -29,7 +29,8 @@ export function startOuterThread({ setup, file }: ThreadSetup, program: URL): Ou
   const { outer, hierarchy, fragments, compression } = setup
   const workerData: ThreadSetup = { setup: { outer, hierarchy, fragments, compression }, file }
   const died = (why: string, cause?: Error) => new OuterThreadDied(why, cause)
-  return new ServiceThread(program, { workerData, died, deserialize })
+  // The files of a large state outlive the thread.
+  return new ServiceThread(program, { workerData, died, deserialize, trackUnmanagedFds: false })
 }
 
 function deserialize(error: SerializedError): Error {

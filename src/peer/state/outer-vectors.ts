@@ -2,6 +2,7 @@
 // threads can access them, and their places are reused because allocating memory costs more than the step.
 import type { Hash } from '../../base/ids.js'
 import { ContentHasher } from '../../base/node/content-name.js'
+import { sliceValues } from '../../base/slices.js'
 import type { Rule } from '../../protocol/outer/rule.js'
 import type { Fragment } from '../../protocol/vectors/fragments.js'
 import { bytesUnder } from '../../protocol/vectors/vector.js'
@@ -16,10 +17,15 @@ const usualPartLength = 2 ** 25
 /** The index of a vector. */
 export type VectorIndex = number
 
+/** Makes the values of a vector in [from, to). */
+export type Slices = (from: number, to: number) => Float32Array
+
 /** The vectors of a step, by their names in its rule. */
 export interface StepVectors {
   readonly read: Readonly<Record<string, VectorIndex>>
   readonly written: Readonly<Record<string, VectorIndex>>
+  /** The pseudo-gradient, unless it is in its place already. */
+  readonly g?: Slices
 }
 
 /** The vectors of an outer state, and the operations on them. */
@@ -73,14 +79,17 @@ export class OuterVectors {
     }
   }
 
-  /** Copies a vector into `values`. */
+  /** Fills `values` from a vector, starting at its element `at`. */
   read<Buffer extends ArrayBufferLike = ArrayBuffer>(
     place: VectorIndex,
     values: Float32Array<Buffer>,
+    at = 0,
   ): Float32Array<Buffer> {
     let start = 0
     for (const view of this.views(place)) {
-      values.set(view, start)
+      const from = Math.max(at, start)
+      const to = Math.min(at + values.length, start + view.length)
+      if (from < to) values.set(view.subarray(from - start, to - start), from - at)
       start += view.length
     }
     return values
@@ -121,6 +130,9 @@ export class OuterVectors {
     places: StepVectors,
     stretch: Fragment = { start: 0, end: this.length },
   ): boolean {
+    const { g, read } = places
+    for (let from = stretch.start; g !== undefined && from < stretch.end; from += sliceValues)
+      this.write(read.g, g(from, Math.min(from + sliceValues, stretch.end)), from)
     let first = 0
     const finite = this.#parts.map((part) => {
       const from = Math.max(0, stretch.start - first)

@@ -2,7 +2,7 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import { serve } from '../../base/node/thread-calls.js'
 import { codecsOf } from '../../protocol/vectors/codec.js'
-import { VectorFile } from '../store/vector-file.js'
+import { VectorFiles } from '../store/vector-files.js'
 import type { ThreadSetup } from './outer-calls.js'
 import { openKernelCompiler } from './outer-kernels.js'
 import { OuterSteps } from './outer-steps.js'
@@ -11,7 +11,7 @@ const { setup, file } = workerData as ThreadSetup
 const { compression, ...rules } = setup
 // Merges and the reports of clusters have codecs of their own.
 const codecs = codecsOf({ ...compression, codec: 'auto' })
-const vectors = file && new VectorFile(file)
+const vectors = file && new VectorFiles(file)
 const opening = openKernelCompiler().then(
   (compile) => new OuterSteps(rules, codecs, compile, undefined, vectors),
 )

@@ -89,7 +89,7 @@ async function writeSparse(handle: FileHandle, pieces: Pieces): Promise<void> {
 }
 
 /** Each byte equals the next, which is much faster to compare than to loop over. */
-const isZeros = (bytes: Uint8Array): boolean =>
+export const isZeros = (bytes: Uint8Array): boolean =>
   bytes[0] === 0 && Buffer.compare(bytes.subarray(1), bytes.subarray(0, -1)) === 0
 
 /** A name beside `path` that no other writer uses and that `sweepTemporary` recognises. */

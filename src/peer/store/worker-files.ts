@@ -10,7 +10,7 @@ import type { Outcome } from './round-files.js'
 import type { PeerPaths } from './run-paths.js'
 import { openSealed, writeSealed } from './sealed.js'
 import { StoreError } from './store-error.js'
-import { VectorFile } from './vector-file.js'
+import { VectorFiles } from './vector-files.js'
 import { ensureFolder } from './versioned-files.js'
 import { loadWorkerRecord, momentTensors, saveWorkerRecord, settleContribution } from './worker-record.js'
 
@@ -19,7 +19,7 @@ export const innerEveryMs = 15 * 60_000
 
 export class WorkerFiles implements WorkerRecords {
   #saved: { readonly atMs: number; readonly updates: number }
-  #residuals: VectorFile | null = null
+  #residuals: VectorFiles | null = null
   #places = 0
 
   /** @param now in ms */
@@ -51,7 +51,7 @@ export class WorkerFiles implements WorkerRecords {
   /** Room for a residual. That of a large model is in a file, which is not flushed and ends with the process. */
   readonly newVector = async (length: number): Promise<WritableVector> => {
     if (!this.isLarge) return new Float32Array(length)
-    this.#residuals ??= await VectorFile.create(this.paths.residuals, length)
+    this.#residuals ??= await VectorFiles.create(this.paths.residuals, length)
     return this.#residuals.vector(this.#places++)
   }
 
@@ -75,6 +75,8 @@ export class WorkerFiles implements WorkerRecords {
   async finish(trainer: Pick<Trainer, 'abort' | 'inner'>): Promise<void> {
     if (!this.isLarge) return
     trainer.abort()
+    // No round follows, and the moments need the room.
+    this.close()
     await this.#saveInner(await trainer.inner())
   }
 

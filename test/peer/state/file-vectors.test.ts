@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import fc from 'fast-check'
 import { contentName } from '../../../src/base/node/content-name.js'
 import { OuterSteps } from '../../../src/peer/state/outer-steps.js'
-import { VectorFile } from '../../../src/peer/store/vector-file.js'
+import { VectorFiles } from '../../../src/peer/store/vector-files.js'
 import { codecs, codecsOf } from '../../../src/protocol/vectors/codec.js'
 import { fragmentAt } from '../../../src/protocol/vectors/fragments.js'
 import { exact } from '../fakes.js'
@@ -45,7 +45,7 @@ describe('Outer steps on a file', () => {
         const codecsKnown = codecsOf(exact)
         const inMemory = new OuterSteps(rules, codecsKnown, compile, partLength)
         files += 1
-        const file = await VectorFile.create(join(folder, `${files}`), theta.length)
+        const file = await VectorFiles.create(join(folder, `${files}`), theta.length)
         const inFile = new OuterSteps(rules, codecsKnown, compile, partLength, file)
         const { phases } = firstState(theta, config, count)
         const first = inMemory.install({ theta: theta.slice(), slots: {}, phases }, 0, null)

@@ -1,7 +1,15 @@
 // The versions that a replica holds, made in a separate thread.
 
 import assert from 'node:assert/strict'
-import { closeSync, mkdtempSync, openSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs'
+import {
+  closeSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  realpathSync,
+  rmdirSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
@@ -9,7 +17,8 @@ import { assignmentId, hash } from '../../../src/base/ids.js'
 import { contentName } from '../../../src/base/node/content-name.js'
 import { sha256 } from '../../../src/base/node/sha256.js'
 import { copyOf, keep, sliceOf, type Vector } from '../../../src/base/vectors.js'
-import { type LargeState, OuterStates } from '../../../src/peer/state/outer-states.js'
+import type { LargeState } from '../../../src/peer/state/installing.js'
+import { OuterStates } from '../../../src/peer/state/outer-states.js'
 import { OuterThreadDied } from '../../../src/peer/state/outer-thread.js'
 import type { Content } from '../../../src/peer/store/safetensors.js'
 import { decodeSnapshot, type StorableSnapshot, saveSnapshot } from '../../../src/peer/store/snapshot.js'
@@ -29,7 +38,7 @@ import { bytesUnder } from '../../../src/protocol/vectors/vector.js'
 import { madeVectors, outerOptions } from '../../protocol/paper/made.js'
 import { alice, exact } from '../fakes.js'
 import { encodeSnapshot, loadWholeSnapshot } from '../store/encoded.js'
-import { withFolder } from '../store/folders.js'
+import { openFiles, withFolder } from '../store/folders.js'
 
 const parameters = 5
 const vector = madeVectors(3)
@@ -202,6 +211,67 @@ function suite(where: 'in memory' | 'in a file'): void {
       else assert.deepEqual(bytes && Buffer.from(bytes), encodeSnapshot(expected[version]))
     }
   })
+
+  /** Resolves once it has taken effect. */
+  async function keepOnly(states: OuterStates, thetas: readonly number[], whole: readonly number[] = []) {
+    states.keepOnly({
+      theta: (version) => thetas.includes(version),
+      state: (version) => whole.includes(version),
+    })
+    await new Promise(setImmediate)
+  }
+
+  it('drop the versions that are not needed, except the newest, and go on as before', async () => {
+    const states = await takenTo(6)
+    await keepOnly(states, [2], [4])
+    await states.apply(made[6].entry, ledgerAt(7), made[6].payload)
+    for (const [version, whole] of expected.entries()) {
+      const theta = [2, 4, 6, 7].includes(version) ? whole.outer.theta : undefined
+      assert.deepEqual(await thetaOf(states, version), theta)
+      assert.deepEqual(
+        await wholeOf(states.snapshot(version)),
+        [4, 6, 7].includes(version) ? whole : undefined,
+      )
+    }
+  })
+
+  if (where === 'in a file') {
+    it('leave a state readable while it is kept, however old it gets', async () => {
+      const states = await takenTo(1)
+      const release = states.keepState(1)
+      const snapshot = states.snapshot(1)
+      for (let at = 1; at < made.length; at++) {
+        await states.apply(made[at].entry, ledgerAt(at + 1), made[at].payload)
+        await keepOnly(states, [])
+      }
+      assert.deepEqual(await wholeOf(snapshot), expected[1])
+      release()
+      await assert.rejects(wholeOf(snapshot), /does not have version 1/)
+    })
+
+    it('have files only for the vectors in use, and none for zeros or the pseudo-gradient', async function () {
+      if (process.platform !== 'linux') this.skip()
+      const states = opened()
+      const prefix = join(realpathSync(folder), `${files}.`)
+      const count = async () => {
+        // Any call waits for the files that are being discarded.
+        await assert.rejects(states.apply(made[0].entry, ledgerAt(0), made[0].payload))
+        return openFiles().filter(({ path }) => path.startsWith(prefix)).length
+      }
+      await states.install(expected[0])
+      assert.equal(await count(), 1)
+      const release = keep((await states.theta(0)) ?? assert.fail())
+      for (const [at, { entry, payload }] of made.entries())
+        await states.apply(entry, ledgerAt(at + 1), payload)
+      await keepOnly(states, [])
+      // The kept theta, the newest, and its momentum.
+      assert.equal(await count(), 3)
+      release()
+      assert.equal(await count(), 2)
+      await states.close()
+      assert.equal(await count(), 0)
+    })
+  }
 
   it('never change a theta that they have returned and that is kept', async () => {
     const states = await founded()

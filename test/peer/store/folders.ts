@@ -1,5 +1,7 @@
 // Empty folders, full disks and damaged files, for tests of the store.
+
 import { execFileSync } from 'node:child_process'
+import { readdirSync, readlinkSync, statSync } from 'node:fs'
 import { type FileHandle, mkdtemp, open, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -85,4 +87,18 @@ export async function withHandleMethod<Name extends 'write' | 'sync' | 'datasync
   } finally {
     prototype[name] = real
   }
+}
+
+/** The files that this process has open, even removed ones, and the room that they take. Only on Linux. */
+export function openFiles(): { readonly path: string; readonly bytes: number }[] {
+  const folder = '/proc/self/fd'
+  return readdirSync(folder).flatMap((name) => {
+    const link = `${folder}/${name}`
+    try {
+      return { path: readlinkSync(link), bytes: 512 * statSync(link).blocks }
+    } catch {
+      // Closed meanwhile.
+      return []
+    }
+  })
 }

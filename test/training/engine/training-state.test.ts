@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { copyOf, isHandle, type Vector } from '../../../src/base/vectors.js'
-import { VectorFile } from '../../../src/peer/store/vector-file.js'
+import { VectorFiles } from '../../../src/peer/store/vector-files.js'
 import { isLarge } from '../../../src/protocol/outer/memory.js'
 import { type InnerState, RoundAborted, type RoundResult } from '../../../src/protocol/ports/trainer.js'
 import { modelSchema } from '../../../src/protocol/swarmfile/model-schema.js'
@@ -105,7 +105,7 @@ describe('The thread of a large model', () => {
       const model = modelSchema.parse({ preset: 'nano', width: 1216, heads: 16, context: 4, layers: 1 })
       const trainer = await openTrainer(tinySetup({ engine: 'onnx-cpu', model }), assert.fail)
       const { parameters } = trainer.info
-      const file = await VectorFile.create(join(folder, 'vectors'), parameters)
+      const file = await VectorFiles.create(join(folder, 'vectors'), parameters)
       try {
         assert.ok(isLarge(parameters))
         const theta = await trainer.initial()

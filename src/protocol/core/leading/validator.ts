@@ -7,7 +7,7 @@ import { withValidation } from '../ledger/apply-entry.js'
 import type { ValidateEntry } from '../ledger/entries.js'
 import { type LedgerState, presentWorkers } from '../ledger/ledger.js'
 import type { Validated } from '../messages.js'
-import type { PeerState } from '../state.js'
+import type { PeerSetup, PeerState, Replica } from '../state.js'
 import { change, emit, refuse, report, type StepContext, toLeader } from '../step-context.js'
 import { holdsLease, nameOf, propose } from './proposals.js'
 
@@ -25,18 +25,24 @@ export function isValidator({ setup, lead, leader, replica }: PeerState): boolea
   return presentWorkers(replica.ledger).find((member) => member.replica)?.id === self.id
 }
 
+/** Whether the validator takes a version, if it is free while that is the current one. */
+export function isDue({ ledger, returned }: Replica, { run }: PeerSetup, version: Version): boolean {
+  const { first, last } = ledger.validation
+  // After work trained without a leader was merged, comparing the loss before and after shows its effect.
+  const hasReturned = version >= returned && returned > (last?.version ?? 0)
+  const every = ledger.tuned?.tuning.validateEvery ?? run.validation.everyVersions
+  return hasReturned || version % every === 0 || first === null
+}
+
 /** Validates the current version, if it is due for validation and has none yet. */
 export function validateIfDue(ctx: StepContext): void {
   const { state } = ctx
   const { replica, validation, setup } = state
   if (replica === null || !isValidator(state) || validation.running !== null) return
   const version = replica.applied
-  const { first, last } = replica.ledger.validation
+  const { last } = replica.ledger.validation
   const isLast = replica.ledger.finished !== null && replica.queue.length === 0
-  // After work trained without a leader was merged, comparing the loss before and after shows its effect.
-  const hasReturned = version >= replica.returned && replica.returned > (last?.version ?? 0)
-  const every = replica.ledger.tuned?.tuning.validateEvery ?? setup.run.validation.everyVersions
-  const due = isLast || hasReturned || version % every === 0 || first === null
+  const due = isLast || isDue(replica, setup, version)
   if (!due || replica.healing !== null || validation.failed === version) return
   if ((last?.version ?? -1) >= version || validation.measured?.version === version) return
   change(ctx, { validation: { ...validation, running: version } })

@@ -1,0 +1,53 @@
+// Which of a replica's earlier versions somebody can still ask for. Each takes as much room as the model, or more.
+import type { PeerId, Version } from '../../base/ids.js'
+import { openBases } from '../outer/delay-compensation.js'
+import { isDue } from './leading/validator.js'
+import { allVoters } from './ledger/configuration.js'
+import { presentMembers } from './ledger/ledger.js'
+import type { PeerState, Replica } from './state.js'
+
+export interface NeededVersions {
+  theta(version: Version): boolean
+  /** Whether its slots are needed too. */
+  state(version: Version): boolean
+}
+
+export const neededVersions = (state: PeerState): NeededVersions => ({
+  theta: (version) => needsTheta(state, version),
+  state: (version) => needsState(state, version),
+})
+
+/** A replica that joins is told the leader's current version, which may be an earlier one by the time it asks. */
+function needsState({ replica, lead, setup }: PeerState, version: Version): boolean {
+  if (replica === null || version >= replica.applied) return true
+  return lead !== null && hasOtherReplicas(replica, setup.self.id)
+}
+
+function needsTheta(state: PeerState, version: Version): boolean {
+  const { replica, setup, worker } = state
+  if (replica === null || replica.healing !== null || version >= replica.applied) return true
+  // Clusters, and workers even as they leave, fetch versions that they were told of in messages.
+  if (setup.isUpper === true || setup.run.hierarchy !== undefined) return true
+  if (Object.values(replica.ledger.members).some((member) => !member.replica)) return true
+  const { trained } = worker.apart ?? {}
+  if (trained?.steps === 0 && trained.since === version) return true
+  return openBases(replica.ledger).includes(version) || awaitsLoss(state, replica, version)
+}
+
+/** Whether the ledger may yet get the loss of a version, which may make it the best. */
+function awaitsLoss({ setup, validation }: PeerState, replica: Replica, version: Version): boolean {
+  if (version === validation.running) return true
+  if (version <= (replica.ledger.validation.last?.version ?? -1)) return false
+  if (version <= (validation.measured?.version ?? -1)) return true
+  return (
+    setup.examples !== undefined && hasOtherReplicas(replica, setup.self.id) && isDue(replica, setup, version)
+  )
+}
+
+const hasOtherReplicas = ({ ledger, configuration }: Replica, self: PeerId): boolean =>
+  [
+    ...presentMembers(ledger)
+      .filter(({ replica }) => replica)
+      .map(({ id }) => id),
+    ...allVoters(configuration),
+  ].some((id) => id !== self)
