@@ -4,7 +4,6 @@ import fc from 'fast-check'
 import { type Check, firstReason, wouldWork } from '../../src/cli/output/doctor-check.js'
 import { checksOf } from '../../src/cli/output/doctor-checks.js'
 import type { Fact } from '../../src/peer/doctor/facts.js'
-import { replicaBytes } from '../../src/peer/doctor/training.js'
 import type { AddressProbe, ObservedAddresses } from '../../src/protocol/ports/probe.js'
 
 const only = (fact: Fact): Check => {
@@ -118,8 +117,6 @@ describe('The verdicts of skein doctor', () => {
         assert.equal(ok, neededBytes <= freeBytes ? 'pass' : 'fail')
       }),
     )
-    // Three snapshots of three vectors, two rounds of six, four checkpoints, of four bytes each.
-    assert.equal(replicaBytes(10, 3, 100), 10 * 4 * (9 + 12 + 4) + 200)
   })
 
   it('have a remedy for every warning and failure, and for nothing else', () => {

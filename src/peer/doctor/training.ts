@@ -1,6 +1,7 @@
 // Checks whether this machine could train: the text, the engine, its memory needs and speed, and the disk.
-import { mkdtemp, rmdir, stat, statfs } from 'node:fs/promises'
-import { dirname, join, resolve } from 'node:path'
+import { stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import { sum } from '../../base/statistics.js'
 import { tokensFrom } from '../../base/tokens.js'
 import { builtinName } from '../../data/corpus.js'
 import { currentReaderVersion, hubDataset, silentListener } from '../../data/corpus-source.js'
@@ -20,17 +21,12 @@ import { isMissingHere } from '../join/join-run.js'
 import { decoderOf } from '../pretrained/pretrained.js'
 import { besideTrainer, rowsAtOnce } from '../setup.js'
 import { textsBeside } from '../store/run-paths.js'
-import { errorCode } from '../store/store-error.js'
 import { withBlankBase } from './blank-base.js'
+import { spaceIn, storedBy } from './disk.js'
 import { isProblem, type OnFact, type Problem, problemOf, type WithProgress } from './facts.js'
 
 /** An engine that has not taken a few steps within this time is too slow to be of use. */
 const CALIBRATION_MS = 120_000
-/** Bytes per parameter that a peer writes, not counting checkpoints: see `replicaBytes`. */
-const BYTES = { vector: 4, snapshot: 3 * 4, round: 6 * 4 } as const
-/** The newest and the previous one are kept while the next is written. */
-const SNAPSHOTS = 3
-const ROUNDS = 2
 
 export interface TrainingRequest {
   /** The configuration to be trained. */
@@ -65,8 +61,13 @@ export async function examineTraining(
     return examineEngine({ ...calibrationSetup(request, shape), adapted }, tell, watch)
   })
   const space = await spaceIn(folder)
-  const neededBytes = replicaBytes(parameters ?? 0, run.checkpoints.keep, tokens) + base
-  const keeps = `${SNAPSHOTS} snapshots, ${ROUNDS} rounds, ${run.checkpoints.keep + 1} checkpoints${tokens > 0 ? ', the tokens of the text' : ''}${base > 0 ? ', the base in the cache' : ''}`
+  const stored = [
+    ...storedBy(run, parameters ?? 0),
+    { what: 'the tokens of the text', bytes: 2 * tokens },
+    { what: 'the base in the cache', bytes: base },
+  ]
+  const neededBytes = sum(stored.map(({ bytes }) => bytes))
+  const keeps = stored.flatMap(({ what, bytes }) => (bytes > 0 ? what : [])).join(', ')
   tell({ about: 'disk', folder, space: isProblem(space) ? space : { ...space, neededBytes, keeps } })
 }
 
@@ -258,38 +259,5 @@ function calibrationSetup(
     ...(microBatch !== null && { microBatch }),
     maxMemory: maxMemory ?? undefined,
     beside: besideTrainer(model, run),
-  }
-}
-
-/**
- * The most that a replica writes, apart from logs and downloads. This includes snapshots of theta, momentum
- * and buffer; per round the contribution, the residuals before and after, AdamW's two moments and the final
- * theta; checkpoints of theta; and the tokens of a text fetched from members.
- */
-export const replicaBytes = (parameters: number, checkpoints: number, tokens: number): number =>
-  parameters * (SNAPSHOTS * BYTES.snapshot + ROUNDS * BYTES.round + (checkpoints + 1) * BYTES.vector) +
-  2 * tokens
-
-/** The free space at a folder's location, whether or not the folder exists yet. */
-async function spaceIn(folder: string): Promise<{ readonly freeBytes: number } | Problem> {
-  const remedy = 'choose a folder that you can write to with --out'
-  try {
-    const there = await nearestFolder(resolve(folder))
-    await rmdir(await mkdtemp(join(there, '.skein-doctor-')))
-    const { bavail, bsize } = await statfs(there)
-    return { freeBytes: bavail * bsize }
-  } catch (error) {
-    return { what: `cannot write to the folder ${folder}: ${(error as Error).message}`, remedy }
-  }
-}
-
-/** The folder itself, or its nearest existing parent. */
-async function nearestFolder(path: string): Promise<string> {
-  try {
-    if ((await stat(path)).isDirectory()) return path
-    throw new Error(`${path} is a file`)
-  } catch (error) {
-    if (errorCode(error) !== 'ENOENT' || dirname(path) === path) throw error
-    return nearestFolder(dirname(path))
   }
 }

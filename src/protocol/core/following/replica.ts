@@ -36,7 +36,7 @@ const maxFailures = 10
 /** Most outer steps that may be queued. A replica further behind than this catches up faster with a snapshot. */
 const maxQueued = 256
 /** Number of entries after which a snapshot is due even if there were few new versions. */
-const entriesPerSnapshot = 1_000
+export const entriesPerSnapshot = 1_000
 
 /**
  * Creates a replica from what was on disk, or from the initial state of a run. It is not yet known which of
