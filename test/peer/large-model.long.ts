@@ -1,19 +1,32 @@
-// Peers with a model so large that the run's state is kept in a file: joining, leaving and resuming.
+// Peers with a model so large that the run's state is kept in files: joining, leaving and resuming.
 
 import assert from 'node:assert/strict'
-import { stat } from 'node:fs/promises'
+import { realpath, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { roundFiles } from '../../src/peer/store/round-files.js'
 import { peerPaths } from '../../src/peer/store/run-paths.js'
 import { readSafetensors } from '../../src/peer/store/safetensors-file.js'
-import { minParametersOnDisk } from '../../src/protocol/outer/memory.js'
+import { minParametersOnDisk, thetasKept } from '../../src/protocol/outer/memory.js'
 import { endless, Nest, ticketOf, tinySwarm } from './peers.js'
+import { openFiles } from './store/folders.js'
 
 describe('A run with a large model', () => {
   const nest = new Nest()
   beforeEach(() => nest.open())
   afterEach(() => nest.close())
   const model = { preset: 'nano', width: 1216, heads: 16, layers: 1 }
+
+  it('keeps no earlier versions on a peer that is alone', async function () {
+    if (process.platform !== 'linux') this.skip()
+    const changes = { model, compression: { codec: 'int4' }, outer: { bufferSize: 1 }, ...endless }
+    const anser = nest.start({ name: 'anser', founder: true, swarm: tinySwarm(changes, ['anser']) })
+    await anser.next('digest', ({ version }) => version === 1)
+    const { vectors } = peerPaths(await realpath(nest.folder('anser')), 'anser')
+    await anser.next('digest', ({ version }) => version === thetasKept)
+    const { length } = openFiles().filter((path) => path.startsWith(vectors))
+    // Theta and momentum before and after the step, and thetas that are being validated and saved.
+    assert.ok(length >= 2 && length <= 6, `${length} files`)
+  })
 
   it('provides its state to a replica that joins, and continues with it after a stop', async () => {
     const swarm = tinySwarm({ model, compression: { codec: 'int4' }, ...endless }, ['anser', 'branta'])

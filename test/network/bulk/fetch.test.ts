@@ -5,11 +5,12 @@ import { mkdtemp, open, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join as inFolder } from 'node:path'
 import * as lengthPrefixed from 'it-length-prefixed'
-import { CHUNK_BYTES, chunkCountOf } from '../../../src/base/content.js'
+import { CHUNK_BYTES, chunkBytesOf, chunkCountOf, splitIntoChunks } from '../../../src/base/content.js'
 import { contentName } from '../../../src/base/node/content-name.js'
+import { sha256 } from '../../../src/base/node/sha256.js'
 import { ChunkList } from '../../../src/network/bulk/chunk-list.js'
-import { BULK_PROTOCOL, PIECE_HEADER_BYTES } from '../../../src/network/bulk/donor.js'
-import { source } from '../../../src/network/flow/streams.js'
+import { BULK_PROTOCOL, PIECE, PIECE_BYTES, PIECE_HEADER_BYTES } from '../../../src/network/bulk/donor.js'
+import { sink, source } from '../../../src/network/flow/streams.js'
 import { minParametersOnDisk } from '../../../src/protocol/outer/memory.js'
 import type { FetchProgress } from '../../../src/protocol/ports/mesh.js'
 import { CONTROL_CAP_BYTES, decode, encode } from '../../../src/protocol/wire/codec.js'
@@ -234,6 +235,33 @@ describe('A fetch', () => {
     assert.equal(contentName(await fetched.read(0, fetched.bytes)), contentName(bytes))
     fetched.close()
     assert(taker.mesh.traffic().received.bulk < 2.2 * CHUNK_BYTES)
+    await rm(partial, { recursive: true })
+  })
+
+  it('takes more than 4 GiB, in chunks that gossip could not carry', async () => {
+    const partial = await mkdtemp(inFolder(tmpdir(), 'skein-large-'))
+    const [taker, donor] = await Promise.all([startPeer({ partial }), startRaw()])
+    await donor.dial(taker)
+    await taker.heard('connected')
+    // Only the last chunk is fetched, so the file is mostly a hole.
+    const only = { from: 2 ** 32, to: 2 ** 32 + 2 ** 23 }
+    const chunk = payloadOf(chunkBytesOf(only.to))
+    const list = new ChunkList(only.to, new Array(chunkCountOf(only.to)).fill(sha256(chunk)))
+    const header = Uint8Array.of(PIECE, (list.count - 1) >> 8, (list.count - 1) & 255)
+    await donor.handle(BULK_PROTOCOL, async (stream) => {
+      const requests = lengthPrefixed.decode(source(stream))
+      await requests.next()
+      stream.send(
+        framed(encode({ found: true, bytes: list.bytes, chunks: list.packed(), held: null, fellows: [] })),
+      )
+      await requests.next()
+      const pieces = splitIntoChunks(chunk, PIECE_BYTES.most)
+      await sink(stream)(pieces.map((piece) => framed(Buffer.concat([header, piece]))))
+    })
+    const fetched = await taker.mesh.fetchLarge(name, [donor.id], list.name, { only, atMost: only.to })
+    assert.ok(!(fetched instanceof Uint8Array))
+    assert.equal(sha256(await fetched.read(only.from, only.to)), list.hashes[0])
+    fetched.close()
     await rm(partial, { recursive: true })
   })
 

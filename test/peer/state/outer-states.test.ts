@@ -256,7 +256,7 @@ function suite(where: 'in memory' | 'in a file'): void {
       const count = async () => {
         // Any call waits for the files that are being discarded.
         await assert.rejects(states.apply(made[0].entry, ledgerAt(0), made[0].payload))
-        return openFiles().filter(({ path }) => path.startsWith(prefix)).length
+        return openFiles().filter((path) => path.startsWith(prefix)).length
       }
       await states.install(expected[0])
       assert.equal(await count(), 1)

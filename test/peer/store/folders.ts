@@ -1,7 +1,7 @@
 // Empty folders, full disks and damaged files, for tests of the store.
 
 import { execFileSync } from 'node:child_process'
-import { readdirSync, readlinkSync, statSync } from 'node:fs'
+import { readdirSync, readlinkSync } from 'node:fs'
 import { type FileHandle, mkdtemp, open, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -89,13 +89,13 @@ export async function withHandleMethod<Name extends 'write' | 'sync' | 'datasync
   }
 }
 
-/** The files that this process has open, even removed ones, and the room that they take. Only on Linux. */
-export function openFiles(): { readonly path: string; readonly bytes: number }[] {
+/** The files that this process has open, even removed ones. Only on Linux. */
+export function openFiles(): string[] {
   const folder = '/proc/self/fd'
   return readdirSync(folder).flatMap((name) => {
     const link = `${folder}/${name}`
     try {
-      return { path: readlinkSync(link), bytes: 512 * statSync(link).blocks }
+      return readlinkSync(link)
     } catch {
       // Closed meanwhile.
       return []

@@ -1,8 +1,9 @@
 // What a peer stores of the outer state: checkpoints and snapshots.
 import assert from 'node:assert/strict'
-import { readdir } from 'node:fs/promises'
+import { open, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { hash, peerId } from '../../../src/base/ids.js'
+import { sliceOf } from '../../../src/base/vectors.js'
 import {
   type CheckpointMetadata,
   latestCheckpoint,
@@ -11,10 +12,18 @@ import {
 } from '../../../src/peer/checkpoints/checkpoints.js'
 import { encodeSafetensors } from '../../../src/peer/store/safetensors.js'
 import { writeSafetensors } from '../../../src/peer/store/safetensors-file.js'
-import { decodeSnapshot, loadSnapshot, saveSnapshot } from '../../../src/peer/store/snapshot.js'
+import {
+  decodeSnapshot,
+  fetchedSnapshot,
+  loadSnapshot,
+  openSnapshot,
+  saveSnapshot,
+} from '../../../src/peer/store/snapshot.js'
+import { versionPath } from '../../../src/peer/store/versioned-files.js'
 import { emptyLedger } from '../../../src/protocol/core/ledger/ledger.js'
 import type { Snapshot } from '../../../src/protocol/outer/snapshot.js'
 import { layOut } from '../../../src/protocol/vectors/layout.js'
+import { bytesUnder } from '../../../src/protocol/vectors/vector.js'
 import { encodeSnapshot, loadWholeSnapshot } from './encoded.js'
 import { flipBit, withFolder } from './folders.js'
 
@@ -101,6 +110,32 @@ function snapshotAt(version: number): Snapshot {
     stateDigest: hash('e'.repeat(64)),
   }
 }
+
+describe('A snapshot of more than 4 GiB', () => {
+  it('is served and read in slices', () =>
+    withFolder(async (folder) => {
+      const length = 400e6
+      const names = ['theta', 'slot.momentum', 'slot.buffer']
+      const spans = names.map((name, i) => [
+        name,
+        { dtype: 'F32', shape: [length], data_offsets: [4 * length * i, 4 * length * (i + 1)] },
+      ])
+      const __metadata__ = { ledger: '{}', phase: '0', digest: 'aa', stateDigest: 'bb' }
+      const header = Buffer.from(JSON.stringify({ __metadata__, ...Object.fromEntries(spans) }))
+      const last = bytesUnder(ramp(3, 1))
+      const bytes = 8 + header.length + 3 * 4 * length
+      // Everything but the last values is a hole.
+      const file = await open(versionPath(folder, 1), 'w+')
+      await file.write(Buffer.concat([Buffer.from(BigUint64Array.of(BigInt(header.length)).buffer), header]))
+      await file.write(last, 0, last.length, bytes - last.length)
+      const served = (await openSnapshot(folder, 1)) ?? assert.fail()
+      assert.deepEqual(await served.read(served.bytes - last.length, served.bytes), last)
+      const { outer } = await fetchedSnapshot({ ...served, descriptor: file.fd })
+      assert.deepEqual(await sliceOf(outer.slots.buffer, length - 3, length), ramp(3, 1))
+      served.close()
+      await file.close()
+    }))
+})
 
 describe('A snapshot', () => {
   it('returns its ledger, vectors, phase and digests, and the newest two are kept', () =>
