@@ -1,10 +1,10 @@
 // Estimates a peer's memory for vectors as long as the parameters, for a round and for the run's state.
 import { outerOptimizer } from './optimizer.js'
 
-/** Number of versions whose parameters are kept, for workers that start from them. */
+/** Most versions whose parameters are kept, for workers that start from them. */
 export const thetasKept = 6
 /**
- * Number of versions whose full state is kept, for replicas that join at them. One window may apply several
+ * Most versions whose full state is kept, for replicas that join at them. One window may apply several
  * versions in a row.
  */
 export const statesKept = 4
@@ -21,7 +21,7 @@ const SLICE_BYTES = 150e6
 /** Vectors for outer steps: the newest theta, the pseudo-gradient, zeros, and theta in the validating engine. */
 const OTHERS = 4
 
-/** Size in bytes of the run's state, once there have been several versions. */
+/** Size in bytes of the run's state, at most. A peer that is alone holds fewer versions. */
 export function stateBytes(parameters: number, method: string): number {
   const held = thetasKept + statesKept * outerOptimizer(method).slots.length + OTHERS
   const vector = Float32Array.BYTES_PER_ELEMENT * parameters
