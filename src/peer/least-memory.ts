@@ -1,4 +1,6 @@
 // Refuses a model that cannot fit in memory, from its sizes alone, so that nobody downloads it in vain.
+
+import { gigabytes } from '../base/gigabytes.js'
 import { UserError } from '../base/user-error.js'
 import { roundBytes } from '../protocol/outer/memory.js'
 import { type AdapterConfig, adapterSchema, type BaseBits } from '../protocol/swarmfile/adapter-schema.js'
@@ -9,7 +11,6 @@ import { baseBytes, baseLayout } from '../training/model/adapters/base-layout.js
 import { loraLayout } from '../training/model/adapters/lora.js'
 import type { Decoder } from '../training/model/pretrained/decoder.js'
 import { namesOf } from '../training/model/pretrained/tensors.js'
-import { bytes as size } from '../views/format/numbers.js'
 
 /** Without activations, which depend on the data and can be kept small. */
 const leastBytes = (decoder: Decoder, adapter?: AdapterConfig): number =>
@@ -48,11 +49,11 @@ export function checkCanFit(
   if (needed <= available) return
   const [has, more] =
     available === maxMemory
-      ? [`--max-memory allows only ${size(available)}`, 'allow more with --max-memory']
-      : [`only ${size(available)} is available`, 'free some memory']
+      ? [`--max-memory allows only ${gigabytes(available)}`, 'allow more with --max-memory']
+      : [`only ${gigabytes(available)} is available`, 'free some memory']
   throw new UserError(
     'engine',
-    `training ${adapter === undefined ? 'all weights of' : 'adapters for'} this model needs more than ${size(needed)} of memory, but ${has}`,
+    `training ${adapter === undefined ? 'all weights of' : 'adapters for'} this model needs more than ${gigabytes(needed)} of memory, but ${has}`,
     hasJoined ? `${more}, or ${OTHER_MACHINE}` : smallerRun(decoder, adapter, available),
   )
 }

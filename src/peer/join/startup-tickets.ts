@@ -1,5 +1,6 @@
 // The tickets that a peer issues when it starts: one for other machines and one for browsers.
 
+import { gigabytes } from '../../base/gigabytes.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { linkAddresses, ticketAddresses } from '../../network/reach/ticket-addresses.js'
 import type { Limits } from '../../protocol/core/ledger/entries.js'
@@ -7,7 +8,6 @@ import type { Report } from '../../protocol/core/reports.js'
 import { type Genesis, runIdOf } from '../../protocol/swarmfile/genesis.js'
 import { limitsOf } from '../../protocol/wire/certificates.js'
 import { writeTicket } from '../../protocol/wire/ticket.js'
-import { bytes as size } from '../../views/format/numbers.js'
 import { BASE_COPIES, PAGE_BYTES } from '../tab/engine/page-memory.js'
 import type { Membership } from './membership.js'
 
@@ -56,6 +56,6 @@ export async function linkFor(
 export function whyNoBrowser({ run, frozen }: Pick<Genesis, 'run' | 'frozen'>): string | null {
   if (run.model.kind === 'own') return 'its model is a program'
   if (frozen !== undefined && BASE_COPIES * frozen.bytes > PAGE_BYTES)
-    return `its base model takes ${size(BASE_COPIES * frozen.bytes)} in a page, which gets at most ${size(PAGE_BYTES)}; join with the installed program, or start a run with a smaller base (run.adapter.baseBits)`
+    return `its base model takes ${gigabytes(BASE_COPIES * frozen.bytes)} in a page, which gets at most ${gigabytes(PAGE_BYTES)}; join with the installed program, or start a run with a smaller base (run.adapter.baseBits)`
   return null
 }

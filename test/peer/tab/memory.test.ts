@@ -22,7 +22,7 @@ describe('A tab', () => {
   })
 
   it('refuses a model that is too large, and says what can train it', async () => {
-    await assert.rejects(rowsIn(1e6), /takes 80\.\d MB, but a page gets only 1\.00 MB\. A peer in Node/)
+    await assert.rejects(rowsIn(1e6), /takes 0\.08 GB, but a page gets only 0\.00 GB\. A peer in Node/)
   })
 
   const adapted = modelOf(choice, tokens, { adapter: adapterSchema.parse({}), base: 'unread' })

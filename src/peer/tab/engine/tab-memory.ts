@@ -1,11 +1,12 @@
 // Chooses how much of a batch a tab processes at once, so that it fits in the memory of a page.
+
+import { gigabytes } from '../../../base/gigabytes.js'
 import type { MemoryPlan, MemoryReport } from '../../../protocol/ports/trainer.js'
 import { footprintsOf } from '../../../training/engine/memory/footprints.js'
 import { bestPlan } from '../../../training/engine/memory/memory-plan.js'
 import type { Work } from '../../../training/engine/open-engine.js'
 import { storedBytes } from '../../../training/model/adapters/base-layout.js'
 import type { Model } from '../../../training/model/model.js'
-import { bytes as size } from '../../../views/format/numbers.js'
 import { BASE_COPIES, PAGE_BYTES } from './page-memory.js'
 
 /** The thread that writes texts, without its base: program, adapters and activations. Measured with SmolLM2-135M. */
@@ -30,7 +31,7 @@ export async function tabPlan(
   const fastest = await bestPlan(footprints, { rows, microBatch }, most)
   if (fastest.total > most)
     throw new Error(
-      `This model is too large for a browser on this machine: training it takes ${size(fastest.total)}, but a page gets only ${size(most)}. A peer in Node can use all of the memory: ask for a ticket instead of a link.`,
+      `This model is too large for a browser on this machine: training it takes ${gigabytes(fastest.total)}, but a page gets only ${gigabytes(most)}. A peer in Node can use all of the memory: ask for a ticket instead of a link.`,
     )
   if (base === undefined) return { ...fastest, available: memory }
   const available = memory - base - WRITER_BYTES
