@@ -18,13 +18,13 @@ export async function calibrate(
   stop: AbortSignal,
 ): Promise<number> {
   const { run: config } = entered.effectiveGenesis
-  const { parameters, name: engine, reason, threads, memory } = trainer.info
+  const { parameters, frozen, name: engine, reason, threads, memory } = trainer.info
   // Speed does not depend on the parameters. A custom model gets its real ones, because this also checks
   // that they are usable.
   const initial = config.model.kind === 'own' ? trainer.initial() : undefined
   const speed = await withNotices(
     reporter,
-    preparingEngine(parameters),
+    preparingEngine(frozen ?? parameters),
     Promise.resolve(initial).then((theta) => trainer.calibrate(theta)),
   )
   stop.throwIfAborted()
@@ -42,11 +42,15 @@ export async function calibrate(
 
 /** @param apart the additional bytes for training without a leader */
 export function memoryWarning(
-  { total, available }: Pick<Needs, 'total' | 'available'>,
+  { total, available, microBatch }: Pick<Needs, 'total' | 'available' | 'microBatch'>,
   apart: number,
 ): string | null {
   if (available === null || total + apart <= available) return null
   if (total > available)
     return "Training and holding the run's state may need more memory than is available. Free some, or don't hold the state: --role worker."
-  return `If this peer loses its leader and trains on, it needs another ${Math.ceil(apart / 1e6)} MB of memory, but only ${Math.floor((available - total) / 1e6)} MB is left. Free some, or process fewer sequences at once with --micro-batch.`
+  const remedy =
+    microBatch > 1
+      ? 'Free some, or process fewer sequences at once with --micro-batch.'
+      : 'Free some, or allow more with --max-memory.'
+  return `If this peer loses its leader and trains on, it needs another ${Math.ceil(apart / 1e6)} MB of memory, but only ${Math.floor((available - total) / 1e6)} MB is left. ${remedy}`
 }

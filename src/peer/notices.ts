@@ -2,6 +2,8 @@
 import type { Reporter } from './reporter.js'
 
 const NOTICE_MS = 10_000
+/** After the first few, only every so many notices are given. */
+const SELDOM = 6
 
 export const preparingEngine = (parameters: number): string =>
   `preparing the engine for ${Number((parameters / 1e6).toPrecision(3))}M parameters`
@@ -13,8 +15,12 @@ export function withNotices<Result>(
   work: Promise<Result>,
 ): Promise<Result> {
   const beganMs = performance.now()
-  const notify = () =>
-    reporter.warn(`Still ${doing} (${Math.round((performance.now() - beganMs) / 1000)} s so far).`)
+  let ticks = 0
+  const notify = () => {
+    ticks += 1
+    if (ticks <= SELDOM / 2 || ticks % SELDOM === 0)
+      reporter.warn(`Still ${doing} (${Math.round((performance.now() - beganMs) / 1000)} s so far).`)
+  }
   const timer = setInterval(notify, NOTICE_MS)
   return work.finally(() => clearInterval(timer))
 }

@@ -175,14 +175,14 @@ export class PeerNode {
     )
     mesh.serve(corpus.serve)
     const setup = trainerSetup(effectiveGenesis, dataset, this.#figures, options, base)
-    const { size } = this.#figures.model.layout
+    const { layout, frozen: weights = layout.size } = this.#figures.model
     const trainer = trains
       ? await withNotices(
           reporter,
-          preparingEngine(size),
+          preparingEngine(weights),
           open(setup, (message) => reporter.warn(message)),
         )
-      : noTrainer(size)
+      : noTrainer(layout.size)
     this.#trainer = trainer
     stop.throwIfAborted()
     const { parameters, name: engine } = trainer.info

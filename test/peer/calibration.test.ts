@@ -5,7 +5,7 @@ import { apartBytes } from '../../src/protocol/outer/memory.js'
 
 describe('A peer that needs 4 GB for a model of 100M parameters', () => {
   const warning = (available: number | null, apart = apartBytes(100e6)) =>
-    memoryWarning({ total: 4e9, available }, apart)
+    memoryWarning({ total: 4e9, available, microBatch: 8 }, apart)
 
   it('says nothing if all of it fits, or if the memory is unknown', () => {
     assert.deepEqual([warning(6.4e9), warning(4e9, 0), warning(null)], [null, null, null])
@@ -15,6 +15,14 @@ describe('A peer that needs 4 GB for a model of 100M parameters', () => {
     assert.match(
       warning(5e9) ?? '',
       /loses its leader .* another 2400 MB of memory, but only 1000 MB is left/,
+    )
+  })
+
+  it('suggests smaller parts of a batch only if there can be any', () => {
+    assert.match(warning(5e9) ?? '', /--micro-batch/)
+    assert.doesNotMatch(
+      memoryWarning({ total: 4e9, available: 5e9, microBatch: 1 }, 2e9) ?? '',
+      /--micro-batch/,
     )
   })
 

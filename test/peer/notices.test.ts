@@ -27,6 +27,16 @@ describe('A part of the start', () => {
     ])
   })
 
+  it('is named once a minute if it takes long', () => {
+    const warn = mock.fn()
+    void withNotices({ warn }, 'writing', new Promise(() => {}))
+    for (let tick = 0; tick < 18; tick++) mock.timers.tick(10_000)
+    assert.deepEqual(
+      warn.mock.calls.map(({ arguments: [text] }) => Number(/\d+/.exec(text))),
+      [10, 20, 30, 60, 120, 180],
+    )
+  })
+
   it('is no longer named once it has failed', async () => {
     const warn = mock.fn()
     await assert.rejects(

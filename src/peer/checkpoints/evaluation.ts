@@ -16,7 +16,9 @@ import { answerTo, type Question } from './questions.js'
 
 /** Long enough to judge the model, short enough not to hold anything up. */
 const PROMPT_TOKENS = 24
-const sample = { length: 160, temperature: 0.8 } as const
+const sample = { most: 160, least: 24, temperature: 0.8 } as const
+/** A model with more weights writes less, or the end of a run would wait for minutes. */
+const SLOW_WEIGHTS = 2e8
 /** The share of time that samples may take before the run ends, because the cores are needed for training. */
 const sampleShare = 0.04
 
@@ -97,7 +99,10 @@ export class Evaluation {
     }
     const prompt = promptIn(openTokens(tokens.heldOut))
     const endings = endsOf(tokenizer).map((id) => [id])
-    const generated = await engine.generate(theta, { ...sample, prompt, endings, seed })
+    const { most, least, temperature } = sample
+    const { parameters, frozen = parameters } = engine.info
+    const length = Math.max(least, Math.round(most * Math.min(1, SLOW_WEIGHTS / frozen)))
+    const generated = await engine.generate(theta, { length, temperature, prompt, endings, seed })
     this.report({
       type: 'sample',
       version,

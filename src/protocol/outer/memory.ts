@@ -9,11 +9,11 @@ export const thetasKept = 6
  */
 export const statesKept = 4
 
-/** From this many parameters on, the state is kept in a file, as it would take more than a gigabyte of memory. */
-export const minParametersOnDisk = 2 ** 24
+/** From this many parameters on, the state is kept in files, which saves half a gigabyte of memory or more. */
+export const minParametersOnDisk = 2 ** 22
 /** Whether vectors of this length are kept in files, passed by handle, and copied as little as possible. */
 export const isLarge = (parameters: number): boolean => parameters >= minParametersOnDisk
-/** Vectors read whole from that file: one for the engine that validates. */
+/** Vectors read whole from those files: one for the engine that validates. */
 const READ = 1
 /** Slices on their way between threads and files, until they are collected: measured 100 to 350 MB. */
 const SLICE_BYTES = 150e6

@@ -87,6 +87,8 @@ export interface EngineInfo {
   readonly reason: string
   readonly threads: number
   readonly parameters: number
+  /** Weights of the base, if the parameters are adapters. */
+  readonly frozen?: number
   /** Memory needed for training, for engines with a memory plan. */
   readonly memory?: MemoryReport
   /** A GPU that could be used but is not; absent if there is none, or if another engine was requested. */

@@ -44,6 +44,10 @@ export function bar(share: number, length: number): string {
   return '█'.repeat(full) + '░'.repeat(length - full)
 }
 
+/** Steps per second: `12.50`, `0.0052`. */
+export const speed = (steps: number): string =>
+  steps > 0 && steps < 0.1 ? steps.toPrecision(2) : steps.toFixed(2)
+
 /** In nats per token. */
 export const loss = (nats: number): string => nats.toFixed(3)
 export const percent = (share: number): string => `${Math.round(share * 100)} %`

@@ -13,6 +13,7 @@ import {
   lossUnit,
   progressText,
   quality,
+  speed,
 } from '../format/format.js'
 import { preparation } from '../format/preparation.js'
 import { recipeText } from '../format/recipe-text.js'
@@ -147,7 +148,12 @@ const peerColumns = (leader: string | null): readonly Column<PeerState>[] => [
     text: (peer) => (peer.assigned === null ? '' : `${peer.step}/${peer.assigned}`),
   },
   { title: 'loss', align: 'right', spare: 4, text: (peer) => (peer.loss === null ? '' : loss(peer.loss)) },
-  { title: 'step/s', align: 'right', spare: 1, text: (peer) => peer.lastSpeed?.toFixed(2) ?? '' },
+  {
+    title: 'step/s',
+    align: 'right',
+    spare: 1,
+    text: (peer) => (peer.lastSpeed === null ? '' : speed(peer.lastSpeed)),
+  },
   { title: 'stale', align: 'right', spare: 2, text: (peer) => String(peer.staleness ?? '') },
   { title: 'sent', align: 'right', spare: 3, text: (peer) => bytes(totalBytes(peer.bytesSent)) },
   { title: 'received', align: 'right', spare: 5, text: (peer) => bytes(totalBytes(peer.bytesReceived)) },

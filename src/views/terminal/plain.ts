@@ -14,6 +14,7 @@ import {
   percent,
   progressText,
   quality,
+  speed,
 } from '../format/format.js'
 import { preparation } from '../format/preparation.js'
 import { recipeText } from '../format/recipe-text.js'
@@ -93,7 +94,7 @@ export class PlainView implements View {
           ? 'does not announce its addresses'
           : `listens on ${record.addresses.join(' ')}`
       case 'engine':
-        return `trains on ${record.engine} with ${record.threads} ${record.threads === 1 ? 'thread' : 'threads'}, ${record.stepsPerSecond.toFixed(2)} steps/s (${record.reason})`
+        return `trains on ${record.engine} with ${record.threads} ${record.threads === 1 ? 'thread' : 'threads'}, ${speed(record.stepsPerSecond)} steps/s (${record.reason})`
       case 'joined':
         return this.#once(
           `joined ${record.id}`,
@@ -275,7 +276,7 @@ function appliedLine(state: SwarmState, record: Extract<RunRecord, { type: 'appl
   const part = record.fragment === undefined ? '' : `, fragment ${record.fragment}`
   const returned =
     record.apart === undefined ? '' : `; includes ${count(record.apart)} steps taken without a leader`
-  return `${place}: ${record.steps} ${isClusterRecord(state, record) ? 'contributions' : 'steps'} of ${record.worker}${part}, loss ${loss(record.loss)}, staleness ${record.staleness}, ${record.speed.toFixed(2)} steps/s${returned}`
+  return `${place}: ${record.steps} ${isClusterRecord(state, record) ? 'contributions' : 'steps'} of ${record.worker}${part}, loss ${loss(record.loss)}, staleness ${record.staleness}, ${speed(record.speed)} steps/s${returned}`
 }
 
 /** The first line explains the situation; later ones show the progress. */

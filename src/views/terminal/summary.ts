@@ -11,6 +11,7 @@ import {
   lossUnit,
   percent,
   quality,
+  speed,
 } from '../format/format.js'
 import { compared } from '../state/answers.js'
 import { activityOf, type PeerState, totalBytes } from '../state/peer-state.js'
@@ -212,7 +213,12 @@ const columnsOfPeers: readonly Column<PeerRow>[] = [
   { title: 'cluster', align: 'left', spare: 2, text: (peer) => cut(clean(peer.cluster ?? '?'), 12) },
   { title: 'rounds', align: 'right', spare: 3, text: (peer) => String(peer.contributions) },
   { title: 'steps', align: 'right', spare: 0, text: (peer) => String(peer.steps) },
-  { title: 'step/s', align: 'right', spare: 0, text: (peer) => peer.lastSpeed?.toFixed(2) ?? '' },
+  {
+    title: 'step/s',
+    align: 'right',
+    spare: 0,
+    text: (peer) => (peer.lastSpeed === null ? '' : speed(peer.lastSpeed)),
+  },
   {
     title: 'stale',
     align: 'right',

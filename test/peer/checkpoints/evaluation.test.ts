@@ -18,8 +18,11 @@ describe('Samples during training', () => {
   const report = (one: Report) => {
     if (one.type === 'sample' || one.type === 'answers') written.push(one.version)
   }
+  let asked = 0
   const engine = {
-    generate: async () => {
+    info: { parameters: 1e6 },
+    generate: async (_: unknown, { length }: GenerationRequest) => {
+      asked = length
       nowMs += sampleMs
       return [104, 105]
     },
@@ -28,14 +31,14 @@ describe('Samples during training', () => {
     tokenizer: byteTokenizer,
     tokens: { heldOut: Uint16Array.of(1, 2, 3) },
   } as unknown as Dataset
-  const evaluation = (questions: readonly Question[] = []) =>
+  const evaluation = (questions: readonly Question[] = [], frozen?: number) =>
     new Evaluation(
       { device: null } as TrainerSetup,
       'onnx-cpu',
       dataset,
       () => questions,
       report,
-      async () => engine,
+      async () => ({ ...engine, info: { ...engine.info, frozen } }),
       () => nowMs,
     )
   const theta = async () => new Float32Array(1)
@@ -66,6 +69,7 @@ describe('Samples during training', () => {
   it('answer the first held-out question if the model learns answers, up to its eos', async () => {
     const orders: Partial<GenerationRequest>[] = []
     const noting = {
+      info: engine.info,
       generate: async (_: unknown, { prompt, endings }: GenerationRequest) =>
         orders.push({ prompt, endings }) && [],
     }
@@ -91,6 +95,15 @@ describe('Samples during training', () => {
       await shown.showProgress({ version, loss: 1 }, theta, { seed: 1, isWarm: true })
     await shown.writeSample(2, await theta(), 1)
     assert.deepEqual(written, [0, 2])
+  })
+
+  it('are shorter from a large model, which takes seconds for a token', async () => {
+    const lengths: number[] = []
+    for (const frozen of [undefined, 135e6, 400e6, 4e9]) {
+      await evaluation([], frozen).writeSample(1, await theta(), 1)
+      lengths.push(asked)
+    }
+    assert.deepEqual(lengths, [160, 160, 80, 24])
   })
 
   it('are skipped if the version is no longer held', async () => {

@@ -9,6 +9,7 @@ import { type Report, serve } from '../../../base/node/thread-calls.js'
 import { isHandle, sliceOf, type Vector } from '../../../base/vectors.js'
 import type { EngineInfo } from '../../../protocol/ports/trainer.js'
 import { loadCustomModel } from '../../model/custom/load.js'
+import type { Model } from '../../model/model.js'
 import { modelOf } from '../../model/models.js'
 import { refuseLookahead } from '../checks/lookahead.js'
 import type { Engine } from '../engine.js'
@@ -51,7 +52,6 @@ async function openService(openEngine: OpenEngine): Promise<TrainingService> {
   const { maxMemory, beside, onlyReads, hasJoined } = setup
   await loadCustomModel(setup.model)
   const model = modelOf(setup.model, setup.tokens, setup.adapted)
-  const parameters = model.layout.size
   const work = { model, options, batch: options.batch, microBatch, maxMemory, beside, onlyReads, hasJoined }
   const engine = await openEngine({ engine: name, device, threads }, work)
   if (setup.model.module !== undefined) await refuseLookahead(engine, model, setup.model.module)
@@ -59,10 +59,10 @@ async function openService(openEngine: OpenEngine): Promise<TrainingService> {
     return openEngine({ engine: replacementOf(failed.name), device: null, threads }, work)
   }
   const inUse = new EngineInUse(engine, replace, (warning, now) => {
-    post({ notice: { warning, info: infoOf(now, parameters) } satisfies Replacement })
+    post({ notice: { warning, info: infoOf(now, model) } satisfies Replacement })
   })
   const trainer = new LocalTrainer(inUse, model, setup, isClosing)
-  const info = infoOf(engine, parameters)
+  const info = infoOf(engine, model)
   let gradient: Vector = new Float32Array()
   const inner = () => {
     const { m, v, updates } = trainer.inner
@@ -96,11 +96,12 @@ const returned = (vector: Vector): Returned => (isHandle(vector) ? null : vector
  */
 const replacementOf = (failed: string): EngineName => (failed === 'onnx-cpu' ? 'wasm' : 'onnx-cpu')
 
-const infoOf = ({ name, reason, threads, memory, idleGpu }: Engine, parameters: number): EngineInfo => ({
+const infoOf = ({ name, reason, threads, memory, idleGpu }: Engine, model: Model): EngineInfo => ({
   name,
   reason,
   threads,
-  parameters,
+  parameters: model.layout.size,
+  frozen: model.frozen,
   memory,
   idleGpu,
 })
