@@ -9,6 +9,7 @@ import type { FrozenBase } from '../../protocol/swarmfile/base-model.js'
 import { cachedBase, findBase, writeBase } from '../pretrained/base-file.js'
 import { ensureLocalModel } from '../pretrained/hub-model.js'
 import { decoderOf, openPretrained, type WholeModel } from '../pretrained/pretrained.js'
+import { rememberedBase } from '../pretrained/remembered-base.js'
 
 export interface BaseListener extends HubListener {
   /** Receives the progress of rounding a model, from 0 to 1. */
@@ -17,11 +18,15 @@ export interface BaseListener extends HubListener {
 
 export const baseIn = (checkpoints: string): string => join(checkpoints, 'base.bin')
 
-export const baseOf = (
-  { model, vocabulary, tensors }: WholeModel,
+/** Puts a model's base into the cache. One from a folder is rounded only once, as that can take minutes. */
+export function baseOf(
+  { model, vocabulary, tensors, baseFolder }: WholeModel & { readonly baseFolder?: string },
   bits: BaseBits,
   listener?: BaseListener,
-): Promise<FrozenBase> => writeBase(tensors, decoderOf(model, vocabulary), bits, listener?.rounding)
+): Promise<FrozenBase> {
+  const write = () => writeBase(tensors, decoderOf(model, vocabulary), bits, listener?.rounding)
+  return baseFolder === undefined ? write() : rememberedBase(baseFolder, bits, write)
+}
 
 /**
  * The path of the base; null if it is neither here nor public.
