@@ -13,8 +13,15 @@ export async function start(script: string): Promise<void> {
     script,
     loadPeer: async () => {
       const { runPeer } = await import('../peer/run-peer.js')
-      tuneGarbageCollector()
-      return runPeer
+      return (options, report, stop) =>
+        runPeer(
+          options,
+          (record) => {
+            tuneGarbageCollector(record)
+            report(record)
+          },
+          stop,
+        )
     },
     loadTrial: async () => (await import('../lab/experiments/trial.js')).runTrial,
   })
