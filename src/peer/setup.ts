@@ -56,15 +56,15 @@ export function runFigures(
   }
 }
 
-/** Node, the program and its threads. */
-const PROGRAM_BYTES = 250e6
+/** Node with the program and its threads, and the tokenizer for each of its tokens. */
+const programBytes = { fixed: 130e6, perToken: 1_500 }
 
 export const besideTrainer = (
-  { layout }: Architecture,
+  { layout, vocabulary }: Architecture,
   { outer }: Genesis['run'],
   role?: PeerOptions['role'],
 ): Beside => ({
-  program: PROGRAM_BYTES,
+  program: programBytes.fixed + programBytes.perToken * vocabulary,
   ...(role !== 'worker' && { state: stateBytes(layout.size, outer.method) }),
 })
 

@@ -1,70 +1,62 @@
-// Compares the memory that a peer plans for with what its process really takes.
+// Compares the memory that a peer plans for with what all processes of its command really take.
 import assert from 'node:assert/strict'
-import { minParametersOnDisk, thetasKept } from '../../src/protocol/outer/memory.js'
+import { join } from 'node:path'
+import { byteTokenizer } from '../../src/data/tokenizers/byte.js'
+import { watchMemory } from '../../src/lab/bench/finetune/tree-memory.js'
+import { writePretrained } from '../../src/peer/pretrained/pretrained.js'
+import { isLarge } from '../../src/protocol/outer/memory.js'
 import { type RunRecord, recordsOf } from '../../src/protocol/records.js'
-import { realMain, run, Workplace } from '../cli/processes.js'
-
-/** Not `maxRSS`, which a process inherits from the one that starts it. */
-const printPeak = encodeURIComponent(`import { readFileSync } from 'node:fs'
-process.on('exit', () => console.error(readFileSync('/proc/self/status', 'utf8')))`)
+import { modelSchema } from '../../src/protocol/swarmfile/model-schema.js'
+import { architectureOf } from '../../src/training/model/kinds.js'
+import { Workplace } from '../cli/processes.js'
+import { withOwnCache } from '../support/own-cache.js'
+import { wholeModel } from './pretrained/model-folder.js'
 
 describe('The peak memory of a peer', () => {
   const place = new Workplace()
+  withOwnCache()
   after(() => place.leave())
+  let runs = 0
 
-  /** Trains a model of this width until the peer holds as many versions as it ever will. */
-  async function measured(width: number) {
-    const settings = {
-      model: { preset: 'nano', width, heads: 16, layers: 1 },
-      data: { corpus: place.text() },
-      compression: { codec: 'int4' },
-      inner: { batch: 2 },
-      localSteps: 1,
-      validation: { everyVersions: 4, batches: 1 },
-      stop: { versions: thetasKept + 2 },
-    }
-    const file = place.swarm(['anser'], `run: ${JSON.stringify(settings)}`)
-    const args = [
-      'peer',
-      file,
-      '--name',
-      'anser',
-      '--engine',
-      'onnx-cpu',
-      '--out',
-      `width-${width}`,
-      '--json',
-    ]
-    const env = { NODE_OPTIONS: `--import=data:text/javascript,${printPeak}` }
-    const { code, stdout, stderr } = await run(realMain, args, place.folder, env)
+  before(async function () {
+    if (process.platform !== 'linux') this.skip()
+    const sizes = { width: 384, heads: 6, keyHeads: 2, headSize: 64, hidden: 1024, layers: 12, context: 512 }
+    const model = modelSchema.parse({ kind: 'llama', preset: 'nano', ...sizes })
+    const { vocabulary } = byteTokenizer
+    const whole = wholeModel(model, vocabulary, architectureOf(model, { vocabulary }).initial(1))
+    await writePretrained(join(place.folder, 'model'), whole, { tokenizer: byteTokenizer })
+  })
+
+  async function measured(...args: readonly string[]) {
+    const short = ['localSteps=1', 'inner.batch=2', 'validation.batches=1', 'stop.versions=4']
+    const { process: child, ended } = place.start(
+      ...['up', ...args, '--from', 'model', '--corpus', place.text(), '--out', `run-${runs++}`],
+      ...['--engine', 'onnx-cpu', '--threads', '1', '--json'],
+      ...short.flatMap((setting) => ['--set', `run.${setting}`]),
+    )
+    const watch = watchMemory(child.pid!)
+    const { code, stdout, stderr } = await ended
+    const peak = watch()!
     assert.equal(code, 0, stderr)
     const lines = stdout.trim().split('\n')
     const records: RunRecord[] = lines.map((line) => JSON.parse(line))
-    return {
-      parameters: recordsOf(records, 'run-started')[0].parameters,
-      planned: recordsOf(records, 'engine')[0].memory?.total ?? assert.fail('there is no plan'),
-      peak: Math.max(
-        ...[...stderr.matchAll(/^VmHWM:\s+(\d+) kB$/gm)].map(([, kibibytes]) => 1024 * Number(kibibytes)),
-      ),
-    }
+    const plan = recordsOf(records, 'engine')[0].memory ?? assert.fail('there is no plan')
+    const figures = `${Math.round(peak / 1e6)} MB, ${Math.round(plan.total / 1e6)} planned`
+    console.log(`      ${figures}`)
+    assert.ok(Math.abs(plan.total - peak) <= 0.15 * peak, figures)
+    return { plan, peak, parameters: recordsOf(records, 'run-started')[0].parameters }
   }
 
-  // The plan leaves out Node and the program itself, which a tiny model shows.
-  let tiny: Awaited<ReturnType<typeof measured>>
-  before(async function () {
-    if (process.platform !== 'linux') this.skip()
-    tiny = await measured(64)
+  it('is within 15 % of its plan with all weights', async () => {
+    assert.ok(isLarge((await measured('solo')).parameters))
   })
 
-  for (const [where, width] of Object.entries({ memory: 832, 'a file': 1216 }))
-    it(`grows with the model as planned, if the state is in ${where}`, async () => {
-      const { parameters, planned, peak } = await measured(width)
-      assert.equal(parameters >= minParametersOnDisk, where === 'a file')
-      const copies = (bytes: number) => bytes / (parameters * Float32Array.BYTES_PER_ELEMENT)
-      const [real, plan] = [copies(peak - tiny.peak), copies(planned - tiny.planned)]
-      const figures = `${real.toFixed(1)} copies of the parameters, ${plan.toFixed(1)} planned`
-      console.log(`      ${figures}`)
-      // Garbage lingers for a varying time.
-      assert.ok(real > 0.67 * plan && real < 1.5 * plan, figures)
-    })
+  it('is within 15 % of its plan with adapters, and keeps below a limit', async () => {
+    const adapters = ['finetune', '--set', 'run.adapter.rank=64']
+    const { plan, parameters } = await measured(...adapters)
+    assert.ok(isLarge(parameters))
+    const most = plan.total - plan.activations / 4
+    const limited = await measured(...adapters, '--max-memory', String(most / 1e9))
+    assert.ok(limited.plan.recomputes && limited.peak < most, `${limited.peak} bytes`)
+  })
 })
