@@ -67,7 +67,8 @@ export function expand(p: Weights, name: string, x_ND: tf.Tensor2D, { hidden }: 
     return times(swiglu(gate, up), p[`${name}.out.weight`] as Matrix)
   }
   const parts = Math.ceil((N * hidden * Float32Array.BYTES_PER_ELEMENT) / HIDDEN_BYTES)
-  if (parts === 1) return mlp(x_ND)
+  // A frozen matrix would be widened again for every part.
+  if (parts === 1 || p[`${name}.in.weight`] instanceof FrozenMatrix) return mlp(x_ND)
   const size = Math.ceil(N / parts)
   const sizes = Array.from({ length: Math.ceil(N / size) }, (_, i) => Math.min(size, N - i * size))
   return tf.concat(tf.split<tf.Tensor2D>(x_ND, sizes, 0).map((x_nD) => mlp(x_nD)))

@@ -20,6 +20,7 @@ import { dequantize, quantize } from '../../../src/training/model/adapters/quant
 import { llama } from '../../../src/training/model/llama.js'
 import { resolveLlama } from '../../../src/training/model/llama-sizes.js'
 import type { Model } from '../../../src/training/model/model.js'
+import { widenedAtOnce } from '../../../src/training/model/operations/frozen.js'
 import { toPretrained, transposed } from '../../../src/training/model/pretrained/tensors.js'
 import { withOwnCache } from '../../support/own-cache.js'
 import { relativeDifference } from './backend.js'
@@ -94,6 +95,17 @@ describe('A model with adapters', () => {
       changed.map(({ name }) => name),
       [0, 1].map((layer) => `model.layers.${layer}.self_attn.v_proj.weight`),
     )
+  })
+
+  it('has the same gradient if its layers are widened in parts, in any number of bits', async () => {
+    const { layer } = widenedAtOnce
+    for (const [i, whole] of [smallLlama(), smallDecoders['a GPT-2'], smallLlama()].entries()) {
+      const { model, theta } = await withAdapters(whole, { baseBits: ([4, 8, 16] as const)[i] })
+      const { gradient } = await gradientOf(model, theta)
+      widenedAtOnce.layer = 700
+      const inParts = await gradientOf(model, theta).finally(() => Object.assign(widenedAtOnce, { layer }))
+      assertClose(inParts.gradient, gradient)
+    }
   })
 
   it('has the right head if its table is widened in parts', async () => {

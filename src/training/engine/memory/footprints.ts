@@ -81,11 +81,10 @@ export async function validationBytes(model: Model, rows: number): Promise<numbe
   if (model.decoder === undefined) return VALIDATING_THREAD
   const { graph } = lowerForCpu(await traceEvaluation(model.shallow(), rows))
   const cached = sum(Object.values(model.text?.memory ?? {}).map(elements))
+  const evaluating = peakBytes(graph) * ALLOCATOR_OVERHEAD
+  const generating = cached * Float32Array.BYTES_PER_ELEMENT + evaluating / 2
   return (
-    VALIDATING_THREAD +
-    PROGRAMS_PER_TENSOR * model.layout.tensors.length +
-    peakBytes(graph) * ALLOCATOR_OVERHEAD +
-    cached * Float32Array.BYTES_PER_ELEMENT
+    VALIDATING_THREAD + PROGRAMS_PER_TENSOR * model.layout.tensors.length + Math.max(evaluating, generating)
   )
 }
 

@@ -54,7 +54,12 @@ export interface Program {
 
 export async function compile(graph: Graph, options: CompileOptions): Promise<Program> {
   const runtime = await loadRuntime()
-  const session = await runtime.InferenceSession.create(modelFile(graph), sessionOptions(graph, options))
+  // With an arena, each of the programs that read a model would keep its own room for widening the base.
+  const enableCpuMemArena = storedIn(graph) === undefined
+  const session = await runtime.InferenceSession.create(modelFile(graph), {
+    ...sessionOptions(graph, options),
+    enableCpuMemArena,
+  })
   return {
     run: async (feeds, fetches) => (await session.run(feeds, fetches)) as Readonly<Record<string, Tensor>>,
     dispose: () => session.release(),
@@ -91,11 +96,12 @@ export async function compileInPlace(graph: Graph, options: CompileOptions): Pro
   }
 }
 
+const storedIn = ({ nodes }: Graph) =>
+  nodes.flatMap(({ inputs }) => inputs.map(({ source }) => source)).find((source) => source.kind === 'stored')
+
 function sessionOptions(graph: Graph, options: CompileOptions): InferenceSession.SessionOptions {
   const { provider, device, threads, onDevice } = options
-  const stored = graph.nodes
-    .flatMap(({ inputs }) => inputs.map(({ source }) => source))
-    .find((source) => source.kind === 'stored')
+  const stored = storedIn(graph)
   return {
     executionProviders: [executionProvider(provider, device)],
     intraOpNumThreads: threads,

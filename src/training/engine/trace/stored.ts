@@ -1,5 +1,5 @@
 // Records the tensors of a base as constants that stay in their file, and the operators that widen them.
-import { BLOCK, type StoredTensor, valueBytes } from '../../model/adapters/base-layout.js'
+import { BLOCK, type StoredTensor } from '../../model/adapters/base-layout.js'
 import { onnxType } from './elementwise.js'
 import type { ElementType, Graph, Node, Value } from './graph.js'
 import type { KernelRecorder } from './kernel.js'
@@ -13,13 +13,15 @@ const types: Readonly<Record<StoredTensor['bits'], ElementType>> = {
 
 export const storedTensors: Readonly<Record<string, KernelRecorder>> = {
   Stored: (record, { ids }, attrs) => {
-    const { path, shape, bits, offset } = attrs as unknown as StoredTensor & { path: string }
+    const { path, shape, bits, offset, scalesAt } = attrs as unknown as Required<StoredTensor> & {
+      path: string
+    }
     const widened = (x: Value) =>
       x.type === 'float32' ? x : record.one('Cast', [x], x.shape, { to: onnxType.float32 }, 'float32')
     const values = record.graph.stored(path, offset, { type: types[bits], shape })
     if (ids !== undefined) return widened(record.one('Gather', [values, ids], [ids.shape[0], shape[1]]))
     if (bits >= 16) return widened(values)
-    const scales = record.graph.stored(path, offset + valueBytes({ shape, bits }), {
+    const scales = record.graph.stored(path, scalesAt, {
       type: 'float16',
       shape: [shape[0], shape[1] / BLOCK],
     })

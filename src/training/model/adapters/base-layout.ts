@@ -15,6 +15,8 @@ export interface StoredTensor {
   readonly bits: BaseBits | 32
   /** In bytes. */
   readonly offset: number
+  /** Where the scales are, if it is only some rows of a tensor. */
+  readonly scalesAt?: number
 }
 
 export type BaseTensor = Counterpart & StoredTensor
@@ -56,13 +58,21 @@ export function baseBytes(layout: readonly StoredTensor[]): number {
   return last.offset + storedBytes(last)
 }
 
-/** Some rows of a matrix in 16 or 32 bits. */
-export const rowsOf = (
-  { shape: [, width], bits, offset }: StoredTensor,
-  first: number,
-  count: number,
-): StoredTensor => ({
-  shape: [count, width],
-  bits,
-  offset: offset + (first * width * bits) / 8,
-})
+export const scalesOf = (tensor: StoredTensor): number =>
+  tensor.scalesAt ?? tensor.offset + valueBytes(tensor)
+
+/** A matrix as ranges of rows with at most about so many values, and of equal size as far as possible. */
+export function rowParts(tensor: StoredTensor, most: number): readonly StoredTensor[] {
+  const { shape, bits, offset } = tensor
+  const [rows, width] = shape
+  const size = Math.ceil(rows / Math.ceil((rows * width) / most))
+  return Array.from({ length: Math.ceil(rows / size) }, (_, part) => {
+    const before = part * size * width
+    return {
+      shape: [Math.min(size, rows - part * size), width],
+      bits,
+      offset: offset + (before * bits) / 8,
+      scalesAt: scalesOf(tensor) + (2 * before) / BLOCK,
+    }
+  })
+}

@@ -1,6 +1,6 @@
 // Matrices of a base. They stay in their file and in their own bits, and are widened anew for every product.
 // Shapes: N rows, D width, V vocabulary.
-import { rowsOf, type StoredTensor } from '../adapters/base-layout.js'
+import { rowParts, type StoredTensor, scalesOf } from '../adapters/base-layout.js'
 import { tf } from '../tensorflow.js'
 import { withGradient } from './custom-gradient.js'
 import { runKernel } from './kernel.js'
@@ -9,8 +9,9 @@ import { runKernel } from './kernel.js'
  * A tensor of the file, in float32. Only the tracer has this kernel.
  * @param ids the rows to take; all by default
  */
-export function stored(path: string, { shape, bits, offset }: StoredTensor, ids?: tf.Tensor1D): tf.Tensor2D {
-  const attributes = { path, shape: [...shape], bits, offset }
+export function stored(path: string, tensor: StoredTensor, ids?: tf.Tensor1D): tf.Tensor2D {
+  const { shape, bits, offset } = tensor
+  const attributes = { path, shape: [...shape], bits, offset, scalesAt: scalesOf(tensor) }
   const outputs = runKernel('Stored', ids === undefined ? {} : { ids }, attributes)
   if (outputs === null) throw new Error(`the backend ${tf.getBackend()} cannot read a frozen base`)
   return outputs[0] as tf.Tensor2D
@@ -22,8 +23,9 @@ export interface FrozenLayer {
   readonly adapter?: { readonly a: tf.Tensor2D; readonly b: tf.Tensor2D; readonly scale: number }
 }
 
-/** Values of a table that are widened at a time. The whole would be the largest tensor of a step. */
-const TABLE_PART = 2 ** 21
+/** Values that are widened at a time. Every part adds operators, and a model has many layers but only one table. */
+export const widenedAtOnce = { table: 2 ** 21, layer: 2 ** 23 }
+const MAX_TABLE_PARTS = 48
 
 /** Takes the place of one of a decoder's matrices: layers that stand side by side, or a table [V, D]. */
 export class FrozenMatrix {
@@ -41,7 +43,7 @@ export class FrozenMatrix {
   products(x: tf.Tensor2D): tf.Tensor2D[] {
     return this.layers.map(({ weight, adapter }) => {
       const product = (y: tf.Tensor2D, isTurned: boolean): tf.Tensor2D =>
-        tf.matMul(y, stored(this.path, weight), false, isTurned)
+        this.#product(y, rowParts(weight, widenedAtOnce.layer), isTurned)
       const forward = () => ({ value: product(x, weight.turned), saved: [] })
       const frozen = withGradient([x], forward, (dy) => [product(dy, !weight.turned)])
       if (adapter === undefined) return frozen
@@ -57,28 +59,34 @@ export class FrozenMatrix {
 
   /** x E^T for a table E: [N, D] to [N, V]. */
   logits(x_ND: tf.Tensor2D): tf.Tensor2D {
-    const parts = this.#parts().map(
-      (part): tf.Tensor2D => tf.matMul(x_ND, stored(this.path, part), false, true),
-    )
-    return tf.concat(parts, 1)
+    return this.#product(x_ND, this.#tableParts, true)
   }
 
   /** y E for a table E: [N, V] to [N, D]. */
   mixed(y_NV: tf.Tensor2D): tf.Tensor2D {
-    const parts = this.#parts()
-    const sizes = parts.map(({ shape }) => shape[0])
-    return tf
-      .split(y_NV, sizes, 1)
-      .map((y, i): tf.Tensor2D => tf.matMul(y, stored(this.path, parts[i])))
-      .reduce((sum, part) => tf.add(sum, part))
+    return this.#product(y_NV, this.#tableParts, false)
   }
 
-  #parts(): StoredTensor[] {
+  get #tableParts(): readonly StoredTensor[] {
     const [V, D] = this.shape
-    const size = Math.ceil(V / Math.ceil((V * D) / TABLE_PART))
-    return Array.from({ length: Math.ceil(V / size) }, (_, i) =>
-      rowsOf(this.layers[0].weight, i * size, Math.min(size, V - i * size)),
-    )
+    return rowParts(this.layers[0].weight, Math.max(widenedAtOnce.table, (V * D) / MAX_TABLE_PARTS))
+  }
+
+  /** x W or x W^T, for the matrix W that these rows make up. */
+  #product(x: tf.Tensor2D, parts: readonly StoredTensor[], isTurned: boolean): tf.Tensor2D {
+    const times = (y: tf.Tensor2D, part: StoredTensor): tf.Tensor2D =>
+      tf.matMul(y, stored(this.path, part), false, isTurned)
+    if (parts.length === 1) return times(x, parts[0])
+    if (isTurned)
+      return tf.concat(
+        parts.map((part) => times(x, part)),
+        1,
+      )
+    const sizes = parts.map(({ shape }) => shape[0])
+    return tf
+      .split<tf.Tensor2D>(x, sizes, 1)
+      .map((y, i) => times(y, parts[i]))
+      .reduce((sum, part) => tf.add(sum, part))
   }
 }
 

@@ -11,6 +11,8 @@ const BLOCK_BYTES = 16 * 2 ** 20
 
 /** Every block widens a frozen table twice. With this many tokens, that takes a fifth of its time. */
 const MIN_FROZEN_BLOCK = 96
+/** But models with a larger vocabulary are short of memory, and their head is a small part of a step. */
+const MAX_FROZEN_LOGITS = 8e6
 
 /** The definition, in plain operations: the mean over targets from 0 on of logsumexp(logits) - logits[target]. */
 export function plainTiedCrossEntropy(
@@ -71,7 +73,8 @@ interface TokenBlock {
 function tokenBlocks(x_ND: tf.Tensor2D, embedding_VD: Matrix, targets_N: tf.Tensor1D): TokenBlock[] {
   const [[N, D], V] = [x_ND.shape, embedding_VD.shape[0]]
   // Every block adds to the gradient of the embedding, [V, D]: with 2 D tokens that is half as large as its logits.
-  const least = embedding_VD instanceof FrozenMatrix ? MIN_FROZEN_BLOCK : 2 * D
+  const least =
+    embedding_VD instanceof FrozenMatrix ? Math.min(MIN_FROZEN_BLOCK, MAX_FROZEN_LOGITS / V) : 2 * D
   const most = Math.max(least, BLOCK_BYTES / (V * Float32Array.BYTES_PER_ELEMENT))
   const size = Math.ceil(N / Math.ceil(N / most))
   const ids_N = idsOf(targets_N)
