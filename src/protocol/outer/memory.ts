@@ -9,7 +9,7 @@ export const thetasKept = 6
  */
 export const statesKept = 4
 
-/** From this many parameters on, the state is kept in files, which saves half a gigabyte of memory or more. */
+/** From this many parameters on, the state is kept in files, which then takes less memory. */
 export const minParametersOnDisk = 2 ** 22
 /** Whether vectors of this length are kept in files, passed by handle, and copied as little as possible. */
 export const isLarge = (parameters: number): boolean => parameters >= minParametersOnDisk

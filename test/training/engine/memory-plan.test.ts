@@ -202,10 +202,10 @@ describe('The plan for too little memory', () => {
 })
 
 describe('The memory for the state of a run', () => {
-  it('stays below 1.3 GB up to the size at which it moves to a file, and is smaller there', () => {
+  it('stays below 0.35 GB up to the size at which it moves to a file, and is smaller there', () => {
     assert.ok(
-      stateBytes(minParametersOnDisk, 'delayed-nesterov') < stateBytes(minParametersOnDisk / 2, 'sgd'),
+      stateBytes(minParametersOnDisk, 'delayed-nesterov') < stateBytes(minParametersOnDisk - 1, 'sgd'),
     )
-    assert.ok(stateBytes(minParametersOnDisk - 1, 'delayed-nesterov') < 1.3e9)
+    assert.ok(stateBytes(minParametersOnDisk - 1, 'delayed-nesterov') < 0.35e9)
   })
 })
