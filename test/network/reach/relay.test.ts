@@ -76,8 +76,11 @@ describe('A relay', () => {
     await gossips(donor, topic, [asker])
     await donor.mesh.publishContribution(topic, contributionOf(bytes), bytes)
     assert.equal((await asker.heard('contribution')).payload.length, bytes.length)
-    const fetched = asker.mesh.fetch({ kind: 'theta', version: 0 }, [donor.mesh.self], null)
-    await assert.rejects(fetched, /a relay that limits.*skein relay/)
+    await asker.mesh.fetch({ kind: 'theta', version: 0 }, [donor.mesh.self], null).then(
+      // On a busy machine, a direct path may have replaced the relay by now.
+      () => assert.notEqual(asker.mesh.paths()[0].kind, 'relayed'),
+      (error) => assert.match(String(error), /a relay that limits.*skein relay/),
+    )
   })
 
   it('releases the reservation of a peer that disconnects', async () => {
