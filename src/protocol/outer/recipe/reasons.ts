@@ -19,7 +19,9 @@ export function reasonFor({ localSteps }: Tuning, facts: RunFacts): string {
       : isWarm
         ? 'from a model with nothing to forget'
         : 'from scratch',
-    horizon === null ? 'no end in sight' : `about ${length} steps in all on the fastest machine`,
+    horizon === null
+      ? 'no end in sight'
+      : `about ${length} step${length === 1 ? '' : 's'} in all on the fastest machine`,
     ...(given.length > 0 ? [`you set ${given.map((key) => `run.${key}`).join(', ')}`] : []),
   ].join('; ')
 }
