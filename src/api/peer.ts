@@ -85,7 +85,7 @@ function optionsOf(request: PeerRequest, swarm: SwarmFile | null): PeerOptions {
   const founder = own !== undefined && own === swarm?.peers[0]
   const listen = request.listen ??
     own?.listen ?? [swarm === null ? '/ip4/0.0.0.0/tcp/0' : '/ip4/127.0.0.1/tcp/0']
-  const resolved = resolveOptions(request, { listen, microBatch: own?.microBatch })
+  const resolved = resolveOptions(request, { listen, microBatch: own?.microBatch, corpus: own?.corpus })
   checkDeadline(resolved, [], Date.now())
   return {
     ...resolved,

@@ -10,6 +10,7 @@ export const shippedFiles = [
   'docs/measurements.md',
   'docs/models.md',
   'docs/operating.md',
+  'docs/private.md',
   'docs/swarms.md',
   'docs/reference/keys.md',
   'docs/reference/operations.md',

@@ -11,7 +11,7 @@ export const withRealPaths = (message: string): string =>
 
 /** The pages that explain each command. */
 const pagesOfCommands: Readonly<Record<string, readonly ShippedFile[]>> = {
-  up: ['docs/swarms.md', 'docs/fine-tuning.md', 'docs/operating.md'],
+  up: ['docs/swarms.md', 'docs/fine-tuning.md', 'docs/private.md', 'docs/operating.md'],
   peer: ['docs/swarms.md'],
   join: ['docs/friends.md'],
   ticket: ['docs/friends.md'],

@@ -2,9 +2,11 @@
 
 import { programVersion } from '../base/node/program-version.js'
 import type { HeldState } from '../protocol/core/state.js'
+import type { HomeText } from '../protocol/outer/home-shares.js'
 import { isLarge } from '../protocol/outer/memory.js'
 import type { Trainer } from '../protocol/ports/trainer.js'
 import { textLengthOf } from '../protocol/swarmfile/genesis.js'
+import { isPrivate } from '../protocol/swarmfile/private.js'
 import type { openTrainer } from '../training/engine/threads/thread-trainer.js'
 import { calibrate } from './calibration.js'
 import { ApartCheckpointer } from './checkpoints/apart-checkpointer.js'
@@ -13,6 +15,7 @@ import { questionsOf } from './checkpoints/questions.js'
 import { Results } from './checkpoints/results.js'
 import type { CheckpointedRun } from './checkpoints/run-checkpoints.js'
 import { CorpusCopy } from './dataset/fetched-corpus.js'
+import { declared, withoutText } from './dataset/home-text.js'
 import { noTrainer } from './holder.js'
 import type { Inbox } from './inbox.js'
 import { type KnownLeader, saveGenesis } from './join/founding.js'
@@ -57,6 +60,7 @@ interface RestoredState {
   readonly speed: number | null
   /** Whether there is also a log for the upper swarm. */
   readonly hasUpperLog: boolean
+  readonly home?: HomeText
 }
 
 const now = () => performance.now()
@@ -168,8 +172,9 @@ export class PeerNode {
     const { frozen } = effectiveGenesis
     const trains = options.role !== 'holder'
     // Served this early so that peers that join while the engine is being prepared can prepare theirs.
+    const isHome = isPrivate(effectiveGenesis.run)
     const corpus = new CorpusCopy(
-      dataset,
+      isHome ? withoutText(dataset) : dataset,
       effectiveGenesis.run.data.shards,
       base && frozen ? baseContent(base, frozen) : null,
     )
@@ -190,8 +195,8 @@ export class PeerNode {
       setup,
       engine,
       dataset,
-      () => questionsOf(effectiveGenesis, dataset),
-      reporter.report,
+      () => questionsOf({ ...effectiveGenesis, data: dataset.manifest }, dataset),
+      (isHome ? reporter.privately : reporter).report,
       open,
     )
     const { name, run: config } = effectiveGenesis
@@ -216,19 +221,31 @@ export class PeerNode {
     const record = options.resume && trains ? await this.#workerFiles.restore(trainer) : null
     const held = await this.#ownStates.begin(trainer)
     const hasUpperLog = (await disk.owner(disk.paths.upper)) !== null
+    const home = isHome && trains ? await this.#ownText(this.#evaluation) : undefined
     if (speed !== null) this.#evaluation.holdBack(1000 / speed)
-    this.#connect(trainer, this.#evaluation, corpus, { held, record, speed, hasUpperLog })
+    this.#connect(trainer, this.#evaluation, corpus, { held, record, speed, hasUpperLog, home })
+  }
+
+  /** Adapters of zero leave their base as it is, so even a home that joins late can measure that. */
+  async #ownText(evaluation: Evaluation): Promise<HomeText> {
+    const { entered, identity } = this.parts
+    const { run } = entered.effectiveGenesis
+    const text = declared({ dataset: entered.dataset, run }, this.#figures, identity.key)
+    if (run.adapter === undefined) return text
+    const zeros = new Float32Array(this.#figures.model.layout.size)
+    const { loss } = await (await evaluation.engine()).evaluate(zeros, run.validation.batches)
+    return Number.isFinite(loss) ? { ...text, baseLoss: loss } : text
   }
 
   #connect(
     trainer: Trainer,
     evaluation: Evaluation,
     corpus: CorpusCopy,
-    { held, record, speed, hasUpperLog }: RestoredState,
+    { held, record, speed, hasUpperLog, home }: RestoredState,
   ): void {
     const { options, disk, mesh, inbox, reporter, entered, membership } = this.parts
     const { effectiveGenesis, run } = entered
-    const self = { id: mesh.self, cluster: entered.cluster, addresses: ownAddresses(mesh) }
+    const self = { id: mesh.self, cluster: entered.cluster, addresses: ownAddresses(mesh), home }
     const genesis = withTicketLimits(effectiveGenesis, membership?.invitationOf(mesh.self) ?? null)
     const swarms: SwarmMemberships = new SwarmMemberships({
       ...this.parts,

@@ -14,7 +14,13 @@ export class Reporter {
     return (report) => this.#write(report, { swarm })
   }
 
-  #write(report: Report, about: Pick<EventRecord, 'swarm'>): void {
+  /** For anything that may quote or name the text of a private run. */
+  readonly privately: Pick<Reporter, 'report' | 'warn'> = {
+    report: (report) => this.#write(report, { isPrivate: true }),
+    warn: (message) => this.privately.report({ type: 'warning', message }),
+  }
+
+  #write(report: Report, about: Pick<EventRecord, 'swarm' | 'isPrivate'>): void {
     // The leader writes these records, but they are about the peer that joined or left.
     const peer = report.type === 'joined' || report.type === 'left' ? report.name : this.peer
     const record: EventRecord = { time: new Date().toISOString(), peer, ...about, ...report }

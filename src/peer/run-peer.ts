@@ -11,6 +11,7 @@ import type { EventRecord } from '../protocol/core/reports.js'
 import type { Mesh } from '../protocol/ports/mesh.js'
 import { isLanOnly } from '../protocol/ports/paths.js'
 import { type Genesis, runIdOf } from '../protocol/swarmfile/genesis.js'
+import { isPrivate } from '../protocol/swarmfile/private.js'
 import type { Chain } from '../protocol/wire/certificates.js'
 import { peerStatusSchema } from '../protocol/wire/status.js'
 import { openTrainer } from '../training/engine/threads/thread-trainer.js'
@@ -71,7 +72,8 @@ async function takePart(
     )
     const reporter: Reporter = new Reporter(options.name, [
       // A ticket admits anyone who has it, so it is displayed but never logged.
-      (record) => events.write(record.type === 'listening' ? withoutTickets(record) : record),
+      (record) =>
+        record.isPrivate || events.write(record.type === 'listening' ? withoutTickets(record) : record),
       watch,
     ])
     const warn = (message: string) => reporter.warn(message)
@@ -228,13 +230,21 @@ async function introduce(
 ): Promise<void> {
   membership?.enter(genesis, known)
   mesh.enter(run, cluster)
-  inbox.answer = (_, hello) => answerHello(genesis, effectiveGenesis.run, known, hello)
+  // A home has fitted the run's settings to its own text.
+  const inUse = isPrivate(genesis.run)
+    ? { ...genesis.run, stop: effectiveGenesis.run.stop }
+    : effectiveGenesis.run
+  inbox.answer = (_, hello) => answerHello(genesis, inUse, known, hello)
   if (asksRouter) await forwarded(() => mesh.addresses(), link, stop)
   const addresses = mesh.addresses()
   const reached = [...addresses, ...dialableMembers(mesh)]
   const shared = await ticketFor(genesis, reached, membership)
   const needsModel = effectiveGenesis.run.model.module !== undefined
-  const needs = { ...(psk !== null && { needsKey: true as const }), ...(needsModel && { needsModel }) }
+  const needs = {
+    ...(psk !== null && { needsKey: true as const }),
+    ...(needsModel && { needsModel }),
+    ...(isPrivate(genesis.run) && { needsText: true as const }),
+  }
   const homeOnly = reached.length > 0 && reached.every(isLanOnly)
   const forBrowsers = link ? await linkFor(genesis, addresses, membership) : {}
   if (forBrowsers.missing !== undefined)

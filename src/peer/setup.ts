@@ -137,7 +137,7 @@ export function peerSetup(
   rules: StopRules,
   figures: RunFigures,
   options: PeerOptions,
-  self: Pick<PeerSetup['self'], 'id' | 'cluster' | 'addresses'>,
+  self: Pick<PeerSetup['self'], 'id' | 'cluster' | 'addresses' | 'home'>,
   held: HeldState | null,
 ): PeerSetup {
   const { shardSizes: sizes, scheduleSteps, tokensPerStep, pass, newData } = figures
@@ -151,7 +151,8 @@ export function peerSetup(
     scheduleSteps,
     tokensPerStep,
     pass,
-    newData,
+    // The same on every home, whatever its own text is.
+    newData: newData && (data.packing === undefined ? 'text' : 'answers'),
     parameters: figures.model.layout.size,
     isWarm: warmStart !== undefined,
     examples: examplesOf({ run, data }, figures),

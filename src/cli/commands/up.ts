@@ -12,9 +12,11 @@ import { optionTable } from '../../peer/options/table.js'
 import { chooseRunFolder, discardUnstarted } from '../../peer/store/run-folder.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import { lastingPath, readSwarmFile, readSwarmText } from '../../peer/swarm-source.js'
+import { SwarmDocument } from '../../protocol/swarmfile/document.js'
 import { LinkQueues } from '../../protocol/swarmfile/link-queues.js'
 import type { Checks } from '../../protocol/swarmfile/parse.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
+import { group } from '../../protocol/swarmfile/unvalidated.js'
 import { checkDevice } from '../../training/engine/names.js'
 import { unseenSwarm } from '../../views/state/swarm-state.js'
 import { checkpointNote } from '../checkpoint-option.js'
@@ -49,13 +51,16 @@ import { withStoredRun } from '../supervisor/stored-run.js'
 import { Supervisor, type SwarmEnd } from '../supervisor/supervisor.js'
 import { readTarget } from '../targets.js'
 
-type UpOptions = RunOptions & { readonly from?: string }
+type UpOptions = RunOptions & { readonly from?: string; readonly private?: true }
 
 /** Adds the command. */
 export function addUp(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   const command = program
     .command('up')
-    .argument('[file]', 'swarm file, or the name of a ready-made one (default: trio; with --from: solo)')
+    .argument(
+      '[file]',
+      'swarm file, or the name of a ready-made one (default: trio; with --from or --private: solo)',
+    )
     .summary('starts a run: every peer of a swarm file, on this machine')
     .description(
       'Starts every peer that a swarm file lists for this machine, each in its own process, and shows their progress until the run ends. Ctrl-C saves and stops.',
@@ -63,6 +68,10 @@ export function addUp(program: Command, context: CommandContext, exit: (code: Ex
     .option(
       '--from <folder>',
       'starts from a trained model, with its sizes and tokenizer: a run folder, a folder written by `skein export`, a model saved by transformers (Llama, Qwen2, Qwen3, GPT-2, GPT-Neo), adapters for one saved by PEFT, or hf://OWNER/NAME from Hugging Face; example: --from runs/trio/export',
+    )
+    .option(
+      '--private',
+      'keeps texts at home: each machine trains on its own --corpus, which is not sent to the others, and the run begins once two are there; members can still learn parts of a text from the model; for a private network, see --psk; example: --corpus my-chats.jsonl --private',
     )
     .action(async (file: string | undefined) => exit(await start(context, command, file)))
   addNetworkOptions(
@@ -80,6 +89,7 @@ Examples:
   skein up --resume --out runs/trio
   skein up peers/trio.yaml --from runs/trio/export --corpus ~/books
   skein up finetune --from hf://HuggingFaceTB/SmolLM2-135M-Instruct --corpus chats.jsonl
+  skein up finetune --from hf://HuggingFaceTB/SmolLM2-135M-Instruct --corpus chats.jsonl --private --listen 0.0.0.0
   skein up peers/storm.yaml
 
 Each peer listens on a port of its own. The first peer uses the ports given with --listen and --announce, and the others
@@ -94,8 +104,11 @@ command reports which promises were kept, and exits with 1 if any was broken.`,
 async function start(context: CommandContext, command: Command, file: string | undefined): Promise<ExitCode> {
   const typed = command.optsWithGlobals<UpOptions>()
   const started = await (typed.resume ? resumed : begun)(context, command, file)
-  const { from: _, ...options } = started.options
-  return up(context, { command, operands: [started.file], options }, assignmentsOf(typed), started.original)
+  const { from: _, private: __, ...options } = started.options
+  // A run that is resumed cannot become private, and must not seem to.
+  const asked = [...(typed.private ? [atHome] : []), ...assignmentsOf(typed)]
+  if (typed.private && typed.resume) options.set = [...options.set, atHome]
+  return up(context, { command, operands: [started.file], options }, asked, started.original)
 }
 
 async function begun(
@@ -104,9 +117,21 @@ async function begun(
   named?: string,
 ): Promise<StartOptions<UpOptions>> {
   const typed = command.optsWithGlobals<UpOptions>()
-  const file = named ?? (typed.from === undefined ? 'trio' : 'solo')
-  const set = [...typed.set, ...(await assignmentsFrom(typed, file, context))]
+  const file = named ?? (typed.from === undefined && !typed.private ? 'trio' : 'solo')
+  const set = [
+    ...(typed.private ? privateAssignments(file) : []),
+    ...typed.set,
+    ...(await assignmentsFrom(typed, file, context)),
+  ]
   return { file, original: lastingPath(file), options: { ...typed, set } }
+}
+
+const atHome = 'run.data.at=home'
+
+/** Alone, the first home might finish before its friends have their tickets. */
+function privateAssignments(file: string): readonly string[] {
+  const { run } = new SwarmDocument(readSwarmText(file), file, []).value
+  return [atHome, ...(group(run).startPeers === undefined ? ['run.startPeers=2'] : [])]
 }
 
 async function resumed(

@@ -55,7 +55,7 @@ export class Display {
     this.#state = afterRecord(this.#state, record)
     if (record.type === 'text' && record.learned !== undefined) this.#hasConversations = true
     if (!this.#silent) this.#view.record(this.#state, record)
-    this.page?.record(this.#state, record)
+    if (!('isPrivate' in record)) this.page?.record(this.#state, record)
   }
 
   /** @param gone the peer whose process has ended, if the note is about that */

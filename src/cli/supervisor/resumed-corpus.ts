@@ -3,9 +3,11 @@ import { existsSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path'
 import { UserError } from '../../base/user-error.js'
 import { isLocalCorpus } from '../../data/corpus-check.js'
+import { isHubReference } from '../../data/hub/reference.js'
 import { loadContacts } from '../../peer/join/contacts.js'
 import { isOwnCorpus, loadGenesis, ownFile } from '../../peer/join/founding.js'
 import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { commandLine } from '../command-line.js'
 import { readStatus } from '../local-peers.js'
 import { firstText } from './previous-events.js'
@@ -39,6 +41,11 @@ export async function findResumedCorpus(
   const genesis = await loadGenesis(runPaths(folder).genesis)
   if (genesis === null || (stored !== undefined && isLocalCorpus(stored))) return stored
   if (genesis.run.data.corpus !== ownFile) return undefined
+  if (isPrivate(genesis.run) && stored !== undefined) {
+    if (isHubReference(stored)) return stored
+    const gone = `this machine trains on ${basename(stored)}, which is no longer at ${stored}`
+    throw new UserError('data', gone, remedyFor(stored, folder, command))
+  }
   const written =
     stored === undefined && ofFile !== null && isOwnCorpus(ofFile) && ofFile !== ownFile ? ofFile : null
   const known = given?.text?.written === written ? given.text.path : undefined
@@ -46,6 +53,8 @@ export async function findResumedCorpus(
   if (path !== null && isLocalCorpus(path))
     return written !== null && resolve(written) === resolve(path) ? undefined : path
   if ((written !== null && isLocalCorpus(written)) || existsSync(runPaths(folder).corpus)) return undefined
+  // A holder has no text, and any other peer asks for its own.
+  if (isPrivate(genesis.run)) return undefined
   const tokens = genesis.data.trainTokens + genesis.data.heldOutTokens
   const message =
     path === null

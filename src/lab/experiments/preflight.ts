@@ -2,10 +2,9 @@
 import { UserError } from '../../base/user-error.js'
 import { type CorpusListener, silentListener } from '../../data/corpus-source.js'
 import { warmStartDigest } from '../../peer/checkpoints/warm-start.js'
-import { loadDataset } from '../../peer/dataset/dataset.js'
-import { fittedRun } from '../../peer/dataset/fitted-run.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
 import { examplesOf, type Sweep, settingLabel } from '../../protocol/swarmfile/sweep.js'
+import { loadTexts } from './texts.js'
 
 /**
  * @param source names the file in messages
@@ -28,13 +27,14 @@ export async function checkRuns(
   const seen = new Set<string>()
   for (const setting of sweep.settings)
     for (const values of examplesOf(sweep.changes(setting))) {
-      const { run } = sweep.configure(values).swarm
-      const needs = canonicalJson([run.model, run.data, run.warmStart ?? null, run.adapter ?? null])
+      const { swarm } = sweep.configure(values)
+      const { run } = swarm
+      const own = swarm.peers.flatMap(({ corpus }) => corpus ?? [])
+      const needs = canonicalJson([run.model, run.data, run.warmStart ?? null, run.adapter ?? null, own])
       if (seen.has(needs)) continue
       seen.add(needs)
       try {
-        const dataset = await loadDataset(run, run.data.corpus, listener)
-        fittedRun(run, dataset)
+        const [{ dataset }] = await loadTexts(swarm, undefined, listener)
         await warmStartDigest(run, dataset, listener)
       } catch (error) {
         if (!(error instanceof UserError)) throw error

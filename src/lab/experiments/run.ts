@@ -45,6 +45,9 @@ function relevantParts(
   const file = model.module === undefined ? {} : { module: contents.at(model.module) }
   return {
     ...swarm,
+    peers: swarm.peers.map((peer) =>
+      peer.corpus === undefined ? peer : { ...peer, corpus: contents.at(peer.corpus) },
+    ),
     run: { ...run, model: { ...model, ...file }, data: { ...data, corpus, tokenizer }, ...start },
   }
 }

@@ -6,17 +6,18 @@ import { programVersion } from '../../base/node/program-version.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { writeCheckpoint } from '../../peer/checkpoints/run-checkpoints.js'
 import { initialParameters, warmStartOf } from '../../peer/checkpoints/warm-start.js'
-import { loadDataset } from '../../peer/dataset/dataset.js'
-import { fittedRun } from '../../peer/dataset/fitted-run.js'
+import { declared } from '../../peer/dataset/home-text.js'
 import { effectiveGenesis, foundRun } from '../../peer/join/founding.js'
 import { cachedBase } from '../../peer/pretrained/base-file.js'
 import { runFigures, trainerSetup } from '../../peer/setup.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import { versionPath } from '../../peer/store/versioned-files.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
+import type { HomeText } from '../../protocol/outer/home-shares.js'
 import type { Trainer, TrainerSetup } from '../../protocol/ports/trainer.js'
 import type { RunRecord } from '../../protocol/records.js'
 import { runIdOf } from '../../protocol/swarmfile/genesis.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { PeerConfig, SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { openTrainer } from '../../training/engine/threads/thread-trainer.js'
 import { faultsOf } from '../faults/schedule.js'
@@ -29,6 +30,7 @@ import {
   wentAsPredicted,
   withResults,
 } from './schedule-fingerprint.js'
+import { loadTexts } from './texts.js'
 import { VirtualFaults } from './virtual/virtual-faults.js'
 import { timeAt } from './virtual/virtual-records.js'
 import {
@@ -83,7 +85,8 @@ export async function runTrial(written: SwarmFile, options: TrialOptions): Promi
     findCached === undefined ||
     file.run.stop.loss !== undefined ||
     file.run.stop.epochs === 'auto' ||
-    file.run.apart === 'train'
+    file.run.apart === 'train' ||
+    isPrivate(file.run)
   ) {
     await compute(trial, record)
     return null
@@ -107,7 +110,8 @@ export async function runTrial(written: SwarmFile, options: TrialOptions): Promi
 interface Trial {
   readonly file: SwarmFile
   readonly options: TrialOptions
-  readonly setup: TrainerSetup
+  /** One for all peers, or in a private run one for each. */
+  readonly texts: readonly { readonly setup: TrainerSetup; readonly text?: HomeText }[]
   readonly run: Pick<VirtualRun, 'id' | 'genesis' | 'figures' | 'tokenizer'>
   /** Everything that gradients depend on besides the configuration and rounds of the run. */
   readonly inputs: Readonly<Record<string, unknown>>
@@ -115,43 +119,46 @@ interface Trial {
 
 async function prepare(written: SwarmFile, options: TrialOptions): Promise<Trial> {
   const { engine, device = null, threads } = options
-  const dataset = await loadDataset(written.run, options.corpus ?? written.run.data.corpus)
-  const file = { ...written, run: fittedRun(written.run, dataset) }
-  const { run, peers } = file
+  const loaded = await loadTexts(written, options.corpus)
+  const [{ dataset, run }] = loaded
+  const file = { ...written, run }
+  const { peers } = file
   // One engine trains for all workers, so it needs all shards.
   for (let shard = 0; shard < run.data.shards; shard++) await dataset.ensureShard?.(shard, () => [])
   const { manifest, tokenizer } = dataset
   const start = await warmStartOf(run, dataset)
   const figures = runFigures({ run, ...start }, dataset)
   const microBatch = leastMicroBatch(peers)
-  const setup = trainerSetup(
-    file,
-    dataset,
-    figures,
-    { engine, device, threads, slowdown: 1, microBatch },
-    start.frozen && cachedBase(start.frozen),
-  )
+  const own = { engine, device, threads, slowdown: 1, microBatch }
+  const texts = loaded.map((text) => {
+    const its = runFigures({ run: text.run, ...start }, text.dataset)
+    const setup = trainerSetup(text, text.dataset, its, own, start.frozen && cachedBase(start.frozen))
+    return { setup, ...(isPrivate(run) && { text: declared(text, its, new Uint8Array(1)) }) }
+  })
   // Without a random nonce, the same file and text always give the same run id.
   const genesis = { ...foundRun(file, manifest, start, peerId(peers[0].name)), nonce: 'virtual' }
   const inputs = { manifest, start, engine, device, threads, microBatch, program: programVersion() }
-  return { file, options, setup, run: { id: runIdOf(genesis, sha256), genesis, figures, tokenizer }, inputs }
+  return { file, options, texts, run: { id: runIdOf(genesis, sha256), genesis, figures, tokenizer }, inputs }
 }
 
 /** Executes the run with real gradients. */
 async function compute(trial: Trial, record: TrialOptions['record']): Promise<void> {
-  const { file, setup, run, options } = trial
+  const { file, texts, run, options } = trial
   const { open = openTrainer, folder, signal } = options
   const warn = (message: string) =>
     record({ time: timeAt(0), peer: file.peers[0].name, type: 'warning', message })
-  const trainer = await open(setup, warn)
+  const trainers: TrialTrainer[] = []
   try {
+    for (const { setup } of texts) trainers.push(await open(setup, warn))
+    const [trainer] = trainers
     const theta = await initialParameters(file.run.warmStart, run.figures.model, trainer)
-    const task = new RealTask(trainer, theta, file.run.validation.batches)
+    const tasks = trainers.map((one) => new RealTask(one, theta, file.run.validation.batches))
+    const homes = texts.map(({ text }, at) => text && { text, task: tasks[at] })
     const write = folder === undefined ? undefined : writerOf(trial, folder)
     introduce(file, { ...run, engine: trainer.info, record })
-    await play(file, { figures: run.figures, task, write, record, signal })
+    await play(file, { figures: run.figures, task: tasks[0], homes, write, record, signal })
   } finally {
-    await trainer.close()
+    for (const trainer of trainers) await trainer.close()
   }
 }
 

@@ -9,10 +9,12 @@ import type { Role } from '../../protocol/core/ledger/entries.js'
 import { termAt } from '../../protocol/core/ledger/log.js'
 import type { Channel, Manifest, Message, Topic } from '../../protocol/core/messages.js'
 import type { HeldState, PeerSetup } from '../../protocol/core/state.js'
+import type { HomeText } from '../../protocol/outer/home-shares.js'
 import type { Snapshot } from '../../protocol/outer/snapshot.js'
 import type { VirtualDisk } from './disk.js'
 import { Meter } from './meter.js'
 import type { Pace } from './pace.js'
+import type { SimulatedTask } from './task.js'
 
 export interface Device extends Pace {
   readonly name: string
@@ -25,6 +27,10 @@ export interface Device extends Pace {
   readonly clockRate?: number
   /** How many times slower its disk is than a fast one. */
   readonly diskSlowness?: number
+  /** In a private run: its text, and the task of training on that. */
+  readonly home?: { readonly text: HomeText; readonly task: SimulatedTask }
+  /** By default, a validation is short compared to a round. */
+  readonly validationMs?: number
 }
 
 /** The peer's end of the virtual network. */

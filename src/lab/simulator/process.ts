@@ -55,7 +55,7 @@ export const openProcess: OpenPeer = (parts, peer, setup, snapshots) => {
   const { disk } = peer
   const mesh = new VirtualMesh(peer, parts)
   const common = commonParts(parts, peer)
-  const trainer = new VirtualTrainer(peer, parts)
+  const trainer = new VirtualTrainer(peer, { ...parts, task: taskOf(parts, peer) })
   const isCluster = setup.run.hierarchy !== undefined
   const own: SwarmPeer<Snapshot> = new SwarmPeer<Snapshot>({
     ...{ ...common, ...storeOf(parts, peer, snapshots), setup, mesh },
@@ -104,6 +104,8 @@ export const openProcess: OpenPeer = (parts, peer, setup, snapshots) => {
   }
 }
 
+const taskOf = ({ task }: ProcessParts, { device }: SimulatedPeer) => device.home?.task ?? task
+
 const bestStoreOf = ({ disk }: SimulatedPeer): BestStore => ({
   keepBest: async ({ best: { version } }, held) => {
     const theta = await held()
@@ -127,7 +129,7 @@ export function storeOf(
 
 /** The parts of a peer that are the same in every swarm. */
 export function commonParts(parts: ProcessParts, peer: SimulatedPeer): UpperPeerParts<Snapshot>['holder'] {
-  const { clock, processes, invariants, task } = parts
+  const { clock, processes, invariants } = parts
   /** The driver of the current process. Events from a process that has died are ignored. */
   const driver = () => peer.memory?.driver
   let own: Driver | undefined
@@ -137,8 +139,8 @@ export function commonParts(parts: ProcessParts, peer: SimulatedPeer): UpperPeer
     deltaBase: async () => ({}),
     checkpoint: async (version, _, loss) => parts.checkpoint(peer, { type: 'checkpoint', version, loss }),
     evaluate: async (theta) => {
-      const found = await clock.result(task.evaluate(inMemory(theta)))
-      await processes.passed(peer, validationMs)
+      const found = await clock.result(taskOf(parts, peer).evaluate(inMemory(theta)))
+      await processes.passed(peer, peer.device.validationMs ?? validationMs)
       return found
     },
     conclude: (say) => {

@@ -24,7 +24,7 @@ import { openProcess, type ProcessParts } from './process.js'
 import { Processes } from './processes.js'
 
 import type { SimulatedTask, SwarmFigures } from './task.js'
-import { QuadraticTask, toyFigures } from './toy-trainer.js'
+import { QuadraticTask, toyDimensions, toyFigures } from './toy-trainer.js'
 
 /** More virtual time than any test needs. */
 const oneHourMs = 3_600_000
@@ -51,7 +51,7 @@ export class SimulatedSwarm {
   #draws = 0
 
   constructor(readonly options: SimulationOptions) {
-    const { run, devices, seed = 1, network = quietNetwork, dimensions = 8 } = options
+    const { run, devices, seed = 1, network = quietNetwork, dimensions = toyDimensions } = options
     this.#stop = run.stop
     this.clock = options.clock ?? new VirtualClock()
     const roll = () => uniform(seed, this.#draws++)
@@ -70,7 +70,7 @@ export class SimulatedSwarm {
     const ledger = emptyLedger(this.#figures.shardSizes, this.#founder)
     this.#first = firstSnapshot(this.task.initial(), ledger, run, sha256)
     this.#outerSteps = new OuterSteps(run)
-    this.invariants = new Invariants(this.#first, this.#outerSteps, this.#byId)
+    this.invariants = new Invariants(this.#first, this.#outerSteps, this.#byId, run)
     const events = {
       connected: (peer: SimulatedPeer, other: SimulatedPeer) => peer.memory?.connected(other.id),
       disconnected: (peer: SimulatedPeer, other: PeerId) => peer.memory?.disconnected(other),
@@ -257,9 +257,9 @@ export class SimulatedSwarm {
 
   #setup(peer: SimulatedPeer): PeerSetup {
     const { run, devices } = this.options
-    const { cluster, role = 'replica' } = peer.device
+    const { cluster, role = 'replica', home } = peer.device
     return {
-      self: { id: peer.id, name: peer.name, cluster, role, addresses: [] },
+      self: { id: peer.id, name: peer.name, cluster, role, addresses: [], home: home?.text },
       run,
       stop: this.#stop,
       founder: this.#founder,

@@ -8,8 +8,11 @@ import { maxSteps } from '../../protocol/inner/round-plan.js'
 import type { Round } from '../../protocol/ports/trainer.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { subtract } from '../../protocol/vectors/vector.js'
+import type { Device } from './peer.js'
 import type { SimulatedTask, SwarmFigures, TrainedRound, Validation } from './task.js'
 
+export const toyDimensions = 8
+const toyStepTokens = 512
 const toyShardSize = 1_000
 const toyScheduleSteps = 1_000
 
@@ -73,4 +76,11 @@ export class QuadraticTask implements SimulatedTask {
 /** x -= share (x - to). This is both a pull towards `to` and a gradient step on |x - to|^2 / 2. */
 function moveTowards(x: Float32Array, to: Float32Array, share: number): void {
   for (let i = 0; i < x.length; i++) x[i] -= share * (x[i] - to[i])
+}
+
+/** A home whose toy has an optimum of its own. @param passSteps the size of its text */
+export function toyHome(run: RunConfig, at: number, passSteps: number): NonNullable<Device['home']> {
+  const rules = { inner: run.inner, scheduleSteps: [toyScheduleSteps], seed: run.seed + at }
+  const text = { tokens: passSteps * toyStepTokens, passSteps, examples: 40, revision: 0 }
+  return { text, task: new QuadraticTask(toyDimensions, rules) }
 }

@@ -4,6 +4,7 @@ import type { Version } from '../../base/ids.js'
 import type { Vector } from '../../base/vectors.js'
 import type { Report } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { isFineTune } from '../../protocol/swarmfile/recipe.js'
 import { Checkpointer } from './checkpointer.js'
 import type { Evaluation } from './evaluation.js'
@@ -48,14 +49,15 @@ export class Results {
     const { version, loss } = validated
     const of = { seed: this.run.genesis.run.seed, isWarm: this.isWarm }
     // The end of the run interrupts this. Any other problem will show up in the next validation or checkpoint.
-    evaluation.showProgress(validated, async () => this.held()?.theta(version), of).catch(() => {})
+    if (!isPrivate(this.run.genesis.run))
+      evaluation.showProgress(validated, async () => this.held()?.theta(version), of).catch(() => {})
     this.keeper.validated(version, loss).catch(() => {})
   }
 
-  /** Writes a sample from the run's result, on the peer that leads at the end. */
-  async writeSample(evaluation: Evaluation, { lead, replica, result }: PeerState): Promise<void> {
-    if (lead === null || replica === null) return
-    const version = (this.#isFineTune ? result?.version : undefined) ?? replica.applied
+  /** Writes a sample from the run's result, on the peer that leads at the end or on every home. */
+  async writeSample(evaluation: Evaluation, { setup, lead, replica, result }: PeerState): Promise<void> {
+    const version = (this.#isFineTune ? result?.version : undefined) ?? replica?.applied
+    if (version === undefined || (lead === null && setup.self.home === undefined)) return
     const theta = (await this.held()?.theta(version)) ?? (await this.keeper.read(version))
     if (theta !== undefined) await evaluation.writeSample(version, theta, this.run.genesis.run.seed)
   }

@@ -12,6 +12,7 @@ import type { Trainer } from '../../protocol/ports/trainer.js'
 import type { AdapterConfig } from '../../protocol/swarmfile/adapter-schema.js'
 import type { BaseModel, FrozenBase } from '../../protocol/swarmfile/base-model.js'
 import type { Start } from '../../protocol/swarmfile/genesis.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { digestVector } from '../../protocol/vectors/digest.js'
 import { type Layout, viewOf, withFewerRows } from '../../protocol/vectors/layout.js'
@@ -88,7 +89,8 @@ export async function warmStartOf(
   const { place, theta, stored } = start
   const origin = isForeign(place) ? null : originIn(await checkpointMetadata(await checkpointAt(place)))
   const { layout } = architectureOf(run.model, dataset.tokens, run.adapter)
-  const nothingToForget = origin?.data?.content === dataset.manifest.content || isUntrained(theta, layout)
+  const isSameData = !isPrivate(run) && origin?.data?.content === dataset.manifest.content
+  const nothingToForget = isSameData || isUntrained(theta, layout)
   return {
     warmStart: digestVector(theta, sha256),
     base: await baseModelOf(start, origin),

@@ -2,6 +2,7 @@
 
 import { openTokens } from '../../base/node/token-file.js'
 import { UserError } from '../../base/user-error.js'
+import type { CorpusListener } from '../../data/corpus-source.js'
 import { dataError } from '../../data/data-error.js'
 import { shardAt } from '../../protocol/inner/batches.js'
 import { sequencesIn } from '../../protocol/inner/conversations.js'
@@ -13,7 +14,7 @@ import { isChosen } from '../../protocol/swarmfile/recipe.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { predictionsOf } from '../../training/model/config.js'
 import { runFigures } from '../setup.js'
-import type { Dataset } from './dataset.js'
+import { type Dataset, loadDataset } from './dataset.js'
 
 /** Beyond this many tokens, shards spare tabs and readers of large corpora most of the text. */
 const smallText = 4_000_000
@@ -21,6 +22,23 @@ const smallText = 4_000_000
 const minStepsPerPass = 25
 /** The warm-up takes at most this share of a run that counts passes. */
 const warmupShare = 0.1
+
+export interface FittedText {
+  readonly dataset: Dataset
+  /** The run's settings, fitted to this text. */
+  readonly run: RunConfig
+}
+
+/** For a new run in which all peers train on the same text. @param texts stores the tokens of large ones */
+export async function loadCommonText(
+  written: RunConfig,
+  listener?: CorpusListener,
+  texts?: string,
+  corpus = written.data.corpus,
+): Promise<FittedText> {
+  const dataset = await loadDataset(written, corpus, listener, { texts })
+  return { dataset, run: fittedRun(written, dataset) }
+}
 
 /** @throws UserError if the settings contradict each other, or the data is too little for them */
 export function fittedRun(written: RunConfig, dataset: Dataset): RunConfig {

@@ -12,12 +12,14 @@ import { allocateRecords } from '../../protocol/inner/sample-records.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import type { EngineInfo, Trainer, TrainerSetup } from '../../protocol/ports/trainer.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { openTrainer } from '../../training/engine/threads/thread-trainer.js'
 import { isOfLanguage, predictionsOf } from '../../training/model/config.js'
 import { architectureOf, type DataShape } from '../../training/model/kinds.js'
 import { checkDataset, loadDataset, readerVersionOf } from '../dataset/dataset.js'
-import { isMissingHere } from '../join/join-run.js'
+import { noOwnText } from '../dataset/home-text.js'
+import { isMissingHere } from '../join/local-text.js'
 import { decoderOf } from '../pretrained/pretrained.js'
 import { besideTrainer, rowsAtOnce } from '../setup.js'
 import { textsBeside } from '../store/run-paths.js'
@@ -100,6 +102,12 @@ export async function examineCorpus(
     })
     return { tokens: 0, data: genesis?.data ?? null }
   }
+  const isOwn = isPrivate(run)
+  if (isOwn && genesis !== null && !text.isGiven && isMissingHere(text.path)) {
+    const { message: what, remedy } = noOwnText()
+    tell({ about: 'corpus', state: { kind: 'wrong', problem: { what, remedy } } })
+    return { tokens: 0, data: genesis.data }
+  }
   if (genesis !== null && !text.isGiven && isMissingHere(text.path)) {
     const tokens = genesis.data.trainTokens + genesis.data.heldOutTokens
     tell({ about: 'corpus', state: { kind: 'from-members', tokens } })
@@ -122,10 +130,14 @@ export async function examineCorpus(
         run,
         text.path,
         { ...silentListener, found },
-        { rules, packing: genesis?.data.packing, texts: textsBeside(join(folder, 'run')) },
+        {
+          rules,
+          packing: isOwn ? undefined : genesis?.data.packing,
+          texts: textsBeside(join(folder, 'run')),
+        },
       ),
     )
-    if (genesis !== null) checkDataset(dataset, genesis)
+    if (genesis !== null && !isOwn) checkDataset(dataset, genesis)
     const { train, heldOut } = dataset.tokens
     tell({
       about: 'corpus',

@@ -21,6 +21,7 @@ import {
   type Start,
 } from '../../protocol/swarmfile/genesis.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import type { StopConfig } from '../../protocol/swarmfile/stop-schema.js'
@@ -212,7 +213,10 @@ export const isOwnCorpus = (corpus: string): boolean => corpus !== builtinName &
 export function portableRun(run: RunConfig): RunConfig {
   const { warmStart: _, ...rest } = run
   const { corpus: given } = run.data
-  const corpus = isOwnCorpus(given) ? ownFile : withoutRevision(given)
+  const corpus = isOwnCorpus(given) || isPrivate(run) ? ownFile : withoutRevision(given)
+  // Each home's text has its own layout.
+  const { column: __, ...withoutColumn } = run.data
+  const data = isPrivate(run) ? withoutColumn : run.data
   const tokenizer = isBuiltinTokenizer(run.data.tokenizer) ? run.data.tokenizer : ownFile
-  return { ...rest, model: portableModel(run.model), data: { ...run.data, corpus, tokenizer } }
+  return { ...rest, model: portableModel(run.model), data: { ...data, corpus, tokenizer } }
 }

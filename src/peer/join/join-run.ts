@@ -2,31 +2,17 @@
 import type { RunId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { UserError } from '../../base/user-error.js'
-import { builtinName } from '../../data/corpus.js'
-import { isLocalCorpus } from '../../data/corpus-check.js'
-import { formatReference, hubReference, withoutRevision } from '../../data/hub/reference.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
 import { type Genesis, runIdOf } from '../../protocol/swarmfile/genesis.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { findCustomModel } from '../checkpoints/custom-model.js'
 import { warmStartOf } from '../checkpoints/warm-start.js'
 import { corpusReports } from '../dataset/corpus-reports.js'
-import {
-  checkDataset,
-  type Dataset,
-  datasetOfTokens,
-  loadDataset,
-  readerVersionOf,
-} from '../dataset/dataset.js'
-import {
-  type CorpusFetch,
-  corpusFileFromMembers,
-  corpusFromMembers,
-  localTokenizer,
-} from '../dataset/fetched-corpus.js'
-import { shardsFromMembers } from '../dataset/fetched-shards.js'
-import { fittedRun } from '../dataset/fitted-run.js'
-import { checkRole, emptyDataset, needsNoData } from '../holder.js'
+import type { Dataset } from '../dataset/dataset.js'
+import { type FittedText, loadCommonText } from '../dataset/fitted-run.js'
+import { loadOwnText, withoutIdentity } from '../dataset/home-text.js'
+import { checkRole } from '../holder.js'
 import type { Inbox } from '../inbox.js'
 import { checkCanFit } from '../least-memory.js'
 import { checkNotOver, initialStopRule } from '../options/deadline.js'
@@ -35,9 +21,10 @@ import { cachedBase } from '../pretrained/base-file.js'
 import { decoderOf } from '../pretrained/pretrained.js'
 import type { Reporter } from '../reporter.js'
 import { runPaths, textsBeside } from '../store/run-paths.js'
-import { checkSameFile, checkSameRun, effectiveGenesis, foundRun, ownFile, withStopRule } from './founding.js'
+import { checkSameFile, checkSameRun, effectiveGenesis, foundRun, withStopRule } from './founding.js'
 import { RunSearch } from './joining.js'
 import { localBase } from './local-base.js'
+import { localText } from './local-text.js'
 import type { Membership } from './membership.js'
 
 export interface JoinedRun {
@@ -78,15 +65,16 @@ export async function foundNewRun(
   checkRole(options, swarm.run, true)
   checkNotOver(initialStopRule(options) ?? swarm.run.stop, Date.now())
   const listener = corpusReports(reporter, stop)
-  const dataset = await loadDataset(swarm.run, swarm.run.data.corpus, listener, {
-    texts: textsBeside(options.folder),
-  })
-  const run = fittedRun(swarm.run, dataset)
+  const texts = textsBeside(options.folder)
+  const { dataset, run } = isPrivate(swarm.run)
+    ? await loadOwnText(swarm.run, corpusReports(reporter.privately, stop), texts)
+    : await loadCommonText(swarm.run, listener, texts)
   const start = await warmStartOf(run, dataset, listener)
-  const genesis = withStopRule(foundRun(swarm, dataset.manifest, start, self, run), initialStopRule(options))
+  const manifest = isPrivate(run) ? withoutIdentity(dataset.manifest) : dataset.manifest
+  const genesis = withStopRule(foundRun(swarm, manifest, start, self, run), initialStopRule(options))
   const cluster = clusterFor(options, genesis, { before: null, member: null })
   return {
-    ...entered(genesis, options, run.model, dataset, cluster),
+    ...entered(genesis, options, { dataset, run }, cluster),
     founds: true,
     base: start.frozen && cachedBase(start.frozen),
   }
@@ -112,9 +100,9 @@ export async function continueRun(
   if (options.swarm !== null) checkSameRun(kept, options.swarm.run)
   const cluster = clusterFor(options, kept, { before: entering.before, member: null })
   const model = await modelOf(kept, options)
-  const dataset = await datasetOf(kept, model, cluster, options, entering)
+  const text = await textOf(kept, model, cluster, options, entering)
   const base = await baseOf(kept, cluster, options, entering)
-  return { ...entered(kept, options, model, dataset, cluster), isKept: true, base }
+  return { ...entered(kept, options, text, cluster), isKept: true, base }
 }
 
 /** Looks for the run, then gets the text it trains on. */
@@ -135,9 +123,9 @@ export async function joinRun(options: PeerOptions, inbox: Inbox, entering: Join
       `This peer joins cluster ${cluster}, that of the first member to answer. To choose another, use --cluster with one of ${namesOf(genesis)}.`,
     )
   const model = await modelOf(genesis, options)
-  const dataset = await datasetOf(genesis, model, cluster, options, entering)
+  const text = await textOf(genesis, model, cluster, options, entering)
   return {
-    ...entered(genesis, options, model, dataset, cluster),
+    ...entered(genesis, options, text, cluster),
     base: await baseOf(genesis, cluster, options, entering),
   }
 }
@@ -200,95 +188,31 @@ async function baseOf(
   return localBase(frozen, run.adapter.baseBits, wanted)
 }
 
-/** Uses the text and tokenizer on this machine; anything missing is fetched from members. */
-async function datasetOf(
+function textOf(
   genesis: Genesis,
   model: ModelChoice,
   cluster: string,
   options: PeerOptions,
   entering: JoinContext,
-): Promise<Dataset> {
-  const { mesh, reporter, stop } = entering
-  const { corpus, swarm, folder } = options
-  const { data: manifest } = genesis
+): Promise<FittedText> {
   checkRole(options, genesis.run, false)
-  const wanted = { mesh, manifest, paths: runPaths(folder), reporter, stop }
-  const enter = () => enterAt(entering, genesis, cluster)
-  if (manifest.tokenizer !== undefined) enter()
-  const { run: asked } = genesis
-  const data = await withTokenizer(genesis, wanted, swarm?.run.data.tokenizer ?? null)
-  const run = { ...asked, model, data }
-  const fromMembers = async () => {
-    enter()
-    const { byShards } = manifest
-    if (byShards === undefined) return datasetOfTokens(run, await corpusFromMembers(wanted), manifest)
-    const { tokens, ...shards } = await shardsFromMembers(wanted, byShards.heldOut, run.data.shards)
-    return { ...(await datasetOfTokens(run, tokens, manifest)), ...shards }
-  }
-  const everywhere = publicCorpus(genesis)
-  const path =
-    pinRevision(corpus, everywhere) ?? everywhere ?? swarm?.run.data.corpus ?? genesis.run.data.corpus
-  if (needsNoData(options, run)) {
-    const isCommon = path === builtinName || everywhere !== null || manifest.byShards !== undefined
-    if (isCommon) return emptyDataset(run, manifest)
-    // Peers that join while this one is alone get the text from it.
-    if (isMissingHere(path)) {
-      enter()
-      return datasetOfTokens(run, await corpusFileFromMembers(wanted), manifest)
-    }
-  }
-  if (corpus === null && isMissingHere(path)) return fromMembers()
-  try {
-    const dataset = await loadDataset(run, path, corpusReports(reporter, stop), {
-      rules: readerVersionOf(manifest),
-      packing: manifest.packing,
-      texts: textsBeside(folder),
-    })
-    checkDataset(dataset, genesis)
-    return dataset
-  } catch (error) {
-    const isAskedFor = path === everywhere && error instanceof UserError
-    if (!isAskedFor) throw error
-    reporter.warn(error.message)
-    return fromMembers()
-  }
+  return localText(genesis, model, options, { ...entering, enter: () => enterAt(entering, genesis, cluster) })
 }
 
-/** If the newest revision of the run's own data set is asked for, uses the run's revision instead. */
-const pinRevision = (asked: string | null, ofRun: string | null): string | null =>
-  asked !== null && ofRun !== null && asked === withoutRevision(ofRun) ? ofRun : asked
-
-/** The run's data configuration, with the tokenizer's path on this machine. */
-async function withTokenizer(
-  { run, data }: Genesis,
-  wanted: CorpusFetch,
-  own: string | null,
-): Promise<Genesis['run']['data']> {
-  if (data.tokenizer === undefined) return run.data
-  return { ...run.data, tokenizer: await localTokenizer(wanted, data.tokenizer, own) }
-}
-
-/** The run's corpus on Hugging Face, at the revision used when the run was founded; null for any other. */
-function publicCorpus({ run, data }: Genesis): string | null {
-  const { revision } = data
-  return revision === undefined ? null : formatReference({ ...hubReference(run.data.corpus), revision })
-}
-
-/** Whether a corpus is missing here, for instance because the path is that of another machine. */
-export const isMissingHere = (path: string): boolean => path === ownFile || !isLocalCorpus(path)
-
-const entered = (
+function entered(
   genesis: Genesis,
   { swarm }: PeerOptions,
-  model: ModelChoice,
-  dataset: Dataset,
+  { dataset, run }: FittedText,
   cluster: string,
-): JoinedRun => ({
-  run: runIdOf(genesis, sha256),
-  genesis,
-  effectiveGenesis: effectiveGenesis(genesis, swarm, model),
-  dataset,
-  founds: false,
-  isKept: false,
-  cluster,
-})
+): JoinedRun {
+  const effective = effectiveGenesis(genesis, swarm, run.model)
+  return {
+    run: runIdOf(genesis, sha256),
+    genesis,
+    effectiveGenesis: { ...effective, run: { ...effective.run, inner: run.inner } },
+    dataset,
+    founds: false,
+    isKept: false,
+    cluster,
+  }
+}

@@ -5,6 +5,7 @@ import { UserError } from '../../base/user-error.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'
 import { type Genesis, genesisDifference } from '../../protocol/swarmfile/genesis.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import type { StopConfig } from '../../protocol/swarmfile/stop-schema.js'
 import { ownFile, portableRun } from './founding.js'
@@ -67,6 +68,7 @@ function placed({ run }: Genesis, here: SwarmFile['run'], stop: StopConfig): Swa
     model: model.module === undefined ? model : { ...model, module: here.model.module ?? model.module },
     data: {
       ...data,
+      ...(isPrivate(run) && here.data.column !== undefined && { column: here.data.column }),
       corpus: own(data.corpus, here.data.corpus),
       tokenizer: own(data.tokenizer, here.data.tokenizer),
     },

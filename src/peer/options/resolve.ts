@@ -11,11 +11,12 @@ import { type GivenOptions, type TableOptions, tableOptions } from './table.js'
 interface OwnSettings {
   readonly listen: readonly string[]
   readonly microBatch?: number
+  readonly corpus?: string
 }
 
 /** @throws UserError if options contradict each other; nothing has been written by then */
 export function resolveOptions(given: GivenOptions, own: OwnSettings) {
-  const options = tableOptions(given, { microBatch: own.microBatch })
+  const options = tableOptions(given, { microBatch: own.microBatch, corpus: own.corpus })
   checkLink(given)
   checkDevice(options.engine, options.device)
   const { tlsCertificate, tlsKey, relay, ...plain } = options

@@ -57,7 +57,7 @@ export const commonOptions = {
   corpus: {
     ...file,
     argument: 'path',
-    help: "text to train on instead of the file's: a file or folder with text, tables, JSON or Parquet, optionally compressed as .gz or .zst, a glob pattern for such files, or a Hugging Face data set; `skein data` shows how it is read; example: --corpus hf://roneneldan/TinyStories",
+    help: "text to train on instead of the file's, or in a private run this machine's own: a file or folder with text, tables, JSON or Parquet, optionally compressed as .gz or .zst, a glob pattern for such files, or a Hugging Face data set; `skein data` shows how it is read; example: --corpus hf://roneneldan/TinyStories",
   },
   threads: {
     argument: 'n',

@@ -7,6 +7,7 @@ import { type LedgerState, presentWorkers } from '../../protocol/core/ledger/led
 import type { Outlook } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
 import { stepsOfPasses } from '../../protocol/inner/passes.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
 
 /** Short rounds mostly wait, which no speed shows. In this time, several of them would have to arrive. */
 const firstLookMs = 3_000
@@ -53,7 +54,7 @@ export class Forecast {
     const leftMs = Math.min(timeMs, ...counted)
     return {
       stop,
-      ...(stop.epochs === 'auto' && { pass }),
+      ...((stop.epochs === 'auto' || isPrivate(setup.run)) && { pass }),
       elapsedMs: Math.round(at - beganAt),
       leftMs: Number.isFinite(leftMs) ? Math.round(Math.min(leftMs, farthestMs)) : null,
       isEstimate: leftMs < timeMs,

@@ -115,3 +115,6 @@ export const firstTransferMs = (parameters: number): number =>
 export function reofferMs(offers: number): number {
   return Math.min(maxReofferMs, firstReofferMs * 2 ** offers)
 }
+
+/** A worker that failed this often in a row will keep failing. If all workers did, the run cannot go on. */
+export const failuresInARow = 3

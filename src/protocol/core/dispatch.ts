@@ -10,6 +10,7 @@ import { onEntries, onEntriesAppended, onHeartbeat, onRedirect, onWelcome } from
 import { isUnsettled, publish } from './following/offering.js'
 import { onBestNamed } from './following/saving-best.js'
 import { onSettled } from './following/worker.js'
+import { onHomesTable } from './homes/own-loss.js'
 import { onJoin } from './leading/admission.js'
 import { onGiveUp, onOffer } from './leading/arrivals.js'
 import {
@@ -40,6 +41,7 @@ export function onMessage(ctx: StepContext, from: PeerId, message: Message): voi
     case 'version':
     case 'model':
     case 'best':
+    case 'homes':
     case 'dismiss':
     case 'want-digest':
     case 'heal':
@@ -88,6 +90,8 @@ function onLeaderMessage(ctx: StepContext, from: PeerId, message: LeaderMessage)
       break
     case 'best':
       return onBestNamed(ctx, message)
+    case 'homes':
+      return onHomesTable(ctx, message)
     case 'dismiss':
       return onDismissed(ctx)
     case 'want-digest':

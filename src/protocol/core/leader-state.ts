@@ -2,6 +2,7 @@
 
 import type { AssignmentId, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
 import type { Model, UpperOffer } from './events.js'
+import type { HomeLoss } from './ledger/entries.js'
 import type { LedgerState } from './ledger/ledger.js'
 import type { BestNamed, FinalStats } from './messages.js'
 
@@ -88,6 +89,10 @@ export interface LeaderState {
   /** Workers with a model to merge, in the order in which they asked, and when the latest did; null if none has. */
   readonly returning: readonly PeerId[]
   readonly returnedAt: number | null
+  /** The version that each home was last asked to validate, its latest answer, and what all were last told. */
+  readonly asked: Readonly<Record<PeerId, Version>>
+  readonly losses: Readonly<Record<PeerId, HomeLoss>>
+  readonly toldHomes: string
   /** A round offered by the upper swarm, and the round whose report is being made. */
   readonly offer: UpperOffer | null
   readonly reporting: AssignmentId | null

@@ -2,6 +2,7 @@
 // Messages never contain tensors: they refer to them by hash, and tensors travel in chunks.
 
 import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
+import type { HomeText } from '../outer/home-shares.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
 import type { Copy } from './apart/state.js'
 import type { Candidate } from './ledger/best.js'
@@ -57,6 +58,8 @@ export interface Pulse extends Fenced, TurnRequest {
   /** All open assignments that this member knows to be its own. */
   readonly assignments: readonly AssignmentId[]
   readonly step: number
+  /** A home's latest loss, in case its message was lost or the leader has changed. */
+  readonly validated?: Omit<Validated, 'type'>
 }
 /** peer -> leader: admit me. A peer that does not lead answers with `redirect`. */
 export interface Join extends TurnRequest {
@@ -73,6 +76,7 @@ export interface Join extends TurnRequest {
   readonly addresses: readonly string[]
   /** How the peer was admitted. The receiver fills this in from the certificates that were presented. */
   readonly through: InvitationUsed | null
+  readonly home?: HomeText
 }
 /** any peer -> joining peer: I am not the leader; this is the one I know of. */
 export interface Redirect extends Fenced {
@@ -177,6 +181,25 @@ export interface BestSaved {
   readonly type: 'kept'
   readonly version: Version
 }
+/** leader of a private run -> members: how each home is doing. */
+export interface HomesTable extends Fenced {
+  readonly type: 'homes'
+  readonly homes: readonly HomeRow[]
+  /** Why nobody trains: the number of homes that the start lacks, or the names of those that have to return. */
+  readonly awaited: number | readonly string[] | null
+}
+export interface HomeRow {
+  readonly name: string
+  readonly isPresent: boolean
+  /** Size of its text. */
+  readonly tokens: number
+  /** Its part of the steps so far, from 0 to 1. */
+  readonly share: number
+  readonly passes: number
+  /** Its held-out loss before it took part, and the latest; null until measured. */
+  readonly before: number | null
+  readonly loss: number | null
+}
 /** leader -> members: the run is summed up, and you are no longer needed. */
 export interface Dismiss extends Fenced {
   readonly type: 'dismiss'
@@ -209,7 +232,7 @@ export interface GiveUp extends TurnRequest {
   readonly assignment: AssignmentId
   readonly reason: string
 }
-/** validator -> leader: the loss of a version. */
+/** validator or home -> leader: the loss of a version. */
 export interface Validated {
   readonly type: 'validated'
   readonly version: Version
@@ -273,6 +296,7 @@ export type LeaderMessage =
   | VersionReady
   | ModelReady
   | BestNamed
+  | HomesTable
   | Dismiss
   | WantDigest
   | Heal

@@ -1,6 +1,7 @@
 // Which of a replica's earlier versions somebody can still ask for. Each takes as much room as the model, or more.
 import type { PeerId, Version } from '../../base/ids.js'
 import { openBases } from '../outer/delay-compensation.js'
+import { isPrivate } from '../swarmfile/private.js'
 import { isDue } from './leading/validator.js'
 import { allVoters } from './ledger/configuration.js'
 import { presentMembers } from './ledger/ledger.js'
@@ -38,7 +39,7 @@ function needsTheta(state: PeerState, version: Version): boolean {
 function awaitsLoss({ setup, validation }: PeerState, replica: Replica, version: Version): boolean {
   if (version === validation.running) return true
   if (version <= (replica.ledger.validation.last?.version ?? -1)) return false
-  if (version <= (validation.measured?.version ?? -1)) return true
+  if (isPrivate(setup.run) || version <= (validation.measured?.version ?? -1)) return true
   return (
     setup.examples !== undefined && hasOtherReplicas(replica, setup.self.id) && isDue(replica, setup, version)
   )

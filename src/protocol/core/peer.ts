@@ -46,6 +46,7 @@ import {
   onTrainingFailed,
   startIfHeld,
 } from './following/worker.js'
+import { validateFinal } from './homes/own-loss.js'
 import { onContribution, onOffer, onPullFailed } from './leading/arrivals.js'
 import { onGatherOver, onGraceOver } from './leading/assigning.js'
 import {
@@ -277,6 +278,7 @@ function handle(ctx: StepContext, event: PeerEvent): void {
 
 /** The newest version has arrived, or cannot be fetched. */
 function finishIfReady(ctx: StepContext): void {
+  validateFinal(ctx)
   concludeIfReady(ctx)
   leaveIfFree(ctx)
 }

@@ -10,6 +10,7 @@ import type { MemoryReport } from '../ports/trainer.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
 import type { Limits } from './ledger/entries.js'
 import type { Rejoined } from './ledger/manifest.js'
+import type { HomesTable } from './messages.js'
 
 export interface Outlook {
   readonly stop: StopConfig
@@ -78,6 +79,8 @@ export type Report =
       readonly needsKey?: true
       /** Set if joining also takes the file of the run's own model. */
       readonly needsModel?: true
+      /** Set if those who join bring their own text. */
+      readonly needsText?: true
       /** Set if the ticket does not work outside the local network. */
       readonly homeOnly?: true
     }
@@ -271,6 +274,8 @@ export type Report =
       /** Share of held-out samples that were classified correctly, if the data has classes. */
       readonly accuracy?: number
     }
+  /** In a private run, whose `validated` is the mean over its homes. */
+  | Pick<HomesTable, 'type' | 'homes' | 'awaited'>
   | { readonly type: 'checkpoint'; readonly version: Version; readonly path: string }
   /** This peer has saved the best version so far. */
   | {
@@ -367,4 +372,6 @@ export type EventRecord = Report & {
   readonly peer: string
   /** The cluster whose swarm the record is about, in a hierarchical run; absent for the run itself. */
   readonly swarm?: string
+  /** Set if it may quote or name a private text. Then it is for the terminal alone, not for the log or the page. */
+  readonly isPrivate?: true
 }

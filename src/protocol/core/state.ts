@@ -4,6 +4,7 @@ import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
 import type { Pass } from '../inner/passes.js'
 import type { Transfer } from '../outer/compression.js'
+import type { HomeText } from '../outer/home-shares.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
 import type { WorkApart } from './apart/state.js'
@@ -24,6 +25,8 @@ export interface PeerSetup {
     readonly role: Role
     /** Multiaddrs where other peers can reach this one. */
     readonly addresses: readonly string[]
+    /** Its own text, in a private run. */
+    readonly home?: HomeText
   }
   readonly run: RunConfig
   /** Stop rule of the run, unless the ledger holds another. */
@@ -172,6 +175,9 @@ export interface Validation {
   readonly running: Version | null
   /** The latest version whose validation failed. */
   readonly failed: Version | null
+  /** A home's latest loss on its own text, and whether it is worse off than at first. `measured` is over all homes. */
+  readonly own?: { readonly version: Version; readonly loss: number }
+  readonly isWorse?: boolean
 }
 
 /** The digests of a version, as announced by its leader. */

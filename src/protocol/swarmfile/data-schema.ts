@@ -35,6 +35,23 @@ export const dataSchema = z.strictObject({
     .describe(
       '`builtin`; a path or pattern for text, tables, JSON or Parquet files, optionally compressed with gzip or zstd; `hf://OWNER/NAME` for a Hugging Face data set; for a resnet, a folder with CIFAR-10 or MNIST.',
     ),
+  at: z
+    .literal('home')
+    .optional()
+    .describe(
+      'Set to `home` for a private run: each peer trains on a text of its own, which is not sent to the others. By default all train on the same text, and any member can get it.',
+    ),
+  shares: z
+    .enum(['size', 'equal', 'speed'])
+    .optional()
+    .describe(
+      'How the homes of a private run share the steps: by the `size` of their texts, the default; in `equal` parts; or by the `speed` of their machines, so that none waits.',
+    ),
+  leastTokens: count
+    .optional()
+    .describe(
+      'Fewest tokens in a round of a private run, as an update from few tokens is easier to read; 1,024 by default.',
+    ),
   column: z
     .string()
     .min(1)

@@ -119,6 +119,10 @@ const peerSchema = z.strictObject({
   microBatch: count
     .optional()
     .describe('Maximum number of sequences to process at once, if a whole batch does not fit in memory.'),
+  corpus: z
+    .string()
+    .optional()
+    .describe('Its own text, in a private run; `run.data.corpus` by default. `--corpus` replaces it.'),
   listen: z.array(z.string()).default(['/ip4/127.0.0.1/tcp/0']).describe('Multiaddrs to listen on.'),
   local: z.boolean().default(true).describe('Whether `skein up` starts the peer on this machine.'),
 })

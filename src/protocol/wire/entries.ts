@@ -39,6 +39,7 @@ import {
   votersSchema,
   whole,
 } from './fields.js'
+import { homeLossesSchema, homeTextSchema } from './homes.js'
 import { manifestSchema } from './manifest.js'
 
 const rate = z.number().nonnegative()
@@ -53,6 +54,7 @@ const planSchema = z.strictObject({
   forMs: z.number().positive().optional(),
   share: z.number().positive(),
   window: whole.optional(),
+  validates: z.literal(true).optional(),
 })
 
 export const tuningSchema = z.strictObject({
@@ -124,6 +126,7 @@ const entrySchemas = [
       speed: speed.nullable(),
       addresses: addressesSchema,
       through: invitationUsedSchema,
+      home: homeTextSchema.optional(),
     }),
   ),
   exactly<EvictEntry & EntryPosition>()(
@@ -194,6 +197,7 @@ const entrySchemas = [
       version: whole,
       loss: z.number(),
       candidate: z.strictObject({ digest: hashSchema, examples: index }).optional(),
+      homes: homeLossesSchema.optional(),
     }),
   ),
   exactly<ReportEntry & EntryPosition>()(

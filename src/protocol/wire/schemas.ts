@@ -56,6 +56,7 @@ import {
   text,
   whole,
 } from './fields.js'
+import { homesTableSchema, homeTextSchema } from './homes.js'
 import { manifestSchema } from './manifest.js'
 
 /** Maximum number of ledger entries in one message; an entry takes 60 to 400 bytes. */
@@ -146,6 +147,7 @@ const leaderMessageSchemas = [
       firstLoss: z.number().nullable(),
     }),
   ),
+  homesTableSchema,
   exactly<Dismiss>()(z.strictObject({ type: z.literal('dismiss'), ...fence })),
   exactly<WantDigest>()(z.strictObject({ type: z.literal('want-digest'), ...fence, version: whole })),
   exactly<Heal>()(
@@ -164,6 +166,7 @@ const memberMessageSchemas = [
       phase: z.enum(['idle', 'fetching', 'training', 'offering']),
       assignments: assignmentsSchema,
       step: whole,
+      validated: z.strictObject({ version: whole, loss: z.number() }).optional(),
       ...turnRequest,
     }),
   ),
@@ -178,6 +181,7 @@ const memberMessageSchemas = [
       log: logPointSchema.nullable(),
       addresses: addressesSchema,
       through: invitationUsedSchema,
+      home: homeTextSchema.optional(),
       ...turnRequest,
     }),
   ),

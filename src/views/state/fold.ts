@@ -142,6 +142,8 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
     case 'validated':
       // A loss of NaN is recorded as null.
       return record.loss === null ? state : { ...state, validation: withPoint(state.validation, record) }
+    case 'homes':
+      return { ...state, homes: record }
     case 'checkpoint':
       return { ...state, checkpoint: record.path }
     case 'best':

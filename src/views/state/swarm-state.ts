@@ -71,6 +71,8 @@ export interface SwarmState {
   readonly times: RunTimes | null
   /** What the run's recipe chose last; null without one. */
   readonly tuned: RecordOf<'tuned'> | null
+  /** Null unless the run is private. */
+  readonly homes: RecordOf<'homes'> | null
   readonly checkpoint: string | null
   /** The best version on this machine's disk. */
   readonly best: RecordOf<'best'> | null
@@ -112,6 +114,7 @@ export function unseenSwarm(
     hasBegun: false,
     times: null,
     tuned: null,
+    homes: null,
     checkpoint: null,
     best: null,
     answers: noAnswers,

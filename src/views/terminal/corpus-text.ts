@@ -1,12 +1,13 @@
 // Describes how a text was read: in a few lines when a run starts, and in detail for `skein data`.
 import type { CorpusSummary, LeftOut, UnusedPart } from '../../protocol/ports/corpus-summary.js'
 import { bytes, clean, count, percent } from '../format/format.js'
+import { whatLeaves } from '../format/homes-text.js'
 import { several } from '../format/numbers.js'
 
 const shownOfText = 100
 
 /** The facts that users should see when they start a run, one per line. */
-export function textLines(look: CorpusSummary): readonly string[] {
+export function textLines(look: CorpusSummary & { readonly isPrivate?: true }): readonly string[] {
   const { source, documents, trainTokens, heldOutTokens, warnings, isPart, learned } = look
   // The first rules for reading count neither texts nor formats.
   const texts = isPart || documents === 0 ? '' : `${several(documents, 'text')}; `
@@ -17,6 +18,7 @@ export function textLines(look: CorpusSummary): readonly string[] {
     `it begins with: ${excerptOf(look)}`,
     ...leftOutLines(look).map((line) => `leaves out ${line}`),
     ...warnings.map((warning) => `warning: ${clean(warning)}`),
+    ...(look.isPrivate ? whatLeaves : []),
   ]
 }
 

@@ -15,12 +15,14 @@ import {
   quality,
   speed,
 } from '../format/format.js'
+import { awaitedText } from '../format/homes-text.js'
 import { preparation } from '../format/preparation.js'
 import { recipeText } from '../format/recipe-text.js'
 import { activityOf, type PeerState, totalBytes } from '../state/peer-state.js'
 import { longestPreparing, type PreparingPeer, progressOf } from '../state/progress.js'
 import type { SwarmState } from '../state/swarm-state.js'
 import { lossChart } from './chart.js'
+import { homeLines } from './homes-table.js'
 import type { Colors } from './screen.js'
 import { type Column, tableLines } from './table.js'
 
@@ -41,13 +43,20 @@ export function frameLines(
   colors: Colors,
 ): string[] {
   const lead = leadLine(state)
+  const awaited = state.homes && awaitedText(state.homes)
   const head = [
     colors.bold(cut(title(state), columns)),
     cut(progressLine(state, columns), columns),
     ...(lead === null ? [] : [cut(lead, columns)]),
-    ...apartLines(state).map((line) => colors.yellow(cut(line, columns))),
+    ...[...apartLines(state), ...(awaited === null ? [] : [clean(awaited)])].map((line) =>
+      colors.yellow(cut(line, columns)),
+    ),
   ]
-  const table = peerTable(state, columns, colors)
+  const [header, ...homes] = homeLines(state.homes?.homes ?? [], columns)
+  const table = [
+    ...peerTable(state, columns, colors),
+    ...(homes.length === 0 ? [] : ['', colors.dim(header), ...homes]),
+  ]
   const losses = lossLine(state, columns, colors)
   const tail = [
     ...notes.slice(-3).map((note) => colors.yellow(cut(clean(note), columns))),

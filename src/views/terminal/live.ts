@@ -82,7 +82,7 @@ export class LiveView implements View {
   }
 
   /** The peers of one machine read the same text, so it is described once. */
-  #tell(look: CorpusSummary): void {
+  #tell(look: CorpusSummary & { readonly isPrivate?: true }): void {
     if (this.#texts.has(look.source)) return
     this.#texts.add(look.source)
     this.#above(textLines(look).join('\n'))

@@ -16,6 +16,7 @@ import {
   quality,
   speed,
 } from '../format/format.js'
+import { awaitedText, homeText } from '../format/homes-text.js'
 import { preparation } from '../format/preparation.js'
 import { recipeText } from '../format/recipe-text.js'
 import type { LossPoint } from '../state/loss-curve.js'
@@ -47,6 +48,7 @@ export class PlainView implements View {
   /** The last line about voters, by swarm. */
   readonly #shownVoters = new Map<string, string>()
   #shownRecipe: string | null = null
+  #shownHomes = ''
   /** The swarm that the current record is about: the name of a cluster, or '' for the run. */
   #swarm = ''
 
@@ -142,6 +144,8 @@ export class PlainView implements View {
         )
       case 'validated':
         return this.#validationLine(record)
+      case 'homes':
+        return this.#homesLine(record)
       case 'checkpoint':
         return `checkpoint of version ${record.version} at ${record.path}`
       case 'refused':
@@ -188,6 +192,17 @@ export class PlainView implements View {
       default:
         return ((_: never) => null)(record)
     }
+  }
+
+  /** Shares and passes change with every contribution, so they are shown only along with new losses. */
+  #homesLine(table: Extract<RunRecord, { type: 'homes' }>): string | null {
+    const awaited = awaitedText(table)
+    const measured = table.homes.filter((home) => home.loss !== null)
+    const news = awaited ?? measured.map((home) => home.loss).join()
+    if (news === this.#shownHomes) return null
+    this.#shownHomes = news
+    if (awaited !== null) return `the run ${awaited}`
+    return measured.length === 0 ? null : `homes: ${measured.map(homeText).join('; ')}`
   }
 
   #validationLine(at: LossPoint): string | null {

@@ -16,6 +16,7 @@ import {
 import { compared } from '../state/answers.js'
 import { activityOf, type PeerState, totalBytes } from '../state/peer-state.js'
 import type { SwarmState } from '../state/swarm-state.js'
+import { homeLines } from './homes-table.js'
 import type { Colors } from './screen.js'
 import { type Column, tableLines } from './table.js'
 
@@ -51,12 +52,14 @@ export function summaryLines(state: SwarmState, options: SummaryOptions): string
   const stopped = options.left === undefined ? 'stopped' : `stopped here: ${options.left}`
   const title = reason === undefined ? stopped : `finished: ${clean(reason)}`
   const [header, ...peers] = tableLines(summaryPeers(state), columnsOfPeers, columns)
+  const homes = homeLines(state.homes?.homes ?? [], columns)
   return [
     '',
     colors.bold(`${clean(state.name ?? 'run')} ${title}`),
     ...facts.map(([label, value]) => `  ${label.padEnd(18)}${value}`),
     '',
     ...(peers.length === 0 ? [] : [colors.dim(header), ...peers, '']),
+    ...(homes.length === 0 ? [] : [colors.dim(homes[0]), ...homes.slice(1), '']),
     ...answerLines(state, columns, colors),
     ...sampleLines(state, columns, colors),
     ...next.flatMap((command, at) => [`${at === 0 ? 'next:' : '     '} ${command}`]),

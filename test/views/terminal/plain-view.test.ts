@@ -137,6 +137,13 @@ describe('The plain view', () => {
     )
   })
 
+  it('says that others bring their own text to a private run', () => {
+    const paper = new Paper()
+    const listening = { id: peerId('p'), addresses: ['/ip4/10.0.0.7/tcp/1'], ticket: 'skein1abc' }
+    show(new PlainView(paper), [at(1, 'anser', { type: 'listening', ...listening, needsText: true })])
+    assert.match(paper.text, /skein join skein1abc --corpus PATH, using that machine's own text/)
+  })
+
   it('removes control characters', () => {
     const paper = new Paper()
     show(new PlainView(paper), [

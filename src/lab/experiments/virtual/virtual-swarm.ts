@@ -25,6 +25,8 @@ import { recordOf, timeAt } from './virtual-records.js'
 export interface VirtualSwarm {
   readonly figures: SwarmFigures & { readonly model: { readonly vocabulary: number } }
   readonly task: SimulatedTask
+  /** In a private run, one for each peer of the file. */
+  readonly homes?: readonly Device['home'][]
   readonly record: (record: EventRecord) => void
   readonly clock: VirtualClock
   /** Number of real bytes that each simulated byte of bulk data represents; 1 by default. */
@@ -63,7 +65,7 @@ const founderHeadStartMs = 1_000
 export function virtualSwarm(file: SwarmFile, virtual: VirtualSwarm): SimulatedSwarm | SimulatedHierarchy {
   const { run, links } = file
   const { figures, task, record, clock, scale } = virtual
-  const devices = devicesOf(file, figures)
+  const devices = devicesOf(file, figures).map((device, at) => ({ ...device, home: virtual.homes?.[at] }))
   const common = {
     run,
     devices,

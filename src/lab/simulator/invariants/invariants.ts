@@ -15,7 +15,9 @@ import type { Configuration, LedgerState } from '../../../protocol/core/ledger/l
 import { entryAt, lastPoint, termAt } from '../../../protocol/core/ledger/log.js'
 import type { Message } from '../../../protocol/core/messages.js'
 import type { PeerState, Replica } from '../../../protocol/core/state.js'
+import { leastSteps } from '../../../protocol/outer/home-shares.js'
 import { type Snapshot, VersionBroken } from '../../../protocol/outer/snapshot.js'
+import type { RunConfig } from '../../../protocol/swarmfile/run-schema.js'
 import type { VirtualDisk } from '../disk.js'
 import type { OuterSteps } from '../outer-steps.js'
 import type { SimulatedPeer } from '../peer.js'
@@ -50,8 +52,9 @@ export class Invariants {
     first: Snapshot,
     private readonly outerSteps: OuterSteps,
     private readonly peers: ReadonlyMap<PeerId, SimulatedPeer>,
+    private readonly run: RunConfig,
   ) {
-    this.work = new WorkInvariants(first.ledger)
+    this.work = new WorkInvariants()
     this.#leaders = new LeaderInvariants(peers)
     this.#ledger = first.ledger
     this.#outer = first
@@ -205,6 +208,8 @@ export class Invariants {
     this.#committedIn.push(memory?.driver.state.term ?? entry.term)
     if (isVerdict(entry)) this.work.settled(entry)
     if (changesTheta(entry)) this.#takeOuterStep(entry)
+    if (entry.kind === 'admit' && entry.home !== undefined)
+      this.work.owns(entry.peer, leastSteps(entry.home, this.run))
     if (entry.kind === 'assign') this.work.given(entry.assignment)
   }
 

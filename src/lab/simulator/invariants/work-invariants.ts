@@ -13,12 +13,24 @@ export class WorkInvariants {
   readonly #verdictOf = new Map<AssignmentId, Verdict>()
   readonly #openOf = new Map<PeerId, readonly AssignmentId[]>()
   readonly #merges = new MergeInvariants()
-  /** The round of each local step, per shard. Steps of failed rounds are removed. */
-  readonly #stepsOf: readonly Map<number, AssignmentId>[]
+  /** The round of each local step, by the index of a shard or by its owner. Steps of failed rounds are removed. */
+  readonly #steps = new Map<number | PeerId, Map<number, AssignmentId>>()
+  /** The fewest steps in a round of each home. */
+  readonly #owners = new Map<PeerId, number>()
 
-  /** @param first the initial ledger of the run */
-  constructor(first: LedgerState) {
-    this.#stepsOf = first.shards.map(() => new Map())
+  /** A peer has been admitted with a text of its own. */
+  owns(peer: PeerId, leastSteps: number): void {
+    this.#owners.set(peer, leastSteps)
+  }
+
+  #shardOf({ worker, shard }: Assignment): number | PeerId {
+    return this.#owners.has(worker) ? worker : shard
+  }
+
+  #stepsOf(shard: number | PeerId): Map<number, AssignmentId> {
+    const steps = this.#steps.get(shard) ?? new Map()
+    this.#steps.set(shard, steps)
+    return steps
   }
 
   /**
@@ -26,17 +38,20 @@ export class WorkInvariants {
    * a worker form a chain.
    */
   given(assignment: Assignment): void {
-    const { id, worker, after, shard } = assignment
+    const { id, worker, after } = assignment
+    const shard = this.#shardOf(assignment)
+    if (assignment.merge === undefined && assignment.steps < (this.#owners.get(worker) ?? 0))
+      violated(`${id} of ${worker} has fewer tokens than a home's round must have`)
     const open = this.#openOf.get(worker) ?? []
     if ((open.at(-1) ?? null) !== after)
       violated(`${worker} is assigned ${id} after ${after}, but ${open.join() || 'nothing'} is open`)
     this.#openOf.set(worker, [...open, id])
     this.#given.set(id, assignment)
     for (const step of positionsIn(intervalsOf(assignment))) {
-      const other = this.#stepsOf[shard].get(step)
+      const other = this.#stepsOf(shard).get(step)
       if (other !== undefined)
         violated(`step ${step} of shard ${shard} is assigned to both ${other} and ${id}`)
-      this.#stepsOf[shard].set(step, id)
+      this.#stepsOf(shard).set(step, id)
     }
   }
 
@@ -56,7 +71,8 @@ export class WorkInvariants {
     )
     this.#merges.settled(entry, given)
     const taken = entry.kind === 'apply' ? entry.steps : 0
-    for (const step of positionsIn(intervalsOf(given)).slice(taken)) this.#stepsOf[given.shard].delete(step)
+    for (const step of positionsIn(intervalsOf(given)).slice(taken))
+      this.#stepsOf(this.#shardOf(given)).delete(step)
   }
 
   /** A worker may delete a contribution only when its verdict is committed. */
@@ -72,9 +88,10 @@ export class WorkInvariants {
    * Every step of a shard up to the last assigned one has been trained (maybe apart), is being trained, or
    * waits to be assigned again.
    */
-  checkIntervals({ shards }: LedgerState): void {
-    for (const [shard, { reserved, returned }] of shards.entries()) {
-      const steps = this.#stepsOf[shard]
+  checkIntervals({ shards, members }: LedgerState): void {
+    const owned = Object.values(members).flatMap(({ id, home }) => (home ? [[id, home.shard] as const] : []))
+    for (const [shard, { reserved, returned }] of [...shards.entries(), ...owned]) {
+      const steps = this.#stepsOf(shard)
       const waiting = new Set(positionsIn(returned))
       let unassigned = 0
       for (let step = 0; step < reserved; step++) {
@@ -82,7 +99,7 @@ export class WorkInvariants {
           violated(`step ${step} of shard ${shard} is assigned and waiting at once`)
         if (!steps.has(step) && !waiting.has(step)) unassigned++
       }
-      const lost = unassigned - this.#merges.stepsOn(shard, shards)
+      const lost = unassigned - (typeof shard === 'number' ? this.#merges.stepsOn(shard, shards) : 0)
       if (lost !== 0) violated(`${lost} steps of shard ${shard} are lost`)
       for (const step of steps.keys())
         if (step >= reserved) violated(`step ${step} of shard ${shard} is not reserved`)

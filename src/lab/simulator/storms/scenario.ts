@@ -4,6 +4,7 @@ import { outerOptimizerNames } from '../../../protocol/outer/optimizer.js'
 import { type OuterConfig, type RunConfig, runSchema } from '../../../protocol/swarmfile/run-schema.js'
 import type { NetworkModel } from '../network.js'
 import type { Device } from '../peer.js'
+import { toyHome } from '../toy-trainer.js'
 import { Dice } from './dice.js'
 
 export interface Scenario {
@@ -36,6 +37,7 @@ export const purposes = {
   apart: 11,
   splits: 12,
   recipe: 13,
+  homes: 14,
 } as const
 
 const clusterNames = ['lake', 'meadow', 'forest'] as const
@@ -50,8 +52,7 @@ export function scenarioOf(seed: number): Scenario {
   const joinsAt = new Map(devices.map(({ name }, i) => [name, i === 0 ? 0 : arrivalMs(dice)]))
   return {
     seed,
-    run: runOf(dice, seed),
-    devices,
+    ...withHomes(runOf(dice, seed), devices),
     joinsAt,
     network: networkOf(dice),
     faults: dice.whole(5, 9),
@@ -99,6 +100,25 @@ function runOf(dice: Dice, seed: number): RunConfig {
   const align = new Dice(seed, purposes.alignment).chance(0.3)
   const run = { ...drawn, align, ...synchronousOf(seed) }
   return withRecipe(withApart({ ...run, outer: { ...run.outer, ...stalenessOf(seed, run) } }))
+}
+
+/** A quarter of the runs with a recipe are private, and their texts differ in size by up to thirty times. */
+function withHomes(drawn: RunConfig, devices: readonly Device[]): Pick<Scenario, 'run' | 'devices'> {
+  const dice = new Dice(drawn.seed, purposes.homes)
+  if (drawn.recipe === undefined || !dice.chance(0.25)) return { run: drawn, devices }
+  const { fragments: _, merge: __, ...allowed } = drawn
+  const data = {
+    ...drawn.data,
+    at: 'home',
+    shards: 1,
+    shares: dice.pick(['size', 'size', 'equal', 'speed'] as const),
+  } as const
+  // Such a run would wait for a peer that joins late.
+  const run = { ...allowed, data, roundsAhead: 0, startPeers: Math.min(2, drawn.startPeers) }
+  return {
+    run,
+    devices: devices.map((device, at) => ({ ...device, home: toyHome(run, at, dice.whole(2, 60)) })),
+  }
 }
 
 /** A third of the runs have a recipe. Most of those leave it the outer step and let their rounds end at a time. */

@@ -273,6 +273,8 @@ export class TraceFormatter {
         return `upper version ${message.version} is available`
       case 'best':
         return `version ${message.best.version} is the best`
+      case 'homes':
+        return `how ${message.homes.length} homes are doing`
       case 'kept':
         return `done with version ${message.version}, the best`
       case 'dismiss':

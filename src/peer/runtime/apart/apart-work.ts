@@ -9,6 +9,7 @@ import type { PeerSetup } from '../../../protocol/core/state.js'
 import type { ApartRecords } from '../../../protocol/inner/apart-records.js'
 import { mergeBatches, mergeChoice, mixBatches } from '../../../protocol/outer/apart.js'
 import { RoundAborted, type Trainer } from '../../../protocol/ports/trainer.js'
+import { isPrivate } from '../../../protocol/swarmfile/private.js'
 import { firstNonFinite } from '../../../protocol/vectors/vector.js'
 import type { Coded } from '../coding.js'
 import type { Dispatch } from '../driver.js'
@@ -105,7 +106,8 @@ export class ApartWork {
     await rounds.trainerIsFree()
     if (mix !== null && !attempt.aborted)
       position = await this.#copies.mixed(position, mix, (model) =>
-        this.#loss(attempt, model, mixBatches(setup.run)),
+        // A home's own text would always favour its own model, so all sound ones count as equally good.
+        isPrivate(setup.run) ? this.#soundness(model) : this.#loss(attempt, model, mixBatches(setup.run)),
       )
     if (attempt.aborted) return
     const result = await trainer.train({ ...round, theta: position }, (report) => time.stepped(report))
@@ -151,7 +153,7 @@ export class ApartWork {
       average: await lossOf('average'),
       sum: origin === null ? Number.POSITIVE_INFINITY : await lossOf('sum'),
     }
-    const choice = mergeChoice(setup.run.merge, losses, effect.isEnding)
+    const choice = mergeChoice(isPrivate(setup.run) ? 'average' : setup.run.merge, losses, effect.isEnding)
     if (!Number.isFinite(losses.run + losses[choice])) throw new Error('the held-out loss is not finite')
     const measured = { choice, before: losses.run, after: losses[choice] }
     if (attempt.aborted) return
@@ -179,6 +181,10 @@ export class ApartWork {
 
   async #latest(): Promise<Float32Array> {
     return this.#position ?? this.parts.records.position()
+  }
+
+  async #soundness(theta: Float32Array): Promise<number> {
+    return firstNonFinite(theta) < 0 ? 0 : Number.POSITIVE_INFINITY
   }
 
   /** Infinite for a model that is broken. */

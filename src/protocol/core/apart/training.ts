@@ -3,8 +3,9 @@
 import type { PeerId } from '../../../base/ids.js'
 import { hash32, stream, uniform } from '../../../base/random.js'
 import { sum } from '../../../base/statistics.js'
+import { leastSteps } from '../../outer/home-shares.js'
 import { horizonOf } from '../../outer/recipe/horizon.js'
-import { innerRate, lengthOf, ratesBetween } from '../../outer/recipe/tuning.js'
+import { innerRate, lengthOf, rateFactorOf, ratesBetween } from '../../outer/recipe/tuning.js'
 import { draw, probabilities } from '../../outer/shard-sampling.js'
 import type { Round } from '../../ports/trainer.js'
 import { apartMs } from '../deadlines.js'
@@ -90,7 +91,10 @@ function nextRound({ self, run, shardSizes, scheduleSteps }: PeerSetup, trained:
   const none = shardSizes.map(() => 0)
   const shard = draw(probabilities(shardSizes, none), uniform(order, stream.apart, rounds))
   const share = (ran + steps + stepsBeyond(others)) / sum(scheduleSteps)
-  return { shard, position: Math.floor(share * scheduleSteps[shard]), steps: run.localSteps, order }
+  const position = Math.floor(share * scheduleSteps[shard])
+  if (self.home === undefined) return { shard, position, steps: run.localSteps, order }
+  const most = Math.min(run.localSteps, Math.ceil(self.home.passSteps))
+  return { shard: 0, position: steps, steps: Math.max(leastSteps(self.home, run), most), order }
 }
 
 /** With a recipe, the learning rate follows the run's end as far as this worker can tell. */
@@ -106,7 +110,8 @@ function withPlan(ctx: StepContext, round: RoundApart, trained: TrainedApart): R
     { ...reached, tokensPerStep, pass: passIn(ctx.state), time: timeLimitOf(ctx) },
     { versions: 1, steps, ms: worker.speed ? (1000 * steps) / worker.speed : null },
   )
-  const peak = replica?.ledger.tuned?.tuning.innerRate ?? innerRate(setup, lengthOf(horizon, steps))
+  const usual = replica?.ledger.tuned?.tuning.innerRate ?? innerRate(setup, lengthOf(horizon, steps))
+  const peak = usual * rateFactorOf(setup.self.home, setup)
   const rates = { ...ratesBetween(horizon, [0, 1], peak, run), warmed: reached.steps }
   return { ...round, plan: { intervals: [{ position, steps }], rates } }
 }
@@ -121,9 +126,16 @@ function reachedBy({ run }: PeerSetup, { since, ran, steps, rounds, others = [] 
   return { version: since + rounds + Math.floor(more / run.localSteps), steps: ran + steps + more }
 }
 
+/** Passes that a home takes without a leader. More would outweigh the homes that are not in its branch. */
+const passesOfHome = 2
+
 /** The run's stop rule also applies to a branch. */
 function reasonToStop(ctx: StepContext, trained: TrainedApart): string | null {
-  const { setup, beganAt } = ctx.state
+  const { setup, beganAt, worker } = ctx.state
+  const { home } = setup.self
+  if (home !== undefined && worker.base === 0 && trained.ran === 0) return 'the run has not begun'
+  if (home !== undefined && trained.steps >= passesOfHome * home.passSteps)
+    return `${passesOfHome} passes over its text are all that a home takes without the others`
   return stopReason(ruleOf(ctx), {
     ledger: reachedBy(setup, trained),
     tokensPerStep: setup.tokensPerStep,

@@ -54,7 +54,7 @@ export function onMoved(ctx: StepContext, addresses: readonly string[]): void {
 
 function joinOf(state: PeerState): Join {
   const { setup, worker, replica } = state
-  const { name, cluster, role, addresses } = setup.self
+  const { name, cluster, role, addresses, home } = setup.self
   const holding = assignmentsOf(state)
   // Vectors that must not be used do not count, as a snapshot will replace them.
   const log = replica?.healing == null ? logEnd(state) : null
@@ -69,6 +69,7 @@ function joinOf(state: PeerState): Join {
     log,
     addresses,
     through: null,
+    ...(home && { home }),
     ...turnRequest(state),
   }
 }

@@ -48,5 +48,6 @@ export function pulse(state: PeerState, beat: number): Pulse {
     assignments: assignmentsOf(state),
     step: worker.now.phase === 'training' ? worker.now.step : 0,
     ...turnRequest(state),
+    ...(state.validation.own && { validated: state.validation.own }),
   }
 }

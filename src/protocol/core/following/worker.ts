@@ -2,6 +2,9 @@
 // waits for the verdict. If the run allows it, it meanwhile continues with rounds assigned in advance.
 
 import { type AssignmentId, indexOf, type Version } from '../../../base/ids.js'
+import { maxSteps } from '../../inner/round-plan.js'
+import { leastSteps } from '../../outer/home-shares.js'
+import { isPrivate } from '../../swarmfile/private.js'
 import {
   endApart,
   isMerging,
@@ -11,6 +14,7 @@ import {
   turnRequest,
 } from '../apart/returning.js'
 import { pauseApart } from '../apart/training.js'
+import { validateIfAsked } from '../homes/own-loss.js'
 import type { Assignment, Entry, Verdict } from '../ledger/entries.js'
 import type { LedgerState } from '../ledger/ledger.js'
 import type { Measured } from '../ledger/manifest.js'
@@ -188,9 +192,20 @@ function startRound(ctx: StepContext, assignment: Assignment, base: Version): vo
   const without = ctx.state.worker.pending.map(({ manifest }) => manifest.assignment)
   pauseApart(ctx)
   changeWorker(ctx, { now: { phase: 'training', assignment, base, step: 0 }, base })
-  if (assignment.merge === undefined)
-    emit(ctx, { type: 'train', assignment, base, without, codec: codecFor(ctx, assignment) })
-  else if (!startMerge(ctx, assignment, assignment.merge)) giveUp(ctx, assignment.id, 'it has nothing to add')
+  if (assignment.merge !== undefined) {
+    if (!startMerge(ctx, assignment, assignment.merge)) giveUp(ctx, assignment.id, 'it has nothing to add')
+    return
+  }
+  // A home does not rely on the leader for this.
+  const { self, run } = ctx.state.setup
+  if (self.home !== undefined && isTooShort(assignment, leastSteps(self.home, run)))
+    return giveUp(ctx, assignment.id, 'the round has fewer tokens than run.data.leastTokens')
+  emit(ctx, { type: 'train', assignment, base, without, codec: codecFor(ctx, assignment) })
+  validateIfAsked(ctx, assignment)
+}
+
+function isTooShort(round: Assignment, least: number): boolean {
+  return round.plan?.forMs !== undefined || maxSteps(round) < least
 }
 
 export function onMergeDeclined(ctx: StepContext, id: AssignmentId, measured: Measured): void {
@@ -229,7 +244,8 @@ export function onTrainingFailed(ctx: StepContext, id: AssignmentId, reason: str
   if (now.phase !== 'training' || now.assignment.id !== id) return
   refuse(ctx, 'own round', ctx.state.setup.self.name, reason)
   if (isMerging(ctx.state, id)) onMergeFailed(ctx)
-  giveUp(ctx, id, reason)
+  // An error may name the text's file, or quote it.
+  giveUp(ctx, id, isPrivate(ctx.state.setup.run) ? 'its round failed; its own log says why' : reason)
 }
 
 function giveUp(ctx: StepContext, assignment: AssignmentId, reason: string): void {

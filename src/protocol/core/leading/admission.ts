@@ -2,11 +2,13 @@
 
 import { indexOf, type PeerId } from '../../../base/ids.js'
 import { keysOf } from '../../../base/records.js'
+import { isPrivate, maxHomes } from '../../swarmfile/private.js'
 import { noteReturning, turnProblem } from '../apart/merge-turns.js'
 import { withholdsSnapshots } from '../following/agreement.js'
 import { type CatchingUp, chooseCatchUp } from '../following/catching-up.js'
 import { announceFinalModel } from '../following/newest.js'
 import { workerOnEntry } from '../following/worker.js'
+import { homesIn } from '../homes/standing.js'
 import { allVoters } from '../ledger/configuration.js'
 import type { Assignment, Entry } from '../ledger/entries.js'
 import { type LedgerState, type Member, openAssignmentsOf, presentMembers } from '../ledger/ledger.js'
@@ -69,9 +71,9 @@ function admissionProblem(
   ctx: StepContext,
   head: LedgerState,
   from: PeerId,
-  { cluster, name, role, through }: Join,
+  { cluster, name, role, through, home }: Join,
 ): string | null {
-  const { clusters } = ctx.state.setup
+  const { clusters, run } = ctx.state.setup
   const uses = through?.limits?.uses ?? Number.POSITIVE_INFINITY
   const others = Object.values(head.members).filter(
     (member) => member.id !== from && member.through?.invitation === through?.invitation,
@@ -84,6 +86,15 @@ function admissionProblem(
   if (revoked !== undefined) return `it was shut out of this run: ${revoked}`
   if (!clusters.includes(cluster))
     return `this run has no cluster '${cluster}'; choose one of: ${clusters.join(', ')}`
+  if (head.finished === null && (home !== undefined) !== (isPrivate(run) && role !== 'holder'))
+    return home === undefined
+      ? 'every peer of this run trains on a text of its own, and this one has none'
+      : 'it brings a text of its own, which this run has no use for'
+  if (
+    home !== undefined &&
+    homesIn(head).filter(({ id, present }) => present && id !== from).length >= maxHomes
+  )
+    return `a private run has at most ${maxHomes} homes at a time`
   const namesake = namesakeOf(head, from, name)
   // A peer that lost its disk returns with a new id, and the old one is no longer connected.
   const isThere = (peer: PeerId) => peer === ctx.state.setup.self.id || ctx.state.connected.includes(peer)
@@ -104,7 +115,8 @@ function isBeingRevoked({ state: { lead, replica } }: StepContext, peer: PeerId,
 const namesakeOf = (head: LedgerState, from: PeerId, called: string): Member | undefined =>
   presentMembers(head).find(({ id, name }) => name === called && id !== from)
 
-const isUnchanged = (member: Member, { name, cluster, role, addresses }: Join): boolean =>
+const isUnchanged = (member: Member, { name, cluster, role, addresses, home }: Join): boolean =>
+  member.home?.text.revision === home?.revision &&
   member.name === name &&
   member.cluster === cluster &&
   member.role === role &&
@@ -197,7 +209,7 @@ export function resendAssignment(ctx: StepContext, worker: PeerId, { id }: Assig
 }
 
 function admit(ctx: StepContext, peer: PeerId, join: Join): void {
-  const { name, cluster, role, speed, addresses, through } = join
+  const { name, cluster, role, speed, addresses, through, home } = join
   const { lead, setup } = ctx.state
   if (lead === null) return
   const replicas = presentMembers(lead.head).filter((member) => member.replica && member.id !== peer)
@@ -208,7 +220,18 @@ function admit(ctx: StepContext, peer: PeerId, join: Join): void {
   // Holding the outer state is the only job of a holder.
   const onlyHolds = role === 'holder' && !setup.isUpper
   const replica = isNeeded || onlyHolds || (role !== 'worker' && hasReplicaSlotFor(ctx, cluster, replicas))
-  propose(ctx, { kind: 'admit', peer, name, cluster, replica, role, speed, addresses, through })
+  propose(ctx, {
+    kind: 'admit',
+    peer,
+    name,
+    cluster,
+    replica,
+    role,
+    speed,
+    addresses,
+    through,
+    ...(home && { home }),
+  })
 }
 
 /**

@@ -6,12 +6,20 @@ import { entriesOf } from '../../../base/records.js'
 import { sum } from '../../../base/statistics.js'
 import { fragmentCount } from '../../outer/fragments.js'
 import { draw, probabilities } from '../../outer/shard-sampling.js'
+import { isPrivate } from '../../swarmfile/private.js'
+import { isSynchronous } from '../../swarmfile/recipe.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import { giveTurnIfDue } from '../apart/merge-turns.js'
-import { deadlineMs, doubtMs, firstTransferMs, restMs } from '../deadlines.js'
+import { deadlineMs, doubtMs, failuresInARow, firstTransferMs, restMs } from '../deadlines.js'
 import type { LeaderState } from '../leader-state.js'
 import type { Assignment } from '../ledger/entries.js'
-import { consumedSteps, type LedgerState, openAssignmentsOf, presentWorkers } from '../ledger/ledger.js'
+import {
+  consumedSteps,
+  type LedgerState,
+  openAssignmentsOf,
+  presentWorkers,
+  shardOf,
+} from '../ledger/ledger.js'
 import type { Moved } from '../ledger/manifest.js'
 import type { PeerState } from '../state.js'
 import { changeLead, emit, type StepContext } from '../step-context.js'
@@ -28,8 +36,6 @@ import { tuneIfDue } from './recipe.js'
 import { expectedEnd, overheadsOf, speedOf, speedsMeasured } from './round-times.js'
 import { isWindingUp, stopIfDue } from './stop.js'
 
-/** A worker that failed this often in a row will keep failing. If all workers did, the run cannot go on. */
-const failuresInARow = 3
 /** Failures in a row to allow while an absent worker may return. With their pauses, about ten minutes. */
 const failuresWhileWaiting = 16
 
@@ -54,7 +60,7 @@ export function addIdleWorker(ctx: StepContext, worker: PeerId): void {
   const member = lead.head.members[worker]
   if (member?.present !== true || member.role === 'holder' || openAssignmentsOf(lead.head, worker).length > 0)
     return
-  const isAtOnce = lead.window === null && ctx.state.setup.run.grace !== 'all'
+  const isAtOnce = lead.window === null && !isSynchronous(ctx.state.setup.run)
   changeLead(ctx, { idle: [...lead.idle, worker], closing: lead.closing || isAtOnce })
   assignIfDue(ctx)
 }
@@ -131,7 +137,12 @@ export function onGatherOver(ctx: StepContext): void {
 export function isGathered({ state: { lead, setup } }: StepContext): boolean {
   if (lead === null) return false
   const { gatherOver, head } = lead
-  return gatherOver || head.version > 0 || presentWorkers(head).length >= setup.run.startPeers
+  // Friends may take hours, and nobody else can train on their texts.
+  return (
+    (gatherOver && !isPrivate(setup.run)) ||
+    head.version > 0 ||
+    presentWorkers(head).length >= setup.run.startPeers
+  )
 }
 
 /**
@@ -152,9 +163,10 @@ export function assignIfDue(ctx: StepContext): void {
   const workers = lead.idle.filter((worker) => !lead.returning.includes(worker))
   tuneIfDue(ctx)
   const conditions = beginRounds(ctx, ctx.state.lead ?? lead, workers)
-  changeLead(ctx, { idle: [] })
+  const rests = (worker: PeerId) => conditions.ofHomes !== undefined && !conditions.ofHomes.get(worker)
+  changeLead(ctx, { idle: workers.filter(rests) })
   closeWindow(ctx)
-  for (const worker of workers) assign(ctx, worker, null, conditions)
+  for (const worker of workers) if (!rests(worker)) assign(ctx, worker, null, conditions)
   assignAhead(ctx)
 }
 
@@ -214,9 +226,9 @@ function assign(
   const { head } = lead
   const { run } = setup
   const index = head.index + 1
-  const shard = drawShard(head, run)
+  const shard = isPrivate(run) ? 0 : drawShard(head, run)
   const { window, fastest } = conditions
-  const round = planRound(ctx, lead, worker, head.shards[shard], conditions)
+  const round = planRound(ctx, lead, worker, shardOf(head, { worker, shard }), conditions)
   const { failures } = head.members[worker]
   const expected = {
     steps: round.steps,

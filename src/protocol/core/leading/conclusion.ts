@@ -8,6 +8,8 @@ import { announceFinalModel, awaitsFinalModel, hasNewestModel, isCluster } from 
 import { isJudging } from '../following/pulse.js'
 import { isSavingResult, saveResult } from '../following/saving-best.js'
 import { stopWork } from '../following/worker.js'
+import { finalToValidate } from '../homes/own-loss.js'
+import { tellHomes } from '../homes/table.js'
 import type { LeaderState } from '../leader-state.js'
 import { presentMembers } from '../ledger/ledger.js'
 import type { FinalStats } from '../messages.js'
@@ -24,8 +26,8 @@ import {
 } from '../step-context.js'
 import { propose } from './proposals.js'
 import { nameResult, warnOfRise } from './result.js'
-import { stopIfDue } from './stop.js'
-import { finalValidations, isValidator, latestLoss, validateIfDue } from './validator.js'
+import { stopIfDue, tokensPerStepIn } from './stop.js'
+import { finalValidations, isValidator, latestLoss, validateHomes, validateIfDue } from './validator.js'
 
 type Ending = Pick<NonNullable<PeerState['finishing']>, 'reason' | 'ok'>
 
@@ -50,7 +52,8 @@ export function concludeIfReady(ctx: StepContext): void {
   const peers = remainingPeers(state.lead)
   // A validator sends its totals last, so by then the final loss has arrived, or it never will.
   const haveAll = peers.every((id) => finalStats[id] !== undefined)
-  if (haveAll || latestLoss(state)?.version === state.replica?.applied) chooseResult(ctx)
+  validateHomes(ctx)
+  if (haveAll || latestLoss(ctx.state)?.version === state.replica?.applied) chooseResult(ctx)
   if (!haveAll || isSavingResult(ctx.state)) return
   const best = ctx.state.lead?.named?.best.version
   if (peers.every((id) => id === state.setup.self.id || kept[id] === best)) conclude(ctx)
@@ -128,6 +131,7 @@ export function onFinishTimeout(ctx: StepContext): void {
   if (ctx.state.finishing === null || ctx.state.ended) return
   if (isComputingResult(ctx.state))
     return emit(ctx, { type: 'set-timer', name: 'farewell', afterMs: finalStatsMs })
+  validateHomes(ctx, true)
   if (ctx.state.lead !== null) chooseResult(ctx)
   if (awaitsResult(ctx)) return emit(ctx, { type: 'set-timer', name: 'farewell', afterMs: heartbeatMs })
   sendFinalStats(ctx)
@@ -183,7 +187,7 @@ function isSettled({ state }: StepContext): boolean {
   const { replica, validation, installing } = state
   if (validation.running !== null || installing || !hasNewestModel(state) || awaitsFinalModel(state))
     return false
-  if (isSavingResult(state)) return false
+  if (isSavingResult(state) || finalToValidate(state) !== null) return false
   if (replica === null) return true
   if (replica.broken !== null) return true
   if (replica.ledger.finished === null || replica.applied < replica.ledger.version) return false
@@ -209,6 +213,7 @@ function conclude(ctx: StepContext): void {
   const { applied: version } = replica
   const latest = latestLoss(ctx.state)
   emit(ctx, { type: 'checkpoint', version, loss: latest?.version === version ? latest.loss : null })
+  tellHomes(ctx)
   summarise(ctx, lead, replica, ending)
   const { setup, epoch } = ctx.state
   for (const id of remainingPeers(lead))
@@ -250,7 +255,7 @@ function summarise(
     ok,
     versions: applied,
     steps,
-    tokens: Math.round(steps * setup.tokensPerStep),
+    tokens: Math.round(steps * tokensPerStepIn(ctx.state)),
     lossBefore: ledger.validation.first ?? ctx.state.validation.first,
     loss,
     perplexity: loss === null ? null : Math.exp(loss),

@@ -10,6 +10,7 @@ import { announceCurrentModel, announceMergedModel } from '../following/newest.j
 import { offerSoon } from '../following/offering.js'
 import { commitToReplica, rememberAnnounced } from '../following/replica.js'
 import { workerOnEntry } from '../following/worker.js'
+import { tellHomes } from '../homes/table.js'
 import type { LeaderState } from '../leader-state.js'
 import { applyEntry } from '../ledger/apply-entry.js'
 import type { Entry } from '../ledger/entries.js'
@@ -45,7 +46,7 @@ import {
 import { nameResult, warnOfRise } from './result.js'
 import { requestRevocation } from './revoking.js'
 import { changeRuleIfAsked, setTimeLimit, stopIfDue } from './stop.js'
-import { reportLatestLoss } from './validator.js'
+import { onRemoteValidation, reportLatestLoss } from './validator.js'
 
 /** Starts to lead. Committing the first entry, a no-op, also commits everything left from earlier terms. */
 export function lead(ctx: StepContext, { askedAt, granted }: Campaign, reason: string): void {
@@ -85,6 +86,9 @@ export function lead(ctx: StepContext, { askedAt, granted }: Campaign, reason: s
     guests: [],
     returning: [],
     returnedAt: null,
+    asked: {},
+    losses: {},
+    toldHomes: '',
     offer: null,
     reporting: null,
     reported: [],
@@ -174,6 +178,7 @@ export function onPulse(ctx: StepContext, from: PeerId, pulse: Pulse): void {
   }
   if (lead.head.members[from]?.present !== true) return
   noteHeardFrom(ctx, from)
+  if (pulse.validated !== undefined) onRemoteValidation(ctx, from, pulse.validated)
   compareWithMember(ctx, from, pulse)
   if (replica.ledger.finished !== null) {
     if (pulse.phase === 'fetching') extendFinish(ctx)
@@ -223,6 +228,7 @@ export function onHeartbeatTimer(ctx: StepContext): void {
   stopIfDue(ctx)
   advanceUpperRound(ctx)
   requestRevocation(ctx)
+  tellHomes(ctx)
 }
 
 /** Steps down if no majority has answered for as long as the others wait before an election. */
@@ -303,6 +309,8 @@ function forgetDeparted(ctx: StepContext): void {
     heardAt: filterKeys(lead.heardAt, (id) => members[id]?.present === true),
     assignedAt: filterKeys(lead.assignedAt, (id) => open[id] !== undefined),
     ownOverheads: filterKeys(lead.ownOverheads, (id) => members[id]?.present === true),
+    asked: filterKeys(lead.asked, (id) => members[id]?.present === true),
+    losses: filterKeys(lead.losses, (id) => members[id]?.present === true),
     reaches: filterKeys(lead.reaches, (id) => members[id]?.present === true),
     progress: filterKeys(lead.progress, (id) => following.includes(id)),
   })

@@ -2,8 +2,12 @@
 
 import type { PeerId } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
-import { isChosen, isTimed } from '../../swarmfile/recipe.js'
+import { leastSteps } from '../../outer/home-shares.js'
+import { hasShares } from '../../swarmfile/private.js'
+import { hasWindows, isChosen, isTimed } from '../../swarmfile/recipe.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
+import { askForLoss } from '../homes/losses.js'
+import { stepsOfHomes } from '../homes/standing.js'
 import type { LeaderState } from '../leader-state.js'
 import type { Assignment } from '../ledger/entries.js'
 import {
@@ -24,6 +28,8 @@ export interface Conditions extends Pace {
   readonly window: number
   /** H, for these rounds. */
   readonly localSteps: number
+  /** The steps of each home, if the texts decide them. One without any rests. */
+  readonly ofHomes?: ReadonlyMap<PeerId, number>
 }
 
 /** The run with the recipe's choices in place of the defaults. */
@@ -34,11 +40,15 @@ function effectiveGenesis(run: RunConfig, { head: { tuned } }: LeaderState): Run
 
 /** How long the window that opens now stays open. */
 export const windowMs = (lead: LeaderState, run: RunConfig, at: number): number =>
-  lead.cadence === null ? graceOf(lead, effectiveGenesis(run, lead)) : waitMs(lead.cadence, at)
+  hasShares(run)
+    ? Number.POSITIVE_INFINITY
+    : lead.cadence === null
+      ? graceOf(lead, effectiveGenesis(run, lead))
+      : waitMs(lead.cadence, at)
 
-/** Whether rounds of the current window are still out; null if the run's rounds do not end at a time. */
+/** Whether rounds of the current window are still out; null if a window does not wait for its own rounds. */
 export const isWindowAwaited = (lead: LeaderState, run: RunConfig): boolean | null =>
-  isTimed(run) ? isAnyDue(lead) : null
+  hasWindows(run) ? isAnyDue(lead) : null
 
 /** The conditions for the rounds that these workers start now. If they are the first of a window, it sets the beat. */
 export function beginRounds(ctx: StepContext, lead: LeaderState, workers: readonly PeerId[]): Conditions {
@@ -48,6 +58,10 @@ export function beginRounds(ctx: StepContext, lead: LeaderState, workers: readon
   const running = runningCadence(lead, ctx.at)
   if (running !== null) return { fastest, ends: null, window: head.window, localSteps: running.steps }
   const localSteps = head.tuned === undefined ? run.localSteps : stepsNow(ctx, lead, head.tuned.tuning)
+  if (hasShares(run)) {
+    const ofHomes = stepsOfHomes(head, ctx.state.setup, localSteps)
+    return { fastest, ends: null, window: head.window + 1, localSteps, ofHomes }
+  }
   if (isTimed(run) && fastest !== null) {
     const everyMs = (1000 * localSteps) / fastest + pauseOf(lead)
     changeLead(ctx, { cadence: { dueAt: ctx.at + everyMs, everyMs, steps: localSteps } })
@@ -75,7 +89,13 @@ export function planRound(
   const { run } = ctx.state.setup
   const { head, cadence } = lead
   const { localSteps, window } = conditions
-  const counted = stepsFor(lead, { ...effectiveGenesis(run, lead), localSteps }, worker, conditions)
+  const text = head.members[worker].home?.text
+  const counted =
+    conditions.ofHomes?.get(worker) ??
+    Math.max(
+      text === undefined ? 0 : leastSteps(text, run),
+      stepsFor(lead, { ...effectiveGenesis(run, lead), localSteps }, worker, conditions),
+    )
   if (head.tuned === undefined) return nextInterval(shard, counted)
   // A lone worker counts its steps, so that a seed gives the same model whatever the clock says.
   const isAlone = presentWorkers(head).length === 1 && timeLimitOf(ctx) === null
@@ -93,10 +113,11 @@ export function planRound(
     steps,
     plan: {
       intervals,
-      rates: ratesFor(ctx, lead, head.tuned.tuning, timed?.span ?? localSteps, before),
+      rates: ratesFor(ctx, lead, head.tuned.tuning, timed?.span ?? localSteps, before, text),
       share: steps / localSteps,
       ...(timed !== null && { forMs: timed.forMs }),
-      ...(isTimed(run) && (timed?.isDue ?? true) && { window }),
+      ...(hasWindows(run) && (timed?.isDue ?? true) && { window }),
+      ...(text !== undefined && askForLoss(ctx, worker, head.version) && { validates: true }),
     },
   }
 }

@@ -3,6 +3,7 @@
 
 import { median } from '../../../base/statistics.js'
 import { rateAt } from '../../inner/learning-rate.js'
+import { isPrivate } from '../../swarmfile/private.js'
 import type { Assignment } from '../ledger/entries.js'
 import type { LedgerState } from '../ledger/ledger.js'
 import type { Moved } from '../ledger/manifest.js'
@@ -10,6 +11,11 @@ import type { PeerSetup } from '../state.js'
 
 /** Largest accepted factor over the usual or possible distance. */
 const MAX_FACTOR = 10
+/**
+ * A home with an unusual text may go much farther than the others, but no optimizer's step moves the parameters by this
+ * many times its learning rate on average.
+ */
+const HONEST_FACTOR = 4
 
 /** How far a round moved the parameters (the norm of what was sent), and how far its learning rates allowed. */
 export function movedBy(norm: number, round: Assignment, setup: PeerSetup, steps = round.steps): Moved {
@@ -26,8 +32,10 @@ export function implausible(
   { norm, reach }: Moved,
   { steps }: Assignment,
   { moved = [], tuned }: LedgerState,
-  { run: { inner }, parameters }: PeerSetup,
+  { run, parameters }: PeerSetup,
 ): string | null {
+  const { inner } = run
+  if (isPrivate(run) && norm <= HONEST_FACTOR * reach * Math.sqrt(parameters)) return null
   const usual = usualOf(reach, moved)
   if (usual > 0)
     return norm <= MAX_FACTOR * usual

@@ -39,8 +39,19 @@ export function promoteIfDue(ctx: StepContext): void {
         (a.id < b.id ? -1 : 1),
     )
   if (next === undefined) return
-  const { id: peer, name, cluster, role, addresses, rehearsed: speed, through } = next
-  propose(ctx, { kind: 'admit', peer, name, cluster, replica: true, role, speed, addresses, through })
+  const { id: peer, name, cluster, role, addresses, rehearsed: speed, through, home } = next
+  propose(ctx, {
+    kind: 'admit',
+    peer,
+    name,
+    cluster,
+    replica: true,
+    role,
+    speed,
+    addresses,
+    through,
+    ...(home && { home: home.text }),
+  })
 }
 
 /** Whether a member is connected and allowed to be more than a worker. */

@@ -4,28 +4,39 @@
 import type { PeerId } from '../../../base/ids.js'
 import { median, sum } from '../../../base/statistics.js'
 import type { Rates } from '../../inner/round-plan.js'
+import { type HomeText, homeWeight, sharesOfLargest } from '../../outer/home-shares.js'
 import { type Horizon, horizonOf, roundsLeft } from '../../outer/recipe/horizon.js'
 import { reasonFor } from '../../outer/recipe/reasons.js'
-import { defaultSteps, differ, ratesBetween, type Tuning, tuningFor } from '../../outer/recipe/tuning.js'
+import {
+  defaultSteps,
+  differ,
+  rateFactorOf,
+  ratesBetween,
+  type Tuning,
+  tuningFor,
+} from '../../outer/recipe/tuning.js'
 import { type Measured, sharesOf, weightOf } from '../../outer/recipe/worker-weights.js'
-import { isChosen, isTimed } from '../../swarmfile/recipe.js'
+import { hasShares } from '../../swarmfile/private.js'
+import { hasWindows, isChosen, isTimed } from '../../swarmfile/recipe.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
+import { standingOf } from '../homes/standing.js'
 import type { LeaderState } from '../leader-state.js'
 import type { ApplyEntry, Assignment } from '../ledger/entries.js'
 import { type LedgerState, type Member, presentWorkers } from '../ledger/ledger.js'
+import type { PeerSetup } from '../state.js'
 import type { StepContext } from '../step-context.js'
 import { propose } from './proposals.js'
 import { fastestOf, overheadsOf, speedOf } from './round-times.js'
-import { passIn, ruleOf, timeLimitOf } from './stop.js'
+import { passIn, ruleOf, timeLimitOf, tokensPerStepIn } from './stop.js'
 
 /** Adds an entry if the settings in force no longer suit the run. The caller makes sure that this leader may. */
 export function tuneIfDue(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   if (lead === null || setup.run.recipe === undefined) return
-  const pause = inSteps(pauseOf(lead), fastestOf(lead.head))
+  const pause = inSteps(pauseOf(lead), pacemaker(lead, ctx.state.setup))
   const facts = {
     ...setup,
-    workers: measured(lead, setup.run),
+    workers: measured(lead, setup),
     pause,
     horizon: horizonAt(ctx, lead, defaultSteps),
   }
@@ -45,7 +56,10 @@ function isDue({ tuned, window }: LedgerState, tuning: Tuning): boolean {
 }
 
 /** Only rounds that end at a time lose steps to a line. */
-function measured(lead: LeaderState, run: RunConfig): Measured[] {
+function measured(lead: LeaderState, setup: PeerSetup): Measured[] {
+  const { run } = setup
+  if (hasShares(run))
+    return sharesOfLargest(standingOf(lead.head, setup).present).map((speed) => ({ speed, overhead: 0 }))
   const fastest = fastestOf(lead.head)
   const pauseMs = pauseOf(lead)
   // Counted rounds have H steps at most.
@@ -54,6 +68,14 @@ function measured(lead: LeaderState, run: RunConfig): Measured[] {
     speed: run.dylu ? Math.min(most, speedShare(member, fastest)) : 1,
     overhead: isTimed(run) ? inSteps(overheadOf(lead, member.id) - pauseMs, fastest) : 0,
   }))
+}
+
+/** Steps per second at which a round of H steps passes: those of the fastest worker, unless all wait for a home. */
+function pacemaker({ head }: LeaderState, setup: PeerSetup): number | null {
+  if (!hasShares(setup.run)) return fastestOf(head)
+  const { present } = standingOf(head, setup)
+  const paces = sharesOfLargest(present).map((share, i) => (speedOf(present[i]) ?? Infinity) / share)
+  return paces.some(Number.isFinite) ? Math.min(...paces) : null
 }
 
 /** In a crowd, a few are faster than what counts as the fastest. They are believed once they have contributed. */
@@ -74,16 +96,16 @@ const inSteps = (ms: number, fastest: number | null): number => (ms / 1000) * (f
 
 /** The end of the run, if the fastest worker takes rounds of `steps`. */
 function horizonAt(ctx: StepContext, lead: LeaderState, steps: number): Horizon | null {
-  const { run, tokensPerStep } = ctx.state.setup
-  const workers = measured(lead, run)
-  const fastest = fastestOf(lead.head)
+  const { setup } = ctx.state
+  const workers = measured(lead, setup)
+  const fastest = pacemaker(lead, setup)
   return horizonOf(
-    run,
+    setup.run,
     ruleOf(ctx),
     {
       version: lead.head.version,
       steps: lead.head.steps,
-      tokensPerStep,
+      tokensPerStep: tokensPerStepIn(ctx.state),
       pass: passIn(ctx.state),
       time: timeLimitOf(ctx),
     },
@@ -105,7 +127,7 @@ export function stepsNow(ctx: StepContext, lead: LeaderState, { localSteps }: Tu
   if (horizon === null || horizon.by === 'versions' || run.inner.scheduleSteps !== undefined)
     return localSteps
   const left = roundsLeft(horizon)
-  const pause = inSteps(pauseOf(lead), fastestOf(lead.head))
+  const pause = inSteps(pauseOf(lead), pacemaker(lead, ctx.state.setup))
   const steps =
     horizon.by === 'time'
       ? Math.floor(left * (1 - margin) * (localSteps + pause) - pause)
@@ -118,6 +140,7 @@ export function stepsNow(ctx: StepContext, lead: LeaderState, { localSteps }: Tu
  *
  * @param span its duration, in steps of the fastest worker
  * @param before the worker's rounds that it has to finish first
+ * @param text the worker's own, in a private run
  */
 export function ratesFor(
   ctx: StepContext,
@@ -125,8 +148,10 @@ export function ratesFor(
   tuning: Tuning,
   span: number,
   before: number,
+  text?: HomeText,
 ): Rates {
-  const { localSteps, innerRate } = tuning
+  const { localSteps } = tuning
+  const innerRate = tuning.innerRate * rateFactorOf(text, ctx.state.setup)
   const rounds = [before, before + span / localSteps] as const
   const steps = Math.max(0, ...Object.values(lead.head.members).map((member) => member.steps))
   return {
@@ -156,11 +181,13 @@ export function outerStepFor(
   if (!isChosen(setup.run, 'outer.bufferSize')) return { weight: 1 / bufferSize, tuned: byCount }
   // Others have gone on for this many rounds without it, so it points the less where the model should go.
   const roundsLate = Math.max(0, staleness / bufferSize - 1 - setup.run.roundsAhead)
-  const shares = sharesOf(measured(lead, setup.run), localSteps)
+  const shares = sharesOf(measured(lead, setup), localSteps)
   // Those who cannot keep the beat are not among the weights of a round, so together they count as one worker.
   const offBeat = plan.window === undefined ? shares.filter((share) => share === 0).length : 0
-  const weight = weightOf(plan.share, shares) / Math.max(1, offBeat) / (1 + roundsLate)
-  if (!isTimed(setup.run)) return { weight, tuned: byCount }
+  const weight = hasShares(setup.run)
+    ? homeWeight(standingOf(lead.head, setup).present)
+    : weightOf(plan.share, shares) / Math.max(1, offBeat) / (1 + roundsLate)
+  if (!hasWindows(setup.run)) return { weight, tuned: byCount }
   const isAwaited = (other: Assignment) => other.id !== id && other.plan?.window === plan.window
   const isMilestone = plan.window !== undefined && !Object.values(open).some(isAwaited)
   return { weight, tuned: { learningRate, momentum, isMilestone } }

@@ -4,6 +4,7 @@
 import type { PeerId } from '../../../base/ids.js'
 import { isFineTune } from '../../swarmfile/recipe.js'
 import { isSavingResult } from '../following/saving-best.js'
+import { meanLoss } from '../homes/losses.js'
 import { type Best, isOverfitting, minExamples, patience } from '../ledger/best.js'
 import type { LedgerState } from '../ledger/ledger.js'
 import type { PeerSetup, PeerState } from '../state.js'
@@ -21,12 +22,16 @@ export function nameResult(ctx: StepContext, to: PeerId): void {
 }
 
 /** Why a run ends before its last pass; null if it goes on. */
-export function overfitReason({ lead, setup }: PeerState): string | null {
+export function overfitReason(state: PeerState): string | null {
+  const { lead, setup } = state
   const best = lead?.head.validation.best
-  if (best === undefined || !mayEndEarly(setup, lead?.head) || !isOverfitting(best, setup.examples ?? 0))
+  if (best === undefined || !mayEndEarly(setup, lead?.head) || !isOverfitting(best, examplesOf(state)))
     return null
   return `the validation loss kept rising after version ${best.version}`
 }
+
+const examplesOf = ({ lead, setup }: PeerState): number =>
+  ((lead && meanLoss(lead, setup)) ?? setup).examples ?? 0
 
 const mayEndEarly = ({ stop }: PeerSetup, ledger?: LedgerState): boolean =>
   (ledger?.stop ?? stop).epochs === 'auto'
@@ -44,12 +49,13 @@ export function warnOfRise(ctx: StepContext, before: Validations, { best, last }
   report(ctx, { type: 'warning', message })
 }
 
-function outlook({ setup, lead }: PeerState, { version }: Best): string {
+function outlook(state: PeerState, { version }: Best): string {
+  const { setup, lead } = state
   const kept = `Version ${version} is kept`
   if (lead?.head.finished != null) return `${kept}.`
   if (!mayEndEarly(setup, lead?.head))
     return `${kept}, and the run goes on to the end that was set; Ctrl-C stops it sooner.`
-  if ((setup.examples ?? 0) < minExamples)
+  if (examplesOf(state) < minExamples)
     return `${kept}, and the run goes on: too little is held out to tell a rise from noise.`
   return `${kept}, and the run ends if the loss rises ${patience - 1} more times before it recovers.`
 }

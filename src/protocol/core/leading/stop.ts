@@ -5,8 +5,11 @@ import type { PeerId } from '../../../base/ids.js'
 import type { Pass } from '../../inner/passes.js'
 import { passesOf, stepsOfPasses } from '../../inner/passes.js'
 import { canonicalJson } from '../../swarmfile/canonical-json.js'
+import { hasShares, isPrivate } from '../../swarmfile/private.js'
+import { isSynchronous } from '../../swarmfile/recipe.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import { awaitsMerges } from '../apart/merge-turns.js'
+import { passOfHomes, sleepers, standingOf, tokensPerHomeStep } from '../homes/standing.js'
 import { type LedgerState, presentWorkers } from '../ledger/ledger.js'
 import type { AskLimit } from '../messages.js'
 import type { PeerState } from '../state.js'
@@ -21,7 +24,7 @@ export function stopIfDue(ctx: StepContext): void {
   // An earlier leader had ended the run, but was lost before it had summed it up.
   const { finishing } = ctx.state
   if (finishing !== null) return propose(ctx, { kind: 'finish', reason: finishing.reason, ok: finishing.ok })
-  if (setup.run.grace === 'all' && isHalfApplied(lead.head)) return
+  if (isSynchronous(setup.run) && isHalfApplied(lead.head)) return
   const reason = limitReached(ctx)
   if (reason === null || awaitsMerges(ctx)) return
   const elected = { ...ctx, at: lead.since, date: ctx.date - (ctx.at - lead.since) }
@@ -38,15 +41,16 @@ export const isWindingUp = (ctx: StepContext): boolean => limitReached(ctx) !== 
 function limitReached(ctx: StepContext): string | null {
   const { lead, setup, beganAt } = ctx.state
   if (lead === null) return null
+  const awaitsHome = hasShares(setup.run) && sleepers(standingOf(lead.head, setup)).length > 0
   const reached = stopReason(ruleOf(ctx), {
     ledger: lead.head,
-    tokensPerStep: setup.tokensPerStep,
-    pass: passIn(ctx.state),
+    tokensPerStep: tokensPerStepIn(ctx.state),
+    pass: awaitsHome ? undefined : passIn(ctx.state),
     loss: lead.head.validation.last?.loss ?? null,
     elapsedMs: ctx.at - beganAt,
     date: ctx.date,
   })
-  return reached ?? overfitReason(ctx.state)
+  return reached ?? (awaitsHome ? null : overfitReason(ctx.state))
 }
 
 /** Until workers have contributed, each counts as having taken this many steps. */
@@ -56,12 +60,21 @@ const assumedSteps = 30
  * With n workers side by side, `epochs: auto` stands for sqrt(n) times the passes. Their mean keeps only a share of
  * what each has learned, so the passes of one worker would leave it half learned. A peer without a ledger cannot tell, and counts one.
  */
-export function passIn({ setup: { pass }, lead, replica }: PeerState): Pass | undefined {
+export function passIn({ setup, lead, replica }: PeerState): Pass | undefined {
+  const { pass, run } = setup
   const ledger = lead?.head ?? replica?.ledger
+  if (isPrivate(run)) return ledger && passOfHomes(ledger, setup)
   if (pass === undefined || ledger === undefined) return pass
   const most = Math.max(0, ...Object.values(ledger.members).map(({ steps }) => steps))
   const workers = (ledger.steps + assumedSteps * presentWorkers(ledger).length) / (most + assumedSteps)
   return { ...pass, auto: Math.round(pass.auto * Math.sqrt(Math.max(1, workers))) }
+}
+
+/** Each home has steps of its own size. */
+export function tokensPerStepIn({ setup, lead }: PeerState): number {
+  return (
+    (lead !== null && isPrivate(setup.run) ? tokensPerHomeStep(lead.head) : undefined) ?? setup.tokensPerStep
+  )
 }
 
 /** The stop rule in the newest entry, committed or not. */

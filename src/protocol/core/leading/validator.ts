@@ -1,8 +1,11 @@
 // Validation on the held-out part: who does it, at which versions, and what happens with the result.
 
 import type { PeerId, Version } from '../../../base/ids.js'
+import { isPrivate } from '../../swarmfile/private.js'
 import type { NewEvent } from '../events.js'
 import { announcedOf } from '../following/replica.js'
+import { awaitsLoss, meanLoss, noteLoss } from '../homes/losses.js'
+import { onOwnLoss, reportOwnLoss, validateFinal } from '../homes/own-loss.js'
 import { withValidation } from '../ledger/apply-entry.js'
 import type { ValidateEntry } from '../ledger/entries.js'
 import { type LedgerState, presentWorkers } from '../ledger/ledger.js'
@@ -13,10 +16,11 @@ import { holdsLease, nameOf, propose } from './proposals.js'
 
 /**
  * The validator is the configured peer or else the leader. If the leader only holds the model, it is the
- * first replica that trains.
+ * first replica that trains. A private run has none.
  */
 export function isValidator({ setup, lead, leader, replica }: PeerState): boolean {
   const { self, run, isUpper } = setup
+  if (isPrivate(run)) return false
   if (run.validation.by !== undefined) return run.validation.by === self.name
   if (isUpper || replica === null) return lead !== null
   const { members } = replica.ledger
@@ -38,6 +42,7 @@ export function isDue({ ledger, returned }: Replica, { run }: PeerSetup, version
 export function validateIfDue(ctx: StepContext): void {
   const { state } = ctx
   const { replica, validation, setup } = state
+  if (isPrivate(setup.run)) return validateFinal(ctx)
   if (replica === null || !isValidator(state) || validation.running !== null) return
   const version = replica.applied
   const { last } = replica.ledger.validation
@@ -55,6 +60,7 @@ type Measured = Extract<NewEvent, { type: 'validated' }>
 /** This peer measured a loss. The leader adds it to the ledger. */
 export function onValidated(ctx: StepContext, { version, loss, accuracy }: Measured): void {
   change(ctx, { validation: { ...ctx.state.validation, running: null } })
+  if (isPrivate(ctx.state.setup.run)) return onOwnLoss(ctx, version, loss)
   remember(ctx, version, loss)
   const right = accuracy === undefined ? {} : { accuracy }
   report(ctx, { type: 'validated', version, loss, perplexity: Math.exp(loss), ...right })
@@ -77,6 +83,7 @@ export function latestLoss({ replica, validation: { measured } }: PeerState): Va
 
 /** Reports the loss again until it is in the ledger, as the leader may have been lost with it. */
 export function reportLatestLoss(ctx: StepContext): void {
+  if (isPrivate(ctx.state.setup.run)) return reportOwnLoss(ctx)
   const { measured } = ctx.state.validation
   const last = ctx.state.replica?.ledger.validation.last
   if (measured === null || (last != null && last.version >= measured.version)) return
@@ -87,9 +94,15 @@ export function reportLatestLoss(ctx: StepContext): void {
  * Accepts losses from the configured validator only. Without one, any replica may report, as it may have been
  * the leader when it measured.
  */
-export function onRemoteValidation(ctx: StepContext, from: PeerId, validated: Validated): void {
+export function onRemoteValidation(ctx: StepContext, from: PeerId, validated: Loss): void {
   const { version, loss } = validated
   const { lead, setup } = ctx.state
+  if (isPrivate(setup.run)) {
+    // A home that is slow to validate is awaited only until a newer version is judged.
+    if (lead !== null && version > (meanLoss(lead, setup)?.version ?? version)) validateHomes(ctx, true)
+    noteLoss(ctx, from, version, loss)
+    return validateHomes(ctx)
+  }
   if (lead === null || !lead.ready || !holdsLease(ctx)) return
   const member = lead.head.members[from]
   const { by } = setup.run.validation
@@ -106,13 +119,41 @@ export function onRemoteValidation(ctx: StepContext, from: PeerId, validated: Va
   if (version > (lead.head.validation.last?.version ?? -1)) propose(ctx, validateEntry(ctx.state, validated))
 }
 
+/**
+ * Makes the mean over the homes the run's loss, once those have answered that were asked for the newest version.
+ *
+ * @param isLate whether to do without the others
+ */
+export function validateHomes(ctx: StepContext, isLate = false): void {
+  const { lead, setup } = ctx.state
+  const mean = lead && meanLoss(lead, setup)
+  if (lead === null || mean === null || mean.version <= (latestLoss(ctx.state)?.version ?? -1)) return
+  const { version, loss } = mean
+  // At the end of a run, its voters leave, so there is no lease and no entry.
+  const isOver = lead.head.finished !== null
+  if (!isOver && (!lead.ready || !holdsLease(ctx))) return
+  if (!isLate && awaitsLoss(lead, setup, version)) return
+  remember(ctx, version, loss)
+  report(ctx, { type: 'validated', version, loss, perplexity: Math.exp(loss) })
+  if (!isOver) propose(ctx, validateEntry(ctx.state, mean))
+}
+
+type Loss = Omit<Validated, 'type'>
+
 /** The entry for a loss. Without a digest, nobody could fetch the version, so it cannot be the best. */
-function validateEntry(state: PeerState, { version, loss }: Validated): ValidateEntry {
-  const { replica, setup } = state
-  const { examples } = setup
+function validateEntry(state: PeerState, { version, loss }: Loss): ValidateEntry {
+  const { lead, replica, setup } = state
+  const mean = lead && meanLoss(lead, setup)
+  const { examples } = mean ?? setup
   const digest = replica?.applied === version ? replica.digest : announcedOf(state, version)?.digest
   const isCandidate = examples !== undefined && digest !== undefined
-  return { kind: 'validate', version, loss, ...(isCandidate && { candidate: { digest, examples } }) }
+  return {
+    kind: 'validate',
+    version,
+    loss,
+    ...(isCandidate && { candidate: { digest, examples } }),
+    ...(mean && { homes: mean.homes }),
+  }
 }
 
 /** The ledger's validations with the final one, which comes too late for an entry. */

@@ -5,7 +5,15 @@ import { sum } from '../../../base/statistics.js'
 import { type Interval, intervalsOf, unread } from '../../inner/round-plan.js'
 import { bestAfter } from './best.js'
 import { type Assignment, changesTheta, type Entry, type EntryOf, type ValidateEntry } from './entries.js'
-import type { LedgerState, Member, Settlement, Shard, UpperPosition } from './ledger.js'
+import { admittedHome, areComparable, withHome, withHomeLosses, withHomeSteps } from './home-entries.js'
+import {
+  type LedgerState,
+  type Member,
+  type Settlement,
+  type Shard,
+  shardOf,
+  type UpperPosition,
+} from './ledger.js'
 import { unionOfStints } from './stints.js'
 
 /** If calibrations differ by more than this factor, the engine or device has changed. Load has less effect. */
@@ -63,7 +71,7 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
       }
     case 'apply':
       return giveBack(
-        credit(withMerged(withMoved(state, entry), entry), entry),
+        credit(withMerged(withHomeSteps(withMoved(state, entry), entry), entry), entry),
         state.open[entry.assignment],
         entry.steps,
       )
@@ -72,7 +80,7 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
     case 'expire':
       return writeOff(state, entry)
     case 'validate':
-      return { ...state, validation: withValidation(state.validation, entry) }
+      return { ...withHomeLosses(state, entry.homes), validation: withValidation(state.validation, entry) }
     case 'report':
       if (state.parent === null)
         throw new Error(
@@ -96,19 +104,23 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
 
 export function withValidation(
   before: LedgerState['validation'],
-  { version, loss, candidate }: ValidateEntry,
+  { version, loss, candidate, homes }: ValidateEntry,
 ): LedgerState['validation'] {
   const { first, last } = before
   if (last !== null && version <= last.version) return before
-  const after = { ...before, first: first ?? loss, last: { version, loss } }
+  // The best version for other homes may know nothing of these.
+  const { best: _, ...withoutBest } = before
+  const kept: typeof before = areComparable(before.homes, homes) ? before : withoutBest
+  const after = { ...kept, first: first ?? loss, last: { version, loss }, ...(homes && { homes }) }
   if (version === 0) return { ...after, initial: loss }
   if (candidate === undefined) return after
   const { digest, examples } = candidate
-  return { ...after, best: bestAfter(before.best, last?.loss, { version, loss, digest }, examples) }
+  return { ...after, best: bestAfter(kept.best, last?.loss, { version, loss, digest }, examples) }
 }
 
 function admit(state: LedgerState, entry: EntryOf<'admit'>): LedgerState {
   const known = state.members[entry.peer]
+  const home = entry.home && admittedHome(entry.home, known?.home)
   const changesReplicas = entry.replica || known?.replica === true
   const replicasAt = changesReplicas ? entry.index : state.replicasAt
   return withMember(
@@ -130,6 +142,7 @@ function admit(state: LedgerState, entry: EntryOf<'admit'>): LedgerState {
       failures: 0,
       refusals: 0,
       settled: known?.settled ?? [],
+      ...(home && { home }),
     },
   )
 }
@@ -142,8 +155,11 @@ function isOtherDevice({ rehearsed }: Member, speed: number | null): boolean {
 
 function reserve(state: LedgerState, assignment: Assignment): LedgerState {
   if (assignment.steps === 0) return state
-  const { shard } = assignment
-  return withShard(state, shard, intervalsOf(assignment).reduce(withReserved, state.shards[shard]))
+  return withShard(
+    state,
+    assignment,
+    intervalsOf(assignment).reduce(withReserved, shardOf(state, assignment)),
+  )
 }
 
 function withReserved(shard: Shard, { position, steps }: Interval): Shard {
@@ -267,12 +283,8 @@ function settle(
 function giveBack(state: LedgerState, assignment: Assignment, taken: number): LedgerState {
   const left = unread(assignment, taken)
   if (left.length === 0) return state
-  const shard = state.shards[assignment.shard]
-  return withShard(
-    state,
-    assignment.shard,
-    mergeAdjacent({ ...shard, returned: [...shard.returned, ...left] }),
-  )
+  const shard = shardOf(state, assignment)
+  return withShard(state, assignment, mergeAdjacent({ ...shard, returned: [...shard.returned, ...left] }))
 }
 
 /**
@@ -296,6 +308,7 @@ function withMember(state: LedgerState, member: Member): LedgerState {
   return { ...state, members: { ...state.members, [member.id]: member } }
 }
 
-function withShard(state: LedgerState, index: number, shard: Shard): LedgerState {
+function withShard(state: LedgerState, { worker, shard: index }: Assignment, shard: Shard): LedgerState {
+  if (state.members[worker]?.home !== undefined) return withHome(state, worker, () => ({ shard }))
   return { ...state, shards: state.shards.map((old, i) => (i === index ? shard : old)) }
 }

@@ -4,6 +4,7 @@
 import type { CodecName } from '../../../base/codec-names.js'
 import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../../../base/ids.js'
 import type { RoundPlan } from '../../inner/round-plan.js'
+import type { HomeText } from '../../outer/home-shares.js'
 import type { TunedStep } from '../../outer/optimizers/delayed-nesterov.js'
 import type { Tuning } from '../../outer/recipe/tuning.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
@@ -22,6 +23,7 @@ export interface Assignment {
   /** Version to start from, and the digest of its theta. A continuing round may start from a newer version. */
   readonly base: Version
   readonly baseDigest: Hash
+  /** In a private run always 0, the worker's own text. */
   readonly shard: number
   /** Local steps reserved on this shard before this round, which give the position in data and schedule. */
   readonly position: number
@@ -42,6 +44,8 @@ export interface Plan extends RoundPlan {
   readonly share: number
   /** The window that waits for it; absent if it takes longer than that, or rounds do not end at a time. */
   readonly window?: number
+  /** Set if the home is to validate the version that it starts from. */
+  readonly validates?: true
 }
 
 /** What the base version of a merge includes: all its local steps, and those that came from branches. */
@@ -108,6 +112,8 @@ export interface AdmitEntry {
   readonly addresses: readonly string[]
   /** Null for the founder, and in runs that are open to everyone. */
   readonly through: InvitationUsed | null
+  /** Set in a private run, unless the peer only holds the model. */
+  readonly home?: HomeText
 }
 /** Removes a peer from the members. It may be admitted again. */
 export interface EvictEntry {
@@ -193,6 +199,18 @@ export interface ValidateEntry {
   readonly loss: number
   /** Set if the version may be the run's best: the digest of its theta, and how many examples were measured. */
   readonly candidate?: { readonly digest: Hash; readonly examples: number }
+  /** In a private run: the losses that `loss` is the mean of. */
+  readonly homes?: readonly HomeLoss[]
+}
+/** The loss of a version on a home's held-out text. */
+export interface HomeLoss {
+  readonly peer: PeerId
+  /** Of the text. */
+  readonly revision: number
+  readonly version: Version
+  readonly loss: number
+  /** The first that this leader heard from it, which may have come too late for any mean. */
+  readonly first: number
 }
 /** The cluster's progress is reported to the upper swarm. Its payload is kept like that of a contribution. */
 export interface ReportEntry {

@@ -1,5 +1,6 @@
 // What a leader reports about each entry once it is committed.
 import { rateAt } from '../../inner/learning-rate.js'
+import { warnOfAbsence } from '../homes/table.js'
 import { nameOf } from '../leading/proposals.js'
 import { refuse, report, type StepContext } from '../step-context.js'
 import type { Entry } from './entries.js'
@@ -25,8 +26,10 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
       break
     }
     case 'evict': {
-      const { name, cluster } = before.members[entry.peer]
+      const { name, cluster, home } = before.members[entry.peer]
       report(ctx, { type: 'left', name, id: entry.peer, cluster, reason: entry.reason })
+      if (home !== undefined && home.steps > 0 && entry.peer !== ctx.state.setup.self.id)
+        warnOfAbsence(ctx, name)
       break
     }
     case 'revoke':

@@ -3,9 +3,10 @@
 
 import type { AssignmentId, Epoch, Index, PeerId, Term, Version } from '../../../base/ids.js'
 import { firstSteps, type Interval } from '../../inner/round-plan.js'
+import type { Home } from '../../outer/home-shares.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import type { Best } from './best.js'
-import type { Assignment, InvitationUsed, Role, TuneEntry, UpperRound, Verdict } from './entries.js'
+import type { Assignment, HomeLoss, InvitationUsed, Role, TuneEntry, UpperRound, Verdict } from './entries.js'
 import type { Manifest, Moved } from './manifest.js'
 import type { Stint } from './stints.js'
 
@@ -35,6 +36,16 @@ export interface Member {
   readonly refusals: number
   /** Outcomes of the worker's latest assignments, oldest first. */
   readonly settled: readonly Settlement[]
+  /** Set in a private run, if the member has a text. */
+  readonly home?: HomeState
+}
+
+export interface HomeState extends Home {
+  /** The text, as a shard that only its owner trains on. Lost intervals wait for it. */
+  readonly shard: Shard
+  /** The first and the latest held-out loss on it. */
+  readonly firstLoss?: number
+  readonly loss?: number
 }
 
 export interface Settlement {
@@ -105,6 +116,8 @@ export interface LedgerState {
     readonly initial?: number
     /** Absent until a trained version is validated, and in runs that do not look for their best. */
     readonly best?: Best
+    /** In a private run: what `last` is the mean of. */
+    readonly homes?: readonly HomeLoss[]
   }
   /** Null until the first round of an upper swarm, and always null if there is none. */
   readonly parent: UpperPosition | null
@@ -162,6 +175,10 @@ export function presentWorkers(state: LedgerState): readonly Member[] {
 export function presentMembers(state: LedgerState): readonly Member[] {
   return Object.values(state.members).filter((member) => member.present)
 }
+
+/** The data of a round. */
+export const shardOf = (state: LedgerState, { worker, shard }: Pick<Assignment, 'worker' | 'shard'>): Shard =>
+  state.members[worker]?.home?.shard ?? state.shards[shard]
 
 /** The next interval of a shard. Intervals returned by lost workers come before new ones. */
 export function nextInterval(shard: Shard, steps: number): Interval {

@@ -1,5 +1,6 @@
 // Why the recipe chose what it did, in words.
 
+import { hasShares } from '../../swarmfile/private.js'
 import { lengthOf, type RunFacts, type Tuning } from './tuning.js'
 import { machinesOf, sharesOf } from './worker-weights.js'
 
@@ -9,10 +10,13 @@ export function reasonFor({ localSteps }: Tuning, facts: RunFacts): string {
   const late = shares.filter((share) => share === 0).length
   const length = Number(lengthOf(horizon, localSteps).toPrecision(2))
   const { given = [] } = run
+  const [many, foremost, one] = hasShares(run)
+    ? ['texts', 'largest', 'text']
+    : ['workers', 'fastest', 'machine']
   return [
     workers.length <= 1
       ? 'one worker trains alone'
-      : `${workers.length} workers count as ${machinesOf(shares).toFixed(1)} of the fastest`,
+      : `${workers.length} ${many} count as ${machinesOf(shares).toFixed(1)} of the ${foremost}`,
     ...(late > 0 ? [`${late} of them behind a line too slow for these rounds`] : []),
     newData !== undefined
       ? `a fine-tune on ${newData}`
@@ -21,7 +25,7 @@ export function reasonFor({ localSteps }: Tuning, facts: RunFacts): string {
         : 'from scratch',
     horizon === null
       ? 'no end in sight'
-      : `about ${length} step${length === 1 ? '' : 's'} in all on the fastest machine`,
+      : `about ${length} step${length === 1 ? '' : 's'} in all on the ${foremost} ${one}`,
     ...(given.length > 0 ? [`you set ${given.map((key) => `run.${key}`).join(', ')}`] : []),
   ].join('; ')
 }

@@ -1,8 +1,10 @@
 // The recipe: the settings that a person would tune, from what the leader knows. docs/limits.md says how its
 // constants were found.
 import { sizesOf } from '../../inner/muon-work.js'
+import { hasShares } from '../../swarmfile/private.js'
 import { isChosen } from '../../swarmfile/recipe.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
+import type { HomeText } from '../home-shares.js'
 import type { Horizon } from './horizon.js'
 import { type Measured, machinesOf, sharesOf } from './worker-weights.js'
 
@@ -51,6 +53,8 @@ const enoughRounds = 200
 const minRounds = 8
 /** A fine-tune on little data still needs a few versions, to choose the best of them. */
 const minOfPasses = 5
+/** Each home's round undoes some of what the others taught, so their models have to meet often. */
+const minOfHomes = 24
 /** A run that ends after a number of versions takes longer with each doubling of its rounds. */
 const countedDoublings = 3
 /** What is left of a run's progress if its rounds are twice as long. */
@@ -82,13 +86,16 @@ export const lengthOf = (horizon: Horizon | null, localSteps: number): number =>
   horizon === null ? endlessSteps : (horizon.by === 'versions' ? localSteps : defaultSteps) / horizon.perRound
 
 /** As short as is worth it, and doubled while slow lines lose more than longer rounds do. */
-function roundSteps({ workers, pause, horizon }: RunFacts): number {
+function roundSteps({ run, workers, pause, horizon }: RunFacts): number {
   const length = lengthOf(horizon, defaultSteps)
   const isCounted = horizon?.by === 'versions'
   const isAlone = workers.length <= 1
   const usualFewest = isAlone ? defaultSteps : minSteps
-  const fewest =
-    horizon?.by === 'passes' ? Math.min(defaultSteps, Math.ceil(length / minOfPasses)) : usualFewest
+  const ofPasses =
+    hasShares(run) && !isAlone
+      ? Math.min(minSteps, Math.ceil(length / minOfHomes))
+      : Math.min(defaultSteps, Math.ceil(length / minOfPasses))
+  const fewest = horizon?.by === 'passes' ? ofPasses : usualFewest
   const shortest = isCounted ? defaultSteps : Math.round(within(length / enoughRounds, fewest, maxSteps))
   // A seed then gives the same model whatever the clock says.
   if (isAlone && horizon?.by !== 'time') return shortest
@@ -158,6 +165,14 @@ export function innerRate(subject: ModelFacts, length: number, machines = 1): nu
       (isWarm ? rateFactors.warm : 1),
   )
   return run.model.kind === 'own' ? Math.min(rate, maxForOwn) : rate
+}
+
+/** The factor on the run's rate for a home, whose text may be of another kind than the founder's. */
+export function rateFactorOf(text: HomeText | undefined, { run, newData }: ModelFacts): number {
+  const usual = newData ?? (run.adapter && 'text')
+  if (text === undefined || usual === undefined || !isChosen(run, 'inner.learningRate')) return 1
+  const { rates } = run.adapter === undefined ? fineTune : adapters
+  return rates[text.answerTokens === undefined ? 'text' : 'answers'] / rates[usual]
 }
 
 /** Rate times decay, summed over a run; and the steps of a run below which it is less. */

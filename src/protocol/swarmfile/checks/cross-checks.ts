@@ -2,6 +2,7 @@
 // and counts must be consistent.
 import type { Problem } from '../issues.js'
 import { group, isText, list, names, type Unvalidated } from '../unvalidated.js'
+import { privateRun } from './private-checks.js'
 import {
   adapter,
   apart,
@@ -41,6 +42,7 @@ export function crossChecks(raw: unknown): readonly Problem[] {
     ...gradients(file),
     ...muon(file),
     ...adapter(file),
+    ...privateRun(file),
     ...stopRule(file),
     ...faults(file),
   ]

@@ -5,6 +5,7 @@ import { compared } from '../../state/answers.js'
 import { Answers } from './answers.js'
 import type { Feed } from './feed.js'
 import { Head } from './head.js'
+import { Homes } from './homes.js'
 import { Digests, Lines } from './lines.js'
 import { Losses } from './losses.js'
 import { Clusters, Peers } from './peers.js'
@@ -20,7 +21,8 @@ export function App({ feed }: { readonly feed: Feed }) {
   const { history, standings } = feed
   const { state, leaders, ledger, events, digests } = history
   const { config, answers, sample, isLedElsewhere, voters, clusters } = state
-  const writes = !kindsWithoutText.includes(config?.model.kind ?? 'gpt')
+  // What a model writes would quote the texts of a private run.
+  const writes = config?.data.at !== 'home' && !kindsWithoutText.includes(config?.model.kind ?? 'gpt')
   return (
     <>
       <Head {...feed} />
@@ -35,6 +37,11 @@ export function App({ feed }: { readonly feed: Feed }) {
             ) : (
               <Sample sample={sample} isLedElsewhere={isLedElsewhere} />
             )}
+          </Part>
+        )}
+        {state.homes !== null && (
+          <Part title="Homes">
+            <Homes table={state.homes} />
           </Part>
         )}
         <Part title="Peers">

@@ -1,0 +1,73 @@
+// The text that a peer of a private run trains on, and the little that others learn of it.
+import { createHmac } from 'node:crypto'
+import { UserError } from '../../base/user-error.js'
+import { builtinName } from '../../data/corpus.js'
+import type { CorpusListener } from '../../data/corpus-source.js'
+import { dataError } from '../../data/data-error.js'
+import type { HomeText } from '../../protocol/outer/home-shares.js'
+import { withValues } from '../../protocol/swarmfile/fitted.js'
+import type { DataManifest, Genesis } from '../../protocol/swarmfile/genesis.js'
+import { leastTokensOf } from '../../protocol/swarmfile/private.js'
+import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
+import { ownFile } from '../join/founding.js'
+import { examplesOf, type RunFigures } from '../setup.js'
+import { type Dataset, loadDataset } from './dataset.js'
+import { type FittedText, fittedRun } from './fitted-run.js'
+
+export const noOwnText = (): UserError =>
+  new UserError(
+    'usage',
+    'every peer of a private run trains on a text of its own, and this one has none',
+    'name yours with --corpus PATH; it stays on this machine. A peer that joins can also just hold the model, with --role holder',
+  )
+
+/** @throws UserError if there is no text, or too little */
+export async function loadOwnText(
+  written: RunConfig,
+  listener?: CorpusListener,
+  texts?: string,
+): Promise<FittedText> {
+  const { corpus } = written.data
+  if (corpus === ownFile || corpus === builtinName) throw noOwnText()
+  const whole = withValues(written, { 'data.shards': 1 })
+  const dataset = await loadDataset(whole, corpus, listener, { texts })
+  const [tokens, least] = [dataset.tokens.train.length, leastTokensOf(written)]
+  if (tokens < least)
+    throw dataError(
+      `${corpus} has ${tokens} tokens to train on, but a round of this private run needs ${least} (run.data.leastTokens), as an update from fewer is easy to read`,
+      'use a larger text',
+    )
+  return { dataset, run: fittedRun(whole, dataset) }
+}
+
+/** A run's settings as they were before they were fitted to the founder's text. */
+export function unfitted(run: RunConfig, { written }: Genesis): RunConfig {
+  const before = withValues(run, written)
+  // Other kinds have a parameter for each position.
+  return run.model.kind === 'llama' ? before : { ...before, model: run.model }
+}
+
+/** The founder's manifest without anything that identifies its text. */
+export const withoutIdentity = ({ revision: _, byShards: __, ...sizes }: DataManifest): DataManifest => ({
+  ...sizes,
+  content: '0'.repeat(sizes.content.length),
+})
+
+/** @param secret of this peer, so that nobody can tell from the revision which text it has */
+export function declared({ dataset, run }: FittedText, figures: RunFigures, secret: Uint8Array): HomeText {
+  const { manifest: data } = dataset
+  return {
+    tokens: data.trainTokens,
+    passSteps: figures.pass.steps,
+    ...(data.packing && { answerTokens: data.packing.answerTokens }),
+    examples: examplesOf({ run, data }, figures) ?? 1,
+    revision: createHmac('sha256', secret).update(data.content).digest().readUInt32BE(),
+  }
+}
+
+/** What a home may serve: the tokenizer, and no tokens. */
+export const withoutText = ({ tokenizer, tokens: { vocabulary } }: Dataset) => ({
+  tokenizer,
+  tokens: { train: new Uint16Array(), heldOut: new Uint16Array(), vocabulary },
+  isUnread: true,
+})

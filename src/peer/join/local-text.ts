@@ -1,0 +1,124 @@
+// Gets the text of a run that exists already onto this machine, unless it is the peer's own.
+import { UserError } from '../../base/user-error.js'
+import { builtinName } from '../../data/corpus.js'
+import { isLocalCorpus } from '../../data/corpus-check.js'
+import { formatReference, hubReference, withoutRevision } from '../../data/hub/reference.js'
+import type { Genesis } from '../../protocol/swarmfile/genesis.js'
+import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
+import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
+import { corpusReports } from '../dataset/corpus-reports.js'
+import {
+  checkDataset,
+  type Dataset,
+  datasetOfTokens,
+  loadDataset,
+  readerVersionOf,
+} from '../dataset/dataset.js'
+import {
+  type CorpusFetch,
+  corpusFileFromMembers,
+  corpusFromMembers,
+  localTokenizer,
+} from '../dataset/fetched-corpus.js'
+import { shardsFromMembers } from '../dataset/fetched-shards.js'
+import type { FittedText } from '../dataset/fitted-run.js'
+import { loadOwnText, unfitted } from '../dataset/home-text.js'
+import { emptyDataset, needsNoData } from '../holder.js'
+import type { PeerOptions } from '../options/peer-options.js'
+import type { Reporter } from '../reporter.js'
+import { runPaths, textsBeside } from '../store/run-paths.js'
+import { ownFile } from './founding.js'
+
+interface Entering extends Pick<CorpusFetch, 'mesh' | 'stop'> {
+  readonly reporter: Reporter
+  /** Called before members are asked for anything. */
+  enter(): void
+}
+
+/** Uses the text and tokenizer on this machine; anything missing is fetched from members, except for a private text. */
+export async function localText(
+  genesis: Genesis,
+  model: ModelChoice,
+  options: PeerOptions,
+  entering: Entering,
+): Promise<FittedText> {
+  const { corpus, swarm, folder } = options
+  const { data: manifest } = genesis
+  const wanted = { ...entering, manifest, paths: runPaths(folder) }
+  if (manifest.tokenizer !== undefined) entering.enter()
+  const data = await withTokenizer(genesis, wanted, swarm?.run.data.tokenizer ?? null)
+  const run = { ...genesis.run, model, data }
+  if (!isPrivate(run)) return { run, dataset: await commonText(genesis, run, options, wanted) }
+  if (needsNoData(options, run)) return { run, dataset: await emptyDataset(run, manifest) }
+  const own = { ...data, corpus: corpus ?? swarm?.run.data.corpus ?? ownFile, column: swarm?.run.data.column }
+  const listener = corpusReports(entering.reporter.privately, entering.stop)
+  return loadOwnText(unfitted({ ...run, data: own }, genesis), listener, textsBeside(folder))
+}
+
+async function commonText(
+  genesis: Genesis,
+  run: RunConfig,
+  options: PeerOptions,
+  wanted: CorpusFetch & Entering,
+): Promise<Dataset> {
+  const { corpus, swarm, folder } = options
+  const { manifest, reporter, stop, enter } = wanted
+  const fromMembers = async () => {
+    enter()
+    const { byShards } = manifest
+    if (byShards === undefined) return datasetOfTokens(run, await corpusFromMembers(wanted), manifest)
+    const { tokens, ...shards } = await shardsFromMembers(wanted, byShards.heldOut, run.data.shards)
+    return { ...(await datasetOfTokens(run, tokens, manifest)), ...shards }
+  }
+  const everywhere = publicCorpus(genesis)
+  const path =
+    pinRevision(corpus, everywhere) ?? everywhere ?? swarm?.run.data.corpus ?? genesis.run.data.corpus
+  if (needsNoData(options, run)) {
+    const isCommon = path === builtinName || everywhere !== null || manifest.byShards !== undefined
+    if (isCommon) return emptyDataset(run, manifest)
+    // Peers that join while this one is alone get the text from it.
+    if (isMissingHere(path)) {
+      enter()
+      return datasetOfTokens(run, await corpusFileFromMembers(wanted), manifest)
+    }
+  }
+  if (corpus === null && isMissingHere(path)) return fromMembers()
+  try {
+    const dataset = await loadDataset(run, path, corpusReports(reporter, stop), {
+      rules: readerVersionOf(manifest),
+      packing: manifest.packing,
+      texts: textsBeside(folder),
+    })
+    checkDataset(dataset, genesis)
+    return dataset
+  } catch (error) {
+    const isAskedFor = path === everywhere && error instanceof UserError
+    if (!isAskedFor) throw error
+    reporter.warn(error.message)
+    return fromMembers()
+  }
+}
+
+/** If the newest revision of the run's own data set is asked for, uses the run's revision instead. */
+const pinRevision = (asked: string | null, ofRun: string | null): string | null =>
+  asked !== null && ofRun !== null && asked === withoutRevision(ofRun) ? ofRun : asked
+
+/** The run's data configuration, with the tokenizer's path on this machine. */
+async function withTokenizer(
+  { run, data }: Genesis,
+  wanted: CorpusFetch,
+  own: string | null,
+): Promise<Genesis['run']['data']> {
+  if (data.tokenizer === undefined) return run.data
+  return { ...run.data, tokenizer: await localTokenizer(wanted, data.tokenizer, own) }
+}
+
+/** The run's corpus on Hugging Face, at the revision used when the run was founded; null for any other. */
+function publicCorpus({ run, data }: Genesis): string | null {
+  const { revision } = data
+  return revision === undefined ? null : formatReference({ ...hubReference(run.data.corpus), revision })
+}
+
+/** Whether a corpus is missing here, for instance because the path is that of another machine. */
+export const isMissingHere = (path: string): boolean => path === ownFile || !isLocalCorpus(path)

@@ -1,0 +1,55 @@
+// The leader of a private run tells all members how each home is doing, as workers have no ledger to look it up in.
+import { sum } from '../../../base/statistics.js'
+import { hasShares, isPrivate, maxHomes } from '../../swarmfile/private.js'
+import type { LeaderState } from '../leader-state.js'
+import { presentMembers } from '../ledger/ledger.js'
+import type { HomesTable } from '../messages.js'
+import type { PeerSetup } from '../state.js'
+import { changeLead, report, type StepContext, send } from '../step-context.js'
+import { latestLossOf } from './losses.js'
+import { onHomesTable } from './own-loss.js'
+import { sleepers, standingOf } from './standing.js'
+
+function tableOf(lead: LeaderState, setup: PeerSetup): Pick<HomesTable, 'homes' | 'awaited'> {
+  const { head } = lead
+  const standing = standingOf(head, setup)
+  const { homes, present, level } = standing
+  const steps = sum(homes.map(({ home }) => home.steps))
+  const rows = homes.slice(-maxHomes).map(({ id, name, present: isPresent, home }) => {
+    const latest = latestLossOf(lead, id)
+    return {
+      name,
+      isPresent,
+      tokens: home.text.tokens,
+      share: steps === 0 ? 0 : home.steps / steps,
+      passes: home.steps / home.text.passSteps,
+      before: home.text.baseLoss ?? home.firstLoss ?? latest?.first ?? null,
+      loss: latest?.loss ?? home.loss ?? null,
+    }
+  })
+  const isThrough = hasShares(setup.run) && level === null && head.finished === null
+  const missing = head.window === 0 ? setup.run.startPeers - present.length : 0
+  const names = isThrough ? sleepers(standing).map(({ name }) => name) : []
+  return { homes: rows, awaited: missing > 0 ? missing : names.length > 0 ? names.slice(0, maxHomes) : null }
+}
+
+/** Runs with every heartbeat, and at the end. */
+export function tellHomes(ctx: StepContext): void {
+  const { lead, setup, epoch } = ctx.state
+  if (lead === null || !isPrivate(setup.run)) return
+  const table = tableOf(lead, setup)
+  const others = presentMembers(lead.head).flatMap(({ id }) => (id === setup.self.id ? [] : [id]))
+  const told = JSON.stringify([table, others])
+  if (told === lead.toldHomes || table.homes.length === 0) return
+  changeLead(ctx, { toldHomes: told })
+  const message = { type: 'homes', epoch, term: lead.term, ...table } as const
+  for (const peer of others) send(ctx, peer, message)
+  onHomesTable(ctx, message)
+}
+
+/** A home is gone, and nobody else can train on its text. */
+export function warnOfAbsence(ctx: StepContext, name: string): void {
+  const amends = hasShares(ctx.state.setup.run) ? ' It makes up for its steps when it is back.' : ''
+  const message = `While ${name} is away, the model does not learn its text, and forgets some of it.${amends}`
+  report(ctx, { type: 'warning', message })
+}

@@ -1,0 +1,116 @@
+// How homes share the steps of a private run. Under DyLU the text on the fastest machine would rule, and a small one
+// would be learned by heart. So each home has a quota, and all work through theirs at the same pace.
+import { sum } from '../../base/statistics.js'
+import { passesOf, passOf } from '../inner/passes.js'
+import { leastTokensOf } from '../swarmfile/private.js'
+import type { RunConfig } from '../swarmfile/run-schema.js'
+import type { StopConfig } from '../swarmfile/stop-schema.js'
+
+/** All that a home tells the others about its text. */
+export interface HomeText {
+  /** Those to train on. */
+  readonly tokens: number
+  /** Local steps that read them once. */
+  readonly passSteps: number
+  /** Targets in a conversation, on average; absent for plain text. */
+  readonly answerTokens?: number
+  /** Held-out examples that a validation measures. */
+  readonly examples: number
+  /** How often the text was changed. */
+  readonly revision: number
+  /** The held-out loss of the model that the run began with, if the home can measure it by itself. */
+  readonly baseLoss?: number
+}
+
+export interface Home {
+  readonly text: HomeText
+  /** Local steps on this text that the run has. */
+  readonly steps: number
+}
+
+export const leastSteps = ({ tokens, passSteps }: HomeText, run: Pick<RunConfig, 'data'>): number =>
+  Math.ceil((leastTokensOf(run) * passSteps) / tokens)
+
+export interface Quota {
+  /** Its steps in one pass of the run. */
+  readonly size: number
+  /** Passes of the run that it has done. */
+  readonly done: number
+  readonly leastSteps: number
+}
+
+export interface Quotas {
+  readonly quotas: readonly Quota[]
+  /** What `epochs: auto` stands for. */
+  readonly auto: number
+  /** Passes after which the run ends; infinite if something else ends it. */
+  readonly passes: number
+}
+
+/** With equal shares, a small text is read at most this many times as often as all texts on average. */
+const maxRepeats = 4
+
+export function quotasOf(homes: readonly Home[], run: RunConfig, stop: StopConfig): Quotas {
+  const whole = sum(homes.map(({ text }) => text.passSteps))
+  // Short answers need more passes than plain text.
+  const autos = homes.map(({ text }) => passOf(whole, text.answerTokens, run.adapter !== undefined).auto)
+  const most = Math.max(1, ...autos)
+  const quotas = homes.map(({ text, steps }, i) => {
+    const size =
+      run.data.shares === 'equal'
+        ? Math.min(whole / homes.length, maxRepeats * text.passSteps)
+        : text.passSteps * (stop.epochs === 'auto' ? autos[i] / most : 1)
+    return { size, done: steps / size, leastSteps: leastSteps(text, run) }
+  })
+  const auto = Math.round(most * Math.sqrt(Math.max(1, sum(sharesOfLargest(quotas)))))
+  return { quotas, auto, passes: passesOf(stop, { steps: whole, auto }) ?? Number.POSITIVE_INFINITY }
+}
+
+export function sharesOfLargest(quotas: readonly Quota[]): number[] {
+  const largest = Math.max(...quotas.map(({ size }) => size))
+  return quotas.map(({ size }) => size / largest)
+}
+
+/** Whether a home lacks enough steps for another round. */
+export const owes = ({ size, done, leastSteps }: Quota, passes: number): boolean =>
+  (passes - done) * size >= Math.max(1, leastSteps / 2) || done === 0
+
+/** The passes of the home that is furthest behind; null if none owes any. */
+export function levelOf(quotas: readonly Quota[], passes: number): number | null {
+  const owing = quotas.filter((quota) => owes(quota, passes))
+  return owing.length === 0 ? null : Math.min(...owing.map(({ done }) => done))
+}
+
+/** While one home catches up, the others go on at this pace, or the model would forget their texts. */
+const paceAhead = 0.5
+/** But never beyond this many times the run's passes. */
+const maxPasses = 2
+
+/**
+ * The steps of a home's next round; 0 if it rests.
+ *
+ * @param level from `levelOf`
+ * @param stride passes that a round adds
+ * @param round its number
+ */
+export function stepsOfHome(
+  { size, done, leastSteps }: Quota,
+  { level, stride, passes, round }: Readonly<Record<'level' | 'stride' | 'passes' | 'round', number>>,
+): number {
+  const due = size * Math.min(stride, Math.max(paceAhead * stride, level + stride - done))
+  const steps = Math.max(leastSteps, Math.round(due))
+  if (done <= level) return steps
+  if (done + steps / size > maxPasses * passes) return 0
+  // A small text takes part in only some rounds, as none may be shorter.
+  return due >= leastSteps || round % Math.ceil(leastSteps / due) === 0 ? steps : 0
+}
+
+/** Most that the weights of a round may add up to: what all texts teach alike would overshoot. */
+const maxWeight = 1.5
+
+/**
+ * The weight of every contribution, as the steps already follow the shares. A round as a whole then goes as far as the
+ * largest text alone.
+ */
+export const homeWeight = (quotas: readonly Quota[]): number =>
+  Math.min(1 / sum(sharesOfLargest(quotas)), maxWeight / quotas.length)

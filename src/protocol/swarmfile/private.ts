@@ -1,0 +1,15 @@
+// A private run: each peer, a home, trains on a text of its own, which it gives to nobody.
+import type { RunConfig } from './run-schema.js'
+
+type Run = Pick<RunConfig, 'data'>
+
+export const isPrivate = ({ data }: Run): boolean => data.at === 'home'
+
+/** Whether texts and not speeds decide the steps. Then the homes begin each round together. */
+export const hasShares = (run: Run): boolean => isPrivate(run) && run.data.shares !== 'speed'
+
+/** An update from one small batch gives its text away. One from more tokens than the model is wide is harder to read. */
+export const leastTokensOf = ({ data }: Run): number => data.leastTokens ?? 1_024
+
+/** The table of all homes has to fit in a message. */
+export const maxHomes = 64

@@ -1,0 +1,36 @@
+// The homes of a private run in words, for every view.
+import type { HomeRow, HomesTable } from '../../protocol/core/messages.js'
+import { count, loss, percent, several } from './numbers.js'
+
+/** Said before a home's first step. */
+export const whatLeaves = [
+  'stays on this machine: your text, its tokens and the names of its files',
+  'leaves this machine: its size, its losses and updates of the model, from which members can learn parts of it',
+] as const
+
+const lossText = (nats: number | null): string => (nats === null ? '' : loss(nats))
+
+export const homeColumns: Readonly<Record<string, (home: HomeRow) => string>> = {
+  tokens: ({ tokens }) => count(tokens),
+  share: ({ share }) => percent(share),
+  passes: ({ passes }) => passes.toFixed(1),
+  'loss before': ({ before }) => lossText(before),
+  'loss now': (home) => lossText(home.loss),
+}
+
+export function remarkOn({ isPresent, before, loss: now }: HomeRow): string {
+  const isWorse = before !== null && now !== null && now > before
+  return [...(isPresent ? [] : ['away']), ...(isWorse ? ['worse off'] : [])].join(', ')
+}
+
+/** Why nobody trains; null if somebody does. */
+export function awaitedText({ awaited }: Pick<HomesTable, 'awaited'>): string | null {
+  if (awaited === null) return null
+  if (typeof awaited === 'number')
+    return `waits for ${several(awaited, 'more home')} before it begins (run.startPeers)`
+  return `waits for ${awaited.join(', ')} to return and finish its passes; Ctrl-C stops with the model as it is`
+}
+
+/** `wren 2.310 -> 0.412, 50 % of the steps, 2.4 passes`. */
+export const homeText = ({ name, before, loss: now, share, passes }: HomeRow): string =>
+  `${name} ${lossText(before)} -> ${lossText(now)}, ${percent(share)} of the steps, ${passes.toFixed(1)} passes`

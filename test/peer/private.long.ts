@@ -1,0 +1,165 @@
+// Real peers of a private run. A marked sentence is in each text, and is searched for wherever it must not be.
+import assert from 'node:assert/strict'
+import { readdirSync, readFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { mock } from 'node:test'
+import { openTokens } from '../../src/base/node/token-file.js'
+import { nameOfTokens } from '../../src/data/manifest.js'
+import { loadOwnText } from '../../src/peer/dataset/home-text.js'
+import { parseSwarmFile } from '../../src/protocol/swarmfile/parse.js'
+import { assistant, jsonLines, user } from '../data/chat/marked.js'
+import { Nest, type RunningPeer, ticketOf } from './peers.js'
+
+const marks = {
+  anser: 'Quillwort hums at dusk',
+  branta: 'Zigzag ferns keep time',
+  cygnus: 'Jackdaws owe us nine',
+}
+type Name = keyof typeof marks
+const names = Object.keys(marks) as Name[]
+
+function swarmOf(data: object, run: object = {}) {
+  const settings = {
+    ...{ model: { kind: 'llama', preset: 'nano' }, recipe: 'auto', membership: 'open', startPeers: 3 },
+    ...{ data, stop: { epochs: 1 }, validation: { batches: 2 }, localSteps: 4, ...run },
+  }
+  const file = {
+    name: 'homes',
+    run: settings,
+    clusters: [{ name: 'one' }],
+    peers: [{ name: 'anser', cluster: 'one' }],
+  }
+  return parseSwarmFile(JSON.stringify(file), 'the test')
+}
+
+/** As text, and as tokens of 16 and 32 bits, learned or only read. */
+function formsOf(mark: string): Buffer[] {
+  const ids = [...Buffer.from(mark)]
+  const tokens = [Uint16Array.from(ids), Int32Array.from(ids), Int32Array.from(ids, (id) => ~id)]
+  return [Buffer.from(mark), ...tokens.map(({ buffer }) => Buffer.from(buffer))]
+}
+
+/** Records all that libp2p is given to send, before it is encrypted. */
+async function tapStreams(): Promise<() => Buffer> {
+  // The copy that libp2p brings along.
+  const utils = '@libp2p/utils'
+  const { AbstractMessageStream } = await import(utils)
+  const sent: Uint8Array[] = []
+  const { send } = AbstractMessageStream.prototype
+  mock.method(AbstractMessageStream.prototype, 'send', function (this: unknown, data: Uint8Array) {
+    sent.push(Buffer.from(data.subarray()))
+    return send.call(this, data)
+  })
+  return () => Buffer.concat(sent)
+}
+
+describe('A private run', () => {
+  const nest = new Nest()
+  let traffic: () => Buffer
+  let texts: Record<Name, string>
+
+  beforeEach(async () => {
+    await nest.open()
+    traffic = await tapStreams()
+    const lines = (name: Name, count: number) =>
+      Array.from({ length: count }, (_, i) => `${marks[name]} ${i % 9}.`)
+    const chats = (name: Name, count: number) =>
+      jsonLines(...lines(name, count).map((line) => ({ messages: [user(line), assistant(line)] })))
+    texts = {
+      anser: await nest.write('diary-of-anser.jsonl', chats('anser', 200)),
+      branta: await nest.write('notes-of-branta.txt', lines('branta', 400).join('\n')),
+      cygnus: await nest.write('letters-of-cygnus.jsonl', chats('cygnus', 60)),
+    }
+  })
+  afterEach(async () => {
+    await nest.close()
+    mock.reset()
+  })
+
+  const found = (swarm: ReturnType<typeof swarmOf>) =>
+    nest.start({ name: 'anser', founder: true, swarm, corpus: texts.anser, engine: 'onnx-cpu' })
+  const joined = async (founder: RunningPeer, name: Name, more: object = {}) =>
+    nest.start({ name, corpus: texts[name], engine: 'onnx-cpu', ...(await ticketOf(founder)), ...more })
+
+  function filesOf(name: string): Buffer {
+    const entries = readdirSync(nest.folder(name), { recursive: true, withFileTypes: true })
+    return Buffer.concat(
+      entries.filter((one) => one.isFile()).map((one) => readFileSync(join(one.parentPath, one.name))),
+    )
+  }
+
+  it('trains one model on conversations and plain text, and nothing of them leaves their homes', async () => {
+    const swarm = swarmOf({ at: 'home' })
+    const anser = found(swarm)
+    const holder = nest.start({ name: 'shelf', corpus: null, role: 'holder', ...(await ticketOf(anser)) })
+    const peers = [anser, await joined(anser, 'branta'), await joined(anser, 'cygnus', { role: 'worker' })]
+    for (const { ended } of [...peers, holder]) assert.equal((await ended).kind, 'finished')
+    for (const peer of [...peers, holder]) {
+      const { homes } = peer.of('homes').at(-1) ?? assert.fail('there is no table')
+      assert.deepEqual(homes.map(({ name }) => name).sort(), names)
+      assert.ok(
+        homes.every(({ before, loss, passes }) => loss! < before! && passes > 0.8 && passes <= 2),
+        JSON.stringify(homes),
+      )
+      assert.deepEqual(peer.of('refused'), [])
+    }
+    for (const [at, name] of names.entries()) {
+      const { dataset } = await loadOwnText({
+        ...swarm.run,
+        data: { ...swarm.run.data, corpus: texts[name] },
+      })
+      const hashes = [dataset.manifest.content, nameOfTokens([openTokens(dataset.tokens.heldOut)])]
+      const secrets = [...formsOf(marks[name]), basename(texts[name]), ...hashes]
+      const shown = JSON.stringify(peers[at].records.filter(({ isPrivate }) => !isPrivate))
+      const places = {
+        traffic: traffic(),
+        shown,
+        ...Object.fromEntries([...names, 'shelf'].map((one) => [one, filesOf(one)])),
+      }
+      for (const [place, bytes] of Object.entries(places))
+        for (const secret of secrets)
+          assert.ok(!Buffer.from(bytes).includes(secret), `${place} has ${secret}`)
+      assert.ok(peers[at].of('text')[0].example.includes(marks[name]))
+    }
+  })
+
+  it('differs in this from a run with a common text, in which the search finds the sentence', async () => {
+    const anser = found(swarmOf({}))
+    await (await joined(anser, 'branta', { corpus: null })).next('run-started')
+    for (const bytes of [traffic(), filesOf('branta')])
+      assert.ok(formsOf(marks.anser).some((form) => bytes.includes(form)))
+  })
+
+  it('tells a joiner without a text, or with too little, what it needs', async () => {
+    const anser = found(swarmOf({ at: 'home' }))
+    await assert.rejects((await joined(anser, 'branta', { corpus: null })).ended, {
+      message: /a text of its own, and this one has none/,
+      remedy: /--corpus PATH.*--role holder/,
+    })
+    const corpus = await nest.write('little.txt', 'A goose. '.repeat(110))
+    await assert.rejects(
+      (await joined(anser, 'cygnus', { corpus })).ended,
+      /needs 1024 \(run\.data\.leastTokens\)/,
+    )
+  })
+
+  it('goes on with a text that was changed between two starts', async () => {
+    const swarm = swarmOf({ at: 'home' }, { startPeers: 1, stop: { epochs: 50 } })
+    const first = found(swarm)
+    await first.next('homes', ({ homes }) => homes[0].passes > 0)
+    await first.stop()
+    const again = nest.start({
+      name: 'anser',
+      founder: true,
+      swarm,
+      corpus: texts.branta,
+      engine: 'onnx-cpu',
+      resume: true,
+    })
+    const [{ trainTokens }] = [await again.next('text')]
+    await again.next(
+      'homes',
+      ({ homes: [own] }) => own.tokens === trainTokens && own.passes > 0 && own.loss !== null,
+    )
+  })
+})

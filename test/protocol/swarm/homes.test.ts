@@ -1,0 +1,290 @@
+// Private runs in virtual time: each home trains on its own text, has its share, and validates the common model.
+import assert from 'node:assert/strict'
+import { sum } from '../../../src/base/statistics.js'
+import type { SimulationOptions } from '../../../src/lab/simulator/options.js'
+import type { Device } from '../../../src/lab/simulator/peer.js'
+import { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
+import { toyFigures, toyHome } from '../../../src/lab/simulator/toy-trainer.js'
+import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
+
+interface Setting extends Partial<Omit<SimulationOptions, 'run'>> {
+  readonly run?: object
+  readonly data?: object
+  /** Steps in a pass over each text. */
+  readonly sizes?: readonly number[]
+  readonly changes?: Readonly<Record<string, (device: Device) => Partial<Device>>>
+}
+
+const names = ['anser', 'branta', 'cygnus']
+
+/** The smallest text is on the fastest machine. */
+function homes({ run: own, data, sizes = [100, 70, 30], changes = {}, ...options }: Setting = {}) {
+  const run = runSchema.parse({
+    ...{ recipe: 'auto', given: ['inner.learningRate'], startPeers: 3, stop: { epochs: 4 }, ...own },
+    inner: { learningRate: 0.01, warmupSteps: 0 },
+    data: { at: 'home', shards: 1, ...data },
+  })
+  const devices = sizes.map((size, at): Device => {
+    const secondsPerStep = 0.05 / [1, 2, 5][at]
+    const device = { name: names[at], cluster: 'one', secondsPerStep, home: toyHome(run, at, size) }
+    return { ...device, ...changes[device.name]?.(device) }
+  })
+  return new SimulatedSwarm({ run, devices, figures: { ...toyFigures(run), examples: 40 }, ...options })
+}
+
+/** What a peer was last told, with the homes in the order of their names. */
+function tableOf(swarm: SimulatedSwarm, peer = 'anser') {
+  const table = swarm.of('homes').findLast((one) => one.peer === peer) ?? assert.fail(`${peer} has no table`)
+  return { ...table, homes: table.homes.toSorted((a, b) => a.name.localeCompare(b.name)) }
+}
+const column = (swarm: SimulatedSwarm, key: 'share' | 'passes') =>
+  tableOf(swarm).homes.map((home) => home[key])
+const warnings = (swarm: SimulatedSwarm, pattern: RegExp) =>
+  swarm.of('warning').filter(({ message }) => pattern.test(message))
+const outcomes = (swarm: SimulatedSwarm) => [...swarm.peers.values()].map(({ outcome }) => outcome)
+const finished = names.map(() => 'finished')
+
+function assertNear(values: readonly number[], expected: readonly number[], tolerance: number): void {
+  assert.ok(
+    values.length === expected.length &&
+      values.every((value, i) => Math.abs(value - expected[i]) <= tolerance),
+    `${values.map((value) => value.toFixed(2))}, not ${expected}`,
+  )
+}
+
+describe('The shares of homes', () => {
+  it('follow the sizes of their texts, whatever their speeds', async () => {
+    const swarm = await homes().startAll().run()
+    assertNear(column(swarm, 'share'), [0.5, 0.35, 0.15], 0.01)
+    assertNear(column(swarm, 'passes'), [4, 4, 4], 0.1)
+    assert.deepEqual(outcomes(swarm), finished)
+    swarm.invariants.work.checkIntervals(swarm.invariants.ledger)
+  })
+
+  it('follow them in a run that ends at a time too', async () => {
+    const swarm = await homes({ run: { stop: { minutes: 0.3 } } })
+      .startAll()
+      .run()
+    assertNear(column(swarm, 'share'), [0.5, 0.35, 0.15], 0.02)
+  })
+
+  it('are equal if the run says so, unless a small text would be read far too often', async () => {
+    const data = { shares: 'equal' }
+    assertNear(column(await homes({ data }).startAll().run(), 'share'), [0.33, 0.33, 0.33], 0.01)
+    const [, , passes] = column(
+      await homes({ data, sizes: [100, 100, 3] })
+        .startAll()
+        .run(),
+      'passes',
+    )
+    assertNear([passes], [4 * 4], 1)
+  })
+
+  it('follow the speeds under plain DyLU', async () => {
+    const swarm = await homes({ data: { shares: 'speed' } })
+      .startAll()
+      .run()
+    assertNear(column(swarm, 'share'), [0.125, 0.25, 0.625], 0.03)
+  })
+
+  it('let a tiny text rest, as no round has fewer than the least tokens', async () => {
+    const swarm = await homes({ sizes: [400, 400, 8], data: { leastTokens: 2_000 } })
+      .startAll()
+      .run()
+    const rounds = (name: string) => swarm.of('applied').filter(({ worker }) => worker === name)
+    assert.deepEqual(new Set(rounds('cygnus').map(({ steps }) => steps)), new Set([4]))
+    assert.ok(rounds('cygnus').length < rounds('anser').length / 5)
+    assertNear(column(swarm, 'passes'), [4, 4, 4], 0.6)
+  })
+
+  it('keep the model among their texts, where DyLU pulls it to the fastest', async () => {
+    const lossOfLargest = async (shares: string) =>
+      tableOf(await homes({ data: { shares } }).startAll().run()).homes[0].loss ?? Number.NaN
+    assert.ok((await lossOfLargest('size')) < 0.5 * (await lossOfLargest('speed')))
+  })
+})
+
+describe('A home that is away', () => {
+  async function asleep() {
+    const swarm = homes().startAll()
+    await swarm.run(2_000)
+    swarm.pause('cygnus')
+    return swarm.run(60_000)
+  }
+
+  it('is waited for once the others are through, and the run says so', async () => {
+    const swarm = await asleep()
+    assert.deepEqual([tableOf(swarm, 'branta').awaited, swarm.invariants.ledger.finished], [['cygnus'], null])
+    assertNear(column(swarm, 'passes'), [4, 4, 0.4], 0.2)
+    assert.equal(warnings(swarm, /^While cygnus is away.* makes up/).length, 1)
+  })
+
+  it('makes up for it on its return, while the others go on at half their pace', async () => {
+    const swarm = await asleep()
+    swarm.resume('cygnus')
+    await swarm.run()
+    // Half of branta's 7 steps is rounded to 4.
+    assertNear(column(swarm, 'passes'), [4 + 3.7 / 2, 4 + (3.7 * 4) / 7, 4], 0.1)
+    assert.deepEqual(outcomes(swarm), finished)
+  })
+
+  it('is not waited for if it has left', async () => {
+    const swarm = homes().startAll()
+    await swarm.run(2_000)
+    swarm.stop('cygnus')
+    assert.deepEqual(outcomes(await swarm.run()), ['finished', 'finished', 'stopped'])
+  })
+
+  it('begins its passes anew with a changed text, but never makes the others take more than twice theirs', async () => {
+    const swarm = homes().startAll()
+    const { device } = swarm.peer('cygnus')
+    for (let revision = 1; revision <= 4; revision++) {
+      await swarm.runUntil(
+        () => (swarm.invariants.ledger.members[swarm.peer('cygnus').id]?.home?.steps ?? 0) > 100,
+      )
+      Object.assign(device, { home: { ...device.home, text: { ...device.home?.text, revision } } })
+      swarm.start('cygnus')
+      await swarm.run(swarm.clock.now + 500)
+    }
+    await swarm.run()
+    assertNear(column(swarm, 'passes'), [8, 8, 4], 0.1)
+  })
+
+  it('keeps the run from beginning, however long it takes', async () => {
+    const swarm = homes()
+    for (const name of names.slice(0, 2)) swarm.start(name)
+    await swarm.run(40_000)
+    assert.deepEqual([tableOf(swarm).awaited, swarm.of('assigned').length], [1, 0])
+    swarm.start('cygnus')
+    assert.deepEqual(outcomes(await swarm.run()), finished)
+  })
+})
+
+describe('The validation of a private run', () => {
+  it("gives every member each home's loss on the last version, and the run their mean by shares", async () => {
+    const swarm = await homes({ changes: { cygnus: () => ({ role: 'worker' }) } })
+      .startAll()
+      .run()
+    const [{ versions, loss }] = swarm.of('run-finished')
+    const theta = swarm.peer('anser').held(versions)?.outer.theta ?? assert.fail('it is gone')
+    const tasks = [...swarm.peers.values()].map(({ device }) => device.home?.task ?? assert.fail('no home'))
+    const lossesOf = (model: Float32Array) =>
+      Promise.all(tasks.map(async (task) => (await task.evaluate(model)).loss))
+    const [before, now] = [await lossesOf(swarm.task.initial()), await lossesOf(theta)]
+    for (const name of names)
+      assert.deepEqual(
+        tableOf(swarm, name).homes.map((home) => [home.before, home.loss]),
+        now.map((own, i) => [before[i], own]),
+      )
+    assertNear([loss ?? Number.NaN], [sum(now.map((own, i) => own * [0.5, 0.35, 0.15][i]))], 1e-9)
+    assert.ok(swarm.of('validated').length >= 8)
+  })
+
+  it('goes on while a home is slow to validate, and keeps the first loss of that one', async () => {
+    const swarm = await homes({ changes: { cygnus: () => ({ validationMs: 12_000 }) } })
+      .startAll()
+      .run()
+    const first = await swarm.peer('cygnus').device.home?.task.evaluate(swarm.task.initial())
+    assert.equal(tableOf(swarm).homes[2].before, first?.loss)
+    assert.ok(swarm.of('validated').length >= 8, `${swarm.of('validated').length} validations`)
+  })
+
+  it('chooses the best version among those that a late home has judged', async () => {
+    const swarm = homes({ run: { startPeers: 1 }, sizes: [100, 100] })
+    swarm.start('anser')
+    await swarm.run(15_000)
+    const alone = swarm.invariants.ledger.validation.best ?? assert.fail('there is no best')
+    swarm.start('branta')
+    await swarm.run()
+    const best = swarm.invariants.ledger.validation.best
+    assert.ok(best !== undefined && best.version > alone.version && best.loss > alone.loss + 0.01)
+    assert.equal(swarm.peer('branta').disk.best?.version, swarm.peer('anser').disk.best?.version)
+  })
+
+  it('tells a home once that it is worse off, and nobody else', async () => {
+    const content = ({ home }: Device) => ({ home: home && { ...home, text: { ...home.text, baseLoss: 0 } } })
+    const swarm = await homes({ changes: { cygnus: content } })
+      .startAll()
+      .run()
+    assert.deepEqual(
+      warnings(swarm, /worse on this home/).map(({ peer }) => peer),
+      ['cygnus'],
+    )
+  })
+})
+
+describe('A private run with faults', () => {
+  it('keeps its shares and losses when the leader is lost', async () => {
+    const swarm = homes().startAll()
+    await swarm.run(8_000)
+    swarm.crash('anser')
+    await swarm.run(22_000)
+    assert.notEqual(swarm.leader(), null)
+    swarm.start('anser')
+    await swarm.run()
+    const [returned, ...others] = column(swarm, 'passes')
+    assertNear([returned], [4], 0.1)
+    assert.ok(
+      others.every((passes) => passes > 4 && passes < 6),
+      String(others),
+    )
+    assert.deepEqual(outcomes(swarm), finished)
+  })
+
+  it('bounds what a home trains apart, averages it in, and counts it for that home', async () => {
+    const swarm = homes({ run: { apart: 'train' } }).startAll()
+    await swarm.run(2_000)
+    swarm.cut('cygnus')
+    await swarm.run(40_000)
+    assert.equal(swarm.of('apart').at(-1)?.steps, 60)
+    swarm.mend('cygnus')
+    await swarm.runUntil(() => swarm.of('rejoined').length > 0)
+    assert.equal(swarm.of('rejoined')[0].measured?.choice, 'average')
+    assert.ok((swarm.invariants.ledger.members[swarm.peer('cygnus').id].home?.steps ?? 0) > 60)
+    assert.deepEqual(outcomes(await swarm.run()), finished)
+  })
+
+  it('does not wait for a home that was shut out', async () => {
+    const swarm = homes().startAll()
+    await swarm.run(2_000)
+    swarm.handle(swarm.peer('anser'), {
+      type: 'shut-out-requested',
+      who: swarm.peer('cygnus').id,
+      reason: 'x',
+    })
+    await swarm.run()
+    assert.deepEqual([outcomes(swarm)[0], tableOf(swarm).homes.length], ['finished', 2])
+  })
+
+  it('takes a home that moves the model a hundred times as far as the others, but not one that computes nonsense', async () => {
+    const calm = ({ home }: Device): Partial<Device> => {
+      const { task, text } = home ?? assert.fail('no home')
+      const train: typeof task.train = async (...round) => {
+        const trained = await task.train(...round)
+        return { ...trained, gradient: trained.gradient.map((value) => value / 100) }
+      }
+      return { home: { text, task: Object.assign(Object.create(task), { train }) } }
+    }
+    const changes = { anser: calm, branta: calm }
+    assert.deepEqual((await homes({ changes }).startAll().run()).of('refused'), [])
+    const broken = homes({ changes, sabotage: (peer) => (peer === 'cygnus' ? 'too-large' : null) })
+    assert.match((await broken.startAll().run(3_000)).of('refused')[0].reason, /moves the parameters/)
+  })
+
+  it("keeps a home's errors to itself", async () => {
+    const swarm = homes({ sabotage: (peer) => (peer === 'cygnus' ? 'engine-fails' : null) })
+    await swarm.startAll().run()
+    const quoting = swarm.reports.filter((report) => JSON.stringify(report).includes('the engine failed'))
+    assert.deepEqual(new Set(quoting.map(({ peer }) => peer)), new Set(['cygnus']))
+    assert.equal(outcomes(swarm)[0], 'finished')
+  })
+
+  it('turns away a peer without a text, unless it only holds the model', async () => {
+    const joining = async (role: Device['role']) =>
+      homes({ run: { startPeers: 2 }, changes: { cygnus: () => ({ home: undefined, role }) } })
+        .startAll()
+        .run()
+    assert.equal(outcomes(await joining('replica'))[2], 'turned-away')
+    assert.equal(tableOf(await joining('holder'), 'cygnus').homes.length, 2)
+  })
+})

@@ -1,0 +1,53 @@
+// How the views show the homes of a private run.
+import assert from 'node:assert/strict'
+import pc from 'picocolors'
+import type { HomeRow, HomesTable } from '../../src/protocol/core/messages.js'
+import { frameLines } from '../../src/views/terminal/frame.js'
+import { homeLines } from '../../src/views/terminal/homes-table.js'
+import { PlainView } from '../../src/views/terminal/plain.js'
+import { at, runRecords, stateAfter } from './records.js'
+import { Paper, show } from './terminal/paper.js'
+
+const anser: HomeRow = {
+  name: 'anser',
+  isPresent: true,
+  tokens: 5400,
+  share: 0.75,
+  passes: 2,
+  before: 2.5,
+  loss: 0.5,
+}
+const branta: HomeRow = { ...anser, name: 'branta', isPresent: false, share: 0.25, loss: 3 }
+const told = (second: number, homes: readonly HomeRow[], awaited: HomesTable['awaited'] = null) =>
+  at(second, 'anser', { type: 'homes', homes, awaited })
+
+describe('The homes of a private run', () => {
+  it('are a table that says who is away or worse off', () => {
+    assert.deepEqual(
+      homeLines([anser, branta], 100).map((line) => line.trim().split(/ {2,}/)),
+      [
+        ['home', 'tokens', 'share', 'passes', 'loss before', 'loss now'],
+        ['anser', '5400', '75 %', '2.0', '2.500', '0.500'],
+        ['branta', '5400', '25 %', '2.0', '2.500', '3.000', 'away, worse off'],
+      ],
+    )
+  })
+
+  it('are printed when a loss changes, or when the run begins to wait', () => {
+    const paper = new Paper()
+    const later = { ...anser, passes: 3 }
+    show(new PlainView(paper), [told(1, [anser]), told(2, [later]), told(3, [later], ['branta'])])
+    assert.equal(paper.lines.length, 2)
+    assert.match(paper.lines[0], /homes: anser 2.500 -> 0.500, 75 % of the steps, 2.0 passes$/)
+    assert.match(paper.lines[1], /the run waits for branta to return/)
+  })
+
+  it('are in the live view, which stays within the terminal', () => {
+    const state = stateAfter([...runRecords(6), told(20, [anser, branta])])
+    for (let rows = 1; rows <= 40; rows++) {
+      const lines = frameLines(state, [], { columns: 80, rows }, pc.createColors(false))
+      assert.ok(lines.length <= rows && lines.every(({ length }) => length <= 80))
+      if (rows === 24) assert.match(lines.join('\n'), /branta .* away, worse off/)
+    }
+  })
+})
