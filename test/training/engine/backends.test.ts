@@ -101,6 +101,8 @@ describe('Native TensorFlow', () => {
   })
 
   it('sees only one GPU while it loads, and leaves the others to other engines', async () => {
+    // An engine that was opened before in this process has noted which GPUs it saw.
+    delete process.env.SKEIN_VISIBLE_GPUS
     process.env.CUDA_VISIBLE_DEVICES = '2,3'
     assert.deepEqual([(await triedWith(1)).seen, (await triedWith(null)).seen], ['3', '2'])
     assert.equal(process.env.CUDA_VISIBLE_DEVICES, '2,3')
