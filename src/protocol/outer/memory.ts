@@ -17,6 +17,8 @@ export const isLarge = (parameters: number): boolean => parameters >= minParamet
 const READ = 1
 /** Slices on their way between threads and files, until they are collected: measured 100 to 350 MB. */
 const SLICE_BYTES = 150e6
+/** But those of a short vector add up to no more than a few copies of it. */
+const SLICED = 3
 
 /** Vectors for outer steps: the newest theta, the pseudo-gradient, zeros, and theta in the validating engine. */
 const OTHERS = 4
@@ -25,7 +27,7 @@ const OTHERS = 4
 export function stateBytes(parameters: number, method: string): number {
   const held = thetasKept + statesKept * outerOptimizer(method).slots.length + OTHERS
   const vector = Float32Array.BYTES_PER_ELEMENT * parameters
-  return isLarge(parameters) ? READ * vector + SLICE_BYTES : held * vector
+  return isLarge(parameters) ? READ * vector + Math.min(SLICE_BYTES, SLICED * vector) : held * vector
 }
 
 /** Vectors of a peer without a leader: where it began and where it is, two copies to offer, a companion's, and their average. */
