@@ -71,16 +71,14 @@ describe('A relay', () => {
     const bytes = payloadOf(2_000_000)
     donor.mesh.serve(() => bytes)
     await asker.mesh.dial(`${relays[0]}/p2p-circuit/p2p/${donor.mesh.self}`)
+    // First, as a direct path may replace the relay while gossip starts.
+    const fetched = asker.mesh.fetch({ kind: 'theta', version: 0 }, [donor.mesh.self], null)
+    await assert.rejects(fetched, /a relay that limits.*skein relay/)
     const topic = { kind: 'gradients', cluster: 'here' } as const
     asker.mesh.subscribe(topic)
     await gossips(donor, topic, [asker])
     await donor.mesh.publishContribution(topic, contributionOf(bytes), bytes)
     assert.equal((await asker.heard('contribution')).payload.length, bytes.length)
-    await asker.mesh.fetch({ kind: 'theta', version: 0 }, [donor.mesh.self], null).then(
-      // On a busy machine, a direct path may have replaced the relay by now.
-      () => assert.notEqual(asker.mesh.paths()[0].kind, 'relayed'),
-      (error) => assert.match(String(error), /a relay that limits.*skein relay/),
-    )
   })
 
   it('releases the reservation of a peer that disconnects', async () => {

@@ -204,7 +204,7 @@ describe('The plan for too little memory', () => {
 describe('The memory for the state of a run', () => {
   it('stays below 0.35 GB up to the size at which it moves to a file, and is smaller there', () => {
     assert.ok(
-      stateBytes(minParametersOnDisk, 'delayed-nesterov') < stateBytes(minParametersOnDisk - 1, 'sgd'),
+      stateBytes(minParametersOnDisk, 'delayed-nesterov') < stateBytes(minParametersOnDisk / 2, 'sgd'),
     )
     assert.ok(stateBytes(minParametersOnDisk - 1, 'delayed-nesterov') < 0.35e9)
   })
