@@ -121,7 +121,9 @@ export class ReplicaStates {
     const { model } = this.figures
     return new InitialVersion(model.layout.size, entered.effectiveGenesis.run.outer, async () => {
       if (options.role === 'holder') return null
-      if (entered.genesis.warmStart !== undefined && this.#warmStart() === undefined) return null
+      // Adapters start from the seed, unless they were trained before; then their chunks just do not match.
+      const { warmStart, frozen } = entered.genesis
+      if (warmStart !== undefined && frozen === undefined && this.#warmStart() === undefined) return null
       try {
         return await this.#firstParameters(trainer)
       } catch (error) {

@@ -31,9 +31,8 @@ export class InitialVersion {
   async deltaBase(name: BulkName): Promise<Pick<FetchOptions, 'deltaBase'>> {
     if (this.parameters < minParameters || !('version' in name) || name.version !== 0) return {}
     const theta = await this.theta()
-    if (theta === null) return {}
-    const bytes = bytesUnder(theta)
-    if (name.kind === 'theta') return { deltaBase: bytes }
+    if (name.kind === 'theta') return theta === null ? {} : { deltaBase: bytesUnder(theta) }
+    const bytes = bytesUnder(theta ?? new Float32Array())
     const zeros = outerOptimizer(this.outer.method).slots.length * bytes.length
     return { deltaBase: (length) => endingIn(bytes, zeros, length) }
   }

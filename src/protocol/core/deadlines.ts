@@ -31,10 +31,12 @@ export const silenceMs = 20 * heartbeatMs
 /** A worker without a leader for this long trains on its own. An election or the leader's restart takes less. */
 export const apartMs = 2 * silenceMs
 /**
- * Longest wait for `startPeers` workers before those present begin. Starting a process and its engine and
- * discovering peers take seconds.
+ * Wait for `startPeers` workers before those present begin. Starting a process and discovering peers take
+ * seconds.
  */
 export const gatherMs = 30_000
+/** Longest wait for those of them that are connected but not ready, as a large model takes minutes to load. */
+export const maxGatherMs = 10 * 60_000
 /** How long a finished run waits for the final validation and the members' totals. */
 export const finalStatsMs = 20_000
 /** Slowest line over which it is worth waiting for a whole model, in bytes per second: 1 Mbit/s. */

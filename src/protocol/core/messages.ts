@@ -99,6 +99,8 @@ export interface Welcome extends Fenced {
   readonly revoked: readonly PeerId[]
   /** The outer state that a replica should fetch; null if entries are enough to bring it up to date. */
   readonly snapshot: { readonly version: Version; readonly stateDigest: Hash } | null
+  /** In a repeated offer: where the leader's log begins. A replica that has got this far since needs no snapshot. */
+  readonly logBase?: Index
 }
 /** leader -> peer: you are not admitted, for this reason. */
 export interface JoinRefused extends Fenced {

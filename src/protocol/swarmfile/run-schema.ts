@@ -228,7 +228,11 @@ export const runSchema = z.strictObject({
     .describe(
       'Who may join: with `ticket`, only peers that have a ticket from a member; with `open`, any peer that can connect, for labs and tests.',
     ),
-  startPeers: count.default(1).describe('Number of workers to wait for before training starts.'),
+  startPeers: count
+    .default(1)
+    .describe(
+      'Number of workers to wait for before training starts: 30 s, or up to 10 minutes for those that are connected and getting ready. A private run waits without limit.',
+    ),
   replicas: count
     .default(3)
     .describe(

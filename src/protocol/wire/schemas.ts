@@ -104,6 +104,7 @@ const leaderMessageSchemas = [
       replicasAt: whole,
       revoked: z.array(peerIdSchema).max(MAX_REVOKED).readonly(),
       snapshot: heldSchema.nullable(),
+      logBase: whole.optional(),
     }),
   ),
   exactly<JoinRefused>()(z.strictObject({ type: z.literal('turned-away'), ...fence, reason: text })),

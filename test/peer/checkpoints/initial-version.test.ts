@@ -35,8 +35,11 @@ describe('The first version of a run', () => {
     assert.deepEqual(await small.deltaBase({ kind: 'theta', version: 0 }), {})
   })
 
-  it('is fetched from members if this peer cannot make it', async () => {
+  it('is fetched from members if this peer cannot make it, except for the zeros', async () => {
     const theirs = new InitialVersion(parameters, outer, async () => null)
-    assert.deepEqual(await theirs.deltaBase({ kind: 'snapshot', version: 0 }), {})
+    assert.deepEqual(await theirs.deltaBase({ kind: 'theta', version: 0 }), {})
+    const { deltaBase } = await theirs.deltaBase({ kind: 'snapshot', version: 0 })
+    assert.ok(typeof deltaBase === 'function')
+    assert.deepEqual(await deltaBase(3e7).read(3e7 - 8, 3e7), new Uint8Array(8))
   })
 })

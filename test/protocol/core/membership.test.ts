@@ -1,6 +1,8 @@
 // Membership as decided by the leader: admission, signs of life and eviction.
+
 import assert from 'node:assert/strict'
 import { type AssignmentId, assignmentId, type PeerId, peerId } from '../../../src/base/ids.js'
+import { gatherMs, maxGatherMs } from '../../../src/protocol/core/deadlines.js'
 import {
   acknowledge,
   arrive,
@@ -198,5 +200,12 @@ describe('A member', () => {
     assert.ok(!holds(alone, third))
     alone.timer('gather').pass(1_000, [other, third])
     assert.ok(holds(alone, third), 'no closer peer joined')
+  })
+
+  it('is awaited among the first workers while it is connected and gets ready, but not for ever', () => {
+    const driven = leading({ startPeers: 2 })
+    driven.event({ type: 'connected', peer: peerId('id-loading') })
+    assert.equal(driven.pass(gatherMs).timer('gather').openOf(founder), undefined)
+    assert.notEqual(driven.pass(maxGatherMs).timer('gather').openOf(founder), undefined)
   })
 })

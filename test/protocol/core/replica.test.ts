@@ -135,6 +135,15 @@ describe('A replica', () => {
     assert.deepEqual([ok, index], [false, start + 40])
   })
 
+  it('fetches no second snapshot for an offer that was on its way while it installed the first', () => {
+    const offer = { replica: true, snapshot: { version: 1, stateDigest: digestOf(1) } }
+    const near = member(true).from(founder, welcome({ ...offer, logBase: start }))
+    assert.deepEqual(near.of('fetch-snapshot'), [])
+    assert.equal(near.sent(founder, 'appended').at(-1)?.index, start)
+    const far = member(true).from(founder, welcome({ ...offer, logBase: start + 1 }))
+    assert.equal(far.of('fetch-snapshot')[0].version, 1)
+  })
+
   it('is asked for a snapshot with every checkpoint, and then drops what the previous one covers', () => {
     const driven = new Driven(setupOf(other, { checkpoints: { everyVersions: 1 } })).start(founder)
     driven.from(founder, welcome(asReplica)).event(installed).clear()

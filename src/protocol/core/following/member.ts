@@ -193,7 +193,7 @@ export function onWelcome(ctx: StepContext, welcome: Welcome): void {
   if (!joined || (ctx.state.replica === null && !installing))
     for (const topic of replicaTopics(setup.clusters)) emit(ctx, { type: 'subscribe', topic })
   if (installing) return
-  if (snapshot !== null && !holds(ctx, snapshot.version))
+  if (snapshot !== null && !holds(ctx, snapshot.version, welcome.logBase))
     return fetchSnapshot(ctx, snapshot.version, snapshot.stateDigest)
   // The offer was made while another snapshot was being installed, so the replica continues from that one.
   if (snapshot !== null) reportLogEnd(ctx)
@@ -214,9 +214,11 @@ export function giveUpReplica(ctx: StepContext): void {
   dropRule(ctx)
 }
 
-/** Whether this peer's outer state is sound and at least as new as this version. */
-const holds = ({ state: { replica } }: StepContext, version: Version): boolean =>
-  replica !== null && replica.healing === null && replica.applied >= version
+/** Whether this peer's outer state is sound, and at least as new as this version or within reach of entries. */
+const holds = ({ state: { replica } }: StepContext, version: Version, logBase = Infinity): boolean =>
+  replica !== null &&
+  replica.healing === null &&
+  (replica.applied >= version || replica.ledger.index >= logBase)
 
 /** Tells the leader where this log ends, so that it sends what follows. */
 function reportLogEnd(ctx: StepContext): void {

@@ -238,7 +238,12 @@ function admit(ctx: StepContext, peer: PeerId, join: Join): void {
  * Tells a peer where to start. A replica whose log is a prefix of the leader's gets entries, unless a
  * snapshot takes fewer bytes.
  */
-export function welcome(ctx: StepContext, peer: PeerId, log: LogPoint | null = null): void {
+export function welcome(
+  ctx: StepContext,
+  peer: PeerId,
+  log: LogPoint | null = null,
+  isRepeated = false,
+): void {
   const { lead, replica, setup, epoch } = ctx.state
   if (lead === null || replica === null || peer === setup.self.id) return
   // If the admission is not committed yet, the welcome follows once it is. A voter gets it at once, as it is
@@ -262,6 +267,7 @@ export function welcome(ctx: StepContext, peer: PeerId, log: LogPoint | null = n
     replicasAt: replica.ledger.replicasAt,
     revoked: keysOf(replica.ledger.revoked).reverse().slice(0, maxRevoked),
     snapshot,
+    ...(isRepeated && { logBase: replica.base.index }),
   })
 }
 

@@ -10,7 +10,15 @@ import { isPrivate } from '../../swarmfile/private.js'
 import { isSynchronous } from '../../swarmfile/recipe.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import { giveTurnIfDue } from '../apart/merge-turns.js'
-import { deadlineMs, doubtMs, failuresInARow, firstTransferMs, restMs } from '../deadlines.js'
+import {
+  deadlineMs,
+  doubtMs,
+  failuresInARow,
+  firstTransferMs,
+  gatherMs,
+  maxGatherMs,
+  restMs,
+} from '../deadlines.js'
 import type { LeaderState } from '../leader-state.js'
 import type { Assignment } from '../ledger/entries.js'
 import {
@@ -127,8 +135,15 @@ export function onGraceOver(ctx: StepContext): void {
   assignIfDue(ctx)
 }
 
-/** Fewer than `startPeers` workers joined in time, so those present begin. */
+/** Fewer than `startPeers` workers joined in time, so those present begin, unless others are getting ready. */
 export function onGatherOver(ctx: StepContext): void {
+  const { lead, connected, setup } = ctx.state
+  if (lead === null) return
+  // In a hierarchy, connected peers may belong to another swarm.
+  const isFlat = setup.run.hierarchy === undefined && !setup.isUpper
+  const isOneComing = isFlat && connected.some((peer) => !(peer in lead.head.members))
+  if (isOneComing && !isGathered(ctx) && ctx.at - lead.since < maxGatherMs)
+    return emit(ctx, { type: 'set-timer', name: 'gather', afterMs: gatherMs })
   changeLead(ctx, { gatherOver: true })
   assignIfDue(ctx)
 }

@@ -259,7 +259,7 @@ function sendHeartbeats(ctx: StepContext): void {
     if (peer === setup.self.id) continue
     send(ctx, peer, heartbeat)
     // Entries that this peer needs are no longer in the log, so it gets a snapshot.
-    if (progressOf(ctx, peer).next <= replica.base.index) welcome(ctx, peer)
+    if (progressOf(ctx, peer).next <= replica.base.index) welcome(ctx, peer, null, true)
   }
 }
 
