@@ -8,30 +8,18 @@ import { cutsIn, faultsOf, supportedOn } from '../../lab/faults/schedule.js'
 import { checkDeadline, setsStopRule } from '../../peer/options/deadline.js'
 import { readPsk } from '../../peer/options/psk.js'
 import { certificateOf, checkLink } from '../../peer/options/resolve.js'
-import { optionTable } from '../../peer/options/table.js'
-import { chooseRunFolder, discardUnstarted } from '../../peer/store/run-folder.js'
+import { discardUnstarted } from '../../peer/store/run-folder.js'
 import { runPaths } from '../../peer/store/run-paths.js'
-import { lastingPath, readSwarmFile, readSwarmText } from '../../peer/swarm-source.js'
-import { SwarmDocument } from '../../protocol/swarmfile/document.js'
+import { readSwarmFile, readSwarmText } from '../../peer/swarm-source.js'
 import { LinkQueues } from '../../protocol/swarmfile/link-queues.js'
 import type { Checks } from '../../protocol/swarmfile/parse.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
-import { group } from '../../protocol/swarmfile/unvalidated.js'
 import { checkDevice } from '../../training/engine/names.js'
 import { unseenSwarm } from '../../views/state/swarm-state.js'
-import { checkpointNote } from '../checkpoint-option.js'
 import { argumentsFor, type Invocation, resumeCommand } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { fetchModelArgument } from '../model-argument.js'
 import { addNetworkOptions, SWARM_FILE_LISTEN_DEFAULT } from '../network-options.js'
-import {
-  addDeadlineOptions,
-  addRunOptions,
-  addTicket,
-  assignmentsOf,
-  checkCluster,
-  type RunOptions,
-} from '../run-options.js'
+import { addDeadlineOptions, addRunOptions, addTicket, assignmentsOf, checkCluster } from '../run-options.js'
 import { failedMessage, reportProgress, sendToParent } from '../supervisor/child-channel.js'
 import { startChild } from '../supervisor/child-process.js'
 import { Display } from '../supervisor/display.js'
@@ -43,15 +31,13 @@ import { lostQuorumText } from '../supervisor/lost-quorum.js'
 import { afterRunCommands } from '../supervisor/next-commands.js'
 import { deadlineOptions, peerArguments, peerEnvironment, peerFlags } from '../supervisor/peer-arguments.js'
 import { withPreviousEvents } from '../supervisor/previous-events.js'
-import { checkStartedByUp, resumedOptions, type StartOptions } from '../supervisor/resumed-options.js'
 import { announcedFolder } from '../supervisor/run-folder-note.js'
 import { saveOptions } from '../supervisor/saved-options.js'
 import { withSharedLinks } from '../supervisor/shared-links.js'
 import { withStoredRun } from '../supervisor/stored-run.js'
 import { Supervisor, type SwarmEnd } from '../supervisor/supervisor.js'
+import { type UpOptions, upOptions } from '../supervisor/up-options.js'
 import { readTarget } from '../targets.js'
-
-type UpOptions = RunOptions & { readonly from?: string; readonly private?: true }
 
 /** Adds the command. */
 export function addUp(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
@@ -100,68 +86,9 @@ command reports which promises were kept, and exits with 1 if any was broken.`,
   )
 }
 
-/** A resumed run takes over the options stored in its folder. */
-async function start(context: CommandContext, command: Command, file: string | undefined): Promise<ExitCode> {
-  const typed = command.optsWithGlobals<UpOptions>()
-  const started = await (typed.resume ? resumed : begun)(context, command, file)
-  const { from: _, private: __, ...options } = started.options
-  // A run that is resumed cannot become private, and must not seem to.
-  const asked = [...(typed.private ? [atHome] : []), ...assignmentsOf(typed)]
-  if (typed.private && typed.resume) options.set = [...options.set, atHome]
-  return up(context, { command, operands: [started.file], options }, asked, started.original)
-}
-
-async function begun(
-  context: CommandContext,
-  command: Command,
-  named?: string,
-): Promise<StartOptions<UpOptions>> {
-  const typed = command.optsWithGlobals<UpOptions>()
-  const file = named ?? (typed.from === undefined && !typed.private ? 'trio' : 'solo')
-  const set = [
-    ...(typed.private ? privateAssignments(file) : []),
-    ...typed.set,
-    ...(await assignmentsFrom(typed, file, context)),
-  ]
-  return { file, original: lastingPath(file), options: { ...typed, set } }
-}
-
-const atHome = 'run.data.at=home'
-
-/** Alone, the first home might finish before its friends have their tickets. */
-function privateAssignments(file: string): readonly string[] {
-  const { run } = new SwarmDocument(readSwarmText(file), file, []).value
-  return [atHome, ...(group(run).startPeers === undefined ? ['run.startPeers=2'] : [])]
-}
-
-async function resumed(
-  { io }: CommandContext,
-  command: Command,
-  named?: string,
-): Promise<StartOptions<UpOptions>> {
-  const { out = null } = command.optsWithGlobals<UpOptions>()
-  if (out === null && named === undefined)
-    throw new UserError(
-      'usage',
-      '--resume: the run to continue is unknown',
-      'name its folder, as in skein up --resume --out runs/trio, or its swarm file, as in skein up peers/trio.yaml --resume',
-    )
-  const name = out === null && named !== undefined ? readSwarmFile(named, []).name : ''
-  const { folder } = chooseRunFolder({ name, out, resume: true })
-  if (named === undefined) checkStartedByUp(folder)
-  return resumedOptions(command, { folder, peer: null, named }, io)
-}
-
-async function assignmentsFrom(
-  { from: model, set, maxMemory }: UpOptions,
-  file: string,
-  { io }: CommandContext,
-): Promise<readonly string[]> {
-  if (model === undefined) return []
-  const { checkBeforeDownload, warmStartAssignments } = await import('../supervisor/warm-start-options.js')
-  const limit = maxMemory === undefined ? null : optionTable.maxMemory.convert(maxMemory)
-  const accept = (config: string) => checkBeforeDownload(model, config, { file, set }, limit)
-  return warmStartAssignments(await fetchModelArgument(model, io, accept), { file, set }, checkpointNote(io))
+async function start(context: CommandContext, command: Command, named?: string): Promise<ExitCode> {
+  const { file, original, options, typed } = await upOptions(context, command, named)
+  return up(context, { command, operands: [file], options }, typed, original)
 }
 
 /**

@@ -3,11 +3,11 @@
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import * as z from 'zod'
+import { SerialQueue } from '../../base/serial-queue.js'
 import type { TrainedApart } from '../../protocol/core/apart/state.js'
 import type { ApartRecords } from '../../protocol/inner/apart-records.js'
 import { apartFields } from '../../protocol/wire/apart.js'
 import { reasonOf } from '../runtime/reason.js'
-import { SerialQueue } from '../runtime/serial-queue.js'
 import { apartPath, loadCheckpoint } from './checkpoints.js'
 import { type CheckpointedRun, writeApart } from './run-checkpoints.js'
 

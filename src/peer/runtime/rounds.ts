@@ -2,6 +2,7 @@
 
 import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Hash, Version } from '../../base/ids.js'
+import { SerialQueue } from '../../base/serial-queue.js'
 import { type Vector, type WritableVector, whileKept } from '../../base/vectors.js'
 import type { Assignment, Verdict } from '../../protocol/core/ledger/entries.js'
 import type { Manifest } from '../../protocol/core/messages.js'
@@ -17,7 +18,6 @@ import type { Coded, Uncoded } from './coding.js'
 import type { Dispatch } from './driver.js'
 import { Positions, type UnmergedContribution } from './positions.js'
 import { reasonOf } from './reason.js'
-import { SerialQueue } from './serial-queue.js'
 import type { TimeTracker, Work } from './work.js'
 import type { World } from './world.js'
 

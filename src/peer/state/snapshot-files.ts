@@ -1,9 +1,9 @@
 // A replica's snapshots on disk, written one at a time.
 import { rm } from 'node:fs/promises'
 import type { Version } from '../../base/ids.js'
+import { SerialQueue } from '../../base/serial-queue.js'
 import type { BulkContent } from '../../protocol/ports/mesh.js'
 import type { DurableSnapshots } from '../runtime/replica-duties.js'
-import { SerialQueue } from '../runtime/serial-queue.js'
 import { openSnapshot, type StorableSnapshot, saveSnapshot } from '../store/snapshot.js'
 import { listVersions } from '../store/versioned-files.js'
 

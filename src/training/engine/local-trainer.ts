@@ -1,7 +1,6 @@
 // Trains, evaluates and generates on an engine in the current thread.
 
 import { openSplit } from '../../base/node/token-file.js'
-import { randomStream } from '../../base/random-stream.js'
 import { mean } from '../../base/statistics.js'
 import { UserError } from '../../base/user-error.js'
 import { copyInto, fill, sliceOf, type Vector } from '../../base/vectors.js'
@@ -29,14 +28,12 @@ import {
   type Engine,
   type InferenceSession,
   isFiniteStep,
-  type Measures,
   type StepMetrics,
   type TrainingSession,
 } from './engine.js'
 import type { EngineInUse } from './engine-in-use.js'
-import { sample } from './generation/sampling.js'
-import { StopSequences } from './generation/stop-sequences.js'
-import { meansWith, predictedOf } from './memory/micro-batches.js'
+import { Continuation } from './generation/continuation.js'
+import { measure } from './memory/micro-batches.js'
 import { Pace } from './pace.js'
 import { Room, TrainingState } from './training-state.js'
 
@@ -178,19 +175,12 @@ export class LocalTrainer {
   ): Promise<Evaluation> {
     this.#checkSize(theta, 'theta')
     const held = this.#data.heldOut(this.setup.inner.batch, batches)
-    return this.#inference('the evaluation', theta, async (session) => {
-      let means: Measures = { loss: 0 }
-      let predicted = 0
-      for (let batch = 0; batch < held.count; batch++) {
+    return this.#inference('the evaluation', theta, (session) =>
+      measure(held, this.model, onShare, (tokens) => {
         this.#refuseWhenClosing()
-        const tokens = held.at(batch)
-        const own = predictedOf(tokens, this.model)
-        predicted += own
-        means = meansWith(means, await session.evaluate(tokens), predicted === 0 ? 0 : own / predicted)
-        onShare((batch + 1) / held.count)
-      }
-      return { ...means, tokens: predicted }
-    })
+        return session.evaluate(tokens)
+      }),
+    )
   }
 
   /**
@@ -198,40 +188,18 @@ export class LocalTrainer {
    * @param onToken called once for each token, even if another engine has to take over
    */
   async generate(
-    {
-      theta,
-      prompt,
-      length,
-      endings = [],
-      seed,
-      ...sampling
-    }: GenerationRequest & { readonly theta: Vector },
-    onToken: (token: number) => void = () => {},
+    { theta, ...request }: GenerationRequest & { readonly theta: Vector },
+    onToken?: (token: number) => void,
   ): Promise<number[]> {
     this.#checkSize(theta, 'theta')
     const { context } = textOf(this.model)
-    checkPrompt(prompt, this.model.vocabulary)
-    const uniform = randomStream(seed)
-    const text = [...prompt]
-    const end = new StopSequences(endings)
-    const written: number[] = []
-    const write = (tokens: readonly number[]) => {
-      written.push(...tokens)
-      tokens.forEach(onToken)
-    }
-    await this.#inference('the text', theta, async (session) => {
-      while (text.length < prompt.length + length) {
+    const text = new Continuation(request, { context, vocabulary: this.model.vocabulary }, onToken)
+    return this.#inference('the text', theta, (session) =>
+      text.write((tokens) => {
         this.#refuseWhenClosing()
-        const logits = await session.nextLogits(text.slice(contextStart(text.length, context)))
-        const token = sample(logits, sampling, uniform())
-        const known = end.add(token)
-        if (known === null) return
-        text.push(token)
-        write(known)
-      }
-      write(end.rest())
-    })
-    return written
+        return session.nextLogits(tokens)
+      }),
+    )
   }
 
   #refuseWhenClosing(): void {
@@ -289,29 +257,6 @@ export class LocalTrainer {
       `${what} has ${values.length} values, but the model has ${this.#size} parameters`,
       'use parameters of the same model: compare run.model of both runs',
     )
-  }
-}
-
-/**
- * Position of the first token that the model sees. It moves by half a context at a time, because every move
- * changes the positions of all tokens, and the model has to read them again.
- */
-export function contextStart(length: number, context: number): number {
-  const half = Math.ceil(context / 2)
-  return Math.max(0, Math.ceil((length - context) / half) * half)
-}
-
-function checkPrompt(prompt: readonly number[], vocabulary: number): void {
-  const foreign = prompt.find((token) => !(token >= 0 && token < vocabulary))
-  if (foreign !== undefined) {
-    throw new UserError(
-      'usage',
-      `the prompt contains token ${foreign}, but the model's vocabulary has only ${vocabulary} tokens`,
-      'change the prompt',
-    )
-  }
-  if (prompt.length === 0) {
-    throw new UserError('usage', 'the prompt is empty', 'give at least one character to continue')
   }
 }
 

@@ -1,5 +1,7 @@
 // Splits batches that do not fit in memory into micro-batches,
 // and combines their gradients into that of the whole batch.
+import type { Reading } from '../../../protocol/inner/batches.js'
+import type { Evaluation } from '../../../protocol/ports/trainer.js'
 import type { RowShape } from '../../model/architecture.js'
 import type { Measures } from '../engine.js'
 
@@ -87,4 +89,23 @@ export async function meanOverParts(
   for (const part of microBatches(tokens, shape, most))
     means = meansWith(means, await measure(part.tokens, part.rows), part.weight)
   return means
+}
+
+/** Means over all predictions in the held-out batches. @param onShare receives the progress, from 0 to 1 */
+export async function measure(
+  held: ReturnType<Reading['heldOut']>,
+  shape: RowShape,
+  onShare: (done: number) => void,
+  evaluate: (tokens: Int32Array) => Promise<Measures>,
+): Promise<Evaluation> {
+  let means: Measures = { loss: 0 }
+  let predicted = 0
+  for (let batch = 0; batch < held.count; batch++) {
+    const tokens = held.at(batch)
+    const own = predictedOf(tokens, shape)
+    predicted += own
+    means = meansWith(means, await evaluate(tokens), predicted === 0 ? 0 : own / predicted)
+    onShare((batch + 1) / held.count)
+  }
+  return { ...means, tokens: predicted }
 }

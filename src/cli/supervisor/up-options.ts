@@ -1,0 +1,82 @@
+// The swarm file and options with which `skein up` starts or resumes a run.
+import type { Command } from 'commander'
+import { UserError } from '../../base/user-error.js'
+import { optionTable } from '../../peer/options/table.js'
+import { chooseRunFolder } from '../../peer/store/run-folder.js'
+import { lastingPath, readSwarmFile, readSwarmText } from '../../peer/swarm-source.js'
+import { SwarmDocument } from '../../protocol/swarmfile/document.js'
+import { group } from '../../protocol/swarmfile/unvalidated.js'
+import { checkpointNote } from '../checkpoint-option.js'
+import type { CommandContext } from '../context.js'
+import { fetchModelArgument } from '../model-argument.js'
+import { assignmentsOf, type RunOptions } from '../run-options.js'
+import { checkStartedByUp, resumedOptions, type StartOptions } from './resumed-options.js'
+
+export type UpOptions = RunOptions & { readonly from?: string; readonly private?: true }
+
+/** A resumed run takes over the options stored in its folder. `typed` has the assignments of this command line alone. */
+export async function upOptions(
+  context: CommandContext,
+  command: Command,
+  named?: string,
+): Promise<StartOptions<UpOptions> & { readonly typed: readonly string[] }> {
+  const typed = command.optsWithGlobals<UpOptions>()
+  const started = await (typed.resume ? resumed : begun)(context, command, named)
+  const { from: _, private: __, ...options } = started.options
+  // A run that is resumed cannot become private, and must not seem to.
+  if (typed.private && typed.resume) options.set = [...options.set, atHome]
+  return { ...started, options, typed: [...(typed.private ? [atHome] : []), ...assignmentsOf(typed)] }
+}
+
+async function begun(
+  context: CommandContext,
+  command: Command,
+  named?: string,
+): Promise<StartOptions<UpOptions>> {
+  const typed = command.optsWithGlobals<UpOptions>()
+  const file = named ?? (typed.from === undefined && !typed.private ? 'trio' : 'solo')
+  const set = [
+    ...(typed.private ? privateAssignments(file) : []),
+    ...typed.set,
+    ...(await assignmentsFrom(typed, file, context)),
+  ]
+  return { file, original: lastingPath(file), options: { ...typed, set } }
+}
+
+const atHome = 'run.data.at=home'
+
+/** Alone, the first home might finish before its friends have their tickets. */
+function privateAssignments(file: string): readonly string[] {
+  const { run } = new SwarmDocument(readSwarmText(file), file, []).value
+  return [atHome, ...(group(run).startPeers === undefined ? ['run.startPeers=2'] : [])]
+}
+
+async function resumed(
+  { io }: CommandContext,
+  command: Command,
+  named?: string,
+): Promise<StartOptions<UpOptions>> {
+  const { out = null } = command.optsWithGlobals<UpOptions>()
+  if (out === null && named === undefined)
+    throw new UserError(
+      'usage',
+      '--resume: the run to continue is unknown',
+      'name its folder, as in skein up --resume --out runs/trio, or its swarm file, as in skein up peers/trio.yaml --resume',
+    )
+  const name = out === null && named !== undefined ? readSwarmFile(named, []).name : ''
+  const { folder } = chooseRunFolder({ name, out, resume: true })
+  if (named === undefined) checkStartedByUp(folder)
+  return resumedOptions(command, { folder, peer: null, named }, io)
+}
+
+async function assignmentsFrom(
+  { from: model, set, maxMemory }: UpOptions,
+  file: string,
+  { io }: CommandContext,
+): Promise<readonly string[]> {
+  if (model === undefined) return []
+  const { checkBeforeDownload, warmStartAssignments } = await import('./warm-start-options.js')
+  const limit = maxMemory === undefined ? null : optionTable.maxMemory.convert(maxMemory)
+  const accept = (config: string) => checkBeforeDownload(model, config, { file, set }, limit)
+  return warmStartAssignments(await fetchModelArgument(model, io, accept), { file, set }, checkpointNote(io))
+}

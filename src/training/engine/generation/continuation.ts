@@ -1,0 +1,69 @@
+// Continues a text token by token, with the logits of any engine.
+import { randomStream } from '../../../base/random-stream.js'
+import { UserError } from '../../../base/user-error.js'
+import type { GenerationRequest } from '../../../protocol/ports/trainer.js'
+import { sample } from './sampling.js'
+import { StopSequences } from './stop-sequences.js'
+
+export class Continuation {
+  readonly #uniform: () => number
+  readonly #text: number[]
+  readonly #end: StopSequences
+  readonly #written: number[] = []
+
+  /** @throws UserError if the model cannot read the prompt */
+  constructor(
+    private readonly request: GenerationRequest,
+    private readonly model: { readonly context: number; readonly vocabulary: number },
+    private readonly onToken: (token: number) => void = () => {},
+  ) {
+    checkPrompt(request.prompt, model.vocabulary)
+    this.#uniform = randomStream(request.seed)
+    this.#text = [...request.prompt]
+    this.#end = new StopSequences(request.endings ?? [])
+  }
+
+  /** If an engine fails, a call with another one goes on where it stopped. @returns all new tokens */
+  async write(nextLogits: (tokens: readonly number[]) => Promise<Float32Array>): Promise<number[]> {
+    const { prompt, length } = this.request
+    const text = this.#text
+    while (text.length < prompt.length + length) {
+      const logits = await nextLogits(text.slice(contextStart(text.length, this.model.context)))
+      const token = sample(logits, this.request, this.#uniform())
+      const known = this.#end.add(token)
+      if (known === null) return this.#written
+      text.push(token)
+      this.#show(known)
+    }
+    this.#show(this.#end.rest())
+    return this.#written
+  }
+
+  #show(tokens: readonly number[]): void {
+    this.#written.push(...tokens)
+    tokens.forEach(this.onToken)
+  }
+}
+
+/**
+ * Position of the first token that the model sees. It moves by half a context at a time, because every move
+ * changes the positions of all tokens, and the model has to read them again.
+ */
+export function contextStart(length: number, context: number): number {
+  const half = Math.ceil(context / 2)
+  return Math.max(0, Math.ceil((length - context) / half) * half)
+}
+
+function checkPrompt(prompt: readonly number[], vocabulary: number): void {
+  const foreign = prompt.find((token) => !(token >= 0 && token < vocabulary))
+  if (foreign !== undefined) {
+    throw new UserError(
+      'usage',
+      `the prompt contains token ${foreign}, but the model's vocabulary has only ${vocabulary} tokens`,
+      'change the prompt',
+    )
+  }
+  if (prompt.length === 0) {
+    throw new UserError('usage', 'the prompt is empty', 'give at least one character to continue')
+  }
+}
