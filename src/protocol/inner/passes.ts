@@ -26,6 +26,18 @@ export function passOf(steps: number, answerTokens = Number.POSITIVE_INFINITY, h
   return { steps, auto: Math.max(1, Math.round(Math.min(mostPasses, byAnswers, Math.sqrt(onePass / steps)))) }
 }
 
+/** Adapters learn the form of answers at once, and their facts only after about this many steps in a row. */
+const stepsOfAdapters = 150
+
+/**
+ * The automatic passes of n workers: sqrt(n) times those of one, as their mean keeps only a share of what each has
+ * learned. A short run of adapters gets up to n times as many, since steps side by side do not replace those in a row.
+ */
+export function passesTogether({ steps, auto }: Pass, workers: number, hasAdapters: boolean): number {
+  const inRow = hasAdapters ? workers * Math.min(1, stepsOfAdapters / (auto * steps)) : 1
+  return Math.round(auto * Math.max(Math.sqrt(workers), inRow))
+}
+
 /** Undefined if the rule does not count passes, or nothing is known about them. */
 export const passesOf = ({ epochs }: StopConfig, pass: Pass | undefined): number | undefined =>
   epochs === 'auto' ? pass?.auto : epochs

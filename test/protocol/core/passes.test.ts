@@ -1,6 +1,8 @@
 // An end in passes over the data.
+
 import assert from 'node:assert/strict'
 import { passIn, stopReason } from '../../../src/protocol/core/leading/stop.js'
+import { passesTogether } from '../../../src/protocol/inner/passes.js'
 import { arrive, founder, leading, other } from './driven.js'
 
 describe('An end in passes', () => {
@@ -29,5 +31,11 @@ describe('An end in passes', () => {
       return passIn({ ...driven.state, setup: { ...driven.state.setup, pass } })?.auto
     }
     assert.deepEqual([autoAfter(), autoAfter(founder, other), autoAfter(founder)], [7, 7, 5])
+  })
+
+  it('leaves each worker the steps of a short run of adapters, but shares a long one', () => {
+    const [short, long] = [pass, { steps: 900, auto: 1 }]
+    assert.deepEqual([passesTogether(short, 4, true), passesTogether(short, 4, false)], [20, 10])
+    assert.deepEqual([passesTogether(long, 4, true), passesTogether(short, 1, true)], [2, 5])
   })
 })

@@ -3,7 +3,7 @@
 
 import type { PeerId } from '../../../base/ids.js'
 import type { Pass } from '../../inner/passes.js'
-import { passesOf, stepsOfPasses } from '../../inner/passes.js'
+import { passesOf, passesTogether, stepsOfPasses } from '../../inner/passes.js'
 import { canonicalJson } from '../../swarmfile/canonical-json.js'
 import { hasShares, isPrivate } from '../../swarmfile/private.js'
 import { isSynchronous } from '../../swarmfile/recipe.js'
@@ -57,8 +57,8 @@ function limitReached(ctx: StepContext): string | null {
 const assumedSteps = 30
 
 /**
- * With n workers side by side, `epochs: auto` stands for sqrt(n) times the passes. Their mean keeps only a share of
- * what each has learned, so the passes of one worker would leave it half learned. A peer without a ledger cannot tell, and counts one.
+ * With workers side by side, `epochs: auto` stands for more passes. A peer without a ledger cannot tell, and counts
+ * one worker.
  */
 export function passIn({ setup, lead, replica }: PeerState): Pass | undefined {
   const { pass, run } = setup
@@ -67,7 +67,7 @@ export function passIn({ setup, lead, replica }: PeerState): Pass | undefined {
   if (pass === undefined || ledger === undefined) return pass
   const most = Math.max(0, ...Object.values(ledger.members).map(({ steps }) => steps))
   const workers = (ledger.steps + assumedSteps * presentWorkers(ledger).length) / (most + assumedSteps)
-  return { ...pass, auto: Math.round(pass.auto * Math.sqrt(Math.max(1, workers))) }
+  return { ...pass, auto: passesTogether(pass, Math.max(1, workers), run.adapter !== undefined) }
 }
 
 /** Each home has steps of its own size. */
