@@ -1,0 +1,27 @@
+"""What every trainer does for its peer: it introduces its model, and passes theta in and out."""
+
+import math
+
+from torch import nn
+
+from skein.link import Link, Message
+from skein.theta import Theta
+
+
+def finite(value: float) -> float | None:
+    """JSON has no other numbers."""
+    return value if math.isfinite(value) else None
+
+
+class Session:
+    def __init__(self, model: nn.Module, steps: int | None = None) -> None:
+        self.theta = Theta(model)
+        self.link = Link({"tensors": self.theta.describe(), "device": self.theta.device, "steps": steps})
+
+    def next(self) -> Message:
+        """Carries out requests about theta, and returns the first other one."""
+        known = {"write": self.theta.write, "load": self.theta.load, "subtract": self.theta.subtract}
+        while (request := self.link.receive())["do"] in known:
+            known[request["do"]](request["file"])
+            self.link.send({})
+        return request
