@@ -41,13 +41,16 @@ export interface Quota {
 
 export interface Quotas {
   readonly quotas: readonly Quota[]
-  /** What `epochs: auto` stands for. */
+  /**
+   * What `epochs: auto` stands for. Only one home knows each fact, and its contributions count in part, so the largest
+   * takes as many steps as one machine would on all texts.
+   */
   readonly auto: number
   /** Passes after which the run ends; infinite if something else ends it. */
   readonly passes: number
 }
 
-/** With equal shares, a small text is read at most this many times as often as all texts on average. */
+/** No text is read more than this many times as often as in one place, nor as all on average with equal shares. */
 const maxRepeats = 4
 
 export function quotasOf(homes: readonly Home[], run: RunConfig, stop: StopConfig): Quotas {
@@ -62,7 +65,7 @@ export function quotasOf(homes: readonly Home[], run: RunConfig, stop: StopConfi
         : text.passSteps * (stop.epochs === 'auto' ? autos[i] / most : 1)
     return { size, done: steps / size, leastSteps: leastSteps(text, run) }
   })
-  const auto = Math.round(most * Math.sqrt(Math.max(1, sum(sharesOfLargest(quotas)))))
+  const auto = Math.round(most * Math.min(maxRepeats, Math.max(1, sum(sharesOfLargest(quotas)))))
   return { quotas, auto, passes: passesOf(stop, { steps: whole, auto }) ?? Number.POSITIVE_INFINITY }
 }
 
@@ -108,9 +111,18 @@ export function stepsOfHome(
 /** Most that the weights of a round may add up to: what all texts teach alike would overshoot. */
 const maxWeight = 1.5
 
+/** From scratch, a text with a share s of the largest counts s to this power times as much, up to a weight of `most`. */
+const smallTexts = { power: -0.45, most: 2 }
+
 /**
- * The weight of every contribution, as the steps already follow the shares. A round as a whole then goes as far as the
- * largest text alone.
+ * The weight of a home's contribution. The steps already follow the shares, so a round as a whole goes as far as the
+ * largest text alone. But in one place, the optimizer scales up the rare gradients of a small text, which a model that
+ * knows nothing yet depends on.
+ *
+ * @param own its place among the quotas
  */
-export const homeWeight = (quotas: readonly Quota[]): number =>
-  Math.min(1 / sum(sharesOfLargest(quotas)), maxWeight / quotas.length)
+export function homeWeight(quotas: readonly Quota[], own: number, isWarm = false): number {
+  const shares = sharesOfLargest(quotas)
+  const weight = Math.min(1 / sum(shares), maxWeight / quotas.length)
+  return isWarm ? weight : Math.min(smallTexts.most, weight * (shares[own] ?? 1) ** smallTexts.power)
+}

@@ -167,10 +167,16 @@ export const tunesOuter = ({ recipe, outer, fragments }: RunConfig): boolean =>
   outer.activation === 0 &&
   fragments === undefined
 
+function weightOfHome({ head }: LeaderState, setup: PeerSetup, worker: PeerId): number {
+  const { present } = standingOf(head, setup)
+  const own = present.findIndex(({ id }) => id === worker)
+  return homeWeight(present, own, setup.isWarm)
+}
+
 /** The weight of a contribution, and its outer step; null if the recipe does not choose them. */
 export function outerStepFor(
   { state: { lead, setup } }: StepContext,
-  { id, plan }: Assignment,
+  { id, plan, worker }: Assignment,
   staleness: number,
 ): Required<Pick<ApplyEntry, 'weight' | 'tuned'>> | null {
   const tuning = lead?.head.tuned?.tuning
@@ -185,7 +191,7 @@ export function outerStepFor(
   // Those who cannot keep the beat are not among the weights of a round, so together they count as one worker.
   const offBeat = plan.window === undefined ? shares.filter((share) => share === 0).length : 0
   const weight = hasShares(setup.run)
-    ? homeWeight(standingOf(lead.head, setup).present)
+    ? weightOfHome(lead, setup, worker)
     : weightOf(plan.share, shares) / Math.max(1, offBeat) / (1 + roundsLate)
   if (!hasWindows(setup.run)) return { weight, tuned: byCount }
   const isAwaited = (other: Assignment) => other.id !== id && other.plan?.window === plan.window

@@ -2,6 +2,7 @@
 // the end.
 
 import type { PeerId } from '../../../base/ids.js'
+import { isPrivate } from '../../swarmfile/private.js'
 import { isFineTune } from '../../swarmfile/recipe.js'
 import { isSavingResult } from '../following/saving-best.js'
 import { meanLoss } from '../homes/losses.js'
@@ -36,10 +37,10 @@ const examplesOf = ({ lead, setup }: PeerState): number =>
 const mayEndEarly = ({ stop }: PeerSetup, ledger?: LedgerState): boolean =>
   (ledger?.stop ?? stop).epochs === 'auto'
 
-/** Warns once of each rise. Training from scratch has many more validations, so a single one says little there. */
+/** Warns once of each rise. Private runs and those from scratch have many more validations, so one says little there. */
 export function warnOfRise(ctx: StepContext, before: Validations, { best, last }: Validations): void {
   const { setup } = ctx.state
-  const rises = isFineTune(setup.run, setup.isWarm === true) ? 1 : 2
+  const rises = isFineTune(setup.run, setup.isWarm === true) && !isPrivate(setup.run) ? 1 : 2
   if (best?.rises !== rises || before.best?.rises === rises || last === null) return
   const message = [
     `The validation loss has risen from ${best.loss.toFixed(3)} at version ${best.version} to ${last.loss.toFixed(3)} at version ${last.version}.`,

@@ -1,7 +1,8 @@
 // The recipe: the settings that a person would tune, from what the leader knows. docs/limits.md says how its
 // constants were found.
+
 import { sizesOf } from '../../inner/muon-work.js'
-import { hasShares } from '../../swarmfile/private.js'
+import { hasShares, isPrivate } from '../../swarmfile/private.js'
 import { isChosen } from '../../swarmfile/recipe.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import type { HomeText } from '../home-shares.js'
@@ -177,13 +178,16 @@ export function rateFactorOf(text: HomeText | undefined, { run, newData }: Model
 
 /** Rate times decay, summed over a run; and the steps of a run below which it is less. */
 const adapterDecay = { sum: 1.2, steps: 100 }
+/** The decay of every home acts on what all have taught, and none knows the others when it starts. */
+const assumedHomes = 3
 
 /**
  * The weight decay of adapters, which pulls the model back to its base, so that it forgets far less. It follows the
  * length of the run, as a long one must still remember its first data at the end.
  */
 export function adapterWeightDecay(subject: ModelFacts, length: number): number {
-  return rounded(adapterDecay.sum / innerRate(subject, length) / Math.max(length, adapterDecay.steps))
+  const sum = adapterDecay.sum / (isPrivate(subject.run) ? assumedHomes : 1)
+  return rounded(sum / innerRate(subject, length) / Math.max(length, adapterDecay.steps))
 }
 
 /** Validating takes at most this share of the leader's time, unless the run would then be validated too seldom. */
