@@ -13,6 +13,8 @@ export interface Engine {
   /** Memory needed for training, once it has been planned. */
   readonly memory?: MemoryReport
   readonly idleGpu?: IdleGpu
+  /** Whether it keeps the activations of training in bfloat16. */
+  readonly inBf16?: boolean
   /** Free memory of its device in bytes, null if unknown. If undefined, the system's figure applies. */
   readonly free?: number | null
   /**

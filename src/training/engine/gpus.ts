@@ -69,3 +69,18 @@ export function freeGpuMemory(device: number | null, ask = askDriver, env = proc
     return null
   }
 }
+
+/** Name, memory and driver of each NVIDIA GPU; null if there is none. */
+export function listGpus(ask = askDriver): string | null {
+  try {
+    const lines = ask(['--query-gpu=name,memory.total,driver_version', '--format=csv,noheader'])
+    return (
+      lines
+        .trim()
+        .replace(/, ([\d.]+)\r?$/gm, ', driver $1')
+        .replaceAll('\n', '; ') || null
+    )
+  } catch {
+    return null
+  }
+}

@@ -1,4 +1,5 @@
 // Opens the requested engine, or the fastest one that works on this machine.
+
 import { shipped } from '../../base/shipped-files.js'
 import { sum } from '../../base/statistics.js'
 import { UserError } from '../../base/user-error.js'
@@ -19,7 +20,8 @@ import { checkDevice, type EngineName, parseEngineName, takesDevice } from './na
 import { deviceEngine } from './onnx/device-engine.js'
 import { hostEngine } from './onnx/host-engine.js'
 import { NO_GPU, providerForGpu, refuseEmulation, requireProvider } from './onnx/providers.js'
-import { NO_TORCH, openTorch, torchInstallation } from './torch/torch-engine.js'
+import { otherBuilds, torchInstallation } from './torch/installation.js'
+import { NO_TORCH, openTorch } from './torch/torch-engine.js'
 import { UnusableEngine } from './unusable.js'
 
 /** What the user requested. */
@@ -85,11 +87,15 @@ async function onBackend(
   device: number | null = null,
 ): Promise<MakeEngine> {
   const backend = await openBackend(name, threads, device)
-  return (model, options, microBatch) => eagerEngine(backend, model, options, microBatch)
+  const make: MakeEngine = (model, options, microBatch) => eagerEngine(backend, model, options, microBatch)
+  return Object.assign(make, { isOnCpu: backend.free === undefined })
 }
 
 /** Engines that use a GPU if the machine has one. */
 const mayUseGpu: readonly string[] = ['onnx-cuda', 'onnx-webgpu', 'torch']
+
+const isOnGpu = ({ name, make }: { readonly name: string; readonly make: MakeEngine }): boolean =>
+  mayUseGpu.includes(name) && !make.isOnCpu
 
 /** Engines that need a self-check, because their drivers and libraries differ between machines. */
 const fastEngines = [
@@ -185,11 +191,12 @@ async function chooseFastest(
   return async (asked) => {
     const engine = await made(make, asked, why, ...others)
     // A different engine may use the GPU just as well.
-    const usesGpu = mayUseGpu.includes(engine.name) || engine.free !== undefined
+    const usesGpu = isOnGpu({ name: engine.name, make }) || engine.free !== undefined
     if (idleGpu === undefined || usesGpu) return engine
     const { remedy } = idleGpu
-    const either = lacksTorch ? `${remedy}; or install PyTorch: ${torchInstallation}` : remedy
-    return { ...engine, idleGpu: { ...idleGpu, remedy: either } }
+    const hasOtherBuild = candidates.some((one) => one.name === 'torch' && one.make.isOnCpu)
+    const other = lacksTorch ? `install PyTorch: ${torchInstallation}` : hasOtherBuild ? otherBuilds : null
+    return { ...engine, idleGpu: { ...idleGpu, remedy: other === null ? remedy : `${remedy}; or ${other}` } }
   }
 }
 
@@ -223,7 +230,7 @@ async function findCandidates(
 function refuseUnneeded(candidates: readonly Candidate[], hasGpu: boolean): void {
   if (candidates.length === 0) return
   if (!hasGpu) throw new Error(NO_GPU)
-  if (candidates.some(({ name }) => mayUseGpu.includes(name))) throw new Error('not needed')
+  if (candidates.some(isOnGpu)) throw new Error('not needed')
 }
 
 /** Returns the only candidate, or the fastest in a trial step if there are several. */
@@ -286,11 +293,15 @@ export async function openPlanned(choice: EngineChoice, work: Work): Promise<Eng
   const { model, options, batch: rows, microBatch = Number.POSITIVE_INFINITY, maxMemory, onlyReads } = work
   if (onlyReads) return first
   const free = first.free === undefined ? availableTo(first.name, choice.device) : first.free
-  const isOnGpu = first.free !== undefined || first.name === 'onnx-webgpu' || first.name === 'onnx-cuda'
-  const beside = isOnGpu ? {} : await besideTraining(work)
+  const hasOwnMemory = first.free !== undefined || first.name === 'onnx-webgpu' || first.name === 'onnx-cuda'
+  const beside = hasOwnMemory ? {} : await besideTraining(work)
   const reserved = sum(Object.values(beside))
   const [unused, allowed] = [free ?? Number.POSITIVE_INFINITY, maxMemory ?? Number.POSITIVE_INFINITY]
-  const footprints = footprintsOf(first.name, { model, options }, first.free !== undefined)
+  const footprints = footprintsOf(
+    first.name,
+    { model, options, inBf16: first.inBf16 },
+    first.free !== undefined,
+  )
   const plan = await bestPlan(footprints, { rows, microBatch }, Math.min(unused, allowed) - reserved)
   const engine = await make({
     ...work,

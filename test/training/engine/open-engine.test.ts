@@ -218,6 +218,11 @@ describe('The engine auto', () => {
       (await on('cuda', { ...machine, torch }))!.remedy,
       /^install it; or install PyTorch: .*SKEIN_PYTHON/,
     )
+    const onCpu: LoadEngine = async (choice) => Object.assign(await fast('torch')(choice), { isOnCpu: true })
+    assert.match(
+      (await on('cuda', { ...machine, torch: onCpu, 'onnx-cpu': missing('absent') }))!.remedy,
+      /^install it; or install the build of PyTorch for this GPU/,
+    )
   })
 
   it('finds an engine on this very machine', async () => {

@@ -20,6 +20,8 @@ export interface MakeEngine {
   (model: Model, options: InnerOptions, microBatch?: number): Engine | Promise<Engine>
   /** Frees the shared process of these engines if none of them is chosen. */
   readonly discard?: () => void
+  /** Set if these engines found no GPU. */
+  readonly isOnCpu?: boolean
   /** Present if these engines train in less than float32: the same ones in float32, and how a user gets those. */
   readonly rounding?: { readonly exact: MakeEngine; readonly remedy: string }
 }
@@ -27,13 +29,13 @@ export interface MakeEngine {
 const options: InnerOptions = { weightDecay: 0.1, beta1: 0.9, beta2: 0.95, epsilon: 1e-8, clip: 1 }
 
 /** Custom models have no known results, so a GPT is checked instead. */
-type CheckedKind = Exclude<Model['kind'], 'own'>
+type CheckedKind = Exclude<Model['kind'], 'own' | 'transformers' | 'loop'>
 /** A kind of model with AdamW, or a decoder with Muon. */
 type Check = CheckedKind | `${'gpt' | 'llama'} with Muon`
 
 function checkFor(kind: Model['kind'], method: InnerOptions['method']): Check {
   if (kind === 'gpt' || kind === 'llama') return method === 'muon' ? `${kind} with Muon` : kind
-  return kind === 'own' ? 'gpt' : kind
+  return kind === 'resnet' || kind === 'mlp' || kind === 'quadratic' ? kind : 'gpt'
 }
 
 /**

@@ -15,7 +15,7 @@ import { traceDirections, traceEvaluation, traceGradient, traceStep } from '../o
 import type { Footprint } from './memory-plan.js'
 
 /** The model and its training options. */
-type TrainedModel = Omit<StepSettings, 'microBatch'>
+type TrainedModel = Omit<StepSettings, 'microBatch'> & { readonly inBf16?: boolean }
 
 /**
  * The footprint on the given engine. For engines on a GPU, it is about the GPU's memory.
@@ -42,7 +42,7 @@ function ofEngine(engine: string, settings: TrainedModel, isOnGpu: boolean): Foo
     case 'onnx-cuda':
       return deviceFootprint(settings, engine === 'onnx-cuda' ? lowerForCuda : lowerForWebgpu)
     case 'torch':
-      return torchFootprint(settings.model, isOnGpu)
+      return torchFootprint(settings, isOnGpu)
     case 'tensorflow':
       return tensorflowFootprint(settings, isOnGpu)
     default:
@@ -111,13 +111,16 @@ function deviceFootprint(settings: TrainedModel, lower: typeof lowerForWebgpu): 
 /** PyTorch's libraries in their separate process: measured 430 MB. */
 const TORCH_RUNTIME = 450e6
 
+/** Not a half, as norms and the residual stream stay in float32. Products also keep a rounded copy of their weights. */
+const BF16_SHARE = 0.6
+
 /**
  * Memory of the PyTorch process; on the CPU also this process's buffers for a round.
  * In addition to the activations of the compiled step, PyTorch holds the logits of
  * all tokens and twice the gradient of the largest tensor. This was within a sixth
  * of measurements at three sizes, with whole batches and micro-batches.
  */
-function torchFootprint(model: Model, isOnGpu: boolean): Footprint {
+function torchFootprint({ model, inBf16 }: TrainedModel, isOnGpu: boolean): Footprint {
   const { parameters, optimizer, gradient } = isOnGpu
     ? { parameters: 0, optimizer: 0, gradient: 0 }
     : roundVectors(model.layout.size, false)
@@ -126,12 +129,19 @@ function torchFootprint(model: Model, isOnGpu: boolean): Footprint {
   const { activations, ...host } = hostFootprint(model)
   return {
     ...host,
-    buffers: { parameters: parameters + 1, optimizer: optimizer + 2, gradient: gradient + 2 },
+    buffers: {
+      parameters: parameters + (inBf16 ? 1.5 : 1),
+      optimizer: optimizer + 2,
+      gradient: gradient + 2,
+    },
     runtime: isOnGpu ? 0 : TORCH_RUNTIME,
     keepsEachSize: false,
     activations: async (rows) => {
       const logits = rows * predictions * vocabulary
-      return (await activations(rows)) + (1.5 * logits + 2 * largest) * Float32Array.BYTES_PER_ELEMENT
+      return (
+        (await activations(rows)) * (inBf16 ? BF16_SHARE : 1) +
+        (1.5 * logits + 2 * largest) * Float32Array.BYTES_PER_ELEMENT
+      )
     },
   }
 }

@@ -4,7 +4,7 @@ import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
 import { tf } from '../../model/tensorflow.js'
 import { pathFromHere } from '../path-from-here.js'
-import { torchInstallation } from '../torch/torch-engine.js'
+import { torchInstallation } from '../torch/installation.js'
 import { trace } from '../trace/trace.js'
 import { UnusableEngine } from '../unusable.js'
 import { compile, loadRuntime, type Provider } from './runtime.js'
@@ -13,13 +13,15 @@ type GpuProvider = Exclude<Provider, 'cpu'>
 
 export const NO_GPU = 'found no GPU'
 
+const withCuda = 'install both and add their folders to LD_LIBRARY_PATH; or use --engine auto'
+
 /** How to install a provider. */
 const remedyFor = (provider: GpuProvider): string =>
   provider === 'cuda'
-    ? `on Linux with an NVIDIA GPU, CUDA 12 and cuDNN 9, run \`${cudaInstallation()}\`; or use --engine auto`
+    ? `on Linux with an NVIDIA GPU, CUDA 13 and cuDNN 9, run \`${cudaInstallation()}\`; or use --engine auto`
     : 'install a driver for the GPU (on Debian and Ubuntu `sudo apt install mesa-vulkan-drivers libvulkan1`), or use --engine auto'
 
-/** The command that downloads the CUDA libraries, with the path to where ONNX Runtime is installed. */
+/** The command that downloads ONNX Runtime's part. Its flag says 12, but what it fetches is built for CUDA 13. */
 function cudaInstallation(): string {
   const runtime = dirname(dirname(createRequire(import.meta.url).resolve('onnxruntime-node')))
   return `ONNXRUNTIME_NODE_INSTALL=cuda12 node ${pathFromHere(join(runtime, 'script', 'install.js'))}`
@@ -51,7 +53,7 @@ export async function requireProvider(provider: GpuProvider, device: number): Pr
     await multiplicationTime(provider, device, 1)
   } catch (error) {
     const { why, message } = simplified(error as Error)
-    throw new UnusableEngine(why, message, remedyFor(provider))
+    throw new UnusableEngine(why, message, why.startsWith('lacks') ? withCuda : remedyFor(provider))
   }
 }
 
@@ -99,7 +101,15 @@ async function multiplicationTime(provider: GpuProvider, device: number, runs: n
 }
 
 /** Shortens ONNX Runtime's errors, which are long and start with a location in its source. */
-function simplified({ message }: Error): Pick<UnusableEngine, 'why' | 'message'> {
+export function simplified({ message }: Error): Pick<UnusableEngine, 'why' | 'message'> {
+  // The provider itself is there, but not a library that it needs.
+  const [, missing] = /\b(lib(?!onnxruntime)[\w+-]+\.so[\d.]*): cannot open/.exec(message) ?? []
+  if (missing !== undefined) {
+    return {
+      why: `lacks ${missing}`,
+      message: `ONNX Runtime needs CUDA 13 and cuDNN 9, but finds no ${missing}`,
+    }
+  }
   if (/Failed to load (shared )?library/.test(message)) {
     return { why: 'not installed', message: "ONNX Runtime's CUDA libraries are not installed" }
   }

@@ -1,8 +1,11 @@
 // The Python process that runs PyTorch. It answers requests one at a time, over pipes.
+
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import type { Socket } from 'node:net'
+import type { Writable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { packageRoot } from '../../../base/node/package-root.js'
+import { SerialQueue } from '../../../base/serial-queue.js'
 
 /** A request; engine.py lists them. */
 export type Request = Readonly<Record<string, unknown>>
@@ -26,6 +29,7 @@ export class TorchProcess {
   readonly #child: ChildProcessWithoutNullStreams
   readonly #pending: Pending[] = []
   readonly #answers = new AnswerReader((answer) => this.#receive(answer))
+  readonly #writes = new SerialQueue()
   #lastOutput = ''
   /** Why the process accepts no more requests; null while it runs. */
   #ended: Error | null = null
@@ -41,8 +45,11 @@ export class TorchProcess {
     stderr.on('data', (chunk: Buffer) => {
       this.#lastOutput = (this.#lastOutput + chunk.toString()).slice(-LAST_OUTPUT)
     })
-    // Writing fails once the process has exited, which is handled below.
-    stdin.on('error', () => {})
+    // A broken pipe means that the process has exited, which is handled below.
+    stdin.on('error', (error: NodeJS.ErrnoException) => {
+      if (error.code !== 'EPIPE' && error.code !== 'EOF' && error.code !== 'ECONNRESET')
+        this.#end(new Error(`could not write to its Python process: ${error.message}`))
+    })
     this.#child.on('error', (error) => this.#end(error))
     this.#child.on('close', (code, signal) => this.#end(new Error(this.#death(code, signal))))
     this.#keepAlive(false)
@@ -58,9 +65,8 @@ export class TorchProcess {
     this.#keepAlive(true)
     const described = arrays.map((array) => [array instanceof Int32Array ? 'int32' : 'float32', array.length])
     const answer = new Promise<Answer>((resolve, reject) => this.#pending.push({ resolve, reject }))
-    this.#child.stdin.write(`${JSON.stringify({ ...request, arrays: described })}\n`)
-    for (const { buffer, byteOffset, byteLength } of arrays)
-      this.#child.stdin.write(Buffer.from(buffer, byteOffset, byteLength))
+    const line = Buffer.from(`${JSON.stringify({ ...request, arrays: described })}\n`)
+    void this.#writes.take(() => writeInPieces(this.#child.stdin, [line, ...arrays]))
     return answer
   }
 
@@ -96,6 +102,19 @@ export class TorchProcess {
     const how = `${signal ?? `exit code ${code}`}${killed}`
     return `its Python process ended (${how})${lastLine ? `: ${lastLine}` : ''}`
   }
+}
+
+/** Node joins pending writes into one, which macOS refuses above 2 GB, and Windows copies. */
+export async function writeInPieces(
+  to: Writable,
+  arrays: readonly ArrayBufferView[],
+  pieceBytes = 64 * 2 ** 20,
+): Promise<void> {
+  for (const { buffer, byteOffset, byteLength } of arrays)
+    for (let at = 0; at < byteLength && to.writable; at += pieceBytes) {
+      const piece = Buffer.from(buffer, byteOffset + at, Math.min(pieceBytes, byteLength - at))
+      await new Promise((resolve) => to.write(piece, resolve))
+    }
 }
 
 /**

@@ -11,6 +11,7 @@ import type { MakeEngine } from '../checks/self-check.js'
 import type { Engine, Gradient, InferenceSession, Measures, StepMetrics, TrainingSession } from '../engine.js'
 import { microBatchSizes } from '../memory/micro-batches.js'
 import { UnusableEngine } from '../unusable.js'
+import { pythonOf, torchInstallation } from './installation.js'
 import { type Answer, TorchProcess } from './process.js'
 
 /** The user's options for this engine. */
@@ -31,16 +32,6 @@ interface TorchInfo {
   /** Whether the device is known to multiply faster in bfloat16. */
   readonly hasBf16: boolean
 }
-
-/** The command that starts Python. */
-const pythonOf = ({ SKEIN_PYTHON }: NodeJS.ProcessEnv): string =>
-  SKEIN_PYTHON ?? (process.platform === 'win32' ? 'python' : 'python3')
-
-/** The command that creates a Python environment with PyTorch and points SKEIN_PYTHON to it. */
-export const torchInstallation: string =
-  process.platform === 'win32'
-    ? '`python -m venv torch; torch\\Scripts\\pip install torch; $env:SKEIN_PYTHON = "torch\\Scripts\\python"`'
-    : '`python3 -m venv torch && torch/bin/pip install torch && export SKEIN_PYTHON=torch/bin/python`'
 
 export const NO_TORCH = 'not installed'
 
@@ -76,6 +67,7 @@ export async function openTorch(
     const rounding = isBf16 && { rounding: { exact, remedy: 'set SKEIN_TORCH_PRECISION=fp32' } }
     return Object.assign(makerOf(torch, found, choice.threads, isBf16), {
       discard: () => torch.end(),
+      isOnCpu: !found.onGpu,
       ...rounding,
     })
   } catch (error) {
@@ -113,6 +105,7 @@ function makerOf(torch: TorchProcess, found: TorchInfo, threads: number, bf16: b
       name: 'torch',
       reason: `PyTorch ${found.torch} on ${found.device}${bf16 ? ' in bf16' : ''}`,
       threads: found.onGpu ? 1 : threads,
+      inBf16: bf16,
       ...(found.free !== null && { free: found.free }),
       train: (theta, inner) => new TorchTraining(sessions, theta, inner),
       infer: (theta) => new TorchInference(sessions, theta),
