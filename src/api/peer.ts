@@ -26,6 +26,8 @@ export interface PeerRequest extends GivenOptions {
   readonly name: string
   /** A ticket printed by a peer of the run, or taken from its record `listening`. The founder needs none. */
   readonly ticket?: string
+  /** A program that trains, with its arguments, as after `--`. The swarm's `run.model.kind` has to be `loop`. */
+  readonly command?: readonly string[]
   /** Folder for checkpoints and events; the default is `runs/NAME`. The local peers of a run may share it. */
   readonly folder?: string
   /** Called for everything that happens, in order, with the same records as in events.jsonl. */

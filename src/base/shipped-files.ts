@@ -11,6 +11,7 @@ export const shippedFiles = [
   'docs/models.md',
   'docs/operating.md',
   'docs/private.md',
+  'docs/pytorch.md',
   'docs/swarms.md',
   'docs/reference/keys.md',
   'docs/reference/operations.md',

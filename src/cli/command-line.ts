@@ -39,6 +39,10 @@ export function argumentsFor({ options }: Pick<Command, 'options'>, values: obje
   })
 }
 
+/** The end of a command line: the user's program, if there is one. */
+export const afterMark = ({ command }: Pick<RunOptions, 'command'>): readonly string[] =>
+  command === undefined ? [] : ['--', ...command]
+
 /** A command that runs peers, as the user entered it. */
 export interface Invocation<Options = RunOptions> {
   readonly command: Pick<Command, 'name' | 'options'>
@@ -59,9 +63,9 @@ export function resumeCommand(
   told: readonly string[],
   folder: string | null,
 ): string {
-  if (folder === null)
-    return commandLine([command.name(), ...operands, ...argumentsFor(command, { ...options, resume: false })])
+  const line = (args: readonly string[]) => commandLine([command.name(), ...args, ...afterMark(options)])
+  if (folder === null) return line([...operands, ...argumentsFor(command, { ...options, resume: false })])
   const { json, web, webAt, link, linkAt } = options
   const shown = argumentsFor(command, { json, web, webAt, link, linkAt })
-  return commandLine([command.name(), ...told, '--resume', '--out', folder, ...shown])
+  return line([...told, '--resume', '--out', folder, ...shown])
 }

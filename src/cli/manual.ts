@@ -11,9 +11,9 @@ export const withRealPaths = (message: string): string =>
 
 /** The pages that explain each command. */
 const pagesOfCommands: Readonly<Record<string, readonly ShippedFile[]>> = {
-  up: ['docs/swarms.md', 'docs/fine-tuning.md', 'docs/private.md', 'docs/operating.md'],
+  up: ['docs/swarms.md', 'docs/fine-tuning.md', 'docs/private.md', 'docs/pytorch.md', 'docs/operating.md'],
   peer: ['docs/swarms.md'],
-  join: ['docs/friends.md'],
+  join: ['docs/friends.md', 'docs/pytorch.md'],
   ticket: ['docs/friends.md'],
   revoke: ['docs/friends.md'],
   relay: ['docs/friends.md'],

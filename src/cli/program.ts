@@ -6,6 +6,7 @@ import { programName } from './command-line.js'
 import type { CommandContext, ExitCode } from './context.js'
 import { manualHelp } from './manual.js'
 import { printError } from './output/errors.js'
+import { splitAtMark } from './supervisor/own-command.js'
 
 type AddCommand = (program: Command, context: CommandContext, exit: (code: ExitCode) => void) => void
 
@@ -43,14 +44,18 @@ export async function runCommandLine(args: readonly string[], context: CommandCo
     return 0
   }
   let code: ExitCode = 0
-  const program = await buildProgram(args, context, (result) => {
-    code = result
-  })
+  let isVerbose = false
   try {
-    await program.parseAsync(args, { from: 'user' })
+    const { own, command } = splitAtMark(args)
+    isVerbose = own.includes('--verbose')
+    const program = await buildProgram(own, context, (result) => {
+      code = result
+    })
+    if (command !== undefined) program.setOptionValue('command', command)
+    await program.parseAsync(own, { from: 'user' })
     return code
   } catch (error) {
-    return printError(error, context.io.stderr, args.includes('--verbose'))
+    return printError(error, context.io.stderr, isVerbose)
   }
 }
 

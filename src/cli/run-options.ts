@@ -4,6 +4,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { availableCores } from '../base/node/cores.js'
 import { keysOf } from '../base/records.js'
 import { UserError } from '../base/user-error.js'
+import { devicesOf } from '../peer/options/resolve.js'
 import {
   commonOptions,
   type OptionName,
@@ -13,7 +14,6 @@ import {
   whole,
 } from '../peer/options/table.js'
 import type { SwarmFile } from '../protocol/swarmfile/schema.js'
-import { checkDevice } from '../training/engine/names.js'
 import { addWebOptions, type WebOptions } from './supervisor/live-page.js'
 
 export type EngineOptions = Pick<ParsedOptions, 'engine' | 'device'>
@@ -26,11 +26,14 @@ export interface RunOptions extends ParsedOptions, Omit<WebOptions, 'link'> {
   readonly json: boolean
   readonly verbose: boolean
   readonly ticket?: string
+  /** What follows `--`. */
+  readonly command?: readonly string[]
 }
 
 /** Adds the options of a command that runs peers. */
 export function addRunOptions(command: Command): Command {
   addWebOptions(addEngineOptions(command))
+  command.usage(`${command.usage()} [-- program]`)
   return addOptions(command, keysOf(commonOptions))
     .option(
       '--column <name>',
@@ -87,10 +90,14 @@ export function addEngineOptions(command: Command, usual = optionTable.engine.un
 }
 
 /** Index of the requested GPU, or null. @throws UserError if the engine cannot select one */
-export function deviceOf({ engine, device }: EngineOptions): number | null {
-  const asked = device ?? null
-  checkDevice(engine, asked)
-  return asked
+export function deviceOf(options: EngineOptions): number | null {
+  const { device, devices } = devicesOf(options)
+  if (devices === undefined) return device
+  throw new UserError(
+    'usage',
+    `--device ${options.device}: this command uses one GPU`,
+    'choose one, as in --device 0',
+  )
 }
 
 /** Adds the options that say when the run ends. */
@@ -122,14 +129,16 @@ export const collect = (text: string, before: readonly string[]): string[] => [.
 export const wholeNumber = (least: number, most?: number) => asArgument(whole(least, most))
 
 /**
- * Expands `--seed` and `--column` to assignments. Explicit `--set` options come later and take precedence.
+ * Expands `--seed`, `--column` and a command to assignments. Explicit `--set` options come later and take precedence.
  */
 export function assignmentsOf({
   seed,
   column,
+  command,
   set,
-}: Pick<RunOptions, 'seed' | 'column' | 'set'>): readonly string[] {
-  return [...(seed === undefined ? [] : [`run.seed=${seed}`]), ...columnAssignment(column), ...set]
+}: Pick<RunOptions, 'seed' | 'column' | 'command' | 'set'>): readonly string[] {
+  const ofLoop = command === undefined ? [] : ['run.model={"kind":"loop"}', 'run.apart=null']
+  return [...ofLoop, ...(seed === undefined ? [] : [`run.seed=${seed}`]), ...columnAssignment(column), ...set]
 }
 
 export const columnAssignment = (column: string | undefined): readonly string[] =>

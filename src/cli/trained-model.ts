@@ -17,14 +17,21 @@ import { type BaseListener, baseOf } from '../peer/checkpoints/frozen-base.js'
 import { type Origin, originIn } from '../peer/checkpoints/origin.js'
 import { checkpointModel, checkpointTokenizer } from '../peer/checkpoints/run-checkpoints.js'
 import { contentOf, isForeign, openStoredModel } from '../peer/checkpoints/stored-model.js'
+import {
+  loadTransformersCheckpoint,
+  openTransformers,
+  type TrainedTransformers,
+} from '../peer/external/trained-transformers.js'
+import { describeTransformers } from '../peer/external/transformers-model.js'
 import { cachedBase } from '../peer/pretrained/base-file.js'
-import { thetaOf } from '../peer/pretrained/pretrained.js'
+import { needsTransformers, thetaOf } from '../peer/pretrained/pretrained.js'
 import { pretrainedTemplate } from '../peer/pretrained/pretrained-template.js'
 import { runPaths } from '../peer/store/run-paths.js'
 import type { Adapted, TokenSplit, Trainer, TrainerSetup } from '../protocol/ports/trainer.js'
 import type { AdapterConfig } from '../protocol/swarmfile/adapter-schema.js'
 import { innerSchema } from '../protocol/swarmfile/inner-schema.js'
 import type { ModelChoice } from '../protocol/swarmfile/model-schema.js'
+import { group } from '../protocol/swarmfile/unvalidated.js'
 import { openTrainer } from '../training/engine/threads/thread-trainer.js'
 import { architectureOf, type DataShape } from '../training/model/kinds.js'
 import { deviceOf, type EngineOptions } from './run-options.js'
@@ -54,6 +61,8 @@ export interface DescribedModel {
 export interface TrainedModel extends DescribedModel {
   readonly theta: Float32Array
   readonly adapted?: Adapted
+  /** Set if only transformers can compute it. */
+  readonly transformers?: TrainedTransformers
 }
 
 /** The value of `run.data.tokenizer` for a run that starts from the model. */
@@ -113,7 +122,11 @@ export const loadTrainedModel = (
 async function weightsOf(
   { place, model, data, adapter }: DescribedModel,
   listener?: BaseListener,
-): Promise<Pick<TrainedModel, 'theta' | 'adapted'>> {
+): Promise<Pick<TrainedModel, 'theta' | 'adapted' | 'transformers'>> {
+  if (model.kind === 'transformers')
+    return isForeign(place)
+      ? { theta: new Float32Array(), transformers: { folder: place } }
+      : loadTransformersCheckpoint(place, listener)
   if (adapter === undefined && !isForeign(place))
     return { theta: (await loadCheckpoint(place, () => architectureOf(model, data).layout)).theta }
   const stored = await openStoredModel(place, listener)
@@ -125,6 +138,12 @@ async function weightsOf(
 
 async function ofCheckpoint(path: string): Promise<DescribedModel> {
   const metadata = await checkpointMetadata(path)
+  if (group(metadata?.model).kind === 'loop')
+    throw new UserError(
+      'usage',
+      `${path} holds the parameters of your own program, whose model skein cannot compute`,
+      `load them there: model.load_state_dict(safetensors.torch.load_file(${JSON.stringify(path)}), strict=False)`,
+    )
   const { model, data, tokenizer, specialTokens, adapted } = contentOf(metadata, path)
   return {
     ...{ place: path, path, data, adapter: adapted?.adapter, name: `version ${metadata?.version}` },
@@ -136,7 +155,18 @@ async function ofCheckpoint(path: string): Promise<DescribedModel> {
   }
 }
 
+/** A folder's model as transformers computes it, whatever its architecture. */
+export async function ofTransformers(place: string): Promise<DescribedModel> {
+  const found = await describeTransformers(place)
+  return {
+    ...{ ...found, place, data: { vocabulary: found.tokenizer.vocabulary }, name: 'the model' },
+    template: await pretrainedTemplate(place),
+    losses: { own: null, first: null },
+  }
+}
+
 async function ofFolder(place: string): Promise<DescribedModel> {
+  if (await needsTransformers(place)) return ofTransformers(place)
   const { path, model, vocabulary, tokenizer, adapters, baseFolder = place } = await openStoredModel(place)
   if (tokenizer === null)
     throw new UserError(
@@ -157,13 +187,23 @@ async function ofFolder(place: string): Promise<DescribedModel> {
  * @param warn called if the engine fails and another one replaces it
  */
 export function openTrained(
-  { model, data, adapted }: TrainedModel,
+  trained: TrainedModel,
   options: EngineOptions,
   heldOut: TokenSplit['heldOut'],
   warn: (message: string) => void,
 ): Promise<Trainer> {
+  const setup = setupToRead(trained, options, heldOut)
+  if (trained.transformers === undefined) return openTrainer(setup, warn)
+  return openTransformers(trained.transformers, { ...setup, microBatch: 1 }, warn)
+}
+
+export function setupToRead(
+  { model, data, adapted }: TrainedModel,
+  options: EngineOptions,
+  heldOut: TokenSplit['heldOut'],
+): TrainerSetup {
   const tokens: TokenSplit = { ...data, train: new Uint16Array(0), heldOut }
-  const setup: TrainerSetup = {
+  return {
     model,
     adapted,
     onlyReads: true,
@@ -177,7 +217,6 @@ export function openTrained(
     threads: availableCores(),
     slowdown: 1,
   }
-  return openTrainer(setup, warn)
 }
 
 async function checkpointPath(place: string, choice?: CheckpointChoice): Promise<ChosenCheckpoint> {

@@ -3,12 +3,14 @@
 /** Timers stand still while the machine sleeps, and overflow after 24.8 days, so the clock is read again. */
 const lookEveryMs = 10_000
 
+export const timeIsUp = new DOMException('The time is up.', 'AbortError')
+
 export function alarmAt(atMs: number): { readonly signal: AbortSignal; cancel(): void } {
   const controller = new AbortController()
   let timer: NodeJS.Timeout | undefined
   const look = () => {
     const leftMs = atMs - Date.now()
-    if (leftMs <= 0) controller.abort()
+    if (leftMs <= 0) controller.abort(timeIsUp)
     else timer = setTimeout(look, Math.min(leftMs, lookEveryMs))
   }
   look()

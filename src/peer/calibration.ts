@@ -1,6 +1,8 @@
 // Tries the engine before a peer asks for work, and tells the user how fast it is and what it needs.
+
 import { apartBytes } from '../protocol/outer/memory.js'
 import type { EngineInfo, Trainer } from '../protocol/ports/trainer.js'
+import { isLoop } from '../protocol/swarmfile/external.js'
 import { preparingEngine, withNotices } from './notices.js'
 import type { ReplicaStatesParts } from './replica-states.js'
 
@@ -11,14 +13,18 @@ type Needs = NonNullable<EngineInfo['memory']>
 /** A step that takes this many times as long as on the emulated device triggers a warning. */
 const TOO_SLOW = 1.1
 
-/** Times a training step, and reports the engine and its memory needs. @returns local steps per second */
+/** Times a training step, and reports the engine and its memory needs. @returns local steps per second, if they can be tried */
 export async function calibrate(
   { options, reporter, entered }: Preparing,
   trainer: Trainer,
   stop: AbortSignal,
-): Promise<number> {
+): Promise<number | null> {
   const { run: config } = entered.effectiveGenesis
   const { parameters, frozen, name: engine, reason, threads, memory } = trainer.info
+  if (isLoop(config)) {
+    reporter.report({ type: 'engine', engine, reason, threads, stepsPerSecond: null })
+    return null
+  }
   // Speed does not depend on the parameters. A custom model gets its real ones, because this also checks
   // that they are usable.
   const initial = config.model.kind === 'own' ? trainer.initial() : undefined

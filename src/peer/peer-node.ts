@@ -5,9 +5,15 @@ import type { HeldState } from '../protocol/core/state.js'
 import type { HomeText } from '../protocol/outer/home-shares.js'
 import { isLarge } from '../protocol/outer/memory.js'
 import type { Trainer } from '../protocol/ports/trainer.js'
+import { isLoop } from '../protocol/swarmfile/external.js'
 import { textLengthOf } from '../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../protocol/swarmfile/private.js'
 import type { openTrainer } from '../training/engine/threads/thread-trainer.js'
+import { ExternalTrainer } from '../training/external/external-trainer.js'
+import { LoopTrainer } from '../training/external/loop-trainer.js'
+import type { TrainerProgram } from '../training/external/program.js'
+import { TransformersTrainer } from '../training/external/transformers-trainer.js'
+import { timeIsUp } from './alarm.js'
 import { calibrate } from './calibration.js'
 import { ApartCheckpointer } from './checkpoints/apart-checkpointer.js'
 import { Evaluation } from './checkpoints/evaluation.js'
@@ -16,6 +22,7 @@ import { Results } from './checkpoints/results.js'
 import type { CheckpointedRun } from './checkpoints/run-checkpoints.js'
 import { CorpusCopy } from './dataset/fetched-corpus.js'
 import { declared, withoutText } from './dataset/home-text.js'
+import { tensorBytes } from './external/external-model.js'
 import { noTrainer } from './holder.js'
 import type { Inbox } from './inbox.js'
 import { type KnownLeader, saveGenesis } from './join/founding.js'
@@ -56,7 +63,7 @@ export interface NodeParts extends ReplicaStatesParts {
 interface RestoredState {
   readonly held: HeldState | null
   readonly record: SavedRounds | null
-  /** Null if the peer does not train. */
+  /** Null if the peer does not train, or cannot try a step. */
   readonly speed: number | null
   /** Whether there is also a log for the upper swarm. */
   readonly hasUpperLog: boolean
@@ -85,9 +92,9 @@ export class PeerNode {
   })
 
   private constructor(private readonly parts: NodeParts) {
-    const { genesis, effectiveGenesis, dataset, founds, isKept } = parts.entered
+    const { genesis, effectiveGenesis, dataset, founds, isKept, external } = parts.entered
     this.#rules = stopRules(genesis, effectiveGenesis.run.stop, parts.options, Date.now())
-    this.#figures = runFigures(effectiveGenesis, dataset)
+    this.#figures = runFigures(effectiveGenesis, dataset, external?.tensors)
     const isWarm = effectiveGenesis.warmStart !== undefined
     this.#results = new Results(this.#checkpointed(), isWarm, () => this.#swarms, parts.reporter.report)
     this.#apart = this.#openApart()
@@ -121,6 +128,13 @@ export class PeerNode {
     const requestStop = () => swarms.requestStop(stop.reason === allStop)
     if (stop.aborted) requestStop()
     stop.addEventListener('abort', requestStop)
+    const loop = this.#trainer instanceof LoopTrainer ? this.#trainer : null
+    let hasLoopEnded = false
+    const leave = () => {
+      hasLoopEnded = true
+      requestStop()
+    }
+    if (this.#trainer instanceof ExternalTrainer) this.#trainer.ended.then(leave, this.#fail)
     try {
       const ending = await Promise.race([driver.ended, this.#broken])
       this.#account.finish()
@@ -137,7 +151,15 @@ export class PeerNode {
       if (ending.outcome === 'finished' && evaluation !== null)
         await unlessStopped(this.#results.writeSample(evaluation, upper ?? driver.state), stop)
       this.parts.reporter.report(this.#account.report(this.parts.mesh.traffic()))
-      return outcomeOf(ending, swarms.failure)
+      const outcome = outcomeOf(ending, swarms.failure)
+      const isOver = outcome.kind === 'finished'
+      // Ctrl-C ends the user's program, as it would without skein.
+      if (loop !== null && (!stop.aborted || stop.reason === timeIsUp)) {
+        const finishing = loop.finish(await this.#results.keeper.newest(), isOver)
+        const waiting = withNotices(this.parts.reporter, 'waiting for your program to end', finishing)
+        await (stop.aborted ? waiting : unlessStopped(waiting, stop))
+      }
+      return hasLoopEnded && !isOver ? { kind: 'finished', reason: "this peer's loop has ended" } : outcome
     } finally {
       stop.removeEventListener('abort', requestStop)
     }
@@ -167,8 +189,8 @@ export class PeerNode {
   }
 
   async #start(stop: AbortSignal): Promise<void> {
-    const { options, disk, mesh, reporter, entered, openTrainer: open } = this.parts
-    const { effectiveGenesis, dataset, run, base } = entered
+    const { options, disk, mesh, reporter, entered } = this.parts
+    const { effectiveGenesis, dataset, run, base, external } = entered
     const { frozen } = effectiveGenesis
     const trains = options.role !== 'holder'
     // Served this early so that peers that join while the engine is being prepared can prepare theirs.
@@ -177,10 +199,12 @@ export class PeerNode {
       isHome ? withoutText(dataset) : dataset,
       effectiveGenesis.run.data.shards,
       base && frozen ? baseContent(base, frozen) : null,
+      external ? tensorBytes(external.tensors) : null,
     )
     mesh.serve(corpus.serve)
     const setup = trainerSetup(effectiveGenesis, dataset, this.#figures, options, base)
     const { layout, frozen: weights = layout.size } = this.#figures.model
+    const open = external?.program ? this.#openerFor(external.program) : this.parts.openTrainer
     const trainer = trains
       ? await withNotices(
           reporter,
@@ -224,6 +248,20 @@ export class PeerNode {
     const home = isHome && trains ? await this.#ownText(this.#evaluation) : undefined
     if (speed !== null) this.#evaluation.holdBack(1000 / speed)
     this.#connect(trainer, this.#evaluation, corpus, { held, record, speed, hasUpperLog, home })
+  }
+
+  /** A second copy of the model would not fit on a GPU, so the one program also validates, between rounds. */
+  #openerFor(program: TrainerProgram): typeof openTrainer {
+    return async (setup, warn) => {
+      if (this.#trainer !== null) return this.#trainer
+      if (!isLoop(setup)) return new TransformersTrainer(program, setup, warn)
+      const loop = new LoopTrainer(program, setup, warn)
+      loop.onValidated = (loss) => {
+        const version = this.#swarms?.state.replica?.applied
+        if (version !== undefined) this.#swarms?.driver.dispatch({ type: 'validated', version, loss })
+      }
+      return loop
+    }
   }
 
   /** Adapters of zero leave their base as it is, so even a home that joins late can measure that. */

@@ -108,11 +108,13 @@ export class ReplicaStates {
     })
   }
 
-  /** Undefined if the run has no warm start, or this peer does not know where to find it. */
+  /** Undefined if the run has no warm start, or this peer does not know where to find it, or its trainer has it. */
   #warmStart(): string | undefined {
     const { options, entered } = this.parts
     const { warmStart, warmStartFrom } = entered.genesis
-    return warmStart === undefined ? undefined : (options.swarm?.run.warmStart ?? warmStartFrom)
+    return warmStart === undefined || entered.external !== undefined
+      ? undefined
+      : (options.swarm?.run.warmStart ?? warmStartFrom)
   }
 
   /** The run's initial parameters, for a peer that joins it. */
@@ -123,7 +125,12 @@ export class ReplicaStates {
       if (options.role === 'holder') return null
       // Adapters start from the seed, unless they were trained before; then their chunks just do not match.
       const { warmStart, frozen } = entered.genesis
-      if (warmStart !== undefined && frozen === undefined && this.#warmStart() === undefined) return null
+      if (
+        warmStart !== undefined &&
+        (frozen ?? entered.external) === undefined &&
+        this.#warmStart() === undefined
+      )
+        return null
       try {
         return await this.#firstParameters(trainer)
       } catch (error) {

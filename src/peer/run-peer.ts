@@ -10,6 +10,7 @@ import { createMesh } from '../network/mesh.js'
 import type { EventRecord } from '../protocol/core/reports.js'
 import type { Mesh } from '../protocol/ports/mesh.js'
 import { isLanOnly } from '../protocol/ports/paths.js'
+import { isLoop } from '../protocol/swarmfile/external.js'
 import { type Genesis, runIdOf } from '../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../protocol/swarmfile/private.js'
 import type { Chain } from '../protocol/wire/certificates.js'
@@ -120,6 +121,7 @@ async function takePart(
     if (options.run !== null) mesh.seek(options.run)
     const before = kept === null ? null : lastCluster(disk, identity)
     const entered = await enterRun(options, kept, inbox, { mesh, membership, reporter, before, stop })
+    closing.push(async () => entered.external?.program?.close())
     if (!entered.founds) closing[0] = () => disk.close()
     stop.throwIfAborted()
     const place = entered.genesis.run.hierarchy === undefined ? {} : { cluster: entered.cluster }
@@ -244,6 +246,8 @@ async function introduce(
     ...(psk !== null && { needsKey: true as const }),
     ...(needsModel && { needsModel }),
     ...(isPrivate(genesis.run) && { needsText: true as const }),
+    ...(isLoop(genesis.run) && { needsProgram: true as const }),
+    ...(genesis.run.model.kind === 'transformers' && !genesis.warmStartFrom && { needsBase: true as const }),
   }
   const homeOnly = reached.length > 0 && reached.every(isLanOnly)
   const forBrowsers = link ? await linkFor(genesis, addresses, membership) : {}

@@ -13,12 +13,14 @@ import { readingOf } from '../protocol/inner/reading.js'
 import { stateBytes } from '../protocol/outer/memory.js'
 import type { Mesh } from '../protocol/ports/mesh.js'
 import type { Beside, TrainerSetup } from '../protocol/ports/trainer.js'
+import { isLoop } from '../protocol/swarmfile/external.js'
 import type { Genesis } from '../protocol/swarmfile/genesis.js'
 import { clusterRun, noData, shardsOf, upperRun } from '../protocol/swarmfile/hierarchy.js'
 import type { HierarchyConfig } from '../protocol/swarmfile/run-schema.js'
 import { scheduledSteps, tokensPerStep } from '../protocol/swarmfile/schedule.js'
 import { MAX_ADDRESS_CHARS, MAX_ADDRESSES } from '../protocol/wire/fields.js'
 import type { Architecture } from '../training/model/architecture.js'
+import { sizesOfTensors, type Tensors } from '../training/model/external.js'
 import { architectureOf } from '../training/model/kinds.js'
 import type { Dataset } from './dataset/dataset.js'
 import type { PeerOptions } from './options/peer-options.js'
@@ -32,15 +34,27 @@ export interface RunFigures {
   /** Local steps scheduled per shard. */
   readonly scheduleSteps: readonly number[]
   readonly tokensPerStep: number
-  readonly pass: Pass
+  /** Unknown for a user's loop. */
+  readonly pass?: Pass
   readonly newData?: PeerSetup['newData']
 }
 
+/** @param tensors those of an external model, once they are known */
 export function runFigures(
   { run, warmStart, nothingToForget }: Pick<Genesis, 'run' | 'warmStart' | 'nothingToForget'>,
   { tokens }: Pick<Dataset, 'tokens'>,
+  tensors?: Tensors,
 ): RunFigures {
-  const model = architectureOf(run.model, tokens, run.adapter)
+  const model = { ...architectureOf(run.model, tokens, run.adapter), ...(tensors && sizesOfTensors(tensors)) }
+  if (isLoop(run)) {
+    const shardSizes = new Array<number>(run.data.shards).fill(1)
+    return {
+      model,
+      shardSizes,
+      scheduleSteps: shardScheduleSteps(scheduledSteps(run, 1), shardSizes),
+      tokensPerStep: 0,
+    }
+  }
   const sizes = readingOf(openSplit(tokens), model.rowLength).shardSizes(run.data.shards)
   const inRow = tokens.packing === undefined ? model.predictions : tokens.train.length / tokens.packing.rows
   const pass = passOf(sum(sizes) / run.inner.batch, tokens.packing?.answerTokens, run.adapter !== undefined)
@@ -162,13 +176,13 @@ export function peerSetup(
 
 /**
  * The held-out examples that a validation measures. Undefined for a classifier, whose accuracy often improves while
- * its loss rises, and for a hierarchical run, whose peers do not all see the versions.
+ * its loss rises, for a hierarchical run, whose peers do not all see the versions, and for a user's loop.
  */
 export function examplesOf(
   { run, data }: Pick<Genesis, 'run' | 'data'>,
   { model }: Pick<RunFigures, 'model'>,
 ): number | undefined {
-  if (data.sample !== undefined || run.hierarchy !== undefined) return undefined
+  if (data.sample !== undefined || run.hierarchy !== undefined || isLoop(run)) return undefined
   const rows = run.validation.batches * run.inner.batch
   const { packing } = data
   if (packing !== undefined)

@@ -37,6 +37,7 @@ interface DoctorOptions extends EngineOptions, Pick<GivenOptions, 'corpus' | 'mi
   readonly listen: readonly string[]
   readonly upnp: boolean
   readonly psk?: string
+  readonly gpu: boolean
   readonly json: boolean
   readonly verbose: boolean
 }
@@ -81,13 +82,18 @@ export function addDoctor(program: Command, context: CommandContext, exit: (code
     .option('--psk <file>', 'key of a private network (a swarm.key file); example: --psk swarm.key')
     .addOption(optionFor('microBatch'))
     .addOption(optionFor('maxMemory'))
+    .option(
+      '--gpu',
+      "only tries the GPU: checks each engine's results, times a step, and prints a report that you can send in; example: --gpu",
+      false,
+    )
     .option('--json', 'prints one JSON document and nothing else; example: --json > doctor.json', false)
     .action(async (given: string | undefined) =>
       exit(await doctor(context, given ?? null, command.optsWithGlobals<DoctorOptions>())),
     )
   addEngineOptions(command).addHelpText(
     'after',
-    '\nExamples:\n  skein doctor\n  skein doctor peers/trio.yaml --corpus ~/books\n  skein doctor hf://HuggingFaceTB/SmolLM2-360M-Instruct\n  skein doctor skein1...',
+    '\nExamples:\n  skein doctor\n  skein doctor --gpu\n  skein doctor peers/trio.yaml --corpus ~/books\n  skein doctor hf://HuggingFaceTB/SmolLM2-360M-Instruct\n  skein doctor skein1...',
   )
 }
 
@@ -103,12 +109,29 @@ async function doctor(
     checks.push(...told)
     if (!json) io.stdout.write(`${checkLines(told).join('\n')}\n`)
   }
+  if (options.gpu && given !== null)
+    throw new UserError(
+      'usage',
+      '--gpu examines only this machine',
+      `leave out ${isTicket(given) ? 'the ticket' : given}`,
+    )
   const request = requestOf(options, readGiven(given, tell))
-  const { examine } = await import('../../peer/doctor/doctor.js')
-  await examine(request, tell, (doing, task) => (json ? task() : withProgress(io, doing, task)))
+  const { examine, examineGpu } = await import('../../peer/doctor/doctor.js')
+  await (options.gpu ? examineGpu : examine)(request, tell, (doing, task) =>
+    json ? task() : withProgress(io, doing, task),
+  )
+  if (
+    options.gpu &&
+    wouldWork(checks) &&
+    !checks.some(({ name, ok }) => ok === 'pass' && !['system', 'gpu'].includes(name))
+  )
+    tell({
+      about: 'engine',
+      engine: { what: 'none can use the GPU', remedy: 'follow the advice for one of them' },
+    })
   const works = wouldWork(checks)
   if (json) io.stdout.write(`${JSON.stringify({ checks, wouldWork: works }, null, 2)}\n`)
-  else printVerdict(io, given, checks)
+  else printVerdict(io, options.gpu ? 'training on the GPU' : subjectOf(given), checks)
   return works ? 0 : 1
 }
 
@@ -195,14 +218,15 @@ function checkLines(checks: readonly Check[]): string[] {
   const shared = skipped.length > 1 && skipped.length === checks.length
   if (shared) return [`skip  ${checks.map(({ name }) => name).join(', ')}: ${cleanLines(checks[0].what)}`]
   return checks.flatMap(({ name, ok, what, remedy }) => [
-    `${ok}  ${name.padEnd(NAME_COLUMNS)}${cleanLines(what)}`,
+    `${ok}  ${`${name} `.padEnd(NAME_COLUMNS)}${cleanLines(what)}`,
     ...(remedy === null ? [] : [`${' '.repeat(6 + NAME_COLUMNS)}what to do: ${cleanLines(remedy)}`]),
   ])
 }
 
-function printVerdict({ stdout }: Io, given: string | null, checks: readonly Check[]): void {
-  const subject =
-    given === null || !(isTicket(given) || looksLikeAddress(given)) ? 'training here' : 'joining'
+const subjectOf = (given: string | null): string =>
+  given === null || !(isTicket(given) || looksLikeAddress(given)) ? 'training here' : 'joining'
+
+function printVerdict({ stdout }: Io, subject: string, checks: readonly Check[]): void {
   const reason = firstReason(checks)
   stdout.write(
     `\n${reason === null ? `${subject} would work` : `${subject} would not work: ${cleanLines(reason)}`}\n`,

@@ -16,7 +16,13 @@ import { namesIn } from '../../peer/store/versioned-files.js'
 import { architectureOf } from '../../training/model/kinds.js'
 import { type CheckpointOption, checkpointNote, checkpointOption } from '../checkpoint-option.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { fetchModelArgument, MODEL_ARGUMENT_HELP, withModelProgress } from '../model-argument.js'
+import { exportTransformers } from '../export-transformers.js'
+import {
+  fetchModelArgument,
+  loadModelArgument,
+  MODEL_ARGUMENT_HELP,
+  withModelProgress,
+} from '../model-argument.js'
 import { adapterUsage, folderUsage, ggufUsage } from '../output/export-usage.js'
 import { modelCard } from '../output/model-card.js'
 import { warningOn, withProgress } from '../output/progress.js'
@@ -75,6 +81,17 @@ async function write({ io }: CommandContext, place: string, options: ExportOptio
   const part = options.adapter ? 'adapter' : options.base ? 'base' : 'whole'
   if (out !== undefined || isHubReference(place)) await checkIsEmpty(out ?? usualFolder(place, part))
   const source = await fetchModelArgument(place, io)
+  const isOfTransformers = ({ model }: DescribedModel) => model.kind === 'transformers'
+  if (await withModel(source, isOfTransformers, checkpoint)) {
+    const whole = await loadModelArgument(source, checkpoint, io)
+    const request = {
+      what: `${whole.name} of ${place}`,
+      folder: out ?? usualFolder(place, part),
+      part,
+    } as const
+    const lines = await exportTransformers(whole, { ...request, isGguf: gguf !== undefined }, io)
+    return void io.stdout.write([...lines, ''].join('\n'))
+  }
   const open = async (trained: DescribedModel) => ({
     trained,
     stored: await withModelProgress(io, `reading ${place}`, (listener) =>

@@ -1,4 +1,5 @@
 // `skein join ADDRESS-OR-TICKET`: a peer that joins a run on another machine, without a file.
+
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
@@ -8,7 +9,7 @@ import { checkDeadline, requestedEnd } from '../../peer/options/deadline.js'
 import type { PeerOptions } from '../../peer/options/peer-options.js'
 import { resolveOptions } from '../../peer/options/resolve.js'
 import { peerPaths } from '../../peer/store/run-paths.js'
-import { relayOn } from '../../protocol/ports/paths.js'
+import { isLoopbackOnly, relayOn } from '../../protocol/ports/paths.js'
 import { parsePeerSettings } from '../../protocol/swarmfile/peer-settings.js'
 import { cleanLines } from '../../views/format/format.js'
 import { resumeCommand } from '../command-line.js'
@@ -16,6 +17,7 @@ import type { CommandContext, ExitCode } from '../context.js'
 import { peerNames } from '../local-peers.js'
 import { addNetworkOptions, addRole, type RoleOptions } from '../network-options.js'
 import { addBootstrap, addRunOptions, optionFor, type RunOptions, threadsFor } from '../run-options.js'
+import { checkCommandIsTyped } from '../supervisor/own-command.js'
 import { runAndShow } from '../supervisor/peer-run.js'
 import { findResumedCorpus } from '../supervisor/resumed-corpus.js'
 import { announcedFolder } from '../supervisor/run-folder-note.js'
@@ -66,6 +68,7 @@ Examples:
   skein join /ip4/192.168.0.7/tcp/4001 --name attic
   skein join skein1... --cluster south --set slowdown=2
   skein join skein1... --until 07:00
+  skein join skein1... -- torchrun --standalone --nproc-per-node 8 train.py
   skein join --resume --out runs/trio`,
   )
 }
@@ -122,7 +125,8 @@ async function join(
     slowdown: own.slowdown,
     folder,
     threads: threadsFor(options.threads, 1),
-    mdns: true,
+    // Nothing leaves this machine if the peer and the run that it calls are only on it.
+    mdns: place.addresses.length === 0 || ![...shared.listen, ...place.addresses].every(isLoopbackOnly),
     role: options.role,
     verbose: options.verbose,
   }
@@ -142,11 +146,13 @@ async function optionsOf({ io }: CommandContext, command: Command, target?: stri
   if (known === undefined || out === undefined) return typed
   const given = loadSavedOptions(peerPaths(out, known).given)
   const options = withSavedOptions<JoinOptions>(command, given)
+  const again = ['join', '--name', known, '--resume', '--out', out]
+  checkCommandIsTyped(options, given, again)
   if (typed.corpus !== undefined) return options
   const resuming = {
     ...{ folder: out, given, ofFile: null, peers: [known] },
     canAsk: target !== undefined || options.bootstrap.length > 0,
-    command: ['join', '--name', known, '--resume', '--out', out],
+    command: again,
   }
   return {
     ...options,

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
-import { checkDeadline } from '../../peer/options/deadline.js'
+import { checkDeadline, setsStopRule } from '../../peer/options/deadline.js'
 import type { PeerOptions } from '../../peer/options/peer-options.js'
 import { resolveOptions } from '../../peer/options/resolve.js'
 import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
@@ -158,6 +158,7 @@ async function peer(
     swarm,
     name: own.name,
     founder: isFounder,
+    isStopTyped: typed.some(setsStopRule),
     bootstrap: called.addresses,
     run: targets.run,
     invitation: targets.invitation,

@@ -1,4 +1,5 @@
 // `skein trial`: the process in which `skein lab` carries out runs in virtual time, one after another.
+
 import type { Command } from 'commander'
 import type { Hash } from '../../base/ids.js'
 import { UserError } from '../../base/user-error.js'
@@ -9,7 +10,7 @@ import { runPaths } from '../../peer/store/run-paths.js'
 import { readSwarmFile } from '../../peer/swarm-source.js'
 import type { RunRecord } from '../../protocol/records.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { addEngineOptions, type EngineOptions } from '../run-options.js'
+import { addEngineOptions, deviceOf, type EngineOptions } from '../run-options.js'
 import { failedMessage, reportProgress, sendToParent, trialOrders } from '../supervisor/child-channel.js'
 
 /** Adds the command. It is hidden from help, as users call `skein lab`. */
@@ -53,7 +54,15 @@ async function carryOut(
   // Never aborted: to stop a trial, its process is killed, and a partial run is not kept.
   const { signal } = new AbortController()
   const findCached = hasEquivalents ? (fingerprint: Hash) => lookUpResult(folder, fingerprint) : undefined
-  const fingerprint = await runTrial(swarm, { engine, device, threads, folder, findCached, record, signal })
+  const fingerprint = await runTrial(swarm, {
+    engine,
+    device: deviceOf({ engine, device }) ?? undefined,
+    threads,
+    folder,
+    findCached,
+    record,
+    signal,
+  })
   // Written all at once: a run only counts if it is complete.
   await writeFileAtomically(runPaths(folder).events, lines)
   if (fingerprint !== null) await storeResult(folder, fingerprint)

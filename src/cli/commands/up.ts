@@ -5,18 +5,20 @@ import { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
 import { corpusCheck } from '../../data/corpus-check.js'
 import { cutsIn, faultsOf, supportedOn } from '../../lab/faults/schedule.js'
+import { checkTrainerOptions } from '../../peer/external/external-options.js'
 import { checkDeadline, setsStopRule } from '../../peer/options/deadline.js'
 import { readPsk } from '../../peer/options/psk.js'
-import { certificateOf, checkLink } from '../../peer/options/resolve.js'
+import { certificateOf, checkLink, devicesOf } from '../../peer/options/resolve.js'
 import { discardUnstarted } from '../../peer/store/run-folder.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import { readSwarmFile, readSwarmText } from '../../peer/swarm-source.js'
+import { isExternal } from '../../protocol/swarmfile/external.js'
 import { LinkQueues } from '../../protocol/swarmfile/link-queues.js'
 import type { Checks } from '../../protocol/swarmfile/parse.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
-import { checkDevice } from '../../training/engine/names.js'
+import { packageInstallation } from '../../training/external/python.js'
 import { unseenSwarm } from '../../views/state/swarm-state.js'
-import { argumentsFor, type Invocation, resumeCommand } from '../command-line.js'
+import { afterMark, argumentsFor, type Invocation, resumeCommand } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { addNetworkOptions, SWARM_FILE_LISTEN_DEFAULT } from '../network-options.js'
 import { addDeadlineOptions, addRunOptions, addTicket, assignmentsOf, checkCluster } from '../run-options.js'
@@ -45,7 +47,7 @@ export function addUp(program: Command, context: CommandContext, exit: (code: Ex
     .command('up')
     .argument(
       '[file]',
-      'swarm file, or the name of a ready-made one (default: trio; with --from or --private: solo)',
+      'swarm file, or the name of a ready-made one (default: trio; with --from, --private or a program: solo)',
     )
     .summary('starts a run: every peer of a swarm file, on this machine')
     .description(
@@ -76,7 +78,11 @@ Examples:
   skein up peers/trio.yaml --from runs/trio/export --corpus ~/books
   skein up finetune --from hf://HuggingFaceTB/SmolLM2-135M-Instruct --corpus chats.jsonl
   skein up finetune --from hf://HuggingFaceTB/SmolLM2-135M-Instruct --corpus chats.jsonl --private --listen 0.0.0.0
+  skein up solo -- python train.py
   skein up peers/storm.yaml
+
+Everything after -- is your own PyTorch program, which then trains in skein's place. It needs skein's Python package:
+  ${packageInstallation()}
 
 Each peer listens on a port of its own. The first peer uses the ports given with --listen and --announce, and the others
 count up from there: with --listen 0.0.0.0:4001, three peers listen on ports 4001, 4002 and 4003.
@@ -114,7 +120,10 @@ async function up(
   checkCluster(options.cluster, swarm)
   checkReach(options, swarm, file)
   checkLink(options)
-  checkDevice(options.engine, options.device ?? null)
+  checkTrainerOptions(
+    { ...options, corpus: options.corpus ?? null, ...devicesOf(options), role: 'replica' },
+    swarm.run,
+  )
   // Each peer reads these again; checking here reports a mistake only once, and before a folder is created.
   readPsk(options.psk)
   certificateOf(options)
@@ -154,8 +163,9 @@ async function up(
       )
       const echo = options.verbose ? (text: string) => void context.io.stderr.write(text) : null
       return withSharedLinks(lines, name, listener, (all) =>
-        startChild(context.script, [...own, ...typedStop, ...called], all, echo, {
-          env: { ...peerEnvironment, ...env },
+        startChild(context.script, [...own, ...typedStop, ...called, ...afterMark(options)], all, echo, {
+          // PyTorch would inherit it, and be slower.
+          env: { ...(isExternal(swarm.run) ? {} : peerEnvironment), ...env },
           flags: peerFlags,
         }),
       )

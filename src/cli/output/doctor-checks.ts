@@ -1,9 +1,11 @@
 // Turns each fact found by `skein doctor` into one or more checks, with remedies.
+
 import { isoMinute } from '../../base/iso-minute.js'
 import { type Fact, type FactAbout, isProblem } from '../../peer/doctor/facts.js'
 import { bytes, clean, count, milliseconds, several } from '../../views/format/format.js'
 import { textLines } from '../../views/terminal/corpus-text.js'
 import { type Check, fail, pass, problem, skip, warn } from './doctor-check.js'
+import { gpuEngineCheck, machineChecks } from './gpu-checks.js'
 import {
   admissionCheck,
   clocksCheck,
@@ -56,6 +58,10 @@ export function checksOf(fact: Fact): readonly Check[] {
       return [mdnsCheck(fact)]
     case 'upnp':
       return [upnpCheck(fact)]
+    case 'gpu-machine':
+      return machineChecks(fact)
+    case 'gpu-engine':
+      return [gpuEngineCheck(fact)]
     case 'trained-model':
       return [trainedModelCheck(fact)]
     case 'unreadable':

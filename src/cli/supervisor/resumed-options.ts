@@ -1,4 +1,5 @@
 // The swarm file and options with which `up` and `peer` resume a run, and the command that does so.
+
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
@@ -9,6 +10,7 @@ import { commandLine } from '../command-line.js'
 import type { Io } from '../io.js'
 import { peerNames } from '../local-peers.js'
 import { assignmentsOf, type RunOptions } from '../run-options.js'
+import { checkCommandIsTyped } from './own-command.js'
 import { findResumedCorpus } from './resumed-corpus.js'
 import { findResumedSwarm } from './resumed-swarm.js'
 import { copyBeside, loadSavedOptions, storedSet, withSavedOptions } from './saved-options.js'
@@ -36,6 +38,11 @@ export async function resumedOptions<Options extends RunOptions & { readonly boo
   const { file, given } = await findResumedSwarm(folder, stored, named, tell)
   const options = withSavedOptions<Options>(command, given)
   const typed = command.optsWithGlobals<Options>()
+  const again = [
+    ...[command.name(), ...(file === named ? [named] : []), ...(peer === null ? [] : ['--name', peer])],
+    ...['--resume', '--out', folder],
+  ]
+  checkCommandIsTyped(options, given, again)
   if (typed.corpus !== undefined) return { file, original: given.file, options }
   const { run, bootstrap } = readSwarmFile(file, assignmentsOf(options))
   const isTextTyped = typed.set.some((assignment) => /^\s*run\.data\.corpus\s*=/.test(assignment))
@@ -45,10 +52,7 @@ export async function resumedOptions<Options extends RunOptions & { readonly boo
     ofFile: run.data.corpus,
     peers: peer === null ? peerNames(folder) : [peer],
     canAsk: options.ticket !== undefined || [...bootstrap, ...(options.bootstrap ?? [])].length > 0,
-    command: [
-      ...[command.name(), ...(file === named ? [named] : []), ...(peer === null ? [] : ['--name', peer])],
-      ...['--resume', '--out', folder],
-    ],
+    command: again,
   }
   return {
     file,

@@ -74,7 +74,8 @@ export function withSavedOptions<Options extends { readonly set: readonly string
   const typed = command.optsWithGlobals<Options>()
   if (given === null) return typed
   const before = Object.entries(given.options).filter(
-    ([key]) => !passing.has(key) && command.getOptionValueSourceWithGlobals(key) !== 'cli',
+    ([key]) =>
+      !passing.has(key) && key !== 'command' && command.getOptionValueSourceWithGlobals(key) !== 'cli',
   )
   const set = [...storedSet(given), ...typed.set]
   return { ...typed, ...Object.fromEntries(before), set }

@@ -34,7 +34,7 @@ async function begun(
   named?: string,
 ): Promise<StartOptions<UpOptions>> {
   const typed = command.optsWithGlobals<UpOptions>()
-  const file = named ?? (typed.from === undefined && !typed.private ? 'trio' : 'solo')
+  const file = named ?? (typed.from === undefined && !typed.private && !typed.command ? 'trio' : 'solo')
   const set = [
     ...(typed.private ? privateAssignments(file) : []),
     ...typed.set,
@@ -70,11 +70,13 @@ async function resumed(
 }
 
 async function assignmentsFrom(
-  { from: model, set, maxMemory }: UpOptions,
+  { from: model, set, maxMemory, command }: UpOptions,
   file: string,
   { io }: CommandContext,
 ): Promise<readonly string[]> {
   if (model === undefined) return []
+  if (command !== undefined)
+    throw new UserError('usage', '--from: your program loads its own model', 'leave it out')
   const { checkBeforeDownload, warmStartAssignments } = await import('./warm-start-options.js')
   const limit = maxMemory === undefined ? null : optionTable.maxMemory.convert(maxMemory)
   const accept = (config: string) => checkBeforeDownload(model, config, { file, set }, limit)

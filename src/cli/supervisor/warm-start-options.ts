@@ -1,17 +1,20 @@
 // `--from`: starts a run from a trained model, with its sizes and its tokenizer.
+
 import { UserError } from '../../base/user-error.js'
 import { openTokenizer } from '../../data/open-tokenizer.js'
 import { sameTokens } from '../../data/same-tokens.js'
 import { modelDifference } from '../../peer/checkpoints/warm-start-checks.js'
 import { checkCanFit } from '../../peer/least-memory.js'
-import { decoderOf, sizesIn } from '../../peer/pretrained/pretrained.js'
+import { decoderOf, foreignTypeIn, isPretrained, sizesIn } from '../../peer/pretrained/pretrained.js'
 import { readSwarmText } from '../../peer/swarm-source.js'
 import { adapterSchema } from '../../protocol/swarmfile/adapter-schema.js'
 import { dataSchema } from '../../protocol/swarmfile/data-schema.js'
 import { SwarmDocument } from '../../protocol/swarmfile/document.js'
 import { type ModelChoice, modelSchema } from '../../protocol/swarmfile/model-schema.js'
+import { requireTransformers } from '../../training/external/launches.js'
 import { predictionsOf } from '../../training/model/config.js'
-import { type DescribedModel, describeModel, tokenizerSetting } from '../trained-model.js'
+import { commandLine } from '../command-line.js'
+import { type DescribedModel, describeModel, ofTransformers, tokenizerSetting } from '../trained-model.js'
 
 /** What the user asked for: a swarm file and the values of `--set`. */
 interface SwarmArguments {
@@ -29,7 +32,15 @@ export async function warmStartAssignments(
   asked: SwarmArguments,
   say?: (note: string) => void,
 ): Promise<readonly string[]> {
-  const trained = await describeModel(from, say)
+  const trained = await (wantsTransformers(asked) && isPretrained(from)
+    ? ofTransformers(from)
+    : describeModel(from, say))
+  if (trained.model.kind === 'transformers' && !isPretrained(from))
+    throw new UserError(
+      'usage',
+      `--from ${from}: a run of transformers continues only from a whole model`,
+      `write it with ${commandLine(['export', from])}, and give that folder`,
+    )
   const { model, tokenizer, template } = trained
   const { context, hasTemplate, hasTokens, adapter } = await checkAsked(trained, from, asked)
   return [
@@ -54,6 +65,11 @@ export function checkBeforeDownload(
   { file, set }: SwarmArguments,
   maxMemory: number | null,
 ): void {
+  const type = foreignTypeIn(config, from)
+  if (type !== null || wantsTransformers({ file, set }))
+    return requireTransformers(
+      `${from} is to be trained by transformers${type === null ? '' : `, as skein lacks the architecture ${type}`}`,
+    )
   const { choice, vocabulary } = sizesIn(config, from)
   const { run } = new SwarmDocument(readSwarmText(file), file, set).value as Written
   const adapter = adapterSchema.optional().safeParse(run?.adapter ?? undefined)
@@ -61,9 +77,12 @@ export function checkBeforeDownload(
   if (adapter.success) checkCanFit(decoderOf(choice, vocabulary), adapter.data, maxMemory)
 }
 
+const wantsTransformers = ({ file, set }: SwarmArguments): boolean =>
+  (new SwarmDocument(readSwarmText(file), file, set).value as Written).run?.model?.kind === 'transformers'
+
 /** Undefined if the preset says the same, so that the context can follow the data. */
 const ownContext = ({ context, ...model }: ModelChoice): number | undefined =>
-  model.kind === 'llama' && context === predictionsOf(model) ? undefined : context
+  ['llama', 'transformers'].includes(model.kind) && context === predictionsOf(model) ? undefined : context
 
 /** Checks that the request matches the model. @returns the settings that the user may choose freely */
 async function checkAsked(
@@ -128,6 +147,7 @@ function sizesDifference(trained: DescribedModel, written: object): string {
   const { model, data } = trained
   if ('kind' in written && choice.kind !== model.kind)
     return `kind is ${choice.kind} here and ${model.kind} there`
+  if (model.kind === 'transformers') return ''
   const asked = 'preset' in written ? { ...choice, kind: model.kind } : { ...model, ...written }
   return modelDifference({ model: { ...asked, module: asked.module ?? model.module }, data }, trained)
 }

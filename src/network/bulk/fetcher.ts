@@ -177,6 +177,8 @@ function describe(name: BulkName): string {
       return 'the held-out part of the corpus'
     case 'tokenizer':
       return 'the tokenizer'
+    case 'tensors':
+      return "the list of the model's tensors"
     case 'base':
       return 'the base model'
   }

@@ -111,6 +111,12 @@ export class Checkpointer implements BestStore {
     return (await this.#turns.take(() => thetaIn(versionPath(this.parts.folder, version)))) ?? undefined
   }
 
+  /** The newest version that this peer has, if any. @throws StoreError */
+  async newest(): Promise<Vector | undefined> {
+    const model = this.#newest
+    return model === null ? undefined : ((await model.theta()) ?? this.read(model.version))
+  }
+
   /** Writes the newest version to disk before the peer stops. @throws StoreError */
   async close(): Promise<void> {
     await this.#turns.take(() => this.#writeNewest(true))

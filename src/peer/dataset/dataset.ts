@@ -214,3 +214,12 @@ export function checkDataset({ manifest, source }: Dataset, { data, run }: Genes
       : 'leave --corpus out'
   throw new UserError('data', difference, remedy)
 }
+
+/** Stands in for the data of a user's loop, of which skein knows nothing. */
+export const unknownData: Dataset = {
+  tokens: { train: new Uint16Array(), heldOut: new Uint16Array(), vocabulary: 1 },
+  tokenizer: null,
+  manifest: { content: '0'.repeat(64), vocabulary: 1, trainTokens: 1, heldOutTokens: 1 },
+  source: "the program's own data",
+  isUnread: true,
+}

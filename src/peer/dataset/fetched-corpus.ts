@@ -132,7 +132,7 @@ export async function localTokenizer(
 }
 
 /** The content of a file if it has this hash; null if it differs or there is no file. */
-async function bytesNamed(content: string, path: string): Promise<Uint8Array | null> {
+export async function bytesNamed(content: string, path: string): Promise<Uint8Array | null> {
   let bytes: Uint8Array
   try {
     bytes = await readFile(path)
@@ -174,6 +174,7 @@ export async function askMembers<T>(
   }
   const byHand: Partial<Record<BulkName['kind'], string>> = {
     tokenizer: `copy the run's tokenizer.json to ${paths.tokenizer}`,
+    tensors: `copy tensors.json from the founder's checkpoints to ${dirname(paths.tokenizer)}`,
     base: `copy base.bin from the founder's checkpoints to ${dirname(paths.tokenizer)}`,
   }
   throw new UserError(
@@ -201,11 +202,14 @@ export class CorpusCopy {
     private readonly shards: number,
     /** The frozen weights, if the run has adapters and this peer trains them. */
     private readonly base: BulkContent | null = null,
+    /** The list of an external model's tensors. */
+    private readonly tensors: Uint8Array | null = null,
   ) {}
 
   /** Serves the training data that other peers need before they can train; null for anything else. */
   readonly serve = async (name: BulkName): Promise<Uint8Array | BulkContent | null> => {
     if (name.kind === 'base') return this.base
+    if (name.kind === 'tensors') return this.tensors
     if (this.data.isUnread && name.kind !== 'tokenizer') return null
     switch (name.kind) {
       case 'corpus':

@@ -1,4 +1,5 @@
 // The text that a peer of a private run trains on, and the little that others learn of it.
+
 import { createHmac } from 'node:crypto'
 import { UserError } from '../../base/user-error.js'
 import { builtinName } from '../../data/corpus.js'
@@ -13,6 +14,7 @@ import { ownFile } from '../join/founding.js'
 import { examplesOf, type RunFigures } from '../setup.js'
 import { type Dataset, loadDataset } from './dataset.js'
 import { type FittedText, fittedRun } from './fitted-run.js'
+import { canGrow } from './packed-text.js'
 
 export const noOwnText = (): UserError =>
   new UserError(
@@ -43,8 +45,7 @@ export async function loadOwnText(
 /** A run's settings as they were before they were fitted to the founder's text. */
 export function unfitted(run: RunConfig, { written }: Genesis): RunConfig {
   const before = withValues(run, written)
-  // Other kinds have a parameter for each position.
-  return run.model.kind === 'llama' ? before : { ...before, model: run.model }
+  return canGrow(run.model) ? before : { ...before, model: run.model }
 }
 
 /** The founder's manifest without anything that identifies its text. */
@@ -58,7 +59,7 @@ export function declared({ dataset, run }: FittedText, figures: RunFigures, secr
   const { manifest: data } = dataset
   return {
     tokens: data.trainTokens,
-    passSteps: figures.pass.steps,
+    passSteps: figures.pass!.steps,
     ...(data.packing && { answerTokens: data.packing.answerTokens }),
     examples: examplesOf({ run, data }, figures) ?? 1,
     revision: createHmac('sha256', secret).update(data.content).digest().readUInt32BE(),

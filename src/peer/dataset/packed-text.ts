@@ -15,9 +15,14 @@ const maxUnasked = 4_096
 
 type Run = Pick<RunConfig, 'model' | 'inner' | 'warmStart'>
 
-/** A trained table of positions cannot grow. */
+/** Other models see only one conversation in a row. */
+const packs = ({ kind }: ModelChoice): boolean => kind === 'gpt' || kind === 'llama'
+
+/** Whether its parameters are the same for any context. A trained table of positions cannot grow. */
+export const canGrow = ({ kind }: ModelChoice): boolean => kind === 'llama' || kind === 'transformers'
+
 const maxContext = ({ model, warmStart }: Omit<Run, 'inner'>): number =>
-  model.kind === 'llama' || warmStart === undefined
+  canGrow(model) || warmStart === undefined
     ? Math.max(predictionsOf(model), model.rope?.positions ?? Number.POSITIVE_INFINITY)
     : predictionsOf(model)
 
@@ -30,7 +35,7 @@ export function fitConversations(
   const { model, inner } = run
   const least = predictionsOf(model)
   const most = model.context ?? Math.max(least, Math.min(maxUnasked, maxContext(run)))
-  const wishes = { contexts: [least, most], batch: inner.batch, packs: model.kind !== 'own' } as const
+  const wishes = { contexts: [least, most], batch: inner.batch, packs: packs(model) } as const
   return fitRows(isRead ? openTokens(train) : { unread: train.length }, openTokens(heldOut), wishes)
 }
 
@@ -43,11 +48,11 @@ export function packingToMeasure(
 ): Packing {
   const all = openTokens(tokens)
   const least = predictionsOf(model)
-  const most = Math.max(least, Math.min(maxUnasked, model.kind === 'llama' ? maxContext({ model }) : least))
+  const most = Math.max(least, Math.min(maxUnasked, canGrow(model) ? maxContext({ model }) : least))
   const fit = fitRows(all, all, {
     contexts: [least, most],
     batch: measuredAtOnce,
-    packs: model.kind !== 'own',
+    packs: packs(model),
   })
   const problem = tooLongText(fit, 'conversations')
   if (fit.packing.heldOut === 0) throw dataError(`in ${source}, ${problem}; no answer is left`, shorten)

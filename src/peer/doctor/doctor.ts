@@ -1,19 +1,24 @@
 // The complete examination: the machine, the swarm if one is given, and whether training would work.
+
 import type { RunId } from '../../base/ids.js'
 import { adapterSchema } from '../../protocol/swarmfile/adapter-schema.js'
+import { isExternal } from '../../protocol/swarmfile/external.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { type RunConfig, runSchema } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import type { Invitation } from '../../protocol/wire/certificates.js'
+import { requireTransformers } from '../../training/external/launches.js'
 import { architectureOf } from '../../training/model/kinds.js'
 import { customModelAmong } from '../checkpoints/custom-model.js'
 import { fittingBits, usableMemory } from '../least-memory.js'
 import { configOf } from '../pretrained/hub-model.js'
-import { decoderOf, sizesIn } from '../pretrained/pretrained.js'
+import { decoderOf, foreignTypeIn, sizesIn } from '../pretrained/pretrained.js'
 import { type OnFact, problemOf, type WithProgress } from './facts.js'
 import { examineMachine, type MachineRequest } from './machine.js'
 import { examineSwarm } from './swarm.js'
 import { examineTraining } from './training.js'
+
+export { examineGpu } from './gpu.js'
 
 export interface DoctorRequest extends MachineRequest {
   readonly swarm: SwarmFile | null
@@ -58,6 +63,7 @@ export async function examine(request: DoctorRequest, tell: OnFact, watch: WithP
     return examineTrained(request, request.trained, swarm.run, tell, watch)
   const genesis = asksOthers(request) ? await examineSwarm(request, tell, watch) : null
   const asked: RunConfig = genesis?.run ?? swarm?.run ?? runSchema.parse({})
+  if (isExternal(asked)) return tellExternal(tell)
   const places = [request.model, swarm?.run.model.module].flatMap((path) => path ?? [])
   const model = await examineModel(asked.model, places, tell)
   if (model === null)
@@ -82,8 +88,14 @@ async function examineTrained(
   tell: OnFact,
   watch: WithProgress,
 ): Promise<void> {
-  const sizes = await watch(`looking for ${place}`, async () => sizesIn(await configOf(place), place)).catch(
-    (error) => tell({ about: 'unreadable', name: 'model', problem: problemOf(error, 'check the name') }),
+  const sizes = await watch(`looking for ${place}`, async () => {
+    const config = await configOf(place)
+    const type = foreignTypeIn(config, place)
+    if (type === null) return sizesIn(config, place)
+    requireTransformers(`skein lacks the architecture ${type}, so transformers has to train it`)
+    return tellExternal(tell)
+  }).catch((error) =>
+    tell({ about: 'unreadable', name: 'model', problem: problemOf(error, 'check the name') }),
   )
   if (sizes === undefined) return
   const { choice: model, vocabulary } = sizes
@@ -94,6 +106,13 @@ async function examineTrained(
   const text = request.corpus === null ? null : { path: request.corpus, isGiven: true }
   await examineTraining({ ...request, run, genesis: null, text, vocabulary }, tell, watch)
 }
+
+const tellExternal = (tell: OnFact): undefined =>
+  void tell({
+    about: 'skipped',
+    names: ['corpus', 'engine', 'memory', 'step', 'disk'],
+    why: 'the model is trained in another process, by PyTorch',
+  })
 
 const asksOthers = ({ addresses, relays }: DoctorRequest): boolean => addresses.length + relays.length > 0
 

@@ -1,9 +1,11 @@
 // The findings of an examination, as measured. What they mean is explained elsewhere.
+
 import type { ForwardingRouter } from '../../network/reach/router-probe.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import type { PathKind } from '../../protocol/ports/paths.js'
 import type { AddressProbe, DialBackResult, Echo, ObservedAddresses } from '../../protocol/ports/probe.js'
 import type { IdleGpu, MemoryReport } from '../../protocol/ports/trainer.js'
+import type { EngineTrial } from '../../training/engine/checks/gpu-check.js'
 
 /** A problem found by the code that would use the thing being checked. */
 export interface Problem {
@@ -117,6 +119,13 @@ export type Fact =
       readonly parameters: number
       readonly baseBits: number
     }
+  | {
+      readonly about: 'gpu-machine'
+      readonly system: string
+      readonly hasGpu: boolean
+      readonly nvidia: string | null
+    }
+  | { readonly about: 'gpu-engine'; readonly engine: string; readonly trial: EngineTrial | Problem }
   | { readonly about: 'memory'; readonly plan: MemoryReport }
   | {
       readonly about: 'step'

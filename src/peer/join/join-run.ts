@@ -1,17 +1,21 @@
 // How a peer enters its run: it founds it, continues the one in its folder, or finds it on the network.
+
 import type { RunId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { UserError } from '../../base/user-error.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
+import { isExternal, isLoop } from '../../protocol/swarmfile/external.js'
 import { type Genesis, runIdOf } from '../../protocol/swarmfile/genesis.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { findCustomModel } from '../checkpoints/custom-model.js'
 import { warmStartOf } from '../checkpoints/warm-start.js'
 import { corpusReports } from '../dataset/corpus-reports.js'
-import type { Dataset } from '../dataset/dataset.js'
+import { type Dataset, unknownData } from '../dataset/dataset.js'
 import { type FittedText, loadCommonText } from '../dataset/fitted-run.js'
 import { loadOwnText, withoutIdentity } from '../dataset/home-text.js'
+import { type ExternalModel, foundExternal, joinExternal } from '../external/external-model.js'
+import { checkTrainerOptions } from '../external/external-options.js'
 import { checkRole } from '../holder.js'
 import type { Inbox } from '../inbox.js'
 import { checkCanFit } from '../least-memory.js'
@@ -36,6 +40,8 @@ export interface JoinedRun {
   readonly dataset: Dataset
   /** The path of the frozen weights, if the run has adapters and this peer trains. */
   readonly base?: string
+  /** Set if another process trains the model. Whoever has entered the run closes its program. */
+  readonly external?: ExternalModel
   /** Whether this peer founds the run. */
   readonly founds: boolean
   /** Whether the folder already has the genesis. */
@@ -63,19 +69,26 @@ export async function foundNewRun(
   const { swarm } = options
   if (swarm === null) throw new Error('Founding a run requires a swarm file.')
   checkRole(options, swarm.run, true)
+  checkTrainerOptions(options, swarm.run)
   checkNotOver(initialStopRule(options) ?? swarm.run.stop, Date.now())
   const listener = corpusReports(reporter, stop)
+  const cluster = clusterFor(options, swarm, { before: null, member: null })
   const texts = textsBeside(options.folder)
-  const { dataset, run } = isPrivate(swarm.run)
-    ? await loadOwnText(swarm.run, corpusReports(reporter.privately, stop), texts)
-    : await loadCommonText(swarm.run, listener, texts)
-  const start = await warmStartOf(run, dataset, listener)
+  const { dataset, run } = isLoop(swarm.run)
+    ? { dataset: unknownData, run: swarm.run }
+    : isPrivate(swarm.run)
+      ? await loadOwnText(swarm.run, corpusReports(reporter.privately, stop), texts)
+      : await loadCommonText(swarm.run, listener, texts)
+  const external = isExternal(run) ? await foundExternal(run, options, { reporter, stop }) : undefined
+  const start = external?.start ?? (await warmStartOf(run, dataset, listener))
+  const steps = options.isStopTyped ? null : external?.program?.hello.steps
+  const rule = initialStopRule(options) ?? (steps ? { steps } : null)
   const manifest = isPrivate(run) ? withoutIdentity(dataset.manifest) : dataset.manifest
-  const genesis = withStopRule(foundRun(swarm, manifest, start, self, run), initialStopRule(options))
-  const cluster = clusterFor(options, genesis, { before: null, member: null })
+  const genesis = withStopRule(foundRun(swarm, manifest, start, self, run), rule)
   return {
     ...entered(genesis, options, { dataset, run }, cluster),
     founds: true,
+    external,
     base: start.frozen && cachedBase(start.frozen),
   }
 }
@@ -102,7 +115,8 @@ export async function continueRun(
   const model = await modelOf(kept, options)
   const text = await textOf(kept, model, cluster, options, entering)
   const base = await baseOf(kept, cluster, options, entering)
-  return { ...entered(kept, options, text, cluster), isKept: true, base }
+  const external = await externalOf(kept, cluster, options, entering)
+  return { ...entered(kept, options, text, cluster), isKept: true, base, external }
 }
 
 /** Looks for the run, then gets the text it trains on. */
@@ -127,6 +141,7 @@ export async function joinRun(options: PeerOptions, inbox: Inbox, entering: Join
   return {
     ...entered(genesis, options, text, cluster),
     base: await baseOf(genesis, cluster, options, entering),
+    external: await externalOf(genesis, cluster, options, entering),
   }
 }
 
@@ -139,7 +154,7 @@ export async function joinRun(options: PeerOptions, inbox: Inbox, entering: Join
  */
 function clusterFor(
   options: PeerOptions,
-  genesis: Genesis,
+  genesis: Pick<Genesis, 'clusters' | 'run'>,
   { before, member }: Record<'before' | 'member', string | null>,
 ): string {
   const { cluster: asked, swarm, name, folder } = options
@@ -163,7 +178,8 @@ function clusterFor(
 
 const isUnplaced = ({ cluster, swarm }: PeerOptions): boolean => cluster === null && swarm === null
 
-const namesOf = ({ clusters }: Genesis): string => clusters.map(({ name }) => name).join(', ')
+const namesOf = ({ clusters }: Pick<Genesis, 'clusters'>): string =>
+  clusters.map(({ name }) => name).join(', ')
 
 const modelOf = ({ run }: Genesis, { model, swarm, folder }: PeerOptions): Promise<ModelChoice> =>
   findCustomModel(run.model, [model, swarm?.run.model.module], runPaths(folder).model)
@@ -188,7 +204,23 @@ async function baseOf(
   return localBase(frozen, run.adapter.baseBits, wanted)
 }
 
-function textOf(
+async function externalOf(
+  genesis: Genesis,
+  cluster: string,
+  options: PeerOptions,
+  entering: JoinContext,
+): Promise<ExternalModel | undefined> {
+  if (!isExternal(genesis.run)) return undefined
+  const enter = () => enterAt(entering, genesis, cluster)
+  return joinExternal(genesis, options, {
+    ...entering,
+    manifest: genesis.data,
+    paths: runPaths(options.folder),
+    enter,
+  })
+}
+
+async function textOf(
   genesis: Genesis,
   model: ModelChoice,
   cluster: string,
@@ -196,6 +228,8 @@ function textOf(
   entering: JoinContext,
 ): Promise<FittedText> {
   checkRole(options, genesis.run, false)
+  checkTrainerOptions(options, genesis.run)
+  if (isLoop(genesis.run)) return { dataset: unknownData, run: genesis.run }
   return localText(genesis, model, options, { ...entering, enter: () => enterAt(entering, genesis, cluster) })
 }
 

@@ -11,7 +11,7 @@ import type { Invitation } from '../../protocol/wire/certificates.js'
 import type { TableOptions } from './table.js'
 
 /** Rows of the table that a peer gets in another form. */
-type Resolved = 'psk' | 'announce' | 'tlsCertificate' | 'tlsKey' | 'relay'
+type Resolved = 'psk' | 'announce' | 'tlsCertificate' | 'tlsKey' | 'relay' | 'device'
 
 export interface PeerOptions extends Omit<TableOptions, Resolved> {
   /** The swarm file after defaults and overrides; null for a peer that joins a run with no file. */
@@ -30,6 +30,14 @@ export interface PeerOptions extends Omit<TableOptions, Resolved> {
   readonly psk: Uint8Array | null
   /** The addresses to announce to other peers; null for those it listens on. */
   readonly announce: readonly string[] | null
+  /** The GPU that was asked for; null if none or several were. */
+  readonly device: number | null
+  /** Set if several were. */
+  readonly devices?: readonly number[] | 'all'
+  /** The user's program that trains, with its arguments. */
+  readonly command?: readonly string[]
+  /** Set if the swarm's stop rule was typed just now, so that it holds whatever that program says. */
+  readonly isStopTyped?: boolean
   readonly slowdown: number
   /** The emulated duration of a step, whatever it takes on this machine; by default `slowdown` decides. */
   readonly stepMs?: number

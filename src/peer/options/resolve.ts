@@ -15,19 +15,34 @@ interface OwnSettings {
 }
 
 /** @throws UserError if options contradict each other; nothing has been written by then */
-export function resolveOptions(given: GivenOptions, own: OwnSettings) {
+export function resolveOptions(given: GivenOptions & Pick<PeerOptions, 'command'>, own: OwnSettings) {
   const options = tableOptions(given, { microBatch: own.microBatch, corpus: own.corpus })
   checkLink(given)
-  checkDevice(options.engine, options.device)
   const { tlsCertificate, tlsKey, relay, ...plain } = options
   return {
     ...plain,
+    ...devicesOf(options),
+    ...(given.command !== undefined && { command: given.command }),
     psk: readPsk(given.psk),
     listen: listenAddresses(options, own.listen),
     announce: announceAddresses(options),
     certificate: certificateOf(given),
     relays: relay,
   } satisfies Partial<Omit<PeerOptions, 'threads'>>
+}
+
+/** @throws UserError if the engine cannot select a GPU */
+export function devicesOf({
+  engine,
+  device = null,
+}: {
+  readonly engine: string
+  readonly device?: TableOptions['device']
+}): Pick<PeerOptions, 'device' | 'devices'> {
+  if (typeof device === 'string')
+    return { device: null, devices: device === 'all' ? device : device.split(',').map(Number) }
+  checkDevice(engine, device)
+  return { device }
 }
 
 /**

@@ -105,12 +105,17 @@ export const optionTable = {
   },
   device: {
     argument: 'n',
-    parse: whole(0),
-    help: 'which of several GPUs, numbered from 0, for the engines onnx-cuda, tensorflow and torch; example: --device 1 (default: the first)',
+    parse(text: string): number | string {
+      if (text !== 'all' && !text.includes(',')) return whole(0)(text)
+      const listed = text === 'all' ? [] : text.split(',').map(whole(0))
+      if (new Set(listed).size < listed.length) throw new RangeError('Expected each GPU once.')
+      return text
+    },
+    help: 'which of several GPUs, numbered from 0, for the engines onnx-cuda, tensorflow and torch; a list such as 0,1,2,3, or all, trains a model of transformers on several; example: --device 1 (default: the first)',
   },
   model: {
     ...file,
-    help: 'model file, for a run that trains a custom model; it contains code, so it is never fetched from other peers; example: --model own-model.mjs',
+    help: 'model file, for a run that trains a custom model; it contains code, so it is never fetched from other peers; for a model of transformers that is not on Hugging Face, its folder; example: --model own-model.mjs',
   },
   psk: {
     ...file,

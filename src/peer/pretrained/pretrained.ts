@@ -14,7 +14,7 @@ import { elements } from '../../protocol/vectors/layout.js'
 import { quantize } from '../../training/model/adapters/quantize.js'
 import { resolveModel } from '../../training/model/config.js'
 import { resolveLlama } from '../../training/model/llama-sizes.js'
-import { configJson, sizesOf } from '../../training/model/pretrained/config.js'
+import { configJson, foreignType, sizesOf } from '../../training/model/pretrained/config.js'
 import type { Decoder } from '../../training/model/pretrained/decoder.js'
 import type { PretrainedSizes } from '../../training/model/pretrained/sizes.js'
 import { fromPretrained, tensorMismatch, tensorsFor } from '../../training/model/pretrained/tensors.js'
@@ -157,11 +157,16 @@ export async function openPretrained(folder: string): Promise<PretrainedModel> {
       `${path} does not match the ${CONFIG} beside it: ${problem}`,
       'use both files from the same model, which must have a language-modelling head',
     )
-  const plain = await tokenizerOf(folder, vocabulary)
-  const tokenizer = plain && withSpecialTokens(plain, await pretrainedTokens(folder, plain))
+  const tokenizer = await tokenizerIn(folder, vocabulary)
   const used = tokenizer?.vocabulary ?? vocabulary
   const tensors = tensorsFor(floats, decoderOf(choice, used))
   return { path, model: choice, vocabulary: used, tensors, tokenizer }
+}
+
+/** Null if the folder has none. @throws UserError if it does not match a model with so many tokens */
+export async function tokenizerIn(folder: string, vocabulary?: number): Promise<Tokenizer | null> {
+  const plain = await tokenizerOf(folder, vocabulary)
+  return plain && withSpecialTokens(plain, await pretrainedTokens(folder, plain))
 }
 
 /** All parameters in one vector. */
@@ -224,6 +229,13 @@ export const sizesIn = (config: string, place: string): PretrainedSizes => {
   return sizesOf(parseJson(config, path), path)
 }
 
+/** The architecture that the text of a config.json names, if only transformers has it. */
+export const foreignTypeIn = (config: string, place: string): string | null =>
+  foreignType(parseJson(config, `${place}/${CONFIG}`))
+
+export const needsTransformers = async (place: string): Promise<boolean> =>
+  isPretrained(place) && foreignType(await readJson(join(place, CONFIG))) !== null
+
 function parseJson(text: string, path: string): unknown {
   try {
     return JSON.parse(text)
@@ -241,11 +253,11 @@ const MAX_UNUSED = 1_024
  *
  * @throws UserError if it does not match the model
  */
-async function tokenizerOf(folder: string, vocabulary: number): Promise<Tokenizer | null> {
+async function tokenizerOf(folder: string, vocabulary?: number): Promise<Tokenizer | null> {
   const path = join(folder, TOKENIZER)
   if (!existsSync(path)) return null
   const tokenizer = await openTokenizer(path)
-  const unused = vocabulary - tokenizer.vocabulary
+  const unused = (vocabulary ?? tokenizer.vocabulary) - tokenizer.vocabulary
   if (unused < 0 || unused > MAX_UNUSED)
     throw new UserError(
       'data',

@@ -48,6 +48,8 @@ export interface PeerPaths extends ReplicaPaths {
   readonly worker: string
   /** What the codec has not sent of a large model, while the peer runs. */
   readonly residuals: string
+  /** The output of a trainer in another process, and the vectors that pass to and from it. */
+  readonly trainer: string
   /** Replicas of the run and their last known addresses. */
   readonly contacts: string
   /** What this machine's user has asked the running peer to do. */
@@ -88,6 +90,7 @@ export function peerPaths(root: string, peer: string): PeerPaths {
     partial: join(own, 'partial'),
     worker: join(own, 'worker'),
     residuals: join(own, 'residuals'),
+    trainer: join(own, 'trainer'),
     contacts: join(own, 'contacts.json'),
     orders: join(own, 'orders.json'),
     status: join(own, 'status.json'),

@@ -26,8 +26,8 @@ export interface Outlook {
 
 /** The settings in force in a run with a recipe, and why the recipe chose them. */
 export interface Tuned {
-  /** The inner optimizer, and its learning rate between warm-up and decay. */
-  readonly method: 'adamw' | 'muon' | 'gradient'
+  /** The inner optimizer, and its learning rate between warm-up and decay. A user's loop has its own. */
+  readonly method: 'adamw' | 'muon' | 'gradient' | 'loop'
   readonly innerRate: number
   /** Steps of the fastest worker in a round; only an expectation if rounds end at a time. */
   readonly localSteps: number
@@ -81,6 +81,9 @@ export type Report =
       readonly needsModel?: true
       /** Set if those who join bring their own text. */
       readonly needsText?: true
+      /** Set if they bring the program that trains, or a copy of a model of transformers that is not public. */
+      readonly needsProgram?: true
+      readonly needsBase?: true
       /** Set if the ticket does not work outside the local network. */
       readonly homeOnly?: true
     }
@@ -90,8 +93,8 @@ export type Report =
       /** Why this engine was chosen. */
       readonly reason: string
       readonly threads: number
-      /** Measured in a calibration, without the slowdown of an emulated device. */
-      readonly stepsPerSecond: number
+      /** Measured in a calibration, without the slowdown of an emulated device; null for a user's loop. */
+      readonly stepsPerSecond: number | null
       /** Memory that training takes, for engines that plan it. */
       readonly memory?: MemoryReport
     }

@@ -22,6 +22,8 @@ export interface RoundPlan {
   readonly rates: Rates
   /** Set if the round also ends once it has trained for this long. */
   readonly forMs?: number
+  /** For a user's loop: the share of the run that is over at the round's start, and at its expected end. */
+  readonly progress?: readonly [from: number, to: number]
 }
 
 /** A round of any run. */

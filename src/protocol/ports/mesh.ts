@@ -45,6 +45,8 @@ export type BulkName =
   | { readonly kind: 'held-out' }
   /** The run's `tokenizer.json`, if its tokenizer is not built in. */
   | { readonly kind: 'tokenizer' }
+  /** The list of an external model's tensors. */
+  | { readonly kind: 'tensors' }
   /** The frozen weights under the run's adapters. */
   | { readonly kind: 'base' }
 

@@ -7,6 +7,7 @@ import { isObject } from '../../base/records.js'
 import { UserError } from '../../base/user-error.js'
 import { baseModelSchema, frozenBaseSchema } from './base-model.js'
 import { canonicalJson } from './canonical-json.js'
+import { isLoop } from './external.js'
 import { fittedKeys } from './fitted.js'
 import { runSchema } from './run-schema.js'
 import { clusterSchema } from './schema.js'
@@ -103,6 +104,9 @@ const genesisSchema = z.strictObject({
     .describe('Where every peer can get these parameters: a Hugging Face model at a commit.'),
   base: baseModelSchema.optional().describe('The name and licence of that model, for the cards of exports.'),
   frozen: frozenBaseSchema.optional().describe('The weights of that model, if the parameters are adapters.'),
+  tensors: contentSchema
+    .optional()
+    .describe("Hash of the list of the model's tensors, if it is trained in another process."),
   founder: z.string().transform((text) => text as PeerId),
   nonce: z.string().min(1),
 })
@@ -111,10 +115,14 @@ export type Packing = z.infer<typeof packingSchema>
 export type DataManifest = z.infer<typeof dataManifestSchema>
 export type Genesis = z.infer<typeof genesisSchema>
 /** What it says about the model that the run starts from. */
-export type Start = Pick<Genesis, 'warmStart' | 'warmStartFrom' | 'base' | 'frozen' | 'nothingToForget'>
+export type Start = Pick<
+  Genesis,
+  'warmStart' | 'warmStartFrom' | 'base' | 'frozen' | 'nothingToForget' | 'tensors'
+>
 
 /** The length of a run's training text, for records. Samples are not counted in tokens. */
-export const textLengthOf = ({ data: { sample, trainTokens } }: Genesis) => (sample ? {} : { trainTokens })
+export const textLengthOf = ({ run, data: { sample, trainTokens } }: Genesis) =>
+  sample || isLoop(run) ? {} : { trainTokens }
 
 /** The text that is hashed; it does not depend on the order of keys. */
 export const genesisText = (genesis: Genesis): string => canonicalJson(genesis)

@@ -10,15 +10,17 @@ export const presetNames = {
   resnet: ['nano', 'mini', 'micro'],
   mlp: ['mini', 'paper-33m'],
   quadratic: ['mini'],
+  transformers: ['mini'],
+  loop: ['mini'],
 } as const
 
 /** The model: a preset, and any sizes that differ from it. */
 export const modelSchema = z.strictObject({
   kind: z
-    .enum(['gpt', 'llama', 'own', 'resnet', 'mlp', 'quadratic'])
+    .enum(['gpt', 'llama', 'own', 'resnet', 'mlp', 'quadratic', 'transformers', 'loop'])
     .default('gpt')
     .describe(
-      'What is trained: `gpt`, `llama` and `own` (a model that you define) continue text, `resnet` classifies images, `mlp` classifies points from a mixture of Gaussians, and `quadratic` is a test function with a known optimum.',
+      'What is trained: `gpt`, `llama` and `own` (a model that you define) continue text, `resnet` classifies images, `mlp` classifies points from a mixture of Gaussians, and `quadratic` is a test function with a known optimum. `transformers` is any language model of that library, which `--from` chooses if skein lacks the architecture; `loop` is the model of your own program, which `--` chooses.',
     ),
   preset: z
     .enum([...presetNames.gpt, ...presetNames.mlp, 'smol-135m'])

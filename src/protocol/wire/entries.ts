@@ -52,6 +52,10 @@ const planSchema = z.strictObject({
     .readonly(),
   rates: z.strictObject({ from: rate, to: rate, warmed: whole }),
   forMs: z.number().positive().optional(),
+  progress: z
+    .tuple([rate.max(1), rate.max(1)])
+    .readonly()
+    .optional(),
   share: z.number().positive(),
   window: whole.optional(),
   validates: z.literal(true).optional(),

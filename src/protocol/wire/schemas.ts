@@ -295,6 +295,7 @@ export const bulkNameSchema = exactly<BulkName>()(
     z.strictObject({ kind: z.literal('shard'), shard: whole }),
     z.strictObject({ kind: z.literal('held-out') }),
     z.strictObject({ kind: z.literal('tokenizer') }),
+    z.strictObject({ kind: z.literal('tensors') }),
     z.strictObject({ kind: z.literal('base') }),
   ]),
 )

@@ -82,7 +82,7 @@ const clusterStandingSchema = exactly<ClusterStatus>()(
 const { innerRate, localSteps, outerRate, momentum, bufferSize, validateEvery } = tuningSchema.shape
 
 const tunedSchema = z.strictObject({
-  method: z.enum(['adamw', 'muon', 'gradient']),
+  method: z.enum(['adamw', 'muon', 'gradient', 'loop']),
   innerRate,
   localSteps,
   isTimed: z.boolean(),

@@ -29,14 +29,15 @@ export const NORM_EPSILON = 1e-5
 /** The part of a swarm file's choice that concerns it. */
 export type SizesChoice = Omit<ModelChoice, 'kind' | 'preset'> & { readonly preset: ModelChoice['preset'] }
 
-/** Whether it is a language model; the others are classifiers. */
+/** Whether it is a language model; the others are classifiers, or known only to a user's loop. */
 export const isOfLanguage = ({ kind }: Pick<ModelChoice, 'kind'>): boolean =>
-  kind === 'gpt' || kind === 'llama' || kind === 'own'
+  kind === 'gpt' || kind === 'llama' || kind === 'own' || kind === 'transformers'
 
 /** Predictions per row of a batch: every token but the first, or one class. */
 export function predictionsOf(choice: ModelChoice): number {
   const { kind, preset, context } = choice
   if (!isOfLanguage(choice)) return 1
+  if (kind === 'transformers') return context ?? llamaPresets['smol-135m'].context
   const usual = kind === 'llama' ? presetOf(llamaPresets, preset, kind) : presetOf(gptPresets, preset, kind)
   return context ?? usual.context
 }

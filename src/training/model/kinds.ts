@@ -1,13 +1,17 @@
 // What is known about every kind of model without loading tensors.
+
+import { UserError } from '../../base/user-error.js'
 import type { TokenSplit } from '../../protocol/ports/trainer.js'
 import type { AdapterConfig } from '../../protocol/swarmfile/adapter-schema.js'
+import { isExternal } from '../../protocol/swarmfile/external.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { elements } from '../../protocol/vectors/layout.js'
 import { loraArchitecture } from './adapters/lora.js'
 import type { Architecture } from './architecture.js'
-import { type ModelConfig, resolveModel, sizesOf } from './config.js'
+import { type ModelConfig, predictionsOf, resolveModel, sizesOf } from './config.js'
 import type { CustomModule } from './custom/exports.js'
 import { customArchitecture, customModule } from './custom/load.js'
+import { externalArchitecture } from './external.js'
 import { type LlamaConfig, llamaArchitecture, resolveLlama } from './llama-sizes.js'
 import { type MlpConfig, mlpArchitecture, resolveMlp } from './mlp-sizes.js'
 import { gptArchitecture } from './parameters.js'
@@ -42,10 +46,18 @@ export function resolveAny(choice: ModelChoice, { vocabulary, sample = [] }: Dat
       return { kind: 'mlp', config: resolveMlp(choice, vocabulary, elements(sample)) }
     case 'quadratic':
       return { kind: 'quadratic', config: { dimensions: elements(sample) } }
+    case 'transformers':
+    case 'loop':
+      throw new UserError(
+        'usage',
+        `a model of the kind ${choice.kind} is computed in another process, which this command does not start`,
+        'train it with skein up, skein peer or skein join',
+      )
   }
 }
 
 export function architectureOf(choice: ModelChoice, data: DataShape, adapter?: AdapterConfig): Architecture {
+  if (isExternal({ model: choice })) return externalArchitecture(predictionsOf(choice), data.vocabulary)
   const any = resolveAny(choice, data)
   const trained = (whole: Architecture, decoder: Decoder) =>
     adapter === undefined ? whole : loraArchitecture(whole, decoder, adapter)

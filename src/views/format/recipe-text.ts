@@ -8,7 +8,9 @@ const short = (value: number): number => Number(value.toPrecision(3))
 
 /** `Muon at 0.012, rounds of about 30 steps; outer step 0.8 with momentum 0.5, once in 3 contributions` */
 export function recipeText({ method, innerRate, localSteps, isTimed, outer }: Tuned): string {
-  const inner = `${methods[method]} at ${short(innerRate)}, rounds of ${isTimed ? 'about ' : ''}${several(localSteps, 'step')}`
+  const optimizer =
+    method === 'loop' ? "your program's optimizer" : `${methods[method]} at ${short(innerRate)}`
+  const inner = `${optimizer}, rounds of ${isTimed ? 'about ' : ''}${several(localSteps, 'step')}`
   if (outer === undefined) return inner
   const { rate, momentum, bufferSize } = outer
   if (rate === 1 && momentum === 0 && bufferSize === 1)

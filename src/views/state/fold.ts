@@ -137,7 +137,9 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
     }
     case 'applied': {
       const version = Math.max(state.version, record.version)
-      return { ...state, version, training: withPoint(state.training, record), hasBegun: true }
+      // A user's loop need not report its loss.
+      const training = record.loss === 0 ? state.training : withPoint(state.training, record)
+      return { ...state, version, training, hasBegun: true }
     }
     case 'validated':
       // A loss of NaN is recorded as null.

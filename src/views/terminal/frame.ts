@@ -1,5 +1,7 @@
 // Composes a frame of the live view as text, without touching the terminal.
+
 import { toleranceOf } from '../../protocol/core/ledger/configuration.js'
+import { isExternal } from '../../protocol/swarmfile/external.js'
 import { apartText } from '../format/apart-text.js'
 import { timeLeft } from '../format/clock.js'
 import {
@@ -95,7 +97,7 @@ function title(state: SwarmState): string {
   if (state.name === null) return 'skein: starting'
   const parts = [
     `skein: ${clean(state.name)}`,
-    state.config?.model.preset,
+    state.config !== null && isExternal(state.config) ? 'PyTorch' : state.config?.model.preset,
     state.parameters === null ? undefined : `${count(state.parameters)} parameters`,
     state.run === null ? undefined : `run ${state.run.slice(0, 8)}`,
     state.resumed ? 'resumed' : undefined,
@@ -156,7 +158,7 @@ const peerColumns = (leader: string | null): readonly Column<PeerState>[] => [
     spare: 0,
     text: (peer) => (peer.assigned === null ? '' : `${peer.step}/${peer.assigned}`),
   },
-  { title: 'loss', align: 'right', spare: 4, text: (peer) => (peer.loss === null ? '' : loss(peer.loss)) },
+  { title: 'loss', align: 'right', spare: 4, text: (peer) => (peer.loss ? loss(peer.loss) : '') },
   {
     title: 'step/s',
     align: 'right',

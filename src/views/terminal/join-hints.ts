@@ -36,11 +36,19 @@ export class JoinHints {
 const onlyThisNetwork =
   'it only works on this network; to invite friends elsewhere, add --relay ADDRESS, --upnp or --announce ADDRESS'
 
-function filesFor({ needsKey, needsModel, needsText }: Extract<EventRecord, { type: 'listening' }>): string {
+function filesFor({
+  needsKey,
+  needsModel,
+  needsText,
+  needsBase,
+  needsProgram,
+}: Extract<EventRecord, { type: 'listening' }>): string {
   const needed: readonly [boolean | undefined, string, string][] = [
     [needsKey, '--psk KEY', 'the key file of this network'],
     [needsModel, '--model FILE', 'the model file of this run'],
     [needsText, '--corpus PATH', "that machine's own text"],
+    [needsBase, '--model FOLDER', 'a copy of the model that the run starts from'],
+    [needsProgram, '-- COMMAND', 'the command of your program on that machine'],
   ]
   const files = needed.filter(([isNeeded]) => isNeeded)
   if (files.length === 0) return ''

@@ -53,6 +53,8 @@ export class LiveView implements View {
     if (record.type === 'rejoined') this.#above(`${clean(record.peer)}: ${rejoinedText(record)}`)
     if (record.type === 'fault') this.#notes.push(`${record.peer}: ${faultLine(record)}`)
     if (record.type === 'listening') this.#hint(record)
+    if (record.type === 'engine' && record.engine === 'external')
+      this.#above(clean(`${record.peer} trains with ${record.reason}`))
     if (record.type === 'text') this.#tell(record)
     this.#later()
   }

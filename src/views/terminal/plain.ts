@@ -96,6 +96,8 @@ export class PlainView implements View {
           ? 'does not announce its addresses'
           : `listens on ${record.addresses.join(' ')}`
       case 'engine':
+        if (record.engine === 'external' || record.stepsPerSecond === null)
+          return `trains with ${record.reason}`
         return `trains on ${record.engine} with ${record.threads} ${record.threads === 1 ? 'thread' : 'threads'}, ${speed(record.stepsPerSecond)} steps/s (${record.reason})`
       case 'joined':
         return this.#once(
@@ -124,7 +126,7 @@ export class PlainView implements View {
         // If the leader's records are shown too, its line about the applied contribution says more.
         return state.term > 0
           ? null
-          : `sends the result of its round (${bytes(record.bytes)}, ${record.codec}), loss ${loss(record.loss)}`
+          : `sends the result of its round (${bytes(record.bytes)}, ${record.codec})${ifReported(record.loss)}`
       case 'applied':
         return this.#once(`applied ${record.version}`, () => appliedLine(state, record))
       case 'reported':
@@ -251,9 +253,12 @@ export class PlainView implements View {
     const first = !this.#shownOnce.has('step-loss')
     this.#shownOnce.add('step-loss')
     if (!first && this.#shownMs !== null && this.#nowMs - this.#shownMs < QUIET_MS) return null
-    return `step ${record.step} of ${record.steps} on version ${record.version}: loss ${loss(record.loss)}, ${Math.round(record.ms)} ms`
+    return `step ${record.step} of ${record.steps} on version ${record.version}: ${record.loss === 0 ? '' : `loss ${loss(record.loss)}, `}${Math.round(record.ms)} ms`
   }
 }
+
+/** A user's loop need not report its loss. */
+const ifReported = (nats: number): string => (nats === 0 ? '' : `, loss ${loss(nats)}`)
 
 function startLine(record: Extract<RunRecord, { type: 'run-started' }>): string {
   const verb = record.resumed ? 'resumes' : 'enters'
@@ -291,7 +296,7 @@ function appliedLine(state: SwarmState, record: Extract<RunRecord, { type: 'appl
   const part = record.fragment === undefined ? '' : `, fragment ${record.fragment}`
   const returned =
     record.apart === undefined ? '' : `; includes ${count(record.apart)} steps taken without a leader`
-  return `${place}: ${record.steps} ${isClusterRecord(state, record) ? 'contributions' : 'steps'} of ${record.worker}${part}, loss ${loss(record.loss)}, staleness ${record.staleness}, ${speed(record.speed)} steps/s${returned}`
+  return `${place}: ${record.steps} ${isClusterRecord(state, record) ? 'contributions' : 'steps'} of ${record.worker}${part}${ifReported(record.loss)}, staleness ${record.staleness}, ${speed(record.speed)} steps/s${returned}`
 }
 
 /** The first line explains the situation; later ones show the progress. */

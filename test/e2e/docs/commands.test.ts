@@ -31,7 +31,9 @@ const wordsOf = (line: string): string[] =>
 async function check(line: string): Promise<{ operands: number; needed: number }> {
   const { command, rest } = await commandOf(wordsOf(line))
   assert.notEqual(command.name(), 'skein', `there is no command ${line}`)
-  const { operands, unknown } = command.parseOptions(rest)
+  const { operands, unknown } = command.parseOptions(
+    rest.includes('--') ? rest.slice(0, rest.indexOf('--')) : rest,
+  )
   assert.deepEqual(
     unknown.filter((word) => word !== '--help'),
     [],

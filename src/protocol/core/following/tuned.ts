@@ -1,4 +1,5 @@
 // What a replica tells its user about the choices of the run's recipe.
+import { isLoop } from '../../swarmfile/external.js'
 import { isTimed } from '../../swarmfile/recipe.js'
 import { tunesOuter } from '../leading/recipe.js'
 import type { Tuned } from '../reports.js'
@@ -11,7 +12,7 @@ export function tunedOf({ replica, setup: { run } }: PeerState): Tuned | null {
   const { tuning, reason } = replica.ledger.tuned
   const { innerRate, localSteps, outerRate: rate, momentum, bufferSize, validateEvery } = tuning
   return {
-    method: run.inner.method,
+    method: isLoop(run) ? 'loop' : run.inner.method,
     innerRate,
     localSteps,
     isTimed: isTimed(run),

@@ -6,6 +6,7 @@ import { rateAt } from '../../inner/learning-rate.js'
 import { maxSteps } from '../../inner/round-plan.js'
 import { clampSpeed } from '../../outer/dylu.js'
 import { maxStaleness, stalenessWeight } from '../../outer/staleness.js'
+import { isLoop } from '../../swarmfile/external.js'
 import { endTurn, mergedBy, mergeProblem } from '../apart/merge-turns.js'
 import { onPayloadHeld } from '../following/following.js'
 import { dropPayloads } from '../following/payloads.js'
@@ -87,7 +88,7 @@ function order(ctx: StepContext, from: PeerId, manifest: Manifest, problem: stri
   const { lead, setup } = ctx.state
   const assignment = lead?.head.open[manifest.assignment]
   if (lead === null || assignment === undefined || lead.head.finished !== null) return
-  const mismatch = mismatchWith(manifest, assignment, lead.head.version) ?? problem
+  const mismatch = mismatchWith(manifest, assignment, lead.head.version, setup) ?? problem
   if (manifest.apart !== undefined || assignment.merge !== undefined)
     return orderMerge(ctx, from, manifest, mismatch ?? mergeProblem(manifest, assignment, lead.head, setup))
   if (mismatch !== null) return refuseRound(ctx, from, assignment.id, mismatch)
@@ -239,13 +240,19 @@ export function resendVerdict(ctx: StepContext, worker: PeerId, assignment: Assi
   return settled !== undefined
 }
 
-function mismatchWith(manifest: Manifest, assignment: Assignment, newest: Version): string | null {
+function mismatchWith(
+  manifest: Manifest,
+  assignment: Assignment,
+  newest: Version,
+  { run }: PeerSetup,
+): string | null {
   const { base, fragment, after, plan } = assignment
   const mayBeNewer = after !== null && manifest.base > base && manifest.base <= newest
   if (manifest.base !== base && !mayBeNewer)
     return `it starts from version ${manifest.base}, but version ${base} was assigned`
   const most = maxSteps(assignment)
-  const least = plan?.forMs === undefined ? most : 1
+  // A user's loop may end at any step.
+  const least = plan?.forMs === undefined && !isLoop(run) ? most : 1
   if (manifest.steps < least || manifest.steps > most)
     return `it took ${manifest.steps} steps, but ${least < most ? `${least} to ` : ''}${most} were assigned`
   if (manifest.fragment !== fragment)

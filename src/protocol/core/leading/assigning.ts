@@ -6,6 +6,7 @@ import { entriesOf } from '../../../base/records.js'
 import { sum } from '../../../base/statistics.js'
 import { fragmentCount } from '../../outer/fragments.js'
 import { draw, probabilities } from '../../outer/shard-sampling.js'
+import { isExternal } from '../../swarmfile/external.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import { isSynchronous } from '../../swarmfile/recipe.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
@@ -13,6 +14,7 @@ import { giveTurnIfDue } from '../apart/merge-turns.js'
 import {
   deadlineMs,
   doubtMs,
+  externalPauseMs,
   failuresInARow,
   firstTransferMs,
   gatherMs,
@@ -262,7 +264,7 @@ function assign(
     shard,
     ...round,
     ...fragmentOf(ctx, head, worker, window),
-    deadlineMs: (after?.deadlineMs ?? 0) + deadlineMs(expected),
+    deadlineMs: (after?.deadlineMs ?? 0) + deadlineMs(expected) + (isExternal(run) ? externalPauseMs : 0),
   }
   const speed = speedOf(head.members[worker])
   propose(ctx, { kind: 'assign', assignment, speed, fastest, window })

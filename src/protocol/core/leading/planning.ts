@@ -3,6 +3,7 @@
 import type { PeerId } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
 import { leastSteps } from '../../outer/home-shares.js'
+import { isLoop } from '../../swarmfile/external.js'
 import { hasShares } from '../../swarmfile/private.js'
 import { hasWindows, isChosen, isTimed } from '../../swarmfile/recipe.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
@@ -19,7 +20,7 @@ import {
 } from '../ledger/ledger.js'
 import { changeLead, type StepContext } from '../step-context.js'
 import { isAnyDue, roundUntil, runningCadence, waitMs } from './cadence.js'
-import { pauseOf, ratesFor, stepsNow } from './recipe.js'
+import { pauseOf, progressFor, ratesFor, stepsNow } from './recipe.js'
 import { fastestOf, graceOf, type Pace, paceOf, stepsFor } from './round-times.js'
 import { timeLimitOf } from './stop.js'
 
@@ -108,12 +109,14 @@ export function planRound(
   )
   const steps = Math.min(expected, sum(intervals.map((interval) => interval.steps)))
   const before = openAssignmentsOf(head, worker).length
+  const span = timed?.span ?? localSteps
   return {
     position: intervals[0].position,
     steps,
     plan: {
       intervals,
-      rates: ratesFor(ctx, lead, head.tuned.tuning, timed?.span ?? localSteps, before, text),
+      rates: ratesFor(ctx, lead, head.tuned.tuning, span, before, text),
+      ...(isLoop(run) && progressFor(ctx, lead, head.tuned.tuning, span, before)),
       share: steps / localSteps,
       ...(timed !== null && { forMs: timed.forMs }),
       ...(hasWindows(run) && (timed?.isDue ?? true) && { window }),

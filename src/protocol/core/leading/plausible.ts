@@ -3,6 +3,7 @@
 
 import { median } from '../../../base/statistics.js'
 import { rateAt } from '../../inner/learning-rate.js'
+import { isLoop } from '../../swarmfile/external.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import type { Assignment } from '../ledger/entries.js'
 import type { LedgerState } from '../ledger/ledger.js'
@@ -22,6 +23,8 @@ export function movedBy(norm: number, round: Assignment, setup: PeerSetup, steps
   const { run, scheduleSteps } = setup
   // The size of a gradient depends on its batch, not on a learning rate.
   if (run.inner.method === 'gradient') return { norm, reach: 1 }
+  // The rates of a user's loop are unknown.
+  if (isLoop(run)) return { norm, reach: steps }
   let reach = 0
   for (let step = 1; step <= steps; step++) reach += rateAt({ inner: run.inner, scheduleSteps }, round, step)
   return { norm, reach }
@@ -41,7 +44,7 @@ export function implausible(
     return norm <= MAX_FACTOR * usual
       ? null
       : `it moves the parameters ${short(norm / usual)} times as far as usual`
-  if (inner.method === 'gradient') return null
+  if (inner.method === 'gradient' || isLoop(run)) return null
   // In one step, AdamW moves no parameter by much more than the learning rate.
   const peak = tuned?.tuning.innerRate ?? inner.learningRate
   return norm <= MAX_FACTOR * peak * steps * Math.sqrt(parameters)

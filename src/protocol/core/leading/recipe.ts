@@ -3,7 +3,7 @@
 
 import type { PeerId } from '../../../base/ids.js'
 import { median, sum } from '../../../base/statistics.js'
-import type { Rates } from '../../inner/round-plan.js'
+import type { Rates, RoundPlan } from '../../inner/round-plan.js'
 import { type HomeText, homeWeight, sharesOfLargest } from '../../outer/home-shares.js'
 import { type Horizon, horizonOf, roundsLeft } from '../../outer/recipe/horizon.js'
 import { reasonFor } from '../../outer/recipe/reasons.js'
@@ -158,6 +158,20 @@ export function ratesFor(
     ...ratesBetween(horizonAt(ctx, lead, localSteps), rounds, innerRate, ctx.state.setup.run),
     warmed: steps + before * localSteps,
   }
+}
+
+/** How far the run is during a round, for a loop's own schedule; empty if no end is in sight. See `ratesFor`. */
+export function progressFor(
+  ctx: StepContext,
+  lead: LeaderState,
+  { localSteps }: Tuning,
+  span: number,
+  before: number,
+): Pick<RoundPlan, 'progress'> {
+  const horizon = horizonAt(ctx, lead, localSteps)
+  if (horizon === null) return {}
+  const after = (rounds: number) => Math.min(1, horizon.done + rounds * horizon.perRound)
+  return { progress: [after(before), after(before + span / localSteps)] }
 }
 
 /** The recipe knows delayed Nesterov on all parameters. Any other outer step is the user's. */

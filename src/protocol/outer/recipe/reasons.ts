@@ -1,5 +1,6 @@
 // Why the recipe chose what it did, in words.
 
+import { isLoop } from '../../swarmfile/external.js'
 import { hasShares } from '../../swarmfile/private.js'
 import { lengthOf, type RunFacts, type Tuning } from './tuning.js'
 import { machinesOf, sharesOf } from './worker-weights.js'
@@ -13,16 +14,13 @@ export function reasonFor({ localSteps }: Tuning, facts: RunFacts): string {
   const [many, foremost, one] = hasShares(run)
     ? ['texts', 'largest', 'text']
     : ['workers', 'fastest', 'machine']
+  const start = isWarm ? 'from a model with nothing to forget' : 'from scratch'
   return [
     workers.length <= 1
       ? 'one worker trains alone'
       : `${workers.length} ${many} count as ${machinesOf(shares).toFixed(1)} of the ${foremost}`,
     ...(late > 0 ? [`${late} of them behind a line too slow for these rounds`] : []),
-    newData !== undefined
-      ? `a fine-tune on ${newData}`
-      : isWarm
-        ? 'from a model with nothing to forget'
-        : 'from scratch',
+    ...(isLoop(run) ? [] : [newData === undefined ? start : `a fine-tune on ${newData}`]),
     horizon === null
       ? 'no end in sight'
       : `about ${length} step${length === 1 ? '' : 's'} in all on the ${foremost} ${one}`,

@@ -2,6 +2,7 @@
 // constants were found.
 
 import { sizesOf } from '../../inner/muon-work.js'
+import { isExternal } from '../../swarmfile/external.js'
 import { hasShares, isPrivate } from '../../swarmfile/private.js'
 import { isChosen } from '../../swarmfile/recipe.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
@@ -98,8 +99,8 @@ function roundSteps({ run, workers, pause, horizon }: RunFacts): number {
       : Math.min(defaultSteps, Math.ceil(length / minOfPasses))
   const fewest = horizon?.by === 'passes' ? ofPasses : usualFewest
   const shortest = isCounted ? defaultSteps : Math.round(within(length / enoughRounds, fewest, maxSteps))
-  // A seed then gives the same model whatever the clock says.
-  if (isAlone && horizon?.by !== 'time') return shortest
+  // A seed then gives the same model whatever the clock says. But a GPU would spend most of its time on the exchange.
+  if (isAlone && horizon?.by !== 'time' && !isExternal(run)) return shortest
   const kept = isAlone ? afterDoubling.alone : afterDoubling.together
   const progress = (doublings: number): number => {
     const steps = shortest * 2 ** doublings
@@ -154,7 +155,7 @@ export function innerRate(subject: ModelFacts, length: number, machines = 1): nu
     const alone =
       run.adapter === undefined
         ? fineTune.rates[newData] * size ** fineTune.parameters
-        : adapters.rates[newData] * (sizesOf(run.model).width / adapters.width) ** adapters.power
+        : adapters.rates[newData] * (widthOf(run) / adapters.width) ** adapters.power
     return rounded(alone * byLength * together)
   }
   const rate = rounded(
@@ -167,6 +168,9 @@ export function innerRate(subject: ModelFacts, length: number, machines = 1): nu
   )
   return run.model.kind === 'own' ? Math.min(rate, maxForOwn) : rate
 }
+
+const widthOf = ({ model }: RunConfig): number =>
+  model.kind === 'transformers' ? (model.width ?? adapters.width) : sizesOf(model).width
 
 /** The factor on the run's rate for a home, whose text may be of another kind than the founder's. */
 export function rateFactorOf(text: HomeText | undefined, { run, newData }: ModelFacts): number {

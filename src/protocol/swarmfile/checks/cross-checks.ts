@@ -1,7 +1,9 @@
 // Checks that involve several keys, which the schema cannot express: names of peers and clusters must match,
 // and counts must be consistent.
+
 import type { Problem } from '../issues.js'
 import { group, isText, list, names, type Unvalidated } from '../unvalidated.js'
+import { externalRun } from './external-checks.js'
 import { privateRun } from './private-checks.js'
 import {
   adapter,
@@ -43,6 +45,7 @@ export function crossChecks(raw: unknown): readonly Problem[] {
     ...muon(file),
     ...adapter(file),
     ...privateRun(file),
+    ...externalRun(file),
     ...stopRule(file),
     ...faults(file),
   ]

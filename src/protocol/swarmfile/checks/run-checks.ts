@@ -50,15 +50,15 @@ const allPresets: readonly string[] = Object.values(presetNames).flat()
 /** Keys that apply only to some kinds of model, with those kinds. */
 const kindsWith: Readonly<Record<string, readonly string[]>> = {
   module: ['own'],
-  width: ['gpt', 'llama', 'own', 'resnet', 'mlp'],
+  width: ['gpt', 'llama', 'own', 'resnet', 'mlp', 'transformers'],
   layers: ['gpt', 'llama', 'own', 'resnet'],
   heads: ['gpt', 'llama', 'own'],
   headSize: ['gpt', 'llama', 'own'],
-  context: ['gpt', 'llama', 'own'],
+  context: ['gpt', 'llama', 'own', 'transformers'],
   keyHeads: ['llama'],
   hidden: ['llama'],
   variant: ['llama'],
-  rope: ['llama'],
+  rope: ['llama', 'transformers'],
   normEpsilon: ['llama'],
   ownHead: ['llama'],
 }
@@ -186,7 +186,7 @@ export function adapter(file: Unvalidated): readonly Problem[] {
   if (run.adapter === undefined) return []
   const { kind = defaults.model.kind } = group(run.model)
   const problems: Problem[] = []
-  if (isText(kind) && isKind(kind) && kind !== 'gpt' && kind !== 'llama')
+  if (isText(kind) && isKind(kind) && !['gpt', 'llama', 'transformers'].includes(kind))
     problems.push({
       path: ['run', 'adapter'],
       text: `run.adapter is for the linear layers of a gpt or llama, but run.model.kind is ${kind}; train all weights with --set run.adapter=null`,

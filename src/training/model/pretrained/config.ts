@@ -23,12 +23,21 @@ const schemas: Readonly<Record<string, z.ZodType<PretrainedSizes>>> = {
   qwen3: qwen3Schema,
 }
 
+/** The architecture that a config.json names, if skein does not have it. */
+export function foreignType(config: unknown): string | null {
+  const type = typeIn(config)
+  return type === undefined || Object.hasOwn(schemas, type) ? null : type
+}
+
+const typeIn = (config: unknown) =>
+  z.looseObject({ model_type: z.string() }).safeParse(config).data?.model_type
+
 /**
  * @param path path of the config.json, for messages
  * @throws UserError for an architecture that skein does not have
  */
 export function sizesOf(config: unknown, path: string): PretrainedSizes {
-  const type = z.looseObject({ model_type: z.string() }).safeParse(config).data?.model_type
+  const type = typeIn(config)
   const remedy = 'give the folder of a Llama, Qwen2, Qwen3, GPT-2 or GPT-Neo that was saved by transformers'
   if (type === undefined)
     throw new UserError(
@@ -48,6 +57,6 @@ export function sizesOf(config: unknown, path: string): PretrainedSizes {
   throw new UserError(
     'config',
     `${path} describes a ${type} that skein does not train: ${key.join('.')}: ${message}`,
-    `${remedy}, with the usual ${(key[0] ?? 'sizes').toString()}`,
+    `${remedy}, with the usual ${(key[0] ?? 'sizes').toString()}; or let transformers train it, with --set run.model.kind=transformers`,
   )
 }

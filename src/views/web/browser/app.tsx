@@ -15,7 +15,7 @@ import { Topology } from './topology.js'
 import { Traffic } from './traffic.js'
 
 /** Kinds of models that do not generate text. */
-const kindsWithoutText: readonly string[] = ['resnet', 'mlp', 'quadratic']
+const kindsWithoutText: readonly string[] = ['resnet', 'mlp', 'quadratic', 'loop']
 
 export function App({ feed }: { readonly feed: Feed }) {
   const { history, standings } = feed

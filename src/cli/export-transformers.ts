@@ -1,0 +1,66 @@
+// Exports the result of a run that transformers trained. transformers and PEFT write the weights themselves.
+import { join, resolve } from 'node:path'
+import { sum } from '../base/statistics.js'
+import { UserError } from '../base/user-error.js'
+import { copyTokenizer, openTransformers } from '../peer/external/trained-transformers.js'
+import { writeFileAtomically } from '../peer/store/atomic.js'
+import { elements } from '../protocol/vectors/layout.js'
+import type { Io } from './io.js'
+import { folderUsage } from './output/export-usage.js'
+import { modelCard } from './output/model-card.js'
+import { warningOn, withProgress } from './output/progress.js'
+import { setupToRead, type TrainedModel } from './trained-model.js'
+
+interface Request {
+  /** The model's name in messages. */
+  readonly what: string
+  readonly folder: string
+  readonly part: 'whole' | 'adapter' | 'base'
+  readonly isGguf: boolean
+}
+
+/** @returns how to use what was written @throws UserError */
+export async function exportTransformers(
+  trained: TrainedModel,
+  { what, folder, part, isGguf }: Request,
+  io: Io,
+): Promise<readonly string[]> {
+  const { transformers: base, theta, template, origin = {} } = trained
+  if (isGguf)
+    throw new UserError(
+      'usage',
+      `--gguf: skein lacks the architecture of ${what}, and exports it for transformers only`,
+      "leave out --gguf, and convert the folder with llama.cpp's convert_hf_to_gguf.py",
+    )
+  if (base?.tensors === undefined || part === 'base')
+    throw new UserError('usage', 'skein has not changed that model', `use it where it is: ${base?.folder}`)
+  const { adapter, tensors } = base
+  if (part === 'adapter' && adapter === undefined)
+    throw new UserError(
+      'usage',
+      `--adapter: ${what} has no adapters, as all of its weights were trained`,
+      'leave out --adapter',
+    )
+  await withProgress(io, `writing ${folder}`, async () => {
+    const setup = setupToRead(trained, { engine: 'auto' }, new Uint16Array())
+    const trainer = await openTransformers(base, setup, warningOn(io), true)
+    const merges = adapter !== undefined && part === 'whole'
+    await trainer.save(theta, resolve(folder), merges).finally(() => trainer.close())
+  })
+  await copyTokenizer(base.folder, folder, template)
+  const parameters = sum(
+    tensors.map(({ shape, frozen }) => (adapter && frozen === undefined ? 0 : elements(shape))),
+  )
+  const card = modelCard(
+    { ...trained, adapter, parameters },
+    origin,
+    part === 'adapter' ? 'peft' : 'transformers',
+  )
+  await writeFileAtomically(join(folder, 'README.md'), [Buffer.from(card)])
+  if (part === 'whole') return folderUsage(what, folder, { ...trained, adapter }, origin)
+  return [
+    `${folder} holds the adapters of ${what}. To use them in Python:`,
+    '  from peft import AutoPeftModelForCausalLM',
+    `  model = AutoPeftModelForCausalLM.from_pretrained(${JSON.stringify(folder)})`,
+  ]
+}

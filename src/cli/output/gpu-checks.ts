@@ -1,0 +1,29 @@
+// The checks of `skein doctor --gpu`, which together are a report that a user can send in.
+import { type FactAbout, isProblem } from '../../peer/doctor/facts.js'
+import { otherBuilds } from '../../training/engine/torch/installation.js'
+import { milliseconds } from '../../views/format/format.js'
+import { type Check, fail, pass, warn } from './doctor-check.js'
+
+export const machineChecks = ({ system, hasGpu, nvidia }: FactAbout<'gpu-machine'>): readonly Check[] => [
+  pass('system', system),
+  hasGpu
+    ? pass('gpu', nvidia ?? 'nvidia-smi lists none; one of another make may be there')
+    : fail('gpu', 'the system shows no GPU', "install the GPU's driver; in a container, pass the GPU to it"),
+]
+
+/** An engine that is missing is no failure, as one that works is enough. */
+export function gpuEngineCheck({ engine, trial }: FactAbout<'gpu-engine'>): Check {
+  if (isProblem(trial)) return warn(engine, trial.what, trial.remedy)
+  const { description, isOnCpu, checks, stepMs } = trial
+  const failures = checks.flatMap(({ what, failure }) => (failure === null ? [] : `${what}: ${failure}`))
+  if (stepMs === null) return fail(engine, failures.join('; '), 'use another engine, and send this report')
+  const [own, cpu] = stepMs
+  const what = [
+    ...(description === '' ? [] : [description]),
+    `right for ${checks.map((check) => check.what).join(', ')}`,
+    `a step takes ${milliseconds(own)}, and ${milliseconds(cpu)} on onnx-cpu`,
+  ].join('; ')
+  return isOnCpu
+    ? warn(engine, `on the CPU: ${what}`, engine === 'torch' ? otherBuilds : 'install its build for CUDA')
+    : pass(engine, what)
+}

@@ -1,0 +1,70 @@
+// Uses the result of a run that transformers trained: to measure it, to write with it, or to export it.
+import { existsSync } from 'node:fs'
+import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { UserError } from '../../base/user-error.js'
+import { wholeOf } from '../../base/vectors.js'
+import type { TrainerSetup } from '../../protocol/ports/trainer.js'
+import { requireTransformers, transformersLaunch } from '../../training/external/launches.js'
+import { TrainerProgram } from '../../training/external/program.js'
+import { TransformersTrainer } from '../../training/external/transformers-trainer.js'
+import { type Tensors, tensorDifference, tensorsSchema } from '../../training/model/external.js'
+import { thetaIn } from '../checkpoints/checkpoint-file.js'
+import { readJson } from '../pretrained/pretrained.js'
+import { writeFileAtomically } from '../store/atomic.js'
+import { baseOfCheckpoints, type TransformersBase } from './transformers-model.js'
+
+export interface TrainedTransformers extends TransformersBase {
+  /** Those of the run; absent for a model that is used as it is. */
+  readonly tensors?: Tensors
+}
+
+/** @throws UserError */
+export async function loadTransformersCheckpoint(
+  path: string,
+  listener?: Parameters<typeof baseOfCheckpoints>[1],
+) {
+  const base = await baseOfCheckpoints(dirname(path), listener)
+  const tensors = tensorsSchema.parse(await readJson(join(dirname(path), 'tensors.json')))
+  const theta = await thetaIn(path)
+  if (theta === null) throw new UserError('storage', `${path} is no checkpoint`, 'use another one of the run')
+  return { theta: await wholeOf(theta), transformers: { ...base, tensors } }
+}
+
+/** @param isExact see `TransformersModel` @throws UserError if the base is no longer the one that was trained on */
+export async function openTransformers(
+  { tensors, ...base }: TrainedTransformers,
+  setup: TrainerSetup,
+  warn: (message: string) => void,
+  isExact = false,
+): Promise<TransformersTrainer> {
+  requireTransformers("this model's architecture needs transformers")
+  const folder = await mkdtemp(join(tmpdir(), 'skein-transformers-'))
+  const devices = setup.device === null ? null : [setup.device]
+  const launch = transformersLaunch({ ...base, seed: 0, isExact }, devices, setup.threads, folder)
+  const remove = () => rm(folder, { recursive: true, force: true })
+  const program = await TrainerProgram.start(launch).catch((error) =>
+    remove().then(() => Promise.reject(error)),
+  )
+  const trainer = new (class extends TransformersTrainer {
+    override close = () => super.close().then(remove)
+  })(program, setup, warn)
+  const difference = tensors && tensorDifference(program.hello.tensors, tensors)
+  if (!difference) return trainer
+  await trainer.close()
+  throw new UserError(
+    'storage',
+    `${base.folder} is not the model that the run started from: ${difference}`,
+    'put that model there again, and use the version of transformers that trained it',
+  )
+}
+
+const tokenizerFiles = ['tokenizer.json', 'tokenizer_config.json', 'special_tokens_map.json']
+
+/** Gives an export the base's tokenizer, with the run's chat template. */
+export async function copyTokenizer(from: string, to: string, template: string | null): Promise<void> {
+  for (const name of tokenizerFiles.filter((one) => existsSync(join(from, one))))
+    await writeFileAtomically(join(to, name), [await readFile(join(from, name))])
+  if (template !== null) await writeFileAtomically(join(to, 'chat_template.jinja'), [Buffer.from(template)])
+}

@@ -1,0 +1,140 @@
+// The rounds of a trainer in another process. It keeps its optimizer's state to itself.
+import { setTimeout as pause } from 'node:timers/promises'
+import { SerialQueue } from '../../base/serial-queue.js'
+import { mean } from '../../base/statistics.js'
+import { copyOf, type Vector, whileKept } from '../../base/vectors.js'
+import { failuresInARow } from '../../protocol/core/deadlines.js'
+import { shouldContinue } from '../../protocol/inner/round-plan.js'
+import {
+  type EngineInfo,
+  type InnerState,
+  type Round,
+  RoundAborted,
+  type RoundResult,
+  type StepProgress,
+  type TrainerSetup,
+} from '../../protocol/ports/trainer.js'
+import { Pace } from '../engine/pace.js'
+import { sizesOfTensors } from '../model/external.js'
+import { logOf, type TrainerProgram } from './program.js'
+
+const nothing: InnerState = { m: new Float32Array(), v: new Float32Array(), updates: 0 }
+
+export type Step = Pick<StepProgress, 'loss' | 'learningRate'>
+
+export abstract class ExternalTrainer {
+  readonly info: EngineInfo
+  /** Resolves if it has no more steps to take. Rejects once its program keeps failing. */
+  readonly ended: Promise<void>
+  protected end: () => void = () => {}
+  #break: (error: unknown) => void = () => {}
+  /** The program has one model, so all work with it takes turns. */
+  readonly #turns = new SerialQueue()
+  protected readonly pace: Pace
+  #round = new AbortController()
+  #failures = 0
+
+  constructor(
+    protected readonly program: TrainerProgram,
+    protected readonly setup: TrainerSetup,
+    private readonly warn: (message: string) => void,
+  ) {
+    const { launch, hello } = program
+    const { layout, frozen } = sizesOfTensors(hello.tensors)
+    const ranks = hello.ranks === 1 ? '' : `${hello.ranks} ranks, `
+    const reason = `${launch.name} (${ranks}${hello.device}); its output is in ${logOf(launch)}`
+    this.info = { name: 'external', reason, threads: setup.threads, parameters: layout.size, frozen }
+    this.pace = new Pace(setup, performance.now())
+    this.ended = new Promise((resolve, reject) => {
+      this.end = resolve
+      this.#break = reject
+    })
+    this.ended.catch(() => {})
+  }
+
+  /** Takes the step of a round that `step` counts from 1; null to end the round without it. */
+  protected abstract step(round: Round, step: number, trainedMs: number): Promise<Step | null>
+
+  /** The parameters that the program has. */
+  initial(): Promise<Float32Array> {
+    return this.inTurn(nothing.m, async () =>
+      copyOf(await this.program.fetch('other', this.info.parameters, (file) => ({ do: 'write', file }))),
+    )
+  }
+
+  train(round: Round, onStep: (report: StepProgress) => void): Promise<RoundResult> {
+    this.#round = new AbortController()
+    const { signal } = this.#round
+    return this.inTurn(round.theta, () => this.#train(round, signal, onStep))
+  }
+
+  abort(): void {
+    this.#round.abort()
+  }
+
+  async restore(): Promise<void> {}
+
+  async inner(): Promise<InnerState> {
+    return nothing
+  }
+
+  close(): Promise<void> {
+    this.abort()
+    return this.program.close()
+  }
+
+  /** Does work with a program that runs, and keeps theta until then. */
+  protected inTurn<Result>(theta: Vector, work: () => Promise<Result>): Promise<Result> {
+    const attempt = async () => {
+      try {
+        await this.program.revive()
+        return await work()
+      } catch (error) {
+        if (!(error instanceof RoundAborted) && !this.program.isConnected) this.#failed(error as Error)
+        throw error
+      }
+    }
+    return whileKept(theta, () => this.#turns.take(attempt))
+  }
+
+  #failed(error: Error): void {
+    if (this.program.isClosed || ++this.#failures >= failuresInARow) this.#break(error)
+    else this.warn(`${error.message}. It is started again.`)
+  }
+
+  async #train(
+    round: Round,
+    signal: AbortSignal,
+    onStep: (report: StepProgress) => void,
+  ): Promise<RoundResult> {
+    const check = () => {
+      if (signal.aborted) throw new RoundAborted('the round was aborted')
+    }
+    check()
+    await this.program.load('round', round.theta)
+    const losses: number[] = []
+    let [trainMs, emulatedMs] = [0, 0]
+    this.pace.begin(performance.now())
+    while (shouldContinue(round, losses.length, trainMs)) {
+      check()
+      const start = performance.now()
+      const taken = await this.step(round, losses.length + 1, trainMs)
+      if (taken === null) break
+      const ownMs = performance.now() - start
+      const sleepMs = this.pace.sleepMs(ownMs, performance.now())
+      if (sleepMs > 0) await pause(sleepMs, null, { signal }).catch(check)
+      const ms = performance.now() - start
+      trainMs += ms
+      emulatedMs += ms - ownMs
+      onStep({ ...taken, step: losses.push(taken.loss), ms })
+    }
+    check()
+    const gradient = await this.program.fetch('round', round.theta.length, (file) => ({
+      do: 'subtract',
+      file,
+    }))
+    this.#failures = 0
+    const meanLoss = mean(losses.filter((loss) => loss !== 0))
+    return { gradient, inner: nothing, meanLoss, steps: losses.length, trainMs, emulatedMs }
+  }
+}

@@ -1,0 +1,54 @@
+// The messages between a peer and a trainer in another process. docs/reference/trainer-protocol.md explains them.
+import * as z from 'zod'
+import { tensorsSchema } from '../model/external.js'
+
+/** Raised when a message changes, together with the one in python/skein/link.py. */
+export const TRAINER_PROTOCOL = 1
+
+/** Tells a trainer where its peer listens: HOST:PORT:SECRET. */
+export const ADDRESS_VARIABLE = 'SKEIN_TRAINER'
+
+export const helloSchema = z.object({
+  protocol: z.literal(TRAINER_PROTOCOL),
+  tensors: tensorsSchema,
+  device: z.string().max(200),
+  ranks: z.number().int().positive(),
+  steps: z.number().int().positive().nullish(),
+})
+
+export type Hello = z.infer<typeof helloSchema>
+
+export const replySchema = z.object({
+  /** Null if it is not finite. */
+  loss: z.number().nullish(),
+  validationLoss: z.number().optional(),
+  /** A loop has ended instead of taking the step. */
+  ended: z.literal(true).optional(),
+})
+
+export type Reply = z.infer<typeof replySchema>
+
+/** A batch, and the most of its rows to process at once. */
+interface Rows {
+  readonly rows: readonly (readonly number[])[]
+  readonly most: number
+}
+
+type AdamW = Readonly<Record<'rate' | 'beta1' | 'beta2' | 'epsilon' | 'weightDecay' | 'clip', number>>
+
+export type Request =
+  | { readonly do: 'write' | 'load' | 'subtract'; readonly file: string }
+  // For a user's loop.
+  | { readonly do: 'step'; readonly progress: number; readonly seed: number }
+  | { readonly do: 'finish'; readonly progress: number; readonly file: string | null }
+  // For a trainer on skein's data.
+  | ({ readonly do: 'step'; readonly adamw: AdamW | null } & Rows)
+  | ({ readonly do: 'evaluate' } & Rows)
+  | {
+      readonly do: 'logits'
+      readonly tokens: readonly number[]
+      /** Whether the parameters are those of the request before. */
+      readonly continues: boolean
+      readonly file: string
+    }
+  | { readonly do: 'save'; readonly folder: string; readonly merges: boolean }

@@ -1,0 +1,101 @@
+// `skein up -- PROGRAM` and `skein join -- PROGRAM`, with a trainer that needs no Python.
+import assert from 'node:assert/strict'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { wholeOf } from '../../src/base/vectors.js'
+import { thetaIn } from '../../src/peer/checkpoints/checkpoint-file.js'
+import { latestCheckpoint } from '../../src/peer/checkpoints/checkpoints.js'
+import { fakeLoop } from '../training/external/fakes.js'
+import { answer } from './answers.js'
+import { Workplace } from './processes.js'
+
+describe("A run of users' own loops", () => {
+  const place = new Workplace()
+  after(() => place.leave())
+  const at = (...names: string[]) => join(place.folder, ...names)
+  const resultIn = (name: string) => JSON.parse(readFileSync(at(name), 'utf8'))
+  const modelOf = async (run: string) => {
+    const path = await latestCheckpoint(at(run, 'checkpoints'))
+    return [...(await wholeOf((await thetaIn(path ?? '')) ?? assert.fail()))]
+  }
+
+  it('lasts as long as its program says, and is resumed only with a command that is typed', async () => {
+    const program = fakeLoop({ steps: 40, result: 'one.json' })
+    const { code, stdout, stderr } = await place.run('up', '--out', 'one', '--', ...program)
+    assert.equal(code, 0, stderr)
+    assert.match(
+      stdout,
+      /trains with your program \(abacus\); its output is in one.peers.wren.trainer.output\.log/,
+    )
+    assert.match(stdout, /recipe: your program's optimizer, rounds of/)
+    assert.match(stdout, /validation at version 0: 0\.250/)
+    assert.match(stdout, /finished: 40 local steps taken/)
+    assert.doesNotMatch(stdout, /tokens|next:/)
+    const { theta, progress } = resultIn('one.json')
+    assert.deepEqual(theta, await modelOf('one'))
+    assert.deepEqual(
+      progress.map((share: number) => Math.round(40 * share)),
+      [...Array(40).keys()],
+    )
+
+    rmSync(at('one.json'))
+    const unasked = await answer(['up', '--resume', '--out', at('one')])
+    assert.match(
+      unasked.stderr,
+      /does not run commands.*\n.*up --resume --out \S+ -- \S+ \S+fake-loop\.js '\{/,
+    )
+    assert.ok(!existsSync(at('one.json')))
+    const more = ['--resume', '--out', 'one', '--set', 'run.stop.steps=50', '--', ...program]
+    assert.match((await place.run('up', ...more)).stdout, /finished: 50 local steps taken/)
+    assert.equal(resultIn('one.json').progress.length, 10)
+    assert.match(
+      (await answer(['sample', at('one')])).stderr,
+      /parameters of your own program.*\n.*load_state_dict/,
+    )
+  })
+
+  it('ends with a loop that ends first, and keeps its last steps', async () => {
+    const program = fakeLoop({ endsAfter: 2, isSilent: true, result: 'two.json' })
+    const exact = ['--set', 'run.compression.codec=fp32']
+    const { code, stdout } = await place.run('up', 'solo', '--out', 'two', ...exact, '--', ...program)
+    assert.equal(code, 0)
+    assert.doesNotMatch(stdout, /loss/)
+    assert.deepEqual(resultIn('two.json').theta, Array(6).fill(0.75))
+  })
+
+  it('refuses a friend with another model or with none, and gives all others its result', async () => {
+    const here = ['--listen', '127.0.0.1', '--set', 'run.startPeers=2', '--stop-after', '6', '--json']
+    const founder = place.start('up', '--out', 'three', ...here, '--', ...fakeLoop({ result: 'a.json' }))
+    const [, ticket] = /"ticket":"(\w+)"/.exec(await founder.shows('"needsProgram":true')) ?? []
+    const joins = (name: string, ...rest: string[]) =>
+      place.run('join', ticket, '--listen', '127.0.0.1', '--name', name, '--out', name, ...rest)
+    const [other, none] = await Promise.all([
+      joins('other', '--', ...fakeLoop({ shape: [6] })),
+      joins('none'),
+    ])
+    assert.deepEqual([other.code, none.code], [6, 2])
+    assert.match(other.stderr, /weight has the shape \[6\] here and \[2, 3\] in the run/)
+    assert.match(none.stderr, /program of its own.*\n.*-- python train\.py/)
+    assert.ok(!existsSync(at('other')))
+    const friend = await joins('friend', '--', ...fakeLoop({ result: 'b.json' }))
+    assert.deepEqual([friend.code, (await founder.ended).code], [0, 0])
+    for (const result of ['a.json', 'b.json'])
+      assert.deepEqual(resultIn(result).theta, await modelOf('three'))
+    assert.ok(resultIn('b.json').progress.length > 0)
+  })
+
+  it('is refused with options that have no meaning for it', async () => {
+    writeFileSync(at('text.txt'), 'geese')
+    const cases: [readonly string[], RegExp][] = [
+      [['--'], /no command follows --/],
+      [['--corpus', at('text.txt'), '--', 'x'], /--corpus: your program reads its own data/],
+      [['--from', 'model', '--', 'x'], /--from: your program loads its own model/],
+      [['--private', '--', 'x'], /never sends its data anyway/],
+      [['--engine', 'wasm', '--', 'x'], /--engine wasm: this run trains in PyTorch/],
+      [['--set', 'run.stop.epochs=2', '--', 'x'], /set run\.stop\.steps instead/],
+      [['--device', '0,1'], /own engines train on one GPU/],
+      [['--device', '1,1'], /Expected each GPU once/],
+    ]
+    for (const [args, message] of cases) assert.match((await answer(['up', 'solo', ...args])).stderr, message)
+  })
+})

@@ -1,0 +1,205 @@
+// A trainer in another process: its rounds, its failures, and who may connect.
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import fc from 'fast-check'
+import { wholeOf } from '../../../src/base/vectors.js'
+import { RoundAborted } from '../../../src/protocol/ports/trainer.js'
+import { causeIn } from '../../../src/training/external/command.js'
+import {
+  loopLaunch,
+  requireTransformers,
+  transformersLaunch,
+} from '../../../src/training/external/launches.js'
+import { Listener } from '../../../src/training/external/listener.js'
+import { LoopTrainer } from '../../../src/training/external/loop-trainer.js'
+import { TrainerProgram } from '../../../src/training/external/program.js'
+import { sizesOfTensors, type Tensors, tensorDifference } from '../../../src/training/model/external.js'
+import { tinySetup } from '../engine/setup.js'
+import type { Behaviour } from './fake-loop.js'
+import { fakeLoop } from './fakes.js'
+
+describe("A user's loop", () => {
+  let folder: string
+  let trainer: LoopTrainer | undefined
+  let warnings: string[]
+  beforeEach(() => {
+    folder = mkdtempSync(join(tmpdir(), 'skein-loop-'))
+    warnings = []
+  })
+  afterEach(async () => {
+    await trainer?.close()
+    rmSync(folder, { recursive: true, force: true })
+  })
+
+  const start = (command: readonly string[], stop?: AbortSignal) =>
+    TrainerProgram.start(loopLaunch(command, null, folder), stop)
+  async function open(behaviour: Behaviour): Promise<LoopTrainer> {
+    trainer = new LoopTrainer(await start(fakeLoop(behaviour)), tinySetup(), (text) => warnings.push(text))
+    return trainer
+  }
+  const round = (steps: number) => ({ theta: new Float32Array(6).fill(-3), shard: 0, position: 0, steps })
+  const ignore = () => {}
+
+  it('gives the start of a round minus its end, and leaves no vector behind', async () => {
+    const loop = await open({})
+    assert.deepEqual([...(await loop.initial())], [0, 0, 0, 0, 0, 0])
+    const { gradient, steps, meanLoss } = await loop.train(round(2), ignore)
+    assert.deepEqual([[...(await wholeOf(gradient))], steps, meanLoss], [Array(6).fill(-3), 2, 4])
+    await loop.close()
+    assert.deepEqual(readdirSync(folder), ['output.log'])
+  })
+
+  it('is told how far the run is, and ends with the parameters that it is given', async () => {
+    const result = join(folder, 'result.json')
+    const loop = await open({ result })
+    const plan = { intervals: [{ position: 0, steps: 2 }], rates: { from: 0, to: 0, warmed: 0 } }
+    await loop.train({ ...round(2), plan: { ...plan, progress: [0.5, 1] } }, ignore)
+    await loop.finish(new Float32Array(6).fill(7), true)
+    assert.deepEqual(JSON.parse(readFileSync(result, 'utf8')), {
+      theta: Array(6).fill(7),
+      progress: [0.5, 0.75],
+    })
+  })
+
+  it('sends the steps that it took before it ended, and only then leaves', async () => {
+    const loop = await open({ endsAfter: 2 })
+    assert.equal((await loop.train(round(5), ignore)).steps, 2)
+    assert.equal(await Promise.race([loop.ended, 'stays']), 'stays')
+    await assert.rejects(loop.train(round(5), ignore), RoundAborted)
+    await loop.ended
+  })
+
+  it('takes no further step once its round is aborted', async () => {
+    const loop = await open({})
+    let taken = 0
+    const abort = () => {
+      taken++
+      loop.abort()
+    }
+    await assert.rejects(loop.train(round(5), abort), RoundAborted)
+    assert.equal(taken, 1)
+    assert.equal((await loop.train(round(3), ignore)).steps, 3)
+  })
+
+  it('loses one round if it dies, and is started again', async () => {
+    const loop = await open({ diesAt: 2, once: join(folder, 'died') })
+    await assert.rejects(loop.train(round(3), ignore), /failed \(exit code 1: RuntimeError: out of beads\)$/)
+    assert.equal((await loop.train(round(3), ignore)).steps, 3)
+    assert.match(warnings.join(), /out of beads\)\. It is started again\.$/)
+  })
+
+  it('ends its peer if it dies in three rounds in a row', async () => {
+    const loop = await open({ diesAt: 1 })
+    for (const _ of [1, 2, 3]) await assert.rejects(loop.train(round(3), ignore))
+    await assert.rejects(loop.ended, { remedy: /its output is in .*output\.log$/ })
+    assert.equal(warnings.length, 2)
+  })
+
+  it('gets an error that names the cause if it never joins', async () => {
+    const node = (program: string) => start([process.execPath, '-e', program])
+    await assert.rejects(start(['no-such-python', 'train.py']), /there is no program no-such-python/)
+    await assert.rejects(node('console.log("all done")'), {
+      message: /without joining the run\n {2}all done$/,
+    })
+    await assert.rejects(
+      node(`console.error("ModuleNotFoundError: No module named 'skein'"); process.exit(1)`),
+      {
+        remedy: /^run pip install .*external.python$/,
+      },
+    )
+    await assert.rejects(start(fakeLoop({ protocol: 0 })), {
+      message: /another version/,
+      remedy: /pip install/,
+    })
+  })
+
+  it('is ended if its peer is stopped while it starts', async () => {
+    const stop = new AbortController()
+    const starting = start([process.execPath, '-e', 'setInterval(() => {}, 1000)'], stop.signal)
+    setImmediate(() => stop.abort())
+    await assert.rejects(starting, { name: 'AbortError' })
+  })
+
+  it('is quoted by its own exception, and not by that of torchrun', () => {
+    const output =
+      '[rank1]: ValueError: bad row\r\ntorch.distributed.elastic.errors.ChildFailedError: \n====\n'
+    assert.equal(causeIn(output), 'ValueError: bad row')
+    assert.equal(causeIn('Killed\n====\n'), 'Killed')
+    fc.assert(fc.property(fc.string({ unit: 'binary' }), (text) => !/[\r\n]/.test(causeIn(text))))
+  })
+})
+
+describe('The port of a trainer', () => {
+  it('serves only one connection, which begins with the secret', async () => {
+    const listener = await Listener.open()
+    const [host, port, secret] = listener.address.split(':')
+    const dial = () =>
+      connect(Number(port), host)
+        .on('error', () => {})
+        .resume()
+    const isRefused = (first: string) => once(dial().end(first), 'close').catch(() => {})
+    try {
+      assert.equal(host, '127.0.0.1')
+      for (const wrong of ['', 'short\n', `${'0'.repeat(secret.length)}\n"intruder"\n`])
+        await isRefused(wrong)
+      const own = dial()
+      own.write(secret.slice(0, 9), () => own.write(`${secret.slice(9)}\n"trainer"\n`))
+      const connection = await listener.next
+      await isRefused(`${secret}\n"second"\n`)
+      assert.equal(await connection.receive(), '"trainer"')
+      own.destroy()
+      assert.equal(await connection.receive(), null)
+    } finally {
+      listener.close()
+    }
+  })
+})
+
+describe("A model's tensors", () => {
+  const [a, b] = [
+    { name: 'a', shape: [2, 3] },
+    { name: 'b', shape: [4], frozen: 'beef' },
+  ]
+
+  it('make up theta unless they are frozen', () => {
+    const { layout, frozen } = sizesOfTensors([a, b])
+    assert.deepEqual([layout.size, frozen], [6, 4])
+  })
+
+  it('are refused with the first one that differs', () => {
+    const cases: [Tensors, string | null][] = [
+      [[a, b], null],
+      [[b], "it lacks the run's tensor a"],
+      [[{ ...a, shape: [3, 2] }], 'a has the shape [3, 2] here and [2, 3] in the run'],
+      [[{ ...a, frozen: '1' }, b], 'a is frozen here and trained in the run'],
+      [[a, { name: 'b', shape: [4] }], 'b is trained here and frozen in the run'],
+      [[a, { ...b, frozen: 'dead' }], 'the frozen tensor b has other values here than in the run'],
+      [[a, b, { ...a, name: 'c' }], 'the run has no tensor c'],
+      [[b, a], 'b comes earlier here than in the run'],
+    ]
+    for (const [own, difference] of cases) assert.equal(tensorDifference(own, [a, b]), difference)
+  })
+})
+
+describe('The trainer for transformers', () => {
+  const launch = (devices: readonly number[] | 'all' | null) =>
+    transformersLaunch({ folder: 'gemma', seed: 1 }, devices, 2, 'out')
+
+  it('is a group with a rank on each of several GPUs', () => {
+    assert.deepEqual(launch(null).command.slice(1), ['-m', 'skein.causal_lm'])
+    assert.deepEqual(launch([1]).command, launch(null).command)
+    assert.match(launch([0, 2]).command.join(' '), /torch\.distributed\.run .*--nproc-per-node=2 -m skein/)
+    assert.match(launch('all').command.join(' '), /--nproc-per-node=gpu /)
+    assert.equal(launch([0, 2]).env?.CUDA_VISIBLE_DEVICES, '0,2')
+  })
+
+  it('names the one command that installs what it needs', () =>
+    assert.throws(() => requireTransformers('gemma needs it', { SKEIN_PYTHON: 'no-such-python' }), {
+      message: 'gemma needs it, but there is no Python at no-such-python',
+      remedy: /pip install .*transformers peft/,
+    }))
+})
