@@ -5,14 +5,11 @@ import type { HeldState } from '../protocol/core/state.js'
 import type { HomeText } from '../protocol/outer/home-shares.js'
 import { isLarge } from '../protocol/outer/memory.js'
 import type { Trainer } from '../protocol/ports/trainer.js'
-import { isLoop } from '../protocol/swarmfile/external.js'
 import { textLengthOf } from '../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../protocol/swarmfile/private.js'
 import type { openTrainer } from '../training/engine/threads/thread-trainer.js'
 import { ExternalTrainer } from '../training/external/external-trainer.js'
 import { LoopTrainer } from '../training/external/loop-trainer.js'
-import type { TrainerProgram } from '../training/external/program.js'
-import { TransformersTrainer } from '../training/external/transformers-trainer.js'
 import { timeIsUp } from './alarm.js'
 import { calibrate } from './calibration.js'
 import { ApartCheckpointer } from './checkpoints/apart-checkpointer.js'
@@ -23,6 +20,7 @@ import type { CheckpointedRun } from './checkpoints/run-checkpoints.js'
 import { CorpusCopy } from './dataset/fetched-corpus.js'
 import { declared, withoutText } from './dataset/home-text.js'
 import { tensorBytes } from './external/external-model.js'
+import { openerOf } from './external/open-external.js'
 import { noTrainer } from './holder.js'
 import type { Inbox } from './inbox.js'
 import { type KnownLeader, saveGenesis } from './join/founding.js'
@@ -204,7 +202,7 @@ export class PeerNode {
     mesh.serve(corpus.serve)
     const setup = trainerSetup(effectiveGenesis, dataset, this.#figures, options, base)
     const { layout, frozen: weights = layout.size } = this.#figures.model
-    const open = external?.program ? this.#openerFor(external.program) : this.parts.openTrainer
+    const open = external?.program ? openerOf(external.program, this.#onValidated) : this.parts.openTrainer
     const trainer = trains
       ? await withNotices(
           reporter,
@@ -250,18 +248,10 @@ export class PeerNode {
     this.#connect(trainer, this.#evaluation, corpus, { held, record, speed, hasUpperLog, home })
   }
 
-  /** A second copy of the model would not fit on a GPU, so the one program also validates, between rounds. */
-  #openerFor(program: TrainerProgram): typeof openTrainer {
-    return async (setup, warn) => {
-      if (this.#trainer !== null) return this.#trainer
-      if (!isLoop(setup)) return new TransformersTrainer(program, setup, warn)
-      const loop = new LoopTrainer(program, setup, warn)
-      loop.onValidated = (loss) => {
-        const version = this.#swarms?.state.replica?.applied
-        if (version !== undefined) this.#swarms?.driver.dispatch({ type: 'validated', version, loss })
-      }
-      return loop
-    }
+  /** A user's loop has validated its own model, which is closest to the newest version. */
+  readonly #onValidated = (loss: number): void => {
+    const version = this.#swarms?.state.replica?.applied
+    if (version !== undefined) this.#swarms?.driver.dispatch({ type: 'validated', version, loss })
   }
 
   /** Adapters of zero leave their base as it is, so even a home that joins late can measure that. */

@@ -63,12 +63,18 @@ describe("A run of users' own loops", () => {
     assert.deepEqual(resultIn('two.json').theta, Array(6).fill(0.75))
   })
 
-  it('refuses a friend with another model or with none, and gives all others its result', async () => {
-    const here = ['--listen', '127.0.0.1', '--set', 'run.startPeers=2', '--stop-after', '6', '--json']
-    const founder = place.start('up', '--out', 'three', ...here, '--', ...fakeLoop({ result: 'a.json' }))
+  async function founded(out: string, program: readonly string[], ...options: string[]) {
+    const here = ['--listen', '127.0.0.1']
+    const founder = place.start('up', '--out', out, ...here, '--json', ...options, '--', ...program)
     const [, ticket] = /"ticket":"(\w+)"/.exec(await founder.shows('"needsProgram":true')) ?? []
     const joins = (name: string, ...rest: string[]) =>
-      place.run('join', ticket, '--listen', '127.0.0.1', '--name', name, '--out', name, ...rest)
+      place.run('join', ticket, ...here, '--name', name, '--out', name, ...rest)
+    return { founder, joins }
+  }
+
+  it('refuses a friend with another model or with none, and ends its program at Ctrl-C', async () => {
+    const slowly = ['--for', '1h', '--set', 'devices.secondsPerStep=[1]']
+    const { founder, joins } = await founded('three', fakeLoop({ result: 'never.json' }), ...slowly)
     const [other, none] = await Promise.all([
       joins('other', '--', ...fakeLoop({ shape: [6] })),
       joins('none'),
@@ -76,12 +82,30 @@ describe("A run of users' own loops", () => {
     assert.deepEqual([other.code, none.code], [6, 2])
     assert.match(other.stderr, /weight has the shape \[6\] here and \[2, 3\] in the run/)
     assert.match(none.stderr, /program of its own.*\n.*-- python train\.py/)
-    assert.ok(!existsSync(at('other')))
-    const friend = await joins('friend', '--', ...fakeLoop({ result: 'b.json' }))
+    founder.process.kill('SIGINT')
+    assert.equal((await founder.ended).code, 130)
+    assert.deepEqual([existsSync(at('other')), existsSync(at('never.json'))], [false, false])
+  })
+
+  it("goes on after a friend's loop has ended", async () => {
+    const together = ['run.startPeers=2', 'run.grace=all', 'run.localSteps=2'].flatMap((one) => [
+      '--set',
+      one,
+    ])
+    const { founder, joins } = await founded(
+      'four',
+      fakeLoop({ steps: 20, result: 'four.json' }),
+      ...together,
+    )
+    const friend = await joins('friend', '--', ...fakeLoop({ endsAfter: 3, result: 'friend.json' }))
     assert.deepEqual([friend.code, (await founder.ended).code], [0, 0])
-    for (const result of ['a.json', 'b.json'])
-      assert.deepEqual(resultIn(result).theta, await modelOf('three'))
-    assert.ok(resultIn('b.json').progress.length > 0)
+    assert.match(friend.stdout, /finished: this peer's loop has ended/)
+    assert.deepEqual(
+      [resultIn('friend.json').progress.length, resultIn('four.json').progress.length],
+      [3, 17],
+    )
+    assert.deepEqual(resultIn('four.json').theta, await modelOf('four'))
+    assert.deepEqual(resultIn('friend.json').theta, await modelOf('friend'))
   })
 
   it('is refused with options that have no meaning for it', async () => {

@@ -158,7 +158,7 @@ async function peer(
     swarm,
     name: own.name,
     founder: isFounder,
-    isStopTyped: typed.some(setsStopRule),
+    ...(options.command !== undefined && { isStopTyped: typed.some(setsStopRule) }),
     bootstrap: called.addresses,
     run: targets.run,
     invitation: targets.invitation,

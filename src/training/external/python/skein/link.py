@@ -39,7 +39,17 @@ def from_first_rank(value: Any) -> Any:
 class Link:
     """Only rank 0 is connected. Every rank calls every method, and gets the same requests."""
 
+    _was_made = False
+
     def __init__(self, hello: Message) -> None:
+        # In both cases the peer would never answer.
+        if Link._was_made:
+            raise RuntimeError("a program can join a run only once: put all of its training in one block")
+        if int(os.environ.get("WORLD_SIZE", "1")) > ranks():
+            raise RuntimeError(
+                "the ranks are no group yet: call torch.distributed.init_process_group before skein.join"
+            )
+        Link._was_made = True
         self._socket: socket.socket | None = None
         self._unread = b""
         if rank() > 0:

@@ -1,0 +1,74 @@
+// skein's Python package under real PyTorch: groups compute what one process does.
+import assert from 'node:assert/strict'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { copyOf } from '../../../src/base/vectors.js'
+import { loopLaunch } from '../../../src/training/external/launches.js'
+import { LoopTrainer } from '../../../src/training/external/loop-trainer.js'
+import { TrainerProgram } from '../../../src/training/external/program.js'
+import { packageFolder } from '../../../src/training/external/python.js'
+import { tinySetup } from '../../training/engine/setup.js'
+import { example, helper, python, runPython, torchrun } from './environment.js'
+
+describe("skein's Python package", () => {
+  const folder = mkdtempSync(join(tmpdir(), 'skein-package-'))
+  after(() => rmSync(folder, { recursive: true, force: true }))
+
+  it('passes ruff and mypy', () => {
+    const config = `--config=${join(packageFolder, 'pyproject.toml')}`
+    const all = [packageFolder, example(''), helper('')]
+    runPython(['-m', 'ruff', 'check', '--no-cache', config, ...all])
+    runPython(['-m', 'ruff', 'format', '--no-cache', '--check', config, ...all])
+    runPython(['-m', 'mypy', `--cache-dir=${join(folder, 'mypy')}`, 'skein'], packageFolder)
+  })
+
+  /** Two rounds from parameters that the program does not have. @param waitMs between them */
+  async function rounds(command: readonly string[], waitMs = 0) {
+    const program = await TrainerProgram.start(loopLaunch(command, null, folder))
+    const trainer = new LoopTrainer(program, tinySetup(), assert.fail)
+    try {
+      const theta = Float32Array.from({ length: trainer.info.parameters }, (_, i) => Math.sin(i + 1) / 3)
+      const gradients: number[] = []
+      for (const ms of [0, waitMs]) {
+        await pause(ms)
+        const { gradient } = await trainer.train({ theta, shard: 0, position: 0, steps: 5 }, () => {})
+        gradients.push(...(await copyOf(gradient)))
+      }
+      await trainer.finish(theta.fill(0.5), true)
+      return { gradients, tensors: program.hello.tensors }
+    } finally {
+      await trainer.close()
+    }
+  }
+
+  let alone: Awaited<ReturnType<typeof rounds>>
+  before(async () => {
+    alone = await rounds([python, helper('same_batch.py'), 'plain'])
+  })
+
+  it("shares tied weights once, no frozen ones, and ends its block with the run's model", () => {
+    assert.equal(alone.gradients.length, 2 * (49 + 7 + 7 + 21 + 3))
+    assert.ok(Math.max(...alone.gradients) > 0.03)
+    assert.match(readFileSync(join(folder, 'output.log'), 'utf8'), /first bias 0\.5\n/)
+  })
+
+  // The wait is longer than the timeout of the group's collectives.
+  for (const [way, waitMs] of [
+    ['ddp', 10_000],
+    ['fsdp', 0],
+  ] as const)
+    it(`gives the pseudo-gradient of one process with the same batch, from two ranks with ${way}`, async () => {
+      const { gradients, tensors } = await rounds([...torchrun(2), helper('same_batch.py'), way], waitMs)
+      assert.deepEqual(tensors, alone.tensors)
+      const apart = Math.max(...gradients.map((value, i) => Math.abs(value - alone.gradients[i])))
+      assert.ok(apart < 1e-5, `${apart}`)
+    })
+
+  it('has the same base in 16 bits, and does not take rounding for progress', async () => {
+    const { gradients, tensors } = await rounds([python, helper('same_batch.py'), 'plain', 'bf16'])
+    assert.deepEqual(tensors, alone.tensors)
+    assert.deepEqual([...new Set(gradients)], [0])
+  })
+})
