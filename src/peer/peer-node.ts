@@ -153,6 +153,7 @@ export class PeerNode {
       const isOver = outcome.kind === 'finished'
       // Ctrl-C ends the user's program, as it would without skein.
       if (loop !== null && (!stop.aborted || stop.reason === timeIsUp)) {
+        this.#watch?.close()
         const finishing = loop.finish(await this.#results.keeper.newest(), isOver)
         const waiting = withNotices(this.parts.reporter, 'waiting for your program to end', finishing)
         await (stop.aborted ? waiting : unlessStopped(waiting, stop))

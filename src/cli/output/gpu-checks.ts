@@ -24,6 +24,6 @@ export function gpuEngineCheck({ engine, trial }: FactAbout<'gpu-engine'>): Chec
     `a step takes ${milliseconds(own)}, and ${milliseconds(cpu)} on onnx-cpu`,
   ].join('; ')
   return isOnCpu
-    ? warn(engine, `on the CPU: ${what}`, engine === 'torch' ? otherBuilds : 'install its build for CUDA')
+    ? warn(engine, what, engine === 'torch' ? otherBuilds : 'install its build for CUDA')
     : pass(engine, what)
 }
