@@ -153,7 +153,7 @@ export class PeerNode {
       const isOver = outcome.kind === 'finished'
       // Ctrl-C ends the user's program, as it would without skein.
       if (loop !== null && (!stop.aborted || stop.reason === timeIsUp)) {
-        this.#watch?.close()
+        void this.#watch?.close()
         const finishing = loop.finish(await this.#results.keeper.newest(), isOver)
         const waiting = withNotices(this.parts.reporter, 'waiting for your program to end', finishing)
         await (stop.aborted ? waiting : unlessStopped(waiting, stop))
@@ -175,7 +175,7 @@ export class PeerNode {
   }
 
   async close(): Promise<void> {
-    this.#watch?.close()
+    const statusWritten = this.#watch?.close()
     this.#peerRefresh?.close()
     await this.#swarms?.upper?.close()
     this.#swarms?.driver.close()
@@ -185,6 +185,7 @@ export class PeerNode {
     await this.#ownStates.closeUpper()
     await this.#ownStates.close()
     this.#workerFiles.close()
+    await statusWritten
   }
 
   async #start(stop: AbortSignal): Promise<void> {

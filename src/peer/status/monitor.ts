@@ -21,7 +21,7 @@ import { clusterOfPeer } from '../runtime/upper/speakers.js'
 import type { PeerPaths } from '../store/run-paths.js'
 import { EndWatch } from './end-watch.js'
 import { missingVoters } from './missing-voters.js'
-import { replaceFile } from './replace-file.js'
+import { ReplacedFile } from './replace-file.js'
 import { type RevokeRequest, takeRevokeRequest } from './revoke-requests.js'
 import { pulseReport, statusOf } from './status.js'
 
@@ -53,6 +53,7 @@ export interface MonitorParts {
 
 export class Monitor {
   readonly #contacts: Contacts
+  readonly #file: ReplacedFile
   readonly #end: EndWatch
   readonly #timer: NodeJS.Timeout
   /** Why this peer leads or last led, in its own swarm and in the upper swarm. */
@@ -69,6 +70,7 @@ export class Monitor {
 
   constructor(private readonly watched: MonitorParts) {
     this.#contacts = new Contacts(watched.paths.contacts)
+    this.#file = new ReplacedFile(watched.paths.status)
     this.#end = new EndWatch(realWorld, watched.ask, watched.report)
     this.#timer = setInterval(() => this.#tick(), everyMs)
   }
@@ -77,7 +79,7 @@ export class Monitor {
   heard(report: Report, isUpper: boolean): void {
     if (report.type === 'leader' && isUpper) this.#leadsUpper = report.reason
     else if (report.type === 'leader') this.#leads = report.reason
-    if (report.type === 'leader' || report.type === 'voters') this.#keepFiles()
+    if (report.type === 'leader' || report.type === 'voters') this.#keepFiles('now')
   }
 
   /** The current status. */
@@ -98,10 +100,12 @@ export class Monitor {
     return { ...status, ...(outlook !== null && { outlook }), ...(tuned !== null && { tuned }) }
   }
 
-  close(): void {
+  /** Resolves once the status file is up to date. */
+  close(): Promise<void> {
     clearInterval(this.#timer)
     this.#end.close()
-    this.#keepFiles()
+    this.#keepFiles('now')
+    return this.#file.written
   }
 
   #tick(): void {
@@ -110,7 +114,7 @@ export class Monitor {
     this.watched.look()
     this.#learnNames()
     this.#end.look(this.watched.states()[0])
-    this.#keepFiles()
+    this.#keepFiles('soon')
     this.watched.report(pulseReport(this.watched.state(), this.watched.traffic()))
     this.#reportFollowing()
     this.#noticeIfAlone()
@@ -148,10 +152,9 @@ export class Monitor {
     return name !== id && !existsSync(join(this.watched.paths.root, '..', name))
   }
 
-  #keepFiles(): void {
-    const { paths, states } = this.watched
-    this.#contacts.keep(states().flatMap(contactsOf))
-    replaceFile(paths.status, JSON.stringify(this.status()))
+  #keepFiles(when: 'now' | 'soon'): void {
+    this.#contacts.keep(this.watched.states().flatMap(contactsOf))
+    this.#file[when](JSON.stringify(this.status()))
   }
 
   #noticeIfAlone(): void {

@@ -1,5 +1,6 @@
 // Writes small files that other programs may read at any time, and whose latest content a crash may undo.
 import { renameSync, writeFileSync } from 'node:fs'
+import { rename, writeFile } from 'node:fs/promises'
 
 /** Replaces a file atomically, but without waiting for the disk. If this fails, the old content stays. */
 export function replaceFile(path: string, text: string): void {
@@ -9,5 +10,46 @@ export function replaceFile(path: string, text: string): void {
     renameSync(aside, path)
   } catch {
     // A full disk will be reported by writes that have to be durable.
+  }
+}
+
+/**
+ * A file that is replaced often. While gigabytes are written to the same disk, a rename can take seconds, for which a
+ * leader must not fall silent.
+ */
+export class ReplacedFile {
+  /** The newest text, until it is in the file. */
+  #pending: string | null = null
+  #writing = Promise.resolve()
+
+  constructor(private readonly path: string) {}
+
+  /** Like `replaceFile`, unless a write is under way; this one then follows it. */
+  now(text: string): void {
+    if (this.#pending === null) replaceFile(this.path, text)
+    else this.#pending = text
+  }
+
+  /** Replaces it without blocking the thread. Texts that are outdated before their turn are skipped. */
+  soon(text: string): void {
+    const isIdle = this.#pending === null
+    this.#pending = text
+    if (isIdle) this.#writing = this.#write()
+  }
+
+  /** Resolves once the newest text is in the file. */
+  get written(): Promise<void> {
+    return this.#writing
+  }
+
+  async #write(): Promise<void> {
+    const aside = `${this.path}.new`
+    while (this.#pending !== null) {
+      const text = this.#pending
+      await writeFile(aside, text)
+        .then(() => rename(aside, this.path))
+        .catch(() => {})
+      if (this.#pending === text) this.#pending = null
+    }
   }
 }

@@ -1,5 +1,5 @@
 // A trainer in another process. It answers one request at a time, and is started again if it dies.
-import { mkdir, open, rm } from 'node:fs/promises'
+import { constants, mkdir, open, rm } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { vectorIn } from '../../base/node/file-vector.js'
@@ -110,8 +110,10 @@ export class TrainerProgram {
 
   /** Gives it these parameters, which stay in the file. */
   async load(name: FileName, theta: Vector): Promise<void> {
-    const file = await open(this.pathOf(name), 'w')
+    // Emptying the file would cost its cached pages, and ext4 would write it to the disk when it is closed.
+    const file = await open(this.pathOf(name), constants.O_WRONLY | constants.O_CREAT)
     try {
+      await file.truncate(theta.length * Float32Array.BYTES_PER_ELEMENT)
       for (let from = 0; from < theta.length; from += sliceValues)
         await file.writeFile(
           bytesUnder(await sliceOf(theta, from, Math.min(theta.length, from + sliceValues))),

@@ -14,7 +14,9 @@ import { heartbeat } from '../../protocol/core/joined.js'
 describe('A watch over the voters', () => {
   const folder = mkdtempSync(`${tmpdir()}/skein-watch-`)
   before(() => mock.timers.enable({ apis: ['setInterval'] }))
-  after(() => {
+  const closed: Promise<void>[] = []
+  after(async () => {
+    await Promise.all(closed)
     mock.timers.reset()
     rmSync(folder, { recursive: true })
   })
@@ -36,7 +38,7 @@ describe('A watch over the voters', () => {
       order: () => {},
     })
     for (let second = 0; second < seconds; second++) mock.timers.tick(1_000)
-    watch.close()
+    closed.push(watch.close())
     // These peers have no leader, which they also report.
     const isOther = (report: Report) =>
       report.type === 'warning' && /looking for the leader/.test(report.message)
