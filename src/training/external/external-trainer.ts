@@ -1,7 +1,7 @@
 // The rounds of a trainer in another process. It keeps its optimizer's state to itself.
 import { setTimeout as pause } from 'node:timers/promises'
 import { SerialQueue } from '../../base/serial-queue.js'
-import { mean } from '../../base/statistics.js'
+import { mean, sum } from '../../base/statistics.js'
 import { copyOf, type Vector, whileKept } from '../../base/vectors.js'
 import { failuresInARow } from '../../protocol/core/deadlines.js'
 import { shouldContinue } from '../../protocol/inner/round-plan.js'
@@ -21,6 +21,7 @@ import { logOf, type TrainerProgram } from './program.js'
 const nothing: InnerState = { m: new Float32Array(), v: new Float32Array(), updates: 0 }
 
 export type Step = Pick<StepProgress, 'loss' | 'learningRate'>
+export type TimedStep = Step & { readonly ms: number; readonly emulatedMs: number }
 
 export abstract class ExternalTrainer {
   readonly info: EngineInfo
@@ -55,6 +56,30 @@ export abstract class ExternalTrainer {
   /** Takes the step of a round that `step` counts from 1; null to end the round without it. */
   protected abstract step(round: Round, step: number, trainedMs: number): Promise<Step | null>
 
+  /** Gives the program the start of a round. Returns the steps that it has already taken for that round. */
+  protected async begin({ theta }: Round): Promise<readonly TimedStep[]> {
+    await this.program.load('round', theta)
+    return []
+  }
+
+  /** Called once the program is free after a round of so many steps. */
+  protected finished(_round: Round, _steps: number): void {}
+
+  /** Takes a step at the peer's pace. */
+  protected async timed(step: () => Promise<Step | null>, signal: AbortSignal): Promise<TimedStep | null> {
+    const start = performance.now()
+    const taken = await step()
+    if (taken === null) return null
+    const ownMs = performance.now() - start
+    const sleepMs = this.pace.sleepMs(ownMs, performance.now())
+    if (sleepMs > 0) await pause(sleepMs, null, { signal }).catch(() => {})
+    const ms = performance.now() - start
+    return { ...taken, ms, emulatedMs: ms - ownMs }
+  }
+
+  /** Called before a program that has died is started again. @throws its failure, if that is not known yet */
+  protected async lost(): Promise<void> {}
+
   /** The parameters that the program has. */
   initial(): Promise<Float32Array> {
     return this.inTurn(nothing.m, async () =>
@@ -87,6 +112,7 @@ export abstract class ExternalTrainer {
   protected inTurn<Result>(theta: Vector, work: () => Promise<Result>): Promise<Result> {
     const attempt = async () => {
       try {
+        if (!this.program.isConnected) await this.lost()
         await this.program.revive()
         return await work()
       } catch (error) {
@@ -111,22 +137,21 @@ export abstract class ExternalTrainer {
       if (signal.aborted) throw new RoundAborted('the round was aborted')
     }
     check()
-    await this.program.load('round', round.theta)
-    const losses: number[] = []
-    let [trainMs, emulatedMs] = [0, 0]
+    const steps: TimedStep[] = []
+    const count = (taken: TimedStep) => {
+      const { emulatedMs: _, ...progress } = taken
+      onStep({ ...progress, step: steps.push(taken) })
+    }
+    for (const taken of await this.begin(round)) count(taken)
     this.pace.begin(performance.now())
-    while (shouldContinue(round, losses.length, trainMs)) {
+    let trainMs = sum(steps.map(({ ms }) => ms))
+    while (shouldContinue(round, steps.length, trainMs)) {
       check()
-      const start = performance.now()
-      const taken = await this.step(round, losses.length + 1, trainMs)
+      const taken = await this.timed(() => this.step(round, steps.length + 1, trainMs), signal)
+      check()
       if (taken === null) break
-      const ownMs = performance.now() - start
-      const sleepMs = this.pace.sleepMs(ownMs, performance.now())
-      if (sleepMs > 0) await pause(sleepMs, null, { signal }).catch(check)
-      const ms = performance.now() - start
-      trainMs += ms
-      emulatedMs += ms - ownMs
-      onStep({ ...taken, step: losses.push(taken.loss), ms })
+      trainMs += taken.ms
+      count(taken)
     }
     check()
     const gradient = await this.program.fetch('round', round.theta.length, (file) => ({
@@ -134,7 +159,9 @@ export abstract class ExternalTrainer {
       file,
     }))
     this.#failures = 0
-    const meanLoss = mean(losses.filter((loss) => loss !== 0))
-    return { gradient, inner: nothing, meanLoss, steps: losses.length, trainMs, emulatedMs }
+    this.finished(round, steps.length)
+    const meanLoss = mean(steps.map(({ loss }) => loss).filter((loss) => loss !== 0))
+    const emulatedMs = sum(steps.map((step) => step.emulatedMs))
+    return { gradient, inner: nothing, meanLoss, steps: steps.length, trainMs, emulatedMs }
   }
 }

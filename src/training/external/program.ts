@@ -110,6 +110,11 @@ export class TrainerProgram {
 
   /** Gives it these parameters, which stay in the file. */
   async load(name: FileName, theta: Vector): Promise<void> {
+    await this.store(name, theta)
+    await this.ask({ do: 'load', file: this.pathOf(name) })
+  }
+
+  async store(name: FileName, theta: Vector): Promise<void> {
     // Emptying the file would cost its cached pages, and ext4 would write it to the disk when it is closed.
     const file = await open(this.pathOf(name), constants.O_WRONLY | constants.O_CREAT)
     try {
@@ -121,7 +126,6 @@ export class TrainerProgram {
     } finally {
       await file.close()
     }
-    await this.ask({ do: 'load', file: this.pathOf(name) })
   }
 
   /** Lets it fill a file with so many values. They can be read until that file is used again. */

@@ -39,6 +39,7 @@ type AdamW = Readonly<Record<'rate' | 'beta1' | 'beta2' | 'epsilon' | 'weightDec
 export type Request =
   | { readonly do: 'write' | 'load' | 'subtract'; readonly file: string }
   // For a user's loop.
+  | { readonly do: 'rebase'; readonly file: string; readonly since: string }
   | { readonly do: 'step'; readonly progress: number; readonly seed: number }
   | { readonly do: 'finish'; readonly progress: number; readonly file: string | null }
   // For a trainer on skein's data.

@@ -36,11 +36,27 @@ describe("skein's Python package", () => {
         const { gradient } = await trainer.train({ theta, shard: 0, position: 0, steps: 5 }, () => {})
         gradients.push(...(await copyOf(gradient)))
       }
+      const ahead = await stepAhead(trainer, theta)
       await trainer.finish(theta.fill(0.5), true)
-      return { gradients, tensors: program.hello.tensors }
+      return { gradients: [...gradients, ...ahead], ahead, tensors: program.hello.tensors }
     } finally {
       await trainer.close()
     }
+  }
+
+  /** The pseudo-gradient of a round whose only step was taken before it, from other parameters. */
+  async function stepAhead(trainer: LoopTrainer, theta: Float32Array): Promise<number[]> {
+    const planned = (steps: number) => {
+      const plan = { intervals: [{ position: 0, steps }], rates: { from: 0, to: 0, warmed: 0 } }
+      return { shard: 0, position: 0, steps, plan }
+    }
+    trainer.patienceMs = 0
+    await trainer.train({ ...planned(2), theta }, () => {})
+    await new Promise((resolve) => {
+      trainer.onValidated = resolve
+    })
+    const { gradient } = await trainer.train({ ...planned(1), theta: theta.map((value) => -value) }, () => {})
+    return [...(await copyOf(gradient))]
   }
 
   let alone: Awaited<ReturnType<typeof rounds>>
@@ -49,9 +65,15 @@ describe("skein's Python package", () => {
   })
 
   it("shares tied weights once, no frozen ones, and ends its block with the run's model", () => {
-    assert.equal(alone.gradients.length, 2 * (49 + 7 + 7 + 21 + 3))
+    assert.equal(alone.gradients.length, 3 * (49 + 7 + 7 + 21 + 3))
     assert.ok(Math.max(...alone.gradients) > 0.03)
     assert.match(readFileSync(join(folder, 'output.log'), 'utf8'), /first bias 0\.5\n/)
+  })
+
+  it('adds a step that it took ahead to the start of the next round', () => {
+    // A step of AdamW moves a parameter by about its rate of 0.01 at most.
+    const largest = Math.max(...alone.ahead.map(Math.abs))
+    assert.ok(largest > 0.002 && largest < 0.02, `${largest}`)
   })
 
   // The wait is longer than the timeout of the group's collectives.

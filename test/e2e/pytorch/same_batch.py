@@ -37,6 +37,7 @@ with skein.join(model, optimizer) as swarm:
         loss = (model(rows) - rows[:, :3]).square().mean()
         optimizer.zero_grad()
         loss.backward()
+        swarm.report(validation_loss=0.0)
         optimizer.step()
     # A step after the end, and a forward pass that leaves FSDP2 gathered.
     optimizer.step()

@@ -36,6 +36,10 @@ for await (const line of createInterface({ input: socket })) {
     break
   }
   if (request.do === 'load') theta = valuesIn(request.file)
+  if (request.do === 'rebase') {
+    const since = valuesIn(request.since)
+    theta = valuesIn(request.file).map((start, i) => start + theta[i] - since[i])
+  }
   if (request.do === 'write') writeFileSync(request.file, theta)
   if (request.do === 'subtract')
     writeFileSync(

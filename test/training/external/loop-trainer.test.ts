@@ -1,7 +1,7 @@
 // A trainer in another process: its rounds, its failures, and who may connect.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -18,6 +18,7 @@ import { Listener } from '../../../src/training/external/listener.js'
 import { LoopTrainer } from '../../../src/training/external/loop-trainer.js'
 import { TrainerProgram } from '../../../src/training/external/program.js'
 import { sizesOfTensors, type Tensors, tensorDifference } from '../../../src/training/model/external.js'
+import { until } from '../../network/peers.js'
 import { tinySetup } from '../engine/setup.js'
 import type { Behaviour } from './fake-loop.js'
 import { fakeLoop } from './fakes.js'
@@ -62,6 +63,56 @@ describe("A user's loop", () => {
     assert.deepEqual(JSON.parse(readFileSync(result, 'utf8')), {
       theta: Array(6).fill(7),
       progress: [0.5, 0.75],
+    })
+  })
+
+  describe('while it waits for a round', () => {
+    const planned = (steps: number, start: number) => ({
+      ...round(steps),
+      theta: new Float32Array(6).fill(start),
+      plan: { intervals: [{ position: 0, steps }], rates: { from: 0, to: 0, warmed: 0 } },
+    })
+    /** Resolves once it has gone from -3 to 0 in a round, and on to 0.5. */
+    async function ahead(behaviour: Behaviour): Promise<LoopTrainer> {
+      const loop = await open(behaviour)
+      loop.patienceMs = 0
+      const third = new Promise((resolve) => {
+        loop.onValidated = resolve
+      })
+      const { gradient } = await loop.train(planned(2, -3), ignore)
+      await third
+      assert.equal((await wholeOf(gradient))[0], -3)
+      return loop
+    }
+
+    it('takes steps ahead, which count for that round and are added to its start', async () => {
+      const loop = await ahead({})
+      const told: number[] = []
+      const { gradient, steps } = await loop.train(planned(2, 4.5), ({ step }) => told.push(step))
+      // From 4.5 + 0.5, one more step leads to 3.
+      assert.deepEqual([(await wholeOf(gradient))[0], steps, told], [1.5, 2, [1, 2]])
+    })
+
+    it('still sends them if its loop has ended', async () => {
+      const loop = await ahead({ endsAfter: 3 })
+      const { gradient, steps } = await loop.train(planned(5, 4.5), ignore)
+      assert.deepEqual([(await wholeOf(gradient))[0], steps], [-0.5, 1])
+    })
+
+    it("drops them for the run's final parameters", async () => {
+      const result = join(folder, 'result.json')
+      await (await ahead({ result })).finish(new Float32Array(6).fill(7), true)
+      assert.deepEqual(JSON.parse(readFileSync(result, 'utf8')).theta, Array(6).fill(7))
+    })
+
+    it('loses them and the round if it dies', async () => {
+      const loop = await open({ diesAt: 6, once: join(folder, 'died') })
+      loop.patienceMs = 0
+      const first = await loop.train(planned(5, -3), ignore)
+      assert.equal(first.steps, 5)
+      await until(() => existsSync(join(folder, 'died')))
+      await assert.rejects(loop.train(planned(1, -3), ignore), /out of beads/)
+      assert.equal((await wholeOf((await loop.train(planned(1, -3), ignore)).gradient))[0], -2)
     })
   })
 

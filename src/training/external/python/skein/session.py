@@ -20,8 +20,7 @@ class Session:
 
     def next(self) -> Message:
         """Carries out requests about theta, and returns the first other one."""
-        known = {"write": self.theta.write, "load": self.theta.load, "subtract": self.theta.subtract}
-        while (request := self.link.receive())["do"] in known:
-            known[request["do"]](request["file"])
+        while (request := self.link.receive())["do"] in ("write", "load", "subtract", "rebase"):
+            getattr(self.theta, request["do"])(*(request[key] for key in ("file", "since") if key in request))
             self.link.send({})
         return request

@@ -104,6 +104,15 @@ class Theta:
                 dist.broadcast(whole, src=0)
                 one.copy_(whole)
 
+    @torch.no_grad()
+    def rebase(self, path: str, since: str) -> None:
+        """Loads parameters, and keeps the change since those in another file, which is overwritten."""
+        for (one, start), (_, mark) in zip(self._beside(path), self._beside(since), strict=True):
+            whole = gathered(one)
+            if start is not None and mark is not None:
+                torch.sub(whole.to(mark.device), mark, out=mark).add_(start)
+        self.load(since)
+
     def _scatter(self, one: Any, stored: Tensor | None) -> None:
         from torch.distributed.tensor import distribute_tensor
 
