@@ -8,6 +8,7 @@ import { replicasOf } from '../protocol/core/leading/admission.js'
 import type { Report } from '../protocol/core/reports.js'
 import type { PeerSetup, PeerState } from '../protocol/core/state.js'
 import type { WorkerRecord } from '../protocol/inner/worker-record.js'
+import { isLarge } from '../protocol/outer/memory.js'
 import type { UpperStatus } from '../protocol/ports/status.js'
 import type { Trainer } from '../protocol/ports/trainer.js'
 import type { HierarchyConfig } from '../protocol/swarmfile/run-schema.js'
@@ -88,6 +89,7 @@ export class SwarmMemberships {
       // In a hierarchical run, the model that counts is the upper one.
       checkpoint: isFlat ? common.checkpoint : () => Promise.resolve(),
       bestStore: parts.common.bestStore,
+      newRoom: isLarge(setup.parameters) ? parts.common.workerFiles.newFile : undefined,
       upperModel: isFlat ? null : (effect) => this.#getModel(effect),
       report: report(isFlat ? null : cluster),
       witness: { stepped: (before, after) => this.upper?.follow(before, after) },

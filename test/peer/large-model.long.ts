@@ -3,9 +3,12 @@
 import assert from 'node:assert/strict'
 import { realpath, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { wholeOf } from '../../src/base/vectors.js'
+import { thetaIn } from '../../src/peer/checkpoints/checkpoint-file.js'
 import { roundFiles } from '../../src/peer/store/round-files.js'
-import { peerPaths } from '../../src/peer/store/run-paths.js'
+import { peerPaths, runPaths } from '../../src/peer/store/run-paths.js'
 import { readSafetensors } from '../../src/peer/store/safetensors-file.js'
+import { versionPath } from '../../src/peer/store/versioned-files.js'
 import { minParametersOnDisk, thetasKept } from '../../src/protocol/outer/memory.js'
 import { endless, Nest, ticketOf, tinySwarm } from './peers.js'
 import { openFiles } from './store/folders.js'
@@ -43,6 +46,27 @@ describe('A run with a large model', () => {
     const again = nest.start({ name: 'anser', founder: true, swarm, resume: true })
     const { version: next } = await again.next('applied')
     assert.equal(next, (last?.version ?? 0) + 1)
+  })
+
+  it('reaches a worker as deltas, and ends on its disk with the bits that the leader has', async () => {
+    const compression = { codec: 'int4', downlink: 'int4' }
+    const rounds = { localSteps: 1, grace: 'all', startPeers: 2, stop: { versions: 12 } }
+    const swarm = tinySwarm({ model: { ...model, context: 8 }, compression, ...rounds }, ['anser', 'branta'])
+    const anser = nest.start({ name: 'anser', founder: true, swarm })
+    const branta = nest.start({
+      name: 'branta',
+      cluster: 'south',
+      role: 'worker',
+      ...(await ticketOf(anser)),
+    })
+    await Promise.all([anser.ended, branta.ended])
+    const [{ parameters }, { bytes }] = [await anser.next('run-started'), await anser.next('run-finished')]
+    // At most the first and the last version, and six contributions and five deltas of 0.53 bytes per value.
+    assert.ok(bytes.bulk < (2 * 4 + 11 * 0.54) * parameters, `${bytes.bulk / parameters} bytes per value`)
+    const finalOf = async (name: string) =>
+      wholeOf((await thetaIn(versionPath(runPaths(nest.folder(name)).checkpoints, 12))) ?? assert.fail(name))
+    assert.deepEqual(await finalOf('branta'), await finalOf('anser'))
+    assert.ok(!anser.of('warning').some(({ message }) => /Could not compress/.test(message)))
   })
 
   it("is trained by a worker from fetched files, which writes small rounds and keeps its optimizer's state over a stop", async () => {

@@ -51,6 +51,8 @@ export interface StatesParts {
 
 export class VirtualStates implements LatestStates<Snapshot>, FetchedThetas, ServedThetas {
   readonly isOnDisk = false
+  /** Apart from the versions, whose digests are compared between peers. */
+  readonly #broadcasts = new Map<Version, Float32Array>()
   readonly #turns = new SerialQueue()
   #newest: Version
   #oldestWhole: Version = 0
@@ -91,12 +93,15 @@ export class VirtualStates implements LatestStates<Snapshot>, FetchedThetas, Ser
   }
 
   holdsTheta(version: Version): boolean {
-    return this.held.has(version)
+    return this.held.has(version) || this.#broadcasts.has(version)
   }
 
-  async takeTheta(version: Version, bytes: Uint8Array): Promise<void> {
+  async takeTheta(version: Version, bytes: Uint8Array, isExact: boolean): Promise<void> {
     const given = givenAs.get(bytes)
-    if (given !== undefined && !this.held.has(version)) this.#hold(given)
+    this.#broadcasts.delete(version)
+    if (!isExact) this.#broadcasts.set(version, new Float32Array(bytes.slice().buffer))
+    else if (given !== undefined && !this.held.has(version)) this.#hold(given)
+    for (const old of this.#broadcasts.keys()) if (old <= version - thetasKept) this.#broadcasts.delete(old)
   }
 
   /** Simulated peers do not fetch differences between versions. */
@@ -120,7 +125,7 @@ export class VirtualStates implements LatestStates<Snapshot>, FetchedThetas, Ser
   }
 
   async theta(version: Version): Promise<Float32Array | undefined> {
-    return this.held.get(version)?.outer.theta
+    return this.#broadcasts.get(version) ?? this.held.get(version)?.outer.theta
   }
 
   async givenTheta(version: Version): Promise<Uint8Array | undefined> {
@@ -135,6 +140,7 @@ export class VirtualStates implements LatestStates<Snapshot>, FetchedThetas, Ser
   #hold(snapshot: Snapshot): void {
     const { version } = snapshot.ledger
     this.held.set(version, snapshot)
+    this.#broadcasts.delete(version)
     for (const old of this.held.keys()) if (old <= version - thetasKept) this.held.delete(old)
   }
 
@@ -160,6 +166,7 @@ export class VirtualStates implements LatestStates<Snapshot>, FetchedThetas, Ser
       if (given?.stateDigest !== stateDigest || !this.parts.outerSteps.isGenuine(given.outer))
         throw new Error('the state digest does not match')
       this.held.clear()
+      this.#broadcasts.clear()
       this.#oldestWhole = 0
       this.#newest = given.ledger.version
       this.held.set(this.#newest, given)

@@ -27,6 +27,8 @@ interface Model {
   readonly version: Version
   /** Undefined if it is no longer held. */
   readonly theta: () => Promise<Vector | undefined>
+  /** Set for a broadcast. It is better than no model, but never replaces a file, and the version itself replaces it. */
+  readonly isApproximate?: boolean
 }
 
 export interface CheckpointerParts {
@@ -55,6 +57,8 @@ export interface CheckpointerParts {
 export class Checkpointer implements BestStore {
   #newest: Model | null = null
   #written: Version = 0
+  /** The latest version for which this peer wrote a broadcast, until it has written the version itself. */
+  #approximate: Version | null = null
   readonly #turns = new SerialQueue()
   #isWaiting = false
   #nextMs = 0
@@ -62,8 +66,9 @@ export class Checkpointer implements BestStore {
   constructor(private readonly parts: CheckpointerParts) {}
 
   /** This peer has a new version, which will be written soon unless a newer one replaces it. */
-  readonly offer = (version: Version, theta: Model['theta']): void => {
-    this.#newest = { version, theta }
+  readonly offer = (version: Version, theta: Model['theta'], isExact = true): void => {
+    this.#newest = { version, theta, isApproximate: !isExact }
+    if (isExact && version === this.#approximate) this.#written = 0
     if (this.#isWaiting || version === 0) return
     this.#isWaiting = true
     const waitMs = Math.max(0, this.#nextMs - this.#now())
@@ -142,19 +147,22 @@ export class Checkpointer implements BestStore {
    */
   async #write(model: Model, mustBe: boolean): Promise<void> {
     const { folder, lossOf, firstLoss, report } = this.parts
-    const { version } = model
-    const isThere = async () => (await listVersions(folder)).some((file) => file.version >= version)
+    const { version, isApproximate } = model
+    const least = version === this.#approximate && !isApproximate ? version + 1 : version
+    const isThere = async () => (await listVersions(folder)).some((file) => file.version >= least)
     if (!mustBe && (await isThere())) return
     const lock = await this.#lock(mustBe)
     if (lock === null && !mustBe) return
     try {
-      const loss = lossOf(version)
+      const loss = isApproximate ? null : lossOf(version)
       // Another peer has written it meanwhile.
       if (loss === null && (await isThere())) return
+      this.#approximate = isApproximate ? version : null
       const path = await this.#save(model, loss, firstLoss())
       if (mustBe && path !== null) report({ type: 'checkpoint', version, path })
     } finally {
-      this.#written = version
+      // The version itself may have arrived meanwhile.
+      if (!isApproximate || this.#newest === model) this.#written = version
       await lock?.release()
     }
   }

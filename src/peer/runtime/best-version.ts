@@ -1,9 +1,11 @@
 // Gets the best version of a run onto the disk, and from there to peers that lack it.
 
-import type { Version } from '../../base/ids.js'
+import type { Hash, Version } from '../../base/ids.js'
 import { keep, type Vector, whileKept } from '../../base/vectors.js'
 import type { EffectOf } from '../../protocol/core/events.js'
+import type { Candidate } from '../../protocol/core/ledger/best.js'
 import type { BulkContent } from '../../protocol/ports/mesh.js'
+import { decoded, release } from './contents.js'
 import type { Dispatch } from './driver.js'
 import { vectorBytes } from './payload-check.js'
 import { reasonOf } from './reason.js'
@@ -24,6 +26,8 @@ export interface BestParts {
   /** Absent if this peer keeps no checkpoints. */
   readonly store: BestStore | undefined
   readonly held: (version: Version) => Promise<Vector | undefined>
+  /** Set if what is held or stored under a version may be its broadcast. */
+  readonly digestOf?: (theta: Vector) => Promise<Hash>
   readonly mesh: Pick<SwarmMesh, 'fetch'>
   readonly parameters: number
   readonly warn: (message: string) => void
@@ -80,12 +84,26 @@ export class BestVersion {
     const { version, digest } = best
     // Kept at once, as the outer state drops a version whose loss is in the ledger.
     const own = await this.theta(version)
-    const save = () => store.keepBest(effect, async () => own)
+    const save = async () => {
+      // At the end of the run, it has to be the version itself.
+      if (donors !== null && !(await this.#isExact(best, own))) return false
+      return store.keepBest(effect, async () => own)
+    }
     if ((await (own === undefined ? save() : whileKept(own, save))) || donors === null) return
     const atMost = vectorBytes({ parameters })
     const bytes = await mesh.fetch({ kind: 'theta', version }, donors, digest, { atMost })
     const { buffer, byteOffset } =
       bytes.byteOffset % Float32Array.BYTES_PER_ELEMENT === 0 ? bytes : new Uint8Array(bytes)
     await store.keepBest(effect, async () => new Float32Array(buffer, byteOffset, parameters))
+  }
+
+  /** Whether the vector or, without one, anything that is stored for the version has the right digest. */
+  async #isExact({ version, digest }: Candidate, own: Vector | undefined): Promise<boolean> {
+    const { digestOf, parameters } = this.parts
+    if (digestOf === undefined) return true
+    if (own !== undefined) return (await digestOf(own)) === digest
+    const stored = await this.open(version)
+    if (stored === null) return true
+    return (await digestOf(decoded(stored, parameters)).finally(() => release(stored))) === digest
   }
 }

@@ -10,6 +10,7 @@ import { type BulkContent, type BulkName, NoSubscribers } from '../../protocol/p
 import type { Evaluation } from '../../protocol/ports/trainer.js'
 import type { ApartWork } from './apart/apart-work.js'
 import type { BestVersion } from './best-version.js'
+import type { Broadcasts } from './broadcasts.js'
 import type { Contributions } from './contributions.js'
 import type { Dispatch, OutwardEffect } from './driver.js'
 import type { ModelFetches } from './model-fetches.js'
@@ -37,6 +38,7 @@ export interface ExecutorParts {
   readonly apart?: ApartWork
   readonly duties: Omit<ReplicaDuties<{ readonly ledger: LedgerState }>, never>
   readonly fetches: ModelFetches
+  readonly broadcasts: Broadcasts
   readonly best: BestVersion
   readonly checkpoint: (version: Version, theta: Vector, loss: number | null) => Promise<void>
   /** Evaluates on the held-out text while training goes on. */
@@ -87,6 +89,8 @@ export class Executor {
         return duties.saveSnapshot(effect)
       case 'fetch-snapshot':
         return duties.fetchSnapshot(effect)
+      case 'make-broadcast':
+        return this.parts.broadcasts.make(effect)
       case 'fetch-theta':
         return this.parts.fetches.fetchTheta(effect)
       case 'fetch-model':
@@ -136,14 +140,19 @@ export class Executor {
 
   /** Returns what another peer has asked for, or null if this peer does not have it. */
   readonly serve = async (name: BulkName): Promise<Uint8Array | BulkContent | null> => {
-    const { states, contributions, rounds, apart, duties } = this.parts
+    const { states, contributions, rounds, apart, duties, broadcasts } = this.parts
     switch (name.kind) {
       case 'theta':
         return (await states.givenTheta(name.version)) ?? this.parts.best.open(name.version)
       case 'snapshot':
         return duties.encodedSnapshot(name.version)
       case 'payload':
-        return rounds.held(name.hash) ?? apart?.held(name.hash) ?? contributions.held(name.hash)
+        return (
+          broadcasts.open(name.hash) ??
+          rounds.held(name.hash) ??
+          apart?.held(name.hash) ??
+          contributions.held(name.hash)
+        )
       default:
         return this.parts.corpus.serve(name)
     }

@@ -1,8 +1,13 @@
 // Fetches versions of the model, either to start a round from or to keep as the result.
 
-import type { Hash, Version } from '../../base/ids.js'
+import type { Hash, PeerId, Version } from '../../base/ids.js'
+import { type Vector, whileKept } from '../../base/vectors.js'
 import type { EffectOf } from '../../protocol/core/events.js'
+import type { Broadcast } from '../../protocol/core/ledger/broadcast.js'
 import type { Fetched } from '../../protocol/ports/mesh.js'
+import { type CodecName, codecNamed } from '../../protocol/vectors/codec.js'
+import { afterDeltas, type BroadcastTools } from './broadcasts.js'
+import { release } from './contents.js'
 import type { Dispatch } from './driver.js'
 import { vectorBytes } from './payload-check.js'
 import { reasonOf } from './reason.js'
@@ -12,15 +17,20 @@ import type { SwarmMesh } from './swarm-mesh.js'
 /** The parameter vectors (theta) that a peer holds, with or without the rest of the outer state. */
 export interface FetchedThetas {
   holdsTheta(version: Version): boolean
-  /** Adds a vector received from another peer. Its file, if it has one, is closed once it is no longer needed. */
-  takeTheta(version: Version, fetched: Fetched): Promise<void>
+  /**
+   * Adds a vector received from another peer, in place of any that it has for the version. Its file, if it has one, is
+   * closed once it is no longer needed.
+   *
+   * @param isExact false for a broadcast
+   */
+  takeTheta(version: Version, fetched: Fetched, isExact: boolean): Promise<void>
   /** The vector of the newest version held. */
   newestTheta(): Promise<Uint8Array | undefined>
 }
 
-export interface FetchParts {
+export interface FetchParts extends BroadcastTools {
   readonly mesh: Pick<SwarmMesh, 'fetchLarge'>
-  readonly states: FetchedThetas
+  readonly states: FetchedThetas & { theta(version: Version): Promise<Vector | undefined> }
   readonly deltaBase: DeltaBase
   /** The model's parameter count. */
   readonly parameters: number
@@ -34,7 +44,9 @@ export interface FetchParts {
 type ThetaRequest = Omit<EffectOf<'fetch-theta'>, 'type'>
 
 export class ModelFetches {
-  readonly #inFlight = new Map<Hash, Promise<void>>()
+  readonly #inFlight = new Map<string, Promise<void>>()
+  /** The latest vectors that were fetched, by version. */
+  readonly #taken = new Map<Version, Hash>()
 
   constructor(private readonly parts: FetchParts) {}
 
@@ -59,22 +71,65 @@ export class ModelFetches {
 
   /** Joins a fetch that is already in flight, for instance for the next round's start. */
   #hold(wanted: ThetaRequest): Promise<void> {
-    const { digest } = wanted
-    const inFlight = this.#inFlight.get(digest)
+    const { digest } = wanted.broadcast ?? wanted
+    const key = `${wanted.version} ${digest}`
+    const inFlight = this.#inFlight.get(key)
     if (inFlight !== undefined) return inFlight
-    const held = this.#get(wanted).finally(() => this.#inFlight.delete(digest))
-    this.#inFlight.set(digest, held)
+    const held = this.#get(wanted).finally(() => this.#inFlight.delete(key))
+    this.#inFlight.set(key, held)
     return held
   }
 
-  async #get({ version, digest, donors }: ThetaRequest): Promise<void> {
-    const { mesh, states, deltaBase, parameters, fragments } = this.parts
-    if (states.holdsTheta(version)) return
-    const atMost = vectorBytes({ parameters })
+  async #get(wanted: ThetaRequest): Promise<void> {
+    const { version, digest, broadcast, donors } = wanted
+    if (broadcast !== undefined) {
+      if (this.#holds(version, broadcast.digest)) return
+      // Only its leader has a broadcast, but any replica has theta, which does as well.
+      const got = await this.#broadcast(broadcast, donors).catch(() => null)
+      if (got !== null) return this.#take(version, broadcast.digest, got, false)
+    }
+    if (!this.#holds(version, digest)) await this.#take(version, digest, await this.#theta(wanted), true)
+  }
+
+  /** A version that was not fetched is this peer's own, and exact. */
+  #holds(version: Version, digest: Hash): boolean {
+    return this.parts.states.holdsTheta(version) && (this.#taken.get(version) ?? digest) === digest
+  }
+
+  async #take(version: Version, digest: Hash, fetched: Fetched, isExact: boolean): Promise<void> {
+    const { states } = this.parts
+    await states.takeTheta(version, fetched, isExact)
+    this.#taken.set(version, digest)
+    for (const old of this.#taken.keys()) if (!states.holdsTheta(old)) this.#taken.delete(old)
+  }
+
+  async #theta({ version, digest, donors }: ThetaRequest): Promise<Fetched> {
+    const { mesh, states, deltaBase, fragments } = this.parts
     // If each version changes just one fragment, the newest one held has most of the data.
     const similar = fragments === 1 ? undefined : await states.newestTheta()
     const name = { kind: 'theta', version } as const
     const hint = similar === undefined ? await deltaBase(name) : { deltaBase: similar }
-    await states.takeTheta(version, await mesh.fetchLarge(name, donors, digest, { atMost, ...hint }))
+    return mesh.fetchLarge(name, donors, digest, { atMost: vectorBytes(this.parts), ...hint })
+  }
+
+  async #broadcast({ digest, since }: Broadcast, donors: readonly PeerId[]): Promise<Fetched> {
+    const { mesh, states, codecs, parameters } = this.parts
+    const fetch = (hash: Hash, codec: CodecName) =>
+      mesh.fetchLarge({ kind: 'payload', hash }, donors.slice(0, 1), hash, {
+        atMost: codecNamed(codecs, codec).encodedBytes(parameters),
+      })
+    const held = [...this.#taken].findLast(([, one]) => one === since?.digest)
+    const start = held && (await states.theta(held[0]))
+    if (since === undefined || start === undefined) return fetch(digest, 'fp32')
+    const deltas: { content: Fetched; codec: CodecName }[] = []
+    try {
+      return await whileKept(start, async () => {
+        for (const { payload, codec } of since.deltas)
+          deltas.push({ content: await fetch(payload, codec), codec })
+        return afterDeltas(start, deltas, digest, this.parts)
+      })
+    } finally {
+      for (const { content } of deltas) release(content)
+    }
   }
 }

@@ -5,8 +5,11 @@ import { neededVersions } from '../../protocol/core/needed-versions.js'
 import type { Report } from '../../protocol/core/reports.js'
 import type { PeerSetup, PeerState } from '../../protocol/core/state.js'
 import { fragmentCount } from '../../protocol/outer/fragments.js'
+import { downlinkOf } from '../../protocol/swarmfile/downlink.js'
 import { codecsOf } from '../../protocol/vectors/codec.js'
 import { type BestStore, BestVersion } from './best-version.js'
+import { Broadcasts } from './broadcasts.js'
+import { digestOf, type NewRoom, roomInMemory } from './contents.js'
 import { Contributions, type DurablePayloads } from './contributions.js'
 import { type Dispatch, Driver, type DriverObserver, type OutwardEffect } from './driver.js'
 import { Executor, type ExecutorParts, type ServedThetas } from './executor.js'
@@ -36,6 +39,8 @@ export interface SwarmPeerParts<Whole>
   readonly world: World
   readonly mesh: Omit<SwarmMesh, 'traffic'>
   readonly deltaBase: DeltaBase
+  /** Makes room for a broadcast or a delta; in memory by default. */
+  readonly newRoom?: NewRoom
   /** Absent if this peer keeps no checkpoints. */
   readonly bestStore?: BestStore
   /** Carries out the rounds that the peer is assigned. */
@@ -88,17 +93,21 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
     })
     const { fragments } = format
     const { upperModel, evaluate, checkpoint, conclude, corpus, shutOut } = parts
-    const fetches = new ModelFetches({ mesh, states, deltaBase, parameters, fragments, upperModel, dispatch })
+    const codecs = codecsOf({ ...run.compression, codec: 'auto' })
+    const tools = { codecs, newRoom: parts.newRoom ?? roomInMemory, world, dispatch }
+    const fetches = new ModelFetches({ ...tools, mesh, states, deltaBase, parameters, fragments, upperModel })
+    const broadcasts = new Broadcasts({ ...tools, theta: (version) => states.theta(version) })
     this.contributions = contributions
     this.best = new BestVersion({
       ...{ mesh, parameters, dispatch },
+      digestOf: downlinkOf(run) === 'fp32' ? undefined : (theta) => digestOf(theta, world),
       store: setup.examples === undefined ? undefined : parts.bestStore,
       held: (version) => states.theta(version),
       warn: (message) => report({ type: 'warning', message }),
     })
     this.#executor = new Executor({
       best: this.best,
-      ...{ mesh, states, contributions, duties, fetches, report, dispatch },
+      ...{ mesh, states, contributions, duties, fetches, broadcasts, report, dispatch },
       ...{ evaluate, checkpoint, conclude, corpus, shutOut },
       ...parts.work(dispatch),
     })
@@ -109,6 +118,7 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
     const stepped = (before: PeerState, after: PeerState): void => {
       parts.witness.stepped?.(before, after)
       if (after.replica !== before.replica) states.keepOnly?.(neededVersions(after))
+      if (before.lead !== null && (after.lead === null || after.ended)) broadcasts.clear()
     }
     this.driver = new Driver(setup, carryOut, world, { ...parts.witness, stepped })
   }

@@ -38,8 +38,9 @@ import { type OuterThread, outerWorker, startOuterThread } from './outer-thread.
  * from the upper swarm.
  *
  * @param theta undefined once it is no longer held
+ * @param isExact false for a broadcast
  */
-export type OnHeld = (version: Version, theta: () => Promise<Vector | undefined>) => void
+export type OnHeld = (version: Version, theta: () => Promise<Vector | undefined>, isExact?: boolean) => void
 
 /**
  * Calls that change the state are carried out in the order in which they are made. Once the thread has died,
@@ -179,15 +180,15 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
   }
 
   /** Adds a fetched theta without the rest of the outer state, as on a peer that is only a worker. */
-  holdTheta(version: Version, values: Float32Array): void {
+  holdTheta(version: Version, values: Float32Array, isExact = true): void {
     this.#thetas.fetched(version, values)
-    this.#announce(version)
+    this.#announce(version, isExact)
   }
 
-  async takeTheta(version: Version, fetched: Fetched): Promise<void> {
-    if (fetched instanceof Uint8Array) return this.holdTheta(version, await vectorOf(fetched))
+  async takeTheta(version: Version, fetched: Fetched, isExact = true): Promise<void> {
+    if (fetched instanceof Uint8Array) return this.holdTheta(version, await vectorOf(fetched), isExact)
     this.#thetas.fetchedFile(version, fetched)
-    this.#announce(version)
+    this.#announce(version, isExact)
   }
 
   /** Whether the vectors are read from a file on demand. */
@@ -329,7 +330,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
     return { digest: made.digest, stateDigest: made.stateDigest }
   }
 
-  #announce(version: Version): void {
-    if (this.setup.hierarchy === undefined) this.onHeld(version, () => this.theta(version))
+  #announce(version: Version, isExact = true): void {
+    if (this.setup.hierarchy === undefined) this.onHeld(version, () => this.theta(version), isExact)
   }
 }

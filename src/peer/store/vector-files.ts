@@ -2,22 +2,14 @@
 // caches as much of them as fits into memory, and none of it counts as the process's own. One thread writes a vector
 // while others read other ones.
 
-import {
-  closeSync,
-  close as closeThen,
-  ftruncateSync,
-  openSync,
-  readSync,
-  read as readThen,
-  rmSync,
-  writeSync,
-} from 'node:fs'
+import { closeSync, close as closeThen, readSync, read as readThen, writeSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { promisify } from 'node:util'
 import type { WritableHandle } from '../../base/vectors.js'
 import { bytesUnder } from '../../protocol/vectors/vector.js'
 import { isZeros } from './atomic.js'
 import { storeError } from './store-error.js'
+import { openTemporary } from './temporary-file.js'
 import { ensureFolder } from './versioned-files.js'
 
 const read = promisify(readThen)
@@ -154,18 +146,7 @@ export class VectorFiles {
   #open(place: number): number {
     const known = this.#descriptor(place)
     if (known !== none) return known
-    const path = `${this.opened.path}.${place}`
-    try {
-      const descriptor = Atomics.store(this.opened.descriptors, place, openSync(path, 'w+'))
-      try {
-        rmSync(path)
-      } catch {
-        // Some systems cannot remove an open file; the next use of the place overwrites it.
-      }
-      ftruncateSync(descriptor, this.length * floatBytes)
-      return descriptor
-    } catch (error) {
-      throw storeError('write', path, error)
-    }
+    const descriptor = openTemporary(`${this.opened.path}.${place}`, this.length * floatBytes)
+    return Atomics.store(this.opened.descriptors, place, descriptor)
   }
 }

@@ -1,5 +1,6 @@
 // A worker's files. With a large model, storing everything with every round would write gigabytes. Then a round's file
 // has little more than the contribution, which is all that being applied exactly once depends on.
+
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { AssignmentId } from '../../base/ids.js'
@@ -10,6 +11,7 @@ import type { Outcome } from './round-files.js'
 import type { PeerPaths } from './run-paths.js'
 import { openSealed, writeSealed } from './sealed.js'
 import { StoreError } from './store-error.js'
+import { temporaryFile } from './temporary-file.js'
 import { VectorFiles } from './vector-files.js'
 import { ensureFolder } from './versioned-files.js'
 import { loadWorkerRecord, momentTensors, saveWorkerRecord, settleContribution } from './worker-record.js'
@@ -54,6 +56,9 @@ export class WorkerFiles implements WorkerRecords {
     this.#residuals ??= await VectorFiles.create(this.paths.residuals, length)
     return this.#residuals.vector(this.#places++)
   }
+
+  /** Room for a large broadcast or delta. @throws StoreError */
+  readonly newFile = (bytes: number) => temporaryFile(this.paths.residuals, bytes)
 
   /**
    * Gives the trainer the newest inner state that was saved.

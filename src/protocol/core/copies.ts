@@ -56,6 +56,7 @@ export const copyOfLeaderState = (from: LeaderState): LeaderState => ({
   window: from.window,
   closing: from.closing,
   gatherOver: from.gatherOver,
+  broadcast: from.broadcast,
   cadence: from.cadence,
   heardAt: from.heardAt,
   heard: from.heard,

@@ -4,7 +4,9 @@ import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
 import type { Round } from '../ports/trainer.js'
 import type { Mix, TrainedApart } from './apart/state.js'
+import type { Link } from './leader-state.js'
 import type { Candidate } from './ledger/best.js'
+import type { Broadcast } from './ledger/broadcast.js'
 import type { Assignment, Entry, OuterBody, UpperRound, Verdict } from './ledger/entries.js'
 import type { LedgerState } from './ledger/ledger.js'
 import type { Measured } from './ledger/manifest.js'
@@ -97,6 +99,12 @@ export type NewEvent =
       readonly stateDigest: Hash
     }
   | { readonly type: 'snapshot-failed'; readonly reason: string }
+  | {
+      readonly type: 'broadcast-made'
+      readonly term: Term
+      readonly version: Version
+      readonly made: Link | { readonly problem: string }
+    }
   | { readonly type: 'theta-ready'; readonly version: Version }
   | { readonly type: 'theta-failed'; readonly version: Version; readonly reason: string }
   | { readonly type: 'model-ready'; readonly version: Version }
@@ -232,10 +240,21 @@ export type Effect =
       readonly least: Index
       readonly donors: readonly PeerId[]
     }
+  /** Move the broadcast `from` towards the theta with this `digest`. Without one, it begins at that theta. */
+  | {
+      readonly type: 'make-broadcast'
+      readonly term: Term
+      readonly version: Version
+      readonly digest: Hash
+      readonly from: Hash | null
+      readonly codec: CodecName
+    }
+  /** Fetch the version that a round starts from: its `broadcast` if there is one to be had, or else theta. */
   | {
       readonly type: 'fetch-theta'
       readonly version: Version
       readonly digest: Hash
+      readonly broadcast?: Broadcast
       readonly donors: readonly PeerId[]
     }
   /** Fetch a version of the run's model to keep on disk. No round starts from it. */

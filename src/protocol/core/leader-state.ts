@@ -2,6 +2,7 @@
 
 import type { AssignmentId, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
 import type { Model, UpperOffer } from './events.js'
+import type { Delta } from './ledger/broadcast.js'
 import type { HomeLoss } from './ledger/entries.js'
 import type { LedgerState } from './ledger/ledger.js'
 import type { BestNamed, FinalStats } from './messages.js'
@@ -37,6 +38,22 @@ export interface Milestone {
   readonly contributions: number
 }
 
+/** A broadcast, and the delta that led to it; null if it began at theta. */
+export interface Link {
+  readonly digest: Hash
+  readonly delta: Delta | null
+}
+
+export interface Broadcasting {
+  /** The version that the latest broadcast was made for, also if that failed. */
+  readonly version: Version | null
+  readonly isMaking: boolean
+  /** The latest broadcasts, oldest first. */
+  readonly chain: readonly Link[]
+  /** The one that each worker was last assigned. */
+  readonly given: Readonly<Record<PeerId, Hash>>
+}
+
 /** State that only a leader keeps. A new leader rebuilds it from the ledger. */
 export interface LeaderState {
   readonly term: Term
@@ -60,6 +77,7 @@ export interface LeaderState {
   /** The window has closed, and assignments wait only for the outer step. */
   readonly closing: boolean
   readonly gatherOver: boolean
+  readonly broadcast: Broadcasting
   /** Null unless rounds end at a time, and until this leader has assigned one. */
   readonly cadence: Cadence | null
   /**

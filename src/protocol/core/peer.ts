@@ -48,7 +48,8 @@ import {
 } from './following/worker.js'
 import { validateFinal } from './homes/own-loss.js'
 import { onContribution, onOffer, onPullFailed } from './leading/arrivals.js'
-import { onGatherOver, onGraceOver } from './leading/assigning.js'
+import { assignIfDue, onGatherOver, onGraceOver } from './leading/assigning.js'
+import { onBroadcastMade } from './leading/broadcasting.js'
 import {
   afterSavingBest,
   afterValidation,
@@ -221,6 +222,9 @@ function handle(ctx: StepContext, event: PeerEvent): void {
       return onSnapshotInstalled(ctx, event.ledger, event.digest, event.stateDigest)
     case 'snapshot-failed':
       return onSnapshotFailed(ctx, event.reason)
+    case 'broadcast-made':
+      onBroadcastMade(ctx, event)
+      return assignIfDue(ctx)
     case 'theta-ready':
       return onThetaReady(ctx, event.version)
     case 'theta-failed':

@@ -107,6 +107,12 @@ export const compressionSchema = z.strictObject({
     .describe(
       'Compression of pseudo-gradients: none (`fp32`), 16, 8 or 4 bits per value, or only the largest values (`topk`). With `auto`, each worker chooses the most precise codec that its link can carry while it trains.',
     ),
+  downlink: z
+    .enum([...codecNames, 'auto'])
+    .optional()
+    .describe(
+      'Compression of the changes of the model that workers download if they are not replicas. With `auto`, the default under a recipe, it follows their contributions, down to `int4`. Otherwise they get the model exactly (`fp32`).',
+    ),
   density: z
     .number()
     .gt(0)

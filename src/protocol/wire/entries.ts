@@ -2,6 +2,7 @@
 
 import * as z from 'zod'
 import { codecNames } from '../../base/codec-names.js'
+import { deltasKept } from '../core/ledger/broadcast.js'
 import type {
   AdmitEntry,
   ApplyEntry,
@@ -70,6 +71,15 @@ export const tuningSchema = z.strictObject({
   validateEvery: index,
 })
 
+const deltasSchema = z
+  .array(z.strictObject({ payload: hashSchema, codec: z.enum(codecNames) }))
+  .max(deltasKept)
+  .readonly()
+const broadcastSchema = z.strictObject({
+  digest: hashSchema,
+  since: z.strictObject({ digest: hashSchema, deltas: deltasSchema }).optional(),
+})
+
 const assignmentSchema = exactly<Assignment>()(
   z
     .strictObject({
@@ -78,6 +88,7 @@ const assignmentSchema = exactly<Assignment>()(
       after: assignmentIdSchema.nullable(),
       base: whole,
       baseDigest: hashSchema,
+      broadcast: broadcastSchema.optional(),
       shard: whole,
       position: whole,
       steps: whole,

@@ -49,6 +49,21 @@ describe('A keeper of the model', () => {
     assert.equal(written.length, 1)
   })
 
+  it('replaces a broadcast by the version itself, and never the other way round', async () => {
+    const [worker, other] = [keeper(), keeper()]
+    worker.kept.offer(4, async () => values, false)
+    await worker.kept.close()
+    worker.kept.offer(4, async () => values)
+    await worker.kept.close()
+    assert.deepEqual(worker.written, [
+      [4, null],
+      [4, 1.5],
+    ])
+    other.kept.offer(4, async () => values, false)
+    await other.kept.close()
+    assert.deepEqual(other.written, [])
+  })
+
   it('does not save a model that has not learned anything yet', async () => {
     const { kept } = keeper()
     kept.offer(0, async () => values)

@@ -4,6 +4,8 @@ import assert from 'node:assert/strict'
 import { assignmentId, hash } from '../../../src/base/ids.js'
 import { realWorld } from '../../../src/peer/real-world.js'
 import { BestVersion } from '../../../src/peer/runtime/best-version.js'
+import { Broadcasts } from '../../../src/peer/runtime/broadcasts.js'
+import { roomInMemory } from '../../../src/peer/runtime/contents.js'
 import { Contributions } from '../../../src/peer/runtime/contributions.js'
 import { Executor, type ExecutorParts } from '../../../src/peer/runtime/executor.js'
 import { ModelFetches } from '../../../src/peer/runtime/model-fetches.js'
@@ -57,14 +59,15 @@ function executorOver(methods: Partial<Mesh>, fragments = 1) {
     realWorld,
   )
   const states = new OuterStates({ outer: outerOptions({}), compression: exact })
+  const tools = { codecs: new Map(), newRoom: roomInMemory, world: realWorld, dispatch: events.dispatch }
   const fetches = new ModelFetches({
+    ...tools,
     mesh,
     states,
     deltaBase: async () => ({}),
     parameters: 2,
     fragments,
     upperModel: null,
-    dispatch: events.dispatch,
   })
   const executor = new Executor({
     mesh,
@@ -73,6 +76,7 @@ function executorOver(methods: Partial<Mesh>, fragments = 1) {
     rounds,
     duties: {} as ExecutorParts['duties'],
     fetches,
+    broadcasts: new Broadcasts({ ...tools, theta: (version) => states.theta(version) }),
     best: new BestVersion({
       ...{ store: undefined, mesh, parameters: 2, dispatch: events.dispatch },
       held: (version) => states.theta(version),

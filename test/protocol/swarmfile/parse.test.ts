@@ -63,6 +63,11 @@ describe('A swarm file', () => {
       /run\.compression\.density only applies to topk and auto, but run\.compression\.codec is int8/,
     ],
     [
+      'a coded downlink with rounds in advance',
+      'run: { compression: { downlink: int4 }, roundsAhead: 1 }',
+      /run\.compression\.downlink is int4, but with run\.roundsAhead workers need the exact model/,
+    ],
+    [
       'fragments in a hierarchical run',
       'run: { fragments: { count: 2 }, hierarchy: {} }',
       /run\.fragments cannot be combined with run\.hierarchy; remove one of them/,

@@ -157,8 +157,9 @@ function stalenessOf(seed: number, { roundsAhead, fragments }: RunConfig): Parti
 }
 
 function compressionOf(seed: number) {
-  const codec = new Dice(seed, purposes.compression).pick(['fp32', 'fp32', 'int8', 'int4', 'topk', 'auto'])
-  return { codec, density: 0.25 }
+  const dice = new Dice(seed, purposes.compression)
+  const codec = dice.pick(['fp32', 'fp32', 'int8', 'int4', 'topk', 'auto'])
+  return { codec, density: 0.25, ...(dice.chance(0.5) && { downlink: dice.pick(['int4', 'topk', 'auto']) }) }
 }
 
 /** At most two, because the toy's eight parameters fill two SIMD vectors. */

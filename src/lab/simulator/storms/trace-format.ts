@@ -45,6 +45,8 @@ export class TraceFormatter {
         return `snapshot of version ${event.ledger.version} is installed, up to entry ${event.ledger.index}`
       case 'snapshot-failed':
         return `the snapshot could not be installed: ${event.reason}`
+      case 'broadcast-made':
+        return `the broadcast of version ${event.version} ${'problem' in event.made ? `failed: ${event.made.problem}` : 'is made'}`
       case 'theta-ready':
         return `version ${event.version} is fetched`
       case 'theta-failed':
@@ -131,8 +133,10 @@ export class TraceFormatter {
         return `take the outer step to version ${effect.version} with ${sourceOf(effect.entry)}`
       case 'fetch-snapshot':
         return `fetch the snapshot of version ${effect.version} from ${effect.donors.map(this.nameOf).join(', ')}`
+      case 'make-broadcast':
+        return `make the broadcast of version ${effect.version}${effect.from === null ? '' : ` in ${effect.codec}`}`
       case 'fetch-theta':
-        return `fetch version ${effect.version} from ${effect.donors.map(this.nameOf).join(', ')}`
+        return `fetch ${effect.broadcast ? 'the broadcast of ' : ''}version ${effect.version} from ${effect.donors.map(this.nameOf).join(', ')}`
       case 'fetch-model':
         return `fetch the model of version ${effect.version} from ${effect.donors.map(this.nameOf).join(', ')}`
       case 'pull-contribution':

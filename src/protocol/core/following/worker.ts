@@ -145,12 +145,12 @@ export function getBaseVersion(ctx: StepContext): void {
   if (willHold) return
   if (wasInterrupted(ctx.state, assignment.id))
     return giveUp(ctx, assignment.id, 'the worker was stopped before it finished')
-  const { base: version, baseDigest: digest } = assignment
+  const { base: version, baseDigest: digest, broadcast } = assignment
   const donors = donorsOf(ctx, null)
   if (donors.length === 0 && assignment.after === null)
     return onThetaFailed(ctx, version, 'no other peer is available that might hold it')
   changeWorker(ctx, { now: { ...worker.now, requestedStop: true } })
-  emit(ctx, { type: 'fetch-theta', version, digest, donors })
+  emit(ctx, { type: 'fetch-theta', version, digest, ...(broadcast && { broadcast }), donors })
 }
 
 /**
@@ -166,8 +166,8 @@ export function onThetaReady(ctx: StepContext, version: Version): void {
   // A snapshot replaces anything fetched before it. The base version is requested again once it is installed.
   if (installing || worker.now.phase !== 'fetching' || worker.now.assignment.base !== version) return
   const { assignment } = worker.now
-  // A replica already reports the versions that it computes.
-  if (replica === null)
+  // A replica already reports the versions that it computes, and a broadcast is not the version itself.
+  if (replica === null && assignment.broadcast === undefined)
     report(ctx, { type: 'digest', version, digest: assignment.baseDigest, stateDigest: null })
   startRound(ctx, assignment, version)
 }

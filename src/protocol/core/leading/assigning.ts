@@ -33,6 +33,7 @@ import {
 import type { Moved } from '../ledger/manifest.js'
 import type { PeerState } from '../state.js'
 import { changeLead, emit, type StepContext } from '../step-context.js'
+import { broadcastFor, readyBroadcast } from './broadcasting.js'
 import {
   beginRounds,
   type Conditions,
@@ -178,6 +179,7 @@ export function assignIfDue(ctx: StepContext): void {
   stopIfDue(ctx)
   if (!mayAssign(ctx) || isWindingUp(ctx)) return
   const workers = lead.idle.filter((worker) => !lead.returning.includes(worker))
+  if (!readyBroadcast(ctx, workers)) return
   tuneIfDue(ctx)
   const conditions = beginRounds(ctx, ctx.state.lead ?? lead, workers)
   const rests = (worker: PeerId) => conditions.ofHomes !== undefined && !conditions.ofHomes.get(worker)
@@ -261,6 +263,7 @@ function assign(
     after: after?.id ?? null,
     base: replica.applied,
     baseDigest: replica.digest,
+    ...broadcastFor(ctx, worker),
     shard,
     ...round,
     ...fragmentOf(ctx, head, worker, window),

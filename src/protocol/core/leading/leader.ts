@@ -25,6 +25,7 @@ import { advanceUpperRound } from '../upper/rounds.js'
 import { noteHeardFrom, resendAssignment, sendFinish, welcome } from './admission.js'
 import { orderArrived } from './arrivals.js'
 import { addIdleWorker, assignAhead, assignIfDue, expireOverdue, resumeRested } from './assigning.js'
+import { noBroadcast } from './broadcasting.js'
 import { beginFinish, extendFinish, restartConclusion } from './conclusion.js'
 import { configureIfDue } from './configuring.js'
 import { warnOfCycle } from './cycle-warning.js'
@@ -89,6 +90,7 @@ export function lead(ctx: StepContext, { askedAt, granted }: Campaign, reason: s
     asked: {},
     losses: {},
     toldHomes: '',
+    broadcast: noBroadcast,
     offer: null,
     reporting: null,
     reported: [],

@@ -8,6 +8,7 @@ import type { HomeText } from '../../outer/home-shares.js'
 import type { TunedStep } from '../../outer/optimizers/delayed-nesterov.js'
 import type { Tuning } from '../../outer/recipe/tuning.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
+import type { Broadcast } from './broadcast.js'
 import type { Manifest, Moved } from './manifest.js'
 import type { Apart, Stint } from './stints.js'
 
@@ -23,6 +24,8 @@ export interface Assignment {
   /** Version to start from, and the digest of its theta. A continuing round may start from a newer version. */
   readonly base: Version
   readonly baseDigest: Hash
+  /** Set if a worker without the outer state is to start from an approximation of that theta. */
+  readonly broadcast?: Broadcast
   /** In a private run always 0, the worker's own text. */
   readonly shard: number
   /** Local steps reserved on this shard before this round, which give the position in data and schedule. */

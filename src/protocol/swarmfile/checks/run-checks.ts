@@ -1,6 +1,8 @@
 // Checks that the settings of a run are compatible with each other.
+
 import { supportsMuon } from '../../inner/muon-work.js'
 import { outerOptimizer, outerOptimizerNames } from '../../outer/optimizer.js'
+import { needExactDownlink } from '../downlink.js'
 import type { Problem } from '../issues.js'
 import { presetNames } from '../model-schema.js'
 import { nearest } from '../nearest.js'
@@ -109,10 +111,23 @@ function outerOptions(path: Path, raw: unknown): readonly Problem[] {
 }
 
 export function compression(file: Unvalidated): readonly Problem[] {
-  const { codec = defaults.compression.codec, density } = group(group(file.run).compression)
-  if (density === undefined || !isText(codec) || codec === 'topk' || codec === 'auto') return []
+  const { codec = defaults.compression.codec, density, downlink } = group(group(file.run).compression)
+  if (density === undefined || downlink === 'topk' || !isText(codec) || codec === 'topk' || codec === 'auto')
+    return []
   const text = `run.compression.density only applies to topk and auto, but run.compression.codec is ${codec}`
   return [{ path: ['run', 'compression', 'density'], text }]
+}
+
+export function downlink(file: Unvalidated): readonly Problem[] {
+  const run = group(file.run)
+  const { downlink: codec } = group(run.compression)
+  if (!isText(codec) || codec === 'fp32') return []
+  return needExactDownlink
+    .filter((key) => run[key])
+    .map((key) => ({
+      path: ['run', 'compression', 'downlink'],
+      text: `run.compression.downlink is ${codec}, but with run.${key} workers need the exact model; remove one of them`,
+    }))
 }
 
 /** A worker that continues from its own position finds it from the residual, which must then be whole. */

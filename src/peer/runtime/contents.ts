@@ -1,0 +1,72 @@
+// Bytes as large as a model, in memory or in a file, and vectors as such bytes. All of it is used in slices.
+import type { Hash } from '../../base/ids.js'
+import { ContentHasher } from '../../base/node/content-name.js'
+import { inSlices } from '../../base/slices.js'
+import { sliceOf, type Vector } from '../../base/vectors.js'
+import type { BulkContent, Fetched } from '../../protocol/ports/mesh.js'
+import type { Codec } from '../../protocol/vectors/codec.js'
+import { fp32 } from '../../protocol/vectors/fp32.js'
+import { bytesUnder } from '../../protocol/vectors/vector.js'
+import type { World } from './world.js'
+
+/** Content that is being written. */
+export interface Room {
+  readonly content: Fetched
+  write(bytes: Uint8Array, at: number): void
+}
+export type NewRoom = (bytes: number) => Room
+
+export const roomInMemory: NewRoom = (length) => {
+  const content = new Uint8Array(length)
+  return { content, write: (bytes, at) => content.set(bytes, at) }
+}
+
+/** Fills a room in order, and names its content. */
+export class NamedRoom {
+  readonly #room: Room
+  readonly #hasher: ContentHasher
+  #written = 0
+
+  constructor(newRoom: NewRoom, bytes: number) {
+    this.#room = newRoom(bytes)
+    this.#hasher = new ContentHasher(bytes)
+  }
+
+  get content(): Fetched {
+    return this.#room.content
+  }
+
+  append(bytes: Uint8Array): void {
+    this.#room.write(bytes, this.#written)
+    this.#hasher.update(bytes)
+    this.#written += bytes.length
+  }
+
+  name(): Hash {
+    return this.#hasher.name()
+  }
+}
+
+type Content = Uint8Array | BulkContent
+
+export const asContent = (content: Content): BulkContent =>
+  content instanceof Uint8Array
+    ? { bytes: content.length, read: (start, end) => content.subarray(start, end) }
+    : content
+
+export const release = (content: Content): void => asContent(content).close?.()
+
+/** The values that a payload decodes to. Slices must begin at whole blocks. */
+export const decoded = (content: Content, length: number, codec: Codec = fp32): Vector => ({
+  length,
+  read: async (from, to) =>
+    codec.decode(await asContent(content).read(codec.encodedBytes(from), codec.encodedBytes(to)), to - from),
+})
+
+export async function digestOf(vector: Vector, world: Pick<World, 'yieldToEventLoop'>): Promise<Hash> {
+  const hasher = new ContentHasher(fp32.encodedBytes(vector.length))
+  await inSlices(world, vector.length, async (from, to) =>
+    hasher.update(bytesUnder(await sliceOf(vector, from, to))),
+  )
+  return hasher.name()
+}

@@ -1,0 +1,85 @@
+// The leader brings the broadcast up to date before it assigns rounds, and tells each worker its way there.
+import { type CodecName, codecNames } from '../../../base/codec-names.js'
+import type { PeerId } from '../../../base/ids.js'
+import { sum } from '../../../base/statistics.js'
+import { downlinkOf } from '../../swarmfile/downlink.js'
+import { codecNamed, codecsOf } from '../../vectors/codec.js'
+import { fp32 } from '../../vectors/fp32.js'
+import type { NewEvent } from '../events.js'
+import type { Broadcasting, LeaderState } from '../leader-state.js'
+import { type Delta, deltasKept } from '../ledger/broadcast.js'
+import type { Assignment } from '../ledger/entries.js'
+import type { PeerSetup, Replica } from '../state.js'
+import { changeLead, emit, report, type StepContext } from '../step-context.js'
+
+export const noBroadcast: Broadcasting = { version: null, isMaking: false, chain: [], given: {} }
+
+/** Whether these workers can be assigned now. If not, the broadcast is being made. */
+export function readyBroadcast(ctx: StepContext, workers: readonly PeerId[]): boolean {
+  const { lead, replica, setup } = ctx.state
+  if (lead === null || replica === null || workers.every((id) => lead.head.members[id].replica)) return true
+  const { broadcast, term } = lead
+  if (broadcast.isMaking) return false
+  const { applied: version, digest } = replica
+  const codec = codecFor(lead, replica, setup)
+  if (broadcast.version === version || codec === 'fp32') return true
+  changeLead(ctx, { broadcast: { ...broadcast, isMaking: true } })
+  const from = broadcast.chain.at(-1)?.digest ?? null
+  emit(ctx, { type: 'make-broadcast', term, version, digest, from, codec })
+  return false
+}
+
+/** Entries that show which codecs the workers use now. */
+const entriesConsidered = 256
+
+/** With `auto`, the way down is coded like the way up of the worker with the thinnest line. */
+function codecFor({ head }: LeaderState, { log }: Replica, { run, isUpper }: PeerSetup): CodecName {
+  const given = isUpper ? 'fp32' : downlinkOf(run)
+  if (given !== 'auto') return given
+  const { codec } = run.compression
+  // A worker's top-k is in the direction that it went. Theta moves in all of them.
+  const dense = (name: CodecName) => (name === 'topk' ? 'int4' : name)
+  if (codec !== 'auto') return dense(codec)
+  const latest = new Map<PeerId, CodecName>()
+  for (const entry of log.slice(-entriesConsidered))
+    if (entry.kind === 'apply' && !head.members[entry.worker].replica) latest.set(entry.worker, entry.codec)
+  const used = new Set(latest.values())
+  return dense(codecNames.findLast((name) => used.has(name)) ?? 'int8')
+}
+
+/** If it failed, the workers get this version exactly, and the next broadcast begins anew. */
+export function onBroadcastMade(
+  ctx: StepContext,
+  event: Extract<NewEvent, { type: 'broadcast-made' }>,
+): void {
+  const { lead } = ctx.state
+  if (lead?.term !== event.term) return
+  const { version, made } = event
+  if ('problem' in made)
+    report(ctx, {
+      type: 'warning',
+      message: `Could not compress version ${version} for the workers (${made.problem}), so they fetch all of it.`,
+    })
+  const chain = 'problem' in made ? [] : [...lead.broadcast.chain, made].slice(-1 - deltasKept)
+  changeLead(ctx, { broadcast: { ...lead.broadcast, version, isMaking: false, chain } })
+}
+
+/** What a round that is assigned now starts from, unless that is theta itself. */
+export function broadcastFor(ctx: StepContext, worker: PeerId): Pick<Assignment, 'broadcast'> {
+  const { lead, replica, setup } = ctx.state
+  if (lead === null || replica === null || lead.head.members[worker].replica) return {}
+  const { version, chain, given } = lead.broadcast
+  const digest = version === replica.applied ? chain.at(-1)?.digest : undefined
+  if (digest === undefined) return {}
+  changeLead(ctx, { broadcast: { ...lead.broadcast, given: { ...given, [worker]: digest } } })
+  if (digest === replica.digest) return {}
+  const held = chain.findLastIndex((link) => link.digest === given[worker])
+  const deltas = chain.slice(held + 1).flatMap(({ delta }) => delta ?? [])
+  const isShorter = held >= 0 && bytesOf(deltas, setup) < fp32.encodedBytes(setup.parameters)
+  return { broadcast: { digest, ...(isShorter && { since: { digest: given[worker], deltas } }) } }
+}
+
+function bytesOf(deltas: readonly Delta[], { run, parameters }: PeerSetup): number {
+  const codecs = codecsOf({ ...run.compression, codec: 'auto' })
+  return sum(deltas.map(({ codec }) => codecNamed(codecs, codec).encodedBytes(parameters)))
+}
