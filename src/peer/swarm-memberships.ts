@@ -184,7 +184,8 @@ export class SwarmMemberships {
       ...{ checkpoint, corpus, shutOut, before, fail },
       world: realWorld,
       deltaBase: (name) => first.deltaBase(name),
-      evaluate: async (theta) => (await evaluation.engine()).evaluate(theta, setup.run.validation.batches),
+      evaluate: async (theta, batches = setup.run.validation.batches) =>
+        (await evaluation.engine()).evaluate(theta, batches),
       conclude: (say) => {
         account.finish()
         say(account.finalStats(mesh.traffic()))

@@ -84,6 +84,8 @@ export interface Overview extends SwarmOverview {
   readonly clusters: readonly ClusterOverview[]
   /** Peers that were shut out, by name if known, otherwise by id. */
   readonly revoked: readonly { readonly who: string; readonly reason: string }[]
+  /** Peers whose latest contributions were refused. */
+  readonly doubted: readonly { readonly who: string; readonly reason: string; readonly refusals: number }[]
   /** The peer through which other clusters reach each one. */
   readonly heads: readonly ClusterHead[]
   /** What was refused and how often, summed over all peers that were asked. */
@@ -104,16 +106,18 @@ export function overviewOf(from: string, told: readonly ReportedStatus[], now: D
   const peers = groups.flatMap((group) => knownPeers(group, best.above, now))
   const here = peers.flatMap(({ up, id }) => (up ? [id] : []))
   const members = groups.flatMap((group) => bestInformed(group, own).status.members)
+  const named = <One extends { readonly who: string }>(one: One) => ({
+    ...one,
+    who: members.find(({ id }) => id === one.who)?.name ?? one.who,
+  })
   return {
     from,
     run: best.run,
     ...swarmOverview(best.above ?? best, here),
     recipe: best.tuned ?? null,
     clusters: best.above === null ? [] : clusterOverviews(groups, best.above, here),
-    revoked: best.revoked.map(({ who, reason }) => ({
-      who: members.find(({ id }) => id === who)?.name ?? who,
-      reason,
-    })),
+    revoked: best.revoked.map(named),
+    doubted: groups.flatMap((group) => bestInformed(group, own).status.doubted ?? []).map(named),
     heads: clusterHeads({ ...best, members }),
     refusals: addCounts(told.map(({ status }) => status.refusals)),
     peers,

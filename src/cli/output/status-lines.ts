@@ -23,6 +23,10 @@ export function statusLines(overview: Overview, width: number): string[] {
     ...recipeFacts(overview),
     ...headFacts(overview),
     ...peers.flatMap(apartFacts),
+    ...overview.doubted.map(({ who, refusals, reason }) => [
+      'doubted',
+      `${clean(who)}, refused ${refusals === 1 ? 'once' : `${refusals} times in a row`}: ${clean(reason)}`,
+    ]),
     ...revoked.map(({ who, reason }) => ['shut out', `${clean(who)}: ${clean(reason)}`]),
     ...(refused.length === 0 ? [] : [['refused', refused.join(', ')]]),
   ]

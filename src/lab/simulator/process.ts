@@ -17,6 +17,7 @@ import { checkFeasible } from './invariants/feasible.js'
 import { type MeshParts, VirtualMesh } from './mesh.js'
 import { savedTheta, VirtualStates } from './outer-states.js'
 import type { OuterSteps } from './outer-steps.js'
+import { stepsMs } from './pace.js'
 import type { Memory, Open, SimulatedPeer } from './peer.js'
 import { inMemory } from './task.js'
 import { type TrainerParts, VirtualTrainer } from './trainer.js'
@@ -138,9 +139,12 @@ export function commonParts(parts: ProcessParts, peer: SimulatedPeer): UpperPeer
     // Simulated peers always transfer content as a whole.
     deltaBase: async () => ({}),
     checkpoint: async (version, _, loss) => parts.checkpoint(peer, { type: 'checkpoint', version, loss }),
-    evaluate: async (theta) => {
-      const found = await clock.result(taskOf(parts, peer).evaluate(inMemory(theta)))
-      await processes.passed(peer, peer.device.validationMs ?? validationMs)
+    evaluate: async (theta, batches) => {
+      const found = await clock.result(taskOf(parts, peer).evaluate(inMemory(theta), batches))
+      const { device } = peer
+      // A forward pass takes a third of a step.
+      const ms = batches === undefined ? device.validationMs : stepsMs(device, clock.now, batches) / 3
+      await processes.passed(peer, ms ?? validationMs)
       return found
     },
     conclude: (say) => {

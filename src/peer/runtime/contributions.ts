@@ -3,6 +3,7 @@
 import type { Hash, PeerId } from '../../base/ids.js'
 import type { NewEvent } from '../../protocol/core/events.js'
 import type { Manifest } from '../../protocol/core/messages.js'
+import { Sketcher } from '../../protocol/vectors/sketch.js'
 import type { Dispatch } from './driver.js'
 import { formatProblem, maxPayloadBytes, type PayloadFormat, payloadProblem } from './payload-check.js'
 import { reasonOf } from './reason.js'
@@ -42,10 +43,13 @@ export class Contributions {
 
   /** All chunks have arrived. The payload is checked, then stored, and only then reported to the core. */
   async arrived(from: PeerId, manifest: Manifest, payload: Uint8Array): Promise<void> {
-    const problem = await payloadProblem(manifest, payload, this.format, this.world)
+    const sketcher = this.format.isWatched ? new Sketcher(this.format.parameters) : undefined
+    const problem = await payloadProblem(manifest, payload, this.format, this.world, sketcher)
     if (problem === null) {
       this.#keep(manifest.payload, payload)
-      return this.#tellDurable(manifest.payload, payload, { type: 'contribution', from, manifest, problem })
+      const sketch = sketcher?.sketch()
+      const event = { type: 'contribution', from, manifest, problem, ...(sketch && { sketch }) } as const
+      return this.#tellDurable(manifest.payload, payload, event)
     }
     this.#wake(manifest.payload)
     this.dispatch({ type: 'contribution', from, manifest, problem })

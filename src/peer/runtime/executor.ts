@@ -14,6 +14,7 @@ import type { Broadcasts } from './broadcasts.js'
 import type { Contributions } from './contributions.js'
 import type { Dispatch, OutwardEffect } from './driver.js'
 import type { ModelFetches } from './model-fetches.js'
+import type { Probes } from './probes.js'
 import { reasonOf } from './reason.js'
 import type { ReplicaDuties } from './replica-duties.js'
 import type { SwarmMesh } from './swarm-mesh.js'
@@ -39,10 +40,11 @@ export interface ExecutorParts {
   readonly duties: Omit<ReplicaDuties<{ readonly ledger: LedgerState }>, never>
   readonly fetches: ModelFetches
   readonly broadcasts: Broadcasts
+  readonly probes: Probes
   readonly best: BestVersion
   readonly checkpoint: (version: Version, theta: Vector, loss: number | null) => Promise<void>
-  /** Evaluates on the held-out text while training goes on. */
-  readonly evaluate: (theta: Vector) => Promise<Pick<Evaluation, 'loss' | 'accuracy'>>
+  /** Evaluates on the held-out text while training goes on. @param batches those of a validation by default */
+  readonly evaluate: (theta: Vector, batches?: number) => Promise<Pick<Evaluation, 'loss' | 'accuracy'>>
   /** Reports what this peer did, once all of it is known. */
   readonly conclude: (say: (account: FinalStats) => void) => void
   /** Serves what this peer trains on to peers that lack it. */
@@ -116,6 +118,10 @@ export class Executor {
       case 'forget-contribution':
         this.parts.apart?.settle(effect.assignment)
         return rounds.forget(effect.assignment, effect.outcome)
+      case 'probe':
+        return this.parts.probes.probe(effect)
+      case 'keep-for-probe':
+        return this.parts.probes.keepBase(effect.version)
       case 'validate':
         return this.#validate(effect)
       case 'checkpoint':

@@ -8,6 +8,7 @@ import type { Codec } from '../../protocol/vectors/codec.js'
 import { ContributionCheck } from '../../protocol/vectors/contribution.js'
 import { fp32 } from '../../protocol/vectors/fp32.js'
 import { fragmentAt, lengthOf } from '../../protocol/vectors/fragments.js'
+import type { Sketcher } from '../../protocol/vectors/sketch.js'
 import type { World } from './world.js'
 
 /** The format of a run's payloads. */
@@ -19,6 +20,8 @@ export interface PayloadFormat {
   readonly codecs: ReadonlyMap<CodecName, Codec>
   /** Whether the run merges models that were trained apart. Those are always exact. */
   readonly merges?: boolean
+  /** Whether the leader compares contributions by their sketches. */
+  readonly isWatched?: boolean
 }
 
 const codecOf = ({ codec, apart }: Pick<Manifest, 'codec' | 'apart'>, { codecs, merges }: PayloadFormat) =>
@@ -53,12 +56,17 @@ export const maxPayloadBytes = ({ parameters, codecs }: PayloadFormat): number =
 const valuesIn = (fragment: number | undefined, parameters: number, fragments: number): number =>
   lengthOf(fragmentAt(parameters, fragments, fragment ?? 0))
 
-/** Why a contribution's payload is rejected; null if it is valid. It must not change until this resolves. */
+/**
+ * Why a contribution's payload is rejected; null if it is valid. It must not change until this resolves.
+ *
+ * @param sketcher is given the decoded values
+ */
 export async function payloadProblem(
   manifest: Manifest,
   payload: Uint8Array,
   format: PayloadFormat,
   world: Pick<World, 'yieldToEventLoop'>,
+  sketcher?: Sketcher,
 ): Promise<string | null> {
   const { parameters, fragments } = format
   const { fragment } = manifest
@@ -73,7 +81,10 @@ export async function payloadProblem(
     const slice = payload.subarray(codec.encodedBytes(from), codec.encodedBytes(to))
     hasher.update(slice)
     try {
-      if (malformed === null) check.add(codec.decode(slice, to - from))
+      if (malformed !== null) return
+      const decoded = codec.decode(slice, to - from)
+      check.add(decoded)
+      sketcher?.add(decoded)
     } catch (error) {
       malformed = `its payload is not valid ${codec.name}: ${(error as Error).message}`
     }

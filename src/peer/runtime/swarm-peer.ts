@@ -1,10 +1,12 @@
 // A peer's part in one swarm: its core, the driver, and everything that carries out the core's decisions.
 
+import type { Version } from '../../base/ids.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import { neededVersions } from '../../protocol/core/needed-versions.js'
 import type { Report } from '../../protocol/core/reports.js'
 import type { PeerSetup, PeerState } from '../../protocol/core/state.js'
 import { fragmentCount } from '../../protocol/outer/fragments.js'
+import { isWatched } from '../../protocol/outer/harm.js'
 import { downlinkOf } from '../../protocol/swarmfile/downlink.js'
 import { codecsOf } from '../../protocol/vectors/codec.js'
 import { type BestStore, BestVersion } from './best-version.js'
@@ -14,6 +16,7 @@ import { Contributions, type DurablePayloads } from './contributions.js'
 import { type Dispatch, Driver, type DriverObserver, type OutwardEffect } from './driver.js'
 import { Executor, type ExecutorParts, type ServedThetas } from './executor.js'
 import { type FetchedThetas, type FetchParts, ModelFetches } from './model-fetches.js'
+import { Probes } from './probes.js'
 import {
   type DeltaBase,
   type DurableEntries,
@@ -73,6 +76,7 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
       fragments: fragmentCount(run),
       codecs: codecsOf(run.compression),
       merges: run.apart === 'train',
+      isWatched: isWatched(run, parameters, setup.isUpper),
     }
     const contributions = new Contributions(mesh, format, payloads, dispatch, fail, world)
     const duties = new ReplicaDuties({
@@ -96,18 +100,21 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
     const codecs = codecsOf({ ...run.compression, codec: 'auto' })
     const tools = { codecs, newRoom: parts.newRoom ?? roomInMemory, world, dispatch }
     const fetches = new ModelFetches({ ...tools, mesh, states, deltaBase, parameters, fragments, upperModel })
-    const broadcasts = new Broadcasts({ ...tools, theta: (version) => states.theta(version) })
+    const theta = (version: Version) => states.theta(version)
+    const warn = (message: string) => report({ type: 'warning', message })
+    const broadcasts = new Broadcasts({ ...tools, theta })
+    const probes = new Probes({ theta, contributions, codecs, evaluate, warn, dispatch })
     this.contributions = contributions
     this.best = new BestVersion({
       ...{ mesh, parameters, dispatch },
       digestOf: downlinkOf(run) === 'fp32' ? undefined : (theta) => digestOf(theta, world),
       store: setup.examples === undefined ? undefined : parts.bestStore,
-      held: (version) => states.theta(version),
-      warn: (message) => report({ type: 'warning', message }),
+      held: theta,
+      warn,
     })
     this.#executor = new Executor({
       best: this.best,
-      ...{ mesh, states, contributions, duties, fetches, broadcasts, report, dispatch },
+      ...{ mesh, states, contributions, duties, fetches, broadcasts, probes, report, dispatch },
       ...{ evaluate, checkpoint, conclude, corpus, shutOut },
       ...parts.work(dispatch),
     })
@@ -118,7 +125,8 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
     const stepped = (before: PeerState, after: PeerState): void => {
       parts.witness.stepped?.(before, after)
       if (after.replica !== before.replica) states.keepOnly?.(neededVersions(after))
-      if (before.lead !== null && (after.lead === null || after.ended)) broadcasts.clear()
+      if (before.lead !== null && (after.lead === null || after.ended))
+        for (const ofLeader of [broadcasts, probes]) ofLeader.clear()
     }
     this.driver = new Driver(setup, carryOut, world, { ...parts.witness, stepped })
   }

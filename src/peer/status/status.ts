@@ -20,6 +20,7 @@ import {
 } from '../../protocol/ports/status.js'
 import {
   MAX_STATUS_CLUSTERS,
+  MAX_STATUS_DOUBTED,
   MAX_STATUS_MEMBERS,
   MAX_STATUS_PATHS,
   MAX_STATUS_REVOKED,
@@ -56,6 +57,7 @@ export function statusOf(
     parent: clusterStandingOf(state),
     members: membersOf(state),
     revoked: revokedOf(state),
+    ...doubtedOf(state),
     addresses: setup.self.addresses,
     paths: paths.slice(0, MAX_STATUS_PATHS).map(({ peer, kind, roundTripMs, bytesPerSecond }) => ({
       id: peer,
@@ -182,6 +184,19 @@ function revokedOf({ lead, replica }: PeerState): PeerStatus['revoked'] {
   return revoked
     .slice(-MAX_STATUS_REVOKED)
     .map(([who, reason]) => ({ who, reason: reason.slice(0, reasonCharacters) }))
+}
+
+/** As far as the log reaches back. */
+function doubtedOf({ replica }: PeerState): Pick<PeerStatus, 'doubted'> {
+  const inARow = new Map<PeerId, NonNullable<PeerStatus['doubted']>[number]>()
+  for (const entry of replica?.log ?? []) {
+    if (entry.kind === 'apply') inARow.delete(entry.worker)
+    if (entry.kind !== 'refuse' || !replica?.ledger.members[entry.worker]?.present) continue
+    const { worker: who, reason } = entry
+    const refusals = 1 + (inARow.get(who)?.refusals ?? 0)
+    inARow.set(who, { who, refusals, reason: reason.slice(0, reasonCharacters) })
+  }
+  return inARow.size === 0 ? {} : { doubted: [...inARow.values()].slice(0, MAX_STATUS_DOUBTED) }
 }
 
 /** The most kinds to list. Some include a version number, so there may be many. */

@@ -57,6 +57,8 @@ export const copyOfLeaderState = (from: LeaderState): LeaderState => ({
   closing: from.closing,
   gatherOver: from.gatherOver,
   broadcast: from.broadcast,
+  watch: from.watch,
+  milestone: from.milestone,
   cadence: from.cadence,
   heardAt: from.heardAt,
   heard: from.heard,

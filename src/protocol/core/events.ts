@@ -2,11 +2,11 @@
 
 import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
+import type { Gains } from '../outer/harm.js'
 import type { Round } from '../ports/trainer.js'
 import type { Mix, TrainedApart } from './apart/state.js'
-import type { Link } from './leader-state.js'
 import type { Candidate } from './ledger/best.js'
-import type { Broadcast } from './ledger/broadcast.js'
+import type { Broadcast, Link } from './ledger/broadcast.js'
 import type { Assignment, Entry, OuterBody, UpperRound, Verdict } from './ledger/entries.js'
 import type { LedgerState } from './ledger/ledger.js'
 import type { Measured } from './ledger/manifest.js'
@@ -45,6 +45,13 @@ export interface Model {
   readonly digest: Hash
 }
 
+/** A step by a share of a contribution. */
+export interface ProbeStep {
+  readonly payload: Hash
+  readonly codec: CodecName
+  readonly share: number
+}
+
 /** An event as its source creates it, without a time. */
 export type NewEvent =
   | {
@@ -75,7 +82,10 @@ export type NewEvent =
       readonly from: PeerId
       readonly manifest: Manifest
       readonly problem: string | null
+      readonly sketch?: Float32Array
     }
+  /** `gains` is null if they could not be measured. */
+  | { readonly type: 'probed'; readonly assignment: AssignmentId; readonly gains: Gains | null }
   /** Some chunks of a contribution did not arrive by gossip. */
   | { readonly type: 'contribution-incomplete'; readonly from: PeerId; readonly manifest: Manifest }
   | { readonly type: 'pull-failed'; readonly manifest: Manifest; readonly reason: string }
@@ -325,6 +335,16 @@ export type Effect =
       /** Null if the contribution was settled but this peer never learned how. */
       readonly outcome: Verdict['kind'] | null
     }
+  /** Measure the held-out loss of version `base`, and after a step along each of two contributions. */
+  | {
+      readonly type: 'probe'
+      readonly assignment: AssignmentId
+      readonly base: Version
+      readonly own: ProbeStep
+      readonly other: ProbeStep
+      readonly batches: number
+    }
+  | { readonly type: 'keep-for-probe'; readonly version: Version }
   | { readonly type: 'validate'; readonly version: Version }
   | { readonly type: 'checkpoint'; readonly version: Version; readonly loss: number | null }
   /** Keep this version on disk as the best one. */

@@ -1,11 +1,12 @@
 // The state that only a leader keeps.
 
 import type { AssignmentId, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
+import type { Comparison } from '../outer/harm.js'
 import type { Model, UpperOffer } from './events.js'
-import type { Delta } from './ledger/broadcast.js'
+import type { Link } from './ledger/broadcast.js'
 import type { HomeLoss } from './ledger/entries.js'
 import type { LedgerState } from './ledger/ledger.js'
-import type { BestNamed, FinalStats } from './messages.js'
+import type { BestNamed, FinalStats, Manifest } from './messages.js'
 
 /** What a leader tracks about each replica. */
 export interface ReplicaProgress {
@@ -38,12 +39,6 @@ export interface Milestone {
   readonly contributions: number
 }
 
-/** A broadcast, and the delta that led to it; null if it began at theta. */
-export interface Link {
-  readonly digest: Hash
-  readonly delta: Delta | null
-}
-
 export interface Broadcasting {
   /** The version that the latest broadcast was made for, also if that failed. */
   readonly version: Version | null
@@ -52,6 +47,37 @@ export interface Broadcasting {
   readonly chain: readonly Link[]
   /** The one that each worker was last assigned. */
   readonly given: Readonly<Record<PeerId, Hash>>
+}
+
+/** A contribution that was applied, and the version that it produced. */
+export interface Sketched {
+  readonly worker: PeerId
+  readonly manifest: Manifest
+  readonly sketch: Float32Array
+  readonly version: Version
+}
+
+/** Whether a contribution may be applied, has to wait, or why it is refused. A copy may be an accident. */
+export type Finding = 'sound' | 'undecided' | { readonly reason: string; readonly isCopy?: true }
+
+/** What the leader knows about workers that may harm the run. */
+export interface Watch {
+  readonly recent: readonly Sketched[]
+  readonly comparisons: Readonly<Record<PeerId, readonly Comparison[]>>
+  /** Workers whose latest contribution is waiting for a probe, has failed it or was a copy. */
+  readonly suspects: readonly PeerId[]
+  /** Those that the user was told about, where there are no probes. */
+  readonly warned: readonly PeerId[]
+  /** The latest probe, and the `other` worker that it compares with. */
+  readonly probe: {
+    readonly assignment: AssignmentId
+    readonly worker: PeerId
+    readonly other: PeerId
+    readonly since: number
+    readonly finding: Finding
+  } | null
+  /** Time taken by probes that were passed. */
+  readonly spentMs: number
 }
 
 /** State that only a leader keeps. A new leader rebuilds it from the ledger. */
@@ -78,6 +104,9 @@ export interface LeaderState {
   readonly closing: boolean
   readonly gatherOver: boolean
   readonly broadcast: Broadcasting
+  readonly watch: Watch
+  /** The latest window that has had its step of momentum. */
+  readonly milestone: number | null
   /** Null unless rounds end at a time, and until this leader has assigned one. */
   readonly cadence: Cadence | null
   /**

@@ -47,7 +47,7 @@ import {
   startIfHeld,
 } from './following/worker.js'
 import { validateFinal } from './homes/own-loss.js'
-import { onContribution, onOffer, onPullFailed } from './leading/arrivals.js'
+import { onContribution, onOffer, onPullFailed, orderArrived } from './leading/arrivals.js'
 import { assignIfDue, onGatherOver, onGraceOver } from './leading/assigning.js'
 import { onBroadcastMade } from './leading/broadcasting.js'
 import {
@@ -62,6 +62,7 @@ import { noteDurable } from './leading/replication.js'
 import { onRevokeRequested } from './leading/revoking.js'
 import { stopIfDue } from './leading/stop.js'
 import { onValidated, onValidationFailed, reportLatestLoss, validateIfDue } from './leading/validator.js'
+import { onProbed } from './leading/watching.js'
 import type { PeerSetup, PeerState } from './state.js'
 import { change, changeWorker, emit, report, type StepContext } from './step-context.js'
 import {
@@ -201,7 +202,10 @@ function handle(ctx: StepContext, event: PeerEvent): void {
     case 'snapshot-saved':
       return onSnapshotSaved(ctx, { index: event.index, term: event.term })
     case 'contribution':
-      return onContribution(ctx, event.from, event.manifest, event.problem)
+      return onContribution(ctx, event)
+    case 'probed':
+      onProbed(ctx, event)
+      return orderArrived(ctx)
     case 'contribution-incomplete':
       return onOffer(ctx, event.from, event.manifest)
     case 'pull-failed':

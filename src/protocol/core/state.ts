@@ -75,6 +75,8 @@ export interface Arrival {
   readonly from: PeerId
   readonly manifest: Manifest
   readonly problem: string | null
+  /** Absent in runs that do not watch their workers, and if it has no direction. */
+  readonly sketch?: Float32Array
 }
 
 /** A pending outer step: a committed entry that changes theta, and the ledger state after it. */

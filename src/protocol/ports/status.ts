@@ -126,6 +126,8 @@ export interface PeerStatus extends NamedPeer, SwarmStatus {
   readonly members: readonly StatusMember[]
   /** Revoked peers and invitations; empty from pure workers. */
   readonly revoked: readonly Revoked[]
+  /** Members whose latest contributions were refused, how many in a row, and the latest reason; absent if none. */
+  readonly doubted?: readonly (Revoked & { readonly refusals: number })[]
   /** Multiaddrs at which the peer can be reached. */
   readonly addresses: readonly string[]
   /** The current path to each connected peer. */

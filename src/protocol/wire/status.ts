@@ -28,6 +28,7 @@ export const MAX_STATUS_MEMBERS = 100
 
 /** Maximum number of revocations in one status. */
 export const MAX_STATUS_REVOKED = 40
+export const MAX_STATUS_DOUBTED = 8
 /** Maximum number of paths in one status. */
 export const MAX_STATUS_PATHS = 100
 /** Maximum number of clusters in one status. */
@@ -119,6 +120,11 @@ export const peerStatusSchema = exactly<PeerStatus>()(
       .array(z.strictObject({ who: peerIdSchema, reason: entryText }))
       .max(MAX_STATUS_REVOKED)
       .readonly(),
+    doubted: z
+      .array(z.strictObject({ who: peerIdSchema, reason: entryText, refusals: whole }))
+      .max(MAX_STATUS_DOUBTED)
+      .readonly()
+      .optional(),
     addresses: addressesSchema,
     paths: z
       .array(

@@ -76,6 +76,7 @@ function executorOver(methods: Partial<Mesh>, fragments = 1) {
     rounds,
     duties: {} as ExecutorParts['duties'],
     fetches,
+    probes: {} as ExecutorParts['probes'],
     broadcasts: new Broadcasts({ ...tools, theta: (version) => states.theta(version) }),
     best: new BestVersion({
       ...{ store: undefined, mesh, parameters: 2, dispatch: events.dispatch },

@@ -45,8 +45,12 @@ describe('A coded downlink', () => {
   it('leaves the worker with the exact final model', async () => {
     const { swarm } = swarmWith(int4)
     await swarm.run()
-    const final = swarm.peer(worker).held(80) ?? assert.fail('it lacks the last version')
-    assert.equal(digestVector(final.outer.theta, sha256), digestVector(thetaAt(swarm, 'peer-0', 80), sha256))
+    const [{ versions }] = swarm.of('run-finished')
+    const final = swarm.peer(worker).held(versions) ?? assert.fail('it lacks the last version')
+    assert.equal(
+      digestVector(final.outer.theta, sha256),
+      digestVector(thetaAt(swarm, 'peer-0', versions), sha256),
+    )
   })
 
   it('goes on under a new leader, which begins with theta itself', async () => {

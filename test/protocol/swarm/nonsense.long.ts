@@ -17,7 +17,7 @@ const SEEDS = [1, 2, 3, 4, 5, 6]
 const RATE = 0.005
 
 describe('A real model with one faulty worker in five', () => {
-  it('is as good as without that worker if it sends a thousand times its gradient', async () => {
+  it('is as good as without that worker, whatever it sends', async () => {
     const scheduleSteps = [250, 250]
     const usual = tinySetup({ scheduleSteps, engine: 'onnx-cpu' })
     const setup = { ...usual, inner: { ...usual.inner, learningRate: RATE } }
@@ -43,20 +43,23 @@ describe('A real model with one faulty worker in five', () => {
       await swarm.startAll().run(600_000)
       return swarm.of('run-finished')[0].loss as number
     }
-    const runs = async (workers: number, how: Nonsense | null, seeds = SEEDS) => {
+    const runs = async (workers: number, how: Nonsense | null) => {
       const losses: number[] = []
-      for (const seed of seeds) losses.push(await lossOf(workers, how, seed))
+      for (const seed of SEEDS) losses.push(await lossOf(workers, how, seed))
       return losses
     }
-    const { 'a thousand times too large': tooLarge, ...others } = nonsense
     const without = await runs(4, null)
-    const withIt = await runs(5, tooLarge)
     tell('without it', without)
-    tell('a thousand times too large', withIt)
-    for (const [what, how] of Object.entries(others)) tell(what, await runs(5, how, SEEDS.slice(0, 2)))
+    const losses = new Map<string, number[]>()
+    for (const [what, how] of Object.entries(nonsense)) losses.set(what, await runs(5, how))
     await trainer.close()
-    for (const [i, seed] of SEEDS.entries())
-      assert(withIt[i] < 1.05 * without[i], `seed ${seed}: ${withIt[i]}, but ${without[i]} without it`)
+    for (const [what, withIt] of losses) tell(what, withIt)
+    for (const [what, withIt] of losses)
+      for (const [i, seed] of SEEDS.entries())
+        assert(
+          withIt[i] < 1.05 * without[i],
+          `${what}, seed ${seed}: ${withIt[i]}, but ${without[i]} without it`,
+        )
   })
 })
 

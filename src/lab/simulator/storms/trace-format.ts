@@ -47,6 +47,8 @@ export class TraceFormatter {
         return `the snapshot could not be installed: ${event.reason}`
       case 'broadcast-made':
         return `the broadcast of version ${event.version} ${'problem' in event.made ? `failed: ${event.made.problem}` : 'is made'}`
+      case 'probed':
+        return `contribution ${event.assignment} ${event.gains === null ? 'could not be' : 'is'} probed`
       case 'theta-ready':
         return `version ${event.version} is fetched`
       case 'theta-failed':
@@ -133,6 +135,10 @@ export class TraceFormatter {
         return `take the outer step to version ${effect.version} with ${sourceOf(effect.entry)}`
       case 'fetch-snapshot':
         return `fetch the snapshot of version ${effect.version} from ${effect.donors.map(this.nameOf).join(', ')}`
+      case 'probe':
+        return `probe contribution ${effect.assignment} on held-out text`
+      case 'keep-for-probe':
+        return `keep version ${effect.version} for a probe`
       case 'make-broadcast':
         return `make the broadcast of version ${effect.version}${effect.from === null ? '' : ` in ${effect.codec}`}`
       case 'fetch-theta':

@@ -14,7 +14,7 @@ import { isSettled } from '../following/replica.js'
 import { type ApplyEntry, type Assignment, type Entry, isVerdict } from '../ledger/entries.js'
 import type { Moved } from '../ledger/manifest.js'
 import type { GiveUp, Manifest } from '../messages.js'
-import type { PeerSetup, Replica } from '../state.js'
+import type { Arrival, PeerSetup, Replica } from '../state.js'
 import { changeLead, changeReplica, emit, refuse, type StepContext, send } from '../step-context.js'
 import { fail, onRoundSettled } from './assigning.js'
 import { implausible, movedBy } from './plausible.js'
@@ -22,6 +22,7 @@ import { holdsLease, nameOf, propose, sendEntries } from './proposals.js'
 import { outerStepFor } from './recipe.js'
 import { revokeIfBroken } from './revoking.js'
 import { stopIfDue } from './stop.js'
+import { findingOn } from './watching.js'
 
 /** Most contributions kept without a verdict. Usually there is one per worker. */
 const maxArrived = 1_000
@@ -34,12 +35,7 @@ const overheadsKept = 16
  * A contribution has arrived, was checked and, if sound, is durable. Every replica keeps it until there is a
  * verdict, and the leader orders it.
  */
-export function onContribution(
-  ctx: StepContext,
-  from: PeerId,
-  manifest: Manifest,
-  problem: string | null,
-): void {
+export function onContribution(ctx: StepContext, { from, manifest, problem, sketch }: Arrival): void {
   const { replica, lead, setup } = ctx.state
   const { assignment, payload } = manifest
   // A former replica still receives contributions published by gossip.
@@ -55,7 +51,8 @@ export function onContribution(
     refuse(ctx, 'contribution', nameOf(ctx, from), reason)
     return dropPayloads(ctx, [payload])
   }
-  const arrived = withinLimits({ ...replica.arrived, [assignment]: { from, manifest, problem } }, from, setup)
+  const arrival = { from, manifest, problem, ...(sketch && { sketch }) }
+  const arrived = withinLimits({ ...replica.arrived, [assignment]: arrival }, from, setup)
   changeReplica(ctx, { arrived })
   // A second contribution for a round replaces the first, and beyond the limits the newest replaces the oldest.
   const gone = entriesOf(replica.arrived).filter(([id, one]) => arrived[id] !== one)
@@ -76,15 +73,17 @@ function withinLimits(arrived: Replica['arrived'], from: PeerId, { run }: PeerSe
   return surplus.size === 0 ? arrived : filterKeys(arrived, (id) => !surplus.has(id))
 }
 
-/** Orders all contributions on hand, in order of arrival. */
+/** Orders all contributions on hand, in order of arrival. Those of suspects come last, as they are compared with others. */
 export function orderArrived(ctx: StepContext): void {
   const { lead, replica } = ctx.state
   if (lead === null || replica === null || lead.head.finished !== null || !holdsLease(ctx)) return
-  for (const { from, manifest, problem } of Object.values(replica.arrived))
-    if (ctx.state.lead?.head.open[manifest.assignment]?.worker === from) order(ctx, from, manifest, problem)
+  const isSuspect = ({ from }: Arrival) => Number(lead.watch.suspects.includes(from))
+  for (const arrival of Object.values(replica.arrived).sort((a, b) => isSuspect(a) - isSuspect(b)))
+    if (ctx.state.lead?.head.open[arrival.manifest.assignment]?.worker === arrival.from) order(ctx, arrival)
 }
 
-function order(ctx: StepContext, from: PeerId, manifest: Manifest, problem: string | null): void {
+function order(ctx: StepContext, arrival: Arrival): void {
+  const { from, manifest, problem } = arrival
   const { lead, setup } = ctx.state
   const assignment = lead?.head.open[manifest.assignment]
   if (lead === null || assignment === undefined || lead.head.finished !== null) return
@@ -101,9 +100,12 @@ function order(ctx: StepContext, from: PeerId, manifest: Manifest, problem: stri
   const weight = stalenessWeight(staleness, rule)
   if (weight === null) {
     const reason = `it is ${staleness} versions behind, but run.outer.staleness: ${rule} allows at most ${maxStaleness}`
-    propose(ctx, { kind: 'refuse', assignment: assignment.id, worker: from, reason, stale: true })
-    return onRoundSettled(ctx, from)
+    return passOver(ctx, from, assignment.id, reason)
   }
+  const finding = findingOn(ctx, arrival)
+  if (finding === 'undecided') return
+  if (finding !== 'sound')
+    return (finding.isCopy ? passOver : refuseRound)(ctx, from, assignment.id, finding.reason)
   const chosen = outerStepFor(ctx, assignment, staleness)
   apply(ctx, from, manifest, {
     ...(assignment.fragment !== undefined && { fragment: assignment.fragment }),
@@ -112,6 +114,12 @@ function order(ctx: StepContext, from: PeerId, manifest: Manifest, problem: stri
     ...scheduled(setup, assignment),
     ...(moved !== null && { moved }),
   })
+}
+
+/** Refuses a contribution that an honest worker may send too: a late one, or the same as another from the same data. */
+function passOver(ctx: StepContext, worker: PeerId, assignment: AssignmentId, reason: string): void {
+  propose(ctx, { kind: 'refuse', assignment, worker, reason, stale: true })
+  onRoundSettled(ctx, worker)
 }
 
 function refuseRound(

@@ -46,6 +46,7 @@ import { holdsLease, propose } from './proposals.js'
 import { tuneIfDue } from './recipe.js'
 import { expectedEnd, overheadsOf, speedOf, speedsMeasured } from './round-times.js'
 import { isWindingUp, stopIfDue } from './stop.js'
+import { keepBaseIfSuspect } from './watching.js'
 
 /** Failures in a row to allow while an absent worker may return. With their pauses, about ten minutes. */
 const failuresWhileWaiting = 16
@@ -272,6 +273,7 @@ function assign(
   const speed = speedOf(head.members[worker])
   propose(ctx, { kind: 'assign', assignment, speed, fastest, window })
   changeLead(ctx, { assignedAt: { ...ctx.state.lead?.assignedAt, [id]: ctx.at } })
+  keepBaseIfSuspect(ctx, worker, assignment.base)
   return assignment
 }
 

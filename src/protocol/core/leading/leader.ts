@@ -48,6 +48,7 @@ import { nameResult, warnOfRise } from './result.js'
 import { requestRevocation } from './revoking.js'
 import { changeRuleIfAsked, setTimeLimit, stopIfDue } from './stop.js'
 import { onRemoteValidation, reportLatestLoss } from './validator.js'
+import { noWatch } from './watching.js'
 
 /** Starts to lead. Committing the first entry, a no-op, also commits everything left from earlier terms. */
 export function lead(ctx: StepContext, { askedAt, granted }: Campaign, reason: string): void {
@@ -91,6 +92,8 @@ export function lead(ctx: StepContext, { askedAt, granted }: Campaign, reason: s
     losses: {},
     toldHomes: '',
     broadcast: noBroadcast,
+    watch: noWatch,
+    milestone: null,
     offer: null,
     reporting: null,
     reported: [],
@@ -220,6 +223,8 @@ export function onHeartbeatTimer(ctx: StepContext): void {
   evictSilent(ctx)
   expireOverdue(ctx)
   resumeRested(ctx)
+  // The round that a suspect's contribution waited for may have been lost.
+  if (ctx.state.lead?.watch.suspects.length) orderArrived(ctx)
   // The leader's own worker sends no pulses.
   if (turnRequest(ctx.state).apart) noteReturning(ctx, ctx.state.setup.self.id)
   if (awaitsMerges(ctx)) assignIfDue(ctx)

@@ -24,7 +24,7 @@ import type { LeaderState } from '../leader-state.js'
 import type { ApplyEntry, Assignment } from '../ledger/entries.js'
 import { type LedgerState, type Member, presentWorkers } from '../ledger/ledger.js'
 import type { PeerSetup } from '../state.js'
-import type { StepContext } from '../step-context.js'
+import { changeLead, type StepContext } from '../step-context.js'
 import { propose } from './proposals.js'
 import { fastestOf, overheadsOf, speedOf } from './round-times.js'
 import { passIn, ruleOf, timeLimitOf, tokensPerStepIn } from './stop.js'
@@ -56,7 +56,7 @@ function isDue({ tuned, window }: LedgerState, tuning: Tuning): boolean {
 }
 
 /** Only rounds that end at a time lose steps to a line. */
-function measured(lead: LeaderState, setup: PeerSetup): Measured[] {
+function measured(lead: LeaderState, setup: PeerSetup, workers = presentWorkers(lead.head)): Measured[] {
   const { run } = setup
   if (hasShares(run))
     return sharesOfLargest(standingOf(lead.head, setup).present).map((speed) => ({ speed, overhead: 0 }))
@@ -64,7 +64,7 @@ function measured(lead: LeaderState, setup: PeerSetup): Measured[] {
   const pauseMs = pauseOf(lead)
   // Counted rounds have H steps at most.
   const most = isTimed(run) && isChosen(run, 'localSteps') ? Number.POSITIVE_INFINITY : 1
-  return presentWorkers(lead.head).map((member) => ({
+  return workers.map((member) => ({
     speed: run.dylu ? Math.min(most, speedShare(member, fastest)) : 1,
     overhead: isTimed(run) ? inSteps(overheadOf(lead, member.id) - pauseMs, fastest) : 0,
   }))
@@ -189,10 +189,11 @@ function weightOfHome({ head }: LeaderState, setup: PeerSetup, worker: PeerId): 
 
 /** The weight of a contribution, and its outer step; null if the recipe does not choose them. */
 export function outerStepFor(
-  { state: { lead, setup } }: StepContext,
+  ctx: StepContext,
   { id, plan, worker }: Assignment,
   staleness: number,
 ): Required<Pick<ApplyEntry, 'weight' | 'tuned'>> | null {
+  const { lead, setup } = ctx.state
   const tuning = lead?.head.tuned?.tuning
   if (lead === null || tuning === undefined || plan === undefined || !tunesOuter(setup.run)) return null
   const { bufferSize, localSteps, outerRate: learningRate, momentum } = tuning
@@ -201,14 +202,20 @@ export function outerStepFor(
   if (!isChosen(setup.run, 'outer.bufferSize')) return { weight: 1 / bufferSize, tuned: byCount }
   // Others have gone on for this many rounds without it, so it points the less where the model should go.
   const roundsLate = Math.max(0, staleness / bufferSize - 1 - setup.run.roundsAhead)
-  const shares = sharesOf(measured(lead, setup), localSteps)
+  // The others make up for a suspect.
+  const counts = ({ id }: Member) => id === worker || !lead.watch.suspects.includes(id)
+  const shares = sharesOf(measured(lead, setup, presentWorkers(lead.head).filter(counts)), localSteps)
   // Those who cannot keep the beat are not among the weights of a round, so together they count as one worker.
   const offBeat = plan.window === undefined ? shares.filter((share) => share === 0).length : 0
   const weight = hasShares(setup.run)
     ? weightOfHome(lead, setup, worker)
     : weightOf(plan.share, shares) / Math.max(1, offBeat) / (1 + roundsLate)
   if (!hasWindows(setup.run)) return { weight, tuned: byCount }
-  const isAwaited = (other: Assignment) => other.id !== id && other.plan?.window === plan.window
-  const isMilestone = plan.window !== undefined && !Object.values(open).some(isAwaited)
+  // A suspect's contribution may never count, so the step of momentum does not wait for it.
+  const isAwaited = (other: Assignment) =>
+    other.id !== id && other.plan?.window === plan.window && !lead.watch.suspects.includes(other.worker)
+  const isMilestone =
+    plan.window !== undefined && plan.window !== lead.milestone && !Object.values(open).some(isAwaited)
+  if (isMilestone) changeLead(ctx, { milestone: plan.window })
   return { weight, tuned: { learningRate, momentum, isMilestone } }
 }

@@ -12,6 +12,12 @@ export interface Delta {
   readonly codec: CodecName
 }
 
+/** A broadcast, and the delta that led to it; null if it began at theta. */
+export interface Link {
+  readonly digest: Hash
+  readonly delta: Delta | null
+}
+
 /** How a worker gets the broadcast that its round starts from. */
 export interface Broadcast {
   readonly digest: Hash

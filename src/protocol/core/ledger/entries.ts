@@ -182,7 +182,7 @@ export interface RefuseEntry {
   readonly assignment: AssignmentId
   readonly worker: PeerId
   readonly reason: string
-  /** The contribution was sound but too old for the run's rule, which does not count against the worker. */
+  /** The contribution was sound, but too old for the run's rule or the same as another, which does not count against the worker. */
   readonly stale?: true
   /** Set if the contribution moved the parameters too far. */
   readonly moved?: Moved

@@ -1,0 +1,184 @@
+// The leader watches for workers that harm the run. A suspect's contribution waits for a probe, and is refused if it
+// fails. Refusals in a row end in revocation, as for any other reason.
+import type { PeerId, Version } from '../../../base/ids.js'
+import {
+  type Agreement,
+  agreementOf,
+  type Comparison,
+  comparisonsKept,
+  failsProbe,
+  type Gains,
+  glaringShare,
+  isCopy,
+  isWorthProbe,
+  probeBatches,
+  probeShare,
+  suspectShare,
+} from '../../outer/harm.js'
+import { isLoop } from '../../swarmfile/external.js'
+import { isPrivate } from '../../swarmfile/private.js'
+import { cosine } from '../../vectors/sketch.js'
+import type { NewEvent } from '../events.js'
+import type { Finding, LeaderState, Sketched, Watch } from '../leader-state.js'
+import type { Manifest } from '../messages.js'
+import type { Arrival, PeerSetup } from '../state.js'
+import { changeLead, emit, report, type StepContext } from '../step-context.js'
+import { nameOf } from './proposals.js'
+
+export const noWatch: Watch = {
+  recent: [],
+  comparisons: {},
+  suspects: [],
+  warned: [],
+  probe: null,
+  spentMs: 0,
+}
+
+export function findingOn(ctx: StepContext, { from, manifest, sketch }: Arrival): Finding {
+  const { lead, setup } = ctx.state
+  if (lead === null || sketch === undefined) return 'sound'
+  const { recent, comparisons, suspects } = lead.watch
+  const cosines = new Map(recent.map((one) => [one, cosine(one.sketch, sketch)]))
+  const concurrent = recent.filter((one) => one.worker !== from && one.version > manifest.base)
+  const fresh = concurrent.map((one) => ({
+    other: one.worker,
+    cosine: cosines.get(one) ?? 0,
+    steps: one.manifest.steps * manifest.steps,
+  }))
+  const own = [...(comparisons[from] ?? []), ...fresh].slice(-comparisonsKept)
+  const agreement = agreementOf(own, othersThan(lead.watch, from), setup.parameters)
+  const original = agreement && recent.find((one) => isCopy(cosines.get(one) ?? 0, agreement))
+  const finding = !canProbe(setup)
+    ? warnOnly(ctx, from, own.length < comparisonsKept ? null : agreement)
+    : original
+      ? copyOf(ctx, original)
+      : examine(ctx, from, manifest, agreement, concurrent)
+  if (finding !== 'sound' && !suspects.includes(from)) changeWatch(ctx, { suspects: [...suspects, from] })
+  if (finding !== 'undecided') remember(ctx, { from, manifest }, sketch, fresh, finding === 'sound')
+  return finding
+}
+
+const copyOf = (ctx: StepContext, { worker, version }: Sketched): Finding => ({
+  reason: `it is a copy of ${nameOf(ctx, worker)}'s contribution to version ${version}`,
+  isCopy: true,
+})
+
+/** Homes rightly disagree, and each has only its own held-out text. Loops and holders have none. */
+const canProbe = ({ run, self }: PeerSetup): boolean =>
+  !isPrivate(run) && !isLoop(run) && self.role !== 'holder'
+
+/** Once for each worker. */
+function warnOnly(ctx: StepContext, worker: PeerId, agreement: Agreement | null): Finding {
+  const warned = ctx.state.lead?.watch.warned ?? []
+  if (agreement === null || agreement.share >= glaringShare || warned.includes(worker)) return 'sound'
+  const name = nameOf(ctx, worker)
+  const cause = isPrivate(ctx.state.setup.run) ? 'Its text may just be very different' : 'Its data may differ'
+  const message = `The contributions of ${name} point ${agreement.share < -glaringShare ? 'against' : 'elsewhere than'} those of the others, who agree among themselves. ${cause}, or its machine may be faulty. This leader has no common held-out text to tell, so they still count. To shut it out: skein revoke RUN-FOLDER ${name}`
+  report(ctx, { type: 'warning', message })
+  changeWatch(ctx, { warned: [...warned, worker] })
+  return 'sound'
+}
+
+function examine(
+  ctx: StepContext,
+  worker: PeerId,
+  manifest: Manifest,
+  agreement: Agreement | null,
+  concurrent: readonly Sketched[],
+): Finding {
+  const { lead, setup } = ctx.state
+  if (lead === null) return 'sound'
+  const { probe, spentMs } = lead.watch
+  const { assignment, base } = manifest
+  if (probe?.assignment === assignment) return probe.finding
+  const { refusals } = lead.head.members[worker]
+  const spent = refusals > 0 ? 0 : spentMs / Math.max(1, ctx.at - lead.since)
+  if (agreement === null || !isWorthProbe(agreement, spent)) return 'sound'
+  const control = closestInSteps(concurrent, manifest)
+  if (control === undefined) return mayGetControl(lead, worker) ? 'undecided' : 'sound'
+  if (probe?.finding === 'undecided') return 'undecided'
+  changeWatch(ctx, {
+    probe: { assignment, worker, other: control.worker, since: ctx.at, finding: 'undecided' },
+  })
+  const { payload, codec, norm } = control.manifest
+  emit(ctx, {
+    ...{ type: 'probe', assignment, base },
+    own: { payload: manifest.payload, codec: manifest.codec, share: probeShare },
+    other: { payload, codec, share: (probeShare * manifest.norm) / norm },
+    batches: probeBatches(refusals, setup.run),
+  })
+  return 'undecided'
+}
+
+function closestInSteps(candidates: readonly Sketched[], { steps }: Manifest): Sketched | undefined {
+  const distance = ({ manifest }: Sketched) => Math.abs(Math.log(manifest.steps / steps))
+  return [...candidates].sort((a, b) => distance(a) - distance(b))[0]
+}
+
+const mayGetControl = ({ head, watch }: LeaderState, suspect: PeerId): boolean =>
+  Object.values(head.open).some(({ worker }) => worker !== suspect && !watch.suspects.includes(worker))
+
+/** A probe that could not be made does not count against the worker. */
+export function onProbed(
+  ctx: StepContext,
+  { assignment, gains }: Extract<NewEvent, { type: 'probed' }>,
+): void {
+  const { probe, spentMs = 0 } = ctx.state.lead?.watch ?? {}
+  if (probe?.assignment !== assignment) return
+  if (gains !== null && failsProbe(gains))
+    return changeWatch(ctx, { probe: { ...probe, finding: { reason: reasonOf(ctx, gains, probe.other) } } })
+  changeWatch(ctx, { probe: { ...probe, finding: 'sound' }, spentMs: spentMs + ctx.at - probe.since })
+}
+
+function reasonOf(ctx: StepContext, { own, other }: Gains, control: PeerId): string {
+  const change = (gain: number) => `${gain > 0 ? '' : '+'}${Number((-gain).toPrecision(2))}`
+  return `it disagrees with the others and does not help the held-out loss (a short step along it: ${change(own)}; along ${nameOf(ctx, control)}'s: ${change(other)})`
+}
+
+/** Only what is applied is compared with later, so that a suspect does not make the others look worse. */
+function remember(
+  ctx: StepContext,
+  { from: worker, manifest }: Pick<Arrival, 'from' | 'manifest'>,
+  sketch: Float32Array,
+  fresh: readonly Comparison[],
+  isApplied: boolean,
+): void {
+  const { lead } = ctx.state
+  if (lead === null) return
+  const { recent, suspects } = lead.watch
+  const comparisons = { ...lead.watch.comparisons }
+  const add = (to: PeerId, one: Comparison) => {
+    comparisons[to] = [...(comparisons[to] ?? []), one].slice(-comparisonsKept)
+  }
+  for (const one of fresh) {
+    add(worker, one)
+    if (isApplied) add(one.other, { ...one, other: worker })
+  }
+  if (!isApplied) return changeWatch(ctx, { comparisons })
+  changeWatch(ctx, {
+    comparisons,
+    recent: [...recent, { worker, manifest, sketch, version: lead.head.version + 1 }].slice(-comparisonsKept),
+    suspects: suspects.filter((id) => id !== worker),
+  })
+}
+
+/** A probe starts from the version of its round, which the outer state may have dropped by then. */
+export function keepBaseIfSuspect(ctx: StepContext, worker: PeerId, version: Version): void {
+  const { lead, setup } = ctx.state
+  const own = lead?.watch.comparisons[worker]
+  if (lead === null || own === undefined || !canProbe(setup)) return
+  const agreement = agreementOf(own, othersThan(lead.watch, worker), setup.parameters)
+  if (lead.watch.suspects.includes(worker) || (agreement !== null && agreement.share < suspectShare))
+    emit(ctx, { type: 'keep-for-probe', version })
+}
+
+/** How the workers who contributed last compared with each other, but for one. */
+const othersThan = ({ recent, comparisons }: Watch, one: PeerId): Comparison[] =>
+  [...new Set(recent.map(({ worker }) => worker))]
+    .flatMap((worker) => (worker === one ? [] : (comparisons[worker] ?? [])))
+    .filter(({ other }) => other !== one)
+
+function changeWatch(ctx: StepContext, changes: Partial<Watch>): void {
+  const { lead } = ctx.state
+  if (lead !== null) changeLead(ctx, { watch: { ...lead.watch, ...changes } })
+}

@@ -1,0 +1,83 @@
+// Whether a worker harms the run, by two tests that must both fail.
+//
+// Agreement: contributions that were trained at the same time on the same text have a positive cosine. It costs next to
+// nothing, but it is low for slow workers too, so it only raises suspicion.
+// Probe: a short step along the suspect's contribution has to lower the held-out loss, compared with an equally long
+// step along another worker's. Alone, it would fail honest contributions too often, and cost too much.
+import type { PeerId } from '../../base/ids.js'
+import { median } from '../../base/statistics.js'
+import type { RunConfig } from '../swarmfile/run-schema.js'
+import { chanceCosine } from '../vectors/sketch.js'
+
+/** How a contribution compared with one of another worker. */
+export interface Comparison {
+  readonly other: PeerId
+  readonly cosine: number
+  /** The product of their steps. */
+  readonly steps: number
+}
+
+/** The cosine that is usual between the other workers, and the share of that which a worker reaches. */
+export interface Agreement {
+  readonly usual: number
+  readonly share: number
+}
+
+/** Comparisons kept for each worker, and contributions kept to compare with. */
+export const comparisonsKept = 8
+/** Below this share a worker is suspected, and below the second strongly. */
+export const suspectShare = 0.5
+export const glaringShare = 0.2
+/** The usual cosine has to be this many standard deviations above chance. */
+const significance = 2
+/** Fewer would agree by chance as often as by training. */
+const minParameters = 256
+
+/** Fragments and plain gradients are no steps that a probe could take, and clusters have judged their workers. */
+export const isWatched = ({ fragments, inner }: RunConfig, parameters: number, isUpper = false): boolean =>
+  !isUpper && fragments === undefined && inner.method !== 'gradient' && parameters >= minParameters
+
+/** Longer rounds average out more noise: the cosine grows with about the cube root of the steps on either side. */
+const perStep = ({ cosine, steps }: Comparison): number => cosine / Math.cbrt(steps)
+
+/**
+ * @param others comparisons among the other workers
+ * @returns null if too little is known, or if those do not agree among themselves
+ */
+export function agreementOf(
+  own: readonly Comparison[],
+  others: readonly Comparison[],
+  parameters: number,
+): Agreement | null {
+  if (own.length < 2 || others.length === 0) return null
+  const usual = median(others.map(({ cosine }) => cosine))
+  const expected = median(others.map(perStep))
+  if (usual < significance * chanceCosine(parameters) || expected <= 0) return null
+  return { usual, share: median(own.map(perStep)) / expected }
+}
+
+/** Workers with the same data would send the same, but then all of them would agree. */
+export const isCopy = (cosine: number, { usual }: Agreement): boolean => cosine > 0.9999 && usual < 0.9
+
+/**
+ * Whether to probe a worker, if probes that were passed have taken this share of the leader's time. Honest workers
+ * hardly ever oppose the others, so one that does gets no rest for a lucky pass.
+ */
+export const isWorthProbe = ({ share }: Agreement, spent: number): boolean =>
+  share < 0 || (share < glaringShare && spent <= 0.02) || (share < suspectShare && spent <= 0.005)
+
+/** The share of its contribution that a probe steps along: about its weight among a few workers. */
+export const probeShare = 0.2
+
+/** The fall of the held-out loss along the suspect's contribution, and along the other worker's. */
+export interface Gains {
+  readonly own: number
+  readonly other: number
+}
+
+/** If the other does not help either, the model is past its best, and that says nothing about the suspect. */
+export const failsProbe = ({ own, other }: Gains): boolean => other > 0 && own < other / 4
+
+/** Each refusal doubles the text, as the contributions of an honest worker may all suit a short one badly. */
+export const probeBatches = (refusals: number, { validation }: RunConfig): number =>
+  Math.min(validation.batches, 2 ** (1 + Math.min(refusals, 2)))

@@ -1,0 +1,148 @@
+// A worker whose contributions have the usual size, but harm the run.
+
+import assert from 'node:assert/strict'
+import { runId } from '../../../src/base/ids.js'
+import { overviewOf } from '../../../src/cli/output/overview.js'
+import { statusLines } from '../../../src/cli/output/status-lines.js'
+import type { TraceLine } from '../../../src/lab/simulator/options.js'
+import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
+import { toyHome } from '../../../src/lab/simulator/toy-trainer.js'
+import { statusOf } from '../../../src/peer/status/status.js'
+import { gotWrong, type Nonsense, nonsense } from './nonsense.js'
+import { equals, record, runConfig, simulate, toyOf } from './swarms.js'
+
+const dimensions = 512
+/** At this rate the toy is far from its optimum until the end, so honest workers agree. */
+const inner = { learningRate: 0.002, minLearningRate: 0.002, warmupSteps: 1 }
+const changes = { inner, startPeers: 5, outer: { bufferSize: 5, momentum: 0.5 }, stop: { versions: 100 } }
+const options = { devices: equals(5, 1), dimensions, changes }
+
+/** Each worker also goes its own way, as in real training. */
+const noisyToy = () =>
+  gotWrong(
+    toyOf(simulate(options)),
+    () => true,
+    (g, round) => {
+      const noise = nonsense['noise of the usual size'](g, 1000 + round)
+      return g.map((value, i) => value + noise[i])
+    },
+  )
+
+function withCulprit(
+  how: Nonsense,
+  name = 'peer-4',
+  more: Parameters<typeof simulate>[0] = {},
+): SimulatedSwarm {
+  const task = gotWrong(noisyToy(), (worker) => worker === `id-${name}`, how)
+  return simulate({ ...options, task, ...more }).startAll()
+}
+const refused = (swarm: SimulatedSwarm) => swarm.of('refused').filter(({ what }) => what === 'contribution')
+const revoked = ({ invariants: { ledger } }: SimulatedSwarm) => Object.entries(ledger.revoked)
+const applied = (swarm: SimulatedSwarm, name: string) =>
+  swarm.of('applied').filter(({ worker }) => worker === name)
+
+describe('A worker that harms the run', () => {
+  for (const what of ['its negative', 'noise of the usual size'] as const)
+    it(`by sending ${what} is refused from its second round on at the latest, and then revoked`, async () => {
+      const swarm = await withCulprit(nonsense[what]).run()
+      assert.ok(applied(swarm, 'peer-4').length <= 1)
+      assert.deepEqual([...new Set(refused(swarm).map(({ from }) => from))], ['peer-4'])
+      const [[who, reason], ...others] = revoked(swarm)
+      assert.deepEqual([who, others], ['id-peer-4', []])
+      assert.match(
+        reason,
+        /^8 contributions in a row .* does not help the held-out loss \(a short step along it: /,
+      )
+    })
+
+  it('is named with the reason in the status', async () => {
+    const swarm = await withCulprit(nonsense['its negative']).run(35_000)
+    const state = swarm.peer('peer-1').memory?.driver.state ?? assert.fail()
+    const extras = {
+      run: runId('a'.repeat(64)),
+      pid: 1,
+      time: new Date(0).toISOString(),
+      leads: null,
+      above: null,
+    }
+    const status = statusOf(state, { ...extras, paths: [], names: new Map() } as Parameters<
+      typeof statusOf
+    >[1])
+    const lines = statusLines(overviewOf('runs/x', [{ status, running: true }], new Date(0)), 100)
+    assert.match(lines.join('\n'), /doubted +peer-4, refused \d times in a row: it disagrees with the others/)
+  })
+
+  it('is found by the next leader too', async () => {
+    const swarm = await withCulprit(nonsense['its negative']).run(35_000)
+    swarm.crash('peer-0')
+    await swarm.run()
+    assert.deepEqual(
+      revoked(swarm).map(([who]) => who),
+      ['id-peer-4'],
+    )
+  })
+
+  it('is refused but stays if it is the founder, and counts again once it is mended', async () => {
+    const mended: Nonsense = (g, round) => (round < 9 ? g.map((value) => -value) : g)
+    const swarm = await withCulprit(mended, 'peer-0', {
+      changes: { ...changes, stop: { versions: 150 } },
+    }).run()
+    assert.deepEqual(revoked(swarm), [])
+    assert.ok(refused(swarm).length >= 8)
+    assert.ok(applied(swarm, 'peer-0').filter(({ version }) => version > 50).length > 1)
+  })
+
+  it('by sending what another has sent is refused, but not revoked, as equal data may do that', async () => {
+    let latest: Float32Array
+    const remembered = gotWrong(
+      noisyToy(),
+      (worker) => worker === 'id-peer-2',
+      (g) => {
+        latest = g.slice()
+        return g
+      },
+    )
+    const task = gotWrong(
+      remembered,
+      (worker) => worker === 'id-peer-4',
+      () => latest.slice(),
+    )
+    const swarm = await simulate({ ...options, task })
+      .startAll()
+      .run()
+    assert.match(refused(swarm)[0].reason, /it is a copy of peer-2's contribution to version \d+$/)
+    assert.ok(refused(swarm).length > 8 && applied(swarm, 'peer-4').length === 0)
+    assert.deepEqual(revoked(swarm), [])
+  })
+
+  it('is only warned of, once, if the texts are private', async () => {
+    const data = { at: 'home', shards: 1 }
+    const run = runConfig({ ...changes, data, recipe: 'auto', given: ['inner.learningRate', 'localSteps'] })
+    const toy = toyOf(simulate(options))
+    const devices = options.devices.map((device, at) => ({
+      ...device,
+      home: {
+        text: toyHome(run, at, 60).text,
+        task: gotWrong(toy, () => at === 4, nonsense['its negative']),
+      },
+    }))
+    const swarm = await simulate({ run, devices, dimensions }).startAll().run()
+    const warnings = swarm.of('warning').filter(({ message }) => message.startsWith('The contributions of'))
+    assert.equal(warnings.length, 1)
+    assert.match(
+      warnings[0].message,
+      /of peer-4 point against those of the others.*Its text may just be very different/,
+    )
+    assert.deepEqual(refused(swarm), [])
+  })
+})
+
+describe('Honest workers that agree', () => {
+  it('cost the leader no probe', async () => {
+    const lines: TraceLine[] = []
+    await simulate({ ...options, task: noisyToy(), trace: record(lines) })
+      .startAll()
+      .run()
+    assert.ok(!lines.some(({ effects }) => effects.some(({ type }) => type === 'probe')))
+  })
+})
