@@ -66,6 +66,8 @@ export interface Watch {
   readonly comparisons: Readonly<Record<PeerId, readonly Comparison[]>>
   /** Workers whose latest contribution is waiting for a probe, has failed it or was a copy. */
   readonly suspects: readonly PeerId[]
+  /** Those whose latest contribution was the same as an earlier one. */
+  readonly repeating: readonly PeerId[]
   /** Those that the user was told about, where there are no probes. */
   readonly warned: readonly PeerId[]
   /** The latest probe, and the `other` worker that it compares with. */

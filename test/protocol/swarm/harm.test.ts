@@ -92,7 +92,7 @@ describe('A worker that harms the run', () => {
     assert.ok(applied(swarm, 'peer-0').filter(({ version }) => version > 50).length > 1)
   })
 
-  it('by sending what another has sent is refused, but not revoked, as equal data may do that', async () => {
+  it('by sending what another has sent is refused from the second time on, but not revoked, as equal data may do that', async () => {
     let latest: Float32Array
     const remembered = gotWrong(
       noisyToy(),
@@ -111,7 +111,8 @@ describe('A worker that harms the run', () => {
       .startAll()
       .run()
     assert.match(refused(swarm)[0].reason, /it is a copy of peer-2's contribution to version \d+$/)
-    assert.ok(refused(swarm).length > 8 && applied(swarm, 'peer-4').length === 0)
+    assert.ok(refused(swarm).length > 8)
+    assert.equal(applied(swarm, 'peer-4').length, 1)
     assert.deepEqual(revoked(swarm), [])
   })
 

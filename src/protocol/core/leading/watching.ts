@@ -29,6 +29,7 @@ export const noWatch: Watch = {
   recent: [],
   comparisons: {},
   suspects: [],
+  repeating: [],
   warned: [],
   probe: null,
   spentMs: 0,
@@ -37,7 +38,7 @@ export const noWatch: Watch = {
 export function findingOn(ctx: StepContext, { from, manifest, sketch }: Arrival): Finding {
   const { lead, setup } = ctx.state
   if (lead === null || sketch === undefined) return 'sound'
-  const { recent, comparisons, suspects } = lead.watch
+  const { recent, comparisons, suspects, repeating } = lead.watch
   const cosines = new Map(recent.map((one) => [one, cosine(one.sketch, sketch)]))
   const concurrent = recent.filter((one) => one.worker !== from && one.version > manifest.base)
   const fresh = concurrent.map((one) => ({
@@ -50,11 +51,14 @@ export function findingOn(ctx: StepContext, { from, manifest, sketch }: Arrival)
   const original = agreement && recent.find((one) => isCopy(cosines.get(one) ?? 0, agreement))
   const finding = !canProbe(setup)
     ? warnOnly(ctx, from, own.length < comparisonsKept ? null : agreement)
-    : original
+    : original && repeating.includes(from)
       ? copyOf(ctx, original)
       : examine(ctx, from, manifest, agreement, concurrent)
   if (finding !== 'sound' && !suspects.includes(from)) changeWatch(ctx, { suspects: [...suspects, from] })
-  if (finding !== 'undecided') remember(ctx, { from, manifest }, sketch, fresh, finding === 'sound')
+  if (finding === 'undecided') return finding
+  // Once may be an accident: two workers had the same data and the same version.
+  changeWatch(ctx, { repeating: [...repeating.filter((id) => id !== from), ...(original ? [from] : [])] })
+  remember(ctx, { from, manifest }, sketch, fresh, finding === 'sound')
   return finding
 }
 
