@@ -2,7 +2,7 @@
 #   skein lab peers/friends.yaml --corpus tinyshakespeare.txt     # about 55 minutes on 2 free cores; --quick: a minute
 name: friends
 run:
-  model: { kind: llama, preset: nano, width: 64, context: 64 }   # 109k parameters
+  model: { kind: llama, preset: nano, width: 64, context: 64 }   # 75k parameters
   recipe: auto
   compression: { codec: int4 }
   validation: { batches: 48 }

@@ -2,7 +2,7 @@
 #   skein lab peers/thin-lines.yaml --corpus tinyshakespeare.txt     # about 20 minutes on 2 free cores; --quick: one
 name: thin-lines
 run:
-  model: { kind: llama, preset: nano, width: 64, context: 64 }   # 109k parameters
+  model: { kind: llama, preset: nano, width: 64, context: 64 }   # 75k parameters
   recipe: auto
   compression: { codec: int4 }
   replicas: 1
