@@ -165,9 +165,10 @@ class Libp2pMesh implements Mesh {
     this.network.reachability?.seek(run)
   }
 
-  async askForPeers(peer: PeerId): Promise<void> {
+  async askForPeers(peer: PeerId): Promise<readonly PeerId[]> {
     const introduced = await this.network.peerExchange.request(this.#connectionTo(peer))
     for (const { peer: other, addresses } of introduced) this.call(other, addresses, 'exchange')
+    return introduced.map(({ peer: other }) => other)
   }
 
   tellPeers(source: () => readonly Address[]): void {

@@ -169,6 +169,8 @@ export async function askMembers<T>(
       if (some.length > 0) return await fetch(some)
     } catch (error) {
       failure = reasonOf(error)
+      // The members it knows may be holders, which have no base.
+      mesh.askForPeers(some[tries % some.length]).catch(() => {})
     }
     await new Promise((resolve) => setTimeout(resolve, PAUSE_MS))
   }

@@ -232,8 +232,8 @@ export interface Mesh {
    * Looks for members of a run before joining it. Does nothing if peers on other networks cannot be found.
    */
   seek(run: RunId): void
-  /** Asks a connected peer of the run for the addresses of other members, and dials them. */
-  askForPeers(peer: PeerId): Promise<void>
+  /** Asks a connected peer of the run for the addresses of other members, starts to dial them, and returns them. */
+  askForPeers(peer: PeerId): Promise<readonly PeerId[]>
   /** Sets the source of the addresses that members can request. */
   tellPeers(source: () => readonly Address[]): void
   close(): Promise<void>

@@ -221,6 +221,16 @@ describe('Peer exchange', () => {
     assert.deepEqual([call?.by, call?.outcome], ['exchange', 'connected'])
   })
 
+  it('names members from which the peer can download before they have connected', async () => {
+    const [asker, member, third] = await Promise.all([startPeer(), startPeer(), startPeer()])
+    await Promise.all([join(asker, member), join(third, member)])
+    const base = Uint8Array.of(1, 2, 3)
+    third.mesh.serve(async () => base)
+    const others = await asker.mesh.askForPeers(member.mesh.self)
+    assert.deepEqual(asker.mesh.peers(), [member.mesh.self])
+    assert.deepEqual(await asker.mesh.fetch({ kind: 'base' }, [member.mesh.self, ...others], null), base)
+  })
+
   it('includes connected peers, even if a member knows of no others yet', async () => {
     const [asker, member, third] = await Promise.all([startPeer(), startPeer(), startPeer()])
     await Promise.all([join(asker, member), join(third, member)])

@@ -17,7 +17,10 @@ describe('A peer looking for others', () => {
     const mesh: Pick<Mesh, 'peers' | 'tellPeers' | 'askForPeers'> = {
       peers: () => peers,
       tellPeers: () => {},
-      askForPeers: async (peer) => void asked.push({ second, peer }),
+      askForPeers: async (peer) => {
+        asked.push({ second, peer })
+        return []
+      },
     }
     const acquaintances = new PeerRefresh(mesh as Mesh, () => [driven.state])
     for (second = 1; second <= 30; second++) mock.timers.tick(1_000)

@@ -249,11 +249,11 @@ async function baseUrl(
   if (frozen === undefined) return undefined
   const kept = await keptBase(frozen, warn)
   if (kept !== null) return URL.createObjectURL(kept)
-  // The member may be a holder, which has no base. The others connect while the memory is planned.
-  await mesh.askForPeers(member)
+  // The member may be a holder, which has no base. The download dials those that have not connected by then.
+  const others = await mesh.askForPeers(member)
   // An engine that is named plans its memory when it opens, but reads no base before its first step.
   await (await openTrainer({ ...setup, engine: 'onnx-wasm' }, warn)).close()
-  const donors = [...new Set([member, ...mesh.peers()])]
+  const donors = [...new Set([member, ...mesh.peers(), ...others])]
   return URL.createObjectURL(await fetchedBase(frozen, mesh, donors, warn))
 }
 
