@@ -70,7 +70,12 @@ export class SimulatedHierarchy {
     this.upper = new SimulatedSwarm({
       ...common,
       run: upperRun(run, hierarchy, names.length),
-      devices: devices.map((device) => ({ ...device, role: 'holder' as const })),
+      // Plain workers have no business with each other here.
+      devices: devices.map((device) => ({
+        ...device,
+        ...(device.role === 'worker' && { behindNat: true }),
+        role: 'holder' as const,
+      })),
       seed: seed + 1_000_000,
       open: openUpper({
         own: ({ name }) => this.peer(name),

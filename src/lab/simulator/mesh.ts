@@ -18,6 +18,9 @@ export interface MeshParts {
   readonly sizeOf: (message: Message) => number
 }
 
+/** After this long, a real download asks the next donor as well. */
+const hedgeMs = 1_000
+
 export class VirtualMesh implements Omit<SwarmMesh, 'traffic'>, NetworkEnd {
   readonly self: PeerId
   readonly #topics = new Set<string>()
@@ -86,7 +89,11 @@ export class VirtualMesh implements Omit<SwarmMesh, 'traffic'>, NetworkEnd {
     const { peer } = this
     const { network, processes } = this.parts
     for (const donor of network.nearest(peer, donors)) {
-      const held = await donor.memory?.serve(name)
+      const answer = donor.memory?.serve(name)
+      // A neighbour answers once it has the content itself, and may die before that.
+      const held = await (donor.memory?.driver.state.replica === null
+        ? Promise.race([answer, processes.passed(peer, hedgeMs)])
+        : answer)
       if (!(held instanceof Uint8Array)) continue
       if (name.kind === 'theta' && expected !== null && !isTheta(held, expected)) continue
       await processes.passed(peer, network.fetchMs(donor, peer, held.byteLength))

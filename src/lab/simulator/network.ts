@@ -1,6 +1,9 @@
 // The virtual network: which peers are connected, how long messages take, and which
 // are lost, duplicated or delayed.
+
 import type { PeerId } from '../../base/ids.js'
+import { uniform } from '../../base/random.js'
+import { maxCircle } from '../../protocol/core/ledger/crowd.js'
 import type { Topic } from '../../protocol/core/messages.js'
 import type { Purpose } from '../../protocol/ports/mesh.js'
 import type { LinkQueues } from '../../protocol/swarmfile/link-queues.js'
@@ -35,6 +38,9 @@ const detectionMs = 1
 const giveUpMs = 2_200
 const retryMs = 500
 
+/** A real worker dials three, and is dialed by as many. */
+const neighbours = 6
+
 export interface NetworkEvents {
   connected(peer: SimulatedPeer, other: SimulatedPeer): void
   disconnected(peer: SimulatedPeer, other: PeerId): void
@@ -68,7 +74,8 @@ export class VirtualNetwork {
 
   /** Connects a new process to all reachable peers. */
   join(peer: SimulatedPeer): void {
-    for (const other of this.alive()) if (other !== peer) this.#connectLater(peer, other, detectionMs)
+    for (const other of this.alive())
+      if (other !== peer && this.#mayConnect(peer, other)) this.#connectLater(peer, other, detectionMs)
   }
 
   /** Closes the connections of a process that died. */
@@ -194,11 +201,19 @@ export class VirtualNetwork {
     to.meter.received(transfer)
   }
 
+  /** Two peers behind NAT cannot connect. In a crowd, a plain worker has only a few others as neighbours. */
+  #mayConnect({ device: a }: SimulatedPeer, { device: b }: SimulatedPeer): boolean {
+    if (a.behindNat === true && b.behindNat === true) return false
+    if (this.peers.size <= maxCircle || a.role !== 'worker' || b.role !== 'worker') return true
+    const words = [a.name, b.name].sort().join(' ')
+    return uniform(0, ...Array.from(words, (letter) => letter.charCodeAt(0))) < neighbours / this.peers.size
+  }
+
   #connectLater(a: SimulatedPeer, b: SimulatedPeer, inMs: number): void {
     const [memoryA, memoryB] = [a.memory, b.memory]
     this.clock.after(inMs, () => {
       if (memoryA === null || memoryB === null || a.memory !== memoryA || b.memory !== memoryB) return
-      if (this.isConnected(a, b) || !this.#isOpen(a, b) || !canConnect(a, b)) return
+      if (this.isConnected(a, b) || !this.#isOpen(a, b) || !this.#mayConnect(a, b)) return
       this.#link(a, b)
       this.#link(b, a)
       this.events.connected(a, b)
@@ -251,7 +266,3 @@ export class VirtualNetwork {
 const isOneProcess = (a: SimulatedPeer, b: SimulatedPeer): boolean => a.account === b.account
 
 const key = (from: SimulatedPeer, to: SimulatedPeer): string => `${from.name} ${to.name}`
-
-/** Two peers that are both behind NAT cannot connect. */
-const canConnect = (a: SimulatedPeer, b: SimulatedPeer): boolean =>
-  a.device.behindNat !== true || b.device.behindNat !== true

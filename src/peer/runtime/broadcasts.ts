@@ -1,4 +1,5 @@
 // The vectors of the broadcast: the leader makes and serves them, and a worker computes them from deltas.
+
 import type { Hash, Version } from '../../base/ids.js'
 import { ContentHasher } from '../../base/node/content-name.js'
 import { inSlices } from '../../base/slices.js'
@@ -14,6 +15,7 @@ import { decoded, NamedRoom, type NewRoom, release } from './contents.js'
 import type { Dispatch } from './driver.js'
 import { reasonOf } from './reason.js'
 import { heldAt } from './rounds.js'
+import { Shelf } from './shelf.js'
 import type { World } from './world.js'
 
 /** A worker asks as soon as it is assigned, and a transfer that has begun keeps its content. */
@@ -109,7 +111,7 @@ function added(values: Float32Array, change: Float32Array): Float32Array {
  */
 export async function afterDeltas(
   start: Vector,
-  deltas: readonly { readonly content: Fetched; readonly codec: CodecName }[],
+  deltas: readonly { readonly content: Uint8Array | BulkContent; readonly codec: CodecName }[],
   digest: Hash,
   { codecs, newRoom, world }: BroadcastTools,
 ): Promise<Fetched> {
@@ -128,40 +130,4 @@ export async function afterDeltas(
     release(whole.content)
     throw error
   }
-}
-
-/** The latest contents by name. A file is closed once it is off the shelf and nobody reads it. */
-class Shelf {
-  readonly #all = new Map<Hash, { readonly content: Fetched; users: number }>()
-
-  constructor(private readonly size: number) {}
-
-  add(name: Hash, content: Fetched): void {
-    this.#remove(name)
-    this.#all.set(name, { content, users: 1 })
-    for (const old of [...this.#all.keys()].slice(0, -this.size)) this.#remove(old)
-  }
-
-  open(name: Hash): Uint8Array | BulkContent | null {
-    const held = this.#all.get(name)
-    if (held === undefined) return null
-    const { content } = held
-    if (content instanceof Uint8Array) return content
-    held.users++
-    return { bytes: content.bytes, read: content.read, close: () => leave(held) }
-  }
-
-  clear(): void {
-    for (const name of [...this.#all.keys()]) this.#remove(name)
-  }
-
-  #remove(name: Hash): void {
-    const held = this.#all.get(name)
-    this.#all.delete(name)
-    if (held !== undefined) leave(held)
-  }
-}
-
-function leave(held: { readonly content: Fetched; users: number }): void {
-  if (--held.users === 0) release(held.content)
 }

@@ -146,15 +146,18 @@ export class Executor {
 
   /** Returns what another peer has asked for, or null if this peer does not have it. */
   readonly serve = async (name: BulkName): Promise<Uint8Array | BulkContent | null> => {
-    const { states, contributions, rounds, apart, duties, broadcasts } = this.parts
+    const { states, contributions, rounds, apart, duties, broadcasts, fetches } = this.parts
     switch (name.kind) {
       case 'theta':
+        await fetches.arrival(name.version)
         return (await states.givenTheta(name.version)) ?? this.parts.best.open(name.version)
       case 'snapshot':
         return duties.encodedSnapshot(name.version)
       case 'payload':
+        await fetches.arrival(name.hash)
         return (
           broadcasts.open(name.hash) ??
+          fetches.delta(name.hash) ??
           rounds.held(name.hash) ??
           apart?.held(name.hash) ??
           contributions.held(name.hash)

@@ -3,8 +3,8 @@
 import type { Hash, PeerId, Version } from '../../base/ids.js'
 import { type Vector, whileKept } from '../../base/vectors.js'
 import type { EffectOf } from '../../protocol/core/events.js'
-import type { Broadcast } from '../../protocol/core/ledger/broadcast.js'
-import type { Fetched } from '../../protocol/ports/mesh.js'
+import type { Broadcast, Delta } from '../../protocol/core/ledger/broadcast.js'
+import type { BulkContent, Fetched } from '../../protocol/ports/mesh.js'
 import { type CodecName, codecNamed } from '../../protocol/vectors/codec.js'
 import { afterDeltas, type BroadcastTools } from './broadcasts.js'
 import { release } from './contents.js'
@@ -12,6 +12,7 @@ import type { Dispatch } from './driver.js'
 import { vectorBytes } from './payload-check.js'
 import { reasonOf } from './reason.js'
 import type { DeltaBase } from './replica-duties.js'
+import { Shelf } from './shelf.js'
 import type { SwarmMesh } from './swarm-mesh.js'
 
 /** The parameter vectors (theta) that a peer holds, with or without the rest of the outer state. */
@@ -43,7 +44,13 @@ export interface FetchParts extends BroadcastTools {
 
 type ThetaRequest = Omit<EffectOf<'fetch-theta'>, 'type'>
 
+/** A neighbour that is further behind than this asks the leader. */
+const deltasPassedOn = 2
+
 export class ModelFetches {
+  readonly #deltas = new Shelf(deltasPassedOn)
+  /** What neighbours may wait for, by version or by the hash of a delta. */
+  readonly #arriving = new Map<Version | Hash, Promise<unknown>>()
   readonly #inFlight = new Map<string, Promise<void>>()
   /** The latest vectors that were fetched, by version. */
   readonly #taken = new Map<Version, Hash>()
@@ -69,6 +76,25 @@ export class ModelFetches {
     )
   }
 
+  /** Resolves once this version or delta is not on its way here any more. */
+  async arrival(name: Version | Hash): Promise<void> {
+    await this.#arriving.get(name)?.catch(() => {})
+  }
+
+  /** A delta that this worker passes on; null if it is not here. */
+  delta(name: Hash): Uint8Array | BulkContent | null {
+    return this.#deltas.open(name)
+  }
+
+  clear(): void {
+    this.#deltas.clear()
+  }
+
+  #awaitable(name: Version | Hash, arrival: Promise<void>): Promise<void> {
+    this.#arriving.set(name, arrival)
+    return arrival.finally(() => this.#arriving.delete(name))
+  }
+
   /** Joins a fetch that is already in flight, for instance for the next round's start. */
   #hold(wanted: ThetaRequest): Promise<void> {
     const { digest } = wanted.broadcast ?? wanted
@@ -81,14 +107,16 @@ export class ModelFetches {
   }
 
   async #get(wanted: ThetaRequest): Promise<void> {
-    const { version, digest, broadcast, donors } = wanted
+    const { version, digest, broadcast, neighbours } = wanted
     if (broadcast !== undefined) {
       if (this.#holds(version, broadcast.digest)) return
       // Only its leader has a broadcast, but any replica has theta, which does as well.
-      const got = await this.#broadcast(broadcast, donors).catch(() => null)
+      const got = await this.#broadcast(broadcast, wanted).catch(() => null)
       if (got !== null) return this.#take(version, broadcast.digest, got, false)
     }
-    if (!this.#holds(version, digest)) await this.#take(version, digest, await this.#theta(wanted), true)
+    if (this.#holds(version, digest)) return
+    const taken = this.#theta(wanted).then((theta) => this.#take(version, digest, theta, true))
+    await (neighbours === undefined ? taken : this.#awaitable(version, taken))
   }
 
   /** A version that was not fetched is this peer's own, and exact. */
@@ -103,29 +131,38 @@ export class ModelFetches {
     for (const old of this.#taken.keys()) if (!states.holdsTheta(old)) this.#taken.delete(old)
   }
 
-  async #theta({ version, digest, donors }: ThetaRequest): Promise<Fetched> {
+  async #theta({ version, digest, donors, neighbours = [] }: ThetaRequest): Promise<Fetched> {
     const { mesh, states, deltaBase, fragments } = this.parts
     // If each version changes just one fragment, the newest one held has most of the data.
     const similar = fragments === 1 ? undefined : await states.newestTheta()
     const name = { kind: 'theta', version } as const
     const hint = similar === undefined ? await deltaBase(name) : { deltaBase: similar }
-    return mesh.fetchLarge(name, donors, digest, { atMost: vectorBytes(this.parts), ...hint })
+    return mesh.fetchLarge(name, [...neighbours, ...donors], digest, {
+      atMost: vectorBytes(this.parts),
+      ...hint,
+    })
   }
 
-  async #broadcast({ digest, since }: Broadcast, donors: readonly PeerId[]): Promise<Fetched> {
+  async #broadcast({ digest, since }: Broadcast, { donors, neighbours }: ThetaRequest): Promise<Fetched> {
     const { mesh, states, codecs, parameters } = this.parts
-    const fetch = (hash: Hash, codec: CodecName) =>
-      mesh.fetchLarge({ kind: 'payload', hash }, donors.slice(0, 1), hash, {
+    const fetch = (hash: Hash, codec: CodecName, first: readonly PeerId[] = []) =>
+      mesh.fetchLarge({ kind: 'payload', hash }, [...first, ...donors.slice(0, 1)], hash, {
         atMost: codecNamed(codecs, codec).encodedBytes(parameters),
       })
+    const fetchDelta = async ({ payload, codec }: Delta): Promise<Uint8Array | BulkContent> => {
+      if (neighbours === undefined) return fetch(payload, codec)
+      const shelved = fetch(payload, codec, neighbours).then((delta) => this.#deltas.add(payload, delta))
+      await this.#awaitable(payload, shelved)
+      return this.#deltas.open(payload) ?? fetch(payload, codec)
+    }
     const held = [...this.#taken].findLast(([, one]) => one === since?.digest)
     const start = held && (await states.theta(held[0]))
     if (since === undefined || start === undefined) return fetch(digest, 'fp32')
-    const deltas: { content: Fetched; codec: CodecName }[] = []
+    const deltas: { content: Uint8Array | BulkContent; codec: CodecName }[] = []
     try {
       return await whileKept(start, async () => {
-        for (const { payload, codec } of since.deltas)
-          deltas.push({ content: await fetch(payload, codec), codec })
+        for (const delta of since.deltas)
+          deltas.push({ content: await fetchDelta(delta), codec: delta.codec })
         return afterDeltas(start, deltas, digest, this.parts)
       })
     } finally {

@@ -127,6 +127,7 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
       if (after.replica !== before.replica) states.keepOnly?.(neededVersions(after))
       if (before.lead !== null && (after.lead === null || after.ended))
         for (const ofLeader of [broadcasts, probes]) ofLeader.clear()
+      if (after.ended) fetches.clear()
     }
     this.driver = new Driver(setup, carryOut, world, { ...parts.witness, stepped })
   }

@@ -52,6 +52,7 @@ export const copyOfLeaderState = (from: LeaderState): LeaderState => ({
   confirmed: from.confirmed,
   since: from.since,
   beatAt: from.beatAt,
+  beats: from.beats,
   idle: from.idle,
   window: from.window,
   closing: from.closing,

@@ -3,6 +3,8 @@ import { median, spread } from '../../base/statistics.js'
 
 /** Members answer every heartbeat. The network notices a closed connection long before a heartbeat is missed. */
 export const heartbeatMs = 500
+/** In a crowd, a plain worker gets every fourth. It elects nobody, and is still heard well within `doubtMs`. */
+export const beatsPerCrowdBeat = 4
 /** Missed heartbeats before a voter may run for leader. With fewer, a busy machine would count as dead. */
 const electionBeats = 5
 /** If a leader's heartbeats have been irregular, the election timeout grows with them, up to this factor. */

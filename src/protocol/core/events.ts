@@ -265,6 +265,8 @@ export type Effect =
       readonly version: Version
       readonly digest: Hash
       readonly broadcast?: Broadcast
+      /** Set in a crowd: workers to ask before the donors. This one then passes on what it gets. */
+      readonly neighbours?: readonly PeerId[]
       readonly donors: readonly PeerId[]
     }
   /** Fetch a version of the run's model to keep on disk. No round starts from it. */

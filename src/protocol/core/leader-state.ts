@@ -43,6 +43,8 @@ export interface Broadcasting {
   /** The version that the latest broadcast was made for, also if that failed. */
   readonly version: Version | null
   readonly isMaking: boolean
+  /** The digest of that version's theta, and the window whose rounds start from it. */
+  readonly madeFor?: { readonly digest: Hash; readonly window: number }
   /** The latest broadcasts, oldest first. */
   readonly chain: readonly Link[]
   /** The one that each worker was last assigned. */
@@ -99,6 +101,8 @@ export interface LeaderState {
   readonly since: number
   /** Time of the leader's latest heartbeat. A gap means that this process was stalled, not the others. */
   readonly beatAt: number
+  /** Heartbeats sent in this term. */
+  readonly beats: number
   /** Workers waiting for an assignment, in the order they became idle. */
   readonly idle: readonly PeerId[]
   readonly window: { readonly closesAt: number } | null

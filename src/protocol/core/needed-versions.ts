@@ -4,7 +4,7 @@ import { openBases } from '../outer/delay-compensation.js'
 import { isPrivate } from '../swarmfile/private.js'
 import { isDue } from './leading/validator.js'
 import { allVoters } from './ledger/configuration.js'
-import { presentMembers } from './ledger/ledger.js'
+import { presentReplicas } from './ledger/ledger.js'
 import type { PeerState, Replica } from './state.js'
 
 export interface NeededVersions {
@@ -46,9 +46,4 @@ function awaitsLoss({ setup, validation }: PeerState, replica: Replica, version:
 }
 
 const hasOtherReplicas = ({ ledger, configuration }: Replica, self: PeerId): boolean =>
-  [
-    ...presentMembers(ledger)
-      .filter(({ replica }) => replica)
-      .map(({ id }) => id),
-    ...allVoters(configuration),
-  ].some((id) => id !== self)
+  [...presentReplicas(ledger).map(({ id }) => id), ...allVoters(configuration)].some((id) => id !== self)

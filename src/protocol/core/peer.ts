@@ -100,6 +100,7 @@ export function createPeer(setup: PeerSetup): PeerState {
     worker: {
       now: { phase: 'idle' },
       base: 0,
+      inCrowd: false,
       pending: [],
       offers: 0,
       ahead: [],

@@ -148,6 +148,8 @@ export interface Worker {
   readonly now: WorkerPhase
   /** The version that the latest round started from; 0 before the first round. */
   readonly base: Version
+  /** Whether its latest round was in a crowd. */
+  readonly inCrowd: boolean
   /**
    * Contributions kept until their verdict is known and, if rounds continue meanwhile, until a version that
    * includes them is held. Oldest first.

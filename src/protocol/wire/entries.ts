@@ -89,6 +89,7 @@ const assignmentSchema = exactly<Assignment>()(
       base: whole,
       baseDigest: hashSchema,
       broadcast: broadcastSchema.optional(),
+      inCrowd: z.literal(true).optional(),
       shard: whole,
       position: whole,
       steps: whole,

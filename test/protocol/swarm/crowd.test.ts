@@ -1,10 +1,11 @@
 // Many peers in one swarm, and a peer that joins a small swarm late.
 import assert from 'node:assert/strict'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
-import { describeCrowd } from './crowds.js'
+import { describeCrowd, describeGrowth } from './crowds.js'
 import { equals, simulate } from './swarms.js'
 
 describeCrowd(60)
+describeGrowth(20, 60, 8)
 
 describe('A peer that joins late', () => {
   /** Duration of a round for one of these workers in ms: ten steps of 0.2 s. */

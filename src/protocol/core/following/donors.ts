@@ -1,5 +1,10 @@
 // Peers that may hold data that this one lacks, in the order in which to ask them.
-import type { PeerId } from '../../../base/ids.js'
+
+import { indexOf, type PeerId } from '../../../base/ids.js'
+import { uniform } from '../../../base/random.js'
+import { turnOf } from '../ledger/crowd.js'
+import type { Assignment } from '../ledger/entries.js'
+import { presentReplicas } from '../ledger/ledger.js'
 import type { StepContext } from '../step-context.js'
 
 /**
@@ -9,11 +14,29 @@ import type { StepContext } from '../step-context.js'
 export function donorsOf({ state }: StepContext, worker: PeerId | null): readonly PeerId[] {
   const { leader, replicas, replica, setup } = state
   const known =
-    replica === null
-      ? replicas.map(({ peer }) => peer)
-      : Object.values(replica.ledger.members)
-          .filter((member) => member.present && member.replica)
-          .map(({ id }) => id)
+    replica === null ? replicas.map(({ peer }) => peer) : presentReplicas(replica.ledger).map(({ id }) => id)
   const all = [leader, ...known, worker].filter((peer) => peer !== null && peer !== setup.self.id)
   return [...new Set(all)] as PeerId[]
+}
+
+/**
+ * In a crowd, a worker asks one of the workers that it is connected to for the start of its round. That one is
+ * fetching the same, and answers once it has it. It has a smaller id, so nobody waits in a circle.
+ */
+export function neighboursFor(
+  { state: { connected, replicas, setup } }: StepContext,
+  { id, inCrowd }: Assignment,
+): { readonly neighbours?: readonly PeerId[] } {
+  if (!inCrowd) return {}
+  const before = connected.filter((one) => one < setup.self.id && !replicas.some(({ peer }) => peer === one))
+  const at = Math.floor(before.length * uniform(setup.run.seed, indexOf(id)))
+  return { neighbours: before.slice(at, at + 1) }
+}
+
+/** At the end of a run, all workers fetch the model at once. Those of a crowd begin with different replicas. */
+export function holdersOfModel(ctx: StepContext): readonly PeerId[] {
+  const { worker, setup } = ctx.state
+  const donors = donorsOf(ctx, null)
+  const first = worker.inCrowd ? turnOf(setup.self.id, donors.length) : 0
+  return [...donors.slice(first), ...donors.slice(0, first)]
 }

@@ -4,7 +4,7 @@ import type { Hash, PeerId, Version } from '../../../base/ids.js'
 import { keysOf } from '../../../base/records.js'
 import { turnRequest } from '../apart/returning.js'
 import { trainApartIfDue } from '../apart/training.js'
-import { heartbeatMs, silenceMs } from '../deadlines.js'
+import { beatsPerCrowdBeat, heartbeatMs, silenceMs } from '../deadlines.js'
 import { beginFinish, concludeIfReady } from '../leading/conclusion.js'
 import { reportConnections } from '../leading/connectivity.js'
 import { nameOf } from '../leading/proposals.js'
@@ -35,14 +35,25 @@ const maxReplicas = 64
  *
  * @param others peers to ask if no leader is known
  */
-export function askToJoin(ctx: StepContext, others = ctx.state.connected): void {
+export function askToJoin(ctx: StepContext, others = whoMayKnow(ctx)): void {
   const { joined, ready, leader, setup, connected, finishing, leaving, lead } = ctx.state
   if (!ready || joined || finishing !== null || leaving) return
   const join = joinOf(ctx.state)
   const known = leader !== null && (connected.includes(leader) || leader === setup.self.id)
   if (known) send(ctx, leader, join)
   else for (const peer of others) send(ctx, peer, join)
-  if (lead === null) emit(ctx, { type: 'set-timer', name: 'rejoin', afterMs: heartbeatMs })
+  if (lead === null) emit(ctx, { type: 'set-timer', name: 'rejoin', afterMs: askAgainMs(ctx.state) })
+}
+
+const askAgainMs = ({ worker, replica }: PeerState): number =>
+  worker.inCrowd && replica === null ? beatsPerCrowdBeat * heartbeatMs : heartbeatMs
+
+/** A crowd in which all asked all would keep its voters too busy to elect a leader. So each asks one, in turn. */
+function whoMayKnow({ state, at }: StepContext): readonly PeerId[] {
+  const { connected, worker } = state
+  if (!worker.inCrowd) return connected
+  const turn = Math.floor(at / askAgainMs(state)) % connected.length
+  return connected.slice(turn, turn + 1)
 }
 
 /** The others learn this peer's new addresses like the old ones, from its admission. */

@@ -9,7 +9,7 @@ import { presentMembers } from '../ledger/ledger.js'
 import type { ModelReady, VersionReady } from '../messages.js'
 import type { Newest, PeerSetup, PeerState, Replica } from '../state.js'
 import { change, emit, report, type StepContext, send } from '../step-context.js'
-import { donorsOf } from './donors.js'
+import { holdersOfModel } from './donors.js'
 
 /**
  * While the run is in progress, a worker in a cluster waits this many times as long as its last fetch took
@@ -101,7 +101,7 @@ export function fetchNewestModel(ctx: StepContext, { version, digest }: VersionR
   const phase = version === 0 ? 'held' : 'fetching'
   const asked: Newest = { version, digest, phase, isLast, askedAt: ctx.at, restsUntil: ctx.at }
   change(ctx, { newest: asked })
-  if (version > 0) emit(ctx, { type: 'fetch-model', version, digest, donors: donorsOf(ctx, null) })
+  if (version > 0) emit(ctx, { type: 'fetch-model', version, digest, donors: holdersOfModel(ctx) })
   return version > 0
 }
 

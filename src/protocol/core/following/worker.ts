@@ -22,7 +22,7 @@ import type { Manifest, Settled } from '../messages.js'
 import type { PeerState } from '../state.js'
 import { change, changeWorker, emit, refuse, report, type StepContext, toLeader } from '../step-context.js'
 import { codecFor, measureTransfer } from './compressing.js'
-import { donorsOf } from './donors.js'
+import { donorsOf, neighboursFor } from './donors.js'
 import {
   addPending,
   completedWith,
@@ -110,7 +110,11 @@ function startNextRound(ctx: StepContext): void {
   const [assignment, ...rest] = ahead
   if (now.phase !== 'idle' || assignment === undefined) return
   if (assignment.after === null && unsettled(ctx.state).length > 0) return
-  changeWorker(ctx, { now: { phase: 'fetching', assignment, requestedStop: false }, ahead: rest })
+  changeWorker(ctx, {
+    now: { phase: 'fetching', assignment, requestedStop: false },
+    ahead: rest,
+    inCrowd: assignment.inCrowd === true,
+  })
   getBaseVersion(ctx)
 }
 
@@ -150,7 +154,14 @@ export function getBaseVersion(ctx: StepContext): void {
   if (donors.length === 0 && assignment.after === null)
     return onThetaFailed(ctx, version, 'no other peer is available that might hold it')
   changeWorker(ctx, { now: { ...worker.now, requestedStop: true } })
-  emit(ctx, { type: 'fetch-theta', version, digest, ...(broadcast && { broadcast }), donors })
+  emit(ctx, {
+    type: 'fetch-theta',
+    version,
+    digest,
+    ...(broadcast && { broadcast }),
+    ...neighboursFor(ctx, assignment),
+    donors,
+  })
 }
 
 /**

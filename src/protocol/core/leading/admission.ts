@@ -10,8 +10,15 @@ import { announceFinalModel } from '../following/newest.js'
 import { workerOnEntry } from '../following/worker.js'
 import { homesIn } from '../homes/standing.js'
 import { allVoters } from '../ledger/configuration.js'
+import { maxMembers } from '../ledger/crowd.js'
 import type { Assignment, Entry } from '../ledger/entries.js'
-import { type LedgerState, type Member, openAssignmentsOf, presentMembers } from '../ledger/ledger.js'
+import {
+  type LedgerState,
+  type Member,
+  openAssignmentsOf,
+  presentMembers,
+  presentReplicas,
+} from '../ledger/ledger.js'
 import type { Address, Join, LogPoint } from '../messages.js'
 import { changeLead, refuse, report, type StepContext, send } from '../step-context.js'
 import { isStillReplica } from '../terms.js'
@@ -95,12 +102,21 @@ function admissionProblem(
     homesIn(head).filter(({ id, present }) => present && id !== from).length >= maxHomes
   )
     return `a private run has at most ${maxHomes} homes at a time`
+  if (isFull(head, from))
+    return `it is full, with ${maxMembers} peers under one leader; try again when some have left`
   const namesake = namesakeOf(head, from, name)
   // A peer that lost its disk returns with a new id, and the old one is no longer connected.
   const isThere = (peer: PeerId) => peer === ctx.state.setup.self.id || ctx.state.connected.includes(peer)
   if (namesake === undefined || !isThere(namesake.id)) return null
   return `another peer in this run is already named '${name}'; choose a different --name`
 }
+
+/** A voter is always let back in, as the run may need it. */
+const isFull = (head: LedgerState, peer: PeerId): boolean =>
+  head.finished === null &&
+  head.members[peer]?.present !== true &&
+  presentMembers(head).length >= maxMembers &&
+  !allVoters(head.configuration).includes(peer)
 
 const revocationOf = ({ revoked }: LedgerState, peer: PeerId, through: Join['through']): string | undefined =>
   revoked[peer] ?? (through === null ? undefined : revoked[through.invitation])
@@ -137,11 +153,9 @@ function redirect(ctx: StepContext, to: PeerId): void {
 }
 
 /** The peers that hold the outer state: all voters, and every replica that is present. */
-export function replicasOf({ members, configuration }: LedgerState): readonly Address[] {
-  const present = Object.values(members).flatMap((member) =>
-    member.present && member.replica ? [member.id] : [],
-  )
-  const all = new Set([...allVoters(configuration), ...present])
+export function replicasOf(ledger: LedgerState): readonly Address[] {
+  const { members, configuration } = ledger
+  const all = new Set([...allVoters(configuration), ...presentReplicas(ledger).map(({ id }) => id)])
   return [...all].map((peer) => ({ peer, addresses: members[peer]?.addresses ?? [] }))
 }
 
@@ -212,7 +226,7 @@ function admit(ctx: StepContext, peer: PeerId, join: Join): void {
   const { name, cluster, role, speed, addresses, through, home } = join
   const { lead, setup } = ctx.state
   if (lead === null) return
-  const replicas = presentMembers(lead.head).filter((member) => member.replica && member.id !== peer)
+  const replicas = presentReplicas(lead.head).filter(({ id }) => id !== peer)
   const votes = allVoters(lead.head.configuration).includes(peer)
   // A voter remains a replica until the voters change, and the validator needs the outer state.
   const isTrusted = through?.limits?.role !== 'worker'

@@ -22,6 +22,7 @@ import {
   restMs,
 } from '../deadlines.js'
 import type { LeaderState } from '../leader-state.js'
+import { isCrowd } from '../ledger/crowd.js'
 import type { Assignment } from '../ledger/entries.js'
 import {
   consumedSteps,
@@ -264,7 +265,8 @@ function assign(
     after: after?.id ?? null,
     base: replica.applied,
     baseDigest: replica.digest,
-    ...broadcastFor(ctx, worker),
+    ...broadcastFor(ctx, worker, window),
+    ...(isCrowd(head, setup) && { inCrowd: true }),
     shard,
     ...round,
     ...fragmentOf(ctx, head, worker, window),

@@ -1,4 +1,5 @@
 // The leader brings the broadcast up to date before it assigns rounds, and tells each worker its way there.
+
 import { type CodecName, codecNames } from '../../../base/codec-names.js'
 import type { PeerId } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
@@ -8,9 +9,11 @@ import { fp32 } from '../../vectors/fp32.js'
 import type { NewEvent } from '../events.js'
 import type { Broadcasting, LeaderState } from '../leader-state.js'
 import { type Delta, deltasKept } from '../ledger/broadcast.js'
+import { isCrowd } from '../ledger/crowd.js'
 import type { Assignment } from '../ledger/entries.js'
 import type { PeerSetup, Replica } from '../state.js'
 import { changeLead, emit, report, type StepContext } from '../step-context.js'
+import { runningCadence } from './cadence.js'
 
 export const noBroadcast: Broadcasting = { version: null, isMaking: false, chain: [], given: {} }
 
@@ -21,12 +24,24 @@ export function readyBroadcast(ctx: StepContext, workers: readonly PeerId[]): bo
   const { broadcast, term } = lead
   if (broadcast.isMaking) return false
   const { applied: version, digest } = replica
+  const window = lead.head.window + Number(runningCadence(lead, ctx.at) === null)
+  if (servesLatecomers(lead, setup, window)) return true
   const codec = codecFor(lead, replica, setup)
   if (broadcast.version === version || codec === 'fp32') return true
-  changeLead(ctx, { broadcast: { ...broadcast, isMaking: true } })
+  changeLead(ctx, { broadcast: { ...broadcast, isMaking: true, madeFor: { digest, window } } })
   const from = broadcast.chain.at(-1)?.digest ?? null
   emit(ctx, { type: 'make-broadcast', term, version, digest, from, codec })
   return false
+}
+
+/**
+ * In a crowd, somebody is always joining or late. A delta for each would be one more for everybody to fetch, so they
+ * start from the same broadcast as the others of their window.
+ */
+function servesLatecomers({ head, broadcast }: LeaderState, setup: PeerSetup, window: number): boolean {
+  // Delay compensation needs the exact theta that a round starts from, and so does a broadcast that begins anew.
+  const isOwnVector = !setup.run.outer.compensation && broadcast.chain.at(-1)?.delta != null
+  return isOwnVector && broadcast.madeFor?.window === window && isCrowd(head, setup)
 }
 
 /** Entries that show which codecs the workers use now. */
@@ -65,18 +80,26 @@ export function onBroadcastMade(
 }
 
 /** What a round that is assigned now starts from, unless that is theta itself. */
-export function broadcastFor(ctx: StepContext, worker: PeerId): Pick<Assignment, 'broadcast'> {
+export function broadcastFor(
+  ctx: StepContext,
+  worker: PeerId,
+  window: number,
+): Partial<Pick<Assignment, 'broadcast' | 'base' | 'baseDigest'>> {
   const { lead, replica, setup } = ctx.state
   if (lead === null || replica === null || lead.head.members[worker].replica) return {}
-  const { version, chain, given } = lead.broadcast
-  const digest = version === replica.applied ? chain.at(-1)?.digest : undefined
-  if (digest === undefined) return {}
+  const { version, madeFor, chain, given } = lead.broadcast
+  const isUsable = version === replica.applied || servesLatecomers(lead, setup, window)
+  const digest = isUsable ? chain.at(-1)?.digest : undefined
+  if (digest === undefined || version === null || madeFor === undefined) return {}
   changeLead(ctx, { broadcast: { ...lead.broadcast, given: { ...given, [worker]: digest } } })
-  if (digest === replica.digest) return {}
+  if (version === replica.applied && digest === replica.digest) return {}
   const held = chain.findLastIndex((link) => link.digest === given[worker])
   const deltas = chain.slice(held + 1).flatMap(({ delta }) => delta ?? [])
   const isShorter = held >= 0 && bytesOf(deltas, setup) < fp32.encodedBytes(setup.parameters)
-  return { broadcast: { digest, ...(isShorter && { since: { digest: given[worker], deltas } }) } }
+  return {
+    ...(version !== replica.applied && { base: version, baseDigest: madeFor.digest }),
+    broadcast: { digest, ...(isShorter && { since: { digest: given[worker], deltas } }) },
+  }
 }
 
 function bytesOf(deltas: readonly Delta[], { run, parameters }: PeerSetup): number {

@@ -4,7 +4,7 @@ import type { AssignmentId, PeerId, Version } from '../../../base/ids.js'
 import { filterKeys, mapValues } from '../../../base/records.js'
 import { awaitsMerges, noteReturning } from '../apart/merge-turns.js'
 import { turnRequest } from '../apart/returning.js'
-import { electionMs, gatherMs, heartbeatMs, lateBeatMs, silenceMs } from '../deadlines.js'
+import { beatsPerCrowdBeat, electionMs, gatherMs, heartbeatMs, lateBeatMs, silenceMs } from '../deadlines.js'
 import { compareWithMember, repeatInquiry } from '../following/agreement.js'
 import { announceCurrentModel, announceMergedModel } from '../following/newest.js'
 import { offerSoon } from '../following/offering.js'
@@ -13,6 +13,7 @@ import { workerOnEntry } from '../following/worker.js'
 import { tellHomes } from '../homes/table.js'
 import type { LeaderState } from '../leader-state.js'
 import { applyEntry } from '../ledger/apply-entry.js'
+import { isCrowd, turnOf } from '../ledger/crowd.js'
 import type { Entry } from '../ledger/entries.js'
 import { reportEntry } from '../ledger/entry-reports.js'
 import { openAssignmentsOf, presentMembers } from '../ledger/ledger.js'
@@ -69,6 +70,7 @@ export function lead(ctx: StepContext, { askedAt, granted }: Campaign, reason: s
     confirmed: null,
     since: ctx.at,
     beatAt: ctx.at,
+    beats: 0,
     idle: [],
     window: null,
     closing: false,
@@ -261,7 +263,12 @@ function sendHeartbeats(ctx: StepContext): void {
     replicasAt: ledger.replicasAt,
     ...(setup.run.apart === 'train' && { steps: ledger.steps }),
   }
-  const members = presentMembers(lead.head).map(({ id }) => id)
+  // At the end, workers stay only while they hear their leader often.
+  const every = isCrowd(lead.head, setup) && ledger.finished === null ? beatsPerCrowdBeat : 1
+  const members = presentMembers(lead.head)
+    .filter(({ id }) => turnOf(id, every) === lead.beats % every)
+    .map(({ id }) => id)
+  changeLead(ctx, { beats: lead.beats + 1 })
   for (const peer of new Set([...followers(ctx), ...members])) {
     if (peer === setup.self.id) continue
     send(ctx, peer, heartbeat)

@@ -1,42 +1,68 @@
-// How workers learn of committed entries: by gossip, with each cluster getting those that concern it.
+// How workers learn of committed entries: by gossip, with each cluster getting those that concern it. In a crowd, that
+// would be n entries for each of n workers, so each is sent its own.
+import type { PeerId } from '../../../base/ids.js'
+import { isCrowd } from '../ledger/crowd.js'
 import type { Entry } from '../ledger/entries.js'
-import type { LedgerState } from '../ledger/ledger.js'
 import type { Topic } from '../messages.js'
 import { emit, type StepContext } from '../step-context.js'
+import { sendEntries } from './proposals.js'
 import { entriesPerMessage } from './replication.js'
 
-/** Publishes entries to the workers of the clusters concerned. Replicas have them in their logs. */
+/** Tells workers of the entries that concern them. Replicas have them in their logs. */
 export function publishEntries(ctx: StepContext, entries: readonly Entry[]): void {
   const { lead, setup, epoch } = ctx.state
   if (lead === null) return
+  const isDirect = isCrowd(lead.head, setup)
+  if (isDirect) sendToEach(ctx, entries)
   for (const cluster of setup.clusters) {
     const topic: Topic = { kind: 'assignments', cluster }
-    const theirs = entries.filter((entry) => concerns(entry, cluster, lead.head))
-    for (let first = 0; first < theirs.length; first += entriesPerMessage) {
-      const some = theirs.slice(first, first + entriesPerMessage)
+    const theirs = entries.filter((entry) => {
+      const worker = workerOf(entry)
+      return worker === null
+        ? concernsAll(entry)
+        : !isDirect && lead.head.members[worker]?.cluster === cluster
+    })
+    for (const some of inMessages(theirs))
       emit(ctx, {
         type: 'publish',
         topic,
         message: { type: 'entries', epoch, term: lead.term, entries: some },
       })
-    }
   }
 }
 
-function concerns(entry: Entry, cluster: string, { members }: LedgerState): boolean {
+function sendToEach(ctx: StepContext, entries: readonly Entry[]): void {
+  const byWorker = new Map<PeerId, Entry[]>()
+  for (const entry of entries) {
+    const worker = workerOf(entry)
+    if (worker !== null) byWorker.set(worker, [...(byWorker.get(worker) ?? []), entry])
+  }
+  // Workers ask neighbours with smaller ids for the version, who should know of it by then.
+  for (const worker of [...byWorker.keys()].sort())
+    for (const some of inMessages(byWorker.get(worker) ?? [])) sendEntries(ctx, worker, some)
+}
+
+const inMessages = (entries: readonly Entry[]): Entry[][] =>
+  Array.from({ length: Math.ceil(entries.length / entriesPerMessage) }, (_, at) =>
+    entries.slice(at * entriesPerMessage, (at + 1) * entriesPerMessage),
+  )
+
+/** Every peer has to reject revoked ones. */
+const concernsAll = ({ kind }: Entry): boolean => kind === 'revoke' || kind === 'finish'
+
+/** The one worker that has to know of an entry, if there is one. */
+function workerOf(entry: Entry): PeerId | null {
   switch (entry.kind) {
     case 'assign':
-      return members[entry.assignment.worker]?.cluster === cluster
+      return entry.assignment.worker
     case 'apply':
     case 'refuse':
     case 'expire':
-      return members[entry.worker]?.cluster === cluster
+      return entry.worker
     case 'evict':
-      return members[entry.peer]?.cluster === cluster
-    // Every peer has to reject revoked ones.
+      return entry.peer
     case 'revoke':
     case 'finish':
-      return true
     case 'no-op':
     case 'configure':
     case 'admit':
@@ -45,6 +71,6 @@ function concerns(entry: Entry, cluster: string, { members }: LedgerState): bool
     case 'merge':
     case 'limit':
     case 'tune':
-      return false
+      return null
   }
 }

@@ -6,6 +6,7 @@ import { copyOfProgress } from '../copies.js'
 import { heartbeatMs } from '../deadlines.js'
 import type { LeaderState, ReplicaProgress } from '../leader-state.js'
 import { allVoters, majorityHas } from '../ledger/configuration.js'
+import { presentReplicas } from '../ledger/ledger.js'
 import { entriesFrom, lastPoint, termAt } from '../ledger/log.js'
 import type { Appended, Pulse } from '../messages.js'
 import { changeLead, type StepContext, send } from '../step-context.js'
@@ -20,8 +21,7 @@ export function followers(ctx: StepContext): readonly PeerId[] {
   const { lead, replica, setup } = ctx.state
   if (lead === null || replica === null) return []
   const all = allVoters(replica.configuration).filter((id) => id !== setup.self.id)
-  for (const { id, replica: holds, present } of Object.values(lead.head.members))
-    if (holds && present && id !== setup.self.id && !all.includes(id)) all.push(id)
+  for (const { id } of presentReplicas(lead.head)) if (id !== setup.self.id && !all.includes(id)) all.push(id)
   return all
 }
 

@@ -2,6 +2,7 @@
 // 6), and how long the grace window should be.
 
 import type { PeerId } from '../../../base/ids.js'
+import { memoized } from '../../../base/memoized.js'
 import { median, spread } from '../../../base/statistics.js'
 import { alignedSteps, type Ends, fastestSpeed, localSteps, robustSpeed } from '../../outer/dylu.js'
 import { graceMs } from '../../outer/grace.js'
@@ -92,7 +93,7 @@ export const overheadsOf = ({ ownOverheads, overheads }: LeaderState, worker: Pe
 
 /** Length of the grace window based on measurements so far; 0 before there are any. */
 export function graceOf(lead: LeaderState, run: RunConfig): number {
-  const speeds = speedsOf(lead.head)
+  const speeds = speedsOf(presentWorkers(lead.head))
   if (run.grace === 'auto' && speeds.length === 0) return 0
   return graceMs({
     setting: run.grace,
@@ -113,17 +114,13 @@ export function speedsMeasured({ speeds, rehearsed }: Member): readonly number[]
  * The current estimate: the median of measured rounds, or the calibration before the first one. A speed of 0
  * means not measured.
  */
-export function speedOf({ speeds, rehearsed }: Member): number | null {
+export const speedOf = memoized(({ speeds, rehearsed }: Member): number | null => {
   const speed = robustSpeed(speeds) ?? rehearsed
   return speed !== null && speed > 0 ? speed : null
-}
+})
 
-function speedsOf(ledger: LedgerState): number[] {
-  return presentWorkers(ledger)
-    .map(speedOf)
-    .filter((speed) => speed !== null)
-}
+const speedsOf = (workers: readonly Member[]): number[] =>
+  workers.map(speedOf).filter((speed) => speed !== null)
+const fastestAmong = memoized((workers: readonly Member[]) => fastestSpeed(speedsOf(workers)))
 
-export function fastestOf(ledger: LedgerState): number | null {
-  return fastestSpeed(speedsOf(ledger))
-}
+export const fastestOf = (ledger: LedgerState): number | null => fastestAmong(presentWorkers(ledger))

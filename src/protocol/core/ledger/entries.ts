@@ -26,6 +26,8 @@ export interface Assignment {
   readonly baseDigest: Hash
   /** Set if a worker without the outer state is to start from an approximation of that theta. */
   readonly broadcast?: Broadcast
+  /** Set if such workers are to get the version from each other, as there are too many for the leader's line. */
+  readonly inCrowd?: true
   /** In a private run always 0, the worker's own text. */
   readonly shard: number
   /** Local steps reserved on this shard before this round, which give the position in data and schedule. */

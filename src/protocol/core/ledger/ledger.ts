@@ -2,6 +2,7 @@
 // consists of plain data, so that a snapshot can store it as JSON.
 
 import type { AssignmentId, Epoch, Index, PeerId, Term, Version } from '../../../base/ids.js'
+import { memoized } from '../../../base/memoized.js'
 import { firstSteps, type Interval } from '../../inner/round-plan.js'
 import type { Home } from '../../outer/home-shares.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
@@ -162,19 +163,31 @@ export function emptyLedger(shardSizes: readonly number[], founder: PeerId): Led
   }
 }
 
+// A leader asks the following for every pulse, and they change only with entries.
+
 /** The worker's open assignments, oldest first. Each one except the first continues the one before it. */
-export function openAssignmentsOf(state: LedgerState, worker: PeerId): readonly Assignment[] {
-  return Object.values(state.open).filter((assignment) => assignment.worker === worker)
-}
+export const openAssignmentsOf = ({ open }: LedgerState, worker: PeerId): readonly Assignment[] =>
+  byWorker(open).get(worker) ?? []
 
+const byWorker = memoized((open: LedgerState['open']) => {
+  const all = new Map<PeerId, readonly Assignment[]>()
+  for (const one of Object.values(open)) all.set(one.worker, [...(all.get(one.worker) ?? []), one])
+  return all
+})
+
+const present = memoized((members: LedgerState['members']) => {
+  const all = Object.values(members).filter((member) => member.present)
+  return {
+    all,
+    workers: all.filter(({ role }) => role !== 'holder'),
+    replicas: all.filter(({ replica }) => replica),
+  }
+})
+
+export const presentMembers = ({ members }: LedgerState): readonly Member[] => present(members).all
 /** Members that are given rounds. */
-export function presentWorkers(state: LedgerState): readonly Member[] {
-  return presentMembers(state).filter(({ role }) => role !== 'holder')
-}
-
-export function presentMembers(state: LedgerState): readonly Member[] {
-  return Object.values(state.members).filter((member) => member.present)
-}
+export const presentWorkers = ({ members }: LedgerState): readonly Member[] => present(members).workers
+export const presentReplicas = ({ members }: LedgerState): readonly Member[] => present(members).replicas
 
 /** The data of a round. */
 export const shardOf = (state: LedgerState, { worker, shard }: Pick<Assignment, 'worker' | 'shard'>): Shard =>
