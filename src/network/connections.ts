@@ -1,12 +1,15 @@
 // Opens, finds and closes the node's connections, by peer.
 import type { Identify } from '@libp2p/identify'
-import type { Connection } from '@libp2p/interface'
+import type { Connection, PeerId as RemoteId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { Libp2p } from 'libp2p'
 import { type PeerId, peerId } from '../base/ids.js'
 import { messageOf } from './errors.js'
 
 export class Connections {
+  /** The ids of connected peers. Parsing one takes longer than sending a message to it. */
+  readonly #parsed = new Map<PeerId, RemoteId>()
+
   constructor(
     /** A function, because the node is created after the parts that use its connections. */
     private readonly node: () => Libp2p,
@@ -34,9 +37,8 @@ export class Connections {
 
   /** All connected peers, admitted or not. */
   peers(): readonly PeerId[] {
-    return this.node()
-      .getPeers()
-      .map((peer) => peerId(peer.toString()))
+    // `getPeers` would parse every id anew.
+    return [...new Set(this.all().map(({ remotePeer }) => peerId(remotePeer.toString())))]
   }
 
   /** Exchanges addresses and protocols over a connection. Gossip with the peer starts once this is done. */
@@ -60,7 +62,15 @@ export class Connections {
     for (const connection of this.#to(peer)) connection.abort(new Error(reason))
   }
 
+  /** Called when a peer has disconnected. */
+  forget(peer: PeerId): void {
+    this.#parsed.delete(peer)
+  }
+
   #to(peer: PeerId): Connection[] {
-    return this.node().getConnections(peerIdFromString(peer))
+    const id = this.#parsed.get(peer) ?? peerIdFromString(peer)
+    const connections = this.node().getConnections(id)
+    if (connections.length > 0) this.#parsed.set(peer, id)
+    return connections
   }
 }

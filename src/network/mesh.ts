@@ -80,11 +80,11 @@ class Libp2pMesh implements Mesh {
     return this.network.peerManager.joinProtocol.request(peer, hello)
   }
 
-  async status(peer: PeerId): Promise<PeerStatus> {
-    return this.network.statusProtocol.request(this.#connectionTo(peer))
+  async status(peer: PeerId, isBrief = false): Promise<PeerStatus> {
+    return this.network.statusProtocol.request(this.#connectionTo(peer), isBrief)
   }
 
-  tellStatus(source: () => PeerStatus): void {
+  tellStatus(source: (isBrief: boolean) => PeerStatus): void {
     this.network.statusProtocol.tell(source)
   }
 
@@ -167,7 +167,7 @@ class Libp2pMesh implements Mesh {
 
   async askForPeers(peer: PeerId): Promise<readonly PeerId[]> {
     const introduced = await this.network.peerExchange.request(this.#connectionTo(peer))
-    for (const { peer: other, addresses } of introduced) this.call(other, addresses, 'exchange')
+    this.network.peerManager.reconnectQueue.introduced(introduced)
     return introduced.map(({ peer: other }) => other)
   }
 

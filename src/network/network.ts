@@ -13,7 +13,7 @@ import { Connections } from './connections.js'
 import { CONTROL_PROTOCOL, Control } from './direct/control.js'
 import { HELLO_PROTOCOL } from './direct/hello.js'
 import { PEERS_PROTOCOL, PeerExchange } from './direct/peer-exchange.js'
-import { STATUS_PROTOCOL, StatusProtocol } from './direct/status.js'
+import { BRIEF_STATUS_PROTOCOL, STATUS_PROTOCOL, StatusProtocol } from './direct/status.js'
 import { messageOf } from './errors.js'
 import { type Caps, ECHO_PROTOCOL } from './flow/budget.js'
 import { Flow } from './flow/flow.js'
@@ -240,7 +240,7 @@ export class Network {
     const node = this.#node
     const { joinProtocol, admissionControl } = this.peerManager
     await node.handle(HELLO_PROTOCOL, joinProtocol.handle, FEW_STREAMS)
-    await node.handle(STATUS_PROTOCOL, this.statusProtocol.handle, FEW_STREAMS)
+    await node.handle([STATUS_PROTOCOL, BRIEF_STATUS_PROTOCOL], this.statusProtocol.handle, FEW_STREAMS)
     await node.handle(PEERS_PROTOCOL, this.peerExchange.handle, FEW_STREAMS)
     await node.handle(CONTROL_PROTOCOL, this.control.handle, FEW_STREAMS)
     await node.handle(BULK_PROTOCOL, this.bulk.donor.handle, {
@@ -273,6 +273,7 @@ export class Network {
   }
 
   #forget(peer: PeerId): void {
+    this.#connections.forget(peer)
     this.control.forget(peer)
     this.flow.forget(peer)
     this.throughput.forget(peer)

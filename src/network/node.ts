@@ -1,4 +1,5 @@
 // The libp2p node: transports, encryption, discovery, and settings that avoid libp2p's pitfalls.
+import { maxMembers } from '../protocol/core/ledger/crowd.js'
 import './polyfill.js'
 import { privateKeyFromProtobuf } from '@libp2p/crypto/keys'
 import { identify, identifyPush } from '@libp2p/identify'
@@ -61,9 +62,9 @@ export const connectionSettings = {
   // ourselves.
   connectionMonitor: { abortConnectionOnPingFailure: false },
   connectionManager: {
-    // A relay has a connection to each peer with a reservation and to each peer that dials through it.
+    // A leader has a connection to each member, a relay to each peer with a reservation or that dials through it.
     // libp2p's default limit is 300.
-    maxConnections: 4 * MAX_RESERVATIONS,
+    maxConnections: maxMembers + 4 * MAX_RESERVATIONS,
     // With the default of 5 per second and host, 26 of 31 local dials failed.
     inboundConnectionThreshold: 1000,
     maxIncomingPendingConnections: 1000,

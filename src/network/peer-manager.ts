@@ -55,6 +55,7 @@ export class PeerManager {
     this.reconnectQueue = new ReconnectQueue({
       self,
       isConnected: (peer) => connections.has(peer),
+      connected: () => connections.peers(),
       mayDial: (peer) => gater.mayDial(peer),
       isOwn: (address) => leadsToSelf(address, parts.addresses()),
       dial: (address, signal) => connections.dial(address, { signal }),

@@ -321,14 +321,14 @@ export class PeerNode {
       upper: (leads) => swarms.upperStatus(leads),
       traffic: () => mesh.traffic(),
       reached: () => mesh.paths(),
-      ask: (peer) => mesh.status(peer),
+      ask: (peer, isBrief) => mesh.status(peer, isBrief),
       report: reporter.report,
       look: () => addresses.look(),
       order: ({ shutOut: who, reason }) => swarms.requestShutOut(who, reason),
     })
     this.#watch = watch
     this.#peerRefresh = new PeerRefresh(mesh, swarms.states)
-    mesh.tellStatus(() => watch.status())
+    mesh.tellStatus((isBrief) => watch.status(isBrief))
     mesh.serve((name) => serveFrom(swarms.stages, name))
     // A peer that has voted in the upper swarm does so again, even if it is no longer one of its cluster's voters.
     swarms.start(speed, entered.founds || hasUpperLog)

@@ -60,7 +60,8 @@ export class PeerExchange {
     const known = new Map(connected.map((peer): [PeerId, readonly string[]] => [peer, []]))
     for (const { peer, addresses } of this.#source?.() ?? []) known.set(peer, addresses)
     known.delete(asker)
-    return [...known]
+    // In the order of admission, every joiner would dial the same few.
+    return shuffled([...known])
       .map(([peer, addresses]) => {
         const fitting = this.addressesOf(peer, addresses).filter(
           (address) => address.length <= MAX_ADDRESS_CHARS && canDial(address),
@@ -71,3 +72,9 @@ export class PeerExchange {
       .slice(0, MAX_PEERS)
   }
 }
+
+const shuffled = <Item>(items: readonly Item[]): Item[] =>
+  items
+    .map((item) => ({ item, key: Math.random() }))
+    .sort((a, b) => a.key - b.key)
+    .map(({ item }) => item)

@@ -1,8 +1,10 @@
 // Classifies addresses by the path to the peer, and decides in which order to dial them.
+
 import { BlockList, isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import type { Connection } from '@libp2p/interface'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import { memoized } from '../../base/memoized.js'
 import { isForBrowsers, type PathKind } from '../../protocol/ports/paths.js'
 import type { MemberReach } from '../../protocol/ports/status.js'
 import { isWorthDialing } from '../transports.js'
@@ -27,24 +29,24 @@ const loopback = blockList([
 ])
 
 /** The path of a connection with this remote address. */
-export function pathKind(address: Multiaddr): PathKind {
+export const pathKind = memoized((address: Multiaddr): PathKind => {
   const names = address.getComponents().map(({ name }) => name)
   // The last hop counts: a hole is punched through a relay, and a relay may be reached through a hole.
   const hop = names.findLast((name) => name === 'webrtc' || name === 'p2p-circuit')
   if (hop !== undefined) return hop === 'webrtc' ? 'punched' : 'relayed'
   const ip = ipOf(address)
   return ip !== null && isIn(privateNetworks, ip) ? 'lan' : 'direct'
-}
+})
 
 /**
  * How a peer with these addresses can be reached. Ignores invalid addresses that a peer may have announced.
  */
-export function reachabilityOf(addresses: readonly string[]): MemberReach {
+export const reachabilityOf = memoized((addresses: readonly string[]): MemberReach => {
   const kinds = addresses.flatMap(parsed).map((address) => (isLoopback(address) ? null : pathKind(address)))
   if (kinds.includes('direct')) return 'public'
   if (kinds.includes('relayed')) return 'relayed'
   return kinds.includes('lan') ? 'lan' : 'none'
-}
+})
 
 function parsed(address: string): Multiaddr[] {
   try {

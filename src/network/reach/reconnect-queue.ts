@@ -1,8 +1,11 @@
 // Keeps peers connected: dials those that were discovered, configured or connected before, and retries with
 // backoff.
+
 import type { PeerInfo } from '@libp2p/interface'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { type PeerId, peerId } from '../../base/ids.js'
+import { maxCircle } from '../../protocol/core/ledger/crowd.js'
+import type { Address } from '../../protocol/core/messages.js'
 import type { AddressSource, Attempt } from '../../protocol/ports/paths.js'
 import { dialFailure } from '../errors.js'
 import { dialOrder, sharingOrder } from './paths.js'
@@ -22,6 +25,8 @@ const TIE_BREAK_MS = 1_500
  * until all of them time out.
  */
 const MAX_PARALLEL_DIALS = 8
+/** In a crowd, peers that are not needed are dialed only until this many are connected, to download from. */
+const NEIGHBOURS = 3
 /** For bootstrap addresses without a peer id, which are not ranked. */
 const UNKNOWN_PEER_TIMEOUT_MS = 10_000
 /** Addresses to remember per peer: those on its own networks and at relays, and some earlier ones. */
@@ -33,6 +38,7 @@ const MAX_SHARED_ADDRESSES = 4
 export interface ReconnectOptions {
   readonly self: PeerId
   isConnected(peer: PeerId): boolean
+  connected(): readonly PeerId[]
   /**
    * Whether this peer itself listens on an address. Other peers may announce the same one, but dialing it
    * would lead back here.
@@ -52,7 +58,6 @@ interface KnownPeer {
   isNeeded: boolean
   backoffMs: number
   timer: NodeJS.Timeout | null
-  isDialing: boolean
 }
 
 export class ReconnectQueue {
@@ -60,6 +65,8 @@ export class ReconnectQueue {
   readonly #bootstrapAddresses = new Map<string, KnownPeer>()
   readonly #waiting: (() => void)[] = []
   #activeDials = 0
+  /** Peers that are being dialed, or wait for their turn. */
+  readonly #dialing = new Set<PeerId>()
   #closed = false
 
   constructor(private readonly options: ReconnectOptions) {}
@@ -111,7 +118,7 @@ export class ReconnectQueue {
    * @param most how many of those known here
    */
   dialAddresses(peer: PeerId, announced: readonly string[], most = MAX_SHARED_ADDRESSES): Multiaddr[] {
-    const usable = announced.filter((address) => canBelongTo(address, peer))
+    const usable = belongingTo(peer, announced)
     const all = [...this.addressesOf(peer, most), ...usable.map((address) => `${withPeer(address, peer)}`)]
     return [...new Set(all)].map((address) => multiaddr(address))
   }
@@ -121,10 +128,21 @@ export class ReconnectQueue {
    */
   connectTo(peer: PeerId, addresses: readonly string[], by: AddressSource): void {
     if (peer === this.options.self) return
-    const usable = addresses.filter((address) => canBelongTo(address, peer))
-    this.#addAndDial(peer, usable, by)
+    this.#addAndDial(peer, belongingTo(peer, addresses), by)
     const known = this.#known.get(peer)
-    if (known !== undefined) known.isNeeded = true
+    if (known === undefined || known.isNeeded) return
+    known.isNeeded = true
+    // In a crowd it may have been put off for long.
+    this.#resetBackoff(peer)
+    this.#schedule(peer, this.#tieBreakMs(peer))
+  }
+
+  /** Adds peers that a member has named. In a crowd, any few of them will do. */
+  introduced(peers: readonly Address[]): void {
+    for (const { peer, addresses } of peers) {
+      if (peers.length < maxCircle) this.connectTo(peer, addresses, 'exchange')
+      else if (peer !== this.options.self) this.#addAndDial(peer, belongingTo(peer, addresses), 'exchange')
+    }
   }
 
   /**
@@ -197,7 +215,7 @@ export class ReconnectQueue {
 
   #schedule(peer: PeerId, inMs: number): void {
     const entry = this.#known.get(peer)
-    if (entry === undefined || entry.timer !== null || entry.isDialing) return
+    if (entry === undefined || entry.timer !== null || this.#dialing.has(peer)) return
     if (this.#closed || this.options.isConnected(peer) || !this.options.mayDial(peer)) return
     entry.timer = setTimeout(() => {
       entry.timer = null
@@ -207,7 +225,8 @@ export class ReconnectQueue {
 
   async #dialPeer(peer: PeerId, entry: KnownPeer): Promise<void> {
     if (this.#closed || this.options.isConnected(peer) || !this.options.mayDial(peer)) return
-    entry.isDialing = true
+    if (!entry.isNeeded && this.#hasEnough()) return this.#schedule(peer, nextPauseMs(entry))
+    this.#dialing.add(peer)
     const tried = new Set<string>()
     for (;;) {
       // Read the addresses again each time, as new ones may arrive while one is being dialed.
@@ -219,8 +238,14 @@ export class ReconnectQueue {
       if (await this.#dial(peer, multiaddr(next.address), by, next.timeoutMs)) break
       if (this.#closed || this.options.isConnected(peer)) break
     }
-    entry.isDialing = false
+    this.#dialing.delete(peer)
     if (!this.options.isConnected(peer)) this.#schedule(peer, nextPauseMs(entry))
+  }
+
+  #hasEnough(): boolean {
+    if (this.#known.size < maxCircle) return false
+    const others = new Set([...this.options.connected(), ...this.#dialing])
+    return [...others].filter((peer) => this.#known.get(peer)?.isNeeded !== true).length >= NEIGHBOURS
   }
 
   async #dialBootstrap(address: string, entry: KnownPeer): Promise<void> {
@@ -288,7 +313,6 @@ const newEntry = (): KnownPeer => ({
   isNeeded: false,
   backoffMs: BACKOFF_MS.first,
   timer: null,
-  isDialing: false,
 })
 
 const newestFirst = ({ addresses }: KnownPeer): string[] => [...addresses.keys()].toReversed()
@@ -302,6 +326,9 @@ function nextPauseMs(entry: KnownPeer): number {
   entry.backoffMs = Math.min(most, 2 * entry.backoffMs)
   return pauseMs
 }
+
+const belongingTo = (peer: PeerId, addresses: readonly string[]): string[] =>
+  addresses.filter((address) => canBelongTo(address, peer))
 
 /** Whether an address passed on by another peer can belong to this one. */
 function canBelongTo(address: string, peer: PeerId): boolean {

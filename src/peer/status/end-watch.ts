@@ -8,7 +8,7 @@ import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
 import type { World } from '../runtime/world.js'
 import { Forecast } from './forecast.js'
 
-/** A status can have 10 kB, so the pauses between questions grow to this. */
+/** The leader has many to answer, so the pauses between questions grow to this. */
 const longestPauseMs = 30_000
 /** The end is reported again once it has moved by this share of the time left, and at least by this time. */
 const moved = { share: 0.02, ms: 2_000 }

@@ -43,7 +43,7 @@ export interface MonitorParts {
   /** The path to each connected peer. */
   readonly reached: () => readonly PeerPath[]
   /** Asks another peer for its status. */
-  readonly ask: (peer: PeerId) => Promise<PeerStatus>
+  readonly ask: (peer: PeerId, isBrief?: boolean) => Promise<PeerStatus>
   readonly report: (report: Report) => void
   /** Called once a second. */
   readonly look: () => void
@@ -71,7 +71,7 @@ export class Monitor {
   constructor(private readonly watched: MonitorParts) {
     this.#contacts = new Contacts(watched.paths.contacts)
     this.#file = new ReplacedFile(watched.paths.status)
-    this.#end = new EndWatch(realWorld, watched.ask, watched.report)
+    this.#end = new EndWatch(realWorld, (peer) => watched.ask(peer, true), watched.report)
     this.#timer = setInterval(() => this.#tick(), everyMs)
   }
 
@@ -82,8 +82,8 @@ export class Monitor {
     if (report.type === 'leader' || report.type === 'voters') this.#keepFiles('now')
   }
 
-  /** The current status. */
-  status(): PeerStatus {
+  /** The current status; if brief, without members and paths. */
+  status(isBrief = false): PeerStatus {
     const { run, state, upper, reached } = this.watched
     const time = new Date().toISOString()
     const { outlook } = this.#end
@@ -94,10 +94,15 @@ export class Monitor {
       time,
       leads: this.#leads,
       above: upper(this.#leadsUpper),
-      paths: reached(),
+      paths: isBrief ? [] : reached(),
       names: this.#names,
     })
-    return { ...status, ...(outlook !== null && { outlook }), ...(tuned !== null && { tuned }) }
+    return {
+      ...status,
+      ...(isBrief && { members: [] }),
+      ...(outlook !== null && { outlook }),
+      ...(tuned !== null && { tuned }),
+    }
   }
 
   /** Resolves once the status file is up to date. */
@@ -114,11 +119,12 @@ export class Monitor {
     this.watched.look()
     this.#learnNames()
     this.#end.look(this.watched.states()[0])
-    this.#keepFiles('soon')
+    const status = this.status()
+    this.#keepFiles('soon', status)
     this.watched.report(pulseReport(this.watched.state(), this.watched.traffic()))
-    this.#reportFollowing()
+    this.#reportFollowing(status)
     this.#noticeIfAlone()
-    this.#noticeHeadless()
+    this.#noticeHeadless(status)
     this.#noticeVoters()
   }
 
@@ -136,10 +142,9 @@ export class Monitor {
   }
 
   /** In a hierarchical run, a peer's own swarm is not the run. */
-  #reportFollowing(): void {
+  #reportFollowing(status: PeerStatus): void {
     const state = this.watched.state()
     if (state.lead !== null || state.setup.run.hierarchy !== undefined) return
-    const status = this.status()
     const { leader } = status
     if (leader === null ? this.#following === null : !this.#isElsewhere(leader)) return
     const following = followingOf(state, status)
@@ -152,9 +157,9 @@ export class Monitor {
     return name !== id && !existsSync(join(this.watched.paths.root, '..', name))
   }
 
-  #keepFiles(when: 'now' | 'soon'): void {
+  #keepFiles(when: 'now' | 'soon', status = this.status()): void {
     this.#contacts.keep(this.watched.states().flatMap(contactsOf))
-    this.#file[when](JSON.stringify(this.status()))
+    this.#file[when](JSON.stringify(status))
   }
 
   #noticeIfAlone(): void {
@@ -187,9 +192,9 @@ export class Monitor {
   }
 
   /** Only the leader warns, once each time that a cluster becomes unreachable. */
-  #noticeHeadless(): void {
+  #noticeHeadless(status: PeerStatus): void {
     const { lead } = this.watched.state()
-    const without = lead === null ? [] : headless(clusterHeads(this.status()))
+    const without = lead === null ? [] : headless(clusterHeads(status))
     for (const cluster of this.#ticksHeadless.keys())
       if (!without.includes(cluster)) this.#ticksHeadless.delete(cluster)
     for (const cluster of without) {

@@ -1,4 +1,5 @@
 // Lets a peer that knows few others ask them for more.
+import type { PeerId } from '../../base/ids.js'
 import { presentMembers } from '../../protocol/core/ledger/ledger.js'
 import type { Address } from '../../protocol/core/messages.js'
 import type { PeerState } from '../../protocol/core/state.js'
@@ -40,7 +41,8 @@ export class PeerRefresh {
   }
 
   #askIfFew(): void {
-    if (this.mesh.peers().length < ENOUGH) this.#ask(1)
+    const peers = this.mesh.peers()
+    if (peers.length < ENOUGH || this.states().some((state) => lacksNeighbours(state, peers))) this.#ask(1)
   }
 
   #ask(most: number): void {
@@ -59,3 +61,7 @@ function known({ lead, replica, replicas }: PeerState): readonly Address[] {
   const peers = presentMembers(ledger).filter(({ id }) => clusterOfPeer(id) === null)
   return peers.map(({ id, addresses }) => ({ peer: id, addresses }))
 }
+
+/** In a crowd, a worker that knows only the replicas would download everything from them. */
+const lacksNeighbours = ({ worker, replica, replicas }: PeerState, peers: readonly PeerId[]): boolean =>
+  replica === null && worker.inCrowd && peers.every((one) => replicas.some(({ peer }) => peer === one))

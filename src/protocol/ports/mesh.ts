@@ -165,10 +165,10 @@ export interface Mesh {
   hello(peer: PeerId, hello: Hello): Promise<HelloAnswer>
   /** Disconnects peers that no longer belong to the run, after its membership has changed. */
   reconsider(): void
-  /** Asks a connected peer for the status of its run, whichever run that is. */
-  status(peer: PeerId): Promise<PeerStatus>
+  /** Asks a connected peer for the status of its run, whichever run that is. A brief one has no members or paths. */
+  status(peer: PeerId, isBrief?: boolean): Promise<PeerStatus>
   /** Sets the source of the status that other peers can request. */
-  tellStatus(source: () => PeerStatus): void
+  tellStatus(source: (isBrief: boolean) => PeerStatus): void
   /**
    * Queues a control message, split if it is too large. Returns false if the peer is not connected or its
    * bounded queue is full.

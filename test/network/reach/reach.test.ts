@@ -242,10 +242,7 @@ describe('Peer exchange', () => {
   it('does not give away the proxies of a peer in a run with faults', async () => {
     const [asker, member, third] = await Promise.all([startPeer(), startPeer({ announce: [] }), startPeer()])
     await Promise.all([join(member, asker), join(member, third)])
-    const called: string[] = []
-    asker.mesh.call = (peer) => void called.push(peer)
-    await asker.mesh.askForPeers(member.mesh.self)
-    assert.deepEqual(called, [])
+    assert.deepEqual(await asker.mesh.askForPeers(member.mesh.self), [])
   })
 
   it('tells nothing to peers of other runs, or without a source', async () => {

@@ -1,6 +1,7 @@
 // Whom a peer dials, when, and at which addresses.
 import assert from 'node:assert/strict'
-import { peerIdFromString } from '@libp2p/peer-id'
+import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
+import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { type PeerId, peerId } from '../../../src/base/ids.js'
 import { leadsToSelf } from '../../../src/network/address.js'
@@ -23,6 +24,7 @@ describe('The reconnect queue', () => {
     const queue = new ReconnectQueue({
       self: LOW,
       isConnected: (peer) => connected.has(peer),
+      connected: () => [...connected],
       mayDial: (peer) => !foreign.includes(peer),
       isOwn: (text) => text.includes('/tcp/4001'),
       dial: async (address: Multiaddr) => {
@@ -42,7 +44,7 @@ describe('The reconnect queue', () => {
       queue.close()
       return addresses
     }
-    return { queue, connected, dialed, attempts, onEachDial }
+    return { queue, connected, dialed, attempts, onEachDial, addresses }
   }
 
   it('dials discovered peers, except those of other runs and those already connected', async () => {
@@ -52,6 +54,22 @@ describe('The reconnect queue', () => {
     queue.discovered({ id: peerIdFromString(LOW), multiaddrs: [address(2)] }, 'mdns')
     queue.discovered({ id: peerIdFromString(HIGH), multiaddrs: [address(3)] }, 'mdns')
     assert.deepEqual(await dialed(1), [`/ip4/127.0.0.1/tcp/3/p2p/${HIGH}`])
+  })
+
+  it('dials only three of a crowd, and a needed peer all the same', async () => {
+    const { queue, dialed, connected, onEachDial, addresses } = dialing()
+    const keys = await Promise.all(
+      Array.from({ length: 40 }, (_, at) => generateKeyPairFromSeed('Ed25519', new Uint8Array(32).fill(at))),
+    )
+    // Those with a smaller id would be dialed later.
+    const crowd = keys.map((key) => peerId(`${peerIdFromPrivateKey(key)}`)).filter((id) => id > LOW)
+    onEachDial(() => connected.add(peerId(addresses.at(-1)?.split('/').at(-1) ?? '')))
+    queue.introduced(crowd.map((peer) => ({ peer, addresses: [address(1).toString()] })))
+    queue.connectTo(HIGH, [address(2).toString()], 'exchange')
+    assert.deepEqual(await dialed(4), [
+      ...crowd.slice(0, 3).map((peer) => `${address(1)}/p2p/${peer}`),
+      `${address(2)}/p2p/${HIGH}`,
+    ])
   })
 
   it('dials a needed peer only at addresses that can belong to it', async () => {

@@ -22,6 +22,7 @@ describe('A run', () => {
       '/skein/control/1',
       '/skein/bulk/1',
       '/skein/status/1',
+      '/skein/status/brief/1',
       '/meshsub/1.2.0',
     ]
     const question = framed(Uint8Array.of(0x81, ...text('sign'), 0xc0))
@@ -34,7 +35,7 @@ describe('A run', () => {
       assert(!text.includes(host.run), 'the run')
       assert(!/skein\/[0-9a-f]|\/ip4\/|libp2p|trio|genesis/.test(text), `told: ${text}`)
     }
-    assert.deepEqual(seen, ['', '', '', '', ''])
+    assert.deepEqual(seen, ['', '', '', '', '', ''])
     assert.equal(host.told.filter(({ what }) => what === 'connected').length, 0)
     assert.deepEqual(raw.gossip.getTopics(), [])
     assert.deepEqual(host.mesh.peers(), [])
