@@ -13,6 +13,7 @@ describe('The emulated link between two clusters', () => {
       const listeners: ChildListener[] = []
       const child = {
         kill: () => {},
+        giveWay: () => {},
         tell: (message: object) => void told.push(message as { leftMs: number }),
       }
       const own = { message: ({ kind }: { kind: string }) => void heard.push(kind), ended: () => {} }

@@ -21,7 +21,10 @@ class Swarm {
   readonly end: Promise<SwarmEnd>
   readonly #listeners = new Map<string, ChildListener>()
 
-  constructor(peers: readonly string[], limits: { readonly lingerMs?: number } = {}) {
+  constructor(
+    peers: readonly string[],
+    limits: { readonly lingerMs?: number; readonly cores?: number } = {},
+  ) {
     this.supervisor = new Supervisor({
       ...limits,
       peers,
@@ -32,6 +35,7 @@ class Swarm {
         this.#listeners.set(name, listener)
         return {
           kill: (signal) => this.#signal(name, signal),
+          giveWay: () => this.#signal(name, 'give way'),
           tell: (message) => this.#signal(name, (message as { readonly kind: string }).kind),
         }
       },
@@ -255,5 +259,31 @@ describe('A swarm on one machine', () => {
     assert.deepEqual(stopped([joined('dafila')]), all('SIGINT'))
     assert.deepEqual(stopped([joined('dafila')], [left]), all('all-stop'))
     assert.deepEqual(stopped([joined('dafila')], [joined('dafila'), 'north'], [left]), all('SIGINT'))
+  })
+})
+
+describe('A crowd on one machine', () => {
+  const names = Array.from({ length: 20 }, (_, at) => `peer-${at}`)
+  const ready = { type: 'engine', engine: 'onnx-cpu', reason: '', threads: 1, stepsPerSecond: 1 } as const
+
+  it('starts as many peers at a time as there are cores, and none once the run is over', async () => {
+    const swarm = new Swarm(names, { cores: 2 })
+    const started = () => swarm.started.map(({ name }) => name)
+    assert.deepEqual(started(), names.slice(0, 3))
+    swarm.says('peer-1', ready)
+    swarm.dies('peer-2')
+    assert.deepEqual(started(), names.slice(0, 5))
+    for (const name of ['peer-0', 'peer-1', 'peer-3', 'peer-4']) swarm.finishes(name)
+    assert.deepEqual([await swarm.end, started().length], [{ kind: 'finished' }, 5])
+  })
+
+  it('lets its replicas go before its workers', () => {
+    const swarm = new Swarm(names, { cores: 2 })
+    for (const [name, replica] of [
+      ['peer-1', true],
+      ['peer-2', false],
+    ] as const)
+      swarm.says('peer-0', { type: 'joined', name, id: peerId(name), cluster: 'home', replica })
+    assert.deepEqual(swarm.signals, ['peer-2 give way'])
   })
 })

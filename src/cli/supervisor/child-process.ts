@@ -1,5 +1,8 @@
 // Runs a peer in a child process: starts it, receives its messages, and keeps the end of its output.
+
 import { fork } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import os from 'node:os'
 import { UserError } from '../../base/user-error.js'
 import { type ChildMessage, interruptMessage } from './child-channel.js'
 import { readChildMessage } from './child-messages.js'
@@ -11,6 +14,8 @@ export type ChildSignal = 'SIGINT' | 'SIGKILL' | 'SIGSTOP' | 'SIGCONT'
 export interface Child {
   kill(signal: ChildSignal): void
   tell(message: object): void
+  /** Lets other processes go first when the machine is busy. */
+  giveWay(): void
 }
 /** How a peer process ended, and the last lines of its output. */
 export interface ProcessEnd {
@@ -81,7 +86,19 @@ export function startChild(
   const tell = (message: object) => void (child.connected && child.send(message, () => {}))
   const kill = (signal: ChildSignal) =>
     process.platform === 'win32' && signal === 'SIGINT' ? tell(interruptMessage) : void child.kill(signal)
-  return { kill, tell }
+  return { kill, tell, giveWay: () => lowerPriority(child.pid) }
+}
+
+function lowerPriority(pid: number | undefined): void {
+  const lower = os.constants.priority.PRIORITY_BELOW_NORMAL
+  if (pid === undefined) return
+  try {
+    if (os.getPriority(pid) < lower) os.setPriority(pid, lower)
+    // Linux may share its time among sessions first, and each peer has its own (sched(7), autogroup).
+    if (process.platform === 'linux') writeFileSync(`/proc/${pid}/autogroup`, String(lower))
+  } catch {
+    // The process has just ended, or this kernel has no such groups.
+  }
 }
 
 /** The error for a process that ended without giving a reason. @param again advice on how to get more details */

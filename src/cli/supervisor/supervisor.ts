@@ -1,8 +1,10 @@
 // Supervises the local peers of a swarm: starts the founder first, continues if other peers die, and stops them all
 // when the run ends.
 
+import { availableParallelism } from 'node:os'
 import { UserError } from '../../base/user-error.js'
 import type { PeerOutcome } from '../../peer/options/peer-options.js'
+import { maxCircle } from '../../protocol/core/ledger/crowd.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { allStopMessage, type ChildMessage } from './child-channel.js'
 import { type Child, type ChildListener, type ProcessEnd, unexpectedEnd } from './child-process.js'
@@ -28,6 +30,8 @@ export interface SupervisorOptions {
   readonly shutdownTimeoutMs?: number
   /** Time for the others to exit after the leader has finished the run. */
   readonly lingerMs?: number
+  /** This machine's by default. */
+  readonly cores?: number
 }
 
 export type SwarmEnd =
@@ -41,6 +45,8 @@ export type SwarmEnd =
 
 // Leaving and a last download of theta over a slow link take seconds; if it takes longer than this, a peer hangs.
 const LINGER_MS = 20_000
+// A restarted peer dials all that it is given. It also remembers the replicas, and is told of the others.
+const MAX_CONTACTS = 5
 
 export class Supervisor {
   readonly #options: SupervisorOptions
@@ -56,6 +62,10 @@ export class Supervisor {
   readonly #crashes = new Map<string, string>()
   #resolve: (end: SwarmEnd) => void = () => {}
   #waiting: readonly string[]
+  /** What waiting peers are to dial; null until that is known. */
+  #bootstrap: readonly string[] | null = null
+  /** Peers that were started and have no engine yet. */
+  readonly #starting = new Set<string>()
   #begun = false
   #parameters = 0
   #leader: { readonly name: string; readonly term: number } | null = null
@@ -112,8 +122,8 @@ export class Supervisor {
   restart(name: string): void {
     if (!this.#killed.delete(name) || this.#running.has(name)) return
     if (this.#end !== null || this.#isOver()) return this.#settleIfDone()
-    const others = [...this.#contacts].flatMap(([other, contact]) => (other === name ? [] : contact))
-    this.#start(name, others, true)
+    const others = [...this.#contacts].flatMap(([other, contact]) => (other === name ? [] : [contact]))
+    this.#start(name, others.slice(0, MAX_CONTACTS).flat(), true)
   }
 
   /** Pauses a peer with SIGSTOP. */
@@ -136,10 +146,18 @@ export class Supervisor {
     this.#running.set(name, child)
   }
 
-  #startWaiting(bootstrap: readonly string[]): void {
-    const names = this.#waiting
-    this.#waiting = []
-    for (const name of names) this.#start(name, bootstrap, false)
+  /** A start takes seconds of a core. A crowd that started at once would leave the voters no time for heartbeats. */
+  #startWaiting(bootstrap = this.#bootstrap): void {
+    this.#bootstrap = bootstrap
+    if (bootstrap === null || this.#end !== null || this.#isOver()) return
+    const { peers, cores = availableParallelism() } = this.#options
+    const room = (peers.length <= maxCircle ? peers.length : cores) - this.#starting.size
+    const names = this.#waiting.slice(0, room)
+    this.#waiting = this.#waiting.slice(room)
+    for (const name of names) {
+      this.#starting.add(name)
+      this.#start(name, bootstrap, false)
+    }
   }
 
   #onMessage(name: string, message: ChildMessage): void {
@@ -166,6 +184,9 @@ export class Supervisor {
       case 'run-started':
         this.#parameters = record.parameters
         return
+      case 'engine':
+        if (this.#starting.delete(name)) this.#startWaiting()
+        return
       case 'assigned':
         this.#begun = true
         return
@@ -179,6 +200,9 @@ export class Supervisor {
         if (record.swarm === undefined) this.#voters = record.voters
         return
       case 'joined':
+        // The voters of a crowd have far more to do than its workers, and would get no more of the machine.
+        if (!record.replica && this.#options.peers.length > maxCircle)
+          this.#running.get(record.name)?.giveWay()
         if (record.replica && !this.#options.peers.includes(record.name))
           this.#replicasElsewhere.add(`${record.swarm} ${record.id}`)
         return
@@ -187,7 +211,7 @@ export class Supervisor {
         return
       case 'listening':
         this.#contacts.set(name, contactOf(record))
-        if (name === this.#options.founder && this.#end === null) this.#startWaiting(contactOf(record))
+        if (name === this.#options.founder) this.#startWaiting(contactOf(record))
     }
   }
 
@@ -196,6 +220,7 @@ export class Supervisor {
     this.#paused.delete(name)
     if (!this.#killed.has(name) && (this.#end === null || this.#end.kind === 'finished'))
       this.#handleEnd(name, end)
+    if (this.#starting.delete(name)) this.#startWaiting()
     this.#settleIfDone()
   }
 
@@ -267,7 +292,7 @@ export class Supervisor {
   /** Whether the remaining peers can continue the run, or begin it, perhaps with peers on other machines. */
   #canContinue(): boolean {
     const { peers, founder, startPeers } = this.#options
-    const left = this.#running.size
+    const left = this.#running.size + (this.#bootstrap === null ? 0 : this.#waiting.length)
     if (left === 0) return false
     return this.#begun || founder === null || left >= startPeers || peers.length < startPeers
   }
