@@ -26,11 +26,19 @@ links: [{ between: [a, b], bytesPerSecond: 100000000 }]
 devices: { count: 2, secondsPerStep: [0.01] }
 `
 
+const crowd = `name: crowd
+run: { recipe: auto, model: { kind: llama, width: 2048, layers: 20, heads: 16, keyHeads: 16, hidden: 5632, context: 2048 }, stop: { tokens: 1e12 } }
+clusters: [{ name: a }]
+links: [{ within: a, bytesPerSecond: 125000000 }]
+devices: { count: 10000, secondsPerStep: [4] }
+`
+
 describe('skein plan', () => {
   const place = new Workplace()
   before(() => {
     writeFileSync(join(place.folder, 'three.yaml'), three)
     writeFileSync(join(place.folder, 'slow.yaml'), slow)
+    writeFileSync(join(place.folder, 'crowd.yaml'), crowd)
     writeFileSync(join(place.folder, 'recipe.yaml'), recipe)
   })
   after(() => place.remove())
@@ -40,6 +48,23 @@ describe('skein plan', () => {
     assert.notEqual(code, 0)
     assert.match(stderr, /line 2: run\.startPeers is 4, but the file has 3 peers/)
     assert.match(stderr, /line 4: links has no entry for a and c; add/)
+  })
+
+  it('calculates a run that no leader would admit, and shows clusters that would do', async () => {
+    const { stdout } = await answer(['plan', 'crowd.yaml'], place)
+    assert.match(stdout, /^crowd: 10000 peers, 1\S* parameters, on paper/)
+    assert.match(stdout, /flat +10000 +int4 .* refused/)
+    assert.match(stdout, /\n +100 +100 +int4 +5\d\.\d GB /)
+    assert.match(
+      stdout,
+      /a leader admits 1000 members; for more, list several clusters and set run\.hierarchy/,
+    )
+  })
+
+  it('calculates on request that a leader takes m b / W to receive a round', async () => {
+    const { stdout } = await answer(['plan', 'slow.yaml', '--on-paper', '--json'], place)
+    const { parameters, choices } = JSON.parse(stdout)
+    assert.deepEqual([choices[0].codec, choices[0].lineSeconds], ['fp32', 2 * 4 * parameters])
   })
 
   it('goes by the rounds that a recipe chooses for the whole run, and leaves them to it', async () => {

@@ -1,8 +1,10 @@
 // `skein plan FILE`: predicts what a run needs on the devices and links in its file, and suggests better settings.
+
 import type { Command } from 'commander'
 import type { Forecast } from '../../lab/experiments/forecast.js'
 import type { Choice, Requirements, RunPlan } from '../../lab/experiments/planner.js'
 import { readSwarmFile } from '../../peer/swarm-source.js'
+import { maxMembers } from '../../protocol/core/ledger/crowd.js'
 import { virtualChecks } from '../../protocol/swarmfile/checks/virtual-checks.js'
 import { isChosen } from '../../protocol/swarmfile/recipe.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
@@ -15,6 +17,7 @@ import { collect } from '../run-options.js'
 
 interface PlanOptions {
   readonly set: readonly string[]
+  readonly onPaper: boolean
   readonly json: boolean
 }
 
@@ -33,19 +36,33 @@ export function addPlan(program: Command, context: CommandContext, exit: (code: 
       collect,
       [],
     )
+    .option(
+      '--on-paper',
+      `calculates what leaders have to carry instead of simulating, which takes minutes from 100 peers on; always so above ${maxMembers} peers; example: --on-paper --set devices.count=500`,
+      false,
+    )
     .option('--json', 'prints one JSON document and nothing else; example: --json > plan.json', false)
     .addHelpText('after', '\nExample:\n  skein plan peers/two-clusters.yaml --set links.0.bytesPerSecond=1e6')
-    .action(async (path: string, { set, json }: PlanOptions) => {
+    .action(async (path: string, { set, onPaper, json }: PlanOptions) => {
       const { io } = context
       const file = readSwarmFile(path, set, virtualChecks)
-      const { planRun } = await import('../../lab/experiments/planner.js')
       const { dataShape } = await import('../../peer/dataset/dataset.js')
       const data = await dataShape(file.run)
-      const plan = await withProgress(io, 'comparing rounds, codecs and layouts', (progress) =>
-        planRun(file, data, progress),
-      )
-      const text = () => planLines(file, plan, io.stdout.columns ?? 100).join('\n')
-      io.stdout.write(`${json ? JSON.stringify({ ...plan, assumptions }, null, 2) : text()}\n`)
+      const columns = io.stdout.columns ?? 100
+      const print = (document: object, lines: readonly string[]) =>
+        io.stdout.write(`${json ? JSON.stringify(document, null, 2) : lines.join('\n')}\n`)
+      if (onPaper || file.peers.length > maxMembers) {
+        const { planCrowd } = await import('../../lab/experiments/crowd-plan.js')
+        const { crowdAssumptions, crowdPlanLines } = await import('../output/crowd-plan.js')
+        const plan = planCrowd(file, data)
+        print({ ...plan, assumptions: crowdAssumptions }, crowdPlanLines(file.name, plan, columns))
+      } else {
+        const { planRun } = await import('../../lab/experiments/planner.js')
+        const plan = await withProgress(io, 'comparing rounds, codecs and layouts', (progress) =>
+          planRun(file, data, progress),
+        )
+        print({ ...plan, assumptions }, planLines(file, plan, columns))
+      }
       exit(0)
     })
 }

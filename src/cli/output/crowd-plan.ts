@@ -1,0 +1,54 @@
+// What `skein plan` prints for a run that it calculates on paper.
+import { type CrowdChoice, type CrowdPlan, outerNanoseconds } from '../../lab/experiments/crowd-plan.js'
+import { maxMembers } from '../../protocol/core/ledger/crowd.js'
+import { bytes, count, duration } from '../../views/format/format.js'
+import { type Column, tableLines } from '../../views/terminal/table.js'
+
+export const crowdAssumptions = [
+  'calculated, not simulated: no failures, latency or disk, and all workers end their rounds together',
+  'every peer has the slowest link in the file; without one, transfers take no time',
+  `an outer step takes ${outerNanoseconds} ns per parameter; \`skein bench outer\` measures yours`,
+  'nothing is known of what rounds this long, or this many workers, do to the loss',
+] as const
+
+export function crowdPlanLines(name: string, plan: CrowdPlan, columns: number): string[] {
+  const { peers, parameters, memory, choices } = plan
+  return [
+    `${name}: ${peers} peers, ${count(parameters)} parameters, on paper`,
+    `  memory  ${bytes(memory.worker)} per device plus activations; replicas need another ${bytes(memory.replica)} for the outer state`,
+    '',
+    "one leader's work in a round, and the shortest rounds (H local steps) that keep the devices 90 % busy:",
+    ...tableLines(choices, columnsOf, columns),
+    ...(choices.every(({ isAllowed }) => isAllowed)
+      ? []
+      : [
+          `a leader admits ${maxMembers} members; for more, list several clusters and set run.hierarchy in place of run.recipe`,
+        ]),
+    '',
+    'assumed:',
+    ...crowdAssumptions.map((assumption) => `- ${assumption}`),
+  ]
+}
+
+const column = (
+  title: string,
+  spare: number,
+  text: (choice: CrowdChoice) => string,
+): Column<CrowdChoice> => ({
+  ...{ title, spare, text },
+  align: 'right',
+})
+
+const time = (seconds: number): string => duration(1000 * seconds)
+
+const columnsOf: readonly Column<CrowdChoice>[] = [
+  column('clusters', 0, ({ clusters }) => (clusters === 1 ? 'flat' : String(clusters))),
+  column('members', 0, ({ members }) => String(members)),
+  column('codec', 0, ({ codec }) => codec),
+  column('receives', 1, ({ bytesIn }) => bytes(bytesIn)),
+  column('on its line', 2, ({ lineSeconds }) => time(lineSeconds)),
+  column('outer steps', 2, ({ outerSeconds }) => time(outerSeconds)),
+  column('round', 0, ({ isAllowed, roundSeconds }) => (isAllowed ? time(roundSeconds) : '')),
+  column('H', 0, ({ isAllowed, localSteps }) => (isAllowed ? String(localSteps) : 'refused')),
+  column('upper swarm', 1, ({ clusters, upperSeconds }) => (clusters === 1 ? '' : time(upperSeconds))),
+]

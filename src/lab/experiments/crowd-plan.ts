@@ -1,0 +1,101 @@
+// Calculates what a crowd asks of its leaders, for runs that are too large to simulate.
+//
+// All m members of a leader end their rounds together. Their contributions of b bytes queue on its line, and each takes
+// an outer step. Then the new model goes down, from worker to worker. So everybody waits for
+//
+//   pause = max(m b / W, m t_outer) + hops * b_down / W
+//
+// With clusters, the leader of the upper swarm does the same for its C members.
+
+import type { CodecName } from '../../base/codec-names.js'
+import { maxMembers } from '../../protocol/core/ledger/crowd.js'
+import { fastestSpeed } from '../../protocol/outer/dylu.js'
+import { roundBytes, stateBytes } from '../../protocol/outer/memory.js'
+import { secondsPerStep } from '../../protocol/swarmfile/devices.js'
+import { downlinkOf } from '../../protocol/swarmfile/downlink.js'
+import type { LinkConfig, SwarmFile } from '../../protocol/swarmfile/schema.js'
+import { codecNamed, codecsOf } from '../../protocol/vectors/codec.js'
+import { architectureOf, type DataShape } from '../../training/model/kinds.js'
+
+/** Decoding, outer step and digests, per parameter: `skein bench outer` gives 372 ms for 31M on 2 cores. */
+export const outerNanoseconds = 12
+/** Assumed for the way down, on which workers pass the model on to each other. */
+const hops = 4
+const busy = 0.9
+const codecs = ['fp32', 'int8', 'int4'] as const satisfies readonly CodecName[]
+
+export interface CrowdChoice {
+  /** 1 for a flat run. */
+  readonly clusters: number
+  readonly codec: CodecName
+  /** Members of the largest swarm. */
+  readonly members: number
+  /** Whether a leader admits that many. */
+  readonly isAllowed: boolean
+  /** What its leader, and each of its replicas, receives in a round. */
+  readonly bytesIn: number
+  readonly lineSeconds: number
+  readonly outerSeconds: number
+  /** The shortest round that keeps the devices busy, and the steps of a fast one in it. */
+  readonly roundSeconds: number
+  readonly localSteps: number
+  /** How long the upper swarm takes to exchange the reports of all clusters, while they train on; 0 if flat. */
+  readonly upperSeconds: number
+}
+
+export interface CrowdPlan {
+  readonly peers: number
+  readonly parameters: number
+  /** Bytes per device without activations; a replica needs `replica` bytes more. */
+  readonly memory: { readonly worker: number; readonly replica: number }
+  /** Flat, in the clusters of the file, and in as many clusters as each has members. */
+  readonly choices: readonly CrowdChoice[]
+}
+
+export function planCrowd(file: SwarmFile, data: DataShape): CrowdPlan {
+  const { peers, clusters, links, run } = file
+  const parameters = architectureOf(run.model, data, run.adapter).layout.size
+  const all = codecsOf({ ...run.compression, codec: 'auto' })
+  const bytesIn = (codec: CodecName) => codecNamed(all, codec).encodedBytes(parameters)
+  const stepsPerSecond = fastestSpeed(peers.map((peer) => 1 / secondsPerStep(file, peer))) ?? 1
+  const exchange = (members: number, up: CodecName, down: CodecName, lines: readonly LinkConfig[]) => {
+    const rate = Math.min(...lines.map(({ bytesPerSecond }) => bytesPerSecond))
+    const lineSeconds = (members * bytesIn(up)) / rate
+    const outerSeconds = (members * parameters * outerNanoseconds) / 1e9
+    const seconds = Math.max(lineSeconds, outerSeconds) + (Math.min(hops, members) * bytesIn(down)) / rate
+    return { lineSeconds, outerSeconds, seconds }
+  }
+  const choiceOf = (count: number, codec: CodecName): CrowdChoice => {
+    const members = Math.ceil(peers.length / count)
+    const [within, between] = [true, false].map((is) =>
+      links.filter((link) => (link.within !== undefined) === is),
+    )
+    const isCoded = count === 1 && downlinkOf({ ...run, hierarchy: undefined }) !== 'fp32'
+    const { seconds, ...parts } = exchange(
+      members,
+      codec,
+      isCoded ? codec : 'fp32',
+      count === 1 ? links : within,
+    )
+    const roundSeconds = seconds / (1 - busy)
+    return {
+      ...{
+        clusters: count,
+        codec,
+        members,
+        isAllowed: members <= maxMembers,
+        bytesIn: members * bytesIn(codec),
+      },
+      ...{ ...parts, roundSeconds, localSteps: Math.ceil(busy * roundSeconds * stepsPerSecond) },
+      upperSeconds:
+        count === 1 ? 0 : exchange(count, codec, 'fp32', between.length > 0 ? between : links).seconds,
+    }
+  }
+  const counts = new Set([1, clusters.length, Math.round(Math.sqrt(peers.length))].sort((a, b) => a - b))
+  return {
+    peers: peers.length,
+    parameters,
+    memory: { worker: roundBytes(parameters), replica: stateBytes(parameters, run.outer.method) },
+    choices: [...counts].flatMap((count) => codecs.map((codec) => choiceOf(count, codec))),
+  }
+}
