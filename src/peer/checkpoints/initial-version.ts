@@ -16,8 +16,8 @@ export async function readInitialModel(model: InitialModelRequest): Promise<Floa
   return thread.call('read', [model]).finally(() => thread.close())
 }
 
-/** Below this number of parameters, fetching is faster than making them. */
-const minParameters = 2 ** 21
+/** Fewer fit in the first chunk of a snapshot, which has the ledger and is fetched anyway. */
+const minParameters = 2 ** 14
 
 export class InitialVersion {
   /** @param theta makes or finds the parameters; null if only members have them */

@@ -31,8 +31,13 @@ describe('The first version of a run', () => {
     const asked = new InitialVersion(parameters, outer, () => assert.fail('it is not needed'))
     assert.deepEqual(await asked.deltaBase({ kind: 'theta', version: 1 }), {})
     assert.deepEqual(await asked.deltaBase({ kind: 'corpus' }), {})
-    const small = new InitialVersion(parameters - 1, outer, () => assert.fail('fetching it is faster'))
+    const small = new InitialVersion(10_000, outer, () => assert.fail('it would save nothing'))
     assert.deepEqual(await small.deltaBase({ kind: 'theta', version: 0 }), {})
+  })
+
+  it('is also made for a small model, whose snapshot takes seconds on a home line', async () => {
+    const mini = new InitialVersion(320_000, outer, async () => theta.subarray(0, 320_000))
+    assert.ok((await mini.deltaBase({ kind: 'snapshot', version: 0 })).deltaBase)
   })
 
   it('is fetched from members if this peer cannot make it, except for the zeros', async () => {
