@@ -1,10 +1,23 @@
 // `skein bench peers`: compares skein with other trainers on the same job.
+
 import { existsSync, readFileSync } from 'node:fs'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { exitCodes, UserError } from '../../base/user-error.js'
 import { defaultTiming } from '../../lab/bench/peers/measures.js'
-import { type ContestantName, contestantNames } from '../../lab/bench/peers/names.js'
-import { mergeResults, type PeersResult, peersResultSchema } from '../../lab/bench/peers/peers-row.js'
+import {
+  type ContestantName,
+  contestantNames,
+  type LineName,
+  lineNames,
+} from '../../lab/bench/peers/names.js'
+import { peersChart } from '../../lab/bench/peers/peers-chart.js'
+import {
+  jobText,
+  mergeResults,
+  type PeersResult,
+  peersResultSchema,
+} from '../../lab/bench/peers/peers-row.js'
+import type { PeersWatcher } from '../../lab/bench/peers/turns.js'
 import { writeFileAtomically } from '../../peer/store/atomic.js'
 import { clean, loss as nats } from '../../views/format/format.js'
 import type { CommandContext, ExitCode } from '../context.js'
@@ -12,12 +25,16 @@ import { ProgressLine } from '../output/progress-line.js'
 import { wholeNumber } from '../run-options.js'
 import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
 import { checkFolder } from './output-file.js'
-import { peersTable } from './peers-table.js'
+import { peersTable, rowText, turnText } from './peers-table.js'
 
 interface BenchPeersOptions {
   readonly only: readonly ContestantName[]
   readonly rounds: number
-  readonly loss: number
+  readonly lines?: readonly LineName[]
+  readonly corpus?: string
+  readonly loss?: number
+  readonly stretch: number
+  readonly picture?: string
   readonly python: string
   readonly out?: string
   readonly into?: string
@@ -30,25 +47,39 @@ export function addBenchPeers(bench: Command, context: CommandContext, exit: (co
     .command('peers')
     .summary('compares skein with PyTorch, hivemind and DiLoCo on the same job')
     .description(
-      "Trains the model of the first run to a given held-out loss, on three workers of different speeds on this machine: with skein, PyTorch's DistributedDataParallel, hivemind and a synchronous DiLoCo, one after another. Measures the time, the bytes sent, and the time until the next step after killing a worker, and after killing the coordinator, through which the workers found each other. A round takes about a quarter of an hour.",
+      "Trains the model of the first run to a given held-out loss, on three workers of different speeds: with skein, PyTorch's DistributedDataParallel, hivemind and a synchronous DiLoCo, one after another, and with skein on the fastest worker alone. As root on Linux, each worker has a network namespace and a line of its own. Measures the time and the bytes sent. On the slowest line it also measures the time until the next step after killing a worker, and after killing the coordinator, through which the workers found each other. A turn that other programs disturb is repeated. A round takes about half an hour.",
     )
     .option(
       '--only <names>',
       `contestants to measure, from ${contestantNames.join(', ')}; example: --only skein,ddp`,
-      parseNames,
+      namesFrom(contestantNames),
       contestantNames,
     )
     .option(
+      '--lines <names>',
+      'lines between the workers, from unlimited, fast (100 Mbit/s) and slow (10 Mbit/s, round trips of 40 ms); example: --lines slow (default: all that can be made here)',
+      namesFrom(lineNames),
+    )
+    .option(
+      '--corpus <path>',
+      'text to train on; example: --corpus tinyshakespeare.txt (default: the built-in stories)',
+    )
+    .option(
       '--rounds <n>',
-      'number of rounds; each measures every contestant once; example: --rounds 1',
-      wholeNumber(1),
+      'number of rounds; each measures every contestant once on every line; 0 only shows what --into has; example: --rounds 1',
+      wholeNumber(0),
       3,
     )
     .option(
       '--loss <nats>',
-      'held-out loss to reach, in nats per byte; example: --loss 1.2',
-      parseLoss,
-      DEFAULT_LOSS,
+      `held-out loss to reach, in nats per byte; example: --loss 1.2 (default: ${DEFAULT_LOSS.stories}, with --corpus ${DEFAULT_LOSS.corpus})`,
+      parsePositive,
+    )
+    .option(
+      '--stretch <factor>',
+      "makes every contestant's run this many times as long, for a lower loss; example: --stretch 3",
+      parsePositive,
+      1,
     )
     .option(
       '--python <command>',
@@ -63,12 +94,13 @@ export function addBenchPeers(bench: Command, context: CommandContext, exit: (co
         'also adds the rounds to an earlier JSON document, or creates the file, so that a long measurement can be split; example: --into peers.json',
       ).conflicts('out'),
     )
+    .option('--picture <file>', 'also draws the loss over time, as SVG; example: --picture peers.svg')
     .option('--json', 'prints one JSON document and nothing else; example: --json > peers.json', false)
     .addHelpText(
       'after',
       `
 Example:
-  skein bench peers --python ~/torch/bin/python --rounds 1
+  skein bench peers --python ~/torch/bin/python --corpus tinyshakespeare.txt --rounds 1
 
 To install a suitable Python environment:
   python3 -m venv torch && torch/bin/pip install torch==2.9.1 hivemind==1.1.12`,
@@ -77,34 +109,39 @@ To install a suitable Python environment:
 }
 
 /** At this loss, the model writes real words. The initial loss is 5.5. */
-const DEFAULT_LOSS = 1.5
+const DEFAULT_LOSS = { stories: 1.5, corpus: 1.9 }
 
 async function benchContestants(
   { io, script }: CommandContext,
   options: BenchPeersOptions,
 ): Promise<ExitCode> {
-  const { out, into, json } = options
+  const { out, into, picture, corpus, json } = options
+  const { loss = DEFAULT_LOSS[corpus === undefined ? 'stories' : 'corpus'] } = options
   const target = into ?? out
-  if (target !== undefined) checkFolder(target)
-  const earlier = into !== undefined && existsSync(into) ? earlierResult(into, options.loss) : null
+  for (const file of [target, picture]) if (file !== undefined) checkFolder(file)
+  const earlier = into !== undefined && existsSync(into) ? earlierResult(into) : null
+  const show = async (result: PeersResult) => {
+    const text = `${JSON.stringify(result, null, 2)}\n`
+    if (target !== undefined && result !== earlier) await writeFileAtomically(target, [Buffer.from(text)])
+    io.stdout.write(json ? text : `${peersTable(result, io.stdout.columns ?? 120).join('\n')}\n`)
+    if (picture !== undefined) await writeFileAtomically(picture, [Buffer.from(await pictureOf(result))])
+  }
+  if (options.rounds === 0) {
+    if (earlier === null)
+      throw new UserError('usage', '--rounds 0 has nothing to show', 'name an earlier result with --into')
+    await show(earlier)
+    return 0
+  }
+  if (earlier !== null) requireSameJob(`${into}`, earlier, loss, jobText(corpus, options.stretch))
   const abort = new AbortController()
   const stopListening = onInterrupt(() => abort.abort())
   io.whenClosed(() => abort.abort())
   const line = new ProgressLine(json ? null : io.stderr)
-  let current = ''
-  const watcher = {
-    note: (text: string) => line.print(clean(text)),
-    began: (contestant: string, round: number, what: string) => {
-      current = `round ${round} of ${options.rounds}: ${contestant} ${what}`
-      if (line.isLive) line.draw(current)
-      else line.print(current)
-    },
-    validated: (loss: number) => line.draw(`${current}, now at ${nats(loss)}`),
-  }
   let latest: PeersResult
   try {
     const { measurePeers } = await import('../../lab/bench/peers/peers-bench.js')
-    latest = await measurePeers({ ...options, script, timing: defaultTiming }, watcher, abort.signal)
+    const rules = { loss, timing: defaultTiming, watcher: watcherOn(line), signal: abort.signal }
+    latest = await measurePeers({ ...options, script }, rules)
   } catch (error) {
     if (abort.signal.aborted) return INTERRUPTED
     throw error
@@ -112,42 +149,64 @@ async function benchContestants(
     line.clear()
     stopListening()
   }
-  const result = earlier === null ? latest : mergeResults(earlier, latest)
-  const text = `${JSON.stringify(result, null, 2)}\n`
-  if (target !== undefined) await writeFileAtomically(target, [Buffer.from(text)])
-  io.stdout.write(json ? text : `${peersTable(result, io.stdout.columns ?? 120).join('\n')}\n`)
+  await show(earlier === null ? latest : mergeResults(earlier, latest))
   if (abort.signal.aborted) return INTERRUPTED
   return latest.rows.some(({ failure }) => failure !== null) ? exitCodes.engine : 0
 }
 
-/** Reads the result to add rounds to. @throws UserError if it is invalid or has another target loss */
-function earlierResult(path: string, loss: number): PeersResult {
-  const remedy = 'choose a document that `skein bench peers --json` printed, or a new file'
-  let result: PeersResult
+function watcherOn(line: ProgressLine): PeersWatcher {
+  let current = ''
+  return {
+    note: (text) => line.print(clean(text)),
+    began: (turn, what) => {
+      current = `${turnText(turn)} ${what}`
+      if (line.isLive) line.draw(current)
+      else line.print(current)
+    },
+    validated: (loss) => line.draw(`${current}, now at ${nats(loss)}`),
+    measured: (row) => line.print(rowText(row)),
+  }
+}
+
+async function pictureOf(result: PeersResult): Promise<string> {
+  const { printTheme, svgOf } = await import('../../lab/report/draw.js')
+  return svgOf(peersChart(result), printTheme)
+}
+
+/** Reads the result to add rounds to. @throws UserError if it is invalid */
+function earlierResult(path: string): PeersResult {
   try {
-    result = peersResultSchema.parse(JSON.parse(readFileSync(path, 'utf8')))
+    return peersResultSchema.parse(JSON.parse(readFileSync(path, 'utf8')))
   } catch (error) {
+    const remedy = 'choose a document that `skein bench peers --json` printed, or a new file'
     throw new UserError('storage', `${path} does not contain results of this bench`, remedy, { cause: error })
   }
-  if (result.loss === loss) return result
-  throw new UserError(
-    'usage',
-    `${path} was measured with a target loss of ${result.loss}`,
-    `add --loss ${result.loss}, or ${remedy}`,
-  )
 }
 
-function parseNames(text: string): readonly ContestantName[] {
-  const names = text.split(',').map((part) => part.trim())
-  return [...new Set(names)].map((name) => {
-    const known = contestantNames.find((contestant) => contestant === name)
-    if (known === undefined)
-      throw new InvalidArgumentError(`Expected one or more of ${contestantNames.join(', ')}.`)
-    return known
-  })
+function requireSameJob(path: string, earlier: PeersResult, loss: number, job: string): void {
+  const refuse = (how: string, remedy: string) =>
+    new UserError('usage', `${path} was measured ${how}`, remedy)
+  if (earlier.job === undefined)
+    throw refuse(
+      'by an earlier version, with other settings',
+      'choose a new file; --rounds 0 still shows this one',
+    )
+  if (earlier.job !== job)
+    throw refuse(`on ${clean(earlier.job)}`, 'give the same --corpus and --stretch, or choose a new file')
+  if (earlier.loss !== loss)
+    throw refuse(`with a target loss of ${earlier.loss}`, `add --loss ${earlier.loss}, or choose a new file`)
 }
 
-function parseLoss(text: string): number {
+const namesFrom =
+  <Name extends string>(known: readonly Name[]) =>
+  (text: string): readonly Name[] =>
+    [...new Set(text.split(',').map((part) => part.trim()))].map((given) => {
+      const name = known.find((one) => one === given)
+      if (name === undefined) throw new InvalidArgumentError(`Expected one or more of ${known.join(', ')}.`)
+      return name
+    })
+
+function parsePositive(text: string): number {
   const value = Number(text)
   if (Number.isFinite(value) && value > 0) return value
   throw new InvalidArgumentError('Expected a number above 0.')

@@ -1,7 +1,14 @@
 // Formats the rows of `skein bench peers` as a table with medians and ranges.
-import type { ContestantName } from '../../lab/bench/peers/names.js'
-import { contestantNames } from '../../lab/bench/peers/names.js'
-import { type Figure, type PeersResult, spreadOf } from '../../lab/bench/peers/peers-row.js'
+import { contestantNames, lines } from '../../lab/bench/peers/names.js'
+import {
+  type Figure,
+  linesOf,
+  type PeersResult,
+  type PeersRow,
+  roundsOf,
+  spreadOf,
+} from '../../lab/bench/peers/peers-row.js'
+import { QUIET_LOAD } from '../../lab/bench/peers/turns.js'
 import { bytes, clean } from '../../views/format/format.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
 import { machineLines } from './bench-table.js'
@@ -9,40 +16,73 @@ import { machineLines } from './bench-table.js'
 const seconds = (value: number): string =>
   value === Number.POSITIVE_INFINITY ? 'never' : `${value.toFixed(value < 9.95 ? 1 : 0)} s`
 
-/** The table is at most `width` columns wide; the notes below it may be longer. */
-export function peersTable(result: PeersResult, width: number): string[] {
-  const { machine, rows, loss, patienceSeconds, settings, leftOut } = result
-  const cell = (name: string, figure: Figure, text: (value: number) => string) => {
-    const spread = spreadOf(rows, name, figure)
+type Rounds = readonly PeersRow[]
+
+const column = (title: string, figure: Figure, text = seconds): Column<Rounds> => ({
+  title,
+  align: 'right',
+  spare: 0,
+  text: (rounds) => {
+    const spread = spreadOf(rounds, figure)
     if (spread === null) return ''
     const [median, min, max] = [spread.median, spread.min, spread.max].map(text)
     return min === max ? median : `${median} (${min} to ${max})`
-  }
-  const column = (title: string, figure: Figure, text = seconds): Column<ContestantName> => ({
-    title,
-    align: 'right',
-    spare: 0,
-    text: (name) => cell(name, figure, text),
-  })
-  const columns: readonly Column<ContestantName>[] = [
-    { title: 'contestant', align: 'left', spare: 0, text: (name) => name },
+  },
+})
+
+/** Names a turn in a message. */
+export const turnText = ({
+  contestant,
+  line,
+  round,
+}: Pick<PeersRow, 'contestant' | 'line' | 'round'>): string =>
+  `round ${round}, ${contestant === 'alone' ? '' : `${lines[line].title}: `}${contestant}`
+
+/** What a turn gave, in one line. */
+export function rowText(row: PeersRow): string {
+  if (row.failure !== null) return `${turnText(row)} was not measured: ${clean(row.failure)}`
+  const sent = row.bytes === null ? '' : `, ${bytes(row.bytes)}`
+  const load = isDisturbed(row) ? `, while other programs used ${row.load?.toFixed(2)} cores` : ''
+  return `${turnText(row)}: ${seconds(row.seconds ?? Number.POSITIVE_INFINITY)}${sent}${load}`
+}
+
+const isDisturbed = ({ load }: PeersRow): boolean => load !== null && load > QUIET_LOAD
+
+/** The table is at most `width` columns wide; the notes below it may be longer. */
+export function peersTable(result: PeersResult, width: number): string[] {
+  const { machine, rows, loss, job, patienceSeconds, settings, leftOut } = result
+  const columns: readonly Column<Rounds>[] = [
+    {
+      title: 'line',
+      align: 'left',
+      spare: 0,
+      text: ([{ contestant, line }]) => (contestant === 'alone' ? '' : lines[line].title),
+    },
+    { title: 'contestant', align: 'left', spare: 0, text: ([{ contestant }]) => contestant },
     column(`time to a loss of ${loss}`, 'seconds'),
     column('bytes sent', 'bytes', bytes),
     column('worker killed', 'afterWorker'),
     column('coordinator killed', 'afterCoordinator'),
   ]
-  const measured = contestantNames.filter((name) => rows.some(({ contestant }) => contestant === name))
+  const together = contestantNames.filter((name) => name !== 'alone')
+  const measured = [
+    ...linesOf(rows).flatMap((line) => together.map((name) => roundsOf(rows, name, line))),
+    roundsOf(rows, 'alone', 'unlimited'),
+  ].filter((rounds) => rounds.length > 0)
   const rounds = new Set(rows.map(({ round }) => round)).size
+  const isShort = rows.some(({ failure }) => failure?.includes('its loss was'))
   return [
     ...machineLines(machine),
     '',
     ...tableLines(measured, columns, width),
     '',
     `medians of ${rounds} round${rounds === 1 ? '' : 's'}, with ranges in brackets; after a kill, the time until the others take the next step (never: not within ${patienceSeconds} s)`,
+    ...(job === undefined
+      ? []
+      : [`text: ${clean(job)}; the settings were chosen for tinyshakespeare and a loss of 1.9`]),
     ...Object.entries(settings).map(([name, description]) => `${name}: ${description}`),
     ...Object.entries(leftOut).map(([name, reason]) => `${name} is left out: ${clean(reason)}`),
-    ...rows.flatMap(({ contestant, round, failure }) =>
-      failure === null ? [] : [`${contestant}, round ${round}: not measured: ${clean(failure)}`],
-    ),
+    ...rows.filter((row) => row.failure !== null || isDisturbed(row)).map(rowText),
+    ...(isShort ? ['if a run ends above the loss, raise --loss or --stretch'] : []),
   ]
 }

@@ -1,8 +1,10 @@
 // `skein bench peers`: options, table, and errors for missing programs and invalid files.
+
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { peersTable } from '../../../src/cli/bench/peers-table.js'
+import { peersChart } from '../../../src/lab/bench/peers/peers-chart.js'
 import {
   mergeResults,
   type PeersResult,
@@ -15,7 +17,10 @@ import { realMain, run, Workplace } from '../processes.js'
 
 const row = (contestant: string, round: number, figures: Partial<PeersRow> = {}): PeersRow => ({
   contestant,
+  line: 'unlimited',
   round,
+  curve: [],
+  load: 0,
   seconds: 60,
   bytes: 20e6,
   afterWorker: 2,
@@ -28,6 +33,7 @@ const report = (rows: PeersRow[], changes: Partial<PeersResult> = {}): PeersResu
   bench: 'peers',
   machine: thisMachine({ onnxruntime: '1.2.3', torch: '9.9.9' }),
   loss: 1,
+  job: 'the built-in stories',
   patienceSeconds: 60,
   settings: { ddp: 'by torchrun' },
   leftOut: {},
@@ -46,18 +52,30 @@ describe('skein bench peers', () => {
       row('skein', 3),
       row('ddp', 1, { afterCoordinator: null, bytes: null }),
       row('diloco', 1, { failure: 'exited: no port', seconds: null, bytes: null }),
+      row('ddp', 1, {
+        line: 'slow',
+        seconds: 200,
+        afterWorker: undefined,
+        afterCoordinator: undefined,
+        load: 1,
+      }),
     ]
     const leftOut = { hivemind: 'it fails to load' }
     const text = peersTable(report(rows, { leftOut }), 120).join('\n')
-    assert.match(text, /^contestant +time to a loss of 1 +bytes sent +worker killed +coordinator killed$/m)
-    assert.match(text, /^skein +60 s \(50 s to 70 s\) +20\.0 MB +2\.0 s +3\.0 s$/m)
-    assert.match(text, /^ddp +60 s +2\.0 s +never$/m)
+    assert.match(
+      text,
+      /^line +contestant +time to a loss of 1 +bytes sent +worker killed +coordinator killed$/m,
+    )
+    assert.match(text, /^no limit +skein +60 s \(50 s to 70 s\) +20\.0 MB +2\.0 s +3\.0 s$/m)
+    assert.match(text, /^no limit +ddp +60 s +2\.0 s +never$/m)
+    assert.match(text, /^10 Mbit\/s, 40 ms +ddp +200 s +20\.0 MB *$/m)
+    assert.match(text, /40 ms: ddp: 200 s, 20\.0 MB, while other programs used 1\.00 cores$/m)
     assert.match(text, /^ddp: by torchrun\nhivemind is left out: it fails to load$/m)
-    assert.match(text, /^diloco, round 1: not measured: exited: no port$/m)
+    assert.match(text, /^round 1, no limit: diloco was not measured: exited: no port$/m)
   })
 
   it('adds later rounds to earlier ones', () => {
-    const later = report([row('skein', 1), row('hivemind', 1)])
+    const later = report([row('skein', 1), row('hivemind', 1), row('skein', 1, { line: 'slow' })])
     const { rows } = peersResultSchema.parse(mergeResults(report([row('skein', 1), row('skein', 2)]), later))
     assert.deepEqual(
       rows.map(({ contestant, round }) => [contestant, round]),
@@ -66,15 +84,61 @@ describe('skein bench peers', () => {
         ['skein', 2],
         ['skein', 3],
         ['hivemind', 1],
+        ['skein', 1],
       ],
     )
+  })
+
+  it('draws the median round of each contestant up to the target, and a machine alone in every panel', () => {
+    const reaching = (seconds: number, line: PeersRow['line'] = 'unlimited'): Partial<PeersRow> => ({
+      line,
+      seconds,
+      curve: [
+        [1, 3],
+        [seconds + 1, 0.9],
+      ],
+    })
+    const rows = [70, 50, 60].map((seconds, i) => row('skein', i + 1, reaching(seconds, 'slow')))
+    const { spec } = peersChart(report([...rows, row('alone', 1, reaching(90))]))
+    const { values } = spec.data as {
+      values: { panel: string; contestant: string; seconds: number; loss: number }[]
+    }
+    assert.deepEqual(
+      values
+        .filter(({ loss }) => loss <= 1)
+        .map(({ panel, contestant, seconds }) => `${panel}: ${contestant} ${seconds}`),
+      [
+        'no limit: the fastest worker alone 90',
+        '10 Mbit/s, 40 ms: skein 60',
+        '10 Mbit/s, 40 ms: the fastest worker alone 90',
+      ],
+    )
+  })
+
+  it('still shows a result from before there were lines', async () => {
+    const { line, curve, load, ...old } = row('skein', 1)
+    const path = join(place.folder, 'old.json')
+    writeFileSync(path, JSON.stringify({ ...report([]), job: undefined, rows: [old] }))
+    const { stdout } = await answer(['bench', 'peers', '--rounds', '0', '--into', path])
+    assert.match(stdout, /^no limit +skein +60 s/m)
   })
 
   it('explains each option with an example', async () => {
     const { code, stdout } = await answer(['bench', 'peers', '--help'])
     assert.equal(code, 0)
     const text = stdout.replace(/\s+/g, ' ')
-    for (const option of ['only', 'rounds', 'loss', 'python', 'out', 'into'])
+    for (const option of [
+      'only',
+      'lines',
+      'corpus',
+      'rounds',
+      'loss',
+      'stretch',
+      'python',
+      'out',
+      'into',
+      'picture',
+    ])
       assert.match(text, new RegExp(`--${option} <[^>]+> [^<]*example: --${option} `), option)
   })
 
@@ -84,6 +148,14 @@ describe('skein bench peers', () => {
       ['--only', 'skein,spark'],
       2,
       /--only .*Expected one or more of skein, ddp, hivemind, diloco/,
+    ],
+    ['an unknown line', ['--lines', 'modem'], 2, /--lines .*Expected one or more of unlimited, fast, slow/],
+    ['no rounds and no earlier ones', ['--rounds', '0'], 2, /nothing to show\n.*--into/],
+    [
+      'adding rounds on another text',
+      ['--corpus', 'a.txt', '--into', 'peers.json'],
+      2,
+      /measured on the built-in stories/,
     ],
     ['a loss of zero', ['--loss', '0'], 2, /--loss .*Expected a number above 0/],
     [

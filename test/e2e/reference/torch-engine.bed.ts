@@ -1,7 +1,7 @@
 // Compares the engine `torch` with the compiled one, for every kind of decoder. Without PyTorch, it fails.
 import assert from 'node:assert/strict'
 import { probePython } from '../../../src/lab/bench/peers/contestants.js'
-import { torchCommand } from '../../../src/lab/bench/peers/torch-machines.js'
+import { torchCommand } from '../../../src/lab/bench/peers/torch-program.js'
 import { withOwnCache } from '../../support/own-cache.js'
 import { smallDecoders, withAdapters } from '../../training/model/with-adapters.js'
 import { computesAsCompiled, decoders, trainsBesideCompiled } from './beside-compiled.js'

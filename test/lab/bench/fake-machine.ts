@@ -4,6 +4,7 @@ import { parseArgs } from 'node:util'
 const { values, positionals } = parseArgs({
   options: { worker: { type: 'string' }, join: { type: 'string' } },
   allowPositionals: true,
+  strict: false,
 })
 const say = (type: string, more: object = {}) =>
   console.log(JSON.stringify({ type, time: Date.now(), ...more }))

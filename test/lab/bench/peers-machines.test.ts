@@ -4,8 +4,11 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { Machines } from '../../../src/lab/bench/peers/machines.js'
+import { loopback, runIn } from '../../../src/lab/bench/peers/network.js'
+import { SkeinProgram } from '../../../src/lab/bench/peers/skein-program.js'
 import { socketsIn } from '../../../src/lab/bench/peers/sockets.js'
-import { torchCommand, torchContestant } from '../../../src/lab/bench/peers/torch-machines.js'
+import { torchCommand, torchProgram } from '../../../src/lab/bench/peers/torch-program.js'
 import type { TrainingEvent } from '../../../src/lab/bench/peers/training.js'
 
 const fake = fileURLToPath(new URL('./fake-machine.js', import.meta.url))
@@ -18,7 +21,7 @@ describe('A contestant in PyTorch', () => {
   after(() => rmSync(folder, { recursive: true, force: true }))
 
   /** Runs the fake script in Node, which receives the path of the Python script as an unused argument. */
-  const contestant = (method: string) => torchContestant('ddp', [method], `${process.execPath} ${fake}`, job)
+  const program = (method: string) => torchProgram([method], `${process.execPath} ${fake}`, job)
 
   /** Starts a contestant. `reached` resolves at its first event of this type. */
   const until = (method: string, type: TrainingEvent['type']) => {
@@ -27,7 +30,7 @@ describe('A contestant in PyTorch', () => {
     const reached = new Promise<void>((resolve) => {
       resolveReached = resolve
     })
-    const training = contestant(method).start((event) => {
+    const training = new Machines(program(method), loopback, folder, (event) => {
       events.push(event)
       if (event.type === type) resolveReached()
     })
@@ -65,6 +68,29 @@ describe('A contestant in PyTorch', () => {
     const [script, method] = torchCommand('python3', ['look']).arguments
     assert(existsSync(script), script)
     assert.equal(method, 'look')
+  })
+})
+
+describe('skein as a contestant', () => {
+  const program = () => new SkeinProgram({ script: 'skein', file: 'trio', peers: ['a', 'b'], set: ['k=v'] })
+  const time = '2000-01-01T00:00:00Z'
+
+  it('starts each peer in its namespace, and all but the first with a ticket', () => {
+    const place = { address: '10.0.0.2', device: 'eth0', namespace: 'second' }
+    const { file, arguments: args } = runIn(place.namespace, program().command(1, place, 'out', 'skein1x'))
+    assert.match(
+      [file, ...args].join(' '),
+      /^ip netns exec second .* peer trio --name b .*--listen 10\.0\.0\.2 .*--ticket skein1x --set k=v$/,
+    )
+    assert(!program().command(0, place, 'out', null).arguments.includes('--ticket'))
+  })
+
+  it('begins with the first assignment, and knows who leads', () => {
+    const skein = program()
+    assert.deepEqual(skein.read({ type: 'assigned', time }), { type: 'began', atMs: Date.parse(time) })
+    assert.equal(skein.read({ type: 'assigned', time }), null)
+    skein.read({ type: 'leader', time, leader: 'b' })
+    assert.equal(skein.coordinator, 1)
   })
 })
 

@@ -6,8 +6,8 @@ import {
   timeToLoss,
   timeToNextStep,
 } from '../../../src/lab/bench/peers/measures.js'
-import { inTurns } from '../../../src/lab/bench/peers/peers-bench.js'
 import type { Start, TrainingEvent, Victim } from '../../../src/lab/bench/peers/training.js'
+import { quietly, takeTurn } from '../../../src/lab/bench/peers/turns.js'
 
 const timing: Timing = { startMs: 2000, lossMs: 2000, calmMs: 60, stepMs: 200 }
 const { signal } = new AbortController()
@@ -54,7 +54,16 @@ describe('The time to a loss', () => {
     const start = reporting(events, () => {
       isEnded = true
     })
-    assert.deepEqual(await timeToLoss(start, 1, timing, signal), { seconds: 4, bytes: 500 })
+    const { load: _, ...reached } = await timeToLoss(start, 1, timing, signal)
+    assert.deepEqual(reached, {
+      seconds: 4,
+      bytes: 500,
+      curve: [
+        [1, 3],
+        [3, 1.5],
+        [5, 0.5],
+      ],
+    })
     assert(isEnded)
     const { bytes } = await timeToLoss(reporting([began, loss(2000, 2), loss(3000, 1)]), 1, timing, signal)
     assert.equal(bytes, null)
@@ -63,7 +72,7 @@ describe('The time to a loss', () => {
   it('is null if the loss is not reached in time', async () => {
     const start = reporting([{ type: 'began', atMs: 0 }, loss(1, 3, 1)])
     const reached = await timeToLoss(start, 1, { ...timing, lossMs: 20 }, signal)
-    assert.deepEqual(reached, { seconds: null, bytes: null })
+    assert.deepEqual([reached.seconds, reached.bytes], [null, null])
   })
 
   it('is not measured if the contestant exits or never starts training', async () => {
@@ -96,30 +105,33 @@ describe('The time to the next step after a kill', () => {
     assert.equal(await timeToNextStep(stepping(null), 'worker', timing, signal), null))
 })
 
-describe('The turns of the contestants', () => {
-  const watcher = { note: () => {}, began: () => {}, validated: () => {} }
-  const failing = { name: 'ddp', start: reporting([{ type: 'ended', reason: 'exited: no port' }]) } as const
+describe('The turn of a contestant', () => {
+  const watcher = { note: () => {}, began: () => {}, validated: () => {}, measured: () => {} }
+  const turn = (start: Start) => ({ contestant: 'ddp', line: 'slow', round: 1, start, kills: false }) as const
+  const began: TrainingEvent = { type: 'began', atMs: 0 }
 
-  it('continue if a contestant cannot be measured, and its row says why', async () => {
-    const rows = await inTurns({ contestants: [failing], loss: 1, rounds: 2, timing }, watcher, signal)
-    assert.deepEqual(
-      rows.map(({ round, failure }) => [round, failure]),
-      [
-        [1, 'exited: no port'],
-        [2, 'exited: no port'],
-      ],
-    )
+  it('gives a row that says why, if the contestant cannot be measured', async () => {
+    const start = reporting([began, loss(1, 3), { type: 'ended', reason: 'exited' }])
+    const { failure } = await takeTurn(turn(start), { loss: 1, timing, watcher, signal })
+    assert.equal(failure, 'exited; its loss was 3.000')
   })
 
-  it('end if the bench is interrupted, and keep the finished rows', async () => {
+  it('gives no row if the bench is interrupted', async () => {
     const abort = new AbortController()
-    const hanging = { name: 'diloco', start: reporting([{ type: 'began', atMs: 0 }]) }
-    const interrupting = { ...watcher, began: (name: string) => void (name === 'diloco' && abort.abort()) }
-    const contestants = [failing, hanging]
-    const rows = await inTurns({ contestants, loss: 1, rounds: 2, timing }, interrupting, abort.signal)
-    assert.deepEqual(
-      rows.map(({ contestant }) => contestant),
-      ['ddp'],
-    )
+    const taken = takeTurn(turn(reporting([began])), { loss: 1, timing, watcher, signal: abort.signal })
+    abort.abort(new Error('interrupted'))
+    await assert.rejects(taken, /interrupted/)
+  })
+
+  const loadOfResult = async (...loads: (number | null)[]) => {
+    const measure = async () => ({ seconds: 1, bytes: 1, curve: [], load: loads.shift() ?? null })
+    return (await quietly(measure, watcher.note)).load
+  }
+
+  it('is repeated if other programs kept the machine busy, but not for ever', async () => {
+    assert.equal(await loadOfResult(0.1, 0), 0.1)
+    assert.equal(await loadOfResult(1.5, 0.2, 0), 0.2)
+    assert.equal(await loadOfResult(1.5, 1.4, 1.3, 0), 1.3)
+    assert.equal(await loadOfResult(null, 0), null)
   })
 })

@@ -1,10 +1,10 @@
 """The other contestants of `skein bench peers`, each set up as its documentation recommends.
 
-  python contestants.py ddp|diloco|hivemind FOLDER --worker N [--join ADDRESS] [options]
+  python contestants.py ddp|diloco|hivemind --job FOLDER --out FOLDER --worker N [--join ADDRESS] [options]
 
 runs one of three machines. The first one prints its address, {"type": "address"}, which the others receive as --join.
 Each machine prints {"type": "began"} before its first step, and {"type": "step"} after each step of the shared model.
-The first one also prints the held-out loss. Everything listens on 127.0.0.1 only.
+The first one also prints the held-out loss. Everything listens on --host only.
 
 `ddp` and `diloco` are started by torchrun with elastic restarts. If a machine is lost, the others continue from the last
 checkpoint, provided that the first machine, which hosts the rendezvous, is still running.
@@ -14,7 +14,6 @@ import argparse
 import json
 import logging
 import os
-import pathlib
 import re
 import socket
 import sys
@@ -23,7 +22,7 @@ import time
 try:
     import torch
     import torch.distributed as dist
-    from job import Job, Net, Pace, adamw, say, schedule
+    from job import Inner, Job, Net, Pace, say, schedule
 except ImportError as error:
     print(json.dumps({"error": f"torch failed to load: {error} (in {sys.executable})"}), flush=True)
     sys.exit(1)
@@ -36,19 +35,19 @@ LAST_CALL_SECONDS = 5
 def parse_arguments():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("method", choices=("look", "ddp", "diloco", "hivemind"))
-    parser.add_argument("folder", nargs="?")
+    parser.add_argument("--job", help="folder written by job.ts")
+    parser.add_argument("--out", help="folder that the machines share")
+    parser.add_argument("--host", default="127.0.0.1", help="address of this machine")
+    parser.add_argument("--device", default="lo", help="network device with that address")
     parser.add_argument("--worker", type=int, default=0)
     parser.add_argument("--join", help="address of the first machine")
-    parser.add_argument("--rate", type=float, default=3e-3, help="peak learning rate of AdamW")
+    parser.add_argument("--rate", type=float, default=3e-3, help="peak learning rate")
     parser.add_argument("--steps", type=int, default=1000, help="steps until the learning rate reaches its minimum")
     parser.add_argument("--local-steps", type=int, default=50, help="diloco: local steps between two outer steps")
     parser.add_argument("--target-batch", type=int, default=2048, help="hivemind: sequences per epoch")
-    parser.add_argument(
-        "--average", choices=("parameters", "gradients"), default="parameters", help="hivemind: what to average"
-    )
     parser.add_argument("--matchmaking", type=float, default=3, help="hivemind: seconds to form a group")
     parser.add_argument("--averaging-timeout", type=float, default=15, help="hivemind: seconds")
-    parser.add_argument("--validate-every", type=float, default=5, help="seconds between validations")
+    parser.add_argument("--validate-every", type=float, default=4, help="seconds between validations")
     return parser.parse_args()
 
 
@@ -58,15 +57,16 @@ def launch(options):
 
     address = options.join
     if address is None:
-        listener = socket.create_server(("127.0.0.1", 0))
+        listener = socket.create_server((options.host, 0))
         port = listener.getsockname()[1]
         # If torchrun created the store, it would listen on every interface.
         store = dist.TCPStore(
-            "127.0.0.1", port, is_master=True, wait_for_workers=False, master_listen_fd=listener.detach()
+            options.host, port, is_master=True, wait_for_workers=False, master_listen_fd=listener.detach()
         )
-        address = f"127.0.0.1:{port}"
+        address = f"{options.host}:{port}"
         say("address", address=address)
     os.environ["TORCH_DISABLE_SHARE_RDZV_TCP_STORE"] = "1"
+    os.environ["GLOO_SOCKET_IFNAME"] = options.device
     run.main(
         [
             "--nnodes=2:3",
@@ -75,7 +75,7 @@ def launch(options):
             f"--rdzv-endpoint={address}",
             "--rdzv-id=bench",
             f"--rdzv-conf=is_host=0,last_call_timeout={LAST_CALL_SECONDS}",
-            "--local-addr=127.0.0.1",
+            f"--local-addr={options.host}",
             "--max-restarts=3",
             *sys.argv,
         ]
@@ -87,7 +87,7 @@ class SharedModel:
 
     def __init__(self, job, net, options, **stateful):
         self.job, self.net, self.stateful, self.step = job, net, stateful, 0
-        self.path = job.folder / "checkpoint.pt"
+        self.path = job.out / "checkpoint.pt"
         self.every, self.validated, self.saved = options.validate_every, time.monotonic(), time.monotonic()
         if self.path.exists():
             state = torch.load(self.path)
@@ -115,7 +115,7 @@ class SharedModel:
 
 def join_group(job):
     # The workers find each other through a file. Its name has the port, which torchrun changes at every restart.
-    meeting = (job.folder / f"gloo-{os.environ['MASTER_PORT']}").resolve()
+    meeting = (job.out / f"gloo-{os.environ['MASTER_PORT']}").resolve()
     rank, workers = int(os.environ["RANK"]), int(os.environ["WORLD_SIZE"])
     dist.init_process_group("gloo", init_method=f"file://{meeting}", rank=rank, world_size=workers)
     # torchrun starts the worker in a separate process group, so the bench needs its id to kill the machine.
@@ -132,16 +132,16 @@ def ddp(job, options):
 
     rank, workers = join_group(job)
     net, pace = Net(job), Pace(job)
-    parallel = torch.nn.parallel.DistributedDataParallel(net, gradient_as_bucket_view=True)
+    parallel = torch.nn.parallel.DistributedDataParallel(net, gradient_as_bucket_view=True, bucket_cap_mb=25)
 
     def all_reduce(state, bucket):
         # Emulates a slower device, which would have its gradient later.
         if bucket.is_last():
             pace.rest()
-        return default_hooks.allreduce_hook(state, bucket)
+        return default_hooks.fp16_compress_hook(state, bucket)
 
     parallel.register_comm_hook(None, all_reduce)
-    optimizer = adamw(net.groups(job.inner["weightDecay"]), job.inner, options.rate)
+    optimizer = Inner(net.groups, job.inner, options.rate)
     rates = schedule(optimizer, job.inner["warmupSteps"], options.steps)
     shared = SharedModel(job, net, options, optimizer=optimizer, rates=rates)
     say("began")
@@ -157,13 +157,13 @@ def ddp(job, options):
 
 
 def diloco(job, options):
-    """Algorithm 1 of arXiv 2311.08105."""
+    """Algorithm 1 of arXiv 2311.08105, in 16 bits. The paper's outer rate of 0.7 and momentum of 0.9 are slower here."""
     rank, workers = join_group(job)
     net, pace = Net(job), Pace(job)
-    optimizer = adamw(net.groups(job.inner["weightDecay"]), job.inner, options.rate)
+    optimizer = Inner(net.groups, job.inner, options.rate)
     rates = schedule(optimizer, job.inner["warmupSteps"], options.steps)
     anchor = torch.nn.Parameter(torch.nn.utils.parameters_to_vector(net.parameters()).detach())
-    outer = torch.optim.SGD([anchor], lr=0.7, momentum=0.9, nesterov=True)
+    outer = torch.optim.SGD([anchor], lr=1, momentum=0.5, nesterov=True)
     shared = SharedModel(job, net, options, optimizer=optimizer, rates=rates, outer=outer)
     anchor.data = torch.nn.utils.parameters_to_vector(net.parameters()).detach()
     say("began")
@@ -176,9 +176,9 @@ def diloco(job, options):
         rates.step()
         pace.rest()
         if step % options.local_steps == 0:
-            anchor.grad = anchor.data - torch.nn.utils.parameters_to_vector(net.parameters()).detach()
-            dist.all_reduce(anchor.grad)
-            anchor.grad /= workers
+            change = (anchor.data - torch.nn.utils.parameters_to_vector(net.parameters()).detach()).half()
+            dist.all_reduce(change)
+            anchor.grad = change.float() / workers
             outer.step()
             torch.nn.utils.vector_to_parameters(anchor.data.clone(), net.parameters())
             shared.stepped()
@@ -187,32 +187,31 @@ def diloco(job, options):
 def hivemind(job, options):
     """hivemind.Optimizer, with the settings that its documentation recommends for slow workers and small local runs."""
     import hivemind
-    from hivemind.compression import Float16Compression
+    from hivemind.compression import Uniform8BitQuantization
 
-    here = {"host_maddrs": ["/ip4/127.0.0.1/tcp/0"], "nat_port_map": False, "auto_nat": False, "use_relay": False}
+    here = {"host_maddrs": [f"/ip4/{options.host}/tcp/0"], "nat_port_map": False, "auto_nat": False, "use_relay": False}
     dht = hivemind.DHT(initial_peers=options.join and [options.join], start=True, **here)
     if options.join is None:
         say("address", address=str(dht.get_visible_maddrs()[0]))
-    net, pace, by_gradients = Net(job), Pace(job), options.average == "gradients"
+    net, pace = Net(job), Pace(job)
     optimizer = hivemind.Optimizer(
         dht=dht,
         run_id="bench",
-        params=net.groups(job.inner["weightDecay"]),
-        optimizer=lambda groups: adamw(groups, job.inner, options.rate),
+        params=net.groups,
+        optimizer=lambda groups: Inner(groups, job.inner, options.rate),
         batch_size_per_step=job.inner["batch"],
         target_batch_size=options.target_batch,
-        # Either each peer takes its own steps and parameters are averaged in the background, or gradients are averaged
-        # for a common step.
-        use_local_updates=not by_gradients,
-        delay_grad_averaging=by_gradients,
-        delay_optimizer_step=by_gradients,
-        grad_compression=Float16Compression(),
-        state_averaging_compression=Float16Compression(),
+        # Each peer takes its own steps, and parameters are averaged in the background.
+        use_local_updates=True,
+        state_averaging_compression=Uniform8BitQuantization(),
         matchmaking_time=options.matchmaking,
         averaging_timeout=options.averaging_timeout,
         verbose=True,
     )
-    rates = schedule(optimizer.opt, job.inner["warmupSteps"], options.steps)
+    # All workers reach the end of their schedules together.
+    rates = schedule(optimizer.opt, job.inner["warmupSteps"], round(options.steps * job.speed))
+    # The emulated step includes the inner optimizer, but not what hivemind does around it.
+    optimizer.opt.register_step_post_hook(lambda *_: pace.rest())
     logging.getLogger("hivemind").addHandler(AveragingMonitor(job.worker))
     job.wait_for_others()
     say("began")
@@ -223,7 +222,6 @@ def hivemind(job, options):
         optimizer.zero_grad()
         net(rows).backward()
         clip(net, job)
-        pace.rest()
         optimizer.step()
         rates.step()
         if job.worker == 0 and time.monotonic() - validated >= options.validate_every:
@@ -239,7 +237,7 @@ class AveragingMonitor(logging.Handler):
         self.worker, self.steps = worker, 0
 
     def emit(self, record):
-        found = re.search(r"Averaged (?:gradients|parameters) with (\d+) peers", record.getMessage())
+        found = re.search(r"Averaged parameters with (\d+) peers", record.getMessage())
         if found and int(found[1]) > 1:
             self.steps += 1
             say("step", step=self.steps, worker=self.worker, peers=int(found[1]))
@@ -263,7 +261,7 @@ def main():
         return look()
     if options.method != "hivemind" and "RANK" not in os.environ:
         return launch(options)
-    job = Job(options.folder, options.worker)
+    job = Job(options.job, options.out, options.worker)
     {"ddp": ddp, "diloco": diloco, "hivemind": hivemind}[options.method](job, options)
 
 

@@ -1,6 +1,6 @@
 """What all PyTorch contestants of `skein bench peers` share: model, text, validation and emulated device speeds.
 
-job.ts writes the folder of the job. The model is the one in skein's engine `torch`; the optimizer is PyTorch's own.
+job.ts writes the folder of the job. The model is the one in skein's engine `torch`.
 """
 
 import json
@@ -22,13 +22,14 @@ def say(kind, **fields):
 
 
 class Job:
-    def __init__(self, folder, worker):
+    def __init__(self, folder: str, out: str, worker: int):
         torch.set_num_threads(1)
-        self.folder, self.worker = pathlib.Path(folder), worker
+        self.folder, self.out, self.worker = pathlib.Path(folder), pathlib.Path(out), worker
         described = json.loads((self.folder / "job.json").read_text())
         self.described, self.inner = described["model"], described["inner"]
         steps = described["secondsPerStep"]
-        self.workers, self.step_seconds = len(steps), steps[worker]
+        self.workers, self.step_seconds = len(steps), steps[worker] * described["muonCost"]
+        self.speed = min(steps) / steps[worker]
         self.context = self.described["sizes"]["context"]
         self.train = self.read("train.i32", torch.int32)
         self.held_out = self.read("held-out.i32", torch.int32).long().view(-1, self.inner["batch"], self.context + 1)
@@ -49,8 +50,8 @@ class Job:
 
     def wait_for_others(self, key="ready"):
         """Waits until every worker is ready, so that startup time does not count."""
-        (self.folder / f"{key}-{self.worker}").touch()
-        while any(not (self.folder / f"{key}-{worker}").exists() for worker in range(self.workers)):
+        (self.out / f"{key}-{self.worker}").touch()
+        while any(not (self.out / f"{key}-{worker}").exists() for worker in range(self.workers)):
             time.sleep(0.01)
 
     def validate(self, model, **fields):
@@ -65,39 +66,54 @@ class Net(torch.nn.Module):
     def __init__(self, job):
         super().__init__()
         theta = job.read("theta.f32", torch.float32)
-        self.decayed, self.others, named = [], [], {}
+        decay = job.inner["weightDecay"]
+        columns = {tensor["name"]: tensor["columns"] for tensor in job.described["muon"]["tensors"]}
+        # The parameter groups of the optimizer. Only matrices decay.
+        self.groups, named = [], {}
         for tensor in job.described["layout"]:
             first, size = tensor["offset"], tensor["size"]
             parameter = torch.nn.Parameter(theta[first : first + size].clone().view(tensor["shape"]))
             self.register_parameter(tensor["name"].replace(".", "-"), parameter)
             named[tensor["name"]] = parameter
-            (self.decayed if first < job.described["decayed"] else self.others).append(parameter)
+            group = {"params": [parameter], "weight_decay": decay if first < job.described["decayed"] else 0.0}
+            self.groups.append({**group, "columns": columns.get(tensor["name"], [])})
         self.decoder = engine.Decoder(job.described["sizes"], named)
 
     def forward(self, rows):
         """Mean loss of rows [B, T + 1] in nats per token; here, a token is a byte."""
         return self.decoder.losses(rows) / rows[:, 1:].numel()
 
-    def groups(self, decay):
-        """Parameter groups for AdamW, with weight decay for matrices only."""
-        return [{"params": self.decayed, "weight_decay": decay}, {"params": self.others, "weight_decay": 0.0}]
+
+class Inner(torch.optim.AdamW):
+    """skein's inner optimizer: Muon for the groups with `columns`, AdamW for the others.
+
+    torch.optim.Muon has the same rule, but cannot take fused matrices apart, and DDP and hivemind expect one optimizer.
+    """
+
+    def __init__(self, groups: list[dict], inner: dict, rate: float):
+        super().__init__(groups, lr=rate, betas=(inner["beta1"], inner["beta2"]), eps=inner["epsilon"], fused=True)
+
+    @torch.no_grad()
+    def step(self, closure=None) -> None:
+        for group in (group for group in self.param_groups if group["columns"]):
+            (weights,), (beta, _), rate, columns = group["params"], group["betas"], group["lr"], group["columns"]
+            state = self.state[weights]
+            if not state:
+                state.update(step=torch.tensor(0.0), momentum=torch.zeros_like(weights))
+            ahead = weights.grad.lerp(state["momentum"].lerp_(weights.grad, 1 - beta), beta)
+            weights *= 1 - rate * group["weight_decay"]
+            for matrix, momentum in zip(weights.split(columns, 1), ahead.split(columns, 1)):
+                matrix.sub_(engine.orthogonalized(momentum[None])[0], alpha=rate * 0.2 * math.sqrt(max(matrix.shape)))
+            # AdamW skips what has no gradient.
+            weights.grad = None
+        super().step()
 
 
-def adamw(groups, inner, rate):
-    return torch.optim.AdamW(
-        groups, lr=rate, betas=(inner["beta1"], inner["beta2"]), eps=inner["epsilon"], fused=True
+def schedule(optimizer: Inner, warmup: int, steps: int) -> torch.optim.lr_scheduler.LambdaLR:
+    """The shape of the recipe: warm-up, constant until 40 %, then a line down. It stays at a tenth, and trains on."""
+    return torch.optim.lr_scheduler.LambdaLR(
+        optimizer, lambda step: min((step + 1) / warmup, 1, max(0.1, (1 - step / steps) / 0.6))
     )
-
-
-def schedule(optimizer, warmup, steps):
-    """Linear warm-up, then cosine decay to a tenth, like skein's own schedule."""
-
-    def share(step):
-        if step < warmup:
-            return (step + 1) / warmup
-        return 0.1 + 0.45 * (1 + math.cos(math.pi * min(1, (step - warmup) / max(1, steps - warmup))))
-
-    return torch.optim.lr_scheduler.LambdaLR(optimizer, share)
 
 
 class Pace:

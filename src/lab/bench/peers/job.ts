@@ -1,9 +1,11 @@
 // Writes the job that all contestants of `skein bench peers` share, in files that Python can read:
 // the model with its initial parameters, the text and the held-out batches.
+
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { openSplit } from '../../../base/node/token-file.js'
 import { dataShape, loadDataset } from '../../../peer/dataset/dataset.js'
+import { stepCost } from '../../../protocol/inner/muon-work.js'
 import { readingOf } from '../../../protocol/inner/reading.js'
 import { secondsPerStep } from '../../../protocol/swarmfile/devices.js'
 import type { SwarmFile } from '../../../protocol/swarmfile/schema.js'
@@ -23,6 +25,7 @@ export async function writeJob(folder: string, file: SwarmFile): Promise<void> {
     model: describeModel(model, run.inner, 1),
     inner: run.inner,
     secondsPerStep: file.peers.map((peer) => secondsPerStep(file, peer)),
+    muonCost: stepCost(run.model, run.inner),
   }
   await writeFile(join(folder, 'job.json'), JSON.stringify(job))
   await writeFile(join(folder, 'theta.f32'), model.initial(run.seed))

@@ -51,11 +51,6 @@ export class Machine {
     return this.#lastOutput.trim().split('\n').at(-1) ?? ''
   }
 
-  /** Asks the process to stop. */
-  interrupt(): void {
-    this.#child.kill('SIGINT')
-  }
-
   /** Kills all processes at once, as if the machine had lost power. */
   kill(): void {
     const { pid } = this.#child
@@ -70,21 +65,10 @@ export class Machine {
     this.kill()
     await this.#closed
   }
-
-  /** Resolves to whether the process exits by itself within a time limit. */
-  async endsWithin(ms: number): Promise<boolean> {
-    let timer: NodeJS.Timeout | undefined
-    const timeout = new Promise<boolean>((resolve) => {
-      timer = setTimeout(() => resolve(false), ms)
-    })
-    const ended = await Promise.race([this.#closed.then(() => true), timeout])
-    clearTimeout(timer)
-    return ended
-  }
 }
 
 /** Kills a process, or a process group if the number is negative. Does nothing if it has already exited. */
-export function killProcess(pid: number): void {
+function killProcess(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL')
   } catch {

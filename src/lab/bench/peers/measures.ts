@@ -1,4 +1,5 @@
 // The measurements of `skein bench peers`: the time to a target loss, and the recovery time after a kill.
+import { watchLoad } from './load.js'
 import type { Start, Training, TrainingEvent, Victim } from './training.js'
 
 export interface Reached {
@@ -6,6 +7,10 @@ export interface Reached {
   readonly seconds: number | null
   /** Bytes sent by all machines until then; null if unknown. */
   readonly bytes: number | null
+  /** Seconds and loss of each validation. */
+  readonly curve: [number, number][]
+  /** Cores that other programs used meanwhile; null if unknown. */
+  readonly load: number | null
 }
 
 export interface Timing {
@@ -37,23 +42,28 @@ export async function timeToLoss(
   signal: AbortSignal,
   onLoss: (loss: number) => void = () => {},
 ): Promise<Reached> {
-  let beganMs = 0
+  let beganMs: number | null = null
   let last: LossEvent | null = null
+  let load = watchLoad()
+  const curve: Reached['curve'] = []
   return observe<Reached>(start, startMs, signal, (event, _, { setDeadline, settle, fail }) => {
-    if (event.type === 'ended') fail(event.reason)
+    if (event.type === 'ended')
+      fail(last === null ? event.reason : `${event.reason}; its loss was ${last.loss.toFixed(3)}`)
     if (event.type === 'began') {
       beganMs = event.atMs
-      setDeadline(lossMs, () => settle({ seconds: null, bytes: null }))
+      load = watchLoad()
+      setDeadline(lossMs, () => settle({ seconds: null, bytes: null, curve, load: load() }))
     }
-    if (event.type !== 'loss') return
+    if (event.type !== 'loss' || beganMs === null) return
     onLoss(event.loss)
+    curve.push([(event.atMs - beganMs) / 1000, Number(event.loss.toFixed(4))])
     if (event.loss > target) last = event
-    else settle(interpolate(last ?? event, event, target, beganMs))
+    else settle({ ...interpolate(last ?? event, event, target, beganMs), curve, load: load() })
   })
 }
 
 /** Estimates when the loss reached the target between two validations. */
-function interpolate(before: LossEvent, after: LossEvent, target: number, beganMs: number): Reached {
+function interpolate(before: LossEvent, after: LossEvent, target: number, beganMs: number) {
   const fall = before.loss - after.loss
   const share = fall > 0 ? (before.loss - target) / fall : 1
   const between = (from: number, to: number) => from + share * (to - from)

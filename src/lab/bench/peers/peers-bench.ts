@@ -1,136 +1,127 @@
-// `skein bench peers`: in every round, each contestant in turn trains to the target loss and loses machines.
+// `skein bench peers`: in every round and on every line, each contestant in turn trains to the target loss.
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { readSwarmFile } from '../../../peer/swarm-source.js'
 import { packageVersion, thisMachine } from '../result.js'
-import { probePython, swarm, torchSettings } from './contestants.js'
-import { NotMeasured, type Timing, timeToLoss, timeToNextStep } from './measures.js'
-import type { ContestantName } from './names.js'
-import type { PeersResult, PeersRow } from './peers-row.js'
-import { skeinContestant } from './skein-machines.js'
-import { torchCommand, torchContestant } from './torch-machines.js'
-import type { Contestant } from './training.js'
+import { jobSettings, probePython, type Settings, settingsOf } from './contestants.js'
+import { writeJob } from './job.js'
+import { Machines, type Program } from './machines.js'
+import { type ContestantName, type LineName, lineNames, lines } from './names.js'
+import { hasNamespaces, loopback, NAMESPACES_NEED, openLine } from './network.js'
+import { jobText, type PeersResult, type PeersRow } from './peers-row.js'
+import { SkeinProgram } from './skein-program.js'
+import { torchCommand, torchProgram } from './torch-program.js'
+import type { Start } from './training.js'
+import { type Rules, takeTurn } from './turns.js'
 
 export interface PeersBench {
   readonly only: readonly ContestantName[]
-  /** Target loss in nats per byte. */
-  readonly loss: number
+  /** Undefined for all that can be made here. */
+  readonly lines?: readonly LineName[]
+  /** Undefined for the built-in stories. */
+  readonly corpus?: string
+  /** Factor on the length of every contestant's schedule. */
+  readonly stretch: number
   readonly rounds: number
   /** Command that runs a Python with PyTorch. */
   readonly python: string
   /** Path of the skein command. */
   readonly script: string
-  readonly timing: Timing
 }
 
 /**
- * Measures the contestants in a temporary folder.
+ * Measures the contestants in a temporary folder. If the signal ends that, the result has the finished rows.
  *
- * @param signal ends the bench; the result then has the finished rows
- * @throws UserError if Python or PyTorch is missing, before anything is measured
+ * @throws UserError if the text, Python, PyTorch or a line is missing, before anything is measured
  */
-export async function measurePeers(
-  { only, loss, rounds, python, script, timing }: PeersBench,
-  watcher: PeersWatcher,
-  signal: AbortSignal,
-): Promise<PeersResult> {
-  const others = only.filter((name) => name !== 'skein')
-  const leftOut: Record<string, string> = {}
-  let torch: string | null = null
-  if (others.length > 0) {
-    const found = await probePython(torchCommand(python, ['look']), signal)
-    torch = found.hivemind === null ? found.torch : `${found.torch}, hivemind ${found.hivemind}`
-    if (found.reason !== null && others.includes('hivemind')) leftOut.hivemind = found.reason
-  }
+export async function measurePeers(bench: PeersBench, rules: Rules): Promise<PeersResult> {
+  const { only, rounds, python, corpus, stretch } = bench
+  const { watcher, signal, loss, timing } = rules
+  const { torch, leftOut } = await lookForTorch(bench, signal)
   for (const [name, reason] of Object.entries(leftOut)) watcher.note(`${name} is left out: ${reason}`)
   const names = only.filter((name) => !(name in leftOut))
+  const isIsolated = await hasNamespaces()
+  if (!isIsolated && bench.lines === undefined)
+    watcher.note(`The workers share the loopback device, without a limit: ${NAMESPACES_NEED}.`)
+  const chosen = lineNames.filter(
+    (line) => bench.lines?.includes(line) ?? (isIsolated || line === 'unlimited'),
+  )
+  const open = async (line: LineName) =>
+    isIsolated || line !== 'unlimited' ? openLine(lines[line], python, signal) : loopback
   const folder = mkdtempSync(join(tmpdir(), 'skein-bench-'))
-  try {
-    const file = readSwarmFile(swarm.file, swarm.set)
-    const job = join(folder, 'job')
-    mkdirSync(job)
-    if (others.length > 0) await (await import('./job.js')).writeJob(job, file)
-    const peers = file.peers.map(({ name }) => name)
-    const contestants = names.map((name) =>
-      name === 'skein'
-        ? skeinContestant({ ...swarm, script, peers }, folder)
-        : torchContestant(name, torchSettings[name].args, python, job),
-    )
-    const rows = await inTurns({ contestants, loss, rounds, timing }, watcher, signal)
-    const settings = names.map((name) => {
-      const { description } = name === 'skein' ? swarm : torchSettings[name]
-      return [name, description]
-    })
-    return {
-      bench: 'peers',
-      machine: thisMachine({ onnxruntime: packageVersion('onnxruntime-node'), torch }),
-      loss,
-      patienceSeconds: timing.stepMs / 1000,
-      settings: Object.fromEntries(settings),
-      leftOut,
-      rows: [...rows],
+  const job = join(folder, 'job')
+  const rows: PeersRow[] = []
+  const settings: Record<string, string> = {}
+
+  async function takeTurns(round: number, line: LineName): Promise<void> {
+    const network = await open(line)
+    try {
+      for (const contestant of names.filter((name) => name !== 'alone' || line === chosen[0])) {
+        const { program, description } = programOf(settingsOf(contestant, line), bench, job)
+        const start: Start = (listener) => new Machines(program(), network, folder, listener)
+        const kills = contestant !== 'alone' && line === chosen.at(-1)
+        const row = await takeTurn({ contestant, line, round, start, kills }, rules)
+        settings[`${contestant}, ${lines[line].title}`] = description
+        rows.push(row)
+        watcher.measured(row)
+      }
+    } finally {
+      await network.close()
     }
+  }
+
+  try {
+    mkdirSync(job)
+    await writeJob(job, readSwarmFile('trio', jobSettings(corpus)))
+    // A line that cannot be made must not turn up after the others were measured.
+    for (const line of chosen) await (await open(line)).close()
+    for (let round = 1; round <= rounds; round++) for (const line of chosen) await takeTurns(round, line)
+  } catch (error) {
+    if (!signal.aborted) throw error
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }
-}
-
-/** Follows the progress of the bench. */
-export interface PeersWatcher {
-  note(text: string): void
-  began(contestant: string, round: number, what: string): void
-  validated(loss: number): void
-}
-
-interface Turns {
-  readonly contestants: readonly Contestant[]
-  readonly loss: number
-  readonly rounds: number
-  readonly timing: Timing
-}
-
-/**
- * Measures one contestant at a time, because each needs the whole machine.
- * @returns the rows that were finished before the signal
- */
-export async function inTurns(
-  { contestants, loss, rounds, timing }: Turns,
-  watcher: PeersWatcher,
-  signal: AbortSignal,
-): Promise<readonly PeersRow[]> {
-  const rows: PeersRow[] = []
-  for (let round = 1; round <= rounds; round++) {
-    for (const contestant of contestants) {
-      const row = await measureRow(contestant, round, loss, timing, watcher, signal)
-      if (row === null) return rows
-      rows.push(row)
-    }
+  const machine = thisMachine({ onnxruntime: packageVersion('onnxruntime-node'), torch })
+  const patienceSeconds = timing.stepMs / 1000
+  return {
+    bench: 'peers',
+    machine,
+    loss,
+    job: jobText(corpus, stretch),
+    patienceSeconds,
+    settings,
+    leftOut,
+    rows,
   }
-  return rows
 }
 
-/** Measures a contestant once. Returns null if interrupted. */
-async function measureRow(
-  { name, start }: Contestant,
-  round: number,
-  loss: number,
-  timing: Timing,
-  watcher: PeersWatcher,
-  signal: AbortSignal,
-): Promise<PeersRow | null> {
-  const noFigures = { seconds: null, bytes: null, afterWorker: null, afterCoordinator: null }
-  try {
-    watcher.began(name, round, `trains to a loss of ${loss}`)
-    const reached = await timeToLoss(start, loss, timing, signal, watcher.validated)
-    watcher.began(name, round, 'loses a worker')
-    const afterWorker = await timeToNextStep(start, 'worker', timing, signal)
-    watcher.began(name, round, 'loses its coordinator')
-    const afterCoordinator = await timeToNextStep(start, 'coordinator', timing, signal)
-    return { contestant: name, round, ...reached, afterWorker, afterCoordinator, failure: null }
-  } catch (error) {
-    if (signal.aborted) return null
-    if (error instanceof NotMeasured) return { contestant: name, round, ...noFigures, failure: error.message }
-    throw error
+async function lookForTorch({ only, python }: PeersBench, signal: AbortSignal) {
+  const leftOut: Record<string, string> = {}
+  if (only.every((name) => 'file' in settingsOf(name, 'unlimited'))) return { torch: null, leftOut }
+  const { torch, hivemind, reason } = await probePython(torchCommand(python, ['look']), signal)
+  if (reason !== null && only.includes('hivemind')) leftOut.hivemind = reason
+  return { torch: hivemind === null ? torch : `${torch}, hivemind ${hivemind}`, leftOut }
+}
+
+function programOf(
+  settings: Settings,
+  { script, python, corpus, stretch }: PeersBench,
+  job: string,
+): { program: () => Program; description: string } {
+  const length = Math.ceil(settings.length * stretch)
+  if ('args' in settings) {
+    const description = `${settings.args} --steps ${length}`
+    return { program: () => torchProgram(description.split(' '), python, job), description }
   }
+  const { file } = settings
+  const peers = readSwarmFile(file, []).peers.map(({ name }) => name)
+  // It is validated after every round, as often as the others.
+  const set = [
+    ...jobSettings(corpus),
+    `run.stop.versions=${length}`,
+    `run.validation.everyVersions=${peers.length}`,
+  ]
+  const program = () => new SkeinProgram({ script, file, peers, set })
+  return { program, description: `skein peer ${file} --stop-after ${length}` }
 }

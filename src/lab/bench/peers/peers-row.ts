@@ -1,12 +1,15 @@
-// The rows of `skein bench peers`, one for each contestant and round, and their medians.
+// The rows of `skein bench peers`, one for each contestant, line and round, and their medians.
+import { basename } from 'node:path'
 import * as z from 'zod'
 import { median } from '../../../base/statistics.js'
 import { resultSchema } from '../result.js'
+import { type LineName, lineNames } from './names.js'
 
 const seconds = z.number().nonnegative().nullable()
 
 export const peersRowSchema = z.strictObject({
   contestant: z.string(),
+  line: z.enum(lineNames).default('unlimited'),
   round: z.number().int().positive(),
   seconds: seconds.describe(
     'Time from the first training step to the target loss; null if it was not reached.',
@@ -17,16 +20,26 @@ export const peersRowSchema = z.strictObject({
     .nonnegative()
     .nullable()
     .describe('Bytes sent by all workers until then; null if unknown.'),
-  afterWorker: seconds.describe('Time from killing a worker to the next step of the others; null for never.'),
-  afterCoordinator: seconds.describe(
-    'The same for the coordinator, which leads the others or is how they found each other.',
-  ),
+  afterWorker: seconds
+    .optional()
+    .describe(
+      'Time from killing a worker to the next step of the others; null for never. Only on the slowest line.',
+    ),
+  afterCoordinator: seconds
+    .optional()
+    .describe('The same for the coordinator, which leads the others or is how they found each other.'),
+  curve: z
+    .array(z.tuple([z.number(), z.number()]))
+    .default([])
+    .describe('Seconds and loss of each validation.'),
+  load: z.number().nullable().default(null).describe('Cores that other programs used; null if unknown.'),
   failure: z.string().nullable().describe('Why it could not be measured.'),
 })
 export type PeersRow = z.infer<typeof peersRowSchema>
 
 export const peersResultSchema = resultSchema('peers', peersRowSchema).extend({
   loss: z.number().positive().describe('Target loss in nats per byte.'),
+  job: z.string().optional().describe('The text, and how long the runs were told to be.'),
   patienceSeconds: z
     .number()
     .positive()
@@ -45,13 +58,23 @@ export interface Spread {
   readonly max: number
 }
 
-/** The spread of a figure over a contestant's rounds; null if it was never measured. */
-export function spreadOf(rows: readonly PeersRow[], contestant: string, figure: Figure): Spread | null {
-  const measured = rows.filter((row) => row.contestant === contestant && row.failure === null)
-  const values = measured.flatMap((row) => {
+/** The rounds that were measured. A machine alone has no line, so it counts for every one. */
+export const roundsOf = (rows: readonly PeersRow[], contestant: string, line: LineName): PeersRow[] =>
+  rows.filter(
+    (row) =>
+      row.contestant === contestant && (row.line === line || contestant === 'alone') && row.failure === null,
+  )
+
+/** The lines that have rows, from the fastest. */
+export const linesOf = (rows: readonly PeersRow[]): LineName[] =>
+  lineNames.filter((name) => rows.some(({ line }) => line === name))
+
+/** The spread of a figure over rounds; null if it was never measured. */
+export function spreadOf(rounds: readonly PeersRow[], figure: Figure): Spread | null {
+  const values = rounds.flatMap(({ [figure]: value }) => {
     // Unlike a time, a missing number of bytes is unknown, not infinite.
-    if (figure === 'bytes') return row.bytes ?? []
-    return row[figure] ?? Number.POSITIVE_INFINITY
+    if (value === null && figure !== 'bytes') return Number.POSITIVE_INFINITY
+    return value ?? []
   })
   if (values.length === 0) return null
   return { median: median(values), min: Math.min(...values), max: Math.max(...values) }
@@ -59,9 +82,14 @@ export function spreadOf(rows: readonly PeersRow[], contestant: string, figure: 
 
 /** Appends the rounds of a later result to those of an earlier one. */
 export function mergeResults(earlier: PeersResult, later: PeersResult): PeersResult {
-  const last = (name: string) =>
-    Math.max(0, ...earlier.rows.filter(({ contestant }) => contestant === name).map(({ round }) => round))
-  const rows = later.rows.map((row) => ({ ...row, round: row.round + last(row.contestant) }))
+  const last = ({ contestant, line }: PeersRow) =>
+    Math.max(
+      0,
+      ...earlier.rows
+        .filter((row) => row.contestant === contestant && row.line === line)
+        .map(({ round }) => round),
+    )
+  const rows = later.rows.map((row) => ({ ...row, round: row.round + last(row) }))
   const machine = { ...later.machine, torch: later.machine.torch ?? earlier.machine.torch }
   return {
     ...later,
@@ -71,3 +99,7 @@ export function mergeResults(earlier: PeersResult, later: PeersResult): PeersRes
     rows: [...earlier.rows, ...rows],
   }
 }
+
+/** What has to be equal, besides the loss, for rounds to be comparable. */
+export const jobText = (corpus: string | undefined, stretch: number): string =>
+  `${corpus === undefined ? 'the built-in stories' : basename(corpus)}${stretch === 1 ? '' : `, --stretch ${stretch}`}`

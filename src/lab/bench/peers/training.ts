@@ -26,8 +26,3 @@ export interface Training {
 
 /** Starts the machines of a contestant. The listener is never called before this returns. */
 export type Start = (listener: (event: TrainingEvent) => void) => Training
-
-export interface Contestant {
-  readonly name: string
-  readonly start: Start
-}

@@ -1,0 +1,24 @@
+// How busy other programs keep this machine while a contestant is measured.
+import { sum } from '../../../base/statistics.js'
+import { procFile, treeOf } from '../process-tree.js'
+
+const TICKS_PER_SECOND = 100
+
+/** Processor time of all processes but the bench's, and what a hypervisor gave to other guests. */
+function secondsOfOthers(): number {
+  // Interrupts are left out: they mostly carry the contestant's packets.
+  const [user, nice, system, , , , , steal] = (procFile('stat').match(/\d+/g) ?? []).map(Number)
+  const own = treeOf(process.pid).flatMap((pid) => {
+    // After the name: the times of the process and of its ended children, as user and as system.
+    const fields = procFile(`${pid}/stat`).split(') ').at(-1)?.split(' ') ?? []
+    return fields.slice(11, 15).map(Number)
+  })
+  return (user + nice + system + steal - sum(own)) / TICKS_PER_SECOND
+}
+
+/** @returns how many cores others have used on average since this call; null except on Linux */
+export function watchLoad(): () => number | null {
+  if (process.platform !== 'linux') return () => null
+  const [before, beganMs] = [secondsOfOthers(), performance.now()]
+  return () => Math.max(0, (1000 * (secondsOfOthers() - before)) / (performance.now() - beganMs))
+}

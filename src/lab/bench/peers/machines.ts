@@ -1,0 +1,80 @@
+// A contestant while it trains: a process for each machine. The first one reports the address that the others join.
+import { mkdtempSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Command } from '../engine/contestant.js'
+import { Machine, type Message } from './machine.js'
+import { type Network, type Place, runIn } from './network.js'
+import type { Training, TrainingEvent, Victim } from './training.js'
+
+/** What a line of a machine's output means. */
+export type News =
+  | Exclude<TrainingEvent, { type: 'loss' }>
+  | { readonly type: 'loss'; readonly atMs: number; readonly loss: number }
+  | { readonly type: 'address'; readonly address: string }
+
+/** How to start and understand the machines of one training. */
+export interface Program {
+  readonly machines: number
+  /** The number of the machine that coordinates the others now. */
+  readonly coordinator: number
+  /** @param first the address of the first machine; null for that one */
+  command(machine: number, place: Place, folder: string, first: string | null): Command
+  read(message: Message): News | null
+}
+
+export class Machines implements Training {
+  readonly #folder: string
+  readonly #machines: Machine[] = []
+  readonly #sent: ReturnType<Network['counter']>
+  #running = 0
+  #isEnding = false
+
+  /** @param parent where the folder for their files is created */
+  constructor(
+    private readonly program: Program,
+    private readonly network: Network,
+    parent: string,
+    private readonly listener: (event: TrainingEvent) => void,
+  ) {
+    this.#folder = mkdtempSync(join(parent, 'turn-'))
+    this.#sent = network.counter()
+    this.#start(null)
+  }
+
+  async kill(victim: Victim): Promise<void> {
+    const { coordinator } = this.program
+    this.#machines.find((_, i) => (i === coordinator) === (victim === 'coordinator'))?.kill()
+  }
+
+  async end(): Promise<void> {
+    this.#isEnding = true
+    await Promise.all(this.#machines.map((machine) => machine.end()))
+    rmSync(this.#folder, { recursive: true, force: true })
+  }
+
+  #start(first: string | null): void {
+    const number = this.#machines.length
+    const place = this.network.places[number]
+    const command = runIn(place.namespace, this.program.command(number, place, this.#folder, first))
+    const machine: Machine = new Machine(command, (message) =>
+      message === null ? this.#onExit(machine) : this.#handle(this.program.read(message)),
+    )
+    this.#machines.push(machine)
+    this.#running++
+  }
+
+  #handle(news: News | null): void {
+    if (news === null || this.#isEnding) return
+    if (news.type === 'address')
+      while (this.#machines.length < this.program.machines) this.#start(news.address)
+    else if (news.type !== 'loss') this.listener(news)
+    else
+      this.listener({ ...news, bytes: this.#sent(new Set(this.#machines.flatMap(({ groups }) => groups))) })
+  }
+
+  #onExit(machine: Machine): void {
+    this.#running--
+    // The other machines may continue without this one.
+    if (this.#running === 0) this.#handle({ type: 'ended', reason: `exited: ${machine.lastOutput}` })
+  }
+}

@@ -1,0 +1,27 @@
+// A process and its descendants, as Linux lists them.
+import { readdirSync, readFileSync } from 'node:fs'
+
+/** A file of /proc. Empty if the process has ended meanwhile. */
+export function procFile(path: string): string {
+  try {
+    return readFileSync(`/proc/${path}`, 'utf8')
+  } catch {
+    return ''
+  }
+}
+
+export function treeOf(pid: number): number[] {
+  // Each thread lists the children that it started.
+  const children = threadsOf(pid).flatMap(
+    (thread) => procFile(`${pid}/task/${thread}/children`).match(/\d+/g) ?? [],
+  )
+  return [pid, ...children.flatMap((child) => treeOf(Number(child)))]
+}
+
+function threadsOf(pid: number): string[] {
+  try {
+    return readdirSync(`/proc/${pid}/task`)
+  } catch {
+    return []
+  }
+}
