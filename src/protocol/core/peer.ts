@@ -57,7 +57,8 @@ import {
   onFinishTimeout,
   onVersionBroken,
 } from './leading/conclusion.js'
-import { advance, announceVersion, broadcastEntries, onHeartbeatTimer } from './leading/leader.js'
+import { onHeartbeatTimer } from './leading/heartbeats.js'
+import { advance, announceVersion, broadcastEntries } from './leading/leader.js'
 import { noteDurable } from './leading/replication.js'
 import { onRevokeRequested } from './leading/revoking.js'
 import { stopIfDue } from './leading/stop.js'

@@ -1,38 +1,33 @@
-// The leader: renews its lease, replicates entries, acts on committed ones and keeps track of members.
+// The leader: takes office, replicates entries, acts on committed ones and answers pulses.
 
 import type { AssignmentId, PeerId, Version } from '../../../base/ids.js'
-import { filterKeys, mapValues } from '../../../base/records.js'
-import { awaitsMerges, noteReturning } from '../apart/merge-turns.js'
-import { turnRequest } from '../apart/returning.js'
-import { beatsPerCrowdBeat, electionMs, gatherMs, heartbeatMs, lateBeatMs, silenceMs } from '../deadlines.js'
-import { compareWithMember, repeatInquiry } from '../following/agreement.js'
+import { noteReturning } from '../apart/merge-turns.js'
+import { gatherMs, heartbeatMs } from '../deadlines.js'
+import { compareWithMember } from '../following/agreement.js'
 import { announceCurrentModel, announceMergedModel } from '../following/newest.js'
 import { offerSoon } from '../following/offering.js'
 import { commitToReplica, rememberAnnounced } from '../following/replica.js'
 import { workerOnEntry } from '../following/worker.js'
-import { tellHomes } from '../homes/table.js'
 import type { LeaderState } from '../leader-state.js'
 import { applyEntry } from '../ledger/apply-entry.js'
-import { isCrowd, turnOf } from '../ledger/crowd.js'
 import type { Entry } from '../ledger/entries.js'
 import { reportEntry } from '../ledger/entry-reports.js'
 import { openAssignmentsOf, presentMembers } from '../ledger/ledger.js'
 import { entriesFrom } from '../ledger/log.js'
-import type { Heartbeat, Pulse } from '../messages.js'
+import type { Pulse } from '../messages.js'
 import type { Campaign, Replica } from '../state.js'
-import { change, changeLead, changeReplica, emit, type StepContext, send } from '../step-context.js'
-import { stepDown } from '../terms.js'
+import { change, changeLead, changeReplica, emit, type StepContext } from '../step-context.js'
 import { advanceUpperRound } from '../upper/rounds.js'
 import { noteHeardFrom, resendAssignment, sendFinish, welcome } from './admission.js'
 import { orderArrived } from './arrivals.js'
-import { addIdleWorker, assignAhead, assignIfDue, expireOverdue, resumeRested } from './assigning.js'
+import { addIdleWorker, assignAhead, assignIfDue } from './assigning.js'
 import { noBroadcast } from './broadcasting.js'
 import { beginFinish, extendFinish, restartConclusion } from './conclusion.js'
 import { configureIfDue } from './configuring.js'
 import { warnOfCycle } from './cycle-warning.js'
 import { evict } from './evicting.js'
+import { onHeartbeatTimer } from './heartbeats.js'
 import { transferIfReplaced } from './leadership-transfer.js'
-import { promoteIfDue } from './promoting.js'
 import { holdsLease, propose } from './proposals.js'
 import { publishEntries } from './publishing.js'
 import {
@@ -40,13 +35,11 @@ import {
   committable,
   followers,
   notePulse,
-  progressOf,
   resendLost,
   sendMissing,
   unknownProgress,
 } from './replication.js'
 import { nameResult, warnOfRise } from './result.js'
-import { requestRevocation } from './revoking.js'
 import { changeRuleIfAsked, setTimeLimit, stopIfDue } from './stop.js'
 import { onRemoteValidation, reportLatestLoss } from './validator.js'
 import { noWatch } from './watching.js'
@@ -211,123 +204,6 @@ function resumePending(ctx: StepContext): void {
 
 function givenAt(lead: LeaderState, id: AssignmentId): number {
   return lead.assignedAt[id] ?? lead.since
-}
-
-/** Runs once per heartbeat: announces the leader, evicts silent members and expires overdue rounds. */
-export function onHeartbeatTimer(ctx: StepContext): void {
-  if (ctx.state.lead === null) return
-  emit(ctx, { type: 'set-timer', name: 'heartbeat', afterMs: heartbeatMs })
-  noteHeard(ctx)
-  allowForStall(ctx)
-  if (stepDownWithoutMajority(ctx)) return
-  sendHeartbeats(ctx)
-  if (!holdsLease(ctx)) return
-  evictSilent(ctx)
-  expireOverdue(ctx)
-  resumeRested(ctx)
-  // The round that a suspect's contribution waited for may have been lost.
-  if (ctx.state.lead?.watch.suspects.length) orderArrived(ctx)
-  // The leader's own worker sends no pulses.
-  if (turnRequest(ctx.state).apart) noteReturning(ctx, ctx.state.setup.self.id)
-  if (awaitsMerges(ctx)) assignIfDue(ctx)
-  repeatInquiry(ctx)
-  forgetDeparted(ctx)
-  configureIfDue(ctx)
-  promoteIfDue(ctx)
-  stopIfDue(ctx)
-  advanceUpperRound(ctx)
-  requestRevocation(ctx)
-  tellHomes(ctx)
-}
-
-/** Steps down if no majority has answered for as long as the others wait before an election. */
-function stepDownWithoutMajority(ctx: StepContext): boolean {
-  // At the end of a run, its voters leave before the leader does.
-  if (ctx.state.finishing !== null || holdsLease(ctx, electionMs([]))) return false
-  stepDown(ctx, `no answer from a majority of the voters for ${electionMs([]) / 1000} s`)
-  return true
-}
-
-function sendHeartbeats(ctx: StepContext): void {
-  const { lead, replica, setup, epoch, beganAt } = ctx.state
-  if (lead === null || replica === null) return
-  const { ledger } = replica
-  const heartbeat: Heartbeat = {
-    type: 'heartbeat',
-    epoch,
-    term: lead.term,
-    index: ledger.index,
-    version: ledger.version,
-    beat: ctx.at,
-    elapsedMs: ctx.at - beganAt,
-    replicasAt: ledger.replicasAt,
-    ...(setup.run.apart === 'train' && { steps: ledger.steps }),
-  }
-  // At the end, workers stay only while they hear their leader often.
-  const every = isCrowd(lead.head, setup) && ledger.finished === null ? beatsPerCrowdBeat : 1
-  const members = presentMembers(lead.head)
-    .filter(({ id }) => turnOf(id, every) === lead.beats % every)
-    .map(({ id }) => id)
-  changeLead(ctx, { beats: lead.beats + 1 })
-  for (const peer of new Set([...followers(ctx), ...members])) {
-    if (peer === setup.self.id) continue
-    send(ctx, peer, heartbeat)
-    // Entries that this peer needs are no longer in the log, so it gets a snapshot.
-    if (progressOf(ctx, peer).next <= replica.base.index) welcome(ctx, peer, null, true)
-  }
-}
-
-/**
- * Evicts members that fell silent. At the end of a run, the leader waits for them instead, as long as for their
- * totals, so that peers that were cut off can still learn of the end.
- */
-function evictSilent(ctx: StepContext): void {
-  const { lead, setup } = ctx.state
-  if (lead === null || lead.head.finished !== null) return
-  for (const { id } of presentMembers(lead.head)) {
-    if (id === setup.self.id) continue
-    const silentMs = ctx.at - (lead.heardAt[id] ?? lead.since)
-    if (silentMs > silenceMs) evict(ctx, id, false, `silent for ${Math.round(silentMs / 1000)} s`)
-  }
-}
-
-/** After a pause of this process, messages from others are still unread, so it must not count as their silence. */
-function allowForStall(ctx: StepContext): void {
-  const { lead } = ctx.state
-  if (lead === null) return
-  const gapMs = ctx.at - lead.beatAt
-  changeLead(ctx, { beatAt: ctx.at })
-  if (gapMs < lateBeatMs) return
-  const later = (at: number) => at + gapMs
-  changeLead(ctx, {
-    heardAt: mapValues(lead.heardAt, later),
-    assignedAt: mapValues(lead.assignedAt, later),
-  })
-}
-
-/** Members heard since the last heartbeat are counted as having answered it. */
-function noteHeard(ctx: StepContext): void {
-  const { lead } = ctx.state
-  if (lead === null) return
-  const answered = Object.fromEntries(lead.heard.map((id) => [id, lead.beatAt]))
-  changeLead(ctx, { heardAt: { ...lead.heardAt, ...answered }, heard: [] })
-}
-
-/** Deletes times of peers and assignments that are gone, so that they do not accumulate. */
-function forgetDeparted(ctx: StepContext): void {
-  const { lead } = ctx.state
-  if (lead === null) return
-  const { members, open } = lead.head
-  const following = followers(ctx)
-  changeLead(ctx, {
-    heardAt: filterKeys(lead.heardAt, (id) => members[id]?.present === true),
-    assignedAt: filterKeys(lead.assignedAt, (id) => open[id] !== undefined),
-    ownOverheads: filterKeys(lead.ownOverheads, (id) => members[id]?.present === true),
-    asked: filterKeys(lead.asked, (id) => members[id]?.present === true),
-    losses: filterKeys(lead.losses, (id) => members[id]?.present === true),
-    reaches: filterKeys(lead.reaches, (id) => members[id]?.present === true),
-    progress: filterKeys(lead.progress, (id) => following.includes(id)),
-  })
 }
 
 /** A member announced that it is leaving. */

@@ -1,0 +1,141 @@
+// What the leader does with every heartbeat: renews its lease, keeps track of members, and looks for what is due.
+
+import { filterKeys, mapValues } from '../../../base/records.js'
+import { awaitsMerges, noteReturning } from '../apart/merge-turns.js'
+import { turnRequest } from '../apart/returning.js'
+import { beatsPerCrowdBeat, electionMs, heartbeatMs, lateBeatMs, silenceMs } from '../deadlines.js'
+import { repeatInquiry } from '../following/agreement.js'
+import { tellHomes } from '../homes/table.js'
+import { isCrowd, turnOf } from '../ledger/crowd.js'
+import { presentMembers } from '../ledger/ledger.js'
+import type { Heartbeat } from '../messages.js'
+import { changeLead, emit, type StepContext, send } from '../step-context.js'
+import { stepDown } from '../terms.js'
+import { advanceUpperRound } from '../upper/rounds.js'
+import { welcome } from './admission.js'
+import { orderArrived } from './arrivals.js'
+import { assignIfDue, expireOverdue, resumeRested } from './assigning.js'
+import { configureIfDue } from './configuring.js'
+import { evict } from './evicting.js'
+import { promoteIfDue } from './promoting.js'
+import { holdsLease } from './proposals.js'
+import { followers, progressOf } from './replication.js'
+import { requestRevocation } from './revoking.js'
+import { stopIfDue } from './stop.js'
+
+/** Runs once per heartbeat: announces the leader, evicts silent members and expires overdue rounds. */
+export function onHeartbeatTimer(ctx: StepContext): void {
+  if (ctx.state.lead === null) return
+  emit(ctx, { type: 'set-timer', name: 'heartbeat', afterMs: heartbeatMs })
+  noteHeard(ctx)
+  allowForStall(ctx)
+  if (stepDownWithoutMajority(ctx)) return
+  sendHeartbeats(ctx)
+  if (!holdsLease(ctx)) return
+  evictSilent(ctx)
+  expireOverdue(ctx)
+  resumeRested(ctx)
+  // The round that a suspect's contribution waited for may have been lost.
+  if (ctx.state.lead?.watch.suspects.length) orderArrived(ctx)
+  // The leader's own worker sends no pulses.
+  if (turnRequest(ctx.state).apart) noteReturning(ctx, ctx.state.setup.self.id)
+  if (awaitsMerges(ctx)) assignIfDue(ctx)
+  repeatInquiry(ctx)
+  forgetDeparted(ctx)
+  configureIfDue(ctx)
+  promoteIfDue(ctx)
+  stopIfDue(ctx)
+  advanceUpperRound(ctx)
+  requestRevocation(ctx)
+  tellHomes(ctx)
+}
+
+/** Steps down if no majority has answered for as long as the others wait before an election. */
+function stepDownWithoutMajority(ctx: StepContext): boolean {
+  // At the end of a run, its voters leave before the leader does.
+  if (ctx.state.finishing !== null || holdsLease(ctx, electionMs([]))) return false
+  stepDown(ctx, `no answer from a majority of the voters for ${electionMs([]) / 1000} s`)
+  return true
+}
+
+function sendHeartbeats(ctx: StepContext): void {
+  const { lead, replica, setup, epoch, beganAt } = ctx.state
+  if (lead === null || replica === null) return
+  const { ledger } = replica
+  const heartbeat: Heartbeat = {
+    type: 'heartbeat',
+    epoch,
+    term: lead.term,
+    index: ledger.index,
+    version: ledger.version,
+    beat: ctx.at,
+    elapsedMs: ctx.at - beganAt,
+    replicasAt: ledger.replicasAt,
+    ...(setup.run.apart === 'train' && { steps: ledger.steps }),
+  }
+  // At the end, workers stay only while they hear their leader often.
+  const every = isCrowd(lead.head, setup) && ledger.finished === null ? beatsPerCrowdBeat : 1
+  const members = presentMembers(lead.head)
+    .filter(({ id }) => turnOf(id, every) === lead.beats % every)
+    .map(({ id }) => id)
+  changeLead(ctx, { beats: lead.beats + 1 })
+  for (const peer of new Set([...followers(ctx), ...members])) {
+    if (peer === setup.self.id) continue
+    send(ctx, peer, heartbeat)
+    // Entries that this peer needs are no longer in the log, so it gets a snapshot.
+    if (progressOf(ctx, peer).next <= replica.base.index) welcome(ctx, peer, null, true)
+  }
+}
+
+/**
+ * Evicts members that fell silent. At the end of a run, the leader waits for them instead, as long as for their
+ * totals, so that peers that were cut off can still learn of the end.
+ */
+function evictSilent(ctx: StepContext): void {
+  const { lead, setup } = ctx.state
+  if (lead === null || lead.head.finished !== null) return
+  for (const { id } of presentMembers(lead.head)) {
+    if (id === setup.self.id) continue
+    const silentMs = ctx.at - (lead.heardAt[id] ?? lead.since)
+    if (silentMs > silenceMs) evict(ctx, id, false, `silent for ${Math.round(silentMs / 1000)} s`)
+  }
+}
+
+/** After a pause of this process, messages from others are still unread, so it must not count as their silence. */
+function allowForStall(ctx: StepContext): void {
+  const { lead } = ctx.state
+  if (lead === null) return
+  const gapMs = ctx.at - lead.beatAt
+  changeLead(ctx, { beatAt: ctx.at })
+  if (gapMs < lateBeatMs) return
+  const later = (at: number) => at + gapMs
+  changeLead(ctx, {
+    heardAt: mapValues(lead.heardAt, later),
+    assignedAt: mapValues(lead.assignedAt, later),
+  })
+}
+
+/** Members heard since the last heartbeat are counted as having answered it. */
+function noteHeard(ctx: StepContext): void {
+  const { lead } = ctx.state
+  if (lead === null) return
+  const answered = Object.fromEntries(lead.heard.map((id) => [id, lead.beatAt]))
+  changeLead(ctx, { heardAt: { ...lead.heardAt, ...answered }, heard: [] })
+}
+
+/** Deletes times of peers and assignments that are gone, so that they do not accumulate. */
+function forgetDeparted(ctx: StepContext): void {
+  const { lead } = ctx.state
+  if (lead === null) return
+  const { members, open } = lead.head
+  const following = followers(ctx)
+  changeLead(ctx, {
+    heardAt: filterKeys(lead.heardAt, (id) => members[id]?.present === true),
+    assignedAt: filterKeys(lead.assignedAt, (id) => open[id] !== undefined),
+    ownOverheads: filterKeys(lead.ownOverheads, (id) => members[id]?.present === true),
+    asked: filterKeys(lead.asked, (id) => members[id]?.present === true),
+    losses: filterKeys(lead.losses, (id) => members[id]?.present === true),
+    reaches: filterKeys(lead.reaches, (id) => members[id]?.present === true),
+    progress: filterKeys(lead.progress, (id) => following.includes(id)),
+  })
+}
