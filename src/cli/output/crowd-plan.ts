@@ -1,5 +1,5 @@
 // What `skein plan` prints for a run that it calculates on paper.
-import { type CrowdChoice, type CrowdPlan, outerNanoseconds } from '../../lab/experiments/crowd-plan.js'
+import { type CrowdChoice, type CrowdPlan, hops, outerNanoseconds } from '../../lab/experiments/crowd-plan.js'
 import { maxMembers } from '../../protocol/core/ledger/crowd.js'
 import { bytes, count, duration } from '../../views/format/format.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
@@ -7,6 +7,7 @@ import { type Column, tableLines } from '../../views/terminal/table.js'
 export const crowdAssumptions = [
   'calculated, not simulated: no failures, latency or disk, and all workers end their rounds together',
   'every peer has the slowest link in the file; without one, transfers take no time',
+  `workers pass the new model on to each other, and the last one has it after ${hops} transfers`,
   `an outer step takes ${outerNanoseconds} ns per parameter; \`skein bench outer\` measures yours`,
   'nothing is known of what rounds this long, or this many workers, do to the loss',
 ] as const

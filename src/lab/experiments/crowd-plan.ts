@@ -10,19 +10,17 @@
 import type { CodecName } from '../../base/codec-names.js'
 import { maxMembers } from '../../protocol/core/ledger/crowd.js'
 import { fastestSpeed } from '../../protocol/outer/dylu.js'
-import { roundBytes, stateBytes } from '../../protocol/outer/memory.js'
 import { secondsPerStep } from '../../protocol/swarmfile/devices.js'
 import { downlinkOf } from '../../protocol/swarmfile/downlink.js'
 import type { LinkConfig, SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { codecNamed, codecsOf } from '../../protocol/vectors/codec.js'
 import { architectureOf, type DataShape } from '../../training/model/kinds.js'
+import { busy, codecs, type Memory, memoryOf } from './requirements.js'
 
 /** Decoding, outer step and digests, per parameter: `skein bench outer` gives 372 ms for 31M on 2 cores. */
 export const outerNanoseconds = 12
 /** Assumed for the way down, on which workers pass the model on to each other. */
-const hops = 4
-const busy = 0.9
-const codecs = ['fp32', 'int8', 'int4'] as const satisfies readonly CodecName[]
+export const hops = 4
 
 export interface CrowdChoice {
   /** 1 for a flat run. */
@@ -46,8 +44,7 @@ export interface CrowdChoice {
 export interface CrowdPlan {
   readonly peers: number
   readonly parameters: number
-  /** Bytes per device without activations; a replica needs `replica` bytes more. */
-  readonly memory: { readonly worker: number; readonly replica: number }
+  readonly memory: Memory
   /** Flat, in the clusters of the file, and in as many clusters as each has members. */
   readonly choices: readonly CrowdChoice[]
 }
@@ -95,7 +92,7 @@ export function planCrowd(file: SwarmFile, data: DataShape): CrowdPlan {
   return {
     peers: peers.length,
     parameters,
-    memory: { worker: roundBytes(parameters), replica: stateBytes(parameters, run.outer.method) },
+    memory: memoryOf(parameters, run),
     choices: [...counts].flatMap((count) => codecs.map((codec) => choiceOf(count, codec))),
   }
 }

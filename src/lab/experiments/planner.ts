@@ -1,17 +1,13 @@
 // Finds the length of rounds, codec and layout that keep given devices busy on given links. For each codec
 // and layout it looks for the shortest sufficient rounds.
 import type { CodecName } from '../../base/codec-names.js'
-import { roundBytes, stateBytes } from '../../protocol/outer/memory.js'
 import { isChosen } from '../../protocol/swarmfile/recipe.js'
 import { hierarchySchema } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { architectureOf, type DataShape } from '../../training/model/kinds.js'
 import { type Forecast, forecast } from './forecast.js'
-import { minimumRate } from './requirements.js'
+import { busy, codecs, type Memory, memoryOf, minimumRate } from './requirements.js'
 import { maximum } from './statistics.js'
-
-/** Devices that train this share of the time count as busy; the rest is not worth longer rounds. */
-const busy = 0.9
 
 export type Layout = 'flat' | 'hierarchical'
 
@@ -51,8 +47,7 @@ export interface RunPlan {
 
 /** What the run requires of devices and links, regardless of what the file says they have. */
 export interface Requirements {
-  /** Bytes per device without activations; a replica needs `replica` bytes more. */
-  readonly memory: { readonly worker: number; readonly replica: number }
+  readonly memory: Memory
   /** The bandwidth needed for devices to train this share of the time. */
   readonly lines: {
     readonly between: 'clusters' | 'peers'
@@ -63,8 +58,6 @@ export interface Requirements {
   }
 }
 
-/** In order of decreasing precision. */
-const codecs = ['fp32', 'int8', 'int4'] as const satisfies readonly CodecName[]
 const [leastSteps, mostSteps] = [10, 1_280]
 /**
  * If rounds twice as long raise the utilisation by less than this factor, devices are waiting for each other
@@ -128,7 +121,7 @@ function needsOf(
     latencySeconds: (2 * maximum([0, ...latencies.map(({ latencyMs }) => latencyMs)])) / 1000,
   }
   return {
-    memory: { worker: roundBytes(parameters), replica: stateBytes(parameters, run.outer.method) },
+    memory: memoryOf(parameters, run),
     lines: {
       between: isOne ? 'peers' : 'clusters',
       utilisation: busy,

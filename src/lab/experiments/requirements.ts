@@ -1,5 +1,26 @@
-// Calculates the bandwidth that training requires: the lowest rate at which exchanges leave devices busy. The
+// Calculates what training requires: memory, and the lowest rate at which exchanges leave devices busy. The
 // conditions come from scaling laws for local SGD across clusters and at the edge.
+
+import type { CodecName } from '../../base/codec-names.js'
+import { roundBytes, stateBytes } from '../../protocol/outer/memory.js'
+import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
+
+/** Devices that train this share of the time count as busy; the rest is not worth longer rounds. */
+export const busy = 0.9
+
+/** What a plan chooses from, in order of decreasing precision. */
+export const codecs = ['fp32', 'int8', 'int4'] as const satisfies readonly CodecName[]
+
+/** Bytes per device without activations; a replica needs `replica` bytes more. */
+export interface Memory {
+  readonly worker: number
+  readonly replica: number
+}
+
+export const memoryOf = (parameters: number, { outer }: RunConfig): Memory => ({
+  worker: roundBytes(parameters),
+  replica: stateBytes(parameters, outer.method),
+})
 
 export interface Exchange {
   /** Size of what each of the C parties sends per round: b N. */

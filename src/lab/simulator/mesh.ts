@@ -1,8 +1,10 @@
 // The virtual network as seen by one simulated process, with the interface that the runtime uses.
+
 import type { Hash, PeerId } from '../../base/ids.js'
 import type { SwarmMesh } from '../../peer/runtime/swarm-mesh.js'
 import { type Manifest, type Message, mainChannel, type Topic } from '../../protocol/core/messages.js'
 import type { BulkName } from '../../protocol/ports/mesh.js'
+import { hedgeMs } from '../../protocol/ports/mesh.js'
 import type { Invariants } from './invariants/invariants.js'
 import type { VirtualNetwork } from './network.js'
 import { isTheta } from './outer-states.js'
@@ -17,9 +19,6 @@ export interface MeshParts {
   /** Size of a message on the wire, in bytes. */
   readonly sizeOf: (message: Message) => number
 }
-
-/** After this long, a real download asks the next donor as well. */
-const hedgeMs = 1_000
 
 export class VirtualMesh implements Omit<SwarmMesh, 'traffic'>, NetworkEnd {
   readonly self: PeerId

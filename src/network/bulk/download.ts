@@ -6,7 +6,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Connection } from '@libp2p/interface'
 import type { Hash, PeerId, RunId } from '../../base/ids.js'
-import type { BulkName, FetchOptions } from '../../protocol/ports/mesh.js'
+import { type BulkName, type FetchOptions, hedgeMs } from '../../protocol/ports/mesh.js'
 import type { BulkAnswer } from '../../protocol/wire/frames.js'
 import { asError, messageOf } from '../errors.js'
 import type { Budget } from '../flow/budget.js'
@@ -26,8 +26,6 @@ const MAX_BYTES = 2 ** 32
 const MAX_STREAMS = 12
 /** Fewer chunks than this are not worth another donor. */
 const CHUNKS_PER_DONOR = 4
-/** If the first donor takes longer to answer, a second one is asked. */
-const HEDGE_MS = 1_000
 /** How long to wait before asking a busy donor again, and how often. */
 const BUSY = { pauseMs: 1_000, times: 60 } as const
 /** How long nothing may arrive before the shares of fellows are requested here, and before giving up. */
@@ -111,7 +109,7 @@ export class Download {
   /** Resolves when the content is complete and stored. */
   async run(): Promise<void> {
     const ticks = setInterval(() => this.#tick(), TICK_MS)
-    const hedge = setTimeout(() => this.#current === null && this.#startNextDonor(), HEDGE_MS)
+    const hedge = setTimeout(() => this.#current === null && this.#startNextDonor(), hedgeMs)
     try {
       this.#startNextDonor()
       await this.#done

@@ -82,6 +82,9 @@ export interface FetchProgress {
   /** Number of peers currently sending. */
   readonly donors: number
 }
+/** If a donor takes longer to answer, the next one is asked as well. */
+export const hedgeMs = 1_000
+
 export interface FetchOptions {
   /** Called after every chunk. */
   readonly progress?: (progress: FetchProgress) => void
