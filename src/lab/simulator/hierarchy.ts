@@ -2,6 +2,7 @@
 // virtual time. The simulated processes run the production code.
 
 import type { UpperPeer } from '../../peer/runtime/upper/upper-peer.js'
+import { maxCircle } from '../../protocol/core/ledger/crowd.js'
 import type { Message } from '../../protocol/core/messages.js'
 import type { Snapshot } from '../../protocol/outer/snapshot.js'
 import { clusterRun, noData, shardsOf, upperRun } from '../../protocol/swarmfile/hierarchy.js'
@@ -70,10 +71,10 @@ export class SimulatedHierarchy {
     this.upper = new SimulatedSwarm({
       ...common,
       run: upperRun(run, hierarchy, names.length),
-      // Plain workers have no business with each other here.
+      // Plain workers have no business with each other here, and in a crowd they do not dial other clusters.
       devices: devices.map((device) => ({
         ...device,
-        ...(device.role === 'worker' && { behindNat: true }),
+        ...(device.role === 'worker' && { behindNat: true, staysInCluster: devices.length > maxCircle }),
         role: 'holder' as const,
       })),
       seed: seed + 1_000_000,

@@ -204,6 +204,7 @@ export class VirtualNetwork {
   /** Two peers behind NAT cannot connect. In a crowd, a plain worker has only a few others as neighbours. */
   #mayConnect({ device: a }: SimulatedPeer, { device: b }: SimulatedPeer): boolean {
     if (a.behindNat === true && b.behindNat === true) return false
+    if ((a.staysInCluster || b.staysInCluster) && a.cluster !== b.cluster) return false
     if (this.peers.size <= maxCircle || a.role !== 'worker' || b.role !== 'worker') return true
     const words = [a.name, b.name].sort().join(' ')
     return uniform(0, ...Array.from(words, (letter) => letter.charCodeAt(0))) < neighbours / this.peers.size

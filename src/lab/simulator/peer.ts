@@ -23,6 +23,8 @@ export interface Device extends Pace {
   readonly role?: Role
   /** Two peers that are both behind NAT cannot connect to each other. */
   readonly behindNat?: boolean
+  /** Connects only to peers of its own cluster. */
+  readonly staysInCluster?: boolean
   /** Speed of its clock relative to real time, to simulate clock skew. */
   readonly clockRate?: number
   /** How many times slower its disk is than a fast one. */

@@ -4,7 +4,7 @@ import { type AssignmentId, type Hash, indexOf, type Version } from '../../../ba
 import { filterKeys, without } from '../../../base/records.js'
 import { applyEntry } from '../ledger/apply-entry.js'
 import { changesTheta, type Entry, isVerdict, payloadsOf } from '../ledger/entries.js'
-import type { LedgerState } from '../ledger/ledger.js'
+import { type LedgerState, presentMembers } from '../ledger/ledger.js'
 import { compacted, configurationOf, entriesFrom, lastPoint, termAt } from '../ledger/log.js'
 import type { LogPoint } from '../messages.js'
 import type { Announced, HeldState, OuterStep, PeerState, Replica } from '../state.js'
@@ -84,7 +84,8 @@ export function commitToReplica(ctx: StepContext, entry: Entry): void {
   if (entry.kind === 'apply' && entry.apart !== undefined) changeReplica(ctx, { returned: entry.version })
   if (changesTheta(entry)) {
     changeReplica(ctx, { queue: [...replica.queue, { entry, ledger }] })
-    if (replica.queue.length >= maxQueued && ctx.state.lead === null)
+    // A crowd's contributions of one round are committed together, so that many are no lag.
+    if (ctx.state.lead === null && replica.queue.length >= Math.max(maxQueued, presentMembers(ledger).length))
       return recoverFromSnapshot(ctx, `it is ${replica.queue.length} versions behind`)
     startNextStep(ctx)
   } else if (replica.applied === ledger.version && replica.healing === null)
