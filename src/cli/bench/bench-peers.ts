@@ -47,7 +47,7 @@ export function addBenchPeers(bench: Command, context: CommandContext, exit: (co
     .command('peers')
     .summary('compares skein with PyTorch, hivemind and DiLoCo on the same job')
     .description(
-      "Trains the model of the first run to a given held-out loss, on three workers of different speeds: with skein, PyTorch's DistributedDataParallel, hivemind and a synchronous DiLoCo, one after another, and with skein on the fastest worker alone. As root on Linux, each worker has a network namespace and a line of its own. Measures the time and the bytes sent. On the slowest line it also measures the time until the next step after killing a worker, and after killing the coordinator, through which the workers found each other. A turn that other programs disturb is repeated. A round takes about half an hour.",
+      "Trains the model of the first run to a given held-out loss, on three workers of different speeds: with skein, PyTorch's DistributedDataParallel, hivemind and a synchronous DiLoCo, one after another, and with skein on the fastest worker alone. As root on Linux, each worker has a network namespace and a line of its own. Measures the time and the bytes sent. On the slowest line it also measures the time until the next step after killing a worker, and after killing the coordinator, through which the workers found each other. A turn that other programs disturb is repeated. A round takes about 25 minutes.",
     )
     .option(
       '--only <names>',

@@ -26,7 +26,8 @@ const column = (title: string, figure: Figure, text = seconds): Column<Rounds> =
     const spread = spreadOf(rounds, figure)
     if (spread === null) return ''
     const [median, min, max] = [spread.median, spread.min, spread.max].map(text)
-    return min === max ? median : `${median} (${min} to ${max})`
+    const inBrief = (end: string) => (end.split(' ')[1] === median.split(' ')[1] ? end.split(' ')[0] : end)
+    return min === max ? median : `${median} (${inBrief(min)} to ${inBrief(max)})`
   },
 })
 

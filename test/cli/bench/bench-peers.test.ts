@@ -66,7 +66,7 @@ describe('skein bench peers', () => {
       text,
       /^line +contestant +time to a loss of 1 +bytes sent +worker killed +coordinator killed$/m,
     )
-    assert.match(text, /^no limit +skein +60 s \(50 s to 70 s\) +20\.0 MB +2\.0 s +3\.0 s$/m)
+    assert.match(text, /^no limit +skein +60 s \(50 to 70\) +20\.0 MB +2\.0 s +3\.0 s$/m)
     assert.match(text, /^no limit +ddp +60 s +2\.0 s +never$/m)
     assert.match(text, /^10 Mbit\/s, 40 ms +ddp +200 s +20\.0 MB *$/m)
     assert.match(text, /40 ms: ddp: 200 s, 20\.0 MB, while other programs used 1\.00 cores$/m)

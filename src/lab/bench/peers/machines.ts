@@ -74,7 +74,8 @@ export class Machines implements Training {
 
   #onExit(machine: Machine): void {
     this.#running--
+    const reason = machine.lastOutput === '' ? 'exited' : `exited: ${machine.lastOutput}`
     // The other machines may continue without this one.
-    if (this.#running === 0) this.#handle({ type: 'ended', reason: `exited: ${machine.lastOutput}` })
+    if (this.#running === 0) this.#handle({ type: 'ended', reason })
   }
 }
