@@ -27,7 +27,7 @@ import { startChild } from '../supervisor/child-process.js'
 import { Display } from '../supervisor/display.js'
 import { FaultyRun } from '../supervisor/faulty-run.js'
 import { splitBootstrap } from '../supervisor/inherited-tickets.js'
-import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
+import { INTERRUPTED, onInterrupt, STOPPING } from '../supervisor/interrupts.js'
 import { linkNote, openPage } from '../supervisor/live-page.js'
 import { lostQuorumText } from '../supervisor/lost-quorum.js'
 import { afterRunCommands } from '../supervisor/next-commands.js'
@@ -233,7 +233,7 @@ async function supervised(
     interrupt(1)
   })
   const done = onInterrupt((times) => {
-    display.note(times === 1 ? 'saving and stopping; press Ctrl-C again to quit at once' : 'quitting at once')
+    display.note(times === 1 ? STOPPING : 'quitting at once')
     interrupt(times)
   })
   try {

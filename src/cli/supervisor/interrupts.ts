@@ -11,6 +11,7 @@ const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 const isWatched = (): boolean => process.stdout.isTTY || process.stderr.isTTY
 /** By convention, a process ended by signal n exits with 128 + n; SIGINT is 2. */
 export const INTERRUPTED = 130
+export const STOPPING = 'saving and stopping; press Ctrl-C again to quit at once'
 
 /** Calls `handler` with 1 for the first interrupt, 2 for the second and so on. @returns a function to stop listening */
 export function onInterrupt(handler: (times: number) => void, sameKeyMs = SAME_KEY_MS): () => void {

@@ -10,12 +10,12 @@ import { diagnosticLog } from '../../views/terminal/diagnostics.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { failedMessage, onAllStop, sendToParent } from './child-channel.js'
 import { Display } from './display.js'
-import { INTERRUPTED, onInterrupt } from './interrupts.js'
+import { INTERRUPTED, onInterrupt, STOPPING } from './interrupts.js'
 import { linkNote, openPage, type WebOptions } from './live-page.js'
 import { lostQuorumText } from './lost-quorum.js'
 import { afterRunCommands } from './next-commands.js'
 import { withPreviousEvents } from './previous-events.js'
-import { shutdownTimeoutMs } from './shutdown-timeout.js'
+import { ShutdownTimeout } from './shutdown-timeout.js'
 
 export interface PeerRunOptions {
   readonly peer: PeerOptions
@@ -39,10 +39,13 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
   const page = await openPage(context.io, { ...web, resume, link, listen }, folder)
   const display = await Display.open(context.io, { json, verbose }, folder, state, page)
   const log = diagnosticLog(name, verbose ? 'debug' : 'silent')
-  const stop = stopSignal(() => {
-    if (!peer.resume) discardUnstarted(folder)
-    display.summarize(folder, [toResume()])
-  })
+  const stop = stopSignal(
+    () => {
+      if (!peer.resume) discardUnstarted(folder)
+      display.summarize(folder, [toResume()])
+    },
+    () => display.note(STOPPING),
+  )
   context.io.whenClosed(() => {
     display.silence()
     stop.abort()
@@ -81,7 +84,7 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
 
 /** Runs a peer in a forked process, and sends everything that happens to the parent. */
 export async function runForParent(context: CommandContext, peer: PeerOptions): Promise<ExitCode> {
-  const stop = stopSignal(() => {})
+  const stop = stopSignal()
   // A peer must stop if its parent dies. Registered before the slow loading below.
   process.once('disconnect', () => stop.abort())
   onAllStop(() => stop.abort(allStop))
@@ -116,7 +119,7 @@ interface StopSignal {
   readonly signal: AbortSignal
   /** @param reason as defined by `RunPeer` */
   abort(reason?: DOMException): void
-  /** Reads the size of the model from the records, as it decides how long saving may take. */
+  /** The records tell how long stopping may take. */
   heard(record: EventRecord): void
   /** Stops listening for signals. */
   done(): void
@@ -126,10 +129,11 @@ interface StopSignal {
  * Aborts on the first Ctrl-C; ends the process on the second, or if stopping takes too long.
  *
  * @param beforeEnd called before the process is ended
+ * @param interrupted called on the first Ctrl-C
  */
-function stopSignal(beforeEnd: () => void): StopSignal {
+function stopSignal(beforeEnd = () => {}, interrupted = () => {}): StopSignal {
   const controller = new AbortController()
-  let parameters = 0
+  const timeout = new ShutdownTimeout()
   const endNow = () => {
     beforeEnd()
     // Ends the process by the signal itself: a normal exit would wait for the current training step.
@@ -139,11 +143,12 @@ function stopSignal(beforeEnd: () => void): StopSignal {
   const abort = (reason?: DOMException) => {
     if (controller.signal.aborted) return
     controller.abort(reason)
-    setTimeout(endNow, shutdownTimeoutMs(parameters)).unref()
+    setTimeout(endNow, timeout.ms).unref()
   }
-  const done = onInterrupt((times) => (times === 1 ? abort() : endNow()))
-  const heard = (record: EventRecord) => {
-    if (record.type === 'run-started') parameters = record.parameters
-  }
-  return { signal: controller.signal, abort, heard, done }
+  const done = onInterrupt((times) => {
+    if (times > 1) return endNow()
+    interrupted()
+    abort()
+  })
+  return { signal: controller.signal, abort, heard: (record) => timeout.heard(record), done }
 }

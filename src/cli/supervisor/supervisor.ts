@@ -8,7 +8,7 @@ import { maxCircle } from '../../protocol/core/ledger/crowd.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { allStopMessage, type ChildMessage } from './child-channel.js'
 import { type Child, type ChildListener, type ProcessEnd, unexpectedEnd } from './child-process.js'
-import { shutdownTimeoutMs } from './shutdown-timeout.js'
+import { ShutdownTimeout } from './shutdown-timeout.js'
 
 export interface SupervisorOptions {
   readonly peers: readonly string[]
@@ -67,7 +67,7 @@ export class Supervisor {
   /** Peers that were started and have no engine yet. */
   readonly #starting = new Set<string>()
   #begun = false
-  #parameters = 0
+  readonly #shutdown = new ShutdownTimeout()
   #leader: { readonly name: string; readonly term: number } | null = null
   #voters: readonly string[] = []
   /** Replicas on other machines, by swarm and id. */
@@ -180,10 +180,8 @@ export class Supervisor {
   }
 
   #onRecord(name: string, record: EventRecord): void {
+    this.#shutdown.heard(record)
     switch (record.type) {
-      case 'run-started':
-        this.#parameters = record.parameters
-        return
       case 'engine':
         if (this.#starting.delete(name)) this.#startWaiting()
         return
@@ -319,10 +317,7 @@ export class Supervisor {
       if (together) child.tell(allStopMessage)
       else child.kill('SIGINT')
     this.#resumeAll()
-    this.#timer = setTimeout(
-      () => this.#kill(),
-      this.#options.shutdownTimeoutMs ?? shutdownTimeoutMs(this.#parameters),
-    )
+    this.#timer = setTimeout(() => this.#kill(), this.#options.shutdownTimeoutMs ?? this.#shutdown.ms)
     // All peers may have been killed a moment ago.
     this.#settleIfDone()
   }

@@ -2,7 +2,7 @@
 import { dirname } from 'node:path'
 import { hash } from '../../base/ids.js'
 import { UserError } from '../../base/user-error.js'
-import type { BulkContent, FetchProgress } from '../../protocol/ports/mesh.js'
+import type { BulkContent } from '../../protocol/ports/mesh.js'
 import type { BaseBits } from '../../protocol/swarmfile/adapter-schema.js'
 import type { FrozenBase } from '../../protocol/swarmfile/base-model.js'
 import { baseIn, baseOf, ownOrPublicBase } from '../checkpoints/frozen-base.js'
@@ -57,13 +57,10 @@ async function fromModel(
 }
 
 async function fromMembers(frozen: FrozenBase, wanted: BaseFetch): Promise<string> {
-  const { mesh, reporter, stop } = wanted
   const [name, path] = [{ kind: 'base' } as const, cachedBase(frozen)]
-  const { fetching } = corpusReports(reporter, stop)
-  const progress = ({ bytes, total }: FetchProgress) => fetching('the base model', bytes, total)
   wanted.enter()
   await askMembers(wanted, name, undefined, (donors) =>
-    mesh.fetchFile(name, donors, hash(frozen.content), path, { atMost: frozen.bytes, progress }),
+    wanted.mesh.fetchFile(name, donors, hash(frozen.content), path, { atMost: frozen.bytes }),
   )
   return path
 }

@@ -246,7 +246,13 @@ const columnsOfPeers: readonly Column<PeerRow>[] = [
     spare: 1,
     text: (peer) => (peer.account === null ? '' : `${peer.account.eventLoopP99Ms.toFixed(1)} ms`),
   },
-  { title: 'sent', align: 'right', spare: 2, text: (peer) => bytes(totalBytes(peer.bytesSent)) },
+  {
+    title: 'sent',
+    align: 'right',
+    spare: 2,
+    // Nothing is known of a peer on another machine.
+    text: ({ bytesSent }) => (Object.keys(bytesSent).length === 0 ? '' : bytes(totalBytes(bytesSent))),
+  },
 ]
 
 /** Each held-out question with its answers below it. */
