@@ -10,6 +10,10 @@ export function procFile(path: string): string {
   }
 }
 
+/** The fields of /proc/PID/stat after the name, which may contain spaces. The first is the state. */
+export const statOf = (pid: number): number[] =>
+  (procFile(`${pid}/stat`).split(') ').at(-1) ?? '').split(' ').map(Number)
+
 export function treeOf(pid: number): number[] {
   // Each thread lists the children that it started.
   const children = threadsOf(pid).flatMap(

@@ -82,6 +82,7 @@ export interface FetchProgress {
   /** Number of peers currently sending. */
   readonly donors: number
 }
+
 /** If a donor takes longer to answer, the next one is asked as well. */
 export const hedgeMs = 1_000
 

@@ -1,8 +1,8 @@
 // A replica's decisions: outer steps, snapshots, and what it drops when.
 
 import assert from 'node:assert/strict'
-import { assignmentId } from '../../../src/base/ids.js'
-import { Driven, digestOf, founder, other, payloadOf, setupOf } from './driven.js'
+import { assignmentId, peerId } from '../../../src/base/ids.js'
+import { Driven, digestOf, founder, ledgerOf, other, payloadOf, setupOf } from './driven.js'
 import {
   append,
   apply,
@@ -60,16 +60,28 @@ describe('A replica', () => {
     assert.equal(driven.of('end')[0].outcome, 'failed')
   })
 
-  it('that falls too far behind fetches a snapshot instead of queueing steps forever', () => {
-    const driven = member(true)
+  /** Commits versions without taking their steps, until the replica gives up. */
+  function lagging(driven: Driven, first: number): string {
     driven.prompt = false
     for (let version = 1; version < 400 && driven.replica.healing === null; version++) {
-      const index = start + 2 * version - 1
+      const index = first + 2 * version - 1
       const id = assignmentId(index)
       gossiped(driven, id)
       append(driven, [assign({ ...round, id, worker: founder }, index), apply(index + 1, id, version)])
     }
-    assert.match(driven.replica.healing ?? '', /it is 256 versions behind/)
+    return driven.replica.healing ?? ''
+  }
+
+  it('that falls too far behind fetches a snapshot instead of queueing steps forever', () => {
+    assert.match(lagging(member(true), start), /it is 256 versions behind/)
+  })
+
+  it('queues a whole round of a crowd, which is committed at once', () => {
+    const workers = Array.from({ length: 298 }, (_, at) => peerId(`id-worker-${at}`))
+    const crowd = ledgerOf([founder, other, ...workers], [founder])
+    const driven = new Driven(setupOf(other)).start(founder)
+    driven.from(founder, welcome(asReplica)).event({ ...installed, ledger: crowd })
+    assert.match(lagging(driven, crowd.index), /it is 300 versions behind/)
   })
 
   it('does not apply an outer step to its snapshot that began before it', () => {

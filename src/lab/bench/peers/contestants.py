@@ -132,6 +132,7 @@ def ddp(job, options):
 
     rank, workers = join_group(job)
     net, pace = Net(job), Pace(job)
+    # One bucket, so that no part of the gradient leaves before the emulated step has ended.
     parallel = torch.nn.parallel.DistributedDataParallel(net, gradient_as_bucket_view=True, bucket_cap_mb=25)
 
     def all_reduce(state, bucket):

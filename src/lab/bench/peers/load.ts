@@ -1,6 +1,6 @@
 // How busy other programs keep this machine while a contestant is measured.
 import { sum } from '../../../base/statistics.js'
-import { procFile, treeOf } from '../process-tree.js'
+import { procFile, statOf, treeOf } from '../process-tree.js'
 
 const TICKS_PER_SECOND = 100
 
@@ -8,11 +8,8 @@ const TICKS_PER_SECOND = 100
 function secondsOfOthers(): number {
   // Interrupts are left out: they mostly carry the contestant's packets.
   const [user, nice, system, , , , , steal] = (procFile('stat').match(/\d+/g) ?? []).map(Number)
-  const own = treeOf(process.pid).flatMap((pid) => {
-    // After the name: the times of the process and of its ended children, as user and as system.
-    const fields = procFile(`${pid}/stat`).split(') ').at(-1)?.split(' ') ?? []
-    return fields.slice(11, 15).map(Number)
-  })
+  // The times of each process and of its ended children, as user and as system.
+  const own = treeOf(process.pid).flatMap((pid) => statOf(pid).slice(11, 15))
   return (user + nice + system + steal - sum(own)) / TICKS_PER_SECOND
 }
 

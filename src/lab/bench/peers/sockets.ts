@@ -1,6 +1,6 @@
 // Counts the bytes that processes have sent over TCP, from the system's counters for each socket.
 import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { statOf } from '../process-tree.js'
 
 /** Remembers the last known count of each socket, so that closed sockets still count. */
 export class SentBytes {
@@ -32,12 +32,4 @@ export function socketsIn(lines: string): { socket: string; pid: number; sent: n
 }
 
 /** The group of a process; NaN if it has exited. */
-function groupOf(pid: number): number {
-  try {
-    // The name may contain spaces. It is followed by the state, the parent and the group.
-    const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)?.split(' ')
-    return Number(fields?.[2])
-  } catch {
-    return Number.NaN
-  }
-}
+const groupOf = (pid: number): number => statOf(pid)[2] ?? Number.NaN
