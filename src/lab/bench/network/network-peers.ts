@@ -32,7 +32,8 @@ export async function withPeers<T>(
     for (const [i, child] of children.entries()) {
       const address = places[i]?.address
       const listen = address === undefined ? loopback : `/ip4/${address}/tcp/0`
-      const cluster = i === 0 ? 'a' : 'b'
+      // A donor in another cluster is asked last, so there is one only if a link leads to it.
+      const cluster = i === 0 && links.length > 0 ? 'a' : 'b'
       started.push(
         await child.ask('start', { listen, links, cluster, psk, bootstrap: [], upload: cap, download: cap }),
       )
