@@ -22,6 +22,7 @@ export const copyOfState = (from: PeerState): PeerState => ({
   replicas: from.replicas,
   replicasAt: from.replicasAt,
   unverifiedLeader: from.unverifiedLeader,
+  referredTo: from.referredTo,
   restored: from.restored,
   replica: from.replica,
   installing: from.installing,

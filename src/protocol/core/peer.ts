@@ -95,6 +95,7 @@ export function createPeer(setup: PeerSetup): PeerState {
     replicas: [],
     replicasAt: 0,
     unverifiedLeader: null,
+    referredTo: null,
     restored: [],
     replica: held === null ? null : replicaOf(held),
     installing: false,

@@ -240,6 +240,8 @@ export interface PeerState {
   readonly replicasAt: Index
   /** Claims leadership that this peer cannot verify: either it lies, or this peer was away for long. */
   readonly unverifiedLeader: PeerId | null
+  /** The leader that others have named and this peer has asked since its rejoin timer last ran. */
+  readonly referredTo: PeerId | null
   /** Contributions that survived a restart, held until a leader has readmitted the worker. */
   readonly restored: readonly Manifest[]
   readonly replica: Replica | null

@@ -66,6 +66,13 @@ export const isCopy = (cosine: number, { usual }: Agreement): boolean => cosine 
 export const isWorthProbe = ({ share }: Agreement, spent: number): boolean =>
   share < 0 || (share < glaringShare && spent <= 0.02) || (share < suspectShare && spent <= 0.005)
 
+/** More suspects than this at once say that the run has become noisy, and the time for probes ends before their turn. */
+const maxSuspects = 8
+
+/** Whether a contribution that is worth a probe should wait for another's to end. */
+export const isWorthWaiting = ({ share }: Agreement, suspects: number): boolean =>
+  share < 0 || suspects <= maxSuspects
+
 /** The share of its contribution that a probe steps along: about its weight among a few workers. */
 export const probeShare = 0.2
 

@@ -89,6 +89,7 @@ function joinOf(state: PeerState): Join {
 export function watchLeader(ctx: StepContext): void {
   const { joined, lead, leader, heardLeaderAt } = ctx.state
   if (lead !== null) return
+  change(ctx, { referredTo: null })
   // An admitted voter has no leader once it has learned of a later term.
   if ((joined || leader !== null) && ctx.at - heardLeaderAt > silenceMs) {
     const message = `No sign of life from the leader for ${silenceMs / 1000} s; asking other peers who leads now.`
@@ -149,7 +150,9 @@ export function onRedirect(
     )
   const isNews = leader !== null && leader !== state.leader && term >= state.term
   if (!isNews || leader === state.setup.self.id || leader === from) return
-  if (!state.connected.includes(leader)) return
+  // Every neighbour names the same leader.
+  if (!state.connected.includes(leader) || leader === state.referredTo) return
+  change(ctx, { referredTo: leader })
   send(ctx, leader, joinOf(state))
 }
 

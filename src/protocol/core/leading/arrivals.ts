@@ -22,7 +22,7 @@ import { holdsLease, nameOf, propose, sendEntries } from './proposals.js'
 import { outerStepFor } from './recipe.js'
 import { revokeIfBroken } from './revoking.js'
 import { stopIfDue } from './stop.js'
-import { findingOn } from './watching.js'
+import { findingOn, isProbing } from './watching.js'
 
 /** Most contributions kept without a verdict. Usually there is one per worker. */
 const maxArrived = 1_000
@@ -60,7 +60,8 @@ export function onContribution(ctx: StepContext, { from, manifest, problem, sket
     ctx,
     gone.map(([, one]) => one.manifest.payload),
   )
-  orderArrived(ctx)
+  // Those that wait for a probe to end need not be judged again with every arrival.
+  orderArrived(ctx, lead !== null && isProbing(lead) ? { [assignment]: arrival } : arrived)
 }
 
 /** Drops the oldest contributions beyond the limits per worker and in total. Each may be as large as the model. */
@@ -74,11 +75,12 @@ function withinLimits(arrived: Replica['arrived'], from: PeerId, { run }: PeerSe
 }
 
 /** Orders all contributions on hand, in order of arrival. Those of suspects come last, as they are compared with others. */
-export function orderArrived(ctx: StepContext): void {
-  const { lead, replica } = ctx.state
-  if (lead === null || replica === null || lead.head.finished !== null || !holdsLease(ctx)) return
-  const isSuspect = ({ from }: Arrival) => Number(lead.watch.suspects.includes(from))
-  for (const arrival of Object.values(replica.arrived).sort((a, b) => isSuspect(a) - isSuspect(b)))
+export function orderArrived(ctx: StepContext, arrived = ctx.state.replica?.arrived ?? {}): void {
+  const { lead } = ctx.state
+  if (lead === null || lead.head.finished !== null || !holdsLease(ctx)) return
+  const suspects = new Set(lead.watch.suspects)
+  const isSuspect = ({ from }: Arrival) => Number(suspects.has(from))
+  for (const arrival of Object.values(arrived).sort((a, b) => isSuspect(a) - isSuspect(b)))
     if (ctx.state.lead?.head.open[arrival.manifest.assignment]?.worker === arrival.from) order(ctx, arrival)
 }
 

@@ -11,6 +11,7 @@ import {
   glaringShare,
   isCopy,
   isWorthProbe,
+  isWorthWaiting,
   probeBatches,
   probeShare,
   suspectShare,
@@ -34,6 +35,8 @@ export const noWatch: Watch = {
   probe: null,
   spentMs: 0,
 }
+
+export const isProbing = ({ watch }: LeaderState): boolean => watch.probe?.finding === 'undecided'
 
 export function findingOn(ctx: StepContext, { from, manifest, sketch }: Arrival): Finding {
   const { lead, setup } = ctx.state
@@ -92,7 +95,7 @@ function examine(
 ): Finding {
   const { lead, setup } = ctx.state
   if (lead === null) return 'sound'
-  const { probe, spentMs } = lead.watch
+  const { probe, spentMs, suspects } = lead.watch
   const { assignment, base } = manifest
   if (probe?.assignment === assignment) return probe.finding
   const { refusals } = lead.head.members[worker]
@@ -100,7 +103,8 @@ function examine(
   if (agreement === null || !isWorthProbe(agreement, spent)) return 'sound'
   const control = closestInSteps(concurrent, manifest)
   if (control === undefined) return mayGetControl(lead, worker) ? 'undecided' : 'sound'
-  if (probe?.finding === 'undecided') return 'undecided'
+  if (isProbing(lead))
+    return refusals > 0 || isWorthWaiting(agreement, suspects.length) ? 'undecided' : 'sound'
   changeWatch(ctx, {
     probe: { assignment, worker, other: control.worker, since: ctx.at, finding: 'undecided' },
   })
