@@ -27,8 +27,9 @@ export function filterKeys<Key extends string, Value>(
   return Object.fromEntries(entriesOf(record).filter(([key]) => keep(key))) as Record<Key, Value>
 }
 
-/** Returns the record without one of its keys. This is much faster than filtering. */
+/** Returns the record without one of its keys. With many keys, a rest pattern takes several times as long. */
 export function without<Key extends string, Value>(record: ByKey<Key, Value>, key: Key): ByKey<Key, Value> {
-  const { [key]: _, ...rest } = record
-  return rest as Record<Key, Value>
+  const rest = {} as Record<Key, Value>
+  for (const other of keysOf(record)) if (other !== key) rest[other] = record[other]
+  return rest
 }

@@ -207,7 +207,7 @@ export function assignAhead(ctx: StepContext): void {
   const { roundsAhead } = setup.run
   if (lead === null || replica === null || roundsAhead === 0 || !mayAssign(ctx) || isWindingUp(ctx)) return
   if (replica.applied < lead.head.version) return
-  const conditions = conditionsAhead(lead, setup.run)
+  const conditions = conditionsAhead(ctx, lead)
   for (const { id } of presentWorkers(lead.head)) {
     const open = openAssignmentsOf(lead.head, id)
     let last = open.at(-1)

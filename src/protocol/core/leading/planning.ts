@@ -20,7 +20,7 @@ import {
 } from '../ledger/ledger.js'
 import { changeLead, type StepContext } from '../step-context.js'
 import { isAnyDue, roundUntil, runningCadence, waitMs } from './cadence.js'
-import { pauseOf, progressFor, ratesFor, stepsNow } from './recipe.js'
+import { type Outlook, outlookOf, pauseOf, progressFor, ratesFor, stepsNow } from './recipe.js'
 import { fastestOf, graceOf, type Pace, paceOf, stepsFor } from './round-times.js'
 import { timeLimitOf } from './stop.js'
 
@@ -31,6 +31,8 @@ export interface Conditions extends Pace {
   readonly localSteps: number
   /** The steps of each home, if the texts decide them. One without any rests. */
   readonly ofHomes?: ReadonlyMap<PeerId, number>
+  /** Null without a recipe. */
+  readonly outlook: Outlook | null
 }
 
 /** The run with the recipe's choices in place of the defaults. */
@@ -56,25 +58,27 @@ export function beginRounds(ctx: StepContext, lead: LeaderState, workers: readon
   const { run } = ctx.state.setup
   const { head } = lead
   const fastest = fastestOf(head)
+  const outlook = outlookOf(ctx, lead)
   const running = runningCadence(lead, ctx.at)
-  if (running !== null) return { fastest, ends: null, window: head.window, localSteps: running.steps }
+  if (running !== null)
+    return { fastest, ends: null, outlook, window: head.window, localSteps: running.steps }
   const localSteps = head.tuned === undefined ? run.localSteps : stepsNow(ctx, lead, head.tuned.tuning)
   if (hasShares(run)) {
     const ofHomes = stepsOfHomes(head, ctx.state.setup, localSteps)
-    return { fastest, ends: null, window: head.window + 1, localSteps, ofHomes }
+    return { fastest, ends: null, outlook, window: head.window + 1, localSteps, ofHomes }
   }
   if (isTimed(run) && fastest !== null) {
     const everyMs = (1000 * localSteps) / fastest + pauseOf(lead)
     changeLead(ctx, { cadence: { dueAt: ctx.at + everyMs, everyMs, steps: localSteps } })
   }
   const pace = paceOf(lead, { ...effectiveGenesis(run, lead), localSteps }, workers, ctx.at)
-  return { ...pace, window: head.window + 1, localSteps }
+  return { ...pace, outlook, window: head.window + 1, localSteps }
 }
 
 /** The conditions for rounds that are assigned in advance. */
-export const conditionsAhead = (lead: LeaderState, run: RunConfig): Conditions => ({
-  ...{ fastest: fastestOf(lead.head), ends: null, window: lead.head.window },
-  localSteps: effectiveGenesis(run, lead).localSteps,
+export const conditionsAhead = (ctx: StepContext, lead: LeaderState): Conditions => ({
+  ...{ fastest: fastestOf(lead.head), ends: null, outlook: outlookOf(ctx, lead), window: lead.head.window },
+  localSteps: effectiveGenesis(ctx.state.setup.run, lead).localSteps,
 })
 
 /** A round that ends at a time gets data for this many times its expected steps. */
@@ -89,7 +93,7 @@ export function planRound(
 ): Pick<Assignment, 'position' | 'steps' | 'plan'> {
   const { run } = ctx.state.setup
   const { head, cadence } = lead
-  const { localSteps, window } = conditions
+  const { localSteps, window, outlook } = conditions
   const text = head.members[worker].home?.text
   const counted =
     conditions.ofHomes?.get(worker) ??
@@ -97,7 +101,7 @@ export function planRound(
       text === undefined ? 0 : leastSteps(text, run),
       stepsFor(lead, { ...effectiveGenesis(run, lead), localSteps }, worker, conditions),
     )
-  if (head.tuned === undefined) return nextInterval(shard, counted)
+  if (outlook === null) return nextInterval(shard, counted)
   // A lone worker counts its steps, so that a seed gives the same model whatever the clock says.
   const isAlone = presentWorkers(head).length === 1 && timeLimitOf(ctx) === null
   const timed = cadence === null || isAlone ? null : roundUntil(cadence, lead, worker, ctx.at)
@@ -115,8 +119,8 @@ export function planRound(
     steps,
     plan: {
       intervals,
-      rates: ratesFor(ctx, lead, head.tuned.tuning, span, before, text),
-      ...(isLoop(run) && progressFor(ctx, lead, head.tuned.tuning, span, before)),
+      rates: ratesFor(ctx.state.setup, head, outlook, span, before, text),
+      ...(isLoop(run) && progressFor(outlook, span, before)),
       share: steps / localSteps,
       ...(timed !== null && { forMs: timed.forMs }),
       ...(hasWindows(run) && (timed?.isDue ?? true) && { window }),

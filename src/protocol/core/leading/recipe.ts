@@ -2,6 +2,7 @@
 // each contribution its weight.
 
 import type { PeerId } from '../../../base/ids.js'
+import { memoized } from '../../../base/memoized.js'
 import { median, sum } from '../../../base/statistics.js'
 import type { Rates, RoundPlan } from '../../inner/round-plan.js'
 import { type HomeText, homeWeight, sharesOfLargest } from '../../outer/home-shares.js'
@@ -22,7 +23,7 @@ import type { RunConfig } from '../../swarmfile/run-schema.js'
 import { standingOf } from '../homes/standing.js'
 import type { LeaderState } from '../leader-state.js'
 import type { ApplyEntry, Assignment } from '../ledger/entries.js'
-import { type LedgerState, type Member, presentWorkers } from '../ledger/ledger.js'
+import { type LedgerState, type Member, mostSteps, presentWorkers } from '../ledger/ledger.js'
 import type { PeerSetup } from '../state.js'
 import { changeLead, type StepContext } from '../step-context.js'
 import { propose } from './proposals.js'
@@ -84,7 +85,8 @@ function speedShare(member: Member, fastest: number | null): number {
   return member.contributions > 0 ? share : Math.min(1, share)
 }
 
-export const overheadOf = (lead: LeaderState, worker: PeerId): number => median(overheadsOf(lead, worker))
+export const overheadOf = (lead: LeaderState, worker: PeerId): number => usualOf(overheadsOf(lead, worker))
+const usualOf = memoized(median)
 
 /** The time that even the best-placed worker loses in each round, in ms. Rounds are longer by this much. */
 export function pauseOf(lead: LeaderState): number {
@@ -135,6 +137,17 @@ export function stepsNow(ctx: StepContext, lead: LeaderState, { localSteps }: Tu
   return Math.max(1, Math.min(localSteps, steps))
 }
 
+/** Where the run stands when rounds begin. It takes a look at every worker, so those that begin together share it. */
+export interface Outlook {
+  readonly tuning: Tuning
+  readonly horizon: Horizon | null
+}
+
+export function outlookOf(ctx: StepContext, lead: LeaderState): Outlook | null {
+  const tuning = lead.head.tuned?.tuning
+  return tuning === undefined ? null : { tuning, horizon: horizonAt(ctx, lead, tuning.localSteps) }
+}
+
 /**
  * The learning rates of a round.
  *
@@ -143,35 +156,31 @@ export function stepsNow(ctx: StepContext, lead: LeaderState, { localSteps }: Tu
  * @param text the worker's own, in a private run
  */
 export function ratesFor(
-  ctx: StepContext,
-  lead: LeaderState,
-  tuning: Tuning,
+  setup: PeerSetup,
+  head: LedgerState,
+  { tuning, horizon }: Outlook,
   span: number,
   before: number,
   text?: HomeText,
 ): Rates {
   const { localSteps } = tuning
-  const innerRate = tuning.innerRate * rateFactorOf(text, ctx.state.setup)
+  const innerRate = tuning.innerRate * rateFactorOf(text, setup)
   const rounds = [before, before + span / localSteps] as const
-  const steps = Math.max(0, ...Object.values(lead.head.members).map((member) => member.steps))
   return {
-    ...ratesBetween(horizonAt(ctx, lead, localSteps), rounds, innerRate, ctx.state.setup.run),
-    warmed: steps + before * localSteps,
+    ...ratesBetween(horizon, rounds, innerRate, setup.run),
+    warmed: mostSteps(head) + before * localSteps,
   }
 }
 
 /** How far the run is during a round, for a loop's own schedule; empty if no end is in sight. See `ratesFor`. */
 export function progressFor(
-  ctx: StepContext,
-  lead: LeaderState,
-  { localSteps }: Tuning,
+  { tuning, horizon }: Outlook,
   span: number,
   before: number,
 ): Pick<RoundPlan, 'progress'> {
-  const horizon = horizonAt(ctx, lead, localSteps)
   if (horizon === null) return {}
   const after = (rounds: number) => Math.min(1, horizon.done + rounds * horizon.perRound)
-  return { progress: [after(before), after(before + span / localSteps)] }
+  return { progress: [after(before), after(before + span / tuning.localSteps)] }
 }
 
 /** The recipe knows delayed Nesterov on all parameters. Any other outer step is the user's. */
@@ -203,7 +212,8 @@ export function outerStepFor(
   // Others have gone on for this many rounds without it, so it points the less where the model should go.
   const roundsLate = Math.max(0, staleness / bufferSize - 1 - setup.run.roundsAhead)
   // The others make up for a suspect.
-  const counts = ({ id }: Member) => id === worker || !lead.watch.suspects.includes(id)
+  const suspects = new Set(lead.watch.suspects)
+  const counts = ({ id }: Member) => id === worker || !suspects.has(id)
   const shares = sharesOf(measured(lead, setup, presentWorkers(lead.head).filter(counts)), localSteps)
   // Those who cannot keep the beat are not among the weights of a round, so together they count as one worker.
   const offBeat = plan.window === undefined ? shares.filter((share) => share === 0).length : 0

@@ -10,7 +10,7 @@ import { isSynchronous } from '../../swarmfile/recipe.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import { awaitsMerges } from '../apart/merge-turns.js'
 import { passOfHomes, sleepers, standingOf, tokensPerHomeStep } from '../homes/standing.js'
-import { type LedgerState, presentWorkers } from '../ledger/ledger.js'
+import { type LedgerState, mostSteps, presentWorkers } from '../ledger/ledger.js'
 import type { AskLimit } from '../messages.js'
 import type { PeerState } from '../state.js'
 import { change, emit, refuse, report, type StepContext, toLeader } from '../step-context.js'
@@ -65,8 +65,8 @@ export function passIn({ setup, lead, replica }: PeerState): Pass | undefined {
   const ledger = lead?.head ?? replica?.ledger
   if (isPrivate(run)) return ledger && passOfHomes(ledger, setup)
   if (pass === undefined || ledger === undefined) return pass
-  const most = Math.max(0, ...Object.values(ledger.members).map(({ steps }) => steps))
-  const workers = (ledger.steps + assumedSteps * presentWorkers(ledger).length) / (most + assumedSteps)
+  const workers =
+    (ledger.steps + assumedSteps * presentWorkers(ledger).length) / (mostSteps(ledger) + assumedSteps)
   return { ...pass, auto: passesTogether(pass, Math.max(1, workers), run.adapter !== undefined) }
 }
 

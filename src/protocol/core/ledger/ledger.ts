@@ -189,6 +189,13 @@ export const presentMembers = ({ members }: LedgerState): readonly Member[] => p
 export const presentWorkers = ({ members }: LedgerState): readonly Member[] => present(members).workers
 export const presentReplicas = ({ members }: LedgerState): readonly Member[] => present(members).replicas
 
+/** The most steps that one member has taken. */
+export const mostSteps = ({ members }: LedgerState): number => mostStepsOf(members)
+
+const mostStepsOf = memoized((members: LedgerState['members']) =>
+  Object.values(members).reduce((most, { steps }) => Math.max(most, steps), 0),
+)
+
 /** The data of a round. */
 export const shardOf = (state: LedgerState, { worker, shard }: Pick<Assignment, 'worker' | 'shard'>): Shard =>
   state.members[worker]?.home?.shard ?? state.shards[shard]
