@@ -195,6 +195,20 @@ describe('Entries that name a payload', () => {
     assert.deepEqual(answers(driven).at(-1), [true, start + 4])
   })
 
+  it('replace those of an earlier leader once it is here', () => {
+    const driven = voter(other, three)
+    driven.prompt = false
+    append(driven, [round[0], validate(start + 2), validate(start + 3)]).flush()
+    append(driven, [entry(start + 2, 'apply', 3)], {
+      prev: { index: start + 1, term: 2 },
+      term: 3,
+      from: third,
+    })
+    driven.event({ type: 'payload-held', payload: payloadOf(assignmentId(start + 1)) }).flush()
+    assert.deepEqual(lastPoint(driven.replica), { index: start + 2, term: 3 })
+    assert.deepEqual(answers(driven, third).at(-1), [true, start + 2])
+  })
+
   it('request it again if it could not be fetched', () => {
     const driven = voter(other, three)
     driven.prompt = false

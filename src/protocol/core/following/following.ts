@@ -105,8 +105,9 @@ export function onPayloadHeld(ctx: StepContext, payload: Hash): void {
   if (waiting?.payload !== payload) return
   changeReplica(ctx, { waiting: null })
   const before = waiting.entries[0].index - 1
-  if (leader !== null && lastPoint(replica).index === before)
-    persistEntries(ctx, leader, waiting.entries, before)
+  // The log is longer if these entries replace some of an earlier leader's.
+  if (leader !== null && lastPoint(replica).index >= before)
+    acceptEntries(ctx, leader, before, waiting.entries)
 }
 
 /** The payload could not be fetched. The next heartbeat leads to another request for it. */
