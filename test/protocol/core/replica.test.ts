@@ -125,6 +125,14 @@ describe('A replica', () => {
     )
   })
 
+  it('whose place is taken while it fetches its snapshot continues as a worker', () => {
+    const driven = new Driven(setupOf(other)).start(founder)
+    driven.from(founder, welcome(asReplica)).from(founder, welcome()).event(installed)
+    assert.equal(driven.state.replica, null)
+    entries(driven, assign({ ...round, base: 7, baseDigest: digestOf(7) }, start + 1))
+    assert.equal(driven.of('fetch-theta').length, 1)
+  })
+
   it('keeps log entries after a snapshot, as a majority may depend on them', () => {
     const driven = append(member(true), rounds)
     driven.from(founder, { type: 'heal', ...fenced, version: 1, stateDigest: digestOf(9) })

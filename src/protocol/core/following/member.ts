@@ -216,7 +216,7 @@ export function onWelcome(ctx: StepContext, welcome: Welcome): void {
 
 /** A returning replica whose place was taken continues as a plain worker. */
 export function continueAsWorker(ctx: StepContext): void {
-  if (ctx.state.replica === null) return
+  if (ctx.state.replica === null && !ctx.state.installing) return
   const message = 'Other peers have taken over holding the outer state, so this peer continues as a worker.'
   report(ctx, { type: 'warning', message })
   giveUpReplica(ctx)
