@@ -107,7 +107,7 @@ export function createPeer(setup: PeerSetup): PeerState {
       offers: 0,
       ahead: [],
       over: [],
-      gaveUp: null,
+      gaveUp: [],
       codec: null,
       transfers: [],
       speed: null,

@@ -161,8 +161,8 @@ export interface Worker {
   readonly ahead: readonly Assignment[]
   /** Completed assignments, oldest first. */
   readonly over: readonly AssignmentId[]
-  /** The latest round that failed here, reported again if a leader still waits for it. */
-  readonly gaveUp: { readonly assignment: AssignmentId; readonly reason: string } | null
+  /** Those of them that failed here, reported again if a leader still waits for one. */
+  readonly gaveUp: readonly { readonly assignment: AssignmentId; readonly reason: string }[]
   readonly speed: number | null
   /** Work trained without a leader that the run does not have yet; null if there is none. */
   readonly apart: WorkApart | null

@@ -95,6 +95,20 @@ describe('A member', () => {
     assert.equal(driven.of('fetch-theta').length, 1)
   })
 
+  it('repeats this for each of several rounds that it gave up', () => {
+    const driven = member(false)
+    const rounds = [round, { ...round, id: assignmentId(start + 2), after: round.id }]
+    const assignAll = () => entries(driven, ...rounds.map((one, at) => assign(one, start + 1 + at)))
+    assignAll()
+    for (const _ of rounds) driven.event({ type: 'theta-failed', version: 0, reason: 'gone' })
+    driven.clear()
+    assignAll()
+    assert.deepEqual(
+      driven.sent(founder, 'give-up').map(({ assignment }) => assignment),
+      rounds.map(({ id }) => id),
+    )
+  })
+
   it('gives up a round interrupted by a restart if its base version is out of date by now', () => {
     const others: Assignment = { ...round, id: assignmentId(start + 2), worker: founder, position: 10 }
     const log = [assign(round, start + 1), assign(others, start + 2), apply(start + 3, others.id)]

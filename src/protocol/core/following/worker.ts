@@ -82,8 +82,8 @@ function acceptAssignment(ctx: StepContext, assignment: Assignment): void {
   const { worker, finishing, leaving } = ctx.state
   if (finishing !== null || leaving) return
   // Only repeats the message, as another round may have started since.
-  if (worker.gaveUp?.assignment === assignment.id)
-    return toLeader(ctx, { type: 'give-up', ...worker.gaveUp, ...turnRequest(ctx.state) })
+  const gaveUp = worker.gaveUp.find((round) => round.assignment === assignment.id)
+  if (gaveUp !== undefined) return toLeader(ctx, { type: 'give-up', ...gaveUp, ...turnRequest(ctx.state) })
   if (worker.over.includes(assignment.id) || assignmentsOf(ctx.state).includes(assignment.id)) return
   if (assignment.after === null) {
     if (worker.now.phase === 'training') emit(ctx, { type: 'abort-training' })
@@ -261,7 +261,8 @@ export function onTrainingFailed(ctx: StepContext, id: AssignmentId, reason: str
 
 function giveUp(ctx: StepContext, assignment: AssignmentId, reason: string): void {
   const over = completedWith(ctx.state, assignment)
-  changeWorker(ctx, { now: { phase: 'idle' }, gaveUp: { assignment, reason }, over })
+  const earlier = ctx.state.worker.gaveUp.filter((round) => over.includes(round.assignment))
+  changeWorker(ctx, { now: { phase: 'idle' }, gaveUp: [...earlier, { assignment, reason }], over })
   toLeader(ctx, { type: 'give-up', assignment, reason, ...turnRequest(ctx.state) })
   startNextRound(ctx)
 }
