@@ -16,6 +16,8 @@ import { violated } from './invariant-violation.js'
 /** Number of entries that a new voter may lack, as some are always in transit. */
 const maxBehind = 100
 
+const formerReplica = 'that is a worker; if it was a replica once, docs/limits.md states this under "Trust"'
+
 /** Keeps track of every leader and every vote. */
 export class LeaderInvariants {
   readonly #leaderOf = new Map<Term, PeerId>()
@@ -61,10 +63,11 @@ export class LeaderInvariants {
   }
 
   /** A replica follows only the leader of its term. */
-  checkFollowed(name: string, { leader, term }: PeerState): void {
+  checkFollowed(name: string, { leader, term }: PeerState, { members }: LedgerState): void {
     const elected = this.#leaderOf.get(term)
-    if (leader !== null && elected !== undefined && leader !== elected)
-      violated(`${name} follows ${leader} in term ${term}, but its leader is ${elected}`)
+    if (leader === null || elected === undefined || leader === elected) return
+    const note = members[leader]?.replica === false ? ` (${formerReplica})` : ''
+    violated(`${name} follows ${leader} in term ${term}, but its leader is ${elected}${note}`)
   }
 
   /** The entries that a replica believes to match its leader's log do match (Raft, section 5.3). */
