@@ -68,6 +68,14 @@ describe('A peer looking for the leader', () => {
     assert.deepEqual([driven.state.leader, driven.state.joined], [null, false])
   })
 
+  it('asks it once however many name it, and again when it has waited in vain', () => {
+    const driven = new Driven(setupOf(other)).start(founder, third).clear()
+    for (let i = 0; i < 3; i++) driven.from(founder, redirect())
+    assert.equal(joins(driven).length, 1)
+    driven.timer('rejoin').clear().from(founder, redirect())
+    assert.equal(joins(driven).length, 1)
+  })
+
   it('dials the replicas it hears of if it is not connected to them yet', () => {
     const replicas = [founder, third, other].map((peer) => ({ peer, addresses: ['/ip4/10.0.0.1/tcp/1'] }))
     const driven = new Driven(setupOf(other)).start(founder).clear().from(founder, redirect({ replicas }))

@@ -8,6 +8,7 @@ import type { TraceLine } from '../../../src/lab/simulator/options.js'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import { toyHome } from '../../../src/lab/simulator/toy-trainer.js'
 import { statusOf } from '../../../src/peer/status/status.js'
+import { isWorthWaiting } from '../../../src/protocol/outer/harm.js'
 import { gotWrong, type Nonsense, nonsense } from './nonsense.js'
 import { equals, record, runConfig, simulate, toyOf } from './swarms.js'
 
@@ -135,6 +136,18 @@ describe('A worker that harms the run', () => {
       /of peer-4 point against those of the others.*Its text may just be very different/,
     )
     assert.deepEqual(refused(swarm), [])
+  })
+})
+
+describe("A suspect's contribution, while another is probed", () => {
+  const waits = (share: number, suspects: number) => isWorthWaiting({ usual: 0.3, share }, suspects)
+
+  it('waits for its turn among a few suspects, but not among hundreds', () => {
+    assert.deepEqual([waits(0.1, 8), waits(0.1, 300)], [true, false])
+  })
+
+  it('waits among any number if it points against the others', () => {
+    assert.equal(waits(-0.1, 300), true)
   })
 })
 
