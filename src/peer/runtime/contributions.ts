@@ -22,8 +22,8 @@ export interface DurablePayloads {
 
 export class Contributions {
   readonly #payloads = new Map<Hash, Uint8Array>()
-  /** Payloads being written to disk, each with its number of pending writes. */
-  readonly #writing = new Map<Hash, number>()
+  /** Payloads being written to disk, each once for every pending write. In a burst they are nowhere else. */
+  readonly #writing = new Map<Hash, readonly Uint8Array[]>()
   /** Callbacks waiting for payloads that are arriving by gossip, called when one is complete or given up. */
   readonly #waiters = new Map<Hash, (() => void)[]>()
 
@@ -89,7 +89,7 @@ export class Contributions {
 
   /** A payload from this peer's own memory or disk; null if it has none. */
   async held(hash: Hash): Promise<Uint8Array | null> {
-    return this.#payloads.get(hash) ?? (await this.disk.get(hash))
+    return this.#payloads.get(hash) ?? this.#writing.get(hash)?.[0] ?? (await this.disk.get(hash))
   }
 
   /** Stores a payload that the ledger refers to, then reports that it is durable. */
@@ -114,14 +114,14 @@ export class Contributions {
    * that the payload is here, and will drop it again.
    */
   async #tellDurable(hash: Hash, bytes: Uint8Array, event: NewEvent): Promise<void> {
-    this.#writing.set(hash, (this.#writing.get(hash) ?? 0) + 1)
+    this.#writing.set(hash, [...(this.#writing.get(hash) ?? []), bytes])
     try {
       await this.disk.put(hash, bytes)
     } catch (error) {
       return this.fail(error)
     } finally {
-      const others = (this.#writing.get(hash) ?? 1) - 1
-      if (others > 0) this.#writing.set(hash, others)
+      const others = this.#writing.get(hash)?.slice(1) ?? []
+      if (others.length > 0) this.#writing.set(hash, others)
       else this.#writing.delete(hash)
     }
     this.dispatch(event)

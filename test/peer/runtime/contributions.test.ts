@@ -60,6 +60,17 @@ describe('An arriving contribution', () => {
     assert.deepEqual(disk.deleted, [manifest.payload])
   })
 
+  it('is at hand while it waits for the disk, however many arrive after it', async () => {
+    const burst = Array.from({ length: 100 }, (_, at) => contributionOf([3 * (at + 1), 4 * (at + 1)]))
+    const written = burst.map(() => new BusyDisk())
+    const puts = written.map(({ put }) => put)
+    const disk = { ...new BusyDisk(), put: () => (puts.shift() ?? assert.fail())() }
+    const contributions = new Contributions(noFetch, format, disk, () => {}, unexpected, realWorld)
+    for (const { manifest, payload } of burst) void contributions.arrived(alice, manifest, payload)
+    await Promise.all(written.map(({ begun }) => begun))
+    assert.equal(await contributions.payload(burst[0].manifest.payload, [bob]), burst[0].payload)
+  })
+
   const flaws = [
     ['has the length of a different model', contributionOf([3, 4, 0]), /12 bytes long, not 8/],
     [
