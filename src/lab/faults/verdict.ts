@@ -1,4 +1,5 @@
 // Checks from the records of a run whether the protocol kept its promises, and describes every violation.
+import { finalStatsMs } from '../../protocol/core/deadlines.js'
 import { type RecordOf, type RunRecord, recordsOf, timeOf } from '../../protocol/records.js'
 
 export interface Checked {
@@ -225,17 +226,19 @@ function ledgerConflicts(records: readonly RunRecord[]): string[] {
 }
 
 function stuckRun(records: readonly RunRecord[]): string[] {
-  const ends = recordsOf(records, 'fault').map((record) => timeOf(record) + 1000 * record.forSeconds)
-  if (ends.length === 0) return []
-  const mended = maximum(ends)
+  const faults = recordsOf(records, 'fault')
+  if (faults.length === 0) return []
+  const mended = maximum(faults.map((record) => timeOf(record) + 1000 * record.forSeconds))
   const isLater = (record: RunRecord) => timeOf(record) > mended
   const before = recordsOf(records, 'applied').filter((record) => !isLater(record))
   const reached = maximum(before.map(({ version }) => version))
   if (recordsOf(records, 'applied').some((record) => isLater(record) && record.version > reached)) return []
-  const finished = recordsOf(records, 'run-finished').some(isLater)
-  const last = maximum(records.map(timeOf))
+  const end = recordsOf(records, 'run-finished').find((one) => timeOf(one) >= maximum(faults.map(timeOf)))
+  // A run that has met its stop rule makes no versions while it waits for the totals of peers that were killed.
+  const last = end?.ok ? timeOf(end) - finalStatsMs : maximum(records.map(timeOf))
+  const hasFailed = end !== undefined && !end.ok && isLater(end)
   // The records end too soon after the last fault to tell.
-  if (!finished && last - mended < patienceMs) return []
+  if (!hasFailed && last - mended < patienceMs) return []
   return [
     `there was no version after ${reached}, although the last fault ended at ${new Date(mended).toISOString()}`,
   ]

@@ -207,6 +207,18 @@ describe('The verdict on a run', () => {
     assert.deepEqual(violations(stood.slice(0, -1)), [])
   })
 
+  it('is not that the run is stuck if it was ending anyway', () => {
+    const ended = (second: number, ok: boolean) =>
+      violations([
+        ...sound.slice(0, 12),
+        fault(9, 2),
+        at(second, 'b', { type: 'run-finished', ok } as Report),
+      ])
+    assert.deepEqual(ended(45, true), [])
+    assert.match(ended(45, false).join(), /^there was no version after 1/)
+    assert.match(ended(600, true).join(), /^there was no version after 1/)
+  })
+
   it('only covers the time since a forced recovery, which loses what others held', () => {
     const recovered: RunRecord = {
       time: new Date(Date.UTC(2026, 0, 1, 0, 0, 20)).toISOString(),
