@@ -129,6 +129,8 @@ export class VirtualStates implements LatestStates<Snapshot>, FetchedThetas, Ser
   }
 
   async givenTheta(version: Version): Promise<Uint8Array | undefined> {
+    const broadcast = this.#broadcasts.get(version)
+    if (broadcast !== undefined) return bytesUnder(broadcast)
     const held = this.held.get(version)
     if (held === undefined) return undefined
     const bytes = bytesUnder(held.outer.theta)

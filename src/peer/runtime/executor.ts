@@ -157,7 +157,7 @@ export class Executor {
         await fetches.arrival(name.hash)
         return (
           broadcasts.open(name.hash) ??
-          fetches.delta(name.hash) ??
+          (await fetches.passedOn(name.hash)) ??
           rounds.held(name.hash) ??
           apart?.held(name.hash) ??
           contributions.held(name.hash)

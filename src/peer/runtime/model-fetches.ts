@@ -31,7 +31,10 @@ export interface FetchedThetas {
 
 export interface FetchParts extends BroadcastTools {
   readonly mesh: Pick<SwarmMesh, 'fetchLarge'>
-  readonly states: FetchedThetas & { theta(version: Version): Promise<Vector | undefined> }
+  readonly states: FetchedThetas & {
+    theta(version: Version): Promise<Vector | undefined>
+    givenTheta(version: Version): Promise<Uint8Array | BulkContent | undefined>
+  }
   readonly deltaBase: DeltaBase
   /** The model's parameter count. */
   readonly parameters: number
@@ -49,7 +52,7 @@ const deltasPassedOn = 2
 
 export class ModelFetches {
   readonly #deltas = new Shelf(deltasPassedOn)
-  /** What neighbours may wait for, by version or by the hash of a delta. */
+  /** What neighbours may wait for, by version or by the hash of a delta or broadcast. */
   readonly #arriving = new Map<Version | Hash, Promise<unknown>>()
   readonly #inFlight = new Map<string, Promise<void>>()
   /** The latest vectors that were fetched, by version. */
@@ -76,21 +79,27 @@ export class ModelFetches {
     )
   }
 
-  /** Resolves once this version or delta is not on its way here any more. */
+  /** Resolves once this version, delta or broadcast is not on its way here any more. */
   async arrival(name: Version | Hash): Promise<void> {
     await this.#arriving.get(name)?.catch(() => {})
   }
 
-  /** A delta that this worker passes on; null if it is not here. */
-  delta(name: Hash): Uint8Array | BulkContent | null {
-    return this.#deltas.open(name)
+  /** A delta or a whole broadcast that this worker passes on; null if it is not here. */
+  async passedOn(name: Hash): Promise<Uint8Array | BulkContent | null> {
+    const version = this.#versionWith(name)
+    if (version === undefined) return this.#deltas.open(name)
+    return (await this.parts.states.givenTheta(version)) ?? null
   }
 
   clear(): void {
     this.#deltas.clear()
   }
 
-  #awaitable(name: Version | Hash, arrival: Promise<void>): Promise<void> {
+  #versionWith(digest: Hash | undefined): Version | undefined {
+    return [...this.#taken].findLast(([, one]) => one === digest)?.[0]
+  }
+
+  #awaitable<Result>(name: Version | Hash, arrival: Promise<Result>): Promise<Result> {
     this.#arriving.set(name, arrival)
     return arrival.finally(() => this.#arriving.delete(name))
   }
@@ -110,9 +119,12 @@ export class ModelFetches {
     const { version, digest, broadcast, neighbours } = wanted
     if (broadcast !== undefined) {
       if (this.#holds(version, broadcast.digest)) return
-      // Only its leader has a broadcast, but any replica has theta, which does as well.
-      const got = await this.#broadcast(broadcast, wanted).catch(() => null)
-      if (got !== null) return this.#take(version, broadcast.digest, got, false)
+      // Of the replicas only the leader has a broadcast, but each has theta, which does as well.
+      const isTaken = this.#broadcast(broadcast, wanted).then(
+        (got) => this.#take(version, broadcast.digest, got, false).then(() => true),
+        () => false,
+      )
+      if (await (neighbours === undefined ? isTaken : this.#awaitable(broadcast.digest, isTaken))) return
     }
     if (this.#holds(version, digest)) return
     const taken = this.#theta(wanted).then((theta) => this.#take(version, digest, theta, true))
@@ -155,9 +167,9 @@ export class ModelFetches {
       await this.#awaitable(payload, shelved)
       return this.#deltas.open(payload) ?? fetch(payload, codec)
     }
-    const held = [...this.#taken].findLast(([, one]) => one === since?.digest)
-    const start = held && (await states.theta(held[0]))
-    if (since === undefined || start === undefined) return fetch(digest, 'fp32')
+    const held = this.#versionWith(since?.digest)
+    const start = held === undefined ? undefined : await states.theta(held)
+    if (since === undefined || start === undefined) return fetch(digest, 'fp32', neighbours)
     const deltas: { content: Uint8Array | BulkContent; codec: CodecName }[] = []
     try {
       return await whileKept(start, async () => {

@@ -1,7 +1,7 @@
 // How effects are carried out: publishing, a round whose base version is gone, and requests from other peers.
 
 import assert from 'node:assert/strict'
-import { assignmentId, hash } from '../../../src/base/ids.js'
+import { assignmentId, hash, peerId } from '../../../src/base/ids.js'
 import { realWorld } from '../../../src/peer/real-world.js'
 import { BestVersion } from '../../../src/peer/runtime/best-version.js'
 import { Broadcasts } from '../../../src/peer/runtime/broadcasts.js'
@@ -15,6 +15,7 @@ import { OuterStates } from '../../../src/peer/state/outer-states.js'
 import type { Report } from '../../../src/protocol/core/reports.js'
 import { type Mesh, NoSubscribers } from '../../../src/protocol/ports/mesh.js'
 import type { Trainer } from '../../../src/protocol/ports/trainer.js'
+import { fp32 } from '../../../src/protocol/vectors/fp32.js'
 import { outerOptions } from '../../protocol/paper/made.js'
 import {
   alice,
@@ -59,7 +60,12 @@ function executorOver(methods: Partial<Mesh>, fragments = 1) {
     realWorld,
   )
   const states = new OuterStates({ outer: outerOptions({}), compression: exact })
-  const tools = { codecs: new Map(), newRoom: roomInMemory, world: realWorld, dispatch: events.dispatch }
+  const tools = {
+    codecs: new Map([[fp32.name, fp32]]),
+    newRoom: roomInMemory,
+    world: realWorld,
+    dispatch: events.dispatch,
+  }
   const fetches = new ModelFetches({
     ...tools,
     mesh,
@@ -171,6 +177,22 @@ describe('Fetching a version', () => {
       executor.carryOut({ type: 'fetch-theta', version: 3, digest: hash('0'.repeat(64)), donors: [bob] })
     for (let round = 0; round < 2; round++) await events.next('theta-ready')
     assert.equal(fetched, 1)
+  })
+
+  it('asks a neighbour first for a whole broadcast, and passes it on to those who wait for it', async () => {
+    const [whole, digest] = [Uint8Array.of(0, 0, 128, 63, 0, 0, 0, 64), hash('b'.repeat(64))]
+    const neighbour = peerId('neighbour')
+    const asked: unknown[] = []
+    const fetch: Mesh['fetch'] = async (_name, donors) => {
+      asked.push(donors)
+      await new Promise(setImmediate)
+      return whole
+    }
+    const { executor } = executorOver({ fetch })
+    const start = { version: 3, digest: hash('0'.repeat(64)), broadcast: { digest } }
+    executor.carryOut({ type: 'fetch-theta', ...start, donors: [bob], neighbours: [neighbour] })
+    assert.deepEqual(await executor.serve({ kind: 'payload', hash: digest }), whole)
+    assert.deepEqual(asked, [[neighbour, bob]])
   })
 })
 

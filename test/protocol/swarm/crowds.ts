@@ -139,8 +139,8 @@ export function describeGrowth(few: number, many: number, rounds: number): void 
         assert.ok(large[cost] < 1.1 * small[cost], `${cost}: ${large[cost]} against ${small[cost]}`)
     })
 
-    it('downloads less than half from the leader', () => {
-      assert.ok(large.served < 0.5, String(large.served))
+    it('downloads less than a third from the leader', () => {
+      assert.ok(large.served < 1 / 3, String(large.served))
     })
 
     it('needs one broadcast for a window, however many join in it', () => {
