@@ -34,6 +34,7 @@ const rules: readonly (readonly [RegExp, Rule])[] = [
   [/^ollama /, { needs: 'Ollama' }],
   [/cuda|--gpu/, { needs: 'an NVIDIA GPU' }],
   [/torch|python/, { needs: 'PyTorch, a download of gigabytes' }],
+  [/npx mocha/, { needs: 'half an hour; test:long runs it with fewer seeds' }],
   [/--corpus hf:/, { needs: 'a data set of gigabytes from Hugging Face' }],
   [/^npm ci && npm pack$|^npm install -g /, {}],
   [/npm start$/, { append: `-- ${few}` }],
