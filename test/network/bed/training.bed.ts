@@ -65,7 +65,7 @@ describe('A run without a dedicated relay', () => {
     flock().start(founder, 'anser', ['peer', file])
     const ticket = await flock().ticketOf('anser')
     for (const home of homes) flock().start(home, home.name, ['join', ticket])
-    await relayed()
+    await connected('branta', 'cygnus', 'relayed')
     flock().start(worker, 'dendro', ['join', ticket, '--role', 'worker'])
     await flock().next('joined', ({ name }) => name === 'dendro')
     const { voters } = await flock().next(
@@ -73,21 +73,22 @@ describe('A run without a dedicated relay', () => {
       ({ voters, next }) => voters.length === 3 && next === null,
     )
     assert.deepEqual([...voters].sort(), ['anser', 'branta', 'cygnus'])
+    // The voters may be complete before it joins, and then nobody has had the time to dial it.
+    for (const name of Object.keys(kinds)) await connected(name, 'dendro', 'direct')
     const since = flock().records.length
     await flock().kill('anser')
     for (const name of Object.keys(kinds))
       await flock().next('applied', ({ peer, worker }) => peer !== 'anser' && worker === name, since)
-    await relayed()
+    await connected('branta', 'cygnus', 'relayed')
     flock().assertKept()
 
-    /** Resolves when the two peers are connected through any relay. */
-    async function relayed(): Promise<void> {
-      const { id } = await flock().next('listening', ({ peer }) => peer === 'cygnus')
-      const { status } = peerPaths(flock().folder('branta'), 'branta')
+    async function connected(from: string, to: string, kind: 'direct' | 'relayed'): Promise<void> {
+      const { id } = await flock().next('listening', ({ peer }) => peer === to)
+      const { status } = peerPaths(flock().folder(from), from)
       for (;;) {
         const text = existsSync(status) ? readFileSync(status, 'utf8') : '{"paths":[]}'
         const { paths } = JSON.parse(text) as Pick<PeerStatus, 'paths'>
-        if (paths.some((path) => path.id === id && path.kind === 'relayed')) return
+        if (paths.some((path) => path.id === id && path.kind === kind)) return
         await new Promise((resolve) => setTimeout(resolve, 200))
       }
     }
