@@ -9,6 +9,7 @@ import type { GivenOptions } from '../peer/options/table.js'
 import { runPeer } from '../peer/run-peer.js'
 import { chooseRunFolder } from '../peer/store/run-folder.js'
 import type { EventRecord } from '../protocol/core/reports.js'
+import { layoutAssignments } from '../protocol/swarmfile/data-layout.js'
 import { emulated } from '../protocol/swarmfile/devices.js'
 import type { SwarmFile } from '../protocol/swarmfile/schema.js'
 import { readTicket } from '../protocol/wire/ticket.js'
@@ -53,7 +54,8 @@ export interface Peer {
  */
 export function createPeer(request: PeerRequest): Peer {
   const { name, onRecord = () => {} } = request
-  const swarm = request.swarm === undefined ? null : swarmOf(request.swarm)
+  const swarm =
+    request.swarm === undefined ? null : swarmOf(request.swarm, undefined, layoutAssignments(request))
   const options = optionsOf(request, swarm)
   const stopping = new AbortController()
   const outcome = runPeer(options, onRecord, stopping.signal)

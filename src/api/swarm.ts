@@ -23,8 +23,12 @@ type Constant<Value> = { readonly [Key in keyof Value]: Constant<Value[Key]> }
 export type SwarmDescription = string | Constant<Omit<Keys, 'peers' | 'sweep'> & Partial<Pick<Keys, 'peers'>>>
 
 /** @param more extra checks, as for `parseSwarmFile` @throws UserError with a list of all problems */
-export function swarmOf(description: SwarmDescription, more?: Checks): SwarmFile {
-  if (typeof description === 'string') return readSwarmFile(description, [], more)
+export function swarmOf(
+  description: SwarmDescription,
+  more?: Checks,
+  set: readonly string[] = [],
+): SwarmFile {
+  if (typeof description === 'string') return readSwarmFile(description, set, more)
   // Every JSON document is valid YAML.
-  return parseSwarmFile(JSON.stringify(description), 'the swarm given', [], more)
+  return parseSwarmFile(JSON.stringify(description), 'the swarm given', set, more)
 }

@@ -1,15 +1,11 @@
 // Builds command lines that users can copy, to resume a run or as suggestions for what to do next.
+
 import { basename, isAbsolute, relative } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { Command } from 'commander'
+import { quoted } from '../base/node/shell.js'
+import { type DataLayout, withoutLayout } from '../protocol/swarmfile/data-layout.js'
 import type { RunOptions } from './run-options.js'
-
-/** Quotes an argument for the shell: on Windows for PowerShell and, where possible, for the command prompt. */
-export function quoted(text: string, platform: NodeJS.Platform = process.platform): string {
-  if (platform !== 'win32') return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
-  if (/^[\w+=:./\\-]+$/.test(text)) return text
-  return /["$`%]/.test(text) ? `'${text.replaceAll("'", "''")}'` : `"${text}"`
-}
 
 /**
  * How to call this program: `skein`, `npx skein` if it is installed in the current folder or was called with npx, or
@@ -37,6 +33,12 @@ export function argumentsFor({ options }: Pick<Command, 'options'>, values: obje
     if (value === undefined || isDeepStrictEqual(value, option.defaultValue)) return []
     return option.isBoolean() ? [name] : [value].flat().flatMap((each) => [name, String(each)])
   })
+}
+
+/** The command as it was typed, for a new run on other columns. Its `--out` is taken by now. */
+export const commandWithColumns = (command: Command) => (layout: DataLayout) => {
+  const options = { ...withoutLayout(command.opts()), ...layout, out: undefined }
+  return commandLine([command.name(), ...command.args, ...argumentsFor(command, options)])
 }
 
 /** The end of a command line: the user's program, if there is one. */

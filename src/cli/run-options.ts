@@ -13,13 +13,13 @@ import {
   type ParsedOptions,
   whole,
 } from '../peer/options/table.js'
+import { type DataLayout, layoutAssignments, layoutKeys } from '../protocol/swarmfile/data-layout.js'
 import type { SwarmFile } from '../protocol/swarmfile/schema.js'
 import { addWebOptions, type WebOptions } from './supervisor/live-page.js'
 
 export type EngineOptions = Pick<ParsedOptions, 'engine' | 'device'>
 
 export interface RunOptions extends ParsedOptions, Omit<WebOptions, 'link'> {
-  readonly column?: string
   readonly out?: string
   readonly seed?: number
   readonly set: readonly string[]
@@ -35,10 +35,6 @@ export function addRunOptions(command: Command): Command {
   addWebOptions(addEngineOptions(command))
   command.usage(`${command.usage()} [-- program]`)
   return addOptions(command, keysOf(commonOptions))
-    .option(
-      '--column <name>',
-      'column or field with the text in tables, JSON and Parquet, short for --set run.data.column=NAME; example: --column story',
-    )
     .option(
       '--out <dir>',
       'run folder for checkpoints and events.jsonl; example: --out runs/first (default: runs/NAME, then runs/NAME-2, ...)',
@@ -61,6 +57,9 @@ export function addRunOptions(command: Command): Command {
 
 export const addOptions = (command: Command, names: readonly OptionName[]): Command =>
   names.reduce((all, name) => all.addOption(optionFor(name)), command)
+
+/** Adds the options that say where in its files a dataset is. */
+export const addLayoutOptions = (command: Command): Command => addOptions(command, layoutKeys)
 
 /** @param changes what differs for this command */
 export function optionFor(name: OptionName, changes: Partial<OptionRow> = {}): Option {
@@ -129,20 +128,22 @@ export const collect = (text: string, before: readonly string[]): string[] => [.
 export const wholeNumber = (least: number, most?: number) => asArgument(whole(least, most))
 
 /**
- * Expands `--seed`, `--column` and a command to assignments. Explicit `--set` options come later and take precedence.
+ * Expands `--seed`, the columns and a command to assignments. Explicit `--set` options come later and take precedence.
  */
 export function assignmentsOf({
   seed,
-  column,
   command,
   set,
-}: Pick<RunOptions, 'seed' | 'column' | 'command' | 'set'>): readonly string[] {
+  ...layout
+}: DataLayout & Pick<RunOptions, 'seed' | 'command' | 'set'>): readonly string[] {
   const ofLoop = command === undefined ? [] : ['run.model={"kind":"loop"}', 'run.apart=null']
-  return [...ofLoop, ...(seed === undefined ? [] : [`run.seed=${seed}`]), ...columnAssignment(column), ...set]
+  return [
+    ...ofLoop,
+    ...(seed === undefined ? [] : [`run.seed=${seed}`]),
+    ...layoutAssignments(layout),
+    ...set,
+  ]
 }
-
-export const columnAssignment = (column: string | undefined): readonly string[] =>
-  column === undefined ? [] : [`run.data.column=${JSON.stringify(column)}`]
 
 /** Number of compute threads for each peer if several share this machine. */
 export function threadsFor(asked: number | undefined, localPeers: number): number {

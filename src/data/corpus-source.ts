@@ -1,12 +1,14 @@
 // Finds the files of a corpus, on this machine or on Hugging Face, without reading them yet.
 
 import type { CorpusSummary, LeftOut } from '../protocol/ports/corpus-summary.js'
+import type { DataLayout } from '../protocol/swarmfile/data-layout.js'
 import { chatmlFor } from './chat/chatml.js'
 import { corpusFiles } from './corpus-files.js'
 import type { DataFile } from './data-file.js'
 import { usualColumn } from './formats/columns.js'
 import type { DocumentStream } from './formats/document.js'
 import { documentsOf, type Reading } from './formats/documents.js'
+import { namedPair } from './formats/pairs.js'
 import type { HubDataset, HubListener } from './hub/hub.js'
 import { hubReference, isHubReference } from './hub/reference.js'
 import type { Splits } from './hub/splits.js'
@@ -36,22 +38,28 @@ export const silentListener: CorpusListener = { warn: () => {}, fetching: () => 
 
 /**
  * Version of the rules for reading text. A run keeps the rules it started with: 1 takes files byte for byte, 2 runs
- * conversations together like any text, and 3 keeps them apart.
+ * conversations together like any text, 3 keeps them apart, and 4 knows more headings.
  */
-export type ReaderVersion = 1 | 2 | 3
-export const currentReaderVersion = 3 as const
+export type ReaderVersion = 1 | 2 | 3 | 4
+export const currentReaderVersion = 4 as const
+
+export interface NamedCorpus extends DataLayout, Pick<Reading, 'isForTokenizer'> {
+  readonly corpus: string
+}
 
 /**
  * @param tokenizer the one that conversations are written for
  * @throws UserError if there is no such corpus
  */
 export async function corpusSource(
-  { corpus, column = usualColumn }: { readonly corpus: string; readonly column?: string },
+  { corpus, isForTokenizer, ...layout }: NamedCorpus,
   listener: HubListener,
   rules: ReaderVersion = currentReaderVersion,
   tokenizer?: Tokenizer,
 ): Promise<CorpusSource> {
   if (rules === 1) return legacySource(corpus, listener)
+  const pair = namedPair(layout)
+  const column = pair?.answerColumn ?? layout.column ?? usualColumn
   const files = isHubReference(corpus)
     ? { ...(await hubDataset(corpus, listener)), leftOut: [] }
     : { ...(await corpusFiles(corpus, column)), revision: null }
@@ -60,7 +68,14 @@ export async function corpusSource(
     ...files,
     rules,
     documents: (file, reading) =>
-      documentsOf(file, { ...reading, template: reading.template ?? usual, rules, tokenizer }),
+      documentsOf(file, {
+        ...reading,
+        template: reading.template ?? usual,
+        rules,
+        tokenizer,
+        pair,
+        isForTokenizer,
+      }),
   }
 }
 

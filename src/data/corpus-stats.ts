@@ -1,6 +1,10 @@
 // Records what a corpus turns out to contain, so that users can check that it was read as intended.
-import type { CorpusSummary, Dropped, UnusedPart } from '../protocol/ports/corpus-summary.js'
+
+import type { ColumnPair, CorpusSummary, Dropped, UnusedPart } from '../protocol/ports/corpus-summary.js'
+import type { DataLayout } from '../protocol/swarmfile/data-layout.js'
 import { UnusableConversation, type Unused } from './chat/conversation.js'
+import { quoted } from './chat/values.js'
+import { asOptions } from './formats/pairs.js'
 
 /** How a file is read. */
 export interface ReadAs {
@@ -25,11 +29,11 @@ export class CorpusStats {
   #special: { readonly token: string; readonly count: number } | null = null
 
   /**
-   * @param column the column that the user asked for
+   * @param asked what the user asked for
    * @param whole if this is about a part of a corpus: also learns what is left out
    */
   constructor(
-    readonly column?: string,
+    private readonly asked: DataLayout = {},
     private readonly whole?: CorpusStats,
   ) {}
 
@@ -39,6 +43,9 @@ export class CorpusStats {
   blank = 0
   /** How often the chat template has been stopped. */
   overLimit = 0
+
+  /** Columns that look like inputs and labels, in a table that is read as plain text. */
+  suggested: ColumnPair | undefined
 
   /** Files that grew while they were being read. */
   readonly grown: string[] = []
@@ -95,17 +102,24 @@ export class CorpusStats {
   get warnings(): readonly string[] {
     const hasColumns = [...this.#files.values()].some((file) => file.column !== undefined)
     const special = this.#special
+    const { suggested } = this
+    const column = this.asked.column ?? this.asked.answerColumn
     return [
       ...this.#warnings,
+      ...(suggested === undefined
+        ? []
+        : [
+            `${quoted(suggested.answerColumn)} is not learned, but looks like the answer to ${quoted(suggested.promptColumn)}. If it is, use ${asOptions(suggested)}${column === undefined ? '' : ' instead of --column'}`,
+          ]),
       ...(special === null
         ? []
         : [
             `Messages contain a special token, such as ${special.token}, in ${special.count} of the conversations. The model takes it for the mark, not for text, and may stop there. Remove it from the messages; the chat template adds the marks.`,
           ]),
       ...this.grown.map((path) => `${path} grew while it was being read; the added text is left out.`),
-      ...(this.column === undefined || hasColumns
+      ...(column === undefined || hasColumns
         ? []
-        : [`The column \`${this.column}\` was requested, but the text has no columns: all of it is read.`]),
+        : [`The column \`${column}\` was requested, but the text has no columns: all of it is read.`]),
     ]
   }
 

@@ -5,6 +5,7 @@ import {
   type CorpusSource,
   corpusSource,
   currentReaderVersion,
+  type NamedCorpus,
   type ReaderVersion,
   silentListener,
 } from './corpus-source.js'
@@ -33,7 +34,7 @@ export interface Corpus extends CollectedText {
   readonly found: CorpusStats
 }
 
-type Named = Pick<DataConfig, 'corpus' | 'column' | 'template'>
+type Named = NamedCorpus & Pick<DataConfig, 'template'>
 /** `heldOut` limits how much of the corpus's own held-out text is read, as a share of all text. */
 type CorpusRequest = Named & Pick<DataConfig, 'heldOut'>
 
@@ -57,7 +58,7 @@ export async function readCorpus(
   named: CorpusRequest,
   { reading, warn }: Pick<CorpusListener, 'reading' | 'warn'> = silentListener,
 ): Promise<Corpus> {
-  const found = new CorpusStats(named.column)
+  const found = new CorpusStats(named)
   const files = withinLimit(named, train, warn)
   const text = await textOf({ files: withProgress(files, reading), documents, found, rules }, named)
   const wanted = (text.text.length * named.heldOut) / (1 - named.heldOut)
@@ -94,7 +95,7 @@ export async function openTestText(
     files: withProgress(files, listener.reading),
     documents,
     rules,
-    found: new CorpusStats(named.column),
+    found: new CorpusStats(named),
   }
   return { ...(await textOf(read, named)), source: named.corpus, found: read.found, leftOut }
 }
@@ -180,7 +181,7 @@ async function textOf(
   enough = Number.POSITIVE_INFINITY,
 ): Promise<CollectedText> {
   const builder = new TextBuilder()
-  const collected = () => ({ ...builder.finish(), isApart: builder.isMarked && rules === 3 })
+  const collected = () => ({ ...builder.finish(), isApart: builder.isMarked && rules >= 3 })
   for (const file of files) {
     let needsNewline = false
     for await (const { starts, bytes, isMarked } of documents(file, { column, template, found })) {

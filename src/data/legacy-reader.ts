@@ -56,7 +56,7 @@ const notBefore = ({ name }: DataFile): Error =>
 /** Null for plain text. */
 async function rowsOf(file: DataFile, { column, part }: Reading): Promise<Rows | null> {
   const { form } = await withLegacyForm(file)
-  const records = new Records(column, { isAsBefore: true })
+  const records = new Records(column, { rules: 1 })
   switch (form.kind) {
     case 'parquet':
       return (await import('./formats/parquet.js')).textsOfParquet(file, records, part)

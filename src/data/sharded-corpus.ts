@@ -54,7 +54,7 @@ export async function openSharded(
   const first = await heldTexts.next()
   if (first.done === true) throw emptyCorpusError(namesOf(heldPart))
   const isWide = needsWide(tokenizer.vocabulary) || first.value.isMarked === true
-  const isApart = first.value.isMarked === true && source.rules === 3
+  const isApart = first.value.isMarked === true && source.rules >= 3
   const fill = async (part: TokenArray, read: DocumentStream): Promise<number> => {
     const length = await fillPart(part, tokensIn(read, tokenizer, isApart), tokenizing)
     // Ends the last conversation, which would otherwise go on into a shard that may not have been read.

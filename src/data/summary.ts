@@ -65,7 +65,7 @@ const exampleText = (tokenizer: Tokenizer, tokens: TokenArray): string =>
 
 /** @param read tokens that have already been read */
 function factsOf(
-  { files, documents, account }: CorpusStats,
+  { files, documents, account, suggested }: CorpusStats,
   { train, heldOut }: Split,
   unknown: number,
   read: Tokens,
@@ -83,6 +83,7 @@ function factsOf(
   return {
     files: [...ways].map(([as, count]) => ({ as, count })).sort((a, b) => b.count - a.count),
     ...{ documents, ...account, unknown, trainTokens: train.length, heldOutTokens: heldOut.length },
+    ...(suggested && { suggested }),
     ...(learned < 1 && { learned }),
   }
 }

@@ -1,8 +1,10 @@
 // Command lines that are printed for the user to enter.
+
 import assert from 'node:assert/strict'
 import { resolve } from 'node:path'
 import { Command } from 'commander'
-import { commandLine, programName, quoted, resumeCommand } from '../../src/cli/command-line.js'
+import { quoted } from '../../src/base/node/shell.js'
+import { commandLine, programName, resumeCommand } from '../../src/cli/command-line.js'
 import { addNetworkOptions } from '../../src/cli/network-options.js'
 import { addRunOptions, type RunOptions } from '../../src/cli/run-options.js'
 

@@ -25,6 +25,14 @@ describe('skein data', () => {
       assert.match(stdout, /next: .* up peers\/trio\.yaml --corpus .* --column geschichte\n$/)
     }))
 
+  it('prints the command that learns the labels of a table', () =>
+    withFiles({ 'a.csv': `text,category\n${'My card is lost,card\n'.repeat(40)}` }, async (folder) => {
+      const { stdout } = await answer(['data', folder])
+      const [, options] = /to learn the answers: .* up .* (--prompt-column .*)\n$/.exec(stdout)!
+      const named = await answer(['data', folder, ...options.split(' ')])
+      assert.match(named.stdout, /^read +CSV by `text, category`\n.*learned +the answers.*left out +nothing/s)
+    }))
+
   it('lists files that are held out because of their names', () =>
     withFiles({ 'a.txt': 'Geese fly south. '.repeat(9), 'valid.txt': 'Ducks stay.' }, async (folder) => {
       const { stdout } = await answer(['data', folder])

@@ -1,4 +1,5 @@
 // `skein data PATH`: shows how a text is read, before anyone trains on it.
+
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type Command, Option } from 'commander'
@@ -8,6 +9,7 @@ import { textCacheFolder } from '../../data/text-builder.js'
 import { isForeign } from '../../peer/checkpoints/stored-model.js'
 import { loadDataset } from '../../peer/dataset/dataset.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
+import { type DataLayout, layoutArguments, layoutOf } from '../../protocol/swarmfile/data-layout.js'
 import { runSchema } from '../../protocol/swarmfile/run-schema.js'
 import { clean, cleanLines } from '../../views/format/format.js'
 import { textFacts } from '../../views/terminal/corpus-text.js'
@@ -15,10 +17,10 @@ import { commandLine } from '../command-line.js'
 import type { CommandContext } from '../context.js'
 import { fetchModelArgument } from '../model-argument.js'
 import { warningOn, withProgress } from '../output/progress.js'
+import { addLayoutOptions } from '../run-options.js'
 import { type DescribedModel, describeModel, tokenizerSetting } from '../trained-model.js'
 
-interface DataOptions {
-  readonly column?: string
+interface DataOptions extends DataLayout {
   readonly tokenizer: string
   readonly from?: string
   readonly json: boolean
@@ -26,8 +28,7 @@ interface DataOptions {
 
 /** Adds the command. */
 export function addData(program: Command, { io }: CommandContext): void {
-  program
-    .command('data')
+  addLayoutOptions(program.command('data'))
     .argument(
       '<corpus>',
       'text to look at: a file, a folder, a glob pattern or hf://OWNER/NAME, as for `skein up`',
@@ -35,10 +36,6 @@ export function addData(program: Command, { io }: CommandContext): void {
     .summary('shows how a text is read, before you train on it')
     .description(
       'Reads a text the way a run would. Shows which files are read and how, the number of tokens, what is held out for validation, what is left out and why, and the beginning as the model sees it.',
-    )
-    .option(
-      '--column <name>',
-      'column that holds the text, in tables, JSON and Parquet; example: --column content (default: text)',
     )
     .option(
       '--tokenizer <name>',
@@ -52,12 +49,18 @@ export function addData(program: Command, { io }: CommandContext): void {
       ).conflicts('tokenizer'),
     )
     .option('--json', 'prints one JSON object; example: --json', false)
-    .addHelpText('after', '\nExample:\n  skein data stories.csv --column story')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  skein data stories.csv --column story\n  skein data tickets.csv --prompt-column text --answer-column category',
+    )
     .action(async (corpus: string, options: DataOptions) => {
-      const { column, tokenizer, from, json } = options
+      const { tokenizer, from, json } = options
       const trained = from === undefined ? null : await describeModel(await fetchModelArgument(from, io))
       const tokens = trained === null ? { tokenizer } : settingsOf(trained)
-      const run = runSchema.parse({ data: { corpus, column, ...tokens, shards: 1 }, model: { context: 1 } })
+      const run = runSchema.parse({
+        data: { corpus, ...layoutOf(options), ...tokens, shards: 1 },
+        model: { context: 1 },
+      })
       let look: CorpusSummary | null = null
       const found = (one: CorpusSummary) => {
         look = one
@@ -99,20 +102,20 @@ function swarmFileFor(trained: DescribedModel | null): string {
 function describe(
   look: CorpusSummary,
   corpus: string,
-  { column, from }: DataOptions,
+  { from, ...layout }: DataOptions,
   trained: DescribedModel | null,
 ): string {
-  const named = [
-    ...(column === undefined ? [] : ['--column', column]),
-    ...(from === undefined ? [] : ['--from', from]),
-  ]
-  const next = commandLine(['up', swarmFileFor(trained), '--corpus', corpus, ...named])
+  const model = from === undefined ? [] : ['--from', from]
+  const up = (columns: DataLayout) =>
+    commandLine(['up', swarmFileFor(trained), '--corpus', corpus, ...layoutArguments(columns), ...model])
   const beginning = cleanLines(look.example.trim()).split('\n')
   return [
     ...textFacts(look).map(([name, value]) => `${name.padEnd(10)}${value}`),
     ...beginning.slice(0, maxLines).map((line, i) => `${(i === 0 ? 'begins' : '').padEnd(10)}| ${line}`),
     ...look.warnings.map((warning) => `\nwarning: ${clean(warning)}`),
-    `\nnext: ${next}\n`,
+    `\nnext: ${up(layout)}`,
+    ...(look.suggested === undefined ? [] : [`or, to learn the answers: ${clean(up(look.suggested))}`]),
+    '',
   ].join('\n')
 }
 

@@ -11,6 +11,7 @@ import { readPsk } from '../../peer/options/psk.js'
 import { type GivenOptions, optionTable } from '../../peer/options/table.js'
 import { readSwarmFile } from '../../peer/swarm-source.js'
 import { isLoopbackOnly } from '../../protocol/ports/paths.js'
+import { type DataLayout, layoutOf } from '../../protocol/swarmfile/data-layout.js'
 import { isTicket } from '../../protocol/wire/ticket.js'
 import { cleanLines } from '../../views/format/format.js'
 import type { CommandContext, ExitCode } from '../context.js'
@@ -20,6 +21,7 @@ import { checksOf } from '../output/doctor-checks.js'
 import { withProgress } from '../output/progress.js'
 import {
   addEngineOptions,
+  addLayoutOptions,
   collect,
   deviceOf,
   type EngineOptions,
@@ -29,8 +31,10 @@ import {
 import { readTarget, type Target } from '../targets.js'
 import { looksLikeAddress } from './status.js'
 
-interface DoctorOptions extends EngineOptions, Pick<GivenOptions, 'corpus' | 'microBatch' | 'maxMemory'> {
-  readonly column?: string
+interface DoctorOptions
+  extends DataLayout,
+    EngineOptions,
+    Pick<GivenOptions, 'corpus' | 'microBatch' | 'maxMemory'> {
   readonly model?: string
   readonly out: string
   readonly relay: readonly string[]
@@ -47,8 +51,7 @@ const LISTENS: readonly string[] = ['/ip4/0.0.0.0/tcp/0', '/ip4/0.0.0.0/tcp/0/ws
 
 /** Adds the command. */
 export function addDoctor(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
-  const command = program
-    .command('doctor')
+  const command = addLayoutOptions(program.command('doctor'))
     .argument(
       '[file-ticket-or-address]',
       'swarm file, ticket, multiaddr of a peer, or a model to fine-tune: its folder or hf://OWNER/NAME',
@@ -58,10 +61,6 @@ export function addDoctor(program: Command, context: CommandContext, exit: (code
       'Checks Node, network, engine, memory and disk on this machine. Given a swarm file, it also checks the model and the text. Given a trained model, it says what fine-tuning it needs and how fast that would be, without downloading it. Given a ticket or an address, it also checks whether the run can be reached, by which path and how fast, and whether it would let this peer in, without joining it. Exits with 0 if training or joining would work, otherwise with 1.',
     )
     .option('--corpus <path>', 'text to train on, read the way a peer would; example: --corpus ~/books')
-    .option(
-      '--column <name>',
-      'column that holds the text, in tables, JSON and Parquet; example: --column story',
-    )
     .option(
       '--model <file>',
       'model file, if the ticket is for a run that trains a custom model; example: --model own-model.mjs',
@@ -181,7 +180,7 @@ function ticketFact({ run, addresses, invitation }: Target): Fact {
 }
 
 function requestOf(options: DoctorOptions, given: Given): DoctorRequest {
-  const { corpus, column, model, out, relay, listen, upnp, psk, engine, microBatch, verbose } = options
+  const { corpus, model, out, relay, listen, upnp, psk, engine, microBatch, verbose } = options
   const { swarm } = given
   const local = swarm?.peers.filter((peer) => peer.local) ?? []
   const listens = local.length === 0 ? LISTENS : [...new Set(local.flatMap((peer) => peer.listen))]
@@ -196,7 +195,7 @@ function requestOf(options: DoctorOptions, given: Given): DoctorRequest {
     upnp,
     psk: readPsk(psk),
     corpus: corpus ?? null,
-    column: column ?? null,
+    layout: layoutOf(options),
     model: model ?? null,
     folder: out,
     engine,

@@ -14,6 +14,7 @@ import { fullRange, inMemory, tokensOf } from '../../data/tokenize.js'
 import { packingToMeasure } from '../../peer/dataset/packed-text.js'
 import { allBatches } from '../../protocol/inner/batches.js'
 import type { Evaluation } from '../../protocol/ports/trainer.js'
+import { type DataLayout, layoutOf } from '../../protocol/swarmfile/data-layout.js'
 import { isOfLanguage, predictionsOf } from '../../training/model/config.js'
 import { clean, count, loss as nats, quality, safeJson } from '../../views/format/format.js'
 import { leftOutLines } from '../../views/terminal/corpus-text.js'
@@ -21,19 +22,18 @@ import { type CheckpointOption, checkpointOption } from '../checkpoint-option.js
 import type { CommandContext, ExitCode } from '../context.js'
 import { loadModelArgument, MODEL_ARGUMENT_HELP } from '../model-argument.js'
 import { warningOn, withProgress } from '../output/progress.js'
-import { addEngineOptions, type EngineOptions, wholeNumber } from '../run-options.js'
+import { addEngineOptions, addLayoutOptions, type EngineOptions, wholeNumber } from '../run-options.js'
 import { openTrained, type TrainedModel } from '../trained-model.js'
 
-interface EvalOptions extends EngineOptions, CheckpointOption {
+interface EvalOptions extends EngineOptions, CheckpointOption, DataLayout {
   readonly corpus: string
-  readonly column?: string
   readonly batches?: number
   readonly json: boolean
 }
 
 /** Adds the command. */
 export function addEval(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
-  addEngineOptions(program.command('eval'))
+  addLayoutOptions(addEngineOptions(program.command('eval')))
     .argument('<run-folder>', MODEL_ARGUMENT_HELP)
     .summary('measures how well the model of a run predicts a text or classifies samples')
     .description(
@@ -42,10 +42,6 @@ export function addEval(program: Command, context: CommandContext, exit: (code: 
     .requiredOption(
       '--corpus <path>',
       'text to predict: a file, a folder or a glob pattern, as for `skein up`, or builtin; for a resnet, a folder with CIFAR-10 or MNIST; example: --corpus book.txt',
-    )
-    .option(
-      '--column <name>',
-      'column that holds the text, in JSON and Parquet; example: --column content (default: text)',
     )
     .option(
       '--batches <n>',
@@ -64,16 +60,16 @@ export function addEval(program: Command, context: CommandContext, exit: (code: 
 async function evaluate(
   { io }: CommandContext,
   place: string,
-  { corpus, column, batches = allBatches, json, checkpoint, ...engine }: EvalOptions,
+  { corpus, batches = allBatches, json, checkpoint, ...options }: EvalOptions,
 ): Promise<string[]> {
   const trained = await loadModelArgument(place, checkpoint, io)
   const subject = isOfLanguage(trained.model)
-    ? await openText(trained, { corpus, column }, io)
+    ? await openText(trained, { corpus, ...layoutOf(options) }, io)
     : await withProgress(io, `reading ${corpus}`, () => openSamples(trained, corpus))
   try {
     const trainer = await openTrained(
       { ...trained, ...subject.packed },
-      engine,
+      options,
       subject.tokens,
       warningOn(io),
     )
@@ -103,7 +99,7 @@ interface Subject {
 
 async function openText(
   { model, tokenizer, template, data: shape }: TrainedModel,
-  data: Pick<EvalOptions, 'corpus' | 'column'>,
+  data: DataLayout & Pick<EvalOptions, 'corpus'>,
   io: CommandContext['io'],
 ): Promise<Subject> {
   const opened = await withProgress(io, `reading ${data.corpus}`, (reading) =>

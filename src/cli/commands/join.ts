@@ -10,6 +10,7 @@ import type { PeerOptions } from '../../peer/options/peer-options.js'
 import { resolveOptions } from '../../peer/options/resolve.js'
 import { peerPaths } from '../../peer/store/run-paths.js'
 import { isLoopbackOnly, relayOn } from '../../protocol/ports/paths.js'
+import { hasLayout, layoutArguments } from '../../protocol/swarmfile/data-layout.js'
 import { parsePeerSettings } from '../../protocol/swarmfile/peer-settings.js'
 import { cleanLines } from '../../views/format/format.js'
 import { resumeCommand } from '../command-line.js'
@@ -61,8 +62,8 @@ export function addJoin(program: Command, context: CommandContext, exit: (code: 
   addRole(addNetworkOptions(addBootstrap(addRunOptions(command)), '0.0.0.0')).addHelpText(
     'after',
     `
-Here, --set only accepts the keys of the peer itself: slowdown, microBatch and listen. --seed and --column are refused, as
-the run decides them.
+Here, --set only accepts the keys of the peer itself: slowdown, microBatch and listen. The run decides the seed, and also
+the columns, unless it is private and --corpus is your own data.
 
 Examples:
   skein join /ip4/192.168.0.7/tcp/4001 --name attic
@@ -85,11 +86,11 @@ async function join(
       "missing required argument 'address-or-ticket'",
       'give the ticket that a peer of the run printed, or continue with --resume --out FOLDER',
     )
-  if (options.column !== undefined)
+  if (hasLayout(options) && options.corpus === undefined && !options.resume)
     throw new UserError(
       'usage',
-      '--column: the column was fixed when the run was founded',
-      'leave it out; any copy of the text for this run has the same columns',
+      `${layoutArguments(options)[0]} says how to read your own data, but there is no --corpus`,
+      'in a private run, add --corpus PATH; otherwise leave it out, as the founder has chosen how the data is read',
     )
   if (options.seed !== undefined)
     throw new UserError(

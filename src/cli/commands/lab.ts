@@ -1,5 +1,6 @@
 // `skein lab FILE`: carries out all runs that a swarm file describes, in virtual time or for real, and prints the
 // results.
+
 import { join } from 'node:path'
 import type { Command } from 'commander'
 import { availableCores } from '../../base/node/cores.js'
@@ -12,6 +13,7 @@ import { legend, markdownTable, terminalTable } from '../../lab/experiments/tabl
 import { readSwarmText } from '../../peer/swarm-source.js'
 import { unattendedChecks } from '../../protocol/swarmfile/checks/unattended-checks.js'
 import { virtualChecks } from '../../protocol/swarmfile/checks/virtual-checks.js'
+import { type DataLayout, layoutAssignments } from '../../protocol/swarmfile/data-layout.js'
 import type { Checks } from '../../protocol/swarmfile/parse.js'
 import { parseSweep } from '../../protocol/swarmfile/parse-sweep.js'
 import { commandLine } from '../command-line.js'
@@ -22,21 +24,20 @@ import { LabProgress } from '../output/lab-progress.js'
 import { warningOn, withProgress } from '../output/progress.js'
 import {
   addEngineOptions,
+  addLayoutOptions,
   collect,
-  columnAssignment,
   deviceOf,
   type EngineOptions,
   wholeNumber,
 } from '../run-options.js'
 import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
 
-interface LabOptions extends EngineOptions {
+interface LabOptions extends DataLayout, EngineOptions {
   readonly quick: boolean
   readonly real: boolean
   readonly jobs?: number
   readonly out?: string
   readonly corpus?: string
-  readonly column?: string
   readonly set: readonly string[]
   readonly json: boolean
   readonly verbose: boolean
@@ -44,8 +45,7 @@ interface LabOptions extends EngineOptions {
 
 /** Adds the command. */
 export function addLab(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
-  const command = program
-    .command('lab')
+  const command = addLayoutOptions(program.command('lab'))
     .argument('<file>', 'swarm file, as in peers/heterogeneity.yaml')
     .summary('runs the experiment in a swarm file in virtual time and prints a table of results')
     .description(
@@ -67,10 +67,6 @@ export function addLab(program: Command, context: CommandContext, exit: (code: E
       'folder for runs, rows.json and table.md; example: --out runs/first (default: runs/NAME)',
     )
     .option('--corpus <path>', 'text to train on, instead of the one in the file; example: --corpus ~/books')
-    .option(
-      '--column <name>',
-      'column that holds the text, in tables, JSON and Parquet; example: --column story',
-    )
     .option(
       '--set <key=value>',
       'sets any key of the swarm file; may be repeated; example: --set sweep.seeds=[1,2,3,4,5] --set sweep.vary.devices=null',
@@ -94,8 +90,8 @@ Examples:
 }
 
 async function lab(context: CommandContext, file: string, options: LabOptions): Promise<ExitCode> {
-  const { quick, real, corpus, column, json, engine, verbose } = options
-  const set = [...columnAssignment(column), ...options.set]
+  const { quick, real, corpus, json, engine, verbose } = options
+  const set = [...layoutAssignments(options), ...options.set]
   const device = deviceOf(options)
   const text = corpus === undefined ? [] : [`run.data.corpus=${JSON.stringify(corpus)}`]
   const sweep = parseSweep(readSwarmText(file), file, [...text, ...set], quick, checksFor(options))

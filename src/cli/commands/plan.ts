@@ -1,6 +1,7 @@
 // `skein plan FILE`: predicts what a run needs on the devices and links in its file, and suggests better settings.
 
 import type { Command } from 'commander'
+import { quoted } from '../../base/node/shell.js'
 import type { Forecast } from '../../lab/experiments/forecast.js'
 import type { Choice, Requirements, RunPlan } from '../../lab/experiments/planner.js'
 import { readSwarmFile } from '../../peer/swarm-source.js'
@@ -10,7 +11,6 @@ import { isChosen } from '../../protocol/swarmfile/recipe.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { bytes, count, duration, percent, several } from '../../views/format/format.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
-import { quoted } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { withProgress } from '../output/progress.js'
 import { collect } from '../run-options.js'

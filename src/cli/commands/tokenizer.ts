@@ -1,4 +1,5 @@
 // `skein tokenizer train CORPUS`: trains a tokenizer on a text.
+
 import type { Command } from 'commander'
 import { withoutMarks } from '../../data/chat/loss-mask.js'
 import { builtinName, openCorpus } from '../../data/corpus.js'
@@ -8,16 +9,16 @@ import type { CollectedText, Text } from '../../data/text-builder.js'
 import { learnedPieces } from '../../data/tokenize.js'
 import { asText, type Tokenizer } from '../../data/tokenizer.js'
 import { writeFileAtomically } from '../../peer/store/atomic.js'
+import { type DataLayout, layoutArguments } from '../../protocol/swarmfile/data-layout.js'
 import { clean, count } from '../../views/format/format.js'
 import { commandLine } from '../command-line.js'
 import type { CommandContext } from '../context.js'
 import { type OnProgress, warningOn, withProgress } from '../output/progress.js'
-import { wholeNumber } from '../run-options.js'
+import { addLayoutOptions, wholeNumber } from '../run-options.js'
 
-interface TrainOptions {
+interface TrainOptions extends DataLayout {
   readonly vocabulary: number
   readonly out: string
-  readonly column?: string
 }
 
 /** All bytes, one merged pair, and the separator between documents. */
@@ -32,8 +33,7 @@ export function addTokenizer(program: Command, { io }: CommandContext): void {
     .summary('trains a tokenizer on a text')
     .description('Creates tokenizers for runs. A run uses the one in its key run.data.tokenizer.')
     .addHelpText('after', '\nExample:\n  skein tokenizer train ~/books --vocabulary 8192')
-  tokenizer
-    .command('train')
+  addLayoutOptions(tokenizer.command('train'))
     .argument(
       '<corpus>',
       'text to train on: a file, a folder or a glob pattern, as for `skein up`, or builtin',
@@ -49,16 +49,14 @@ export function addTokenizer(program: Command, { io }: CommandContext): void {
       4096,
     )
     .option('--out <file>', 'file to write; example: --out stories.json', 'tokenizer.json')
-    .option(
-      '--column <name>',
-      'column that holds the text, in JSON and Parquet; example: --column content (default: text)',
-    )
     .addHelpText('after', '\nExample:\n  skein tokenizer train ~/books --vocabulary 8192 --out books.json')
-    .action(async (corpus: string, { vocabulary, out, column }: TrainOptions) => {
+    .action(async (corpus: string, { vocabulary, out, ...layout }: TrainOptions) => {
       const { source, ...read } = await withProgress(io, `reading ${corpus}`, (reading) =>
         ofArgument(() =>
-          // By the rules that leave out no conversation for what a template cannot write: its words count too.
-          openCorpus({ corpus, column, heldOut: 0 }, { ...silentListener, reading, warn: warningOn(io) }, 2),
+          openCorpus(
+            { corpus, ...layout, heldOut: 0, isForTokenizer: true },
+            { ...silentListener, reading, warn: warningOn(io) },
+          ),
         ),
       )
       const trained = await withProgress(io, `training a tokenizer with ${vocabulary} tokens`, (progress) =>
@@ -69,7 +67,7 @@ export function addTokenizer(program: Command, { io }: CommandContext): void {
         trained.vocabulary < vocabulary ? ` instead of ${vocabulary}, as no other pair occurs twice` : ''
       const each = `${bytesPerToken(trained, read.text).toFixed(2)} bytes per token on ${clean(source)}`
       io.stdout.write(`${clean(out)}: ${count(trained.vocabulary)} tokens${few}; ${each}\n\n`)
-      const given = corpus === builtinName ? [] : ['--corpus', corpus]
+      const given = corpus === builtinName ? [] : ['--corpus', corpus, ...layoutArguments(layout)]
       const next = ['up', 'peers/trio.yaml', ...given, '--set', `run.data.tokenizer=${out}`]
       io.stdout.write(`next: ${commandLine(next)}\n`)
     })

@@ -18,7 +18,13 @@ import type { Checks } from '../../protocol/swarmfile/parse.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { packageInstallation } from '../../training/external/python.js'
 import { unseenSwarm } from '../../views/state/swarm-state.js'
-import { afterMark, argumentsFor, type Invocation, resumeCommand } from '../command-line.js'
+import {
+  afterMark,
+  argumentsFor,
+  commandWithColumns,
+  type Invocation,
+  resumeCommand,
+} from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { addNetworkOptions, SWARM_FILE_LISTEN_DEFAULT } from '../network-options.js'
 import { addDeadlineOptions, addRunOptions, addTicket, assignmentsOf, checkCluster } from '../run-options.js'
@@ -103,7 +109,7 @@ async function start(context: CommandContext, command: Command, named?: string):
  */
 async function up(
   context: CommandContext,
-  invocation: Invocation<UpOptions>,
+  invocation: Invocation<UpOptions> & { readonly command: Command },
   typed: readonly string[],
   original: string | undefined,
 ): Promise<ExitCode> {
@@ -139,7 +145,8 @@ async function up(
   const listen = options.listen.length > 0 ? options.listen : swarm.peers.flatMap((peer) => peer.listen)
   const page = await openPage(context.io, { ...options, listen }, folder)
   let isLinked = false
-  const display = await Display.open(context.io, options, folder, state, page)
+  const withColumns = options.resume ? undefined : commandWithColumns(invocation.command)
+  const display = await Display.open(context.io, { ...options, withColumns }, folder, state, page)
   const faulty = await faultyRun(swarm, folder, display)
   const lines = new LinkQueues(swarm.links)
   const toResume = (kept: boolean) => resumeCommand(invocation, [], kept ? folder : null)

@@ -1,11 +1,13 @@
 // What `skein export` prints: the commands that use what it wrote.
+
 import { join } from 'node:path'
+import { quoted } from '../../base/node/shell.js'
 import { templateOf } from '../../data/chat/template.js'
 import { plainTokens } from '../../data/special-tokens.js'
 import type { Origin } from '../../peer/checkpoints/origin.js'
 import type { GgufPrecision } from '../../peer/pretrained/gguf-file.js'
 import { decoderOf, maxContextOf } from '../../peer/pretrained/pretrained.js'
-import { commandLine, quoted } from '../command-line.js'
+import { commandLine } from '../command-line.js'
 import type { DescribedModel } from '../trained-model.js'
 
 const PROMPT = 'Once upon a time'

@@ -1,7 +1,10 @@
 // Chooses how to display a run, and displays it.
+
 import { existsSync } from 'node:fs'
 import type { RunRecord } from '../../protocol/records.js'
+import type { DataLayout } from '../../protocol/swarmfile/data-layout.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
+import { clean } from '../../views/format/format.js'
 import { afterRecord, withoutPeer } from '../../views/state/fold.js'
 import type { SwarmState } from '../../views/state/swarm-state.js'
 import { JsonView } from '../../views/terminal/json.js'
@@ -15,6 +18,8 @@ import type { Io } from '../io.js'
 export interface DisplayOptions {
   readonly json: boolean
   readonly verbose: boolean
+  /** The command that would train on other columns. */
+  readonly withColumns?: (layout: DataLayout) => string
 }
 
 /** Turns a stream of records into a view and, at the end, a summary. */
@@ -25,10 +30,11 @@ export class Display {
   #state: SwarmState
   #silent = false
   #hasConversations = false
+  #withColumns: DisplayOptions['withColumns']
 
   private constructor(
     io: Io,
-    json: boolean,
+    { json, withColumns }: DisplayOptions,
     view: View,
     state: SwarmState,
     /** The live page, if it is served. */
@@ -36,6 +42,7 @@ export class Display {
   ) {
     this.#io = io
     this.#json = json
+    this.#withColumns = withColumns
     this.#state = state
     this.#view = view
   }
@@ -48,7 +55,7 @@ export class Display {
     state: SwarmState,
     page: View | null = null,
   ): Promise<Display> {
-    return new Display(io, options.json, await chooseView(io, options, folder), state, page)
+    return new Display(io, options, await chooseView(io, options, folder), state, page)
   }
 
   record(record: RunRecord): void {
@@ -56,6 +63,16 @@ export class Display {
     if (record.type === 'text' && record.learned !== undefined) this.#hasConversations = true
     if (!this.#silent) this.#view.record(this.#state, record)
     if (!('isPrivate' in record)) this.page?.record(this.#state, record)
+    if (record.type === 'text' && record.suggested !== undefined) this.#suggest(record.suggested)
+  }
+
+  /** Only once, though every peer reads the table. */
+  #suggest(columns: DataLayout): void {
+    if (this.#silent || this.#withColumns === undefined) return
+    this.#view.note(
+      `to learn the answers instead, stop this run and start:\n  ${clean(this.#withColumns(columns))}`,
+    )
+    this.#withColumns = undefined
   }
 
   /** @param gone the peer whose process has ended, if the note is about that */

@@ -2,6 +2,7 @@
 
 import { requestedEnd } from '../../peer/options/deadline.js'
 import { atOwnPorts } from '../../peer/options/listening.js'
+import { withoutLayout } from '../../protocol/swarmfile/data-layout.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { argumentsFor, type Invocation } from '../command-line.js'
 import { assignmentsOf, type RunOptions, threadsFor } from '../run-options.js'
@@ -39,7 +40,7 @@ export function peerArguments(
     out: folder,
     threads: threadsFor(options.threads, local.length),
     resume,
-    ...{ set: assignmentsOf(options), seed: undefined, column: undefined },
+    ...{ set: assignmentsOf(options), seed: undefined },
     // The ticket is passed along with the addresses to dial, and this process displays the run.
     ...{ ticket: undefined, json: undefined, web: undefined, webAt: undefined, linkAt: undefined },
   }
@@ -50,7 +51,7 @@ export function peerArguments(
     '--report-to-parent',
     '--name',
     name,
-    ...argumentsFor(command, own),
+    ...argumentsFor(command, withoutLayout(own)),
     ...verbose,
   ]
 }

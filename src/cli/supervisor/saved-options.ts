@@ -1,4 +1,5 @@
 // Stores the options and the swarm file of a run in its folder, so that users need neither when they resume it.
+
 import { existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import type { Command } from 'commander'
@@ -6,6 +7,7 @@ import { isLocalCorpus } from '../../data/corpus-check.js'
 import { isOwnCorpus, ownFile } from '../../peer/join/founding.js'
 import { optionRows } from '../../peer/options/table.js'
 import { replaceFile } from '../../peer/status/replace-file.js'
+import { type DataLayout, hasLayout, withoutLayout } from '../../protocol/swarmfile/data-layout.js'
 
 /** A swarm file and options, with absolute paths. */
 export interface SavedOptions {
@@ -67,13 +69,14 @@ export const storedSet = ({ options }: SavedOptions): readonly string[] =>
   Array.isArray(options.set) ? options.set : []
 
 /** The options of a command, completed by the stored ones. The values of `--set` add up, in order. */
-export function withSavedOptions<Options extends { readonly set: readonly string[] }>(
+export function withSavedOptions<Options extends DataLayout & { readonly set: readonly string[] }>(
   command: Command,
   given: SavedOptions | null,
 ): Options {
   const typed = command.optsWithGlobals<Options>()
   if (given === null) return typed
-  const before = Object.entries(given.options).filter(
+  // Columns that are named now replace all the stored ones, which they might contradict.
+  const before = Object.entries(hasLayout(typed) ? withoutLayout(given.options) : given.options).filter(
     ([key]) =>
       !passing.has(key) && key !== 'command' && command.getOptionValueSourceWithGlobals(key) !== 'cli',
   )

@@ -4,6 +4,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { isObject } from '../../base/records.js'
 import { columnIn, usualColumn } from '../formats/columns.js'
+import type { Pair } from '../formats/pairs.js'
 import { chatGptMessages, isChatGptExport } from './chatgpt.js'
 import {
   type Conversation,
@@ -40,6 +41,9 @@ const besides = [
   ...[...reasoningKeys, ...labels, 'weight'],
 ]
 
+const columnsAmong = (names: readonly string[], wanted: readonly string[]) =>
+  wanted.flatMap((name) => names[columnIn(names, name) ?? -1] ?? [])
+
 /**
  * The columns of a table that hold a conversation or its parts; empty if they do not form a complete one.
  *
@@ -47,8 +51,7 @@ const besides = [
  * @param withMedia whether to include images and the like, which are large
  */
 export function chatColumns(names: readonly string[], column: string, withMedia = true): readonly string[] {
-  const among = (wanted: readonly string[]) =>
-    wanted.flatMap((name) => names[columnIn(names, name) ?? -1] ?? [])
+  const among = (wanted: readonly string[]) => columnsAmong(names, wanted)
   const has = (wanted: readonly string[]) => among(wanted).length > 0
   const isUsual = column === usualColumn
   const isComplete = has(lists) || (has(questions) && has(answers)) || (has(['chosen']) && has(['rejected']))
@@ -66,11 +69,30 @@ export function chatColumns(names: readonly string[], column: string, withMedia 
  * @param column the requested column; the default stands for any
  */
 export function conversationIn(fields: Fields, column: string): Conversation | UnusableConversation | null {
-  try {
+  return orUnusable(() => {
     if (column !== usualColumn || !isChatGptExport(fields))
       return new RecordReader(fields).conversation(column)
     const unused: Unused[] = []
     return { messages: messagesOf(chatGptMessages(fields, unused), unused), column: 'mapping', unused }
+  })
+}
+
+/**
+ * The conversation in certain columns.
+ *
+ * @param isNamed whether the user chose them. In such a table, a `weight` or an `image` may mean anything.
+ */
+export const conversationOfPair = (fields: Fields, pair: Pair, isNamed: boolean) =>
+  orUnusable(() => new RecordReader(fields).ofPair(pair, isNamed))
+
+/** The columns that `conversationOfPair` reads. */
+export const pairColumns = (names: readonly string[], { prompts, answer }: Pair, isNamed: boolean) => [
+  ...new Set([...prompts, answer, ...columnsAmong(names, isNamed ? systems : [...besides, ...media])]),
+]
+
+function orUnusable<Found>(read: () => Found): Found | UnusableConversation {
+  try {
+    return read()
   } catch (error) {
     if (error instanceof UnusableConversation) return error
     if (error instanceof RangeError) return new UnusableConversation('a value is nested too deeply')
@@ -109,18 +131,46 @@ class RecordReader {
   /** @throws UnusableConversation */
   conversation(column: string): Conversation | null {
     const turns = column === usualColumn ? this.#anyTurns() : this.#turnsIn(column)
-    if (turns === null) return null
+    return turns && this.#completed(turns)
+  }
+
+  /** @throws UnusableConversation */
+  ofPair({ prompts, answer: name }: Pair, isNamed: boolean): Conversation {
+    const answer = this.#take([name])
+    if (answer === undefined) throw new UnusableConversation('the answer is empty')
+    const parts = prompts.flatMap((prompt) => this.#take([prompt]) ?? [])
+    if (parts.length === 0) throw new UnusableConversation('the question is empty')
+    const asked =
+      prompts.length === 1
+        ? this.#messagesOf(parts[0], 'user')
+        : [{ role: 'user', content: parts.map((part) => textOf(part.value, quoted(part.name))).join('\n\n') }]
+    const column = [...prompts, name].join(', ')
+    if (!isNamed)
+      return this.#completed({
+        messages: this.#answered(this.#withContext(asked), prompts[0], answer),
+        column,
+      })
+    // Several labels, or a structured answer, are learned as JSON.
+    const value = typeof answer.value === 'object' ? JSON.stringify(answer.value) : answer.value
+    const messages = this.#withSystem(this.#answered(asked, prompts[0], { name, value }))
+    return this.#accounted({ messages, column })
+  }
+
+  #completed(turns: Turns): Conversation {
     this.#checkWanted()
     const messages = this.#withReasoning(this.#withSystem(this.#withHistory(turns.messages)))
     const offered = this.#take(toolLists, (value) => !isEmpty(value))
-    const tools = offered === undefined ? [] : toolsOf(offered.value)
+    return this.#accounted({ ...turns, messages }, offered && toolsOf(offered.value))
+  }
+
+  #accounted({ messages, column }: Turns, tools: readonly unknown[] = []): Conversation {
     for (const name of this.#left) {
       const value = this.fields[name]
       const isRepeated = isEmpty(value) || messages.some(({ content }) => content === value)
       if (!isRepeated) this.#unused.push(...unusedField(name))
     }
     return {
-      ...{ messages, column: turns.column },
+      ...{ messages, column },
       ...(tools.length > 0 && { tools }),
       ...(this.#unused.length > 0 && { unused: this.#unused }),
     }

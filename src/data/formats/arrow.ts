@@ -3,7 +3,6 @@
 import { dataError } from '../data-error.js'
 import type { DataFile } from '../data-file.js'
 import { type ArrowHead, arrowHead } from './arrow-head.js'
-import { columnIn } from './columns.js'
 import type { Rows } from './document.js'
 import type { Records } from './records.js'
 
@@ -22,7 +21,6 @@ const lists: readonly number[] = [12, 21]
  * @throws UserError that lists the columns if none matches
  */
 export async function* textsOfArrow(file: DataFile, records: Records): Rows {
-  const { column } = records
   const { tableFromIPC } = await import('@uwdata/flechette')
   /** The schema and dictionaries needed to decode the batches. */
   const before: Uint8Array[] = []
@@ -35,10 +33,10 @@ export async function* textsOfArrow(file: DataFile, records: Records): Rows {
       tableFromIPC([...before, message], { useBigInt: !records.isAsBefore }),
     )
     const names = table.schema.fields.map(({ name }) => name ?? '')
-    const place = columnIn(names, column)
+    const place = records.textColumn(names)
     if (place === undefined || lists.includes(table.schema.fields[place].type.typeId)) {
       const chats = records.chatColumns(names)
-      if (chats.length === 0) throw withoutColumn(file, names, column)
+      if (chats.length === 0) throw withoutColumn(file, names, records)
       const unread = names.filter((name) => !chats.includes(name))
       for (const row of table.select([...chats])) yield records.chatRow(row, unread)
       continue
@@ -48,7 +46,7 @@ export async function* textsOfArrow(file: DataFile, records: Records): Rows {
     const unread = names.filter((name) => !read.includes(name))
     for (const row of table.select([...read])) {
       const text: unknown = row[names[place]]
-      if (typeof text !== 'string' && text !== null) throw withoutColumn(file, names, column)
+      if (typeof text !== 'string' && text !== null) throw withoutColumn(file, names, records)
       yield records.textRow(text ?? '', names[place], row, unread)
     }
   }
@@ -97,8 +95,8 @@ const truncated = ({ name }: DataFile): Error =>
     'download or write the file again, or remove it from the corpus',
   )
 
-const withoutColumn = ({ name }: DataFile, names: readonly string[], column: string): Error =>
-  dataError(
-    `${name} has no text column \`${column}\`; it has ${names.join(', ')}`,
-    'say which column has the text, with --column or run.data.column',
-  )
+const withoutColumn = ({ name }: DataFile, names: readonly string[], records: Records): Error =>
+  records.missing(name, names, {
+    message: `${name} has no text column \`${records.column}\`; it has ${names.join(', ')}`,
+    remedy: 'say which column has the text, with --column or run.data.column',
+  })

@@ -19,3 +19,10 @@ export function fieldOf(fields: Readonly<Record<string, unknown>>, wanted: strin
   const place = columnIn(names, wanted)
   return place === undefined ? undefined : fields[names[place]]
 }
+
+/** For a message. A row that is taken for the names may hold long texts. */
+export const listOf = (names: readonly string[]): string =>
+  names
+    .slice(0, 12)
+    .map((name) => name.trim().slice(0, 40))
+    .join(', ')

@@ -1,4 +1,5 @@
 // Reads the documents of a file in any supported format.
+import type { ColumnPair } from '../../protocol/ports/corpus-summary.js'
 import { UnusableConversation } from '../chat/conversation.js'
 import { CorpusStats } from '../corpus-stats.js'
 import { dataError, emptyCorpusError, MissingColumn } from '../data-error.js'
@@ -17,6 +18,10 @@ import { Records } from './records.js'
 export interface Reading {
   /** The column with the text, for tables, JSON, Parquet and Arrow. */
   readonly column: string
+  /** The columns of prompts and answers, which are read instead. */
+  readonly pair?: ColumnPair
+  /** Set if only the words count, so that no conversation is left out for what a template cannot write. */
+  readonly isForTokenizer?: boolean
   /** The chat template that turns conversations into text; ChatML if omitted. */
   readonly template?: string
   /** The section to read, in shares of the file's length, for formats that are not line-based. */
@@ -24,7 +29,7 @@ export interface Reading {
   /** Receives what is found. */
   readonly found?: CorpusStats
   /** Version of the rules for reading; the present one if omitted. */
-  readonly rules?: 2 | 3
+  readonly rules?: 2 | 3 | 4
   /** The tokenizer that conversations are written for, if it is known. */
   readonly tokenizer?: Tokenizer
 }
@@ -86,7 +91,7 @@ async function* readFrom(file: DataFile, given: Reading): DocumentStream {
 async function documentsIn(
   row: Row,
   file: DataFile,
-  { template, found, rules, tokenizer }: Reading & { readonly found: CorpusStats },
+  { template, found, rules, tokenizer, isForTokenizer }: Reading & { readonly found: CorpusStats },
 ): Promise<readonly DocumentPart[]> {
   if (typeof row === 'string') {
     const hasText = row.trim() !== ''
@@ -100,7 +105,12 @@ async function documentsIn(
   found.readsAs(file.name, { column: row.column })
   // Loaded only when needed, because of its package.
   const { documentsOfChat } = await import('../chat/documents.js')
-  const documents = documentsOfChat(row, { template, tokenizer, found, isAsBefore: rules === 2 })
+  const documents = documentsOfChat(row, {
+    template,
+    tokenizer,
+    found,
+    isAsBefore: isForTokenizer || rules === 2,
+  })
   if (documents.length > 0) found.row(true)
   return documents
 }
@@ -119,10 +129,10 @@ async function* textsOf(
   file: DataFile,
   form: Exclude<FileFormat, { kind: 'text' }>,
   bytes: () => ByteStream,
-  { column, part, found, rules }: Reading,
+  { column, pair, part, found, rules }: Reading,
 ): Rows {
   const onColumn = (name: string) => found?.readsAs(file.name, { column: name })
-  const records = new Records(column, { isAsBefore: rules === 2, found, onColumn })
+  const records = new Records(column, { rules, pair, found, onColumn })
   switch (form.kind) {
     case 'html':
       yield await textOfHtml(bytes())

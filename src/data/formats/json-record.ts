@@ -2,7 +2,7 @@
 import { isObject } from '../../base/records.js'
 import { type Fields, UnusableConversation } from '../chat/conversation.js'
 import { hasUsualRoles, listIn } from '../chat/messages.js'
-import { dataError, MissingColumn, notTextError } from '../data-error.js'
+import { dataError, notTextError } from '../data-error.js'
 import type { DataFile } from '../data-file.js'
 import { columnIn, fieldOf, usualColumn } from './columns.js'
 import type { Row } from './document.js'
@@ -38,9 +38,19 @@ export function textsOfRecord(place: RecordLocation, record: Uint8Array, records
   if (typeof parsed === 'string') return [parsed]
   const isOfMessages = !records.isAsBefore && Array.isArray(parsed) && records.column === usualColumn
   const value = isOfMessages && listIn(parsed) !== null ? { messages: parsed } : parsed
-  const texts = isObject(value) ? (textsOf(value, records) ?? conversationsOf(value, records)) : null
-  if (texts === null) throw withoutText(place, isObject(value) ? value : {}, records.column)
+  const texts = isObject(value) ? contentOf(value, records) : null
+  if (texts === null) throw withoutText(place, isObject(value) ? value : {}, records)
   return texts
+}
+
+function contentOf(fields: Fields, records: Records): readonly Row[] | null {
+  const pairs = () => conversationsOf(fields, records, (row) => records.pairIn(row))
+  if (records.pair !== undefined) return pairs()
+  return (
+    textsOf(fields, records) ??
+    conversationsOf(fields, records, (row) => records.conversationIn(row)) ??
+    pairs()
+  )
 }
 
 function textsOf(fields: Fields, records: Records): readonly Row[] | null {
@@ -60,10 +70,10 @@ function textsOf(fields: Fields, records: Records): readonly Row[] | null {
 }
 
 /** The conversation in a record, or all conversations if the record is a table. */
-function conversationsOf(fields: Fields, records: Records): readonly Row[] | null {
-  const found = records.conversationIn(fields)
+function conversationsOf(fields: Fields, records: Records, read: Records['pairIn']): readonly Row[] | null {
+  const found = read(fields)
   if (found !== null && !(found instanceof UnusableConversation)) return [found]
-  const all = (tableIn(fields, records) ?? []).map((row) => records.conversationIn(row))
+  const all = (tableIn(fields, records) ?? []).map(read)
   return all.length > 0 && all.every((one) => one !== null) ? all : found && [found]
 }
 
@@ -137,19 +147,22 @@ function unformatted(text: unknown): unknown {
   return parts !== null && areTexts(parts) ? parts.join('') : text
 }
 
-function withoutText(place: RecordLocation, fields: Fields, column: string): Error {
-  const what = `${nameOf(place)} has no \`${column}\` string`
+function withoutText(place: RecordLocation, fields: Fields, records: Records): Error {
+  const { column } = records
+  const message = `${nameOf(place)} has no \`${column}\` string`
   const asOne = `write each ${place.of} as a single text: {"${column}": "..."}`
   const texts = Object.entries(fields).filter(
     (field): field is [string, string] => typeof field[1] === 'string',
   )
   const names = texts.sort(([, a], [, b]) => b.length - a.length).map(([name]) => name)
-  return new MissingColumn(
-    what,
-    names.length > 0
-      ? `say which field has the text, with --column or run.data.column: ${names.slice(0, 8).join(', ')}`
-      : asOne,
-  )
+  const [row = fields] = texts.length === 0 ? (tableIn(fields, records) ?? []) : []
+  return records.missing(nameOf(place), Object.keys(row), {
+    message,
+    remedy:
+      names.length > 0
+        ? `say which field has the text, with --column or run.data.column: ${names.slice(0, 8).join(', ')}`
+        : asOne,
+  })
 }
 
 function decode(place: RecordLocation, record: Uint8Array): string {

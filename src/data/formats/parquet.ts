@@ -10,7 +10,6 @@ import { compressors } from 'hyparquet-compressors'
 import { UserError } from '../../base/user-error.js'
 import { dataError } from '../data-error.js'
 import type { DataFile } from '../data-file.js'
-import { columnIn } from './columns.js'
 import type { Rows } from './document.js'
 import type { Records } from './records.js'
 
@@ -87,23 +86,25 @@ function columnsOf({ name }: DataFile, metadata: FileMetaData, records: Records)
   const texts = children.filter(
     ({ element }) => element.type === 'BYTE_ARRAY' && element.repetition_type !== 'REPEATED',
   )
-  const found = columnIn(
-    texts.map(({ element }) => element.name),
-    column,
-  )
+  const found = records.textColumn(texts.map(({ element }) => element.name))
   if (found !== undefined) {
     const { name: text } = texts[found].element
     return { column: text, columns: records.textColumns(text, names) }
   }
   const same = children.find(({ element }) => element.name === column)
-  const chats = same === undefined || same.children.length > 0 ? records.chatColumns(names) : []
+  const chats =
+    records.pair !== undefined || same === undefined || same.children.length > 0
+      ? records.chatColumns(names)
+      : []
   if (chats.length > 0) return { column: null, columns: chats }
-  throw dataError(
-    same === undefined
-      ? `${name} has no column \`${column}\`; it has ${names.join(', ')}`
-      : `the column \`${column}\` of ${name} contains no text`,
-    texts.length > 0
-      ? `say which column has the text, with --column or run.data.column: ${texts.map(({ element }) => element.name).join(', ')}`
-      : 'choose a file with a text column',
-  )
+  throw records.missing(name, names, {
+    message:
+      same === undefined
+        ? `${name} has no column \`${column}\`; it has ${names.join(', ')}`
+        : `the column \`${column}\` of ${name} contains no text`,
+    remedy:
+      texts.length > 0
+        ? `say which column has the text, with --column or run.data.column: ${texts.map(({ element }) => element.name).join(', ')}`
+        : 'choose a file with a text column',
+  })
 }

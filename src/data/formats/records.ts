@@ -1,15 +1,20 @@
 // Decides what the records of a file hold, a text or a conversation, in the same way for every format.
+import type { ColumnPair } from '../../protocol/ports/corpus-summary.js'
 import { type Conversation, type Fields, UnusableConversation } from '../chat/conversation.js'
 import * as before from '../chat/legacy-record.js'
-import { chatColumns, conversationIn, unusedField } from '../chat/record.js'
+import { chatColumns, conversationIn, conversationOfPair, pairColumns, unusedField } from '../chat/record.js'
 import { isBookkeeping, isEmpty, plainRow, quoted } from '../chat/values.js'
 import type { CorpusStats } from '../corpus-stats.js'
-import { usualColumn } from './columns.js'
+import { MissingColumn } from '../data-error.js'
+import { columnIn, listOf, usualColumn } from './columns.js'
 import type { Row } from './document.js'
+import { likelyPair, missingOf, type Pair, pairIn, pairRemedy, usualPairIn } from './pairs.js'
 
 export interface RecordsOptions {
-  /** Whether to read by rules before the third, which know fewer forms. */
-  readonly isAsBefore?: boolean
+  /** Version of the rules for reading; the present one if omitted. */
+  readonly rules?: number
+  /** The columns of prompts and answers, if the user named them. */
+  readonly pair?: ColumnPair
   /** Receives the fields beside a text. */
   readonly found?: CorpusStats
   /** Receives the name of the column with the text, as spelled in the file. */
@@ -17,7 +22,10 @@ export interface RecordsOptions {
 }
 
 export class Records {
+  /** Whether it reads by rules before the third, which know fewer forms. */
   readonly isAsBefore: boolean
+  readonly pair: ColumnPair | undefined
+  readonly #knowsHeadings: boolean
   readonly onColumn: (name: string) => void
   readonly #found: CorpusStats | undefined
   /** Why the other fields are not used, by their names: most files have the same ones in every row. */
@@ -26,15 +34,56 @@ export class Records {
   /** @param column the requested column; the default also stands for any conversation */
   constructor(
     readonly column: string,
-    { isAsBefore = false, found, onColumn = () => {} }: RecordsOptions = {},
+    { rules = Number.POSITIVE_INFINITY, pair, found, onColumn = () => {} }: RecordsOptions = {},
   ) {
-    this.isAsBefore = isAsBefore
+    this.isAsBefore = rules < 3
+    this.pair = pair
+    this.#knowsHeadings = rules >= 4 && column === usualColumn
     this.onColumn = onColumn
     this.#found = found
   }
 
+  /** The place of the column with the text. */
+  textColumn(names: readonly string[]): number | undefined {
+    return this.pair === undefined ? columnIn(names, this.column) : undefined
+  }
+
+  #pairIn(names: readonly string[]): Pair | null {
+    if (this.pair !== undefined) return pairIn(names, this.pair)
+    const usual = this.#knowsHeadings ? usualPairIn(names) : null
+    return usual !== null && chatColumns(names, usualColumn).length === 0 ? usual : null
+  }
+
+  /** The conversation in the named columns, or under usual headings; null if there are none. */
+  pairIn(fields: Fields): Conversation | UnusableConversation | null {
+    const pair = this.#pairIn(Object.keys(fields))
+    return pair && conversationOfPair(fields, pair, this.pair !== undefined)
+  }
+
+  /**
+   * The error for a file without the columns to read.
+   *
+   * @param asText what is wrong and what to do, if one column of text was expected
+   */
+  missing(where: string, names: readonly string[], asText: { message: string; remedy: string }): Error {
+    const lacks = this.pair && missingOf(names, this.pair)
+    const asPair = pairRemedy(names, this.column)
+    if (lacks !== undefined)
+      return new MissingColumn(
+        `${where} has no column ${quoted(lacks)}; it has ${listOf(names) || 'none'}`,
+        asPair,
+      )
+    return new MissingColumn(
+      asText.message,
+      names.length < 2 ? asText.remedy : `${asPair}; or ${asText.remedy}`,
+    )
+  }
+
   /** The columns of a table that hold a conversation or its parts; empty if they do not form a complete one. */
   chatColumns(names: readonly string[]): readonly string[] {
+    const pair = this.#pairIn(names)
+    if (pair !== null) return pairColumns(names, pair, this.pair !== undefined)
+    if (this.pair !== undefined) return []
     return (this.isAsBefore ? before.chatColumns : chatColumns)(names, this.column)
   }
 
@@ -58,7 +107,7 @@ export class Records {
     if (this.isAsBefore) return this.conversationIn(fields) ?? ''
     const row = plainRow(fields)
     if (Object.values(row).every(isEmpty)) return ''
-    const found = this.conversationIn(row)
+    const found = this.pairIn(row) ?? this.conversationIn(row)
     if (found === null) {
       const [name] = this.chatColumns(Object.keys(row))
       const remedy = 'if it has plain text, name it with --column or run.data.column'
@@ -89,7 +138,12 @@ export class Records {
     const plain = name.trim().toLowerCase()
     const others = names.filter((one) => one.trim().toLowerCase() !== plain && !isBookkeeping(one))
     const key = others.join()
-    if (key !== this.#latest.key) this.#latest = { key, why: whyUnused(name, others) }
+    if (key !== this.#latest.key) {
+      this.#latest = { key, why: whyUnused(name, others) }
+      // A text beside a whole conversation is usually that conversation, written out.
+      if (this.column === usualColumn && chatColumns(others, usualColumn).length === 0)
+        this.#found.suggested ??= likelyPair(others, name)
+    }
     for (const other of others) this.#found.leaveUnused({ what: quoted(other), why: this.#latest.why }, rows)
   }
 }

@@ -1,9 +1,9 @@
 // Reads tables exported from spreadsheets and databases: each row of one column is a document.
 import Papa from 'papaparse'
-import { dataError, MissingColumn } from '../data-error.js'
+import { dataError } from '../data-error.js'
 import type { DataFile, TableDialect } from '../data-file.js'
 import type { ByteStream } from './bytes.js'
-import { columnIn } from './columns.js'
+import { listOf } from './columns.js'
 import type { Rows, Row as Text } from './document.js'
 import { checkLength, nameOf, type RecordLocation } from './json-record.js'
 import type { Records } from './records.js'
@@ -24,7 +24,7 @@ export async function* textsOfTable(
   form: TableDialect,
   records: Records,
 ): Rows {
-  const { column, onColumn } = records
+  const { onColumn } = records
   const above: Row[] = []
   let table: Table | null = null
   let number = 0
@@ -38,11 +38,11 @@ export async function* textsOfTable(
         continue
       }
       table = Table.named(file, row, form, records)
-      if (table === null && above.push(row) > maxAbove) throw withoutColumn(file, above, column)
+      if (table === null && above.push(row) > maxAbove) throw withoutColumn(file, above, records)
       if (table?.name != null) onColumn(table.name)
     }
   }
-  if (table === null && above.some((row) => !isEmpty(row))) throw withoutColumn(file, above, column)
+  if (table === null && above.some((row) => !isEmpty(row))) throw withoutColumn(file, above, records)
 }
 
 /** A table whose column names are known. */
@@ -55,7 +55,7 @@ class Table {
 
   /** Null if the row does not contain the column's name. */
   static named(file: DataFile, row: Row, form: TableDialect, records: Records): Table | null {
-    const place = columnIn(row, records.column)
+    const place = records.textColumn(row)
     if (place === undefined && records.chatColumns(row).length === 0) return null
     return new Table(file, row, form, records, place ?? null)
   }
@@ -158,15 +158,18 @@ const withQuote = (place: RecordLocation): Error =>
     'put the whole text in quotes, and write each quote within it twice: "He said ""honk"" and left"',
   )
 
-function withoutColumn({ name }: DataFile, rows: readonly Row[], column: string): Error {
+function withoutColumn({ name }: DataFile, rows: readonly Row[], records: Records): Error {
+  // pandas has its index in an unnamed first column.
   const widest = rows.reduce(
-    (best, row) => (row.length > best.length && !row.some(isBlank) ? row : best),
+    (best, row) => (row.length > best.length && !row.slice(1).some(isBlank) ? row : best),
     [] as Row,
   )
-  const names = widest.length > 0 ? widest : (rows.find((row) => !isEmpty(row)) ?? [])
-  const listed = names.slice(0, 12).map((cell) => cell.trim().slice(0, 40))
-  return new MissingColumn(
-    `${name} has no column \`${column}\`; it has ${listed.join(', ')}`,
-    'say which column has the text, with --column or run.data.column; if these are not column names, add a line of names above them',
+  const names = (isEmpty(widest) ? (rows.find((row) => !isEmpty(row)) ?? []) : widest).filter(
+    (cell) => !isBlank(cell),
   )
+  return records.missing(name, names, {
+    message: `${name} has no column \`${records.column}\`; it has ${listOf(names)}`,
+    remedy:
+      'say which column has the text, with --column or run.data.column; if these are not column names, add a line of names above them',
+  })
 }

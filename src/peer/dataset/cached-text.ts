@@ -1,5 +1,6 @@
 // Reads and tokenizes a large text just once per machine. The tokens stay in a file beside the runs, which
 // all peers read, and another run on the same text can start at once.
+
 import { readdir, readFile, rename, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import { contentName, nameOfFile } from '../../base/node/content-name.js'
@@ -14,6 +15,7 @@ import type { Tokenizer } from '../../data/tokenizer.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import type { TokenSplit } from '../../protocol/ports/trainer.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
+import { type DataLayout, layoutOf } from '../../protocol/swarmfile/data-layout.js'
 import type { DataConfig } from '../../protocol/swarmfile/data-schema.js'
 import { writeFileAtomically } from '../store/atomic.js'
 import { waitForLock } from '../store/folder-lock.js'
@@ -27,7 +29,7 @@ export interface CachedText {
 
 /** Everything that the tokens of a text depend on, apart from its files. */
 export interface TextOptions extends SplitOptions {
-  readonly data: Pick<DataConfig, 'corpus' | 'column' | 'template' | 'heldOut'>
+  readonly data: DataLayout & Pick<DataConfig, 'corpus' | 'template' | 'heldOut'>
   readonly tokenizer: Tokenizer
   /** The version of the rules by which its files are read. */
   readonly rules: number
@@ -80,6 +82,7 @@ function keyOf(
   const text = canonicalJson({
     files: [facts(train), facts(heldOut)],
     ...{ revision, rules, column, share, context, tokenizer: tokenizer.name },
+    ...layoutOf(data),
     ...(template !== undefined && { template }),
     ...(tokenizer.special !== undefined && { endOfText: tokenizer.endOfText }),
   })

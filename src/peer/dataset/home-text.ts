@@ -3,7 +3,7 @@
 import { createHmac } from 'node:crypto'
 import { UserError } from '../../base/user-error.js'
 import { builtinName } from '../../data/corpus.js'
-import type { CorpusListener } from '../../data/corpus-source.js'
+import type { CorpusListener, ReaderVersion } from '../../data/corpus-source.js'
 import { dataError } from '../../data/data-error.js'
 import type { HomeText } from '../../protocol/outer/home-shares.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'
@@ -28,11 +28,12 @@ export async function loadOwnText(
   written: RunConfig,
   listener?: CorpusListener,
   texts?: string,
+  rules?: ReaderVersion,
 ): Promise<FittedText> {
   const { corpus } = written.data
   if (corpus === ownFile || corpus === builtinName) throw noOwnText()
   const whole = withValues(written, { 'data.shards': 1 })
-  const dataset = await loadDataset(whole, corpus, listener, { texts })
+  const dataset = await loadDataset(whole, corpus, listener, { texts, rules })
   const [tokens, least] = [dataset.tokens.train.length, leastTokensOf(written)]
   if (tokens < least)
     throw dataError(

@@ -2,8 +2,10 @@
 
 import type { RunId } from '../../base/ids.js'
 import { adapterSchema } from '../../protocol/swarmfile/adapter-schema.js'
+import type { DataLayout } from '../../protocol/swarmfile/data-layout.js'
 import { isExternal } from '../../protocol/swarmfile/external.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { type RunConfig, runSchema } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import type { Invitation } from '../../protocol/wire/certificates.js'
@@ -29,8 +31,8 @@ export interface DoctorRequest extends MachineRequest {
   readonly relays: readonly string[]
   readonly psk: Uint8Array | null
   readonly corpus: string | null
-  /** The column that contains the text, if no run specifies it. */
-  readonly column: string | null
+  /** The columns to read, unless a run has fixed them. */
+  readonly layout: DataLayout
   /** The file of the run's own model, if no swarm file names it. */
   readonly model: string | null
   readonly folder: string
@@ -72,8 +74,8 @@ export async function examine(request: DoctorRequest, tell: OnFact, watch: WithP
       names: ['corpus', 'engine', 'memory', 'step', 'disk'],
       why: 'the model is not available',
     })
-  const column = genesis === null ? request.column : null
-  const run = { ...asked, model, data: { ...asked.data, ...(column !== null && { column }) } }
+  const layout = genesis === null || isPrivate(asked) ? request.layout : {}
+  const run = { ...asked, model, data: { ...asked.data, ...layout } }
   const named = genesis?.run.data.corpus ?? swarm?.run.data.corpus ?? null
   const path = corpus ?? named
   const text = path === null ? null : { path, isGiven: corpus !== null }

@@ -1,4 +1,5 @@
 // The start of a run: its genesis, made once by the founder and stored by every peer, and who may join.
+
 import { randomUUID } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { basename } from 'node:path'
@@ -10,6 +11,7 @@ import { isHubReference, withoutRevision } from '../../data/hub/reference.js'
 import { isBuiltinTokenizer } from '../../data/open-tokenizer.js'
 import type { Hello, HelloAnswer } from '../../protocol/ports/mesh.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
+import { withoutLayout } from '../../protocol/swarmfile/data-layout.js'
 import { valuesBefore, withValues } from '../../protocol/swarmfile/fitted.js'
 import {
   type DataManifest,
@@ -215,8 +217,7 @@ export function portableRun(run: RunConfig): RunConfig {
   const { corpus: given } = run.data
   const corpus = isOwnCorpus(given) || isPrivate(run) ? ownFile : withoutRevision(given)
   // Each home's text has its own layout.
-  const { column: __, ...withoutColumn } = run.data
-  const data = isPrivate(run) ? withoutColumn : run.data
+  const data = isPrivate(run) ? withoutLayout(run.data) : run.data
   const tokenizer = isBuiltinTokenizer(run.data.tokenizer) ? run.data.tokenizer : ownFile
   return { ...rest, model: portableModel(run.model), data: { ...data, corpus, tokenizer } }
 }

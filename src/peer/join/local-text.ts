@@ -1,8 +1,10 @@
 // Gets the text of a run that exists already onto this machine, unless it is the peer's own.
+
 import { UserError } from '../../base/user-error.js'
 import { builtinName } from '../../data/corpus.js'
 import { isLocalCorpus } from '../../data/corpus-check.js'
 import { formatReference, hubReference, withoutRevision } from '../../data/hub/reference.js'
+import { layoutArguments, layoutKeys, layoutOf } from '../../protocol/swarmfile/data-layout.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
@@ -45,15 +47,36 @@ export async function localText(
 ): Promise<FittedText> {
   const { corpus, swarm, folder } = options
   const { data: manifest } = genesis
+  if (swarm === null && !isPrivate(genesis.run)) checkLayout(genesis.run, options)
   const wanted = { ...entering, manifest, paths: runPaths(folder) }
   if (manifest.tokenizer !== undefined) entering.enter()
   const data = await withTokenizer(genesis, wanted, swarm?.run.data.tokenizer ?? null)
   const run = { ...genesis.run, model, data }
   if (!isPrivate(run)) return { run, dataset: await commonText(genesis, run, options, wanted) }
   if (needsNoData(options, run)) return { run, dataset: await emptyDataset(run, manifest) }
-  const own = { ...data, corpus: corpus ?? swarm?.run.data.corpus ?? ownFile, column: swarm?.run.data.column }
+  const own = {
+    ...data,
+    corpus: corpus ?? swarm?.run.data.corpus ?? ownFile,
+    ...layoutOf(swarm?.run.data ?? options),
+  }
   const listener = corpusReports(entering.reporter.privately, entering.stop)
-  return loadOwnText(unfitted({ ...run, data: own }, genesis), listener, textsBeside(folder))
+  return loadOwnText(
+    unfitted({ ...run, data: own }, genesis),
+    listener,
+    textsBeside(folder),
+    readerVersionOf(manifest),
+  )
+}
+
+/** @throws UserError if a joiner asks to read the common text in another way than the run does */
+function checkLayout({ data }: RunConfig, options: PeerOptions): void {
+  const other = layoutKeys.find((key) => options[key] !== null && options[key] !== data[key])
+  if (other === undefined) return
+  throw new UserError(
+    'usage',
+    `${layoutArguments({ [other]: options[other] }).join(' ')}: all peers of this run read the same data, in the way that its founder chose`,
+    'leave it out; only in a private run does each peer choose for itself',
+  )
 }
 
 async function commonText(

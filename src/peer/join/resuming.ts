@@ -3,6 +3,7 @@
 
 import { UserError } from '../../base/user-error.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
+import { layoutOf } from '../../protocol/swarmfile/data-layout.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'
 import { type Genesis, genesisDifference } from '../../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
@@ -68,7 +69,7 @@ function placed({ run }: Genesis, here: SwarmFile['run'], stop: StopConfig): Swa
     model: model.module === undefined ? model : { ...model, module: here.model.module ?? model.module },
     data: {
       ...data,
-      ...(isPrivate(run) && here.data.column !== undefined && { column: here.data.column }),
+      ...(isPrivate(run) && layoutOf(here.data)),
       corpus: own(data.corpus, here.data.corpus),
       tokenizer: own(data.tokenizer, here.data.tokenizer),
     },

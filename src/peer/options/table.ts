@@ -24,6 +24,13 @@ export interface OptionRow<Value = unknown> {
 
 const flag = { parse: (text: string) => text === 'true', unset: false as boolean }
 const file = { argument: 'file', parse: String, isPath: true }
+const named = {
+  argument: 'name',
+  parse(text: string): string {
+    if (text.trim() !== '') return text
+    throw new RangeError('Expected a name.')
+  },
+}
 const addresses = { argument: 'address', parse: String, unset: [] as readonly string[] }
 
 /** Parses a whole number of at least `least`, and at most `most` if given. */
@@ -58,6 +65,18 @@ export const commonOptions = {
     ...file,
     argument: 'path',
     help: "text to train on instead of the file's, or in a private run this machine's own: a file or folder with text, tables, JSON or Parquet, optionally compressed as .gz or .zst, a glob pattern for such files, or a Hugging Face data set; `skein data` shows how it is read; example: --corpus hf://roneneldan/TinyStories",
+  },
+  column: {
+    ...named,
+    help: 'column or field with the text, in tables, JSON and Parquet; example: --column story (default: text)',
+  },
+  promptColumn: {
+    ...named,
+    help: 'column or field with the prompts, or several with commas between them; needs --answer-column; example: --prompt-column text',
+  },
+  answerColumn: {
+    ...named,
+    help: 'column or field with the answers or labels to learn; example: --answer-column category',
   },
   threads: {
     argument: 'n',

@@ -17,6 +17,11 @@ export interface UnusedPart extends Dropped {
   readonly what: string
 }
 
+export interface ColumnPair {
+  readonly promptColumn: string
+  readonly answerColumn: string
+}
+
 export interface CorpusSummary {
   /** Path or name that the corpus was read from. */
   readonly source: string
@@ -46,6 +51,8 @@ export interface CorpusSummary {
   readonly leftOut: readonly LeftOut[]
   readonly dropped?: readonly Dropped[]
   readonly unused?: readonly UnusedPart[]
+  /** Set if a table is read as plain text, but looks like inputs and labels. */
+  readonly suggested?: ColumnPair
   /** The beginning of the text as the model sees it. */
   readonly example: string
   /** Possible problems, each with a remedy. */

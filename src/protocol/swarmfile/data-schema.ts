@@ -59,6 +59,14 @@ export const dataSchema = z.strictObject({
     .describe(
       'Column or field of tables, JSON and Parquet files that holds the text or conversations; `text` by default.',
     ),
+  promptColumn: z
+    .string()
+    .min(1)
+    .optional()
+    .describe(
+      'Column or field with the prompts, or several with commas between them. With `answerColumn`, it makes each row a conversation.',
+    ),
+  answerColumn: z.string().min(1).optional().describe('Column or field with the answers or labels to learn.'),
   template: z
     .string()
     .min(1)

@@ -66,6 +66,7 @@ function supply(folder: string, page: string): void {
     'tinyshakespeare.txt': text,
     'wikitext2-valid.txt': text,
     'stories.csv': `title,story\n${'Geese,The geese flew south.\n'.repeat(100)}`,
+    'tickets.csv': `text,category\n${'My card is lost.,card\n'.repeat(100)}`,
     'chats.jsonl': chats,
     'test.jsonl': chats,
   }

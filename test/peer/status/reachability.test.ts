@@ -17,6 +17,9 @@ const options = (changes: Partial<PeerOptions>): PeerOptions =>
     bootstrap: [],
     maxUpload: null,
     maxDownload: null,
+    column: null,
+    promptColumn: null,
+    answerColumn: null,
     ...changes,
   }) as PeerOptions
 

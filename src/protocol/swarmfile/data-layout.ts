@@ -1,0 +1,26 @@
+// The keys of `run.data` that say where in its files a dataset is. In a private run, each home has its own.
+import { filterKeys } from '../../base/records.js'
+import type { DataConfig } from './data-schema.js'
+
+export const layoutKeys = ['column', 'promptColumn', 'answerColumn'] as const
+type LayoutKey = (typeof layoutKeys)[number]
+
+export type DataLayout = Readonly<Pick<DataConfig, LayoutKey>>
+type Given = { readonly [Key in LayoutKey]?: string | null }
+
+/** Picks those that are set, from options or from `run.data`. */
+export const layoutOf = (given: Given): DataLayout =>
+  Object.fromEntries(layoutKeys.flatMap((key) => (given[key] == null ? [] : [[key, given[key]]])))
+
+export const hasLayout = (given: Given): boolean => layoutKeys.some((key) => given[key] != null)
+
+export const withoutLayout = <Data extends object>(data: Data) =>
+  filterKeys(data as Record<string, unknown>, (key) => !layoutKeys.some((own) => own === key)) as Data
+
+/** As `--set` takes them. */
+export const layoutAssignments = (given: Given): readonly string[] =>
+  Object.entries(layoutOf(given)).map(([key, value]) => `run.data.${key}=${JSON.stringify(value)}`)
+
+/** As a command line has them. */
+export const layoutArguments = (given: Given): readonly string[] =>
+  Object.entries(layoutOf(given)).flatMap(([key, value]) => [`--${key.replace('Column', '-column')}`, value])
