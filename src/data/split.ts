@@ -10,7 +10,7 @@ import { areTokensWide, characterStart, fullRange, inMemory, tokensOf } from './
 import type { Tokenizer } from './tokenizer.js'
 
 export interface SplitOptions {
-  /** Share of the corpus held out, in (0, 0.5]. */
+  /** Share of the corpus held out, in [0, 0.5]. */
   readonly heldOut: number
   readonly shards: number
   /** Sequence length T. */
@@ -59,8 +59,8 @@ export async function splitInto<Kept extends { readonly length: number }>(
 > {
   const { isApart } = corpus
   const own = corpus.heldOut && { ...corpus.heldOut, isApart }
-  const heldOut =
-    own === null ? (isApart ? heldOutConversations : heldOutRanges)(corpus, options) : [fullRange(own)]
+  const blocksOf = isApart ? heldOutConversations : heldOutRanges
+  const heldOut = own !== null ? [fullRange(own)] : options.heldOut > 0 ? blocksOf(corpus, options) : []
   const trained = rest(own === null ? heldOut : [], corpus.text.length)
   const trainedBytes = trained.reduce((sum, { begin, end }) => sum + end - begin, 0)
   const total = corpus.text.length + (own?.text.length ?? 0)
@@ -79,13 +79,13 @@ function checkLengths(
   { source, text }: Corpus,
   train: number,
   held: number,
-  { shards, context }: SplitOptions,
+  { heldOut, shards, context }: SplitOptions,
 ): void {
   const sequence = context + 1
-  if (train < sequence || held < sequence) {
+  if (train < sequence || (heldOut > 0 && held < sequence)) {
     throw dataError(
       `${source} is too short: its ${text.length} bytes give ${train} training and ${held} held-out tokens, but a sequence needs ${sequence}`,
-      'use a larger corpus, a larger held-out share (run.data.heldOut), or a shorter context (run.model.context)',
+      `use a larger corpus${train < sequence ? '' : ', a larger held-out share (run.data.heldOut),'} or a shorter context (run.model.context)`,
     )
   }
   shardSizes(train, shards, context)

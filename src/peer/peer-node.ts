@@ -5,6 +5,7 @@ import type { HeldState } from '../protocol/core/state.js'
 import type { HomeText } from '../protocol/outer/home-shares.js'
 import { isLarge } from '../protocol/outer/memory.js'
 import type { Trainer } from '../protocol/ports/trainer.js'
+import { hasHeldOut } from '../protocol/swarmfile/data-schema.js'
 import { textLengthOf } from '../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../protocol/swarmfile/private.js'
 import type { openTrainer } from '../training/engine/threads/thread-trainer.js'
@@ -240,6 +241,11 @@ export class PeerNode {
       resumed: options.resume,
       program: programVersion(),
     })
+    // The peers of a swarm file share a terminal, so only the first one says it.
+    if (!hasHeldOut(config) && (options.swarm?.peers[0].name ?? options.name) === options.name)
+      reporter.warn(
+        'Nothing is held out (run.data.heldOut is 0), so there is no validation, best version or early stop. Suspect contributions are not tested, and work without a leader is merged by a plain average.',
+      )
     if (options.resume && trains) await this.#apart.restore()
     const speed = trains ? await calibrate(this.parts, trainer, stop) : null
     const record = options.resume && trains ? await this.#workerFiles.restore(trainer) : null
@@ -261,7 +267,7 @@ export class PeerNode {
     const { entered, identity } = this.parts
     const { run } = entered.effectiveGenesis
     const text = declared({ dataset: entered.dataset, run }, this.#figures, identity.key)
-    if (run.adapter === undefined) return text
+    if (run.adapter === undefined || !hasHeldOut(run)) return text
     const zeros = new Float32Array(this.#figures.model.layout.size)
     const { loss } = await (await evaluation.engine()).evaluate(zeros, run.validation.batches)
     return Number.isFinite(loss) ? { ...text, baseLoss: loss } : text

@@ -13,6 +13,7 @@ import { readingOf } from '../protocol/inner/reading.js'
 import { stateBytes } from '../protocol/outer/memory.js'
 import type { Mesh } from '../protocol/ports/mesh.js'
 import type { Beside, TrainerSetup } from '../protocol/ports/trainer.js'
+import { hasHeldOut } from '../protocol/swarmfile/data-schema.js'
 import { isLoop } from '../protocol/swarmfile/external.js'
 import type { Genesis } from '../protocol/swarmfile/genesis.js'
 import { clusterRun, noData, shardsOf, upperRun } from '../protocol/swarmfile/hierarchy.js'
@@ -175,14 +176,15 @@ export function peerSetup(
 }
 
 /**
- * The held-out examples that a validation measures. Undefined for a classifier, whose accuracy often improves while
- * its loss rises, for a hierarchical run, whose peers do not all see the versions, and for a user's loop.
+ * The held-out examples that a validation measures. Undefined if there are none, for a classifier, whose accuracy often
+ * improves while its loss rises, for a hierarchical run, whose peers do not all see the versions, and for a user's loop.
  */
 export function examplesOf(
   { run, data }: Pick<Genesis, 'run' | 'data'>,
   { model }: Pick<RunFigures, 'model'>,
 ): number | undefined {
-  if (data.sample !== undefined || run.hierarchy !== undefined || isLoop(run)) return undefined
+  if (data.sample !== undefined || run.hierarchy !== undefined || isLoop(run) || !hasHeldOut(run))
+    return undefined
   const rows = run.validation.batches * run.inner.batch
   const { packing } = data
   if (packing !== undefined)

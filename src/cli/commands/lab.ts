@@ -11,7 +11,7 @@ import type { Row } from '../../lab/experiments/row.js'
 import { runSweep } from '../../lab/experiments/run-sweep.js'
 import { legend, markdownTable, terminalTable } from '../../lab/experiments/table.js'
 import { readSwarmText } from '../../peer/swarm-source.js'
-import { unattendedChecks } from '../../protocol/swarmfile/checks/unattended-checks.js'
+import { incomparableRun, unattendedChecks } from '../../protocol/swarmfile/checks/unattended-checks.js'
 import { virtualChecks } from '../../protocol/swarmfile/checks/virtual-checks.js'
 import { type DataLayout, layoutAssignments } from '../../protocol/swarmfile/data-layout.js'
 import type { Checks } from '../../protocol/swarmfile/parse.js'
@@ -142,9 +142,8 @@ async function lab(context: CommandContext, file: string, options: LabOptions): 
 /** A text given with `--corpus` is not part of the file; `checkRuns` checks it instead. */
 function checksFor({ real, corpus }: LabOptions): Checks {
   const ofMeans = real ? unattendedChecks : virtualChecks
-  if (corpus !== undefined) return ofMeans
-  const ofText = corpusCheck()
-  return (swarm) => [...ofMeans(swarm), ...ofText(swarm)]
+  const checks = [ofMeans, incomparableRun, ...(corpus === undefined ? [corpusCheck()] : [])]
+  return (swarm) => checks.flatMap((check) => check(swarm))
 }
 
 /** A terminal gets the columns that fit; the full table is in the folder. */

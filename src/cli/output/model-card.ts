@@ -39,7 +39,9 @@ export function modelCard(
     method: adapter !== undefined && `LoRA of rank ${adapter.rank}, on a base in ${adapter.baseBits} bits`,
     checkpoint: data !== undefined && name,
     'trained on': data !== undefined && sized(data.trainTokens, data.packing?.conversations),
-    'held out': data !== undefined && sized(data.heldOutTokens, data.packing?.heldOut),
+    'held out':
+      data !== undefined &&
+      (data.heldOutTokens === 0 ? 'nothing' : sized(data.heldOutTokens, data.packing?.heldOut)),
     'held-out loss before': measured(losses.first),
     'held-out loss after': measured(losses.own),
   }).flatMap(([fact, value]) => (value === false ? [] : [`| ${fact} | ${value} |`]))

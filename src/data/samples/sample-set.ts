@@ -20,15 +20,15 @@ export interface SampleParts {
   readonly test: SampleSet | null
 }
 
-/** Holds out the test set or, without one, a share of the samples, spread evenly. */
+/** Holds out the test set or, without one, a share of the samples, spread evenly. With a share of 0, neither. */
 export async function splitSamples(
   { shape, classes, train, test }: SampleParts,
   heldOut: number,
 ): Promise<SplitInMemory<Uint16Array>> {
   const isHeldOut = (index: number) => Math.floor((index + 1) * heldOut) > Math.floor(index * heldOut)
-  const rest = test ?? chosen(train, isHeldOut)
+  const rest = test !== null && heldOut > 0 ? test : chosen(train, isHeldOut)
   const kept = test === null ? chosen(train, (index) => !isHeldOut(index)) : train
-  if (rest.count === 0 || kept.count === 0)
+  if ((heldOut > 0 && rest.count === 0) || kept.count === 0)
     throw dataError(
       `too few samples for both training and validation: ${train.count}`,
       'use more of them, or a larger held-out share (run.data.heldOut)',

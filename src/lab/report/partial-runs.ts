@@ -4,6 +4,8 @@
 import { sum } from '../../base/statistics.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { recordsOf, timeOf } from '../../protocol/records.js'
+import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
+import { isUnvalidated } from '../../views/state/held-out.js'
 import { tokensOfStep } from '../../views/state/progress.js'
 import { type End, isOfRun, workOf } from '../experiments/measures.js'
 import { maximum } from '../experiments/statistics.js'
@@ -18,7 +20,8 @@ export interface CompletedRecords {
 }
 
 /** Null if the run has no results yet. */
-export function completeRecords(records: readonly EventRecord[]): CompletedRecords | null {
+export function completeRecords(written: readonly EventRecord[]): CompletedRecords | null {
+  const records = holdsNothingOut(written) ? [...written, ...trainingLosses(written)] : written
   const ended = recordsOf(records, 'run-finished').filter(isOfRun)
   const applied = recordsOf(records, 'applied')
   // A finished run may have been resumed with another stop rule.
@@ -28,6 +31,20 @@ export function completeRecords(records: readonly EventRecord[]): CompletedRecor
   if (applied.length + own.length === 0) return null
   const all = [...records, ...own, ...accountsSoFar(records)]
   return { records: all, end: endSoFar(all), alone: [...new Set(own.map(({ peer }) => peer))] }
+}
+
+export const holdsNothingOut = (records: readonly EventRecord[]): boolean =>
+  recordsOf(records, 'run-started').some(({ config }) => isUnvalidated(config as RunConfig))
+
+/** They stand in for validations. A merge has none, so it keeps the previous one. */
+function trainingLosses(records: readonly EventRecord[]): readonly EventRecord[] {
+  let loss = 0
+  return recordsOf(records, 'applied')
+    .filter(isOfRun)
+    .map(({ time, peer, version, loss: own }) => {
+      loss = own || loss
+      return { time, peer, type: 'validated', version, loss, perplexity: Math.exp(loss) }
+    })
 }
 
 /**

@@ -65,7 +65,7 @@ function chartsOf(subjects: readonly Subject[]): readonly Chart[] {
     lossChart(
       each(({ measures }) => lossLine(measures, amount)),
       amount,
-      isOwnAccount ? 'training loss' : undefined,
+      subjects.some((subject) => subject.isTrainingLoss) ? 'training loss' : undefined,
     )
   return [
     ...amounts.map(lossBy),

@@ -10,7 +10,7 @@ import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { isComplete, type Measures, measuresOf } from '../experiments/measures.js'
 import { type Row, rowsOf } from '../experiments/row.js'
 import { readRecords } from '../faults/event-file.js'
-import { type CompletedRecords, completeRecords } from './partial-runs.js'
+import { type CompletedRecords, completeRecords, holdsNothingOut } from './partial-runs.js'
 import { roundsOf, type TrainedRound } from './rounds.js'
 import { type Setup, setupOf } from './setup.js'
 import { type Topology, topologyOf } from './topology.js'
@@ -26,6 +26,7 @@ export interface Subject {
   readonly setup: Setup
   /** Whether the leader was on another machine, so that the losses are only the training losses of local peers. */
   readonly isOwnAccount: boolean
+  readonly isTrainingLoss?: boolean
 }
 
 export interface Subjects {
@@ -87,6 +88,7 @@ function subjectOfRun({ records, end, alone }: CompletedRecords): Subject {
     ...subject,
     ...(isOwnAccount && { rounds: subject.rounds.map((round) => ({ ...round, shard: null })) }),
     isOwnAccount,
+    isTrainingLoss: isOwnAccount || holdsNothingOut(records),
     setup: {
       ...setup,
       ...(isOwnAccount && { peers: `${alone.join(', ')}, and others without records in this folder` }),

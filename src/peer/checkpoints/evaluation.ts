@@ -3,7 +3,6 @@
 
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Version } from '../../base/ids.js'
-import { openTokens } from '../../base/node/token-file.js'
 import { idOf, type Tokens } from '../../base/tokens.js'
 import { type Vector, whileKept } from '../../base/vectors.js'
 import { endsOf } from '../../data/special-tokens.js'
@@ -11,7 +10,7 @@ import type { Answered, Report } from '../../protocol/core/reports.js'
 import type { Trainer, TrainerSetup } from '../../protocol/ports/trainer.js'
 import { engineBeside } from '../../training/engine/names.js'
 import { openTrainer } from '../../training/engine/threads/thread-trainer.js'
-import type { Dataset } from '../dataset/dataset.js'
+import { type Dataset, tokensToShow } from '../dataset/dataset.js'
 import { answerTo, type Question } from './questions.js'
 
 /** Long enough to judge the model, short enough not to hold anything up. */
@@ -97,7 +96,7 @@ export class Evaluation {
       for (const question of this.#asked) answers.push(await answerTo(question, theta, engine, tokenizer))
       return this.report({ type: 'answers', version, answers })
     }
-    const prompt = promptIn(openTokens(tokens.heldOut))
+    const prompt = promptIn(tokensToShow(tokens))
     const endings = endsOf(tokenizer).map((id) => [id])
     const { most, least, temperature } = sample
     const { parameters, frozen = parameters } = engine.info

@@ -1,6 +1,5 @@
 // A few held-out questions, to show how a model answers them.
 
-import { openTokens } from '../../base/node/token-file.js'
 import { idOf, isStart, type Tokens } from '../../base/tokens.js'
 import type { Vector } from '../../base/vectors.js'
 import { endTokensOf } from '../../data/chat/end-tokens.js'
@@ -8,7 +7,7 @@ import { type ChatTemplate, templateOf } from '../../data/chat/template.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
 import type { Answered } from '../../protocol/core/reports.js'
 import type { Trainer } from '../../protocol/ports/trainer.js'
-import type { Dataset } from '../dataset/dataset.js'
+import { type Dataset, tokensToShow } from '../dataset/dataset.js'
 import { type Frame, frameOf } from '../pretrained/chat-frame.js'
 import { type MetadataSource, templateOfRun } from './checkpoint-metadata.js'
 
@@ -33,7 +32,7 @@ export function questionsOf(
   { tokens, tokenizer }: Dataset,
 ): readonly Question[] {
   if (genesis.data.learned !== 'answers' || tokenizer === null) return []
-  return questionsIn(openTokens(tokens.heldOut), tokenizer, templateOf(templateOfRun(genesis, tokenizer)))
+  return questionsIn(tokensToShow(tokens), tokenizer, templateOf(templateOfRun(genesis, tokenizer)))
 }
 
 /** The first questions that differ; none if the tokens do not show where conversations begin. */

@@ -1,7 +1,9 @@
 // Loads the tokens that a peer trains and validates on, and checks that they are the run's.
+
 import type { PeerId } from '../../base/ids.js'
 import { openTokens } from '../../base/node/token-file.js'
 import { sum } from '../../base/statistics.js'
+import type { Tokens } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
 import { builtinCorpus, builtinName, isLarge, isTooLarge, readCorpus } from '../../data/corpus.js'
 import {
@@ -50,6 +52,10 @@ export interface Dataset {
   readonly canServe?: (shard: number) => Promise<boolean>
 }
 
+/** Where the prompts of samples come from. */
+export const tokensToShow = ({ train, heldOut }: TokenSplit): Tokens =>
+  openTokens(heldOut.length > 0 ? heldOut : train)
+
 export interface LoadOptions {
   /** The version of the rules for reading text that applied when the run was founded. */
   readonly rules?: ReaderVersion
@@ -89,8 +95,8 @@ export async function loadDataset(
   const model = known === undefined ? run.model : { ...run.model, context: known.context }
   const fit = fitConversations({ ...run, model }, tokens, ensureShard === undefined)
   const look = withTooLong(looks[0], fit, run)
-  listener.found?.(look)
   const packing = known ?? fit.packing
+  listener.found?.({ ...look, conversations: { train: packing.conversations, heldOut: packing.heldOut } })
   return {
     ...read,
     tokens: { ...tokens, packing },
@@ -114,8 +120,9 @@ async function readDataset(
   }
   const given = await openRunTokenizer(data)
   const present = rules < 3 ? withoutBos(given) : given
-  const files =
+  const found =
     corpus === builtinName ? null : await corpusSource({ ...data, corpus }, listener, rules, present)
+  const files = found !== null && data.heldOut === 0 ? withoutTestSet(found) : found
   // Runs on the built-in text use the first rules, and record a later version only if that gives them BOS.
   const tokenizer = files === null || rules === 1 ? legacyTokenizer(present) : present
   if (files !== null && (data.tokens !== undefined || isTooLarge(files.train)))
@@ -138,6 +145,16 @@ async function readDataset(
   }
   return { tokens, tokenizer, manifest, source }
 }
+
+/** A test set is not trained on even so, as `skein eval` measures on it. */
+const withoutTestSet = (files: CorpusSource): CorpusSource => ({
+  ...files,
+  heldOut: [],
+  leftOut: [
+    ...files.leftOut,
+    ...files.heldOut.map(({ name }) => ({ path: name, why: 'for validation, which is off' })),
+  ],
+})
 
 const readBy = (rules: ReaderVersion): Pick<DataManifest, 'rules'> => (rules === 1 ? {} : { rules })
 
@@ -169,6 +186,12 @@ async function datasetOfShards(
   rules: ReaderVersion,
 ): Promise<Dataset> {
   const { corpus, column = usualColumn, tokens: wanted = USUAL_TOKENS } = data
+  if (data.heldOut === 0)
+    throw new UserError(
+      'config',
+      `run.data.heldOut is 0, but ${corpus} is read in parts, and peers recognise it by the held-out one`,
+      `leave out run.data.heldOut; the run trains on ${wanted} tokens either way`,
+    )
   if (data.tokens === undefined)
     listener.warn(
       `${corpus} is larger than 1 GiB, so only ${wanted} tokens of it are used for training; change this with run.data.tokens.`,

@@ -5,6 +5,7 @@ import { dataError } from '../../data/data-error.js'
 import { type Fit, fitRows } from '../../protocol/inner/row-size.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import type { TokenSplit } from '../../protocol/ports/trainer.js'
+import { hasHeldOut } from '../../protocol/swarmfile/data-schema.js'
 import type { Packing } from '../../protocol/swarmfile/genesis.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
@@ -70,12 +71,12 @@ const tooLongText = (
   `${cut + lost} of ${of} ${what} are longer than the context of ${packing.context} tokens, the longest has ${longest}`
 
 /** @throws UserError if nothing is left to train on, or to validate on */
-export function withTooLong(look: CorpusSummary, { packing, tooLong }: Fit, run: Run): CorpusSummary {
+export function withTooLong(look: CorpusSummary, { packing, tooLong }: Fit, run: RunConfig): CorpusSummary {
   const { cut, lost, longest } = tooLong
   const { context, conversations, heldOut } = packing
   const remedy = longest - 1 <= maxContext(run) ? `use --set run.model.context=${longest - 1}` : shorten
   const problem = tooLongText({ packing, tooLong }, look.isPart ? 'held-out conversations' : 'conversations')
-  if (conversations === 0 || heldOut === 0) {
+  if (conversations === 0 || (heldOut === 0 && hasHeldOut(run))) {
     if (lost > 0) throw dataError(`in ${look.source}, ${problem}; too few answers are left`, remedy)
     throw dataError(
       `${look.source} has too few conversations to train on some and hold out another`,

@@ -1,5 +1,8 @@
 // Decides how models that were trained apart become one. After a few rounds their movements can be added up. After many,
 // they have learned the same things in different ways, and even their average is worse than either. So it is measured.
+
+import { hasHeldOut } from '../swarmfile/data-schema.js'
+import { isPrivate } from '../swarmfile/private.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import { ruleOf } from './rule.js'
 import type { OuterMethod } from './strategy.js'
@@ -29,6 +32,10 @@ const tolerance = { sum: 0.2, average: 0.02 } as const
 export const settlingRounds = 5
 
 const isWithin = (share: number, loss: number, best: number): boolean => loss - best <= share * Math.abs(best)
+
+/** The average is the safe choice where no common held-out data can judge. */
+export const mergeRuleOf = (run: RunConfig): RunConfig['merge'] =>
+  isPrivate(run) || !hasHeldOut(run) ? 'average' : run.merge
 
 /**
  * @param losses on held-out data; infinite for a model that is broken or cannot be made

@@ -34,6 +34,8 @@ export interface CorpusSummary {
   readonly bytes: number
   readonly trainTokens: number
   readonly heldOutTokens: number
+  /** How many are in each part, if a run keeps them apart. */
+  readonly conversations?: { readonly train: number; readonly heldOut: number }
   /** Files that are held out because of their names, such as a test set. */
   readonly heldOutFiles?: readonly string[]
   /**

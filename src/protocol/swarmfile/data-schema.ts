@@ -95,11 +95,11 @@ export const dataSchema = z.strictObject({
     ),
   heldOut: z
     .number()
-    .gt(0)
+    .min(0)
     .max(0.5)
     .default(0.05)
     .describe(
-      'Fraction of the corpus that is kept for validation and never trained on, unless the corpus has its own test set.',
+      'Fraction of the corpus that is kept for validation and never trained on, unless the corpus has its own test set. With 0, all examples are trained on and nothing is validated.',
     ),
   shards: count
     .default(8)
@@ -115,3 +115,6 @@ export const dataSchema = z.strictObject({
 })
 
 export type DataConfig = z.infer<typeof dataSchema>
+
+/** Without held-out data, no loss can judge a version, a contribution or a merge. */
+export const hasHeldOut = ({ data }: { readonly data: DataConfig }): boolean => data.heldOut > 0

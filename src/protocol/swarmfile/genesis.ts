@@ -20,7 +20,7 @@ const count = z.number().int().positive()
 const packingSchema = z.strictObject({
   context: count.describe('Most tokens of a conversation that are read.'),
   conversations: count.describe('Conversations to train on.'),
-  heldOut: count.describe('Conversations that are held out.'),
+  heldOut: z.number().int().nonnegative().describe('Conversations that are held out.'),
   answerTokens: count.describe('Targets in a conversation, on average.'),
   rows: count.describe('Rows that one pass over the conversations fills.'),
   row: z
@@ -69,7 +69,7 @@ const dataManifestSchema = z.strictObject({
     .describe('Which part of conversations is learned; everything by default.'),
   packing: packingSchema.optional().describe('Set if conversations are kept apart.'),
   trainTokens: z.number().int().positive(),
-  heldOutTokens: z.number().int().positive(),
+  heldOutTokens: z.number().int().nonnegative(),
   sample: z
     .array(z.number().int().positive())
     .min(1)

@@ -14,8 +14,8 @@ export const stintsSchema = z
 
 export const measuredSchema = z.strictObject({
   choice: z.enum(mergeChoices),
-  before: z.number(),
-  after: z.number(),
+  before: z.number().optional(),
+  after: z.number().optional(),
 })
 
 export const apartFields = {

@@ -27,6 +27,8 @@ export function rejoinedText({ steps, measured }: Rejoined): string {
   const work = `${count(steps)} steps trained apart`
   if (measured === null) return `back in the run, which already has the ${work}`
   const { choice, before, after } = measured
+  if (before === undefined || after === undefined)
+    return choice === 'run' ? `back in the run, without the ${work}` : `merged ${work}, ${ways[choice]}`
   if (choice === 'run')
     return `back in the run; the ${work} would not improve its held-out loss of ${loss(before)}`
   return `merged ${work}, ${ways[choice]}: ${lossChange(before, after)}`

@@ -4,6 +4,7 @@ import type { RecordOf, RunRecord } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import type { StopConfig } from '../../protocol/swarmfile/stop-schema.js'
 import { withAnswers } from './answers.js'
+import { neverTrainedOf } from './held-out.js'
 import { withPoint } from './loss-curve.js'
 import { changeOfPeer, type PeerState } from './peer-state.js'
 import { tokensOfStep } from './progress.js'
@@ -144,6 +145,12 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
     case 'validated':
       // A loss of NaN is recorded as null.
       return record.loss === null ? state : { ...state, validation: withPoint(state.validation, record) }
+    case 'text': {
+      const part = neverTrainedOf(record)
+      return part === null
+        ? state
+        : { ...state, neverTrained: { ...state.neverTrained, [record.isPrivate ? record.peer : '']: part } }
+    }
     case 'homes':
       return { ...state, homes: record }
     case 'checkpoint':

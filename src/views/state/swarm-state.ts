@@ -4,6 +4,7 @@ import type { Pass } from '../../protocol/inner/passes.js'
 import type { RecordOf, RunRecord } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { type Answers, noAnswers } from './answers.js'
+import type { NeverTrained } from './held-out.js'
 import type { LossPoint } from './loss-curve.js'
 import { type PeerState, unseenPeer } from './peer-state.js'
 
@@ -76,6 +77,8 @@ export interface SwarmState {
   readonly checkpoint: string | null
   /** The best version on this machine's disk. */
   readonly best: RecordOf<'best'> | null
+  /** By the name of each home on this machine, or by '' for a common dataset. */
+  readonly neverTrained: Readonly<Record<string, NeverTrained>>
   readonly answers: Answers
   readonly sample: RecordOf<'sample'> | null
   readonly refusals: number
@@ -117,6 +120,7 @@ export function unseenSwarm(
     homes: null,
     checkpoint: null,
     best: null,
+    neverTrained: {},
     answers: noAnswers,
     sample: null,
     refusals: 0,

@@ -14,8 +14,10 @@ import {
   speed,
 } from '../format/format.js'
 import { compared } from '../state/answers.js'
+import { isUnvalidated } from '../state/held-out.js'
 import { activityOf, type PeerState, totalBytes } from '../state/peer-state.js'
 import type { SwarmState } from '../state/swarm-state.js'
+import { heldOutFacts } from './held-out-facts.js'
 import { homeLines } from './homes-table.js'
 import type { Colors } from './screen.js'
 import { type Column, tableLines } from './table.js'
@@ -43,6 +45,7 @@ export function summaryLines(state: SwarmState, options: SummaryOptions): string
   const facts = [
     ...lossFacts(state, colors),
     ...bestFacts(state),
+    ...heldOutFacts(state),
     ...runFacts(state),
     ...trafficFacts(state),
     ...(folder === null ? [] : [['run folder', folder]]),
@@ -256,14 +259,16 @@ const columnsOfPeers: readonly Column<PeerRow>[] = [
 ]
 
 /** Each held-out question with its answers below it. */
-function answerLines({ answers }: SwarmState, columns: number, colors: Colors): string[] {
+function answerLines({ answers, config }: SwarmState, columns: number, colors: Colors): string[] {
   if (answers.after === null) return []
   const indented = (label: string, text: string) =>
     wrapped(clean(text), Math.max(1, columns - label.length)).map((line, at) =>
       `${at === 0 ? colors.dim(label) : ' '.repeat(label.length)}${line}`.trimEnd(),
     )
   return [
-    colors.dim(`held-out questions (after: version ${answers.after.version})`),
+    colors.dim(
+      `${isUnvalidated(config) ? 'training' : 'held-out'} questions (after: version ${answers.after.version})`,
+    ),
     ...compared(answers).flatMap(({ question, answers: own }) => [
       ...indented('  ', question),
       ...own.flatMap(([label, text]) => indented(`    ${label.padEnd(10)}`, text)),

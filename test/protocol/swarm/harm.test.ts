@@ -117,6 +117,13 @@ describe('A worker that harms the run', () => {
     assert.deepEqual(revoked(swarm), [])
   })
 
+  it('is only warned of if nothing is held out', async () => {
+    const all = { changes: { ...changes, data: { heldOut: 0 } } }
+    const swarm = await withCulprit(nonsense['its negative'], 'peer-4', all).run()
+    assert.match(swarm.of('warning')[0].message, /of peer-4 point against.*no common held-out text/)
+    assert.deepEqual([refused(swarm), swarm.of('validated')], [[], []])
+  })
+
   it('is only warned of, once, if the texts are private', async () => {
     const data = { at: 'home', shards: 1 }
     const run = runConfig({ ...changes, data, recipe: 'auto', given: ['inner.learningRate', 'localSteps'] })

@@ -201,6 +201,19 @@ describe('The validation of a private run', () => {
     assert.equal(swarm.peer('branta').disk.best?.version, swarm.peer('anser').disk.best?.version)
   })
 
+  it('is off without held-out data, also for the merge of a home that trained apart', async () => {
+    const swarm = homes({ run: { apart: 'train' }, data: { heldOut: 0 } })
+    for (const { device } of swarm.peers.values())
+      Object.assign(device.home?.task ?? {}, { evaluate: () => assert.fail('there is nothing to evaluate') })
+    await swarm.startAll().run(2_000)
+    swarm.cut('cygnus')
+    await swarm.run(40_000)
+    swarm.mend('cygnus')
+    assert.deepEqual(outcomes(await swarm.run()), finished)
+    assert.deepEqual(swarm.of('rejoined')[0].measured, { choice: 'average' })
+    assert.deepEqual([swarm.of('validated'), warnings(swarm, /evaluate/)], [[], []])
+  })
+
   it('tells a home once that it is worse off, and nobody else', async () => {
     const content = ({ home }: Device) => ({ home: home && { ...home, text: { ...home.text, baseLoss: 0 } } })
     const swarm = await homes({ changes: { cygnus: content } })

@@ -7,8 +7,9 @@ import type { EffectOf } from '../../../protocol/core/events.js'
 import type { Manifest } from '../../../protocol/core/ledger/manifest.js'
 import type { PeerSetup } from '../../../protocol/core/state.js'
 import type { ApartRecords } from '../../../protocol/inner/apart-records.js'
-import { mergeBatches, mergeChoice, mixBatches } from '../../../protocol/outer/apart.js'
+import { mergeBatches, mergeChoice, mergeRuleOf, mixBatches } from '../../../protocol/outer/apart.js'
 import { RoundAborted, type Trainer } from '../../../protocol/ports/trainer.js'
+import { hasHeldOut } from '../../../protocol/swarmfile/data-schema.js'
 import { isPrivate } from '../../../protocol/swarmfile/private.js'
 import { firstNonFinite } from '../../../protocol/vectors/vector.js'
 import type { Coded } from '../coding.js'
@@ -153,9 +154,9 @@ export class ApartWork {
       average: await lossOf('average'),
       sum: origin === null ? Number.POSITIVE_INFINITY : await lossOf('sum'),
     }
-    const choice = mergeChoice(isPrivate(setup.run) ? 'average' : setup.run.merge, losses, effect.isEnding)
+    const choice = mergeChoice(mergeRuleOf(setup.run), losses, effect.isEnding)
     if (!Number.isFinite(losses.run + losses[choice])) throw new Error('the held-out loss is not finite')
-    const measured = { choice, before: losses.run, after: losses[choice] }
+    const measured = { choice, ...(hasHeldOut(setup.run) && { before: losses.run, after: losses[choice] }) }
     if (attempt.aborted) return
     if (choice === 'run') return dispatch({ type: 'merge-declined', assignment, measured })
     const { payload, cut, norm } = await this.#exactly(
@@ -170,7 +171,7 @@ export class ApartWork {
         codec: 'fp32',
         norm,
         speed: effect.speed,
-        loss: measured.after,
+        loss: losses[choice],
         ...cut,
       },
       apart: { ...effect.apart, measured },
@@ -187,10 +188,11 @@ export class ApartWork {
     return firstNonFinite(theta) < 0 ? 0 : Number.POSITIVE_INFINITY
   }
 
-  /** Infinite for a model that is broken. */
+  /** Infinite for a model that is broken. Without held-out data, all others have 0. */
   async #loss(attempt: Attempt, theta: Float32Array, batches: number): Promise<number> {
     if (attempt.aborted) throw new RoundAborted()
     if (firstNonFinite(theta) >= 0) return Number.POSITIVE_INFINITY
+    if (!hasHeldOut(this.parts.setup.run)) return 0
     const { loss } = await this.parts.trainer.evaluate(theta, batches)
     return Number.isFinite(loss) ? loss : Number.POSITIVE_INFINITY
   }

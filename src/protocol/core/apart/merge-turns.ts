@@ -102,7 +102,7 @@ export function mergedBy(
     since,
     steps: stepsBeyond(stints, merged),
     stints,
-    ...(measured && { lossBefore: measured.before }),
+    ...(measured?.before !== undefined && { lossBefore: measured.before }),
   }
 }
 

@@ -1,6 +1,8 @@
 // The leader of a private run collects the losses that homes measure. The run's loss is their mean, by shares.
+
 import type { PeerId, Version } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
+import { hasHeldOut } from '../../swarmfile/data-schema.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import type { LeaderState } from '../leader-state.js'
 import type { HomeLoss } from '../ledger/entries.js'
@@ -14,7 +16,7 @@ import { standingOf } from './standing.js'
  */
 export function askForLoss(ctx: StepContext, home: PeerId, version: Version): boolean {
   const { lead, setup } = ctx.state
-  if (lead === null) return false
+  if (lead === null || !hasHeldOut(setup.run)) return false
   const every = lead.head.tuned?.tuning.validateEvery ?? setup.run.validation.everyVersions
   const before = lead.asked[home]
   if (before !== undefined && Math.floor(version / every) <= Math.floor(before / every)) return false

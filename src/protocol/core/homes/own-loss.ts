@@ -1,5 +1,7 @@
 // A home validates the common model on its own held-out text, and hears from the leader how all homes are doing.
+
 import type { Version } from '../../../base/ids.js'
+import { hasHeldOut } from '../../swarmfile/data-schema.js'
 import { marginOf } from '../ledger/best.js'
 import type { Assignment } from '../ledger/entries.js'
 import type { HomesTable } from '../messages.js'
@@ -19,7 +21,7 @@ export function finalToValidate({
   newest,
   validation,
 }: PeerState): Version | null {
-  if (setup.self.home === undefined || finishing === null) return null
+  if (setup.self.home === undefined || finishing === null || !hasHeldOut(setup.run)) return null
   const isComputed =
     replica?.ledger.finished != null && replica.queue.length === 0 && replica.healing === null
   const isFetched = replica === null && newest?.isLast === true && newest.phase === 'held'

@@ -1,6 +1,7 @@
 // Validation on the held-out part: who does it, at which versions, and what happens with the result.
 
 import type { PeerId, Version } from '../../../base/ids.js'
+import { hasHeldOut } from '../../swarmfile/data-schema.js'
 import { isLoop } from '../../swarmfile/external.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import type { NewEvent } from '../events.js'
@@ -17,11 +18,11 @@ import { holdsLease, nameOf, propose } from './proposals.js'
 
 /**
  * The validator is the configured peer or else the leader. If the leader only holds the model, it is the
- * first replica that trains. A private run has none, nor has one of users' loops.
+ * first replica that trains. A private run has none, nor has one of users' loops or one without held-out data.
  */
 export function isValidator({ setup, lead, leader, replica }: PeerState): boolean {
   const { self, run, isUpper } = setup
-  if (isPrivate(run) || isLoop(run)) return false
+  if (isPrivate(run) || isLoop(run) || !hasHeldOut(run)) return false
   if (run.validation.by !== undefined) return run.validation.by === self.name
   if (isUpper || replica === null) return lead !== null
   const { members } = replica.ledger

@@ -1,5 +1,6 @@
 // The leader watches for workers that harm the run. A suspect's contribution waits for a probe, and is refused if it
 // fails. Refusals in a row end in revocation, as for any other reason.
+
 import type { PeerId, Version } from '../../../base/ids.js'
 import {
   type Agreement,
@@ -16,6 +17,7 @@ import {
   probeShare,
   suspectShare,
 } from '../../outer/harm.js'
+import { hasHeldOut } from '../../swarmfile/data-schema.js'
 import { isLoop } from '../../swarmfile/external.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import { cosine } from '../../vectors/sketch.js'
@@ -72,7 +74,7 @@ const copyOf = (ctx: StepContext, { worker, version }: Sketched): Finding => ({
 
 /** Homes rightly disagree, and each has only its own held-out text. Loops and holders have none. */
 const canProbe = ({ run, self }: PeerSetup): boolean =>
-  !isPrivate(run) && !isLoop(run) && self.role !== 'holder'
+  !isPrivate(run) && !isLoop(run) && hasHeldOut(run) && self.role !== 'holder'
 
 /** Once for each worker. */
 function warnOnly(ctx: StepContext, worker: PeerId, agreement: Agreement | null): Finding {

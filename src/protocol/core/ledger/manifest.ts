@@ -28,11 +28,11 @@ export interface Manifest {
   readonly apart?: Apart & { readonly measured?: Measured }
 }
 
-/** What a merge chose, and the held-out loss of the run's model before and after it. */
+/** What a merge chose, and the held-out loss of the run's model before and after it, if anything is held out. */
 export interface Measured {
   readonly choice: MergeChoice
-  readonly before: number
-  readonly after: number
+  readonly before?: number
+  readonly after?: number
 }
 
 /** How a worker's time without a leader ended. */

@@ -186,6 +186,20 @@ export function apart(file: Unvalidated): readonly Problem[] {
   })
 }
 
+export function heldOut(file: Unvalidated): readonly Problem[] {
+  const { data, stop, validation, merge } = group(file.run)
+  if (group(data).heldOut !== 0) return []
+  const needing = {
+    'run.stop.loss': group(stop).loss !== undefined,
+    'run.validation.by': group(validation).by !== undefined,
+    [`run.merge: ${merge}`]: merge === 'better' || merge === 'sum',
+  }
+  return Object.entries(needing).flatMap(([key, isSet]) => {
+    const text = `run.data.heldOut is 0, but ${key} needs a validation loss; remove one of them`
+    return isSet ? [{ path: ['run', 'data', 'heldOut'], text }] : []
+  })
+}
+
 /** Muon needs to know which parameters are the matrices of blocks. */
 export function muon(file: Unvalidated): readonly Problem[] {
   const run = group(file.run)

@@ -1,4 +1,5 @@
 // Checks for runs that nobody watches: they must end by themselves, and not wait for peers from elsewhere.
+import { hasHeldOut } from '../data-schema.js'
 import type { Problem } from '../issues.js'
 import type { SwarmFile } from '../schema.js'
 
@@ -14,6 +15,12 @@ function endlessRun({ run: { stop } }: SwarmFile): readonly Problem[] {
   const text =
     'run.stop sets only a loss, which the run may never reach; add versions, steps, tokens or minutes'
   return [{ path: ['run', 'stop'], text }]
+}
+
+/** Only for experiments. */
+export function incomparableRun({ run }: SwarmFile): readonly Problem[] {
+  const text = 'run.data.heldOut is 0, but an experiment compares validation losses; remove it'
+  return hasHeldOut(run) ? [] : [{ path: ['run', 'data', 'heldOut'], text }]
 }
 
 function missingPeers({ run: { startPeers }, peers }: SwarmFile): readonly Problem[] {

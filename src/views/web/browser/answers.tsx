@@ -1,11 +1,16 @@
 // Held-out questions with the model's answers before and after training.
+
 import { Fragment } from 'preact'
 import { compared } from '../../state/answers.js'
+import { isUnvalidated } from '../../state/held-out.js'
 import type { SwarmState } from '../../state/swarm-state.js'
 
-export const Answers = ({ answers }: Pick<SwarmState, 'answers'>) => (
+export const Answers = ({ answers, config }: Pick<SwarmState, 'answers' | 'config'>) => (
   <>
-    <p>Held-out questions{answers.after !== null && `, after version ${answers.after.version}`}</p>
+    <p>
+      {isUnvalidated(config) ? 'Training' : 'Held-out'} questions
+      {answers.after !== null && `, after version ${answers.after.version}`}
+    </p>
     {compared(answers).map(({ question, answers: own }) => (
       <div class="answered" key={question}>
         <b>{question}</b>

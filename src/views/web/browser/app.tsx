@@ -33,9 +33,9 @@ export function App({ feed }: { readonly feed: Feed }) {
         {writes && (
           <Part title="What it writes" width="third">
             {compared(answers).length > 0 ? (
-              <Answers answers={answers} />
+              <Answers answers={answers} config={config} />
             ) : (
-              <Sample sample={sample} isLedElsewhere={isLedElsewhere} />
+              <Sample sample={sample} config={config} isLedElsewhere={isLedElsewhere} />
             )}
           </Part>
         )}

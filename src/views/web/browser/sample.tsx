@@ -1,12 +1,19 @@
 // A text by the model, which shows at a glance what a loss means.
+import { isUnvalidated } from '../../state/held-out.js'
 import type { SwarmState } from '../../state/swarm-state.js'
 
-export const Sample = ({ sample, isLedElsewhere }: Pick<SwarmState, 'sample' | 'isLedElsewhere'>) =>
+export const Sample = ({
+  sample,
+  isLedElsewhere,
+  config,
+}: Pick<SwarmState, 'config' | 'sample' | 'isLedElsewhere'>) =>
   sample === null ? (
     <p class="none">
-      {isLedElsewhere
-        ? 'Texts appear on the machine that validates the model. To write one here, run skein sample with the run folder.'
-        : 'The first text appears with the first validation after the start.'}
+      {isUnvalidated(config)
+        ? 'Nothing is held out, so the run is not validated and writes no text before its end.'
+        : isLedElsewhere
+          ? 'Texts appear on the machine that validates the model. To write one here, run skein sample with the run folder.'
+          : 'The first text appears with the first validation after the start.'}
     </p>
   ) : (
     <>
