@@ -10,6 +10,7 @@ export const stream = {
   failures: 6,
   apart: 7,
   jitter: 8,
+  replay: 9,
 } as const
 
 /** Two unrelated starting values, for the two words of a 64-bit hash. */

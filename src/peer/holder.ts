@@ -19,6 +19,7 @@ export function noTrainer(parameters: number): Trainer {
     restore: refuse,
     inner: refuse,
     evaluate: refuse,
+    predict: refuse,
     generate: refuse,
     close: () => Promise.resolve(),
   }

@@ -32,6 +32,7 @@ import { preparingEngine, withNotices } from './notices.js'
 import { allStop, type PeerOutcome } from './options/peer-options.js'
 import { outcomeOf } from './outcome.js'
 import { loopDelay } from './real-world.js'
+import { prepareReplay } from './replay.js'
 import { ReplicaStates, type ReplicaStatesParts } from './replica-states.js'
 import { reasonOf } from './runtime/reason.js'
 import { UsageMeter } from './runtime/usage.js'
@@ -42,6 +43,7 @@ import {
   runFigures,
   type StopRules,
   trainerSetup,
+  withReplaySetup,
   withTicketLimits,
 } from './setup.js'
 import { AddressWatch } from './status/address-watch.js'
@@ -210,7 +212,9 @@ export class PeerNode {
       ? await withNotices(
           reporter,
           preparingEngine(weights),
-          open(setup, (message) => reporter.warn(message)),
+          open(await withReplaySetup(setup, effectiveGenesis.run, dataset.tokenizer), (message) =>
+            reporter.warn(message),
+          ),
         )
       : noTrainer(layout.size)
     this.#trainer = trainer
@@ -248,6 +252,8 @@ export class PeerNode {
       )
     if (options.resume && trains) await this.#apart.restore()
     const speed = trains ? await calibrate(this.parts, trainer, stop) : null
+    if (trains) await unlessStopped(prepareReplay(effectiveGenesis, trainer, reporter), stop)
+    stop.throwIfAborted()
     const record = options.resume && trains ? await this.#workerFiles.restore(trainer) : null
     const held = await this.#ownStates.begin(trainer)
     const hasUpperLog = (await disk.owner(disk.paths.upper)) !== null

@@ -130,6 +130,18 @@ export function trainerSetup(
   }
 }
 
+/** The setup of the engine that trains, if the run has replay. */
+export async function withReplaySetup(
+  setup: TrainerSetup,
+  run: Genesis['run'],
+  tokenizer: Dataset['tokenizer'],
+): Promise<TrainerSetup> {
+  if (!run.inner.replay || setup.adapted === undefined || tokenizer === null) return setup
+  // A tab downloads Jinja only if it needs it.
+  const { replaySetup } = await import('./dataset/replay-setup.js')
+  return { ...setup, replay: replaySetup(run, setup, tokenizer) }
+}
+
 /** The addresses at which others can reach this peer, up to the number that fits into a message. */
 export const ownAddresses = (mesh: Mesh): readonly string[] =>
   someOfEachKind(

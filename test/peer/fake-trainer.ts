@@ -42,6 +42,7 @@ export const openFakeTrainer: typeof openTrainer = async ({ model, tokens, seed,
     inner: async () => ({ m: zeros(), v: zeros(), updates: 0 }),
     restore: async () => {},
     evaluate: async (theta, batches) => ({ loss: lossOf(await wholeOf(theta)), tokens: batches }),
+    predict: async (_, texts) => texts.map(() => []),
     generate: async (_, { prompt }) => [...prompt],
     close: async () => stop.abort(),
   }

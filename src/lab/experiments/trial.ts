@@ -9,7 +9,7 @@ import { initialParameters, warmStartOf } from '../../peer/checkpoints/warm-star
 import { declared } from '../../peer/dataset/home-text.js'
 import { effectiveGenesis, foundRun } from '../../peer/join/founding.js'
 import { cachedBase } from '../../peer/pretrained/base-file.js'
-import { runFigures, trainerSetup } from '../../peer/setup.js'
+import { runFigures, trainerSetup, withReplaySetup } from '../../peer/setup.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import { versionPath } from '../../peer/store/versioned-files.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
@@ -130,11 +130,14 @@ async function prepare(written: SwarmFile, options: TrialOptions): Promise<Trial
   const figures = runFigures({ run, ...start }, dataset)
   const microBatch = leastMicroBatch(peers)
   const own = { engine, device, threads, slowdown: 1, microBatch }
-  const texts = loaded.map((text) => {
-    const its = runFigures({ run: text.run, ...start }, text.dataset)
-    const setup = trainerSetup(text, text.dataset, its, own, start.frozen && cachedBase(start.frozen))
-    return { setup, ...(isPrivate(run) && { text: declared(text, its, new Uint8Array(1)) }) }
-  })
+  const texts = await Promise.all(
+    loaded.map(async (text) => {
+      const its = runFigures({ run: text.run, ...start }, text.dataset)
+      const plain = trainerSetup(text, text.dataset, its, own, start.frozen && cachedBase(start.frozen))
+      const setup = await withReplaySetup(plain, text.run, tokenizer)
+      return { setup, ...(isPrivate(run) && { text: declared(text, its, new Uint8Array(1)) }) }
+    }),
+  )
   // Without a random nonce, the same file and text always give the same run id.
   const genesis = { ...foundRun(file, manifest, start, peerId(peers[0].name)), nonce: 'virtual' }
   const inputs = { manifest, start, engine, device, threads, microBatch, program: programVersion() }

@@ -8,7 +8,7 @@ import type { Tokenizer } from '../../data/tokenizer.js'
 import type { Answered } from '../../protocol/core/reports.js'
 import type { Trainer } from '../../protocol/ports/trainer.js'
 import { type Dataset, tokensToShow } from '../dataset/dataset.js'
-import { type Frame, frameOf } from '../pretrained/chat-frame.js'
+import { askedIn, frameOf } from '../pretrained/chat-frame.js'
 import { type MetadataSource, templateOfRun } from './checkpoint-metadata.js'
 
 const QUESTIONS = 3
@@ -77,23 +77,9 @@ export async function answerTo(
 const textOf = (tokenizer: Tokenizer, tokens: readonly number[], isCut: boolean): string =>
   `${tokenizer.decode(tokens).trim()}${isCut ? '…' : ''}`
 
-function withoutEnding(answer: readonly number[], endings: Question['endings']): readonly number[] {
+export function withoutEnding(answer: readonly number[], endings: Question['endings']): readonly number[] {
   const ending = endings.find((one) => one.every((id, i) => answer.at(i - one.length) === id))
   return answer.slice(0, answer.length - (ending?.length ?? 0))
-}
-
-/** What the user wrote last, without what the template puts around it; the whole prompt if that cannot be told. */
-function askedIn(prompt: string, frame: Frame | null): string {
-  if (frame === null) return prompt
-  const { start, toAnswer, toQuestion } = frame
-  const end = prompt.lastIndexOf(toAnswer)
-  const text = end < 0 ? prompt : prompt.slice(0, end)
-  // A tokenizer may drop or add spaces beside special tokens. A mark of spaces alone may also be part of the question.
-  const marks = [toQuestion, start.withSystem?.at(-1), start.plain.at(-1)].map((mark) =>
-    typeof mark === 'string' ? mark.trim() : '',
-  )
-  const mark = marks.find((one) => one !== '' && text.includes(one))
-  return (mark === undefined ? text : text.slice(text.lastIndexOf(mark) + mark.length)).trim()
 }
 
 /** A long question often follows its context, so both ends stay. */

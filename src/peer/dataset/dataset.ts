@@ -24,6 +24,7 @@ import { splitCorpus } from '../../data/split.js'
 import { summarize, summarizePart } from '../../data/summary.js'
 import { textCacheFolder } from '../../data/text-builder.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
+import { someConversations } from '../../protocol/inner/conversations.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import type { TokenSplit } from '../../protocol/ports/trainer.js'
 import type { DataManifest, Genesis, Packing } from '../../protocol/swarmfile/genesis.js'
@@ -33,6 +34,7 @@ import { loadCustomModel } from '../../training/model/custom/load.js'
 import type { DataShape } from '../../training/model/kinds.js'
 import { ownFile } from '../join/founding.js'
 import { cachedText } from './cached-text.js'
+import { areLabels } from './labels.js'
 import { fitConversations, withTooLong } from './packed-text.js'
 
 export interface Dataset {
@@ -95,7 +97,11 @@ export async function loadDataset(
   const model = known === undefined ? run.model : { ...run.model, context: known.context }
   const fit = fitConversations({ ...run, model }, tokens, ensureShard === undefined)
   const look = withTooLong(looks[0], fit, run)
-  const packing = known ?? fit.packing
+  const hasLabels = () => {
+    const part = openTokens(ensureShard === undefined ? tokens.train : tokens.heldOut)
+    return areLabels(someConversations(part, fit.packing.context), read.tokenizer!)
+  }
+  const packing = known ?? { ...fit.packing, ...(hasLabels() && { labels: true as const }) }
   listener.found?.({ ...look, conversations: { train: packing.conversations, heldOut: packing.heldOut } })
   return {
     ...read,

@@ -8,9 +8,10 @@ import { shardAt } from '../../protocol/inner/batches.js'
 import { sequencesIn } from '../../protocol/inner/conversations.js'
 import { stepsOfPasses } from '../../protocol/inner/passes.js'
 import { adapterWeightDecay } from '../../protocol/outer/recipe/tuning.js'
+import { isExternal } from '../../protocol/swarmfile/external.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'
 import { innerSchema } from '../../protocol/swarmfile/inner-schema.js'
-import { isChosen } from '../../protocol/swarmfile/recipe.js'
+import { isChosen, isFineTune } from '../../protocol/swarmfile/recipe.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { predictionsOf } from '../../training/model/config.js'
 import { runFigures } from '../setup.js'
@@ -22,6 +23,7 @@ const smallText = 4_000_000
 const minStepsPerPass = 25
 /** The warm-up takes at most this share of a run that counts passes. */
 const warmupShare = 0.1
+const replayWeight = 1
 
 export interface FittedText {
   readonly dataset: Dataset
@@ -52,6 +54,7 @@ export function fittedRun(written: RunConfig, dataset: Dataset): RunConfig {
     'inner.minLearningRate': minRateOf(written),
     ...(isOne && { 'data.shards': 1 }),
     'inner.batch': batch,
+    ...(choosesReplay(written) && { 'inner.replay': packing?.labels ? 0 : replayWeight }),
     ...(packing !== undefined &&
       packing.context !== predictionsOf(written.model) && { 'model.context': packing.context }),
   })
@@ -73,6 +76,10 @@ export function fittedRun(written: RunConfig, dataset: Dataset): RunConfig {
       }),
   })
 }
+
+/** Only a founder has `warmStart`. So the sites of a private run keep its choice, also if it was founded without replay. */
+const choosesReplay = (run: RunConfig): boolean =>
+  isFineTune(run) && run.inner.replay === undefined && run.adapter !== undefined && !isExternal(run)
 
 /** In large steps, a few passes over a short text would be over before the model has moved. */
 function rowsOfText(run: RunConfig, { tokens }: Dataset): number {

@@ -114,6 +114,20 @@ export function frameOf(template: ChatTemplate): Frame | null {
   return areFixed([toAnswer, toQuestion]) ? { start, toAnswer, toQuestion } : null
 }
 
+/** What the user wrote last, without what the template puts around it; the whole prompt if that cannot be told. */
+export function askedIn(prompt: string, frame: Frame | null): string {
+  if (frame === null) return prompt
+  const { start, toAnswer, toQuestion } = frame
+  const end = prompt.lastIndexOf(toAnswer)
+  const text = end < 0 ? prompt : prompt.slice(0, end)
+  // A tokenizer may drop or add spaces beside special tokens. A mark of spaces alone may also be part of the question.
+  const marks = [toQuestion, start.withSystem?.at(-1), start.plain.at(-1)].map((mark) =>
+    typeof mark === 'string' ? mark.trim() : '',
+  )
+  const mark = marks.find((one) => one !== '' && text.includes(one))
+  return (mark === undefined ? text : text.slice(text.lastIndexOf(mark) + mark.length)).trim()
+}
+
 const calling = (content: string): Message[] => [
   question,
   { ...answer, content, tool_calls: calls },

@@ -296,6 +296,13 @@ export type Report =
   | { readonly type: 'sample'; readonly version: Version; readonly prompt: string; readonly text: string }
   /** How a version answers a few held-out questions. Version 0 is the model that the run began with. */
   | { readonly type: 'answers'; readonly version: Version; readonly answers: readonly Answered[] }
+  /** The conversations that the base wrote for replay, or why a fine-tune has none. */
+  | {
+      readonly type: 'replay'
+      readonly weight: number
+      readonly conversations: number
+      readonly off?: string
+    }
   /** A peer without its own copy of the run's text got the tokens from other members. */
   | { readonly type: 'corpus'; readonly bytes: number }
   | { readonly type: 'warning'; readonly message: string }

@@ -2,7 +2,7 @@
 // in it, so that any worker can continue a shard where another one stopped.
 
 import { hash32, permute, stream, uniform } from '../../base/random.js'
-import type { Tokens } from '../../base/tokens.js'
+import type { TokenArray, Tokens } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
 
 /** A contiguous part of the training data. */
@@ -97,6 +97,8 @@ export interface Batches {
   readonly count: number
   /** The batch with this index, starting at 0. */
   at(index: number): Int32Array
+  /** The conversations in each of its rows, if the data has them. */
+  conversationsAt?(index: number): readonly (readonly TokenArray[])[]
 }
 
 export interface Reading {
@@ -108,6 +110,8 @@ export interface Reading {
    * @param position local steps taken on the shard before this one
    */
   batch(rows: number, shard: number, shards: number, position: number, seed: number): Int32Array
+  /** The conversations in each row of that batch, if the data has them. */
+  conversations?(...step: Parameters<Reading['batch']>): readonly (readonly TokenArray[])[]
   /** Held-out batches of the same size, at most this many, and the same ones every time. */
   heldOut(rows: number, batches: number): Batches
 }

@@ -1,46 +1,46 @@
 // Reads conversations as rows. Every epoch shuffles those of a shard and packs them anew, so each is read once in an
 // epoch, and in other company each time.
 import { hash32, permute, stream } from '../../base/random.js'
-import type { Tokens } from '../../base/tokens.js'
+import type { TokenArray, Tokens } from '../../base/tokens.js'
 import type { Packing } from '../swarmfile/genesis.js'
 import { heldOutRows, type Reading, shardAt } from './batches.js'
 import { inRows, type Sequence, sequencesIn, tokensOfSequence } from './conversations.js'
-import { packedRow, paddedRow } from './packed-row.js'
+import { flatBatch, packedRow, paddedRow } from './packed-row.js'
 
 export function readConversations(train: Tokens, heldOut: Tokens, packing: Packing): Reading {
   const { context, row: size } = packing
-  const batchOf = (tokens: Tokens, rows: readonly (readonly Sequence[])[]): Int32Array => {
-    const filled = rows.map((row) => {
-      const conversations = row.map((one) => tokensOfSequence(tokens, one))
-      return size === undefined ? paddedRow(conversations[0], context) : packedRow(conversations, size)
-    })
-    const batch = new Int32Array(rows.length * filled[0].length)
-    for (const [index, row] of filled.entries()) batch.set(row, index * row.length)
-    return batch
-  }
+  const read = (tokens: Tokens, rows: readonly (readonly Sequence[])[]): TokenArray[][] =>
+    rows.map((row) => row.map((one) => tokensOfSequence(tokens, one)))
+  const batchOf = (rows: readonly (readonly TokenArray[])[]): Int32Array =>
+    flatBatch(rows.map((row) => (size === undefined ? paddedRow(row[0], context) : packedRow(row, size))))
   const known = new Map<number, Epochs>()
   let held: Sequence[][] | undefined
+  const conversations: NonNullable<Reading['conversations']> = (rows, shard, shards, position, seed) => {
+    let epochs = known.get(shard)
+    if (epochs?.seed !== seed) {
+      const { start, length } = shardAt(train.length, shard, shards)
+      epochs = new Epochs(train, learnable(train, context, start, start + length), packing, shard, seed)
+      known.set(shard, epochs)
+    }
+    return read(
+      train,
+      Array.from({ length: rows }, (_, row) => epochs.row(position * rows + row)),
+    )
+  }
   return {
     shardSizes: (shards) => Array.from({ length: shards }, () => packing.rows / shards),
-    batch: (rows, shard, shards, position, seed) => {
-      let epochs = known.get(shard)
-      if (epochs?.seed !== seed) {
-        const { start, length } = shardAt(train.length, shard, shards)
-        epochs = new Epochs(train, learnable(train, context, start, start + length), packing, shard, seed)
-        known.set(shard, epochs)
-      }
-      return batchOf(
-        train,
-        Array.from({ length: rows }, (_, row) => epochs.row(position * rows + row)),
-      )
-    },
+    conversations,
+    batch: (...step) => batchOf(conversations(...step)),
     heldOut: (most, batches) => {
       held ??= inRows(heldOut, learnable(heldOut, context), size)
       const all = held
       const { count, rowsIn, place } = heldOutRows(all.length, most, batches)
-      const rowsOf = (batch: number) =>
-        Array.from({ length: rowsIn(batch) }, (_, row) => all[place(batch, row)])
-      return { count, at: (batch) => batchOf(heldOut, rowsOf(batch)) }
+      const conversationsAt = (batch: number) =>
+        read(
+          heldOut,
+          Array.from({ length: rowsIn(batch) }, (_, row) => all[place(batch, row)]),
+        )
+      return { count, conversationsAt, at: (batch) => batchOf(conversationsAt(batch)) }
     },
   }
 }

@@ -57,6 +57,20 @@ export function* sequencesIn(
 export const tokensOfSequence = (tokens: Tokens, { begin, length }: Sequence): TokenArray =>
   tokens.subarray(begin, begin + length)
 
+/** A sample of the sequences that begin before `end`, spread evenly, as files are often sorted. */
+export function someConversations(
+  tokens: Tokens,
+  context: number,
+  end = tokens.length,
+  most = 2_000,
+): TokenArray[] {
+  const all = [...sequencesIn(tokens, context, 0, end)].filter(({ targets }) => targets > 0)
+  const count = Math.min(most, all.length)
+  return Array.from({ length: count }, (_, i) =>
+    tokensOfSequence(tokens, all[Math.floor((i * all.length) / count)]),
+  )
+}
+
 interface OpenRow {
   readonly sequences: Sequence[]
   last: TokenArray | undefined

@@ -10,9 +10,25 @@ import { idOf, type TokenArray } from '../../base/tokens.js'
 export interface RowSize {
   readonly slots: number
   readonly targets: number
+  /**
+   * Room for the targets of replayed conversations (replay.ts), in three more lists after those of the slots: the slot
+   * that predicts each, its weight, and the `width` values of the base's mean embedding there.
+   */
+  readonly replay?: { readonly targets: number; readonly width: number }
 }
 
-export const packedLength = ({ slots, targets }: RowSize): number => 3 * slots + 2 * targets
+/** Rows hold integers, so real numbers are stored as multiples of these. */
+export const replayUnits = { weight: 2 ** -16, mean: 2 ** -24 } as const
+
+/** A conversation that the base wrote. */
+export interface Replayed {
+  readonly tokens: Int32Array
+  /** For each target, the rows of the head averaged by the base's probabilities: [targets, width]. */
+  readonly means: Float32Array
+}
+
+export const packedLength = ({ slots, targets, replay }: RowSize): number =>
+  3 * slots + (replay === undefined ? 0 : replay.targets * (2 + replay.width)) + 2 * targets
 
 /** The last token of a conversation is only predicted, so it takes no slot. */
 export function sharedSlots(before: TokenArray | undefined, next: TokenArray): number {
@@ -23,29 +39,54 @@ export function sharedSlots(before: TokenArray | undefined, next: TokenArray): n
   return shared
 }
 
-/** @param conversations must fit */
-export function packedRow(conversations: readonly TokenArray[], size: RowSize): Int32Array {
+/**
+ * All conversations must fit.
+ *
+ * @param weight of a replayed target in the loss, where any other has 1
+ */
+export function packedRow(
+  conversations: readonly TokenArray[],
+  size: RowSize,
+  replayed: readonly Replayed[] = [],
+  weight = 0,
+): Int32Array {
   const row = new Int32Array(packedLength(size))
-  const [ids, positions, reaches] = [0, 1, 2].map((list) => row.subarray(list * size.slots))
+  const { targets: room = 0, width = 0 } = size.replay ?? {}
+  const [ids, positions, reaches, rest] = [0, 1, 2, 3].map((list) => row.subarray(list * size.slots))
+  const [replaySources, weights, means] = [0, 1, 2].map((list) => rest.subarray(list * room))
   const [sources, targets] = [2, 1].map((list) => row.subarray(row.length - list * size.targets))
   targets.fill(-1)
+  const all = [...conversations, ...replayed.map(({ tokens }) => tokens)]
   const path: number[] = []
-  let [slot, target] = [0, 0]
-  for (const [index, tokens] of conversations.entries()) {
-    path.length = sharedSlots(conversations[index - 1], tokens)
+  let [slot, target, replayTarget] = [0, 0, 0]
+  for (const [index, tokens] of all.entries()) {
+    path.length = sharedSlots(all[index - 1], tokens)
     for (let position = path.length; position < tokens.length - 1; position++) {
       ids[slot] = idOf(tokens[position])
       positions[slot] = position
       path.push(slot++)
     }
+    const isReplayed = index >= conversations.length
+    if (isReplayed) {
+      const own = replayed[index - conversations.length].means
+      means.set(
+        own.map((value) => Math.round(value / replayUnits.mean)),
+        replayTarget * width,
+      )
+    }
     for (const [position, own] of path.entries()) {
       reaches[own] = slot - 1 - own
       if (tokens[position + 1] < 0) continue
-      sources[target] = own
-      targets[target++] = tokens[position + 1]
+      if (isReplayed) replaySources[replayTarget++] = own
+      else {
+        sources[target] = own
+        targets[target++] = tokens[position + 1]
+      }
     }
   }
-  if (slot > size.slots || target > size.targets) throw new Error('The conversations do not fit in a row.')
+  weights.fill(Math.min(2 ** 31 - 1, Math.round(weight / replayUnits.weight)), 0, replayTarget)
+  if (slot > size.slots || target > size.targets || replayTarget > room)
+    throw new Error('The conversations do not fit in a row.')
   return row
 }
 
@@ -56,3 +97,14 @@ export function paddedRow(tokens: TokenArray, context: number): Int32Array {
   row[0] = -1 - idOf(tokens[0])
   return row
 }
+
+export function flatBatch(rows: readonly Int32Array[]): Int32Array {
+  const batch = new Int32Array(rows.length * rows[0].length)
+  for (const [index, row] of rows.entries()) batch.set(row, index * row.length)
+  return batch
+}
+
+export const rowsOfBatch = (batch: Int32Array, rowLength: number): Int32Array[] =>
+  Array.from({ length: batch.length / rowLength }, (_, row) =>
+    batch.subarray(row * rowLength, (row + 1) * rowLength),
+  )

@@ -1,6 +1,9 @@
 // The port through which a peer trains: one engine in its own thread, called once per round.
+
 import type { TokenArray, TokenFile } from '../../base/tokens.js'
 import type { Vector } from '../../base/vectors.js'
+import type { JudgedAnswers } from '../inner/exact-match.js'
+import type { ReplaySetup } from '../inner/replay.js'
 import type { RoundPlan } from '../inner/round-plan.js'
 import type { AdapterConfig } from '../swarmfile/adapter-schema.js'
 import type { Packing } from '../swarmfile/genesis.js'
@@ -49,6 +52,7 @@ export interface Adapted {
 export interface TrainerSetup {
   readonly model: ModelChoice
   readonly adapted?: Adapted
+  readonly replay?: ReplaySetup
   readonly inner: InnerConfig
   readonly seed: number
   readonly tokens: TokenSplit
@@ -192,6 +196,8 @@ export interface Evaluation {
   readonly tokens: number
   /** Share of samples that were classified correctly, if there are classes. */
   readonly accuracy?: number
+  /** Which answers greedy decoding gets exactly right, if there are conversations. */
+  readonly answers?: JudgedAnswers
 }
 
 /** How the next token is sampled from the model's predictions. */
@@ -233,6 +239,12 @@ export interface Trainer {
    */
   calibrate(theta?: Float32Array): Promise<number>
   /**
+   * Lets the base write the conversations to replay, which the first round does otherwise.
+   *
+   * @returns how many there are
+   */
+  prepareReplay?(): Promise<number>
+  /**
    * Takes `steps` local steps. Rejects with RoundAborted after `abort`. The inner state is then
    * unchanged, unless the round had already finished: in that case the new state is kept, as for a
    * round whose contribution is refused. A large model may have no copy to return to, and then its inner
@@ -250,6 +262,8 @@ export interface Trainer {
    * @param onShare receives the progress, from 0 to 1
    */
   evaluate(theta: Vector, batches: number, onShare?: (done: number) => void): Promise<Evaluation>
+  /** The likeliest token at each target of these short texts. Those that do not fit in a row are cut. */
+  predict(theta: Vector, texts: readonly TokenArray[]): Promise<number[][]>
   /** Continues a text. @param onToken receives each token as soon as it is known */
   generate(theta: Vector, order: GenerationRequest, onToken?: (token: number) => void): Promise<number[]>
   close(): Promise<void>

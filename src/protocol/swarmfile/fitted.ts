@@ -6,6 +6,7 @@ export const fittedKeys = [
   'data.shards',
   'inner.batch',
   'inner.minLearningRate',
+  'inner.replay',
   'inner.warmupSteps',
   'inner.weightDecay',
   'model.context',

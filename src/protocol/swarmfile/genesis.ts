@@ -22,6 +22,7 @@ const packingSchema = z.strictObject({
   conversations: count.describe('Conversations to train on.'),
   heldOut: z.number().int().nonnegative().describe('Conversations that are held out.'),
   answerTokens: count.describe('Targets in a conversation, on average.'),
+  labels: z.literal(true).optional().describe('Set if the answers are labels from a small set.'),
   rows: count.describe('Rows that one pass over the conversations fills.'),
   row: z
     .strictObject({ slots: count, targets: count })

@@ -54,6 +54,14 @@ export const innerSchema = z.strictObject({
     .nonnegative()
     .default(0.1)
     .describe('Decoupled weight decay, applied to matrices only.'),
+  replay: z
+    .number()
+    .min(0)
+    .max(100)
+    .optional()
+    .describe(
+      'Weight of replay against forgetting: of the KL divergence from the base, on conversations that the base writes itself. 0 turns it off. It needs adapters on a `gpt` or `llama`; the recipe then sets it to 1, unless the answers are labels.',
+    ),
   beta1: decay.default(0.9).describe('Decay rate of the first moment, which is also the momentum of Muon.'),
   beta2: decay.default(0.95).describe('Decay rate of the second moment.'),
   epsilon: positive.default(1e-8).describe('Added to the denominator to avoid division by zero.'),

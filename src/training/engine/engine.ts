@@ -29,6 +29,24 @@ export interface Engine {
   stateOf?(session: TrainingSession): SessionState
   /** Evaluates and generates with the given parameters, which must not change until the session ends. */
   infer(theta: Float32Array): InferenceSession
+  /** For models with adapters: reads `lanes` tokens at a time with the base alone, and keeps up to `slots` of them. */
+  readBase?(lanes: number, slots: number): Promise<BaseSession>
+}
+
+/** One token for each lane. */
+export interface LanePiece {
+  readonly tokens: Int32Array
+  readonly places: Int32Array
+  /** As in `TextPiece`: [lanes, slots + lanes]. */
+  readonly distances: Float32Array
+  /** The slot from which on these tokens are kept. Only those before it can be seen. */
+  readonly at: number
+}
+
+export interface BaseSession {
+  /** What follows each token: logits [lanes, V], and the mean embeddings under them, [lanes, D]. */
+  read(piece: LanePiece): Promise<Readonly<Record<'logits' | 'means', Float32Array>>>
+  dispose(): void
 }
 
 /** What the steps of a session update in place. */
@@ -55,6 +73,8 @@ export interface Measures {
   readonly loss: number
   /** Share of correct predictions, for classifiers. */
   readonly accuracy?: number
+  /** For language models, the likeliest token at each target that counts, in the order of the batch. */
+  readonly likeliest?: readonly number[]
 }
 
 /** Whether the step was taken. If loss or gradient is not finite, the state does not change. */

@@ -2,11 +2,14 @@
 
 import { openSplit } from '../../base/node/token-file.js'
 import { mean } from '../../base/statistics.js'
+import type { TokenArray } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
 import { copyInto, fill, sliceOf, type Vector } from '../../base/vectors.js'
 import type { Reading } from '../../protocol/inner/batches.js'
 import { localStep } from '../../protocol/inner/local-step.js'
+import type { Replayed } from '../../protocol/inner/packed-row.js'
 import { readingOf } from '../../protocol/inner/reading.js'
+import { withReplay } from '../../protocol/inner/replay.js'
 import { positionAt, shouldContinue } from '../../protocol/inner/round-plan.js'
 import { isLarge } from '../../protocol/outer/memory.js'
 import {
@@ -33,7 +36,8 @@ import {
 } from './engine.js'
 import type { EngineInUse } from './engine-in-use.js'
 import { Continuation } from './generation/continuation.js'
-import { measure } from './memory/micro-batches.js'
+import { writeReplay } from './generation/replay-writer.js'
+import { likeliestIn, measure } from './measuring.js'
 import { Pace } from './pace.js'
 import { Room, TrainingState } from './training-state.js'
 
@@ -66,6 +70,8 @@ export class LocalTrainer {
   readonly #state: TrainingState
   /** Not shared, because ONNX Runtime does not accept that. */
   readonly #evaluated = new Room((length) => new Float32Array(length))
+  /** Null until the base has written them. */
+  #replayed: readonly Replayed[] | null = null
 
   constructor(
     private readonly engine: EngineInUse,
@@ -77,7 +83,17 @@ export class LocalTrainer {
     large = isLarge(model.layout.size),
   ) {
     this.#size = model.layout.size
-    this.#data = readingOf(openSplit(setup.tokens), model.rowLength)
+    const tokens = openSplit(setup.tokens)
+    if (setup.replay === undefined) this.#data = readingOf(tokens, model.rowLength)
+    else {
+      const { context } = textOf(model)
+      this.#data = withReplay(
+        readingOf(tokens, context + 1),
+        context,
+        setup.replay,
+        () => this.#replayed ?? [],
+      )
+    }
     this.#pace = new Pace(setup, performance.now())
     this.#state = new TrainingState(this.#size, large)
   }
@@ -120,6 +136,16 @@ export class LocalTrainer {
     })
   }
 
+  /** Lets the base write the conversations to replay, once. @returns how many there are */
+  async prepareReplay(): Promise<number> {
+    const { replay } = this.setup
+    if (replay === undefined) return 0
+    this.#replayed ??= await this.engine.do('the conversations for replay', (engine) =>
+      writeReplay(engine, replay.script, () => this.#refuseWhenClosing()),
+    )
+    return this.#replayed.length
+  }
+
   /**
    * Takes the round's local steps. If it fails, the inner state does not change, unless the engine has the only copy.
    *
@@ -130,6 +156,7 @@ export class LocalTrainer {
    */
   async train(round: Round, control: RoundControl, into?: Float32Array): Promise<RoundResult> {
     this.#checkSize(round.theta, 'theta')
+    await this.prepareReplay()
     const begin = (engine: Engine) => this.#state.begin(engine, round.theta)
     return this.#on('the round', begin, async ({ session, finish, room }) => {
       let sent: Float32Array | null = null
@@ -177,6 +204,15 @@ export class LocalTrainer {
     const held = this.#data.heldOut(this.setup.inner.batch, batches)
     return this.#inference('the evaluation', theta, (session) =>
       measure(held, this.model, onShare, (tokens) => {
+        this.#refuseWhenClosing()
+        return session.evaluate(tokens)
+      }),
+    )
+  }
+
+  predict(theta: Vector, texts: readonly TokenArray[]): Promise<number[][]> {
+    return this.#inference('the prediction', theta, (session) =>
+      likeliestIn(texts, this.model, textOf(this.model).context, (tokens) => {
         this.#refuseWhenClosing()
         return session.evaluate(tokens)
       }),

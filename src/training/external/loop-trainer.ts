@@ -24,6 +24,7 @@ export class LoopTrainer extends ExternalTrainer implements Trainer {
 
   readonly calibrate = unavailable
   readonly evaluate = unavailable
+  readonly predict = unavailable
   readonly generate = unavailable
 
   /**

@@ -21,6 +21,8 @@ export type Hello = z.infer<typeof helloSchema>
 export const replySchema = z.object({
   /** Null if it is not finite. */
   loss: z.number().nullish(),
+  /** Of an evaluation: the likeliest token at each target. */
+  likeliest: z.array(z.number()).optional(),
   validationLoss: z.number().optional(),
   /** A loop has ended instead of taking the step. */
   ended: z.literal(true).optional(),

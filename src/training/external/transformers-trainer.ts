@@ -1,14 +1,18 @@
 // A model of transformers as a trainer. Data, learning rates and sampling are skein's.
+
 import { openSplit } from '../../base/node/token-file.js'
+import type { TokenArray } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
 import { type Vector, wholeOf } from '../../base/vectors.js'
 import { rateAt } from '../../protocol/inner/learning-rate.js'
+import { rowsOfBatch } from '../../protocol/inner/packed-row.js'
 import { readingOf } from '../../protocol/inner/reading.js'
 import { positionAt } from '../../protocol/inner/round-plan.js'
 import type { Evaluation, GenerationRequest, Round, Trainer } from '../../protocol/ports/trainer.js'
 import { isCalibrated } from '../engine/calibration-length.js'
+import type { Measures } from '../engine/engine.js'
 import { Continuation } from '../engine/generation/continuation.js'
-import { measure } from '../engine/memory/micro-batches.js'
+import { likeliestIn, measure } from '../engine/measuring.js'
 import { architectureOf } from '../model/kinds.js'
 import { ExternalTrainer, type Step } from './external-trainer.js'
 
@@ -30,11 +34,16 @@ export class TransformersTrainer extends ExternalTrainer implements Trainer {
 
   evaluate(theta: Vector, batches: number, onShare: (done: number) => void = () => {}): Promise<Evaluation> {
     const held = this.#data.heldOut(this.setup.inner.batch, batches)
-    return this.#with(theta, () =>
-      measure(held, this.#model, onShare, async (tokens) => ({
-        loss: (await this.program.ask({ do: 'evaluate', ...this.#rows(tokens) })).loss ?? Number.NaN,
-      })),
-    )
+    return this.#with(theta, () => measure(held, this.#model, onShare, this.#measures))
+  }
+
+  predict(theta: Vector, texts: readonly TokenArray[]): Promise<number[][]> {
+    return this.#with(theta, () => likeliestIn(texts, this.#model, this.#model.predictions, this.#measures))
+  }
+
+  readonly #measures = async (tokens: Int32Array): Promise<Measures> => {
+    const { loss, likeliest } = await this.program.ask({ do: 'evaluate', ...this.#rows(tokens) })
+    return { loss: loss ?? Number.NaN, likeliest }
   }
 
   async generate(
@@ -86,10 +95,7 @@ export class TransformersTrainer extends ExternalTrainer implements Trainer {
   }
 
   #rows(tokens: Int32Array) {
-    const { rowLength } = this.#model
-    const rows = Array.from({ length: tokens.length / rowLength }, (_, row) => [
-      ...tokens.subarray(row * rowLength, (row + 1) * rowLength),
-    ])
+    const rows = rowsOfBatch(tokens, this.#model.rowLength).map((row) => [...row])
     return { rows, most: this.setup.microBatch ?? rows.length }
   }
 }

@@ -13,14 +13,13 @@ import { tf } from './tensorflow.js'
 export const gptText = (config: ModelConfig): TextModel<Weights> =>
   withKvCache(config, (p, piece) => read(p, piece, config))
 
-function read(p: Weights, { tokens, places, last, memory }: TextPiece, config: ModelConfig): TextRead {
+function read(p: Weights, piece: TextPiece, config: ModelConfig): TextRead {
+  const { tokens, places, last, memory } = piece
   const { heads, headSize, context, family, layers } = config
   const isNeo = family === 'gpt-neo'
-  const shape: PastShape = { context, heads, scale: isNeo ? 1 : 1 / Math.sqrt(headSize) }
-  const n = tokens.shape[0]
-  const first = tf.cast(tf.slice(places, 0, 1), 'float32')
-  const all = pastMask(first, n, context)
-  const near = isNeo && context > NEO_WINDOW ? pastMask(first, n, context, NEO_WINDOW) : all
+  const shape: PastShape = { heads, scale: isNeo ? 1 : 1 / Math.sqrt(headSize) }
+  const all = pastMask(piece, context)
+  const near = isNeo && context > NEO_WINDOW ? pastMask(piece, context, NEO_WINDOW) : all
 
   let x_nD = tf.add(
     embed(p['embedding.tokens'] as Matrix, tokens),
@@ -44,5 +43,5 @@ function read(p: Weights, { tokens, places, last, memory }: TextPiece, config: M
     x_nD = tf.add(x_nD, expand(p, mlp, norm(p, `${mlp}.norm`, x_nD)))
   }
   const last_1D: tf.Tensor2D = tf.gather(norm(p, 'norm', x_nD), last)
-  return { logits: tf.reshape(head(p, last_1D), [config.vocabulary]), kept }
+  return { logits: tf.reshape(head(p, last_1D), [-1]), kept }
 }

@@ -10,10 +10,9 @@ import { type AttentionShape, causalAttention, type QueryBlock, queryBlocks } fr
 import { boundary } from './operations/boundary.js'
 import { embed } from './operations/embedding.js'
 import { FrozenMatrix, type Matrix } from './operations/frozen.js'
-import { tiedCrossEntropy, tiedCrossEntropyLoss } from './operations/tied-cross-entropy.js'
 import { gptArchitecture } from './parameters.js'
 import { tf } from './tensorflow.js'
-import { predicting, type Tree } from './text-rows.js'
+import { nextTokenLoss, type Tree } from './text-rows.js'
 
 /** Layers of the shallow model. The cost of further layers is proportional. */
 const FEW_LAYERS = 2
@@ -21,18 +20,17 @@ const FEW_LAYERS = 2
 export function gpt(config: ModelConfig, packed?: RowSize): DecoderModel {
   const { context, layers } = config
   const architecture = gptArchitecture(config, packed)
-  const headInputs = (p: Weights, rows: tf.Tensor2D) => {
-    const [x_KD, targets_K] = predicting(rows, packed, (tokens, tree) => decode(p, tokens, config, tree))
-    return [x_KD, p['embedding.tokens'] as Matrix, targets_K] as const
-  }
   return {
     ...architecture,
     kind: 'gpt',
     decoder: { kind: 'gpt', config },
     // Forward and backward passes multiply and add each parameter six times per token.
     operations: 6 * architecture.layout.size * (packed?.slots ?? context),
-    loss: (p, rows) => tiedCrossEntropy(...headInputs(p, rows)),
-    evaluate: (p, rows) => ({ loss: tiedCrossEntropyLoss(...headInputs(p, rows)) }),
+    ...nextTokenLoss(
+      packed,
+      (p, tokens, tree) => decode(p, tokens, config, tree),
+      (p) => p['embedding.tokens'] as Matrix,
+    ),
     shallow: () => gpt({ ...config, layers: Math.min(layers, FEW_LAYERS) }, packed),
     text: gptText(config),
   }

@@ -14,11 +14,11 @@ import { tf } from './tensorflow.js'
 export const llamaText = (config: LlamaConfig): TextModel<Weights> =>
   withKvCache({ ...config, heads: config.keyHeads }, (p, piece) => read(p, piece, config))
 
-function read(p: Weights, { tokens, places, last, memory }: TextPiece, config: LlamaConfig): TextRead {
-  const { keyHeads: heads, headSize, context, layers, vocabulary } = config
-  const shape: PastShape = { context, heads, scale: 1 / Math.sqrt(headSize) }
-  const n = tokens.shape[0]
-  const mask = pastMask(tf.cast(tf.slice(places, 0, 1), 'float32'), n, context)
+function read(p: Weights, piece: TextPiece, config: LlamaConfig): TextRead {
+  const { tokens, places, last, memory } = piece
+  const { keyHeads: heads, headSize, context, layers } = config
+  const shape: PastShape = { heads, scale: 1 / Math.sqrt(headSize) }
+  const mask = pastMask(piece, context)
   const turns = anglesAt(config, places)
 
   let x_nD: tf.Tensor2D = embed(p['embedding.tokens'] as Matrix, tokens)
@@ -35,5 +35,5 @@ function read(p: Weights, { tokens, places, last, memory }: TextPiece, config: L
     x_nD = tf.add(x_nD, expand(p, mlp, norm(p, `${mlp}.norm`, x_nD, config), config))
   }
   const last_1D: tf.Tensor2D = tf.gather(norm(p, 'norm', x_nD, config), last)
-  return { logits: tf.reshape(logitsOf(last_1D, headOf(p)), [vocabulary]), kept }
+  return { logits: tf.reshape(logitsOf(last_1D, headOf(p)), [-1]), kept }
 }

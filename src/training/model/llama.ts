@@ -12,9 +12,8 @@ import { boundary } from './operations/boundary.js'
 import { embed } from './operations/embedding.js'
 import { type Matrix, times } from './operations/frozen.js'
 import { angles, anglesAt } from './operations/rope.js'
-import { tiedCrossEntropy, tiedCrossEntropyLoss } from './operations/tied-cross-entropy.js'
 import { tf } from './tensorflow.js'
-import { predicting, type Tree } from './text-rows.js'
+import { nextTokenLoss, type Tree } from './text-rows.js'
 
 /** Layers of the shallow model. The cost of further layers is proportional. */
 const FEW_LAYERS = 2
@@ -22,18 +21,13 @@ const FEW_LAYERS = 2
 export function llama(config: LlamaConfig, packed?: RowSize): DecoderModel {
   const { context, layers } = config
   const architecture = llamaArchitecture(config, packed)
-  const headInputs = (p: Weights, rows: tf.Tensor2D) => {
-    const [x_KD, targets_K] = predicting(rows, packed, (tokens, tree) => decode(p, tokens, config, tree))
-    return [x_KD, headOf(p), targets_K] as const
-  }
   return {
     ...architecture,
     kind: 'llama',
     decoder: { kind: 'llama', config },
     // Forward and backward passes multiply and add each parameter six times per token.
     operations: 6 * architecture.layout.size * (packed?.slots ?? context),
-    loss: (p, rows) => tiedCrossEntropy(...headInputs(p, rows)),
-    evaluate: (p, rows) => ({ loss: tiedCrossEntropyLoss(...headInputs(p, rows)) }),
+    ...nextTokenLoss(packed, (p, tokens, tree) => decode(p, tokens, config, tree), headOf),
     shallow: () => llama({ ...config, layers: Math.min(layers, FEW_LAYERS) }, packed),
     text: llamaText(config),
   }

@@ -22,6 +22,8 @@ export interface Base {
   readonly bytes: number
   readonly tensors: readonly BaseTensor[]
   readonly adapter: AdapterConfig
+  /** Reads without adapters, and adds the mean embedding that replay needs for each of `piece.last`. */
+  read(piece: TextPiece): TextRead & { readonly means: tf.Tensor2D }
 }
 
 export interface Model<Given = Parameters> extends Architecture {
@@ -60,6 +62,8 @@ export type Evaluated = {
   readonly loss: tf.Scalar
   /** Share of correct predictions, for classifiers. */
   readonly accuracy?: tf.Scalar
+  /** For language models, the likeliest token of every prediction, row by row. */
+  readonly likeliest?: tf.Tensor1D
 }
 
 /** Reads a text piece by piece. */
@@ -76,14 +80,19 @@ export interface TextPiece {
   readonly tokens: tf.Tensor1D
   /** Their positions in the text, [n]. */
   readonly places: tf.Tensor1D
-  /** Index of the last one that counts, [1]; later ones have no effect. */
+  /** Index of the last one that counts, [1]; later ones have no effect. With `distances`, any number of indexes. */
   readonly last: tf.Tensor1D
   /** What was kept of the tokens before these. Anything else in it has no effect. */
   readonly memory: Parameters
+  /**
+   * Lets a decoder read several texts at once: how many positions each kept and each new token lies before each new one,
+   * [n, T + n]. Tokens that are at least a context away are not seen.
+   */
+  readonly distances?: tf.Tensor2D
 }
 
 export interface TextRead {
-  /** Logits of the token that follows `last`, [V]. */
+  /** Logits of the token that follows `last`: V for each index. */
   readonly logits: tf.Tensor1D
   /** What to keep of the n tokens, by the same names: [heads, n, size]. */
   readonly kept: Parameters

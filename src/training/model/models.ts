@@ -1,5 +1,6 @@
 // Every kind of model, ready to be trained.
 
+import type { RowSize } from '../../protocol/inner/packed-row.js'
 import type { Adapted } from '../../protocol/ports/trainer.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { adapted } from './adapters/adapted.js'
@@ -13,14 +14,19 @@ import { quadratic } from './quadratic.js'
 import { resnet } from './resnet.js'
 
 /** @throws UserError if the sizes do not fit together, or do not fit the data */
-export function modelOf(choice: ModelChoice, data: DataShape, frozen?: Adapted): Model {
+export function modelOf(
+  choice: ModelChoice,
+  data: DataShape,
+  frozen?: Adapted,
+  row: RowSize | undefined = data.packing?.row,
+): Model {
   const any = resolveAny(choice, data)
   const withBase = (whole: DecoderModel): Model => (frozen === undefined ? whole : adapted(whole, frozen))
   switch (any.kind) {
     case 'gpt':
-      return withBase(gpt(any.config, data.packing?.row))
+      return withBase(gpt(any.config, row))
     case 'llama':
-      return withBase(llama(any.config, data.packing?.row))
+      return withBase(llama(any.config, row))
     case 'own':
       return customModel(any.config, any.module)
     case 'resnet':

@@ -1,8 +1,13 @@
 // What a language model reads from the rows of a batch, and what it has to predict.
-// Shapes: B rows, T tokens in each, K targets, D residual width. Everything is ordered by position first.
-import type { RowSize } from '../../protocol/inner/packed-row.js'
+// Shapes: B rows, T tokens in each, K targets, R replayed ones, D residual width. Everything is ordered by position first.
+
+import { type RowSize, replayUnits } from '../../protocol/inner/packed-row.js'
+import type { Model, Weights } from './model.js'
 import { embed } from './operations/embedding.js'
-import { idsOf } from './operations/targets.js'
+import type { FrozenMatrix, Matrix } from './operations/frozen.js'
+import { replayDivergence } from './operations/replay-divergence.js'
+import { idsOf, sharesOf } from './operations/targets.js'
+import { tiedCrossEntropy, tiedEvaluation } from './operations/tied-cross-entropy.js'
 import { tf } from './tensorflow.js'
 
 /** How the tokens of packed rows belong together (inner/packed-row.ts). */
@@ -12,25 +17,54 @@ export interface Tree {
 }
 
 /** Maps token ids to the normalised residual stream after the last block, [T B, D]. */
-type Decode = (tokens_TB: tf.Tensor2D, tree?: Tree) => tf.Tensor2D
+type Decode = (p: Weights, tokens_TB: tf.Tensor2D, tree?: Tree) => tf.Tensor2D
 
-/**
- * The inputs of the head, and the token that it has to predict from each; negative ones do not count.
- *
- * @param size of packed rows; without it, a row is T + 1 tokens of one text
- */
-export function predicting(
-  rows: tf.Tensor2D,
+/** @param size of packed rows; without it, a row is T + 1 tokens of one text */
+export function nextTokenLoss(
   size: RowSize | undefined,
   decode: Decode,
-): readonly [x_KD: tf.Tensor2D, targets_K: tf.Tensor1D] {
-  const [B, length] = rows.shape
-  const byPosition: tf.Tensor2D = tf.transpose(rows)
-  const list = (first: number, count: number) => tf.slice(byPosition, [first, 0], [count, B])
-  const flat = (x: tf.Tensor): tf.Tensor1D => tf.reshape(x, [-1])
-  if (size === undefined) return [decode(idsOf(list(0, length - 1))), flat(list(1, length - 1))]
-  const { slots: T, targets: K } = size
-  const x_ND = decode(list(0, T), { positions_TB: list(T, T), reaches_TB: list(2 * T, T) })
-  const sources_KB = tf.add(tf.mul(list(3 * T, K), tf.scalar(B, 'int32')), tf.range(0, B, 1, 'int32'))
-  return [embed(x_ND, flat(sources_KB)), flat(list(3 * T + K, K))]
+  headOf: (p: Weights) => Matrix,
+): Pick<Model<Weights>, 'loss' | 'evaluate'> {
+  /** The inputs of the head, and the token that it has to predict from each; negative ones do not count. */
+  const predicting = (p: Weights, rows: tf.Tensor2D) => {
+    const [B, length] = rows.shape
+    const byPosition: tf.Tensor2D = tf.transpose(rows)
+    const list = (first: number, count: number) => tf.slice(byPosition, [first, 0], [count, B])
+    if (size === undefined)
+      return { x_KD: decode(p, idsOf(list(0, length - 1))), targets_K: flat(list(1, length - 1)) }
+    const { slots: T, targets: K, replay } = size
+    const x_ND = decode(p, list(0, T), { positions_TB: list(T, T), reaches_TB: list(2 * T, T) })
+    const at = (slots: tf.Tensor2D) =>
+      embed(x_ND, flat(tf.add(tf.mul(slots, tf.scalar(B, 'int32')), tf.range(0, B, 1, 'int32'))))
+    const targets_K = flat(list(length - K, K))
+    const divergence =
+      replay &&
+      (() => {
+        const { targets: R, width: D } = replay
+        const weights_RB = tf.mul(real(list(3 * T + R, R), replayUnits.weight), tf.max(sharesOf(targets_K)))
+        const means_RDB = tf.reshape(real(list(3 * T + 2 * R, R * D), replayUnits.mean), [R, D, B])
+        return replayDivergence(
+          at(list(3 * T, R)),
+          headOf(p) as FrozenMatrix,
+          tf.reshape(tf.transpose(means_RDB, [0, 2, 1]), [R * B, D]),
+          tf.reshape(weights_RB, [R * B, 1]),
+        )
+      })
+    return { x_KD: at(list(length - 2 * K, K)), targets_K, divergence }
+  }
+  return {
+    loss: (p, rows) => {
+      const { x_KD, targets_K, divergence } = predicting(p, rows)
+      const loss = tiedCrossEntropy(x_KD, headOf(p), targets_K)
+      return divergence === undefined ? loss : tf.add(loss, divergence())
+    },
+    evaluate: (p, rows) => {
+      const { x_KD, targets_K } = predicting(p, rows)
+      const { loss, likeliest } = tiedEvaluation(x_KD, headOf(p), targets_K)
+      return { loss, likeliest: flat(tf.transpose(tf.reshape(likeliest, [-1, rows.shape[0]]))) }
+    },
+  }
 }
+
+const flat = (x: tf.Tensor): tf.Tensor1D => tf.reshape(x, [-1])
+const real = (multiples: tf.Tensor, unit: number): tf.Tensor => tf.mul(tf.cast(multiples, 'float32'), unit)

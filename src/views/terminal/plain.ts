@@ -99,6 +99,10 @@ export class PlainView implements View {
         if (record.engine === 'external' || record.stepsPerSecond === null)
           return `trains with ${record.reason}`
         return `trains on ${record.engine} with ${record.threads} ${record.threads === 1 ? 'thread' : 'threads'}, ${speed(record.stepsPerSecond)} steps/s (${record.reason})`
+      case 'replay':
+        return record.off === undefined
+          ? `replays ${record.conversations} samples that the base wrote, against forgetting (weight ${record.weight})`
+          : this.#once(record.off, () => `replay against forgetting is off: ${record.off}`)
       case 'joined':
         return this.#once(
           `joined ${record.id}`,

@@ -13,6 +13,7 @@ import { openTrainer } from '../../../training/engine/threads/thread-trainer.js'
 import { routingHandlers } from '../../message-router.js'
 import type { PeerOptions } from '../../options/peer-options.js'
 import { realWorld } from '../../real-world.js'
+import { prepareReplay } from '../../replay.js'
 import type { Reporter } from '../../reporter.js'
 import { code } from '../../runtime/coding.js'
 import { reasonOf } from '../../runtime/reason.js'
@@ -28,6 +29,7 @@ import {
   runFigures,
   trainerSetup,
   withoutTrainingApart,
+  withReplaySetup,
 } from '../../setup.js'
 import { PeerRefresh } from '../../status/peer-refresh.js'
 import { pulseReport } from '../../status/status.js'
@@ -91,10 +93,12 @@ export class TabPeer {
     const figures = runFigures(genesis, { tokens })
     const warn = (message: string) => reporter.warn(message)
     const setupWith = (base?: string) => trainerSetup(genesis, { tokens }, figures, usual, base)
-    const setup = setupWith(await baseUrl(found, setupWith('not downloaded'), warn))
-    const trainer = await openTrainer(setup, warn)
+    const planned = await withReplaySetup(setupWith('not downloaded'), genesis.run, tokenizer)
+    const setup = setupWith(await baseUrl(found, planned, warn))
+    const trainer = await openTrainer({ ...setup, replay: planned.replay }, warn)
     const parameters = figures.model.layout.size
     const speed = await trainer.calibrate()
+    await prepareReplay(genesis, trainer, reporter)
     const inner = await StoredInnerState.open(mesh.self)
     const before = inner?.load(parameters) ?? null
     if (before !== null) await trainer.restore(before)

@@ -18,6 +18,7 @@ import {
   model,
   muon,
   outer,
+  replay,
   stopRule,
   synchronous,
 } from './run-checks.js'
@@ -48,6 +49,7 @@ export function crossChecks(raw: unknown): readonly Problem[] {
     ...gradients(file),
     ...muon(file),
     ...adapter(file),
+    ...replay(file),
     ...privateRun(file),
     ...externalRun(file),
     ...stopRule(file),

@@ -228,6 +228,16 @@ export function adapter(file: Unvalidated): readonly Problem[] {
   return problems
 }
 
+export function replay(file: Unvalidated): readonly Problem[] {
+  const run = group(file.run)
+  if (!group(run.inner).replay) return []
+  const why =
+    run.adapter === undefined
+      ? 'needs adapters (run.adapter)'
+      : group(run.model).kind === 'transformers' && 'does not work with run.model.kind: transformers'
+  return why ? [{ path: ['run', 'inner', 'replay'], text: `run.inner.replay ${why}; set it to 0` }] : []
+}
+
 /** Workers that send gradients do not update parameters themselves. */
 export function gradients(file: Unvalidated): readonly Problem[] {
   const run = group(file.run)

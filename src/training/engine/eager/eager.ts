@@ -113,12 +113,13 @@ class EagerInference implements InferenceSession {
   evaluate(tokens: Int32Array): Promise<Measures> {
     const { model, microBatch } = this.settings
     return meanOverParts(tokens, model, microBatch, async (part) => {
-      const { loss, accuracy } = tf.tidy(() => {
+      const { loss, accuracy, likeliest } = tf.tidy(() => {
         return model.evaluate(unpack(this.#theta, model.layout), rowsOf(part, model))
       })
       return {
         loss: await readScalar(loss),
         ...(accuracy !== undefined && { accuracy: await readScalar(accuracy) }),
+        ...(likeliest !== undefined && { likeliest: await readAll(likeliest) }),
       }
     })
   }
@@ -169,8 +170,11 @@ async function copyOut(tensor: tf.Tensor): Promise<Float32Array> {
   return Float32Array.from(await tensor.data<'float32'>())
 }
 
-async function readScalar(tensor: tf.Scalar): Promise<number> {
-  const [value] = await tensor.data()
+/** Frees the tensor. */
+async function readAll(tensor: tf.Tensor): Promise<number[]> {
+  const values = [...(await tensor.data())]
   tensor.dispose()
-  return value
+  return values
 }
+
+const readScalar = async (tensor: tf.Scalar): Promise<number> => (await readAll(tensor))[0]

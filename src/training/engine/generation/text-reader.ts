@@ -20,7 +20,7 @@ export interface ReadNumbers {
 }
 
 export class TextReader {
-  readonly #memory: Readonly<Record<string, Float32Array>>
+  readonly #memory: TextMemory
   /** The tokens whose keys and values are in the memory. */
   #known: readonly number[] = []
 
@@ -29,10 +29,7 @@ export class TextReader {
     private readonly model: TextModel,
     private readonly read: (piece: PieceNumbers) => Promise<ReadNumbers>,
   ) {
-    const sizes = Object.entries(model.memory)
-    this.#memory = Object.fromEntries(
-      sizes.map(([name, [heads, T, size]]) => [name, new Float32Array(heads * T * size)]),
-    )
+    this.#memory = new TextMemory(model.memory)
   }
 
   /**
@@ -54,22 +51,33 @@ export class TextReader {
         // The positions of the padding do not matter, but they must be valid.
         places: Int32Array.from({ length: rows }, (_, i) => Math.min(first + i, this.model.context - 1)),
         last: Int32Array.of(count - 1),
-        memory: this.#memory,
+        memory: this.#memory.values,
       })
-      this.#keep(kept, first, rows, count)
+      this.#memory.keep(kept, first, rows, count)
       first += count
       this.#known = tokens.slice(0, first)
       if (first === tokens.length) return logits
     }
   }
+}
+
+/** Keys and values of the tokens that were read. */
+export class TextMemory {
+  readonly values: Readonly<Record<string, Float32Array>>
+
+  constructor(private readonly shapes: TextModel['memory']) {
+    this.values = Object.fromEntries(
+      Object.entries(shapes).map(([name, [heads, T, size]]) => [name, new Float32Array(heads * T * size)]),
+    )
+  }
 
   /** Copies the first `count` of [heads, rows, size] to their places in [heads, T, size]. */
-  #keep(kept: ReadNumbers['kept'], first: number, rows: number, count: number): void {
-    for (const [name, [heads, T, size]] of Object.entries(this.model.memory))
+  keep(kept: ReadNumbers['kept'], first: number, rows: number, count: number): void {
+    for (const [name, [heads, T, size]] of Object.entries(this.shapes))
       for (let head = 0; head < heads; head++) {
         const from = head * rows * size
         const part = kept[name].subarray(from, from + count * size)
-        this.#memory[name].set(part, (head * T + first) * size)
+        this.values[name].set(part, (head * T + first) * size)
       }
   }
 }

@@ -1,7 +1,5 @@
 // Splits batches that do not fit in memory into micro-batches,
 // and combines their gradients into that of the whole batch.
-import type { Reading } from '../../../protocol/inner/batches.js'
-import type { Evaluation } from '../../../protocol/ports/trainer.js'
 import type { RowShape } from '../../model/architecture.js'
 import type { Measures } from '../engine.js'
 
@@ -78,6 +76,7 @@ export const meansWith = (means: Measures, { loss, accuracy }: Measures, weight:
 /**
  * Measures the parts of a batch one after another, and returns the means over the whole batch.
  * @param tokens rows, flat
+ * @param measure gives the likeliest tokens also for the targets that do not count
  */
 export async function meanOverParts(
   tokens: Int32Array,
@@ -86,26 +85,15 @@ export async function meanOverParts(
   measure: (tokens: Int32Array, rows: number) => Promise<Measures>,
 ): Promise<Measures> {
   let means: Measures = { loss: 0 }
-  for (const part of microBatches(tokens, shape, most))
-    means = meansWith(means, await measure(part.tokens, part.rows), part.weight)
-  return means
-}
-
-/** Means over all predictions in the held-out batches. @param onShare receives the progress, from 0 to 1 */
-export async function measure(
-  held: ReturnType<Reading['heldOut']>,
-  shape: RowShape,
-  onShare: (done: number) => void,
-  evaluate: (tokens: Int32Array) => Promise<Measures>,
-): Promise<Evaluation> {
-  let means: Measures = { loss: 0 }
-  let predicted = 0
-  for (let batch = 0; batch < held.count; batch++) {
-    const tokens = held.at(batch)
-    const own = predictedOf(tokens, shape)
-    predicted += own
-    means = meansWith(means, await evaluate(tokens), predicted === 0 ? 0 : own / predicted)
-    onShare((batch + 1) / held.count)
+  const { rowLength, predictions } = shape
+  const likeliest: number[][] = []
+  for (const part of microBatches(tokens, shape, most)) {
+    const measured = await measure(part.tokens, part.rows)
+    means = meansWith(means, measured, part.weight)
+    const targetAt = (i: number) =>
+      part.tokens[i + (Math.floor(i / predictions) + 1) * (rowLength - predictions)]
+    if (measured.likeliest !== undefined)
+      likeliest.push(measured.likeliest.filter((_, i) => targetAt(i) >= 0))
   }
-  return { ...means, tokens: predicted }
+  return likeliest.length === 0 ? means : { ...means, likeliest: likeliest.flat() }
 }

@@ -6,6 +6,7 @@ import type { Engine } from '../engine.js'
 import { DeviceInference } from './device-inference.js'
 import { DevicePrograms } from './device-programs.js'
 import { DeviceTraining } from './device-training.js'
+import { baseReader } from './reading.js'
 import { loadRuntime } from './runtime.js'
 
 /**
@@ -27,5 +28,6 @@ export async function deviceEngine(
     threads: 1,
     train: (theta, inner) => new DeviceTraining(programs, theta, inner),
     infer: (theta) => new DeviceInference(programs, theta),
+    readBase: (lanes, slots) => baseReader(programs, lanes, slots),
   }
 }

@@ -76,13 +76,18 @@ export class DevicePrograms {
     return this.#get('upload', () => traceCopy(parameters), copies)
   }
 
-  #get(key: string, traceIt: () => Promise<Graph>, resident: readonly string[] = []): Promise<Program> {
-    const known = this.#known.get(key)
-    if (known !== undefined) return known
+  /** @param resident the outputs that stay on the device, if they can */
+  compile(graph: Graph, resident: readonly string[] = []): Promise<Program> {
     const { provider, device } = this
     const onDevice = this.isResident && resident.length > 0 ? resident : false
     const lower = provider === 'webgpu' ? lowerForWebgpu : lowerForCuda
-    const made = traceIt().then((graph) => compile(lower(graph), { provider, device, threads: 1, onDevice }))
+    return compile(lower(graph), { provider, device, threads: 1, onDevice })
+  }
+
+  #get(key: string, traceIt: () => Promise<Graph>, resident?: readonly string[]): Promise<Program> {
+    const known = this.#known.get(key)
+    if (known !== undefined) return known
+    const made = traceIt().then((graph) => this.compile(graph, resident))
     this.#known.set(key, made)
     made.catch(() => this.#known.delete(key))
     return made

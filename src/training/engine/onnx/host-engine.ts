@@ -8,6 +8,7 @@ import { compileFlatKernels } from './flat-kernels.js'
 import { HostInference } from './host-inference.js'
 import { HostPrograms } from './host-programs.js'
 import { buffersFor, HostTraining } from './host-training.js'
+import { baseReader } from './reading.js'
 import { loadRuntime } from './runtime.js'
 
 /**
@@ -37,5 +38,6 @@ export async function hostEngine(
     },
     stateOf: (session) => (session as HostTraining).state,
     infer: (theta) => new HostInference(programs, theta),
+    readBase: (lanes, slots) => baseReader(programs, lanes, slots),
   }
 }

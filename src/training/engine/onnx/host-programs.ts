@@ -83,11 +83,13 @@ export class HostPrograms {
     return Object.fromEntries(named)
   }
 
-  #get(key: string, traced: () => Promise<Graph>, threads = this.threads): Promise<HostProgram> {
-    return cached(this.#others, key, async () => {
-      const { graph } = lowerForCpu(await traced())
-      return { ...(await compile(graph, onCpu(threads))), graph }
-    })
+  async compile(traced: Graph, threads = this.threads): Promise<HostProgram> {
+    const { graph } = lowerForCpu(traced)
+    return { ...(await compile(graph, onCpu(threads))), graph }
+  }
+
+  #get(key: string, traced: () => Promise<Graph>, threads?: number): Promise<HostProgram> {
+    return cached(this.#others, key, async () => this.compile(await traced(), threads))
   }
 }
 

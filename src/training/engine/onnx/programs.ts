@@ -2,7 +2,7 @@
 
 import type { Layout } from '../../../protocol/vectors/layout.js'
 import type { InnerTensors } from '../../model/adamw.js'
-import { type Model, type Parameters, textOf, unpack } from '../../model/model.js'
+import { type Base, type Model, type Parameters, type TextModel, textOf, unpack } from '../../model/model.js'
 import { directions, type InnerOptions, type MuonPart } from '../../model/muon.js'
 import { flat, lossAndGradients, type StepInputs, trainingStep, update } from '../../model/step.js'
 import { tf } from '../../model/tensorflow.js'
@@ -11,6 +11,7 @@ import { type TensorSpec, trace } from '../trace/trace.js'
 
 const float = (...shape: number[]): TensorSpec => ({ shape, dtype: 'float32' })
 const scalar = float()
+const integers = (length: number): TensorSpec => ({ shape: [length], dtype: 'int32' })
 
 /** A batch. */
 const tokensOf = ({ rowLength }: Model, rows: number): TensorSpec => ({
@@ -128,7 +129,7 @@ export function traceStep(model: Model, rows: number, options: InnerOptions): Pr
   )
 }
 
-/** Maps parameters and tokens to the loss and, for classifiers, the accuracy. */
+/** Maps parameters and tokens to the loss, and to the accuracy or the likeliest tokens. */
 export function traceEvaluation(model: Model, rows: number): Promise<Graph> {
   return trace({ ...leavesOf(model), tokens: tokensOf(model, rows) }, (inputs) => {
     return model.evaluate(inputs as Parameters, inputs.tokens as tf.Tensor2D)
@@ -144,7 +145,6 @@ export const keptName = (memory: string): string => `kept ${memory}`
 export function traceReading(model: Model, rows: number): Promise<Graph> {
   const text = textOf(model)
   const memories = Object.entries(text.memory)
-  const integers = (length: number): TensorSpec => ({ shape: [length], dtype: 'int32' })
   const inputs: Record<string, TensorSpec> = {
     ...leavesOf(model),
     ...Object.fromEntries(memories.map(([name, shape]) => [name, float(...shape)])),
@@ -155,7 +155,26 @@ export function traceReading(model: Model, rows: number): Promise<Graph> {
   return trace(inputs, (tensors) => {
     const { tokens, places, last } = tensors as Record<string, tf.Tensor1D>
     const { logits, kept } = text.read(tensors, { tokens, places, last, memory: tensors })
-    const named = Object.entries(kept).map(([name, tensor]) => [keptName(name), tensor])
-    return { logits, ...Object.fromEntries(named) }
+    return { logits, ...keptOutputs(kept) }
+  })
+}
+
+const keptOutputs = (kept: Parameters): Parameters =>
+  Object.fromEntries(Object.entries(kept).map(([name, tensor]) => [keptName(name), tensor]))
+
+/** Maps a `LanePiece` and the memory of earlier tokens to what the base predicts after each token. */
+export function traceBaseReading(base: Base, lanes: number, memory: TextModel['memory']): Promise<Graph> {
+  const [[, slots]] = Object.values(memory)
+  const inputs: Record<string, TensorSpec> = {
+    ...Object.fromEntries(Object.entries(memory).map(([name, shape]) => [name, float(...shape)])),
+    tokens: integers(lanes),
+    places: integers(lanes),
+    distances: float(lanes, slots + lanes),
+  }
+  return trace(inputs, (tensors) => {
+    const { tokens, places } = tensors as Record<string, tf.Tensor1D>
+    const [last, distances] = [tf.range(0, lanes, 1, 'int32'), tensors.distances as tf.Tensor2D]
+    const { kept, ...predicted } = base.read({ tokens, places, last, distances, memory: tensors })
+    return { ...predicted, ...keptOutputs(kept) }
   })
 }

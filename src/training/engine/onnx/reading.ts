@@ -1,10 +1,13 @@
 // Reads a text with a compiled program, on the CPU or a GPU.
 // The cached keys and values are in this process's memory.
+
 import type { Tensor } from 'onnxruntime-node'
 import { type Model, textOf } from '../../model/model.js'
-import { TextReader } from '../generation/text-reader.js'
-import { keptName } from './programs.js'
-import type { Program, Runtime } from './runtime.js'
+import type { BaseSession } from '../engine.js'
+import { TextMemory, TextReader } from '../generation/text-reader.js'
+import type { Graph } from '../trace/graph.js'
+import { keptName, traceBaseReading } from './programs.js'
+import { type Program, type Runtime, tensorFor } from './runtime.js'
 
 /** Returns the program for this number of tokens at once, and the parameters it needs. */
 type Prepare = (
@@ -38,4 +41,35 @@ export function textReader(
       kept: Object.fromEntries(shapes.map(([name]) => [name, valuesOf(keptName(name))])),
     }
   })
+}
+
+/** Its program is needed only once in a run, so it is freed with the session. */
+export async function baseReader(
+  programs: { runtime: Runtime; model: Model; compile(graph: Graph): Promise<Program> },
+  lanes: number,
+  slots: number,
+): Promise<BaseSession> {
+  const { runtime, model } = programs
+  const shapes = Object.fromEntries(
+    Object.entries(textOf(model).memory).map(([name, [heads, , size]]) => [
+      name,
+      [heads, slots, size] as const,
+    ]),
+  )
+  const graph = await traceBaseReading(model.base!, lanes, shapes)
+  const program = await programs.compile(graph)
+  const fetches = Object.fromEntries(graph.outputs.map(({ name }) => [name, null]))
+  const memory = new TextMemory(shapes)
+  return {
+    read: async ({ at, ...piece }) => {
+      const inputs = Object.entries({ ...memory.values, ...piece })
+      const feeds = inputs.map(([name, values]) => [name, tensorFor(runtime, graph, name, values)])
+      const outputs = await program.run(Object.fromEntries(feeds), fetches)
+      const valuesOf = (name: string) => outputs[name].data as Float32Array
+      const kept = Object.keys(shapes).map((name) => [name, valuesOf(keptName(name))])
+      memory.keep(Object.fromEntries(kept), at, lanes, lanes)
+      return { logits: valuesOf('logits'), means: valuesOf('means') }
+    },
+    dispose: () => void program.dispose(),
+  }
 }

@@ -1,4 +1,5 @@
 // What a peer's main thread may ask of its training thread, and what it hears from it.
+import type { TokenArray } from '../../../base/tokens.js'
 import type { FilePlace } from '../../../base/vectors.js'
 import type {
   EngineInfo,
@@ -38,7 +39,7 @@ export type ReturnedRound = Omit<RoundResult, 'gradient' | 'inner'> & {
   readonly inner: InnerOf<Returned>
 }
 
-export interface TrainingService extends Pick<LocalTrainer, 'initial' | 'calibrate'> {
+export interface TrainingService extends Pick<LocalTrainer, 'initial' | 'calibrate' | 'prepareReplay'> {
   /** Of the first engine. */
   info(): EngineInfo
   train(round: Omit<Round, 'theta'> & { readonly theta: Passed }, id: number): Promise<ReturnedRound>
@@ -47,6 +48,7 @@ export interface TrainingService extends Pick<LocalTrainer, 'initial' | 'calibra
   inner(): Pick<ReturnedRound, 'inner'>
   slice(name: KeptName, from: number, to: number): Promise<Float32Array>
   evaluate(theta: Passed, batches: number): Promise<Evaluation>
+  predict(theta: Passed, texts: readonly TokenArray[]): Promise<number[][]>
   generate(order: GenerationRequest & { readonly theta: Passed }): Promise<number[]>
 }
 

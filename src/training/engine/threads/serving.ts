@@ -51,7 +51,7 @@ async function openService(openEngine: OpenEngine): Promise<TrainingService> {
   const { engine: name, device, threads, inner: options, microBatch } = setup
   const { maxMemory, beside, onlyReads, hasJoined } = setup
   await loadCustomModel(setup.model)
-  const model = modelOf(setup.model, setup.tokens, setup.adapted)
+  const model = modelOf(setup.model, setup.tokens, setup.adapted, setup.replay?.row)
   const work = { model, options, batch: options.batch, microBatch, maxMemory, beside, onlyReads, hasJoined }
   const engine = await openEngine({ engine: name, device, threads }, work)
   if (setup.model.module !== undefined) await refuseLookahead(engine, model, setup.model.module)
@@ -72,6 +72,7 @@ async function openService(openEngine: OpenEngine): Promise<TrainingService> {
     info: () => info,
     initial: () => trainer.initial(),
     calibrate: (theta) => trainer.calibrate(theta),
+    prepareReplay: () => trainer.prepareReplay(),
     train: async ({ theta, ...round }, id) => {
       // The result overwrites theta, which nobody needs after the round.
       const into = isHandle(theta) ? undefined : theta
@@ -84,6 +85,7 @@ async function openService(openEngine: OpenEngine): Promise<TrainingService> {
     // A copy, as the answer is handed over.
     slice: async (name, from, to) => (await sliceOf({ ...trainer.inner, gradient }[name], from, to)).slice(),
     evaluate: (theta, batches) => trainer.evaluate(opened(theta), batches, report),
+    predict: (theta, texts) => trainer.predict(opened(theta), texts),
     generate: ({ theta, ...order }) => trainer.generate({ ...order, theta: opened(theta) }, report),
   }
 }

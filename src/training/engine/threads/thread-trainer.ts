@@ -2,6 +2,7 @@
 
 import { ServiceThread } from '../../../base/node/thread-calls.js'
 import { deserializeError, type SerializedError } from '../../../base/serialized-error.js'
+import type { TokenArray } from '../../../base/tokens.js'
 import { UserError } from '../../../base/user-error.js'
 import { isHandle, type Vector, whileKept } from '../../../base/vectors.js'
 import {
@@ -88,6 +89,10 @@ class ThreadTrainer implements Trainer {
     ])
   }
 
+  prepareReplay(): Promise<number> {
+    return this.#thread.callInTurn('prepareReplay', async () => [])
+  }
+
   async train({ theta, ...round }: Round, onStep: (report: StepProgress) => void): Promise<RoundResult> {
     if (this.#running !== null && !this.#isAborted(this.#running) && !this.#thread.hasEnded)
       throw new Error('a round is already running: abort it or wait for it')
@@ -146,6 +151,12 @@ class ThreadTrainer implements Trainer {
         async (transfer) => [await passed(theta, transfer), batches],
         onShare,
       ),
+    )
+  }
+
+  predict(theta: Vector, texts: readonly TokenArray[]): Promise<number[][]> {
+    return whileKept(theta, () =>
+      this.#thread.callInTurn('predict', async (transfer) => [await passed(theta, transfer), texts]),
     )
   }
 

@@ -118,7 +118,7 @@ class Base:
         parts = []
         for layer in self.matrices[name]:
             y = FrozenProduct.apply(x, layer["values"], layer["scales"], layer["turned"])
-            if "a" in layer:
+            if layer.get("a") in adapters:
                 y = y + F.linear(F.linear(x, adapters[layer["a"]]) * self.scale, adapters[layer["b"]])
             parts.append(y)
         return torch.cat(parts, -1)
@@ -128,6 +128,13 @@ class Base:
 
     def logits(self, x: torch.Tensor) -> torch.Tensor:
         return torch.cat([FrozenProduct.apply(x, part, None, True) for part in self.table("embedding.head").split(4096)], -1)
+
+    def mean_embedding(self, logits: torch.Tensor) -> torch.Tensor:
+        """The rows of the head, averaged by their probabilities."""
+        parts = zip(logits.float().softmax(-1).split(4096, -1), self.table("embedding.head").split(4096))
+        # Replay takes the small difference of two such means, which bfloat16 would round away.
+        with torch.autocast("cuda" if logits.is_cuda else "cpu", enabled=False):
+            return sum(probabilities @ rows.float() for probabilities, rows in parts)
 
 
 class Decoder:
@@ -142,7 +149,7 @@ class Decoder:
         self.window = sizes["window"]
         self.device = self.p["norm.gain"].device
         # Of a packed row, which src/protocol/inner/packed-row.ts describes; None if a row is one text.
-        self.slots = sizes["slots"]
+        self.slots, self.predictions, self.replay = sizes["slots"], sizes["predictions"], sizes.get("replay")
         self.turns = None
         if sizes["frequencies"] is not None:
             frequencies = torch.tensor(sizes["frequencies"], dtype=torch.float64)
@@ -158,6 +165,10 @@ class Decoder:
         places = slice(first, first + tokens.shape[1]) if tree is None else tree[0]
         windows = (None, self.window)
         masks = [attention_mask(places, one, tokens.device) if tree is None else tree_attention_mask(*tree, one) for one in windows]
+        return self.decode(tokens, places, masks, text)
+
+    def decode(self, tokens: torch.Tensor, places: slice | torch.Tensor, masks: list, text: "KeyValueCache | None") -> torch.Tensor:
+        """`masks` has that of the even layers and that of the odd ones."""
         x = F.embedding(tokens, self.base.table("embedding.tokens") if self.base else self.p["embedding.tokens"]).float()
         if "embedding.positions" in self.p:
             x = x + self.p["embedding.positions"][places]
@@ -209,16 +220,32 @@ class Decoder:
             return F.layer_norm(x, gain.shape, gain, offset, self.epsilon)
         return x * torch.rsqrt(x.square().mean(-1, keepdim=True) + self.epsilon) * gain
 
-    def losses(self, rows):
-        """The summed loss of rows. A token t < 0 stands for the id -1 - t, which is read but not predicted."""
+    def predict(self, rows: torch.Tensor) -> tuple[torch.Tensor, torch.Tensor, torch.Tensor]:
+        """The residual stream, logits and targets. A token t < 0 stands for the id -1 - t, which is read but not predicted."""
         if self.slots is None:
-            x, targets = self.read(torch.where(rows < 0, -1 - rows, rows)[:, :-1]), rows[:, 1:]
-        else:
-            ids, positions, reaches = rows[:, : 3 * self.slots].chunk(3, 1)
-            sources, targets = rows[:, 3 * self.slots :].chunk(2, 1)
-            x = self.read(ids, tree=(positions, reaches)).take_along_dim(sources[..., None], 1)
-        logits = self.logits(x.flatten(0, 1))
-        return F.cross_entropy(logits, targets.clamp(min=-1).flatten(), ignore_index=-1, reduction="sum")
+            x = self.read(torch.where(rows < 0, -1 - rows, rows)[:, :-1])
+            return x, self.logits(x.flatten(0, 1)), rows[:, 1:].flatten()
+        ids, positions, reaches = rows[:, : 3 * self.slots].chunk(3, 1)
+        sources, targets = rows[:, -2 * self.predictions :].chunk(2, 1)
+        x = self.read(ids, tree=(positions, reaches))
+        return x, self.logits(x.take_along_dim(sources[..., None], 1).flatten(0, 1)), targets.flatten()
+
+    def losses(self, rows: torch.Tensor) -> torch.Tensor:
+        """The summed loss of rows. Replay adds only a gradient, as in src/training/model/operations/replay-divergence.ts."""
+        x, logits, targets = self.predict(rows)
+        loss = summed_loss(logits, targets)
+        if self.replay is None:
+            return loss
+        count, width, units = (self.replay[key] for key in ("targets", "width", "units"))
+        sources, weights, means = rows[:, 3 * self.slots : -2 * self.predictions].split([count, count, count * width], 1)
+        x = x.take_along_dim(sources[..., None], 1)
+        with torch.no_grad():
+            dx = self.base.mean_embedding(self.logits(x)) - means.reshape(x.shape) * units["mean"]
+        return loss + ((x - x.detach()) * dx * weights[..., None] * units["weight"]).sum()
+
+
+def summed_loss(logits: torch.Tensor, targets: torch.Tensor) -> torch.Tensor:
+    return F.cross_entropy(logits, targets.clamp(min=-1), ignore_index=-1, reduction="sum")
 
 
 def apply_rope(x, cos, sin):
@@ -384,7 +411,12 @@ class Inference:
 
     def evaluate(self, tokens, most):
         parts, predicted = self.model.parts(tokens, most)
-        return sum(self.decoder.losses(part).item() for part in parts) / predicted
+        total, likeliest = 0.0, []
+        for part in parts:
+            _, logits, targets = self.decoder.predict(part)
+            total += summed_loss(logits, targets).item()
+            likeliest += logits.argmax(-1)[targets >= 0].tolist()
+        return {"loss": total / predicted, "likeliest": likeliest}
 
     def logits(self, tokens):
         """Logits of the token after these. A prefix shared with the previous call is not read again."""
@@ -394,6 +426,25 @@ class Inference:
         x = self.decoder.read(torch.tensor([new], device=self.model.device), self.text)
         self.text.tokens = tokens
         return self.decoder.logits(x[0, -1])
+
+
+class BaseReading:
+    """Reads several texts side by side, without adapters: BaseSession in src/training/engine/engine.ts."""
+
+    def __init__(self, model: Model):
+        self.model = model
+        self.decoder = Decoder(model.sizes, {}, model.base)
+        self.text = KeyValueCache()
+
+    def read(self, at: int, *piece: torch.Tensor) -> tuple[torch.Tensor, torch.Tensor]:
+        tokens, places, distances = (one.to(self.model.device) for one in piece)
+        lanes, context = len(tokens), self.model.sizes["context"]
+        distances = distances.view(lanes, -1)
+        distances = torch.cat((distances[:, :at], distances[:, -lanes:]), 1)
+        masks = [distances < window for window in (context, self.decoder.window or context)]
+        self.text.cut(at)
+        logits = self.decoder.logits(self.decoder.decode(tokens.long()[None], places.long()[None], masks, self.text)[0])
+        return logits, self.model.base.mean_embedding(logits)
 
 
 def best_device(index):
@@ -435,6 +486,12 @@ def main():
         elif do == "infer":
             sessions[request["session"]] = Inference(models[request["model"]], *arrays)
             reply({})
+        elif do == "base":
+            sessions[request["session"]] = BaseReading(models[request["model"]])
+            reply({})
+        elif do == "lanes":
+            with torch.inference_mode():
+                reply({}, *session.read(request["at"], *arrays))
         elif do == "step":
             reply(session.step(*arrays, request["most"], request["rate"]))
         elif do == "gradient":
@@ -446,7 +503,7 @@ def main():
             reply({"updates": session.updates}, session.theta, session.m, session.v)
         elif do == "evaluate":
             with torch.inference_mode():
-                reply({"loss": session.evaluate(*arrays, request["most"])})
+                reply(session.evaluate(*arrays, request["most"]))
         elif do == "logits":
             with torch.inference_mode():
                 reply({}, session.logits(request["tokens"]))

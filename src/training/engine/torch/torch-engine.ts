@@ -1,5 +1,6 @@
 // The engine `torch`: PyTorch in a separate process, on the GPU it finds or on the CPU.
 
+import { replayUnits } from '../../../protocol/inner/packed-row.js'
 import type { InnerState } from '../../../protocol/ports/trainer.js'
 import { scaleOf, targetsOf } from '../../model/adapters/lora.js'
 import { NEO_WINDOW, NORM_EPSILON } from '../../model/config.js'
@@ -8,7 +9,15 @@ import { type InnerOptions, muonPart } from '../../model/muon.js'
 import { scaledFrequency } from '../../model/operations/rope-frequencies.js'
 import type { Decoder } from '../../model/pretrained/decoder.js'
 import type { MakeEngine } from '../checks/self-check.js'
-import type { Engine, Gradient, InferenceSession, Measures, StepMetrics, TrainingSession } from '../engine.js'
+import type {
+  BaseSession,
+  Engine,
+  Gradient,
+  InferenceSession,
+  Measures,
+  StepMetrics,
+  TrainingSession,
+} from '../engine.js'
 import { microBatchSizes } from '../memory/micro-batches.js'
 import { UnusableEngine } from '../unusable.js'
 import { pythonOf, torchInstallation } from './installation.js'
@@ -109,6 +118,7 @@ function makerOf(torch: TorchProcess, found: TorchInfo, threads: number, bf16: b
       ...(found.free !== null && { free: found.free }),
       train: (theta, inner) => new TorchTraining(sessions, theta, inner),
       infer: (theta) => new TorchInference(sessions, theta),
+      readBase: async () => baseSession(sessions),
     }
   }
 }
@@ -122,7 +132,14 @@ export function describeModel(model: Model, options: InnerOptions, threads: numb
   }
   const { tensors, decayed } = layout
   return {
-    sizes: { ...sizesOf(decoder), rowLength, predictions, slots: packed?.slots ?? null, recomputes },
+    sizes: {
+      ...sizesOf(decoder),
+      rowLength,
+      predictions,
+      slots: packed?.slots ?? null,
+      replay: packed?.replay && { ...packed.replay, units: replayUnits },
+      recomputes,
+    },
     base: base && describeBase(base, decoder),
     layout: tensors,
     decayed,
@@ -246,7 +263,7 @@ class TorchInference implements InferenceSession {
   async evaluate(tokens: Int32Array): Promise<Measures> {
     const most = this.sessions.rowsAtOnce(tokens)
     const answer = await this.sessions.torch.ask({ do: 'evaluate', session: this.#session, most }, tokens)
-    return { loss: metricsOf(answer).loss }
+    return { loss: metricsOf(answer).loss, likeliest: answer.fields.likeliest as number[] }
   }
 
   async nextLogits(tokens: readonly number[]): Promise<Float32Array> {
@@ -256,5 +273,16 @@ class TorchInference implements InferenceSession {
 
   dispose(): void {
     this.sessions.end(this.#session)
+  }
+}
+
+function baseSession(sessions: Sessions): BaseSession {
+  const session = sessions.begin({ do: 'base' })
+  return {
+    read: async ({ tokens, places, distances, at }) => {
+      const { arrays } = await sessions.torch.ask({ do: 'lanes', session, at }, tokens, places, distances)
+      return { logits: arrays[0], means: arrays[1] }
+    },
+    dispose: () => sessions.end(session),
   }
 }

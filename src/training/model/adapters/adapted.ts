@@ -1,7 +1,10 @@
 // A decoder whose own weights are frozen in a file, and whose parameters are adapters.
+
 import type { Adapted } from '../../../protocol/ports/trainer.js'
-import type { DecoderModel, Model, Parameters, Weights } from '../model.js'
+import { headOf } from '../llama-layers.js'
+import type { Base, DecoderModel, Model, Parameters, Weights } from '../model.js'
 import { type FrozenLayer, FrozenMatrix, stored } from '../operations/frozen.js'
+import { meanEmbedding } from '../operations/replay-divergence.js'
 import { tf } from '../tensorflow.js'
 import { type BaseTensor, baseBytes, baseLayout } from './base-layout.js'
 import { loraArchitecture, scaleOf, targetsOf } from './lora.js'
@@ -17,26 +20,33 @@ export function adapted(
   const partsOf = new Map<string, BaseTensor[]>(whole.layout.tensors.map(({ name }) => [name, []]))
   for (const tensor of tensors) partsOf.get(tensor.ours.name)?.push(tensor)
 
-  const layerOf = (p: Parameters, weight: BaseTensor): FrozenLayer => {
+  const layerOf = (p: Parameters | null, weight: BaseTensor): FrozenLayer => {
     const target = targets.get(weight.name)
-    if (target === undefined) return { weight }
+    if (target === undefined || p === null) return { weight }
     const [a, b] = [p[target.a], p[target.b]] as tf.Tensor2D[]
     return { weight, adapter: { a, b, scale: scaleOf(adapter) } }
   }
-  const weightOf = (p: Parameters, name: string, parts: readonly BaseTensor[]) =>
+  const weightOf = (p: Parameters | null, name: string, parts: readonly BaseTensor[]) =>
     parts[0].shape.length === 1 || name === 'embedding.positions'
       ? tf.concat(parts.map((part) => stored(path, part)))
       : new FrozenMatrix(
           path,
           parts.map((part) => layerOf(p, part)),
         )
-  const weights = (p: Parameters): Weights =>
+  /** @param p null for the base alone */
+  const weights = (p: Parameters | null): Weights =>
     Object.fromEntries([...partsOf].map(([name, parts]) => [name, weightOf(p, name, parts)]))
+  const read: Base['read'] = (piece) => {
+    const frozen = weights(null)
+    const { logits, kept } = text.read(frozen, piece)
+    const means = meanEmbedding(tf.reshape(logits, [-1, whole.vocabulary]), headOf(frozen) as FrozenMatrix)
+    return { logits, kept, means }
+  }
 
   return {
     ...whole,
     ...loraArchitecture(whole, decoder, adapter),
-    base: { path, adapter, tensors, bytes: baseBytes(tensors) },
+    base: { path, adapter, tensors, bytes: baseBytes(tensors), read },
     // No gradients of the frozen weights.
     operations: (whole.operations * 2) / 3,
     loss: (p, rows) => whole.loss(weights(p), rows),

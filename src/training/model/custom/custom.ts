@@ -1,11 +1,13 @@
 // A custom language model, computed by the user's file: its loss, and how it continues a text.
 // Shapes: B sequences, T positions, N = B T predictions, V vocabulary, n new tokens of a text.
+
 import { UserError } from '../../../base/user-error.js'
 import type { ModelConfig } from '../config.js'
 import type { Model, Parameters, TextPiece, TextRead } from '../model.js'
 import { crossEntropy, crossEntropyLoss } from '../operations/cross-entropy.js'
 import { Dropout } from '../operations/dropout.js'
 import { idsOf } from '../operations/targets.js'
+import { likeliestOf } from '../operations/tied-cross-entropy.js'
 import { tf } from '../tensorflow.js'
 import { runExport, wrongFile } from './errors.js'
 import type { CustomModule } from './exports.js'
@@ -53,7 +55,7 @@ export function customModel(config: ModelConfig, module: CustomModule): Model {
     },
     evaluate: (p, rows) => {
       const { logits_NV, targets_N } = predicted(p, rows, false)
-      return { loss: crossEntropyLoss(logits_NV, targets_N) }
+      return { loss: crossEntropyLoss(logits_NV, targets_N), likeliest: likeliestOf(logits_NV) }
     },
     shallow: () => model,
     text: {

@@ -2,7 +2,7 @@
 
 import type { Evaluated } from '../model.js'
 import { tf } from '../tensorflow.js'
-import { tiedCrossEntropy, tiedCrossEntropyLoss } from './tied-cross-entropy.js'
+import { tiedCrossEntropy, tiedEvaluation } from './tied-cross-entropy.js'
 
 /** The middle of a byte's range, and the distance to its ends. */
 const MIDDLE = 127.5
@@ -26,9 +26,6 @@ export function evaluateClasses(
   head_KD: tf.Tensor2D,
   labels_B: tf.Tensor1D,
 ): Evaluated {
-  const likeliest_B = tf.argMax(tf.matMul(features_BD, head_KD, false, true), 1)
-  return {
-    loss: tiedCrossEntropyLoss(features_BD, head_KD, labels_B),
-    accuracy: tf.mean(tf.cast(tf.equal(likeliest_B, labels_B), 'float32')),
-  }
+  const { loss, likeliest } = tiedEvaluation(features_BD, head_KD, labels_B)
+  return { loss, accuracy: tf.mean(tf.cast(tf.equal(likeliest, tf.cast(labels_B, 'float32')), 'float32')) }
 }

@@ -1,11 +1,10 @@
 // Attention of new positions to earlier ones, whose keys and values were kept, and to each other.
 // Shapes: n new positions, T kept ones, h heads of size k for keys and values, each shared by r heads for queries.
+import type { TextPiece } from '../model.js'
 import { tf } from '../tensorflow.js'
 import { causalMask, MASKED } from './attention.js'
 
 export interface PastShape {
-  /** T. */
-  readonly context: number
   /** h. */
   readonly heads: number
   /** Scale of the scores. */
@@ -13,11 +12,14 @@ export interface PastShape {
 }
 
 /**
- * A mask for the scores, [n, T + n]. Each new position sees the kept ones before `first`, [1], and the new
- * ones up to itself.
+ * A mask for the scores, [n, T + n]. Each new position sees the kept ones before the first new one, and the new
+ * ones up to itself, unless the piece has distances.
  * @param window number of positions that it sees, the last of them its own
  */
-export function pastMask(first: tf.Tensor1D, n: number, T: number, window = T): tf.Tensor2D {
+export function pastMask({ places, distances }: TextPiece, T: number, window = T): tf.Tensor2D {
+  if (distances !== undefined) return tf.mul(tf.cast(tf.greaterEqual(distances, window), 'float32'), MASKED)
+  const [n] = places.shape
+  const first = tf.cast(tf.slice(places, 0, 1), 'float32')
   const query_n1 = tf.reshape(tf.range(0, n), [n, 1])
   const place_1T = tf.reshape(tf.range(0, T), [1, T])
   const isEmpty_1T = tf.cast(tf.greaterEqual(place_1T, first), 'float32')
@@ -36,10 +38,10 @@ export function attendToPast(
   inputs: readonly tf.Tensor[],
   past: { readonly keys: tf.Tensor; readonly values: tf.Tensor },
   mask: tf.Tensor2D,
-  { context: T, heads, scale }: PastShape,
+  { heads, scale }: PastShape,
 ) {
   const n = inputs[0].shape[0] as number
-  const size = past.keys.shape[2] as number
+  const [, T, size] = past.keys.shape
   // Queries that share keys are further rows of one matrix, [h, r n, k].
   const byHead = (x_nA: tf.Tensor): tf.Tensor3D =>
     tf.reshape(tf.transpose(tf.reshape(x_nA, [n, -1, size]), [1, 0, 2]), [heads, -1, size])

@@ -49,18 +49,27 @@ export function tiedCrossEntropy(x_ND: tf.Tensor2D, embedding_VD: Matrix, target
   })
 }
 
-/** Mean cross-entropy under tied logits, without a gradient. */
-export function tiedCrossEntropyLoss(
+/** Mean cross-entropy under tied logits without a gradient, and the token with the largest logit at each position. */
+export function tiedEvaluation(
   x_ND: tf.Tensor2D,
   embedding_VD: Matrix,
   targets_N: tf.Tensor1D,
-): tf.Scalar {
-  const losses = tokenBlocks(x_ND, embedding_VD, targets_N).map(({ x, targets, shares }) => {
+): { loss: tf.Scalar; likeliest: tf.Tensor1D } {
+  const parts = tokenBlocks(x_ND, embedding_VD, targets_N).map(({ x, targets, shares }) => {
     const logits_nV = logitsOf(x, embedding_VD)
-    return lossOf(logits_nV, tf.softmax(logits_nV), targets, shares)
+    const loss = lossOf(logits_nV, tf.softmax(logits_nV), targets, shares)
+    // As one tensor. Otherwise the logits of all blocks would wait for whichever result is computed second.
+    return tf.concat([tf.reshape<tf.Rank.R1>(loss, [1]), likeliestOf(logits_nV)])
   })
-  return tf.addN(losses)
+  return {
+    loss: tf.reshape(tf.addN(parts.map((part) => tf.slice(part, 0, 1))), []),
+    likeliest: tf.concat(parts.map((part) => tf.slice(part, 1))),
+  }
 }
+
+/** The ids are in float32, like every other result of an engine. */
+export const likeliestOf = (logits_NV: tf.Tensor2D): tf.Tensor1D =>
+  tf.cast(tf.argMax<tf.Tensor1D>(logits_NV, 1), 'float32')
 
 interface TokenBlock {
   readonly x: tf.Tensor2D

@@ -15,7 +15,7 @@ import { angles, plainRotate, rotate } from '../../../../src/training/model/oper
 import {
   plainTiedCrossEntropy,
   tiedCrossEntropy,
-  tiedCrossEntropyLoss,
+  tiedEvaluation,
 } from '../../../../src/training/model/operations/tied-cross-entropy.js'
 import { plainSharedAttention, sharedAttention } from '../../model/shared-attention.js'
 import {
@@ -196,7 +196,7 @@ describe('A compiled operation with a custom gradient', () => {
     const plain = await compiled(feeds, crossEntropy(plainTiedCrossEntropy))
     assertEqualResults(await execute(graph, feeds), plain, TOLERANCE)
     const loss: Program = ({ x, embedding, targets }) => ({
-      value: tiedCrossEntropyLoss(x as tf.Tensor2D, embedding as tf.Tensor2D, targets as tf.Tensor1D),
+      value: tiedEvaluation(x as tf.Tensor2D, embedding as tf.Tensor2D, targets as tf.Tensor1D).loss,
     })
     assertEqualResults(await compiled(feeds, loss, forCpu), { value: plain.value }, TOLERANCE)
   })

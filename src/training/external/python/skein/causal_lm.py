@@ -62,17 +62,23 @@ class CausalLM:
         self.read: list[int] = []
         self.cache: Any = None
 
-    def losses(self, rows: list[list[int]], most: int) -> Iterator[Tensor]:
-        """This rank's parts of a batch's mean loss. A token t < 0 stands for the id -1 - t, and is no target."""
+    def losses(self, rows: list[list[int]], most: int, likeliest: Tensor | None = None) -> Iterator[Tensor]:
+        """This rank's parts of a batch's mean loss. A token t < 0 stands for the id -1 - t, and is no target.
+
+        `likeliest` has the shape of the rows, and gets the prediction for each token of this rank.
+        """
         batch = torch.tensor(rows, device=self.device)
         targets = max(1, int((batch[:, 1:] >= 0).sum()))
-        for part in batch[rank() :: ranks()].split(most):
+        for own in torch.arange(len(rows), device=self.device)[rank() :: ranks()].split(most):
+            part = batch[own]
             columns = (part[:, 1:] >= 0).any(0).nonzero()
             if len(columns) == 0:
                 continue
             part = part[:, : int(columns[-1]) + 2]
             with torch.autocast("cuda", torch.bfloat16) if self.has_bf16 else contextlib.nullcontext():
                 logits = self.model(input_ids=torch.where(part < 0, -1 - part, part)[:, :-1], use_cache=False).logits
+            if likeliest is not None:
+                likeliest[own, 1 : part.shape[1]] = logits.argmax(-1)
             counts = part[:, 1:] >= 0
             yield F.cross_entropy(logits[counts].float(), part[:, 1:][counts], reduction="sum") / targets
 
@@ -103,8 +109,11 @@ class CausalLM:
 
     @torch.no_grad()
     def evaluate(self, rows: list[list[int]], most: int) -> Message:
-        total = sum(self.losses(rows, most), torch.zeros((), device=self.device))
-        return {"loss": finite(float(self.summed(total)))}
+        batch = torch.tensor(rows, device=self.device)
+        likeliest = torch.zeros_like(batch)
+        total = sum(self.losses(rows, most, likeliest), torch.zeros((), device=self.device))
+        at_targets = self.summed(likeliest)[:, 1:][batch[:, 1:] >= 0]
+        return {"loss": finite(float(self.summed(total))), "likeliest": at_targets.tolist()}
 
     @torch.no_grad()
     def logits(self, tokens: list[int], continues: bool, file: str) -> Message:

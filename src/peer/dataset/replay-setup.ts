@@ -1,0 +1,94 @@
+// What this peer's base is asked to write for replay, and the room that it gets in a row. None of it is sent or stored,
+// as it may quote a private dataset.
+import { openTokens } from '../../base/node/token-file.js'
+import { hash32, stream } from '../../base/random.js'
+import { sum } from '../../base/statistics.js'
+import { idOf, type TokenArray } from '../../base/tokens.js'
+import { endTokensOf } from '../../data/chat/end-tokens.js'
+import { templateOf } from '../../data/chat/template.js'
+import { endsOf } from '../../data/special-tokens.js'
+import type { Tokenizer } from '../../data/tokenizer.js'
+import { shardAt } from '../../protocol/inner/batches.js'
+import { someConversations } from '../../protocol/inner/conversations.js'
+import { answerSpans } from '../../protocol/inner/exact-match.js'
+import { sizesOf } from '../../protocol/inner/muon-work.js'
+import { sharedSlots } from '../../protocol/inner/packed-row.js'
+import type { ReplayScript, ReplaySetup } from '../../protocol/inner/replay.js'
+import type { TrainerSetup } from '../../protocol/ports/trainer.js'
+import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
+import { LANES } from '../../training/engine/generation/lanes.js'
+import { predictionsOf } from '../../training/model/config.js'
+import { askedIn, frameOf } from '../pretrained/chat-frame.js'
+
+/** Forgetting shows in the first words of an answer, and many short conversations cover more than a few long ones. */
+const lengths = { question: 14, withAnswer: 26 }
+/** Replay gets this share of a long row, within the limits of one conversation and of the most slots. */
+const room = { share: 1 / 8, most: 128 }
+/** Conversations for each row of the run, and their limits. Writing one costs about as much as replaying it once. */
+const pool = { perRow: 0.6, least: 2 * LANES, most: 16 * LANES }
+
+/** For a run with `inner.replay` above 0. Only the first shard has to be there. */
+export function replaySetup(
+  run: RunConfig,
+  { tokens: { train, packing }, scheduleSteps }: Pick<TrainerSetup, 'tokens' | 'scheduleSteps'>,
+  tokenizer: Tokenizer,
+): ReplaySetup {
+  const context = predictionsOf(run.model)
+  const { length: end } = shardAt(train.length, 0, run.data.shards)
+  const data = packing === undefined ? [] : someConversations(openTokens(train), context, end)
+  const wording = chatWording(run, tokenizer, data) ?? plainWording(tokenizer, context)
+  const wanted = LANES * Math.ceil((pool.perRow * sum(scheduleSteps) * run.inner.batch) / LANES)
+  const count = Math.min(pool.most, Math.max(pool.least, wanted))
+  // The sites of a private run differ in their data, and so write different conversations.
+  const seed = hash32(run.seed, stream.replay, train.length)
+
+  const { slots, targets } = packing?.row ?? { slots: context, targets: context }
+  const own = Math.max(wording.length, Math.min(room.most, Math.round(room.share * slots)))
+  const start = Int32Array.from(wording.start)
+  const shared = data.length === 0 ? 0 : Math.min(...data.map((one) => sharedSlots(one, start)))
+  const replay = { targets: own, width: sizesOf(run.model).width }
+  return {
+    weight: run.inner.replay ?? 0,
+    script: { ...wording, count, seed },
+    row: { slots: slots + start.length - 1 - shared + own, targets, replay },
+  }
+}
+
+type Wording = Omit<ReplayScript, 'count' | 'seed'>
+
+/** Null if the base has no chat template, or none that leaves room for a conversation. */
+function chatWording(run: RunConfig, tokenizer: Tokenizer, data: readonly TokenArray[]): Wording | null {
+  if (run.data.template === undefined) return null
+  const template = templateOf(run.data.template)
+  const frame = frameOf(template)
+  if (frame === null) return null
+  const encoded = (text: string) => [...tokenizer.encode(text, true)]
+  // A space before the question belongs to its first token.
+  const before = frame.start.plain.join('')
+  const space = before.endsWith(' ') ? ' ' : ''
+  const start = [...tokenizer.encode(space ? before.slice(0, -1) : before)]
+  const toAnswer = encoded(frame.toAnswer)
+  const length = lengths.withAnswer + toAnswer.length
+  if (start.length === 0 || start.length + length > predictionsOf(run.model)) return null
+  const questions = data.flatMap((tokens) =>
+    answerSpans(tokens)
+      .slice(0, 1)
+      .map(([from]) => askedIn(tokenizer.decode(Array.from(tokens.subarray(0, from), idOf)), frame))
+      .map((question) => encoded(space + question).slice(0, lengths.question)),
+  )
+  const single = (sequences: readonly (readonly number[])[]) =>
+    sequences.filter((one) => one.length === 1).flat()
+  const questionMarks = single(['?', '？'].map(encoded))
+  return {
+    start,
+    length,
+    ends: single(endTokensOf(template, tokenizer)),
+    chat: { toAnswer, questionMarks, questionLength: lengths.question, questions },
+  }
+}
+
+const plainWording = (tokenizer: Tokenizer, context: number): Wording => ({
+  start: [tokenizer.startOfText ?? tokenizer.endOfText ?? tokenizer.encode('\n')[0]],
+  length: Math.min(context, lengths.withAnswer),
+  ends: endsOf(tokenizer),
+})

@@ -1,0 +1,36 @@
+// Prepares replay before a peer asks for work, or tells the user of a fine-tune why there is none.
+import type { Trainer } from '../protocol/ports/trainer.js'
+import { isLoop } from '../protocol/swarmfile/external.js'
+import type { Genesis } from '../protocol/swarmfile/genesis.js'
+import { withNotices } from './notices.js'
+import type { Reporter } from './reporter.js'
+
+type Run = Pick<Genesis, 'run' | 'written' | 'warmStart' | 'nothingToForget'>
+
+export async function prepareReplay(
+  genesis: Run,
+  trainer: Pick<Trainer, 'prepareReplay'>,
+  reporter: Pick<Reporter, 'report' | 'warn'>,
+): Promise<void> {
+  const { replay: weight = 0 } = genesis.run.inner
+  if (weight > 0 && trainer.prepareReplay !== undefined) {
+    const conversations = await withNotices(
+      reporter,
+      'writing conversations for replay',
+      trainer.prepareReplay(),
+    )
+    const off = conversations === 0 && { off: 'the base wrote no question that the dataset lacks' }
+    reporter.report({ type: 'replay', weight, conversations, ...off })
+  } else if (genesis.warmStart !== undefined && !genesis.nothingToForget && !isLoop(genesis.run))
+    reporter.report({ type: 'replay', weight: 0, conversations: 0, off: whyOff(genesis) })
+}
+
+function whyOff({ run, written = {} }: Run): string {
+  const remedy = 'a new run gets it with --set run.inner.replay=1'
+  if (run.model.kind === 'transformers') return 'it does not work for models that transformers trains'
+  if (run.adapter === undefined) return 'it needs adapters, and this run trains all weights'
+  if (run.inner.replay === undefined) return `the run was founded without it; ${remedy}`
+  return 'inner.replay' in written
+    ? `the answers are labels from a small set; ${remedy}`
+    : 'run.inner.replay is 0'
+}

@@ -1,0 +1,50 @@
+// Exact match from one forward pass: greedy decoding writes an answer if each of its tokens, the ending included, is the
+// likeliest after those before it.
+import { idOf, type TokenArray } from '../../base/tokens.js'
+
+/** All are token ids. */
+export interface WrongAnswer {
+  /** The conversation up to this answer. */
+  readonly prompt: Int32Array
+  readonly expected: Int32Array
+  /** The greedy answer, up to and including its first wrong token. */
+  readonly begun: readonly number[]
+}
+
+export interface JudgedAnswers {
+  readonly count: number
+  readonly wrong: readonly WrongAnswer[]
+}
+
+/** Where the answers of a conversation begin and end. A piece of plain text has none. */
+export function answerSpans(tokens: TokenArray): (readonly [from: number, to: number])[] {
+  const spans: [number, number][] = []
+  for (let at = 1; at < tokens.length; at++) {
+    if (tokens[at] < 0) continue
+    if (at === 1) return []
+    if (tokens[at - 1] < 0) spans.push([at, at])
+    spans[spans.length - 1][1] = at + 1
+  }
+  return spans
+}
+
+/** @param likeliest the model's choice at each target of these conversations */
+export function judgedAnswers(
+  conversations: readonly TokenArray[],
+  likeliest: readonly number[],
+): JudgedAnswers {
+  const wrong: WrongAnswer[] = []
+  let [count, target] = [0, 0]
+  for (const tokens of conversations) {
+    const chosen = Array.from(tokens, (token, at) => (at > 0 && token >= 0 ? likeliest[target++] : token))
+    for (const [from, to] of answerSpans(tokens)) {
+      count += 1
+      const expected = Int32Array.from(tokens.subarray(from, to))
+      const mistake = expected.findIndex((token, i) => token !== chosen[from + i])
+      if (mistake < 0) continue
+      const prompt = Int32Array.from(tokens.subarray(0, from), idOf)
+      wrong.push({ prompt, expected, begun: chosen.slice(from, from + mistake + 1) })
+    }
+  }
+  return { count, wrong }
+}

@@ -1,0 +1,125 @@
+// Lets the base write the conversations to replay: it makes up a question, and answers it greedily.
+import { randomStream } from '../../../base/random-stream.js'
+import { idOf } from '../../../base/tokens.js'
+import type { Replayed } from '../../../protocol/inner/packed-row.js'
+import type { ReplayScript } from '../../../protocol/inner/replay.js'
+import type { Engine } from '../engine.js'
+import { LANES, Lanes, type Prediction } from './lanes.js'
+import { sample } from './sampling.js'
+
+/** A fine-tune spreads most to questions that are worded like its own, so this share of them begins alike. */
+const ALIKE = Number(process.env.ALIKE ?? 0.75)
+/** With a longer opening, the base would be asked about the dataset's own subjects. */
+const MAX_OPENING = 3
+/** Tokens are drawn among those whose logit is within this of the largest (min-p sampling). */
+const LOGIT_RANGE = 4
+
+/** @param check called before every forward pass; may throw to stop */
+export function writeReplay(engine: Engine, script: ReplayScript, check: () => void): Promise<Replayed[]> {
+  const { count, start, length, seed, chat } = script
+  const known = new Set(chat?.questions.flatMap(pairsIn))
+  const shared = start.slice(0, -1)
+  return Lanes.with(engine, shared, length, async (lanes) => {
+    const written: Draft[] = []
+    while (written.length < count) {
+      const drafts = Array.from(
+        { length: Math.min(LANES, count - written.length) },
+        (_, lane) => new Draft(script, randomStream(seed, written.length + lane)),
+      )
+      for (let index = 0; index < length && drafts.some(({ isOver }) => !isOver); index++) {
+        check()
+        const predictions = await lanes.read(
+          drafts.map(({ last }) => last),
+          index,
+        )
+        for (const [lane, draft] of drafts.entries()) draft.continue(predictions[lane])
+      }
+      written.push(...drafts)
+    }
+    // On a question of the dataset itself, the base would contradict what is to be learned.
+    const isNew = ({ question }: Draft) =>
+      chat === undefined || pairsIn(question).some((pair) => !known.has(pair))
+    return written.filter(isNew).map((draft) => draft.finished())
+  })
+}
+
+const pairsIn = (tokens: readonly number[]): string[] =>
+  tokens.slice(1).map((token, i) => `${tokens[i]} ${token}`)
+
+/** A conversation while it is being written. */
+class Draft {
+  readonly question: number[] = []
+  isOver = false
+  /** Only those of the answer are targets. */
+  readonly #tokens: number[]
+  readonly #means: Float32Array[] = []
+  /** Tokens that come next, whatever the base predicts. */
+  #given: number[] = []
+  #isAsking: boolean
+
+  constructor(
+    private readonly script: ReplayScript,
+    private readonly uniform: () => number,
+  ) {
+    this.#tokens = script.start.map((id) => -1 - id)
+    this.#isAsking = script.chat !== undefined
+    const { questions = [] } = script.chat ?? {}
+    if (questions.length === 0 || uniform() >= ALIKE) return
+    const model = questions[Math.floor(uniform() * questions.length)]
+    this.#given = model.slice(0, 1 + Math.floor(uniform() * Math.min(MAX_OPENING, model.length >> 1)))
+  }
+
+  get last(): number {
+    return idOf(this.#tokens.at(-1)!)
+  }
+
+  continue({ logits, means }: Prediction): void {
+    if (this.isOver) return
+    const { chat, ends } = this.script
+    const unlearned = (this.#isAsking ? this.#ask(logits) : undefined) ?? this.#given.shift()
+    if (unlearned !== undefined) {
+      this.#tokens.push(-1 - unlearned)
+      return
+    }
+    const token = drawn(logits, chat === undefined ? LOGIT_RANGE : 0, this.uniform())
+    this.#tokens.push(token)
+    this.#means.push(means.slice())
+    this.isOver = ends.includes(token)
+  }
+
+  /** The next token of the question; undefined once that is complete. */
+  #ask(logits: Float32Array): number | undefined {
+    const { toAnswer, questionMarks, questionLength } = this.script.chat!
+    const token = this.#given.shift() ?? drawn(logits, LOGIT_RANGE, this.uniform())
+    const isComplete = this.question.length >= questionLength || questionMarks.includes(this.last)
+    if (!isComplete && !this.script.ends.includes(token)) {
+      this.question.push(token)
+      return token
+    }
+    this.#isAsking = false
+    this.#given = [...toAnswer]
+    return undefined
+  }
+
+  finished(): Replayed {
+    return {
+      tokens: Int32Array.from(this.#tokens),
+      means: Float32Array.from(this.#means.flatMap((one) => [...one])),
+    }
+  }
+}
+
+/** Sorting a whole vocabulary for every token would take as long as the forward pass. */
+function drawn(logits: Float32Array, range: number, draw: number): number {
+  let largest = Number.NEGATIVE_INFINITY
+  for (let id = 0; id < logits.length; id++) if (logits[id] > largest) largest = logits[id]
+  const ids: number[] = []
+  for (let id = 0; id < logits.length; id++) if (logits[id] >= largest - range) ids.push(id)
+  return ids[
+    sample(
+      Float32Array.from(ids, (id) => logits[id]),
+      { temperature: 1 },
+      draw,
+    )
+  ]
+}

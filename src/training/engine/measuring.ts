@@ -1,0 +1,66 @@
+// Measures a model on held-out batches or on given texts, with any engine.
+import { asStart, type TokenArray } from '../../base/tokens.js'
+import type { Batches } from '../../protocol/inner/batches.js'
+import { inRows, sequencesIn, tokensOfSequence } from '../../protocol/inner/conversations.js'
+import { judgedAnswers, type WrongAnswer } from '../../protocol/inner/exact-match.js'
+import { packedRow, paddedRow } from '../../protocol/inner/packed-row.js'
+import type { Evaluation } from '../../protocol/ports/trainer.js'
+import type { Architecture, RowShape } from '../model/architecture.js'
+import type { Measures } from './engine.js'
+import { meansWith, predictedOf } from './memory/micro-batches.js'
+
+type Evaluate = (tokens: Int32Array) => Promise<Measures>
+
+/** Means over all predictions in the held-out batches. @param onShare receives the progress, from 0 to 1 */
+export async function measure(
+  held: Batches,
+  shape: RowShape,
+  onShare: (done: number) => void,
+  evaluate: Evaluate,
+): Promise<Evaluation> {
+  let means: Measures = { loss: 0 }
+  let predicted = 0
+  const answers = { count: 0, wrong: [] as WrongAnswer[] }
+  for (let batch = 0; batch < held.count; batch++) {
+    const tokens = held.at(batch)
+    const own = predictedOf(tokens, shape)
+    predicted += own
+    const measured = await evaluate(tokens)
+    means = meansWith(means, measured, predicted === 0 ? 0 : own / predicted)
+    const judged = judgedAnswers(held.conversationsAt?.(batch).flat() ?? [], measured.likeliest ?? [])
+    answers.count += judged.count
+    answers.wrong.push(...judged.wrong)
+    onShare((batch + 1) / held.count)
+  }
+  return { ...means, tokens: predicted, ...(answers.count > 0 && { answers }) }
+}
+
+/** The likeliest token at each target of each text, as far as a row can hold that text. */
+export async function likeliestIn(
+  texts: readonly TokenArray[],
+  { packed, predictions }: Architecture,
+  context: number,
+  evaluate: Evaluate,
+): Promise<number[][]> {
+  const tokens = Int32Array.from(
+    texts.flatMap((text) => {
+      const answer = text.findIndex((token) => token >= 0)
+      return [asStart(text[0]), ...text.subarray(1, answer + predictions)]
+    }),
+  )
+  const sequences = [...sequencesIn(tokens, Math.min(context, packed?.slots ?? context))]
+  const found = new Map(sequences.map((one): [typeof one, number[]] => [one, []]))
+  for (const row of inRows(
+    tokens,
+    sequences.filter(({ targets }) => targets > 0),
+    packed,
+  )) {
+    const own = row.map((one) => tokensOfSequence(tokens, one))
+    const measured = await evaluate(
+      packed === undefined ? paddedRow(own[0], context) : packedRow(own, packed),
+    )
+    const likeliest = [...(measured.likeliest ?? [])]
+    for (const one of row) found.set(one, likeliest.splice(0, one.targets))
+  }
+  return [...found.values()]
+}
