@@ -150,7 +150,10 @@ export class PeerNode {
       await this.#keepInner()
       const evaluation = this.parts.options.role === 'holder' ? null : this.#evaluation
       if (ending.outcome === 'finished' && evaluation !== null)
-        await unlessStopped(this.#results.writeSample(evaluation, upper ?? driver.state), stop)
+        await unlessStopped(
+          this.#results.writeSample(evaluation, upper ?? driver.state, () => this.#startingModel(evaluation)),
+          stop,
+        )
       this.parts.reporter.report(this.#account.report(this.parts.mesh.traffic()))
       const outcome = outcomeOf(ending, swarms.failure)
       const isOver = outcome.kind === 'finished'
@@ -221,6 +224,7 @@ export class PeerNode {
     stop.throwIfAborted()
     const { parameters, name: engine } = trainer.info
     this.#evaluation = new Evaluation(
+      effectiveGenesis.run,
       setup,
       engine,
       dataset,
@@ -260,6 +264,13 @@ export class PeerNode {
     const home = isHome && trains ? await this.#ownText(this.#evaluation) : undefined
     if (speed !== null) this.#evaluation.holdBack(1000 / speed)
     this.#connect(trainer, this.#evaluation, corpus, { held, record, speed, hasUpperLog, home })
+  }
+
+  async #startingModel(evaluation: Evaluation): Promise<Float32Array> {
+    const engine = await evaluation.engine()
+    // Training is over, and its memory makes room for a second set of parameters.
+    if (engine !== this.#trainer) await this.#trainer?.close()
+    return this.#ownStates.startingModel(engine)
   }
 
   /** A user's loop has validated its own model, which is closest to the newest version. */

@@ -117,6 +117,20 @@ export class ReplicaStates {
       : (options.swarm?.run.warmStart ?? warmStartFrom)
   }
 
+  /**
+   * The trained model that the run began with, or else the base of its adapters.
+   *
+   * @throws Error if this machine has neither
+   */
+  async startingModel(trainer: Trainer): Promise<Float32Array> {
+    const { genesis, external } = this.parts.entered
+    if (this.#warmStart() !== undefined) return this.#firstParameters(trainer)
+    if (genesis.run.adapter !== undefined) return new Float32Array(this.figures.model.layout.size)
+    // Stands for the model as it is in its folder.
+    if (external !== undefined) return new Float32Array()
+    throw new Error('this machine has no copy of it')
+  }
+
   /** The run's initial parameters, for a peer that joins it. */
   firstVersion(trainer: Trainer): InitialVersion {
     const { options, entered, reporter } = this.parts

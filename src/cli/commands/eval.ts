@@ -13,6 +13,7 @@ import { maxBytesInMemory, textCacheFolder } from '../../data/text-builder.js'
 import { fullRange, inMemory, tokensOf } from '../../data/tokenize.js'
 import { packingToMeasure } from '../../peer/dataset/packed-text.js'
 import { allBatches } from '../../protocol/inner/batches.js'
+import { rightOf } from '../../protocol/inner/exact-match.js'
 import type { Evaluation } from '../../protocol/ports/trainer.js'
 import { type DataLayout, layoutOf } from '../../protocol/swarmfile/data-layout.js'
 import { isOfLanguage, predictionsOf } from '../../training/model/config.js'
@@ -24,10 +25,12 @@ import { loadModelArgument, MODEL_ARGUMENT_HELP } from '../model-argument.js'
 import { warningOn, withProgress } from '../output/progress.js'
 import { addEngineOptions, addLayoutOptions, type EngineOptions, wholeNumber } from '../run-options.js'
 import { openTrained, type TrainedModel } from '../trained-model.js'
+import { createWrongFile, writeWrongAnswers } from '../wrong-answers.js'
 
 interface EvalOptions extends EngineOptions, CheckpointOption, DataLayout {
   readonly corpus: string
   readonly batches?: number
+  readonly wrong?: string
   readonly json: boolean
 }
 
@@ -37,7 +40,7 @@ export function addEval(program: Command, context: CommandContext, exit: (code: 
     .argument('<run-folder>', MODEL_ARGUMENT_HELP)
     .summary('measures how well the model of a run predicts a text or classifies samples')
     .description(
-      'Measures how well the model of a run predicts a text: loss in nats per token, perplexity, bits per byte. A classifier is measured by loss and accuracy on the test set in a folder, or on the whole folder if it has no test set. Results on text that the run trained on look better than they are; the validation loss of a run comes from a part that no worker saw.',
+      'Measures how well the model of a run predicts a text: loss in nats per token, perplexity, bits per byte. For conversations it also gives the exact match: the share of answers that the model, at temperature 0, writes exactly as in the data. A classifier is measured by loss and accuracy on the test set in a folder, or on the whole folder if it has no test set. Results on text that the run trained on look better than they are; the validation loss of a run comes from a part that no worker saw.',
     )
     .requiredOption(
       '--corpus <path>',
@@ -47,6 +50,10 @@ export function addEval(program: Command, context: CommandContext, exit: (code: 
       '--batches <n>',
       'number of batches to measure, spread evenly over the data; example: --batches 50 (default: all)',
       wholeNumber(1),
+    )
+    .option(
+      '--wrong <file>',
+      'writes the answers that do not match to a new file, as JSON Lines; example: --wrong wrong.jsonl',
     )
     .option('--json', 'prints one JSON object and nothing else; example: --json > loss.json', false)
     .addOption(checkpointOption())
@@ -60,13 +67,19 @@ export function addEval(program: Command, context: CommandContext, exit: (code: 
 async function evaluate(
   { io }: CommandContext,
   place: string,
-  { corpus, batches = allBatches, json, checkpoint, ...options }: EvalOptions,
+  { corpus, batches = allBatches, wrong, json, checkpoint, ...options }: EvalOptions,
 ): Promise<string[]> {
   const trained = await loadModelArgument(place, checkpoint, io)
   const subject = isOfLanguage(trained.model)
     ? await openText(trained, { corpus, ...layoutOf(options) }, io)
     : await withProgress(io, `reading ${corpus}`, () => openSamples(trained, corpus))
   try {
+    if (wrong !== undefined && subject.packed === undefined)
+      throw new UserError(
+        'usage',
+        `--wrong lists wrong answers, but ${subject.source} has no conversations`,
+        'leave it out, or name two columns with --prompt-column and --answer-column',
+      )
     const trainer = await openTrained(
       { ...trained, ...subject.packed },
       options,
@@ -74,9 +87,14 @@ async function evaluate(
       warningOn(io),
     )
     try {
+      if (wrong !== undefined) await createWrongFile(wrong)
       const measured = await withProgress(io, `measuring on ${trainer.info.name}`, (progress) =>
         trainer.evaluate(trained.theta, batches, progress),
       )
+      if (wrong !== undefined)
+        await withProgress(io, `writing the wrong answers to ${wrong}`, (progress) =>
+          writeWrongAnswers(wrong, measured.answers?.wrong ?? [], trained, trainer, progress),
+        )
       return json ? [safeJson(figuresOf(trained, subject, measured))] : report(trained, subject, measured)
     } finally {
       await trainer.close()
@@ -166,21 +184,26 @@ const bitsPerByte = (loss: number, bytesPerToken: number): number => loss / Math
 const figuresOf = (
   { name }: TrainedModel,
   { source, isText, bytesPerToken }: Subject,
-  { loss, tokens, accuracy }: Evaluation,
+  { loss, tokens, accuracy, answers }: Evaluation,
 ) => ({
   ...{ model: name, corpus: source, loss, accuracy },
   ...(isText ? { tokens, perplexity: Math.exp(loss) } : { samples: tokens }),
+  ...(answers !== undefined && { answers: answers.count, exactMatch: rightOf(answers) / answers.count }),
   ...(bytesPerToken !== undefined && { bitsPerByte: bitsPerByte(loss, bytesPerToken) }),
 })
 
 function report(
   { name }: TrainedModel,
   { source, isText, bytesPerToken }: Subject,
-  { loss, tokens, accuracy }: Evaluation,
+  { loss, tokens, accuracy, answers }: Evaluation,
 ): string[] {
   const what = isText ? 'token' : 'sample'
   const figures: (readonly [name: string, value: string])[] = [['loss', `${nats(loss)} nats per ${what}`]]
   if (isText || accuracy !== undefined) figures.push(quality({ loss, accuracy }))
+  if (answers !== undefined) {
+    const [right, all] = [rightOf(answers), answers.count]
+    figures.push(['exact match', `${((100 * right) / all).toFixed(1)} % (${right} of ${all} answers)`])
+  }
   if (bytesPerToken !== undefined)
     figures.push(['bits per byte', bitsPerByte(loss, bytesPerToken).toFixed(3)])
   return [

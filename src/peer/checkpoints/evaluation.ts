@@ -7,10 +7,14 @@ import { idOf, type Tokens } from '../../base/tokens.js'
 import { type Vector, whileKept } from '../../base/vectors.js'
 import { endsOf } from '../../data/special-tokens.js'
 import type { Answered, Report } from '../../protocol/core/reports.js'
+import { rightOf } from '../../protocol/inner/exact-match.js'
 import type { Trainer, TrainerSetup } from '../../protocol/ports/trainer.js'
+import type { RecordOf } from '../../protocol/records.js'
+import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { engineBeside } from '../../training/engine/names.js'
 import { openTrainer } from '../../training/engine/threads/thread-trainer.js'
 import { type Dataset, tokensToShow } from '../dataset/dataset.js'
+import { driftBetween } from './drift.js'
 import { answerTo, type Question } from './questions.js'
 
 /** Long enough to judge the model, short enough not to hold anything up. */
@@ -20,6 +24,9 @@ const sample = { most: 160, least: 24, temperature: 0.8 } as const
 const SLOW_WEIGHTS = 2e8
 /** The share of time that samples may take before the run ends, because the cores are needed for training. */
 const sampleShare = 0.04
+
+/** In tokens. Longer answers hardly ever match to the letter, however good they are. */
+const SHORT_ANSWER = 32
 
 /** How much of the held-out part to search for a question. */
 const SEARCHED_TOKENS = 4_096
@@ -37,6 +44,7 @@ export class Evaluation {
   #opened: Promise<Trainer> | null = null
   #latest: { readonly version: Version; readonly written: Promise<void> } | null = null
   #questions: readonly Question[] | null = null
+  #hasBefore = false
   #lowestLoss = Number.POSITIVE_INFINITY
   /** When the next sample may be written, in terms of `now`. */
   #nextSampleMs = 0
@@ -48,6 +56,7 @@ export class Evaluation {
    * @param findQuestions those to show answers to; without any, a sample continues the held-out text
    */
   constructor(
+    private readonly run: Pick<RunConfig, 'validation' | 'data'>,
     private readonly setup: TrainerSetup,
     private readonly beside: string,
     private readonly dataset: Dataset,
@@ -94,7 +103,8 @@ export class Evaluation {
     if (this.#asked.length > 0) {
       const answers: Answered[] = []
       for (const question of this.#asked) answers.push(await answerTo(question, theta, engine, tokenizer))
-      return this.report({ type: 'answers', version, answers })
+      this.#hasBefore ||= version === 0
+      return this.report({ type: 'answers', version, answers, ...(await this.#exactMatch(theta)) })
     }
     const prompt = promptIn(tokensToShow(tokens))
     const endings = endsOf(tokenizer).map((id) => [id])
@@ -108,6 +118,24 @@ export class Evaluation {
       prompt: tokenizer.decode(prompt),
       text: tokenizer.decode(generated),
     })
+  }
+
+  async #exactMatch(theta: Vector): Promise<Pick<RecordOf<'answers'>, 'exact'>> {
+    const { packing } = this.dataset.tokens
+    if (!packing?.heldOut || packing.answerTokens > SHORT_ANSWER) return {}
+    const { answers } = await (await this.engine()).evaluate(theta, this.run.validation.batches)
+    return answers === undefined ? {} : { exact: { right: rightOf(answers), of: answers.count } }
+  }
+
+  /** Compares the result of a fine-tune with the model that it began with. @throws Error if that cannot be done */
+  async compare(start: Vector, version: Version, theta: Vector): Promise<void> {
+    const { tokenizer } = this.dataset
+    if (tokenizer === null) return
+    // Version 0 was validated by another peer, or before a restart.
+    if (!this.#hasBefore && this.#asked.length > 0) await this.#write(0, start, 0)
+    const drift = await driftBetween(start, theta, await this.engine(), tokenizer, this.run.data.template)
+    if (drift === null) throw new Error("the run's sequences are too short for the general conversations")
+    this.report({ type: 'drift', version, ...drift })
   }
 
   get #asked(): readonly Question[] {

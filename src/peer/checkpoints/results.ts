@@ -1,11 +1,13 @@
 // What a peer has to show for its run: checkpoints, and samples of what they write.
 
 import type { Version } from '../../base/ids.js'
-import type { Vector } from '../../base/vectors.js'
+import { type Vector, whileKept } from '../../base/vectors.js'
 import type { Report } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
+import { RoundAborted } from '../../protocol/ports/trainer.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { isFineTune } from '../../protocol/swarmfile/recipe.js'
+import { reasonOf } from '../runtime/reason.js'
 import { Checkpointer } from './checkpointer.js'
 import type { Evaluation } from './evaluation.js'
 import { type CheckpointedRun, pruneCheckpointsOf, writeCheckpoint } from './run-checkpoints.js'
@@ -26,7 +28,7 @@ export class Results {
     private readonly run: CheckpointedRun,
     private readonly isWarm: boolean,
     private readonly held: () => HeldRun | null,
-    report: (report: Report) => void,
+    private readonly report: (report: Report) => void,
   ) {
     const validation = () => held()?.state.replica?.ledger.validation
     this.#isFineTune = isFineTune(run.genesis.run, isWarm)
@@ -54,11 +56,30 @@ export class Results {
     this.keeper.validated(version, loss).catch(() => {})
   }
 
-  /** Writes a sample from the run's result, on the peer that leads at the end or on every home. */
-  async writeSample(evaluation: Evaluation, { setup, lead, replica, result }: PeerState): Promise<void> {
+  /**
+   * Writes a sample from the run's result, on the peer that leads at the end or on every home.
+   *
+   * @param start gives the model that the run began with, to which a fine-tune is compared
+   */
+  async writeSample(
+    evaluation: Evaluation,
+    { setup, lead, replica, result }: PeerState,
+    start: () => Promise<Vector>,
+  ): Promise<void> {
     const version = (this.#isFineTune ? result?.version : undefined) ?? replica?.applied
     if (version === undefined || (lead === null && setup.self.home === undefined)) return
     const theta = (await this.held()?.theta(version)) ?? (await this.keeper.read(version))
-    if (theta !== undefined) await evaluation.writeSample(version, theta, this.run.genesis.run.seed)
+    if (theta === undefined) return
+    await whileKept(theta, async () => {
+      await evaluation.writeSample(version, theta, this.run.genesis.run.seed)
+      if (!this.isWarm || this.run.tokenizer === null) return
+      try {
+        await evaluation.compare(await start(), version, theta)
+      } catch (error) {
+        if (error instanceof RoundAborted) return
+        const message = `The result was not compared with the model that the run began with: ${reasonOf(error)}`
+        this.report({ type: 'warning', message })
+      }
+    })
   }
 }

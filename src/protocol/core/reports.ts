@@ -295,7 +295,22 @@ export type Report =
   | { readonly type: 'refused'; readonly what: string; readonly from: string | null; readonly reason: string }
   | { readonly type: 'sample'; readonly version: Version; readonly prompt: string; readonly text: string }
   /** How a version answers a few held-out questions. Version 0 is the model that the run began with. */
-  | { readonly type: 'answers'; readonly version: Version; readonly answers: readonly Answered[] }
+  | {
+      readonly type: 'answers'
+      readonly version: Version
+      readonly answers: readonly Answered[]
+      /** Of all answers that a validation reads, if they are short. */
+      readonly exact?: { readonly right: number; readonly of: number }
+    }
+  /** How far a fine-tune has moved from the model that it began with, on built-in general conversations. */
+  | {
+      readonly type: 'drift'
+      readonly version: Version
+      /** The share of their answers' tokens at which the likeliest token has changed. */
+      readonly changed: number
+      /** The question on which it has moved most. */
+      readonly example: Readonly<Record<'question' | 'before' | 'after', string>>
+    }
   /** The conversations that the base wrote for replay, or why a fine-tune has none. */
   | {
       readonly type: 'replay'

@@ -2,19 +2,19 @@
 // likeliest after those before it.
 import { idOf, type TokenArray } from '../../base/tokens.js'
 
-/** All are token ids. */
+/** Both are token ids. */
 export interface WrongAnswer {
   /** The conversation up to this answer. */
   readonly prompt: Int32Array
   readonly expected: Int32Array
-  /** The greedy answer, up to and including its first wrong token. */
-  readonly begun: readonly number[]
 }
 
 export interface JudgedAnswers {
   readonly count: number
   readonly wrong: readonly WrongAnswer[]
 }
+
+export const rightOf = ({ count, wrong }: JudgedAnswers): number => count - wrong.length
 
 /** Where the answers of a conversation begin and end. A piece of plain text has none. */
 export function answerSpans(tokens: TokenArray): (readonly [from: number, to: number])[] {
@@ -40,10 +40,8 @@ export function judgedAnswers(
     for (const [from, to] of answerSpans(tokens)) {
       count += 1
       const expected = Int32Array.from(tokens.subarray(from, to))
-      const mistake = expected.findIndex((token, i) => token !== chosen[from + i])
-      if (mistake < 0) continue
-      const prompt = Int32Array.from(tokens.subarray(0, from), idOf)
-      wrong.push({ prompt, expected, begun: chosen.slice(from, from + mistake + 1) })
+      if (expected.some((token, i) => token !== chosen[from + i]))
+        wrong.push({ prompt: Int32Array.from(tokens.subarray(0, from), idOf), expected })
     }
   }
   return { count, wrong }

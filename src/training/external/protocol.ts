@@ -54,4 +54,5 @@ export type Request =
       readonly continues: boolean
       readonly file: string
     }
+  | { readonly do: 'reset' }
   | { readonly do: 'save'; readonly folder: string; readonly merges: boolean }

@@ -19,6 +19,8 @@ import { ExternalTrainer, type Step } from './external-trainer.js'
 export class TransformersTrainer extends ExternalTrainer implements Trainer {
   readonly #model = architectureOf(this.setup.model, this.setup.tokens)
   readonly #data = readingOf(openSplit(this.setup.tokens), this.#model.rowLength)
+  /** Whether the program's model differs from the one in its folder. */
+  #hasChanged = false
 
   calibrate(): Promise<number> {
     return this.inTurn(new Float32Array(), async () => {
@@ -70,6 +72,7 @@ export class TransformersTrainer extends ExternalTrainer implements Trainer {
 
   protected async step(round: Round, step: number): Promise<Step> {
     const { beta1, beta2, epsilon, weightDecay, clip } = this.setup.inner
+    this.#hasChanged = true
     const rate = rateAt(this.setup, round, step)
     const rows = this.#rows(this.#batch(round.shard, positionAt(round, step), round.order))
     const adamw = { rate, beta1, beta2, epsilon, weightDecay, clip }
@@ -86,6 +89,8 @@ export class TransformersTrainer extends ExternalTrainer implements Trainer {
   #with<Result>(theta: Vector, work: () => Promise<Result>): Promise<Result> {
     return this.inTurn(theta, async () => {
       if (theta.length > 0) await this.program.load('other', theta)
+      else if (this.#hasChanged) await this.program.ask({ do: 'reset' })
+      this.#hasChanged = theta.length > 0
       return work()
     })
   }

@@ -1,32 +1,56 @@
-// How a model answers held-out questions, before and after training, for every view.
-import type { Answered } from '../../protocol/core/reports.js'
+// How a model answers questions, before and after training, for every view.
 import type { RecordOf } from '../../protocol/records.js'
+import { percent } from '../format/numbers.js'
 
 export interface Answers {
-  /** The answers of version 0; empty if they are unknown. */
-  readonly before: readonly Answered[]
-  readonly after: Pick<RecordOf<'answers'>, 'version' | 'answers'> | null
+  /** Of version 0. */
+  readonly before: RecordOf<'answers'> | null
+  readonly after: RecordOf<'answers'> | null
+  readonly drift: RecordOf<'drift'> | null
 }
 
-export const noAnswers: Answers = { before: [], after: null }
+export const noAnswers: Answers = { before: null, after: null, drift: null }
 
-export const withAnswers = (known: Answers, { version, answers }: RecordOf<'answers'>): Answers =>
-  version === 0 ? { ...known, before: answers } : { ...known, after: { version, answers } }
+export function withAnswers(known: Answers, record: RecordOf<'answers'>): Answers {
+  // Each site of a private run has its own questions, so only the first to report is shown.
+  const { peer } = known.after ?? known.before ?? record
+  if (record.isPrivate && peer !== record.peer) return known
+  return record.version === 0 ? { ...known, before: record } : { ...known, after: record }
+}
 
 export interface Compared {
   readonly question: string
   readonly answers: readonly (readonly [label: string, text: string])[]
 }
 
-/** Each question with its answers side by side. */
+const sideBySide = (question: string, texts: Readonly<Record<string, string | undefined>>): Compared => ({
+  question,
+  answers: Object.entries(texts).flatMap(([label, text]) =>
+    text === undefined ? [] : [[label, text || '(no answer)'] as const],
+  ),
+})
+
+/** Each held-out question with its answers. */
 export function compared({ before, after }: Answers): readonly Compared[] {
-  return (after?.answers ?? before).map(({ question, expected, answer }) => {
-    const first = before.find((one) => one.question === question)
-    const own = [
-      ...(first === undefined ? [] : [['before', first.answer] as const]),
-      ...(after === null ? [] : [['after', answer] as const]),
-      ['expected', expected] as const,
-    ]
-    return { question, answers: own.map(([label, text]) => [label, text === '' ? '(no answer)' : text]) }
+  return ((after ?? before)?.answers ?? []).map(({ question, expected }) => {
+    const [was, is] = [before, after].map(
+      (all) => all?.answers.find((one) => one.question === question)?.answer,
+    )
+    return sideBySide(question, { before: was, after: is, expected })
   })
 }
+
+/** Such as `0 % -> 75 % (9 of 12 held-out answers)`; null if it was not measured. */
+export function exactMatchText({ before, after }: Answers, arrow = '->'): string | null {
+  const measured = [before, after].flatMap((record) => record?.exact ?? [])
+  const last = measured.at(-1)
+  if (last === undefined) return null
+  const shares = measured.map(({ right, of }) => percent(right / of)).join(` ${arrow} `)
+  return `${shares} (${last.right} of ${last.of} held-out answers)`
+}
+
+export const driftText = ({ changed }: RecordOf<'drift'>): string =>
+  `${percent(changed)} of predictions changed on general conversations`
+
+export const driftExample = ({ example: { question, before, after } }: RecordOf<'drift'>): Compared =>
+  sideBySide(question, { before, after })

@@ -159,6 +159,8 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
       return { ...state, best: record }
     case 'answers':
       return { ...state, answers: withAnswers(state.answers, record) }
+    case 'drift':
+      return { ...state, answers: { ...state.answers, drift: record } }
     case 'sample':
       return { ...state, sample: record }
     case 'run-finished':

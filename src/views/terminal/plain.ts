@@ -186,6 +186,7 @@ export class PlainView implements View {
       // for the live view and scripts.
       case 'sample':
       case 'answers':
+      case 'drift':
       case 'best':
       case 'assigned':
       case 'called':

@@ -13,7 +13,7 @@ import {
   quality,
   speed,
 } from '../format/format.js'
-import { compared } from '../state/answers.js'
+import { type Compared, compared, driftExample, driftText, exactMatchText } from '../state/answers.js'
 import { isUnvalidated } from '../state/held-out.js'
 import { activityOf, type PeerState, totalBytes } from '../state/peer-state.js'
 import type { SwarmState } from '../state/swarm-state.js'
@@ -44,6 +44,7 @@ export function summaryLines(state: SwarmState, options: SummaryOptions): string
   const checkpoint = state.best?.isResult ? state.best.path : state.checkpoint
   const facts = [
     ...lossFacts(state, colors),
+    ...answerFacts(state),
     ...bestFacts(state),
     ...heldOutFacts(state),
     ...runFacts(state),
@@ -86,6 +87,14 @@ function lossFacts(state: SwarmState, colors: Colors): string[][] {
   return [
     ['validation loss', `${loss(before)} -> ${colors.green(loss(after))} ${unit}`],
     [measure, `${began} -> ${reached}`],
+  ]
+}
+
+function answerFacts({ answers }: SwarmState): string[][] {
+  const exact = answers.after && exactMatchText(answers)
+  return [
+    ...(exact === null ? [] : [['exact match', exact]]),
+    ...(answers.drift === null ? [] : [['drift', driftText(answers.drift)]]),
   ]
 }
 
@@ -258,22 +267,29 @@ const columnsOfPeers: readonly Column<PeerRow>[] = [
   },
 ]
 
-/** Each held-out question with its answers below it. */
+/** Each question with its answers below it. */
 function answerLines({ answers, config }: SwarmState, columns: number, colors: Colors): string[] {
-  if (answers.after === null) return []
+  const { after, drift } = answers
   const indented = (label: string, text: string) =>
     wrapped(clean(text), Math.max(1, columns - label.length)).map((line, at) =>
       `${at === 0 ? colors.dim(label) : ' '.repeat(label.length)}${line}`.trimEnd(),
     )
-  return [
-    colors.dim(
-      `${isUnvalidated(config) ? 'training' : 'held-out'} questions (after: version ${answers.after.version})`,
-    ),
-    ...compared(answers).flatMap(({ question, answers: own }) => [
+  const listed = (title: string, questions: readonly Compared[]) => [
+    colors.dim(title),
+    ...questions.flatMap(({ question, answers: own }) => [
       ...indented('  ', question),
       ...own.flatMap(([label, text]) => indented(`    ${label.padEnd(10)}`, text)),
     ]),
     '',
+  ]
+  return [
+    ...(after === null
+      ? []
+      : listed(
+          `${isUnvalidated(config) ? 'training' : 'held-out'} questions (after: version ${after.version})`,
+          compared(answers),
+        )),
+    ...(drift === null ? [] : listed('the general question with the most drift', [driftExample(drift)])),
   ]
 }
 

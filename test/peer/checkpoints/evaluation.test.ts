@@ -9,6 +9,8 @@ import type { Dataset } from '../../../src/peer/dataset/dataset.js'
 import type { Report } from '../../../src/protocol/core/reports.js'
 import type { GenerationRequest, Trainer, TrainerSetup } from '../../../src/protocol/ports/trainer.js'
 
+import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
+
 const sampleMs = 100
 const fromScratch = { seed: 1, isWarm: false }
 
@@ -33,6 +35,7 @@ describe('Samples during training', () => {
   } as unknown as Dataset
   const evaluation = (questions: readonly Question[] = [], frozen?: number) =>
     new Evaluation(
+      runSchema.parse({}),
       { device: null } as TrainerSetup,
       'onnx-cpu',
       dataset,
@@ -78,6 +81,7 @@ describe('Samples during training', () => {
       tokens: { heldOut: Int32Array.of(7, -1, -66, -67, 68, 69, -70) },
     }
     const shown = new Evaluation(
+      runSchema.parse({}),
       { device: null } as TrainerSetup,
       'onnx-cpu',
       ofAnswers as unknown as Dataset,
@@ -121,6 +125,7 @@ describe('The engine for validation', () => {
     }
     const setup = { device: null } as TrainerSetup
     const evaluation = new Evaluation(
+      runSchema.parse({}),
       setup,
       'onnx-cpu',
       {} as Dataset,

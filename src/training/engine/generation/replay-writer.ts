@@ -39,6 +39,13 @@ export function writeReplay(engine: Engine, script: ReplayScript, check: () => v
     // On a question of the dataset itself, the base would contradict what is to be learned.
     const isNew = ({ question }: Draft) =>
       chat === undefined || pairsIn(question).some((pair) => !known.has(pair))
+    if (process.env.DUMP)
+      console.error(
+        'DUMP' +
+          JSON.stringify(
+            written.filter(isNew).map((d) => [...d.finished().tokens].map(idOf).slice(start.length)),
+          ),
+      )
     return written.filter(isNew).map((draft) => draft.finished())
   })
 }

@@ -1,28 +1,48 @@
-// Held-out questions with the model's answers before and after training.
+// Questions with the model's answers before and after training.
 
 import { Fragment } from 'preact'
-import { compared } from '../../state/answers.js'
+import { type Compared, compared, driftExample, driftText, exactMatchText } from '../../state/answers.js'
 import { isUnvalidated } from '../../state/held-out.js'
 import type { SwarmState } from '../../state/swarm-state.js'
 
-export const Answers = ({ answers, config }: Pick<SwarmState, 'answers' | 'config'>) => (
-  <>
-    <p>
-      {isUnvalidated(config) ? 'Training' : 'Held-out'} questions
-      {answers.after !== null && `, after version ${answers.after.version}`}
-    </p>
-    {compared(answers).map(({ question, answers: own }) => (
-      <div class="answered" key={question}>
-        <b>{question}</b>
-        <dl>
-          {own.map(([label, text]) => (
-            <Fragment key={label}>
-              <dt>{label}</dt>
-              <dd>{text}</dd>
-            </Fragment>
-          ))}
-        </dl>
-      </div>
-    ))}
-  </>
+export function Answers({ answers, config }: Pick<SwarmState, 'answers' | 'config'>) {
+  const exact = exactMatchText(answers, '→')
+  return (
+    <>
+      {exact !== null && (
+        <p>
+          Exact match: <b>{exact}</b>
+        </p>
+      )}
+      <p>
+        {isUnvalidated(config) ? 'Training' : 'Held-out'} questions
+        {answers.after !== null && `, after version ${answers.after.version}`}
+      </p>
+      {compared(answers).map((one) => (
+        <Answered key={one.question} {...one} />
+      ))}
+    </>
+  )
+}
+
+export const Drift = ({ drift }: Pick<SwarmState['answers'], 'drift'>) =>
+  drift && (
+    <>
+      <p>Drift: {driftText(drift)}, most on this one</p>
+      <Answered {...driftExample(drift)} />
+    </>
+  )
+
+const Answered = ({ question, answers }: Compared) => (
+  <div class="answered">
+    <b>{question}</b>
+    <dl>
+      {answers.map(([label, text]) => (
+        <Fragment key={label}>
+          <dt>{label}</dt>
+          <dd>{text}</dd>
+        </Fragment>
+      ))}
+    </dl>
+  </div>
 )

@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from 'preact'
 import { compared } from '../../state/answers.js'
-import { Answers } from './answers.js'
+import { Answers, Drift } from './answers.js'
 import type { Feed } from './feed.js'
 import { Head } from './head.js'
 import { Homes } from './homes.js'
@@ -37,6 +37,7 @@ export function App({ feed }: { readonly feed: Feed }) {
             ) : (
               <Sample sample={sample} config={config} isLedElsewhere={isLedElsewhere} />
             )}
+            <Drift drift={answers.drift} />
           </Part>
         )}
         {state.homes !== null && (

@@ -128,6 +128,14 @@ class CausalLM:
             stored[: len(logits)] = logits[: len(stored)].to(stored)
         return {}
 
+    def reset(self) -> Message:
+        """Gives a model without adapters the weights in its folder again."""
+        stored = AutoModelForCausalLM.from_pretrained(
+            self.model.name_or_path, trust_remote_code=False, use_safetensors=True
+        )
+        self.model.load_state_dict(stored.state_dict())
+        return {}
+
     def save(self, folder: str, merges: bool) -> Message:
         (self.model.merge_and_unload() if merges else self.model).save_pretrained(folder)
         return {}

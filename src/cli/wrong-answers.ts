@@ -1,0 +1,50 @@
+// `skein eval --wrong FILE`: writes the answers that a model gets wrong, as JSON Lines.
+import { existsSync } from 'node:fs'
+import { appendFile, mkdir, writeFile } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import { UserError } from '../base/user-error.js'
+import { chatmlFor } from '../data/chat/chatml.js'
+import { endTokensOf } from '../data/chat/end-tokens.js'
+import { templateOf } from '../data/chat/template.js'
+import { answerTo, withoutEnding } from '../peer/checkpoints/questions.js'
+import { askedIn, frameOf } from '../peer/pretrained/chat-frame.js'
+import type { WrongAnswer } from '../protocol/inner/exact-match.js'
+import type { Trainer } from '../protocol/ports/trainer.js'
+import { safeJson } from '../views/format/format.js'
+import type { TrainedModel } from './trained-model.js'
+
+/** An answer is cut this many tokens after the length of the expected one. */
+const SPARE_TOKENS = 16
+
+/** Called before the measurement, which may take long. A mistyped command must not replace a dataset. */
+export async function createWrongFile(path: string): Promise<void> {
+  try {
+    await mkdir(dirname(path), { recursive: true })
+    await writeFile(path, '', { flag: 'wx' })
+  } catch (cause) {
+    const why = existsSync(path) ? 'it exists already' : (cause as Error).message
+    throw new UserError('storage', `cannot create ${path}: ${why}`, 'name a new file with --wrong', { cause })
+  }
+}
+
+export async function writeWrongAnswers(
+  path: string,
+  wrong: readonly WrongAnswer[],
+  { theta, tokenizer, template: source }: TrainedModel,
+  trainer: Pick<Trainer, 'generate'>,
+  onShare: (done: number) => void,
+): Promise<void> {
+  const template = templateOf(source ?? chatmlFor(tokenizer))
+  const [frame, endings] = [frameOf(template), endTokensOf(template, tokenizer)]
+  for (const [index, { prompt, expected }] of wrong.entries()) {
+    const question = {
+      question: askedIn(tokenizer.decode(prompt), frame),
+      expected: tokenizer.decode(withoutEnding([...expected], endings)).trim(),
+      prompt: [...prompt],
+      length: expected.length + SPARE_TOKENS,
+      endings,
+    }
+    await appendFile(path, `${safeJson(await answerTo(question, theta, trainer, tokenizer))}\n`)
+    onShare((index + 1) / wrong.length)
+  }
+}
