@@ -62,6 +62,19 @@ describe('A trained model on the command line', () => {
     assert.notEqual((await sample('made', '4', 'Once')).stdout, written.stdout)
   })
 
+  it('counts its right answers, and writes the wrong ones to a file that is new', async () => {
+    writeFileSync(join(place.folder, 'asked.csv'), 'question,answer\nWho?,Geese.\nWhere?,South.\n')
+    const judge = (corpus: string, file: string) =>
+      skein('eval', 'brief', '--corpus', corpus, '--wrong', file, '--json')
+    const { exactMatch, answers } = JSON.parse((await judge('asked.csv', 'wrong.jsonl')).stdout)
+    assert.deepEqual([exactMatch, answers], [0, 2])
+    const [first, ...others] = readFileSync(join(place.folder, 'wrong.jsonl'), 'utf8').trim().split('\n')
+    assert.match(first, /^{"question":"Who\?","expected":"Geese\.","answer":".+"}$/)
+    assert.equal(others.length, 1)
+    assert.match((await judge('asked.csv', 'asked.csv')).stderr, /exists already/)
+    assert.match((await judge('text.txt', 'other.jsonl')).stderr, /has no conversations/)
+  })
+
   it('can be exported for llama.cpp, and prints the commands to use it', async () => {
     const { code, stdout, stderr } = await skein('export', 'made', '--gguf', 'q8_0', '--out', 'small-file')
     assert.equal(code, 0, stderr)

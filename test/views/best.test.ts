@@ -81,6 +81,26 @@ describe('Answers to held-out questions', () => {
     assert.ok(summaryOf(...records).includes(lines.join('\n')), summaryOf(...records))
   })
 
+  it('come with their exact match, of one private site only, and with the drift', () => {
+    const measured = (peer: string, version: number, right: number): EventRecord => ({
+      ...at(version, peer, { type: 'answers', version, answers: [], exact: { right, of: 12 } }),
+      isPrivate: true,
+    })
+    const example = { question: 'Why?', before: 'Yeast.', after: 'Geese\u001b[2J.' }
+    const drift = at(6, 'anser', { type: 'drift', version: 6, changed: 0.25, example })
+    const summary = summaryOf(
+      measured('anser', 6, 9),
+      measured('anser', 0, 0),
+      measured('branta', 6, 1),
+      drift,
+    )
+    assert.match(
+      summary,
+      /exact match +0 ?% -> 75 ?% \(9 of 12 held-out answers\)\n +drift +25 ?% of predictions/,
+    )
+    assert.match(summary, /most drift\n {2}Why\?\n +before +Yeast\.\n +after +Geese\.$/m)
+  })
+
   it('are on the page from the start', () => {
     const history = emptyHistory()
     const labels = records.map((record) => {

@@ -51,6 +51,8 @@ describe('A model of transformers', () => {
     const records = recordsIn((await founder.ended).stdout)
     assert.equal(new Set(recordsOf(records, 'applied').map(({ worker }) => worker)).size, 2)
     assert.equal(recordsOf(records, 'answers').at(-1)?.answers[0].answer, 'Geese.')
+    assert.deepEqual(recordsOf(records, 'answers').at(-1)?.exact, { right: 10, of: 10 })
+    assert.match(recordsOf(records, 'replay')[0].off ?? '', /transformers/)
 
     assert.equal(
       (await skein('sample', 'friend', '--chat', 'Bird 7?', '--temperature', '0')).trim(),
@@ -66,7 +68,17 @@ describe('A model of transformers', () => {
 
   it("trains all weights if asked, and measures the loss that skein's own engine does", async () => {
     const briefly = ['--stop-after', '1', '--set', 'run.localSteps=2', '--set', 'run.model.kind=transformers']
-    await skein('up', '--from', 'llama', '--corpus', 'chats.jsonl', ...briefly, '--out', 'whole')
+    const summary = await skein(
+      'up',
+      '--from',
+      'llama',
+      '--corpus',
+      'chats.jsonl',
+      ...briefly,
+      '--out',
+      'whole',
+    )
+    assert.match(summary, /drift +[1-9]/)
     await skein('export', 'whole', '--out', 'tuned')
     const lossOf = async (...model: string[]): Promise<number> =>
       JSON.parse(await skein('eval', ...model, '--corpus', 'chats.jsonl', '--json')).loss

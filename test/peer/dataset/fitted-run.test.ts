@@ -1,4 +1,5 @@
 // What the founder of a run fits to its data, and the end of a fine-tune.
+
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { peerId } from '../../../src/base/ids.js'
@@ -7,13 +8,17 @@ import { sum } from '../../../src/base/statistics.js'
 import { silentListener } from '../../../src/data/corpus-source.js'
 import { loadDataset } from '../../../src/peer/dataset/dataset.js'
 import { fittedRun } from '../../../src/peer/dataset/fitted-run.js'
+import { unfitted } from '../../../src/peer/dataset/home-text.js'
 import { checkSameFile, foundRun } from '../../../src/peer/join/founding.js'
 import { withOriginalConfig } from '../../../src/peer/join/resuming.js'
+import { prepareReplay } from '../../../src/peer/replay.js'
 import { runFigures } from '../../../src/peer/setup.js'
 import { stopRules } from '../../../src/peer/stop-rules.js'
 import { readSwarmFile, readSwarmText } from '../../../src/peer/swarm-source.js'
+import type { Report } from '../../../src/protocol/core/reports.js'
 import { sequencesIn } from '../../../src/protocol/inner/conversations.js'
 import type { CorpusSummary } from '../../../src/protocol/ports/corpus-summary.js'
+import { withValues } from '../../../src/protocol/swarmfile/fitted.js'
 import { genesisText, parseGenesis } from '../../../src/protocol/swarmfile/genesis.js'
 import { withFiles } from '../../data/files.js'
 
@@ -156,6 +161,60 @@ describe('The end of a fine-tune', () => {
     assert.equal(
       (await founded(chats(20), from, 'run.inner.warmupSteps=20')).genesis.run.inner.warmupSteps,
       20,
+    )
+  })
+})
+
+describe('Replay', () => {
+  const adapters = ['run.warmStart=model', 'run.adapter={}']
+  const answering = (answer: (i: number) => string) =>
+    Array.from(
+      { length: 60 },
+      (_, i) => `${JSON.stringify({ prompt: `Bird ${i}?`, completion: answer(i) })}\n`,
+    ).join('')
+  const labels = answering((i) => `lost_card_${i % 6}`)
+  async function noticeOf(text: string, ...set: string[]) {
+    const { genesis } = await founded(text, ...set)
+    const said: unknown[] = []
+    const report = (record: Report) => record.type === 'replay' && said.push(record.off ?? record.weight)
+    await prepareReplay(
+      { ...genesis, warmStart: 'digest' },
+      { prepareReplay: async () => 64 },
+      { report, warn: assert.fail },
+    )
+    return said.join()
+  }
+
+  it('is on for adapters, also if facts recur in many wordings, and has the weight that was given', async () => {
+    assert.equal(
+      await noticeOf(
+        answering((i) => `It is at mill ${i % 6}.`),
+        ...adapters,
+      ),
+      '1',
+    )
+    assert.equal(await noticeOf(labels, ...adapters, 'run.inner.replay=0.5'), '0.5')
+  })
+
+  it('is otherwise said to be off, and why', async () => {
+    assert.match(await noticeOf(labels, ...adapters), /labels from a small set.*run.inner.replay=1/)
+    assert.match(await noticeOf(chats(20), ...adapters, 'run.inner.replay=0'), /is 0/)
+    assert.match(await noticeOf(chats(20), adapters[0]), /trains all weights/)
+    assert.match(
+      await noticeOf(chats(20), ...adapters, 'run.model.kind=transformers', 'run.model.context=128'),
+      /transformers/,
+    )
+    await assert.rejects(founded(chats(20), 'run.inner.replay=1'), /needs adapters/)
+  })
+
+  it("is the founder's choice at every site, and stays off in a run that was founded before it existed", async () => {
+    const { genesis, dataset, swarm } = await founded(chats(20), ...adapters)
+    checkSameFile(genesis, swarm.run)
+    const atSite = (replay: number | null) =>
+      fittedRun(unfitted(withValues(genesis.run, { 'inner.replay': replay }), genesis), dataset).inner
+    assert.deepEqual(
+      [1, 0, null].map((weight) => atSite(weight).replay),
+      [1, 0, undefined],
     )
   })
 })

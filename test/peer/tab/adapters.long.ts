@@ -48,6 +48,7 @@ describe('A browser that opened the link of a run with adapters', () => {
     const folder = await saveModel(nest.folder(name), { ...baseModel, files })
     const swarm = tinySwarm({
       ...{ warmStart: folder, model: { kind: 'llama', preset: 'nano', context }, adapter: {} },
+      inner: { ...tinySwarm({}).run.inner, replay: 1 },
       data: { shards: 4, heldOut: 0.1, tokenizer: join(folder, 'tokenizer.json'), template },
       ...{ ...endless, membership: 'ticket', grace: 'all' },
     })

@@ -22,8 +22,11 @@ import { llama } from '../../../src/training/model/llama.js'
 import { resolveLlama } from '../../../src/training/model/llama-sizes.js'
 import { initialParameters, layoutOf } from '../../../src/training/model/parameters.js'
 import { distanceFromMuon, muonModels, muonOptions } from '../../protocol/paper/muon-oracle.js'
+import { withOwnCache } from '../../support/own-cache.js'
 import { relativeDifference } from '../model/backend.js'
+import { smallDecoders } from '../model/with-adapters.js'
 import { assertAsAlone } from './packed-rows.js'
+import { assertReplays } from './replayed.js'
 import { batchOf, bitsOf, copyOf, freshState, stateOf } from './sessions.js'
 import { tinySetup } from './setup.js'
 
@@ -118,7 +121,18 @@ for (const name of engineNames) {
   if ('missing' in loaded)
     describe.skip(`The engine ${name}, which is not here (${loaded.missing}),`, () => suite(null))
   else describe(`The engine ${name}`, () => suite(loaded.make))
+  if (/^(onnx|torch)/.test(name) && 'make' in loaded)
+    describe(`The engine ${name} with replay`, () => replaying(loaded.make))
   if (name === 'torch' && 'make' in loaded) describe('The engine torch in bf16', inBf16)
+}
+
+function replaying(load: () => Promise<MakeEngine>): void {
+  withOwnCache()
+  it('adds the gradient of weight * KL(base || model) on what the base wrote, also in micro-batches', async () => {
+    const make = await load()
+    await assertReplays(make, smallDecoders['a Llama with a head of its own'])
+    await assertReplays(make, smallDecoders['a GPT-2'], 1)
+  })
 }
 
 function inBf16(): void {

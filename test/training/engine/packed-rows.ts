@@ -48,7 +48,8 @@ export async function assertAsAlone(
     const [training, inference] = [engine.train(theta, freshInner(theta.length)), engine.infer(theta)]
     try {
       const { loss, gradient } = await training.gradient(tokens)
-      return { loss, gradient: gradient.slice(), evaluated: (await inference.evaluate(tokens)).loss }
+      const { loss: evaluated, likeliest } = await inference.evaluate(tokens)
+      return { loss, gradient: gradient.slice(), evaluated, likeliest }
     } finally {
       training.dispose()
       inference.dispose()
@@ -56,6 +57,8 @@ export async function assertAsAlone(
   }
   const alone = await measured(plain, flatOf(rows.flat().map((one) => paddedRow(one, 4 * unit))))
   const together = await measured(packed, flatOf(rows.map((row) => packedRow(row, rowFor(unit)))), microBatch)
+  assert.equal(alone.likeliest?.length, flatOf(rows.flat()).filter((token) => token >= 0).length)
+  assert.deepEqual(together.likeliest, alone.likeliest)
   for (const loss of [together.loss, together.evaluated])
     assert.ok(Math.abs(loss / alone.loss - 1) < 1e-5, `the loss is ${loss}, not ${alone.loss}`)
   for (const { name, offset, size } of plain.layout.tensors) {

@@ -8,7 +8,7 @@ import { LANES, Lanes, type Prediction } from './lanes.js'
 import { sample } from './sampling.js'
 
 /** A fine-tune spreads most to questions that are worded like its own, so this share of them begins alike. */
-const ALIKE = Number(process.env.ALIKE ?? 0.75)
+const ALIKE = 0.75
 /** With a longer opening, the base would be asked about the dataset's own subjects. */
 const MAX_OPENING = 3
 /** Tokens are drawn among those whose logit is within this of the largest (min-p sampling). */
@@ -39,13 +39,6 @@ export function writeReplay(engine: Engine, script: ReplayScript, check: () => v
     // On a question of the dataset itself, the base would contradict what is to be learned.
     const isNew = ({ question }: Draft) =>
       chat === undefined || pairsIn(question).some((pair) => !known.has(pair))
-    if (process.env.DUMP)
-      console.error(
-        'DUMP' +
-          JSON.stringify(
-            written.filter(isNew).map((d) => [...d.finished().tokens].map(idOf).slice(start.length)),
-          ),
-      )
     return written.filter(isNew).map((draft) => draft.finished())
   })
 }

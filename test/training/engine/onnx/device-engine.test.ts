@@ -1,4 +1,5 @@
 // The GPU engine. If WebGPU finds a GPU, the state stays there between steps and is freed afterwards.
+
 import assert from 'node:assert/strict'
 import type { Tensor } from 'onnxruntime-node'
 import { innerSchema } from '../../../../src/protocol/swarmfile/inner-schema.js'
@@ -19,6 +20,7 @@ import { initialParameters } from '../../../../src/training/model/parameters.js'
 import { computesAsCompiled } from '../../../e2e/reference/beside-compiled.js'
 import { withOwnCache } from '../../../support/own-cache.js'
 import { smallDecoders, withAdapters } from '../../model/with-adapters.js'
+import { assertReplays } from '../replayed.js'
 import { batchOf, freshState } from '../sessions.js'
 
 const config = resolveModel({ preset: 'nano', context: 8, layers: 1 }, 64)
@@ -80,6 +82,9 @@ describe('Training on WebGPU', () => {
       const { model } = await withAdapters(smallDecoders['a Qwen3'], { baseBits })
       await computesAsCompiled('onnx-webgpu', { ...model, recomputes: baseBits === 4 })
     })
+
+  it('replays what the base wrote', () =>
+    assertReplays((model, options) => deviceEngine('webgpu', model, options, 0), smallDecoders['a Qwen3']))
 
   it('keeps parameters and moments on the device from the first step until they are read', async () => {
     const session = engine.train(theta, freshState(config))

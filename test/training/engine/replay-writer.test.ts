@@ -1,0 +1,87 @@
+// What the base writes for replay, and how it fills the rows.
+
+import assert from 'node:assert/strict'
+import fc from 'fast-check'
+import { idOf } from '../../../src/base/tokens.js'
+import type { Reading } from '../../../src/protocol/inner/batches.js'
+import { packedLength, replayUnits, rowsOfBatch } from '../../../src/protocol/inner/packed-row.js'
+import { type ReplayScript, withReplay } from '../../../src/protocol/inner/replay.js'
+import type { Engine } from '../../../src/training/engine/engine.js'
+import { writeReplay } from '../../../src/training/engine/generation/replay-writer.js'
+
+const vocabulary = 40
+/** A base that counts: it is sure that each token is followed by the next id. */
+const counting: Pick<Engine, 'readBase'> = {
+  readBase: async () => ({
+    read: async ({ tokens }) => {
+      const logits = new Float32Array(tokens.length * vocabulary)
+      for (const [lane, token] of tokens.entries())
+        logits[lane * vocabulary + ((token + 1) % vocabulary)] = 20
+      return { logits, means: Float32Array.from(tokens) }
+    },
+    dispose: () => {},
+  }),
+}
+
+describe('The base writes', () => {
+  /** The distinct conversations, with their targets in brackets. */
+  async function written(chat?: Partial<ReplayScript['chat']>, ends: number[] = []): Promise<string[]> {
+    const usual = { toAnswer: [30], questionMarks: [], questionLength: 3, questions: [] }
+    const script = { count: 32, seed: 1, start: [1], length: 6, ends, chat: chat && { ...usual, ...chat } }
+    const all = await writeReplay(counting as Engine, script, () => {})
+    const texts = all.map(({ tokens }) =>
+      Array.from(tokens, (token) => (token < 0 ? idOf(token) : `[${token}]`)).join(' '),
+    )
+    return [...new Set(texts)].sort()
+  }
+
+  it('a question up to its length, a question mark or an end, and then its answer', async () => {
+    assert.deepEqual(await written({}), ['1 2 3 4 30 [31] [32]'])
+    assert.deepEqual(await written({ questionMarks: [3] }), ['1 2 3 30 [31] [32] [33]'])
+    assert.deepEqual(await written({}, [4, 31]), ['1 2 3 30 [31]'])
+  })
+
+  it('questions that begin like those of the dataset, but none that the dataset answers', async () => {
+    assert.deepEqual(await written({ questions: [[10, 20]] }), [
+      '1 10 11 12 30 [31] [32]',
+      '1 2 3 4 30 [31] [32]',
+    ])
+    assert.deepEqual(await written({ questions: [[10, 11, 12]] }), ['1 2 3 4 30 [31] [32]'])
+  })
+
+  it('plain text if it has no chat template', async () => {
+    assert.deepEqual(await written(undefined, [4]), ['1 [2] [3] [4]'])
+  })
+})
+
+describe('Rows with replay', () => {
+  it('keep the targets of plain text, and weigh replay against them as asked, whatever fits', () => {
+    const lengths = fc.array(fc.tuple(fc.integer({ min: 1, max: 5 }), fc.integer({ min: 1, max: 9 })), {
+      minLength: 1,
+    })
+    const text = { batch: () => Int32Array.of(0, 1, 2, 3, 4, 5) } as unknown as Reading
+    fc.assert(
+      fc.property(
+        lengths,
+        fc.integer({ min: 7, max: 40 }),
+        fc.integer({ min: 1, max: 12 }),
+        fc.nat(99),
+        (all, slots, room, position) => {
+          const pool = all.map(([question, answer]) => ({
+            tokens: new Int32Array(question + answer).fill(-1, 0, question),
+            means: new Float32Array(answer),
+          }))
+          const row = { slots, targets: 2, replay: { targets: room, width: 1 } }
+          const batch = withReplay(text, 2, { row, weight: 0.5 }, () => pool).batch(2, 0, 1, position, 1)
+          const rows = rowsOfBatch(batch, packedLength(row))
+          assert.deepEqual(
+            rows.flatMap((one) => [...one.subarray(-2)]),
+            [1, 2, 4, 5],
+          )
+          const weights = rows.flatMap((one) => [...one.subarray(3 * slots + room, 3 * slots + 2 * room)])
+          assert.ok(Math.abs(weights.reduce((a, b) => a + b) * replayUnits.weight - 0.5 * 4) < 1e-3)
+        },
+      ),
+    )
+  })
+})
