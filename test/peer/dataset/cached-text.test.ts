@@ -1,16 +1,18 @@
 // A large text is tokenized once per machine, and all peers read the result.
+
 import assert from 'node:assert/strict'
 import { appendFile, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { hash, peerId } from '../../../src/base/ids.js'
 import { openSplit, openTokens } from '../../../src/base/node/token-file.js'
 import type { Corpus } from '../../../src/data/corpus.js'
-import { silentListener } from '../../../src/data/corpus-source.js'
+import { corpusSource, silentListener } from '../../../src/data/corpus-source.js'
 import { CorpusStats } from '../../../src/data/corpus-stats.js'
 import { nameOfTokens } from '../../../src/data/manifest.js'
 import { splitCorpus } from '../../../src/data/split.js'
 import { maxBytesInMemory } from '../../../src/data/text-builder.js'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
+import { cachedText } from '../../../src/peer/dataset/cached-text.js'
 import { loadDataset } from '../../../src/peer/dataset/dataset.js'
 import { CorpusCopy, corpusFromMembers } from '../../../src/peer/dataset/fetched-corpus.js'
 import type { BulkContent } from '../../../src/protocol/ports/mesh.js'
@@ -67,6 +69,19 @@ describe('A large text', () => {
       await appendFile(path, line(0))
       assert.notEqual((await load()).manifest.content, first.manifest.content)
       assert.equal((await readdir(texts)).filter((name) => name.endsWith('.tokens')).length, 2)
+    }))
+
+  it('is read again for other columns', () =>
+    withFolder(async (folder) => {
+      const corpus = join(folder, 'a.csv')
+      await writeFile(corpus, `text,colour,size\n${'A goose,grey,large\n'.repeat(40)}`)
+      const contentFor = async (answerColumn: string) => {
+        const data = { corpus, heldOut: 0.1, promptColumn: 'text', answerColumn }
+        const options = { data, tokenizer: byteTokenizer, rules: 4, heldOut: 0.1, shards: 1, context: 16 }
+        return (await cachedText(await corpusSource(data, silentListener), options, silentListener, folder))
+          .content
+      }
+      assert.notEqual(await contentFor('colour'), await contentFor('size'))
     }))
 
   it('is sent to members piece by piece, and they store it in a file as well', () =>
