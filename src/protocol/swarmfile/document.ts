@@ -19,7 +19,7 @@ export class SwarmDocument {
 
   /** @throws UserError if the text is not YAML, or does not consist of keys and values */
   constructor(
-    text: string,
+    private readonly text: string,
     readonly source: string,
     assignments: readonly string[],
   ) {
@@ -86,10 +86,11 @@ export class SwarmDocument {
   }
 
   #error(problems: readonly string[]): UserError {
-    const unique = [...new Set(problems)]
+    const isOfFile = !problems.every((line) => line.startsWith('--set'))
+    const unique = [...new Set([...(isOfFile ? invisibleCharacters(this.text) : []), ...problems])]
     const [count, lines] =
       unique.length === 1 ? ['a problem', 'this line'] : [`${unique.length} problems`, 'these lines']
-    const what = unique.every((line) => line.startsWith('--set')) ? 'the values given with --set' : lines
+    const what = isOfFile ? lines : 'the values given with --set'
     return new UserError(
       'config',
       `${this.source} has ${count}:\n${unique.map((line) => `  ${line}`).join('\n')}`,
@@ -97,6 +98,22 @@ export class SwarmDocument {
     )
   }
 }
+
+const invisible = '[\\u00a0\\u2000-\\u200f\\u202f\\u205f\\u2060\\u3000]'
+/** Between the words of a value, they do no harm. */
+const misplaced = new RegExp(`(?<=^|[ :,{[-])${invisible}|${invisible}(?=$|[\\s:,#}\\]])`)
+
+/** Text from web pages and word processors has spaces that YAML takes for letters, so its own messages mislead. */
+const invisibleCharacters = (text: string): readonly string[] =>
+  text.split('\n').flatMap((line, i) => {
+    const found = misplaced.exec(line.replace(/"[^"]*"|'[^']*'|(^| )#.*/g, (free) => 'x'.repeat(free.length)))
+    if (found === null) return []
+    const code = found[0].charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')
+    const what = /\s/.test(found[0])
+      ? `${code === '00A0' ? 'a no-break' : 'an unusual'} space (U+${code}), which YAML takes for a letter; type an ordinary space instead`
+      : `an invisible character (U+${code}); delete it`
+    return [`line ${i + 1}, column ${found.index + 1}: there is ${what}`]
+  })
 
 /** Aliases without an anchor, which the parser accepts until their values are needed. */
 function undefinedAliases(document: Document): readonly { readonly at: number; readonly message: string }[] {

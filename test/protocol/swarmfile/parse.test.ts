@@ -311,3 +311,19 @@ describe('A swarm file', () => {
     assert.equal(parseSwarmFile(small, 'test.yaml').run.replicas, 3)
   })
 })
+
+describe('A no-break space in a swarm file', () => {
+  const file = 'name: a\nclusters: [{ name: b }]\npeers:\n  - { name: c, cluster: b }\n'
+  const parse = (text: string) => parseSwarmFile(text, 'a.yaml', [])
+
+  it('is named wherever it stands for a space', () => {
+    for (const { index } of file.matchAll(/ /g))
+      assert.throws(
+        () => parse(`${file.slice(0, index)}\u00a0${file.slice(index + 1)}`),
+        /line \d, column \d+: there is a no-break space \(U\+00A0\)/,
+      )
+  })
+
+  it('is not blamed in a comment', () =>
+    assert.throws(() => parse(`${file}speed: 1 # so:\u00a0fast`), /has a problem/))
+})
