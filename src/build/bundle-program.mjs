@@ -23,6 +23,7 @@ const programs = [
   'src/lab/bench/network/network-process.ts',
   'src/lab/bench/engine/products-process.ts',
   'src/training/engine/threads/thread.ts',
+  'src/data/documents/pdf-worker.ts',
   'src/network/bulk/chunk-worker.ts',
   'src/peer/checkpoints/initial-model-worker.ts',
   'src/peer/state/outer-worker.ts',

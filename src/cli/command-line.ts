@@ -4,7 +4,7 @@ import { basename, isAbsolute, relative } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { Command } from 'commander'
 import { quoted } from '../base/node/shell.js'
-import { type DataLayout, withoutLayout } from '../protocol/swarmfile/data-layout.js'
+import { columnKeys, type DataLayout, withoutLayout } from '../protocol/swarmfile/data-layout.js'
 import type { RunOptions } from './run-options.js'
 
 /**
@@ -37,7 +37,7 @@ export function argumentsFor({ options }: Pick<Command, 'options'>, values: obje
 
 /** The command as it was typed, for a new run on other columns. Its `--out` is taken by now. */
 export const commandWithColumns = (command: Command) => (layout: DataLayout) => {
-  const options = { ...withoutLayout(command.opts()), ...layout, out: undefined }
+  const options = { ...withoutLayout(command.opts(), columnKeys), ...layout, out: undefined }
   return commandLine([command.name(), ...command.args, ...argumentsFor(command, options)])
 }
 

@@ -58,7 +58,7 @@ export function addRunOptions(command: Command): Command {
 export const addOptions = (command: Command, names: readonly OptionName[]): Command =>
   names.reduce((all, name) => all.addOption(optionFor(name)), command)
 
-/** Adds the options that say where in its files a dataset is. */
+/** Adds the options that say how the files of a dataset are read. */
 export const addLayoutOptions = (command: Command): Command => addOptions(command, layoutKeys)
 
 /** @param changes what differs for this command */

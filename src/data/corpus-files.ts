@@ -1,12 +1,16 @@
 // Finds the local files of a corpus: a single file, everything below a folder, or the matches of a pattern.
+
 import { existsSync } from 'node:fs'
 import { readdir, realpath, stat } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { escapePath, globSync, isDynamicPattern } from 'tinyglobby'
+import type { UserError } from '../base/user-error.js'
 import type { LeftOut } from '../protocol/ports/corpus-summary.js'
-import { dataError, unreadableError, whereNamed } from './data-error.js'
+import { copiesAmong } from './copies.js'
+import { dataError, noTextIn, skippedFor, unreadableError, whereNamed } from './data-error.js'
 import { type DataFile, localFile } from './data-file.js'
-import { detectFormat, formatOf } from './formats/detect-format.js'
+import { filesIn, isDocument } from './documents/read.js'
+import { detectFormat, formatOf, type Known } from './formats/detect-format.js'
 import { dividedByName, isDescription } from './parts.js'
 
 export interface CorpusFiles {
@@ -17,21 +21,28 @@ export interface CorpusFiles {
   readonly leftOut: readonly LeftOut[]
 }
 
-/**
- * @param column the column with the text; it helps to recognise tables.
- * @throws UserError if nothing matches
- */
-export async function corpusFiles(corpus: string, column: string): Promise<CorpusFiles> {
-  if (isPattern(corpus)) return matchingFiles(corpus, column)
+interface Wanted extends Known {
+  /** The column with the text; it helps to recognise tables. */
+  readonly column: string
+  /** Whether chats are read for one person, who need not be in all of them. */
+  readonly hasSpeaker: boolean
+}
+
+/** @throws UserError if nothing matches */
+export async function corpusFiles(corpus: string, wanted: Wanted): Promise<CorpusFiles> {
+  if (isPattern(corpus)) return matchingFiles(corpus, wanted)
   try {
     const entry = await stat(corpus)
     if (entry.isFile()) {
       const file = await localFile(corpus)
-      return { train: [{ ...file, form: await formatOf(file, column) }], heldOut: [], leftOut: [] }
+      const form = await formatOf(file, wanted.column, wanted)
+      if (form.kind === 'zip')
+        return divided(corpus, await readable(await filesIn(file), [], wanted, false), corpus)
+      return { train: [{ ...file, form }], heldOut: [], leftOut: [] }
     }
     if (entry.isDirectory()) {
       const { files, leftOut } = await filesBelow(corpus)
-      return divided(corpus, await readable(files, leftOut, column), corpus)
+      return divided(corpus, await readable(files, leftOut, wanted), corpus)
     }
   } catch (error) {
     throw unreadableError(corpus, error)
@@ -45,10 +56,10 @@ export const notFileOrFolder = (corpus: string): Error =>
     'give a text file, a folder or a pattern such as "texts/*.jsonl"',
   )
 
-async function matchingFiles(pattern: string, column: string): Promise<CorpusFiles> {
+async function matchingFiles(pattern: string, wanted: Wanted): Promise<CorpusFiles> {
   const paths = placesOf(pattern)
   if (paths.length === 0) throw dataError(`no file matches ${pattern}`, `check the pattern${whereNamed}`)
-  return divided(pattern, await readable(paths, [], column), literalPartOf(patternOf(pattern)))
+  return divided(pattern, await readable(paths, [], wanted), literalPartOf(patternOf(pattern)))
 }
 
 /** Local paths that match: a file, a folder, the matches of a pattern, or none. */
@@ -86,27 +97,56 @@ interface Examined {
 
 /** Examines each file and leaves out those that are not text. */
 async function readable(
-  paths: readonly string[],
+  files: readonly (string | DataFile)[],
   before: readonly LeftOut[],
-  column: string,
+  wanted: Wanted,
+  opensArchives = true,
 ): Promise<Examined> {
   const texts: DataFile[] = []
   const leftOut = [...before]
-  for (let begin = 0; begin < paths.length; begin += atOnce) {
-    const some = paths.slice(begin, begin + atOnce)
-    const found = await Promise.all(some.map((path) => examineFile(path, column)))
-    for (const one of found)
-      if ('why' in one) leftOut.push(one)
-      else if (one.bytes > 0) texts.push(one)
-  }
-  return { texts, leftOut }
+  for await (const one of examined(files, wanted, opensArchives))
+    if ('why' in one) leftOut.push(one)
+    else if (one.bytes > 0) texts.push(one)
+  const copies = await copiesAmong(texts)
+  for (const [{ name: path, bytes }, why] of copies) leftOut.push({ path, bytes, why })
+  return { texts: texts.filter((file) => !copies.has(file)), leftOut }
 }
 
-async function examineFile(path: string, column: string): Promise<DataFile | LeftOut> {
+type Found = AsyncGenerator<DataFile | LeftOut, void, undefined>
+
+async function* examined(
+  files: readonly (string | DataFile)[],
+  wanted: Wanted,
+  opensArchives: boolean,
+): Found {
+  for (let begin = 0; begin < files.length; begin += atOnce) {
+    const some = files.slice(begin, begin + atOnce)
+    for (const one of await Promise.all(some.map((file) => examineFile(file, wanted))))
+      if (opensArchives && 'form' in one && one.form?.kind === 'zip') yield* unpacked(one, wanted)
+      else yield one
+  }
+}
+
+async function* unpacked(archive: DataFile, wanted: Wanted): Found {
   try {
-    const file = await localFile(path)
-    const form = await detectFormat(file, column)
-    return 'remedy' in form ? { path, why: `it is ${form.what}` } : { ...file, form }
+    yield* examined(
+      (await filesIn(archive)).map((file) => ({ ...file, isPacked: true })),
+      wanted,
+      false,
+    )
+  } catch (error) {
+    yield skippedFor(error as UserError, archive.name, archive.bytes)
+  }
+}
+
+async function examineFile(given: string | DataFile, wanted: Wanted): Promise<DataFile | LeftOut> {
+  const path = typeof given === 'string' ? given : given.name
+  try {
+    const file = typeof given === 'string' ? await localFile(given) : given
+    const form = await detectFormat(file, wanted.column, wanted)
+    if ('remedy' in form) return { path, bytes: file.bytes, why: `it is ${form.what}` }
+    const isChat = wanted.hasSpeaker && form.messenger?.speakers !== undefined
+    return { ...file, form, isOptional: file.isPacked || isChat || isDocument({ form }) }
   } catch (error) {
     return { path, why: (error as Error).message }
   }
@@ -124,26 +164,14 @@ function divided(corpus: string, { texts, leftOut }: Examined, folder: string): 
     heldOut,
     leftOut: [
       ...leftOut,
-      ...descriptions.map(({ name: path }) => ({ path, why: 'it describes the data' })),
-      ...unused.map(({ name: path }) => ({
+      ...descriptions.map(({ name: path, bytes }) => ({ path, bytes, why: 'it describes the data' })),
+      ...unused.map(({ name: path, bytes }) => ({
         path,
+        bytes,
         why: 'it is a test set by its name, and a validation set is already held out',
       })),
     ],
   }
-}
-
-function noTextIn(corpus: string, leftOut: readonly LeftOut[]): Error {
-  const [first] = leftOut
-  const others = leftOut.length > 1 ? `, and ${leftOut.length - 1} more were skipped` : ''
-  const why =
-    first === undefined
-      ? 'it contains only empty or hidden files'
-      : `${first.path} was skipped because ${first.why}${others}`
-  return dataError(
-    `${corpus} has no text: ${why}`,
-    'add .txt, .csv, .jsonl or .parquet files (.gz or .zst will do, too), or choose another folder',
-  )
 }
 
 interface Walked {

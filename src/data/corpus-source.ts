@@ -7,7 +7,7 @@ import { corpusFiles } from './corpus-files.js'
 import type { DataFile } from './data-file.js'
 import { usualColumn } from './formats/columns.js'
 import type { DocumentStream } from './formats/document.js'
-import { documentsOf, type Reading } from './formats/documents.js'
+import { documentsOf, dropsNoise, type Reading } from './formats/documents.js'
 import { namedPair } from './formats/pairs.js'
 import type { HubDataset, HubListener } from './hub/hub.js'
 import { hubReference, isHubReference } from './hub/reference.js'
@@ -38,7 +38,7 @@ export const silentListener: CorpusListener = { warn: () => {}, fetching: () => 
 
 /**
  * Version of the rules for reading text. A run keeps the rules it started with: 1 takes files byte for byte, 2 runs
- * conversations together like any text, 3 keeps them apart, and 4 knows more headings.
+ * conversations together like any text, 3 keeps them apart, and 4 drops noise, and knows documents and more headings.
  */
 export type ReaderVersion = 1 | 2 | 3 | 4
 export const currentReaderVersion = 4 as const
@@ -60,9 +60,16 @@ export async function corpusSource(
   if (rules === 1) return legacySource(corpus, listener)
   const pair = namedPair(layout)
   const column = pair?.answerColumn ?? layout.column ?? usualColumn
+  const { speaker, noise } = layout
+  const wanted = {
+    column,
+    documents: rules >= 4,
+    drawings: dropsNoise({ rules, noise }),
+    hasSpeaker: speaker !== undefined,
+  }
   const files = isHubReference(corpus)
     ? { ...(await hubDataset(corpus, listener)), leftOut: [] }
-    : { ...(await corpusFiles(corpus, column)), revision: null }
+    : { ...(await corpusFiles(corpus, wanted)), revision: null }
   const usual = rules === 2 || tokenizer === undefined ? undefined : chatmlFor(tokenizer)
   return {
     ...files,
@@ -73,8 +80,7 @@ export async function corpusSource(
         template: reading.template ?? usual,
         rules,
         tokenizer,
-        pair,
-        isForTokenizer,
+        ...{ pair, speaker, noise, isForTokenizer },
       }),
   }
 }

@@ -1,6 +1,13 @@
 // Records what a corpus turns out to contain, so that users can check that it was read as intended.
 
-import type { ColumnPair, CorpusSummary, Dropped, UnusedPart } from '../protocol/ports/corpus-summary.js'
+import type {
+  ColumnPair,
+  CorpusSummary,
+  Dropped,
+  LeftOut,
+  Noise,
+  UnusedPart,
+} from '../protocol/ports/corpus-summary.js'
 import type { DataLayout } from '../protocol/swarmfile/data-layout.js'
 import { UnusableConversation, type Unused } from './chat/conversation.js'
 import { quoted } from './chat/values.js'
@@ -25,6 +32,8 @@ export class CorpusStats {
 
   readonly #dropped = new Map<string, Dropped & { readonly remedy: string }>()
   readonly #unused = new Map<string, UnusedPart>()
+  readonly #noise = new Map<string, Noise>()
+  readonly #skipped = new Map<string, LeftOut>()
   readonly #warnings = new Set<string>()
   #special: { readonly token: string; readonly count: number } | null = null
 
@@ -75,6 +84,23 @@ export class CorpusStats {
     this.whole?.leaveUnused(unused, rows)
   }
 
+  dropNoise(what: string, more: number): void {
+    const { count = 0, bytes = 0 } = this.#noise.get(what) ?? {}
+    this.#noise.set(what, { what, count: count + 1, bytes: bytes + more })
+    this.whole?.dropNoise(what, more)
+  }
+
+  /** For a file that turns out to be unreadable. */
+  skip(file: LeftOut): void {
+    this.#files.delete(file.path)
+    this.#skipped.set(file.path, file)
+    this.whole?.skip(file)
+  }
+
+  get skipped(): readonly LeftOut[] {
+    return [...this.#skipped.values()]
+  }
+
   /** Each warning is kept once. */
   warn(warning: string): void {
     this.#warnings.add(warning)
@@ -93,10 +119,15 @@ export class CorpusStats {
   }
 
   /** All that is not learned of the files that are read. */
-  get account(): Pick<CorpusSummary, 'blank' | 'dropped' | 'unused'> {
+  get account(): Pick<CorpusSummary, 'blank' | 'dropped' | 'unused' | 'noise'> {
     const dropped = this.dropped.map(({ why, count }) => ({ why, count }))
     const unused = [...this.#unused.values()]
-    return { blank: this.blank, ...(dropped.length > 0 && { dropped }), ...(unused.length > 0 && { unused }) }
+    return {
+      blank: this.blank,
+      ...(dropped.length > 0 && { dropped }),
+      ...(unused.length > 0 && { unused }),
+      ...(this.#noise.size > 0 && { noise: [...this.#noise.values()] }),
+    }
   }
 
   get warnings(): readonly string[] {
@@ -115,6 +146,12 @@ export class CorpusStats {
         ? []
         : [
             `Messages contain a special token, such as ${special.token}, in ${special.count} of the conversations. The model takes it for the mark, not for text, and may stop there. Remove it from the messages; the chat template adds the marks.`,
+          ]),
+      ...(this.asked.speaker === undefined ||
+      [...this.#files.values()].some(({ form }) => form === 'WhatsApp')
+        ? []
+        : [
+            `The speaker ${quoted(this.asked.speaker)} was requested, but no WhatsApp chat with that person was found.`,
           ]),
       ...this.grown.map((path) => `${path} grew while it was being read; the added text is left out.`),
       ...(column === undefined || hasColumns

@@ -1,4 +1,5 @@
 // Reads the corpus that a run trains on, from wherever its configuration says.
+
 import type { DataConfig } from '../protocol/swarmfile/data-schema.js'
 import {
   type CorpusListener,
@@ -11,6 +12,7 @@ import {
 } from './corpus-source.js'
 import { CorpusStats } from './corpus-stats.js'
 import type { DataFile } from './data-file.js'
+import { isDocument } from './documents/read.js'
 import { isCompressed } from './formats/bytes.js'
 import { usualColumn } from './formats/columns.js'
 import { withoutText } from './formats/documents.js'
@@ -62,14 +64,12 @@ export async function readCorpus(
   const files = withinLimit(named, train, warn)
   const text = await textOf({ files: withProgress(files, reading), documents, found, rules }, named)
   const wanted = (text.text.length * named.heldOut) / (1 - named.heldOut)
-  const own =
-    test.length === 0
-      ? null
-      : await textOf(
-          { files: test, documents, rules, found: new CorpusStats(undefined, found) },
-          named,
-          wanted,
-        )
+  const ofTest = new CorpusStats(undefined, found)
+  const own = await textOf({ files: test, documents, rules, found: ofTest }, named, wanted).catch((error) => {
+    // There are no such files, or none that can be read.
+    if (ofTest.skipped.length === test.length) return null
+    throw error
+  })
   return { ...text, heldOut: own, source: named.corpus, revision, found }
 }
 
@@ -97,7 +97,12 @@ export async function openTestText(
     rules,
     found: new CorpusStats(named),
   }
-  return { ...(await textOf(read, named)), source: named.corpus, found: read.found, leftOut }
+  return {
+    ...(await textOf(read, named)),
+    source: named.corpus,
+    found: read.found,
+    leftOut: [...leftOut, ...read.found.skipped],
+  }
 }
 
 /** @param seed must be the same on every peer of a run */
@@ -154,7 +159,7 @@ function withinLimit(
 /** Compressed text grows two- to fourfold when decompressed; this is the lower bound. */
 const UNPACKED = 2
 
-type Sized = Pick<DataFile, 'name' | 'bytes'>
+type Sized = Pick<DataFile, 'name' | 'bytes' | 'form'>
 
 /** Estimated amount of text in some files, in bytes. */
 const textIn = (files: readonly Sized[]): number =>
@@ -165,7 +170,9 @@ const textIn = (files: readonly Sized[]): number =>
   )
 
 /** Whether files contain too much text to be read as a whole. */
-export const isTooLarge = (files: readonly Sized[]): boolean => textIn(files) > maxBytes
+export const isTooLarge = (files: readonly Sized[]): boolean =>
+  // Documents are mostly images and fonts, so their size says nothing about their text.
+  textIn(files.filter((file) => !isDocument(file))) > maxBytes
 /** Whether files contain more text than should be held in memory. */
 export const isLarge = (files: readonly Sized[]): boolean => textIn(files) > maxBytesInMemory
 

@@ -1,6 +1,8 @@
 // Error messages about a corpus: the path, the reason and the remedy.
+
 import { lstatSync } from 'node:fs'
 import { UserError } from '../base/user-error.js'
+import type { LeftOut } from '../protocol/ports/corpus-summary.js'
 
 export const dataError = (message: string, remedy: string, cause?: unknown): UserError =>
   new UserError('data', message, remedy, cause === undefined ? undefined : { cause })
@@ -11,6 +13,12 @@ export class MissingColumn extends UserError {
     super('data', message, remedy)
   }
 }
+
+/** The entry for a file that is skipped. It leaves the path out of the reason, so that equal reasons are listed together. */
+export const skippedFor = ({ message, remedy }: UserError, path: string, bytes?: number): LeftOut => ({
+  ...{ path, bytes, remedy },
+  why: message.startsWith(`${path} `) ? `it${message.slice(path.length)}` : message,
+})
 
 /** Where most commands take the path of a text from. */
 export const whereNamed = ', in --corpus or in run.data.corpus of the swarm file'
@@ -73,3 +81,17 @@ export const zeroByteError = (path: string, place: number): UserError =>
 
 export const emptyCorpusError = (path: string): UserError =>
   dataError(`the corpus ${path} is empty`, 'choose a file or folder that contains text')
+
+export function noTextIn(corpus: string, leftOut: readonly LeftOut[]): Error {
+  const first = leftOut.find(({ remedy }) => remedy !== undefined) ?? leftOut.at(0)
+  const others = leftOut.length > 1 ? `, and ${leftOut.length - 1} more were skipped` : ''
+  const why =
+    first === undefined
+      ? 'it contains only empty or hidden files'
+      : `${first.path} was skipped because ${first.why}${others}`
+  return dataError(
+    `${corpus} has no text: ${why}`,
+    first?.remedy ??
+      'add .txt, .csv, .jsonl or .parquet files (.gz or .zst will do, too), or choose another folder',
+  )
+}

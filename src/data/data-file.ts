@@ -23,7 +23,11 @@ export interface Messenger {
   readonly name: string
   /** The field of its export that has the text of a message. */
   readonly column?: string
+  /** Who writes at the beginning of the chat, if it can be read as conversations. */
+  readonly speakers?: readonly string[]
 }
+
+export type DocumentKind = 'pdf' | 'docx' | 'xlsx' | 'epub' | 'rtf' | 'mail' | 'mbox' | 'zip'
 
 /** The format of a file. */
 export type FileFormat = { readonly messenger?: Messenger } & (
@@ -31,6 +35,7 @@ export type FileFormat = { readonly messenger?: Messenger } & (
   /** JSON: one record per line, one list of records, or records that span several lines. */
   | { readonly kind: 'json-lines' | 'json-list' | 'json-values' }
   | TableDialect
+  | { readonly kind: DocumentKind }
 )
 
 export interface DataFile {
@@ -43,6 +48,10 @@ export interface DataFile {
   readonly changed?: number
   /** If this is a section of a larger file: the offset where the section begins. */
   readonly from?: number
+  /** Set if it is skipped when it cannot be read, as is a document that happens to lie in a folder. */
+  readonly isOptional?: boolean
+  /** Set if it comes from an archive in a folder. */
+  readonly isPacked?: boolean
   /** Reads all bytes from `start` up to `end`, which must not exceed the size. @throws UserError */
   read(start: number, end: number): Promise<Uint8Array>
   /** Whether the file has changed since it was opened; for local files only. */

@@ -67,7 +67,9 @@ export async function openSharded(
   const read = async (shard: number): Promise<void> => {
     const part = room.subarray(shard * each, (shard + 1) * each)
     const stretches = await partOf(train, shard, parts, column)
+    const known = found.skipped.length
     const has = await fill(part, open(stretches))
+    for (const { path, why } of found.skipped.slice(known)) warn(`${path} is skipped: ${why}.`)
     if (has === 0) throw emptyCorpusError(namesOf(stretches))
     if (has < each)
       warn(`Shard ${shard} has only ${has} of the ${each} tokens it needs, so they are repeated.`)

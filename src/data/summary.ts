@@ -2,7 +2,7 @@
 import { brotliCompressSync, constants } from 'node:zlib'
 import { openTokens } from '../base/node/token-file.js'
 import { hasWideTokens, idOf, type TokenArray, type Tokens } from '../base/tokens.js'
-import type { CorpusSummary } from '../protocol/ports/corpus-summary.js'
+import type { CorpusSummary, FileKind, LeftOut } from '../protocol/ports/corpus-summary.js'
 import type { TokenSplit } from '../protocol/ports/trainer.js'
 import { withoutMarks } from './chat/loss-mask.js'
 import type { Corpus } from './corpus.js'
@@ -14,13 +14,37 @@ import type { Tokenizer } from './tokenizer.js'
 const exampleTokens = 200
 
 type Split = Pick<TokenSplit, 'train' | 'heldOut'>
-/** The files of the corpus that were held out or skipped. */
-type Files = Pick<CorpusSource, 'heldOut' | 'leftOut'>
+type Files = Pick<CorpusSource, 'train' | 'heldOut' | 'leftOut'>
 
-const fileFacts = ({ heldOut, leftOut }: Files): Pick<CorpusSummary, 'heldOutFiles' | 'leftOut'> => ({
-  ...(heldOut.length > 0 && { heldOutFiles: heldOut.map(({ name }) => name) }),
-  leftOut,
-})
+function fileFacts({ train, heldOut, leftOut: before }: Files, { skipped }: CorpusStats) {
+  const unread = new Set(skipped.map(({ path }) => path))
+  const read = (files: Files['train']) =>
+    files.flatMap(({ name: path, bytes }) => (unread.has(path) ? [] : [{ path, bytes }]))
+  const leftOut = [...skipped, ...before]
+  return {
+    ...(read(heldOut).length > 0 && { heldOutFiles: read(heldOut).map(({ path }) => path) }),
+    leftOut,
+    kinds: [...kindsOf(read([...train, ...heldOut]), true), ...kindsOf(leftOut, false)],
+  }
+}
+
+const maxPaths = 100
+
+function kindsOf(files: readonly Pick<LeftOut, 'path' | 'bytes'>[], isRead: boolean): readonly FileKind[] {
+  const kinds = new Map<string, FileKind>()
+  for (const { path, bytes: more = 0 } of files) {
+    const ending = /\.[a-z\d]{1,10}(\.gz|\.zst)?$/.exec(path.toLowerCase())?.[0] ?? ''
+    const { count = 0, bytes = 0, paths = [] } = kinds.get(ending) ?? {}
+    kinds.set(ending, {
+      ending,
+      isRead,
+      count: count + 1,
+      bytes: bytes + more,
+      paths: count < maxPaths ? [...paths, path] : paths,
+    })
+  }
+  return [...kinds.values()].sort((a, b) => b.bytes - a.bytes)
+}
 
 export function summarize(corpus: Corpus, tokenizer: Tokenizer, split: Split, files: Files): CorpusSummary {
   const { source, text, found, documentStarts } = corpus
@@ -32,7 +56,7 @@ export function summarize(corpus: Corpus, tokenizer: Tokenizer, split: Split, fi
     source,
     ...facts,
     bytes: text.length,
-    ...fileFacts(files),
+    ...fileFacts(files, found),
     example,
     warnings: [...textWarnings(text), ...unknownTokenWarnings(unknown), ...found.warnings],
   }
@@ -54,7 +78,7 @@ export function summarizePart(
     ...facts,
     bytes,
     isPart: true,
-    ...fileFacts(files),
+    ...fileFacts(files, found),
     example,
     warnings: [...unknownTokenWarnings(unknown), ...found.warnings],
   }

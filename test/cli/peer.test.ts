@@ -83,6 +83,8 @@ describe('A peer on the command line', () => {
       column: null,
       promptColumn: null,
       answerColumn: null,
+      speaker: null,
+      noise: null,
       maxMemory: null,
       mdns: true,
       relays: ['/ip4/45.0.0.1/tcp/4001/p2p/12D3KooX'],

@@ -244,7 +244,7 @@ describe('A folder', () => {
         const corpus = await open(folder)
         assert.equal(textOf(corpus), 'first\n\nsecond\nthird\n\n\n')
         const { leftOut } = await corpusSource({ corpus: folder }, silentListener)
-        assert.deepEqual(leftOut, [{ path: join(folder, 'image.png'), why: 'it is a binary file' }])
+        assert.deepEqual(leftOut, [{ path: join(folder, 'image.png'), bytes: 4, why: 'it is a binary file' }])
         assert.equal(corpus.documentStarts.length, 3)
       },
     ))

@@ -11,20 +11,6 @@ import { refusalOf, textOf } from './reading.js'
 
 const latin = (text: string): Buffer => Buffer.from(text, 'latin1')
 
-/** The smallest PDF that shows a line. */
-const pdfOf = (line: string): Buffer => {
-  const shown = `BT /F1 12 Tf 20 100 Td (${line}) Tj ET`
-  const objects = [
-    '<</Type/Catalog/Pages 2 0 R>>',
-    '<</Type/Pages/Kids[3 0 R]/Count 1>>',
-    '<</Type/Page/Parent 2 0 R/MediaBox[0 0 300 200]/Contents 4 0 R/Resources<</Font<</F1 5 0 R>>>>>>',
-    `<</Length ${shown.length}>>stream\n${shown}\nendstream`,
-    '<</Type/Font/Subtype/Type1/BaseFont/Helvetica>>',
-  ]
-  const body = objects.map((object, i) => `${i + 1} 0 obj${object}endobj`)
-  return latin(['%PDF-1.4', ...body, 'trailer<</Root 1 0 R>>', '%%EOF'].join('\n'))
-}
-
 const record = '{"text":"geese fly"}'
 const arrow = tableToIPC(tableFromArrays({ text: ['geese fly'] }), { format: 'stream' }) as Uint8Array
 const parquet = parquetOf({ text: ['geese fly'] })
@@ -236,17 +222,6 @@ describe('The advice in an error message about a text', () => {
         assert.match(await textOf(join(cwd, named)), /^geese fly\n+$/)
       })
     })
-
-  it('works: saving the text of a PDF', function () {
-    return withFiles({ 'a.pdf': pdfOf('geese fly') }, async (cwd) => {
-      assert.match(
-        (await refusalOf(join(cwd, 'a.pdf'))).remedy,
-        /^open it in its own program, save it as plain text/,
-      )
-      if (spawnSync('pdftotext', ['a.pdf', 'a.txt'], { cwd }).status !== 0) return this.skip()
-      assert.match(await textOf(join(cwd, 'a.txt')), /^geese fly\n/)
-    })
-  })
 
   it('works: exporting a database table as CSV', function () {
     return withFiles({}, async (cwd) => {

@@ -151,6 +151,8 @@ export class Nest {
       column: null,
       promptColumn: null,
       answerColumn: null,
+      speaker: null,
+      noise: null,
       mdns: false,
       relays: [],
       upnp: false,

@@ -114,7 +114,9 @@ function describe(
     ...beginning.slice(0, maxLines).map((line, i) => `${(i === 0 ? 'begins' : '').padEnd(10)}| ${line}`),
     ...look.warnings.map((warning) => `\nwarning: ${clean(warning)}`),
     `\nnext: ${up(layout)}`,
-    ...(look.suggested === undefined ? [] : [`or, to learn the answers: ${clean(up(look.suggested))}`]),
+    ...(look.suggested === undefined
+      ? []
+      : [`or, to learn the answers: ${clean(up({ ...layout, column: undefined, ...look.suggested }))}`]),
     '',
   ].join('\n')
 }

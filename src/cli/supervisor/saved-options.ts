@@ -7,7 +7,7 @@ import { isLocalCorpus } from '../../data/corpus-check.js'
 import { isOwnCorpus, ownFile } from '../../peer/join/founding.js'
 import { optionRows } from '../../peer/options/table.js'
 import { replaceFile } from '../../peer/status/replace-file.js'
-import { type DataLayout, hasLayout, withoutLayout } from '../../protocol/swarmfile/data-layout.js'
+import { columnKeys, type DataLayout, withoutLayout } from '../../protocol/swarmfile/data-layout.js'
 
 /** A swarm file and options, with absolute paths. */
 export interface SavedOptions {
@@ -76,7 +76,8 @@ export function withSavedOptions<Options extends DataLayout & { readonly set: re
   const typed = command.optsWithGlobals<Options>()
   if (given === null) return typed
   // Columns that are named now replace all the stored ones, which they might contradict.
-  const before = Object.entries(hasLayout(typed) ? withoutLayout(given.options) : given.options).filter(
+  const replaced = columnKeys.some((key) => typed[key] !== undefined) ? columnKeys : []
+  const before = Object.entries(withoutLayout(given.options, replaced)).filter(
     ([key]) =>
       !passing.has(key) && key !== 'command' && command.getOptionValueSourceWithGlobals(key) !== 'cli',
   )

@@ -41,6 +41,10 @@ export async function* openBytes(file: DataFile): ByteStream {
   else yield* packing === 'gzip' ? gunzipped(file.name, all) : unpackedZstd(file.name, all)
 }
 
+export async function* streamOf(bytes: Uint8Array): ByteStream {
+  yield bytes
+}
+
 /** Puts the first piece of a stream back in front of the rest. */
 export async function* continued(first: Uint8Array, rest: ByteStream): ByteStream {
   yield first

@@ -1,12 +1,20 @@
 // Detects the format of a file by its first bytes, and by its name if they are ambiguous.
+
 import { TextDecoder } from 'node:util'
 import { byteOrderMarkOf } from '../../base/node/text-encoding.js'
 import { dataError } from '../data-error.js'
 import type { DataFile, FileFormat } from '../data-file.js'
+import { documentFormat, drawingOf } from '../documents/detect.js'
 import { type Refusal, refusalOf } from './binary-formats.js'
 import { compressionOf, decompressedName, openBytes } from './bytes.js'
 import { messengerOf } from './messengers.js'
 import { isUnclosed } from './nesting.js'
+
+/** What the present rules recognise among local files, and earlier ones do not. */
+export interface Known {
+  readonly documents?: boolean
+  readonly drawings?: boolean
+}
 
 /** Enough to tell formats apart. */
 const headBytes = 2 ** 16
@@ -15,22 +23,30 @@ const headBytes = 2 ** 16
  * @param column the column with the text, which identifies a table whose file name does not
  * @throws UserError if the file is not text; the remedy says how to get text out of it
  */
-export async function formatOf(file: DataFile, column: string): Promise<FileFormat> {
-  const found = file.form ?? (await detectFormat(file, column))
+export async function formatOf(file: DataFile, column: string, known?: Known): Promise<FileFormat> {
+  const found = file.form ?? (await detectFormat(file, column, known))
   if ('remedy' in found) throw dataError(`${file.name} is ${found.what}, not text`, found.remedy)
   return found
 }
 
 /** The format of a file, or why it cannot be read as text. */
-export async function detectFormat(file: DataFile, column: string): Promise<FileFormat | Refusal> {
+export async function detectFormat(
+  file: DataFile,
+  column: string,
+  known: Known = {},
+): Promise<FileFormat | Refusal> {
   const start = await file.read(0, Math.min(file.bytes, headBytes))
   const magic = Buffer.from(start.subarray(0, 8)).toString('latin1')
   if (magic.startsWith('PAR1') || /\.parquet$/i.test(file.name)) return { kind: 'parquet' }
   if (magic.startsWith('ARROW1') || (magic.startsWith('\xff\xff\xff\xff') && /\.arrow$/i.test(file.name)))
     return { kind: 'arrow' }
   const head = compressionOf(start) === null ? start : await unpackedHead(file)
-  const refusal = refusalOf(head)
-  if (refusal !== null) return refusal
+  const [name, raw] = [decompressedName(file.name), Buffer.from(head).toString('latin1')]
+  const other =
+    (known.documents && documentFormat(name, raw)) ||
+    (known.drawings && drawingOf(name, raw)) ||
+    refusalOf(head)
+  if (other !== null) return other
   const text = textOf(head)
   const messenger = messengerOf(text)
   return { ...(await formOfText(file.name, text, column)), ...(messenger && { messenger }) }

@@ -1,9 +1,13 @@
 // Reads the documents of a file in any supported format.
+import { UserError } from '../../base/user-error.js'
 import type { ColumnPair } from '../../protocol/ports/corpus-summary.js'
+import type { DataLayout } from '../../protocol/swarmfile/data-layout.js'
 import { UnusableConversation } from '../chat/conversation.js'
+import { conversationsOfChat } from '../chat/whatsapp.js'
 import { CorpusStats } from '../corpus-stats.js'
-import { dataError, emptyCorpusError, MissingColumn } from '../data-error.js'
+import { dataError, emptyCorpusError, MissingColumn, noTextIn, skippedFor } from '../data-error.js'
 import type { DataFile, FileFormat } from '../data-file.js'
+import { textsOfDocument } from '../documents/read.js'
 import type { Tokenizer } from '../tokenizer.js'
 import { type ByteStream, openBytes } from './bytes.js'
 import { formatOf } from './detect-format.js'
@@ -13,9 +17,10 @@ import { textOfHtml } from './html.js'
 import { textsOfLines } from './json-lines.js'
 import { type ListPart, textsOfList, textsOfValues } from './json-list.js'
 import { messengerError, messengerWarning } from './messengers.js'
+import { streamWithoutNoise, withoutEmbedded, withoutNoise } from './noise.js'
 import { Records } from './records.js'
 
-export interface Reading {
+export interface Reading extends Pick<DataLayout, 'speaker' | 'noise'> {
   /** The column with the text, for tables, JSON, Parquet and Arrow. */
   readonly column: string
   /** The columns of prompts and answers, which are read instead. */
@@ -44,16 +49,30 @@ const names: Readonly<Record<FileFormat['kind'], string>> = {
   table: 'CSV',
   parquet: 'Parquet',
   arrow: 'Arrow',
+  pdf: 'PDF',
+  docx: 'Word',
+  xlsx: 'Excel',
+  epub: 'EPUB',
+  rtf: 'RTF',
+  mail: 'mail',
+  mbox: 'mail',
+  zip: 'ZIP',
 }
 
 /** @throws UserError that names the file and what is wrong with it */
 export async function* documentsOf(file: DataFile, reading: Reading): DocumentStream {
   const since = () => file.since?.() ?? 'same'
+  let hasBegun = false
   try {
-    yield* readFrom(file, reading)
+    for await (const part of readFrom(file, reading)) {
+      hasBegun = true
+      yield part
+    }
   } catch (error) {
     // A file that is still being written may end in the middle of a line or character.
-    throw since() === 'same' ? error : unfinished(file)
+    if (since() !== 'same') throw unfinished(file)
+    if (hasBegun || !file.isOptional || !(error instanceof UserError) || error.kind !== 'data') throw error
+    reading.found?.skip(skippedFor(error, file.name, file.bytes))
   }
   if (since() === 'changed') throw unfinished(file)
   if (since() === 'grown') reading.found?.grown.push(file.name)
@@ -70,21 +89,33 @@ async function* readFrom(file: DataFile, given: Reading): DocumentStream {
   found.readsAs(file.name, {
     form: form.kind === 'table' && form.separator === '\t' ? 'TSV' : names[form.kind],
   })
-  if (messenger !== undefined) found.warn(messengerWarning(messenger))
+  const speaker = form.kind === 'text' && messenger?.speakers !== undefined ? reading.speaker : undefined
+  if (speaker !== undefined) found.readsAs(file.name, { form: 'WhatsApp' })
+  else if (messenger !== undefined) found.warn(messengerWarning(messenger))
   const bytes = () =>
     utf8Of({
       name: file.name,
       bytes: openBytes(file),
       onEncoding: (encoding) => found.readsAs(file.name, { encoding }),
     })
-  if (form.kind === 'text') return yield* textOf(bytes(), found)
+  if (form.kind === 'text' && speaker === undefined)
+    return yield* textOf(dropsNoise(reading) ? streamWithoutNoise(bytes(), found) : bytes(), found)
   try {
-    for await (const row of textsOf(file, form, bytes, reading)) yield* await documentsIn(row, file, reading)
+    for await (const row of textsOf(file, form, bytes, reading))
+      yield* await documentsIn(dropsNoise(reading) ? cleaned(row, found) : row, file, reading)
   } catch (error) {
     if (messenger === undefined || column === messenger.column || !(error instanceof MissingColumn))
       throw error
     throw messengerError(file.name, messenger, error)
   }
+}
+
+export const dropsNoise = ({ rules = 4, noise }: Pick<Reading, 'rules' | 'noise'>): boolean =>
+  rules >= 4 && noise !== 'keep'
+
+function cleaned(row: Row, found: CorpusStats): Row {
+  if (typeof row === 'string') return withoutNoise(row.replace(/\r\n?/g, '\n'), found)
+  return row instanceof UnusableConversation ? row : withoutEmbedded(row, found)
 }
 
 /** Empty for a blank text and for a conversation that is left out. */
@@ -127,13 +158,15 @@ async function* textOf(bytes: ByteStream, found: CorpusStats): DocumentStream {
 
 async function* textsOf(
   file: DataFile,
-  form: Exclude<FileFormat, { kind: 'text' }>,
+  form: FileFormat,
   bytes: () => ByteStream,
-  { column, pair, part, found, rules }: Reading,
+  { column, pair, speaker, part, found, rules }: Reading & { readonly found: CorpusStats },
 ): Rows {
-  const onColumn = (name: string) => found?.readsAs(file.name, { column: name })
+  const onColumn = (name: string) => found.readsAs(file.name, { column: name })
   const records = new Records(column, { rules, pair, found, onColumn })
   switch (form.kind) {
+    case 'text':
+      return yield* conversationsOfChat(file.name, bytes(), speaker!, found)
     case 'html':
       yield await textOfHtml(bytes())
       return
@@ -153,11 +186,14 @@ async function* textsOf(
       return yield* (await import('./parquet.js')).textsOfParquet(file, records, part)
     case 'arrow':
       return yield* (await import('./arrow.js')).textsOfArrow(file, records)
+    default:
+      return yield* textsOfDocument(file, form.kind, records, found)
   }
 }
 
 /** The error for a corpus without any text. */
-export function withoutText(source: string, { files, blank, dropped }: CorpusStats): Error {
+export function withoutText(source: string, { files, blank, dropped, skipped, account }: CorpusStats): Error {
+  if (files.size === 0 && skipped.length > 0) return noTextIn(source, skipped)
   if (dropped.length > 0) {
     const reasons = dropped.slice(0, 3).map(({ why, count }) => `${why} (${count} of them)`)
     return dataError(
@@ -170,6 +206,11 @@ export function withoutText(source: string, { files, blank, dropped }: CorpusSta
     return dataError(
       `${path} is HTML without text: its content is generated by scripts`,
       'open it in a browser, copy what it shows into a text file, and use that file',
+    )
+  if (account.noise !== undefined)
+    return dataError(
+      `${source} has only noise: ${account.noise.map(({ what }) => `${what}s`).join(', ')}`,
+      'choose another text; --noise keep trains on base64, SVG and pasted headers as they are',
     )
   if (column === undefined) return emptyCorpusError(source)
   return dataError(

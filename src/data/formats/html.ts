@@ -1,4 +1,5 @@
 // The text of an HTML page, as a browser shows it.
+import { maxDepth, tooDeep } from '../documents/unreadable.js'
 import type { ByteStream } from './bytes.js'
 
 /** Elements whose content is not shown. */
@@ -21,14 +22,25 @@ const lines = new Set(
 )
 const paragraphs = new Set('blockquote h1 h2 h3 h4 h5 h6 ol p pre table ul'.split(' '))
 
-export async function textOfHtml(bytes: ByteStream): Promise<string> {
+/** @param within the book or mail that it is a part of, where it may be XHTML */
+export async function textOfHtml(bytes: ByteStream, within?: string): Promise<string> {
   const { Parser } = await import('htmlparser2')
   const page = new Page()
-  const parser = new Parser({
-    onopentagname: (name) => page.open(name),
-    onclosetag: (name) => page.close(name),
-    ontext: (text) => page.write(text),
-  })
+  let depth = 0
+  const parser = new Parser(
+    {
+      onopentagname: (name) => {
+        if (++depth > maxDepth && within !== undefined) throw tooDeep(within)
+        page.open(name)
+      },
+      onclosetag: (name) => {
+        depth -= 1
+        page.close(name)
+      },
+      ontext: (text) => page.write(text),
+    },
+    { recognizeSelfClosing: within !== undefined },
+  )
   const decoder = new TextDecoder()
   for await (const piece of bytes) parser.write(decoder.decode(piece, { stream: true }))
   parser.end()

@@ -1,12 +1,14 @@
-// Recognises chats between people, as messengers export them. They are not read as conversations, because nothing
-// in them says whom a model should imitate, or where one conversation ends.
+// Recognises chats between people, as messengers export them. They are not read as conversations by default, because
+// nothing in them says whom a model should imitate.
+
 import { normalizeConversation } from '../chat/conversation.js'
+import { speakerRemedy, speakersIn } from '../chat/whatsapp.js'
 import { dataError } from '../data-error.js'
 import type { Messenger } from '../data-file.js'
 
 /** A date and a time in the phone's format, as iOS or Android writes them. */
-const when = String.raw`\d{1,4}[./-] ?\d{1,2}[./-] ?\d{1,4}\.?,? \d{1,2}[:.]\d\d(?:[:.]\d\d)?(?:\s?[ap]\.? ?m\.?)?`
-const whatsApp = new RegExp(String.raw`^\u200e?(?:\[${when}\]|${when} -) [^:\n]{1,60}: `, 'gimu')
+const when = String.raw`\d{1,4}[./-] ?\d{1,2}[./-] ?\d{1,4}\.?,? \d{1,2}[:.]\d\d(?:[:.]\d\d)?(?:\s?[ap]\.?\s?m\.?)?`
+const whatsApp = new RegExp(String.raw`^[\u200e\u200f]?(?:\[${when}\]|${when} -) [^:\n]{1,60}: `, 'gimu')
 
 const hasKeys =
   (...keys: readonly string[]) =>
@@ -45,13 +47,19 @@ const messengers: readonly (Messenger & { readonly wrote: (head: string) => bool
 /** @param head the beginning of a file */
 export function messengerOf(head: string): Messenger | undefined {
   const found = messengers.find(({ wrote }) => wrote(head))
-  return found && { name: found.name, column: found.column }
+  return (
+    found && {
+      name: found.name,
+      column: found.column,
+      ...(found.name === 'WhatsApp' && { speakers: speakersIn(head) }),
+    }
+  )
 }
 
 const asConversations = `write one conversation per line of a .jsonl file, with the person to imitate as the assistant: ${normalizeConversation}`
 
-export const messengerWarning = ({ name }: Messenger): string =>
-  `A chat from ${name} is read as plain text, not as conversations, so a model will not learn to answer from it. For that, ${asConversations}.`
+export const messengerWarning = ({ name, speakers }: Messenger): string =>
+  `A chat from ${name} is read as plain text, not as conversations, so a model will not learn to answer from it. For that, ${speakers === undefined ? `${asConversations}.` : speakerRemedy(speakers)}`
 
 /** For an export in which no text is found. */
 export const messengerError = (path: string, { name, column }: Messenger, cause: unknown): Error =>

@@ -18,9 +18,13 @@ const maxAbove = 20
  * @param bytes content of the file as UTF-8 with Unix line endings
  * @throws UserError that lists the columns if none matches, or names the malformed row
  */
-export async function* textsOfTable(
+export const textsOfTable = (file: DataFile, bytes: ByteStream, form: TableDialect, records: Records): Rows =>
+  textsOfRows(file, rowsOf(file, bytes, form), form, records)
+
+/** Like `textsOfTable`, for rows that are divided into cells already. */
+export async function* textsOfRows(
   file: DataFile,
-  bytes: ByteStream,
+  batches: AsyncIterable<readonly Row[]> | Iterable<readonly Row[]>,
   form: TableDialect,
   records: Records,
 ): Rows {
@@ -28,7 +32,7 @@ export async function* textsOfTable(
   const above: Row[] = []
   let table: Table | null = null
   let number = 0
-  for await (const rows of rowsOf(file, bytes, form)) {
+  for await (const rows of batches) {
     for (const row of rows) {
       number += 1
       if (table !== null) {

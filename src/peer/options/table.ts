@@ -64,7 +64,7 @@ export const commonOptions = {
   corpus: {
     ...file,
     argument: 'path',
-    help: "text to train on instead of the file's, or in a private run this machine's own: a file or folder with text, tables, JSON or Parquet, optionally compressed as .gz or .zst, a glob pattern for such files, or a Hugging Face data set; `skein data` shows how it is read; example: --corpus hf://roneneldan/TinyStories",
+    help: "text to train on instead of the file's, or in a private run this machine's own: a file or folder with text, documents, tables, JSON or Parquet, optionally compressed as .gz or .zst, a glob pattern for such files, or a Hugging Face data set; `skein data` shows how it is read; example: --corpus hf://roneneldan/TinyStories",
   },
   column: {
     ...named,
@@ -77,6 +77,18 @@ export const commonOptions = {
   answerColumn: {
     ...named,
     help: 'column or field with the answers or labels to learn; example: --answer-column category',
+  },
+  speaker: {
+    ...named,
+    help: 'person to imitate in WhatsApp chats, which are then read as conversations; example: --speaker Ada',
+  },
+  noise: {
+    argument: 'drop|keep',
+    parse(text: string): 'drop' | 'keep' {
+      if (text === 'drop' || text === 'keep') return text
+      throw new RangeError('Expected drop or keep.')
+    },
+    help: 'what to do with base64, SVG and pasted mail headers in texts; example: --noise keep (default: drop)',
   },
   threads: {
     argument: 'n',

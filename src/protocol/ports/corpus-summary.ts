@@ -3,6 +3,27 @@
 export interface LeftOut {
   readonly path: string
   readonly why: string
+  readonly bytes?: number
+  /** How to get its text, if it has any. */
+  readonly remedy?: string
+}
+
+/** The files with one ending that are read, or those that are skipped. */
+export interface FileKind {
+  readonly ending: string
+  readonly isRead: boolean
+  readonly count: number
+  readonly bytes: number
+  /** The first hundred. */
+  readonly paths: readonly string[]
+}
+
+/** Parts of files that are dropped, all of one kind. */
+export interface Noise {
+  /** In the singular, for example `base64 block`. */
+  readonly what: string
+  readonly count: number
+  readonly bytes: number
 }
 
 /** Conversations that nothing is learned from, all for the same reason. */
@@ -51,6 +72,9 @@ export interface CorpusSummary {
   readonly unknown: number
   /** Files that are not read. */
   readonly leftOut: readonly LeftOut[]
+  /** The largest first. */
+  readonly kinds?: readonly FileKind[]
+  readonly noise?: readonly Noise[]
   readonly dropped?: readonly Dropped[]
   readonly unused?: readonly UnusedPart[]
   /** Set if a table is read as plain text, but looks like inputs and labels. */

@@ -1,8 +1,9 @@
-// The keys of `run.data` that say where in its files a dataset is. In a private run, each home has its own.
+// The keys of `run.data` that say how the files of a dataset are read. In a private run, each home has its own.
 import { filterKeys } from '../../base/records.js'
 import type { DataConfig } from './data-schema.js'
 
-export const layoutKeys = ['column', 'promptColumn', 'answerColumn'] as const
+export const columnKeys = ['column', 'promptColumn', 'answerColumn'] as const
+export const layoutKeys = [...columnKeys, 'speaker', 'noise'] as const
 type LayoutKey = (typeof layoutKeys)[number]
 
 export type DataLayout = Readonly<Pick<DataConfig, LayoutKey>>
@@ -14,8 +15,8 @@ export const layoutOf = (given: Given): DataLayout =>
 
 export const hasLayout = (given: Given): boolean => layoutKeys.some((key) => given[key] != null)
 
-export const withoutLayout = <Data extends object>(data: Data) =>
-  filterKeys(data as Record<string, unknown>, (key) => !layoutKeys.some((own) => own === key)) as Data
+export const withoutLayout = <Data extends object>(data: Data, keys: readonly string[] = layoutKeys) =>
+  filterKeys(data as Record<string, unknown>, (key) => !keys.includes(key)) as Data
 
 /** As `--set` takes them. */
 export const layoutAssignments = (given: Given): readonly string[] =>

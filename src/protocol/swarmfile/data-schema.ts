@@ -33,7 +33,7 @@ export const dataSchema = z.strictObject({
     .string()
     .default('builtin')
     .describe(
-      '`builtin`; a path or pattern for text, tables, JSON or Parquet files, optionally compressed with gzip or zstd; `hf://OWNER/NAME` for a Hugging Face data set; for a resnet, a folder with CIFAR-10 or MNIST.',
+      '`builtin`; a path or pattern for text, documents, tables, JSON or Parquet files, optionally compressed with gzip or zstd; `hf://OWNER/NAME` for a Hugging Face data set; for a resnet, a folder with CIFAR-10 or MNIST.',
     ),
   at: z
     .literal('home')
@@ -67,6 +67,17 @@ export const dataSchema = z.strictObject({
       'Column or field with the prompts, or several with commas between them. With `answerColumn`, it makes each row a conversation.',
     ),
   answerColumn: z.string().min(1).optional().describe('Column or field with the answers or labels to learn.'),
+  speaker: z
+    .string()
+    .min(1)
+    .optional()
+    .describe('The person to imitate in WhatsApp chats, which are then read as conversations.'),
+  noise: z
+    .enum(['drop', 'keep'])
+    .optional()
+    .describe(
+      'Whether to `drop` base64, SVG and pasted mail headers from texts, the default, or to `keep` them.',
+    ),
   template: z
     .string()
     .min(1)

@@ -29,6 +29,7 @@ export function textFacts(look: CorpusSummary): readonly (readonly [name: string
   const share = heldOutTokens / (trainTokens + heldOutTokens)
   return [
     ['read', formatsOf(look)],
+    ...kindFacts(look),
     [
       'texts',
       `${count(documents)}${isPart ? ' in the held-out part' : ''}; ${bytes(look.bytes)}${isPart ? ' in total' : ''}`,
@@ -46,6 +47,18 @@ export function textFacts(look: CorpusSummary): readonly (readonly [name: string
   ]
 }
 
+/** Counts and sizes by ending, if there are several files. */
+function kindFacts({ kinds = [] }: CorpusSummary): readonly (readonly [string, string])[] {
+  if (kinds.length === 1 && kinds[0].count === 1) return []
+  return kinds.map(({ ending, isRead, count: many, bytes: size, paths }, i) => [
+    !isRead && kinds[i - 1]?.isRead ? 'skipped' : '',
+    `${(ending || 'other').padEnd(11)} ${several(many, 'file').padEnd(11)} ${bytes(size).padStart(8)}  ${listSome(
+      paths.map((path) => clean(path.split(/[\\/]/).at(-1)!)),
+      many,
+    )}`,
+  ])
+}
+
 const formatsOf = ({ files }: CorpusSummary): string =>
   files
     .map(({ as, count: many }) => (many === 1 ? clean(as) : `${count(many)} files of ${clean(as)}`))
@@ -58,9 +71,9 @@ const excerptOf = ({ example }: CorpusSummary): string => {
 
 /** The account of what is not learned, one reason per line. */
 export function leftOutLines(
-  look: Pick<CorpusSummary, 'leftOut' | 'blank' | 'dropped' | 'unused' | 'isPart'>,
+  look: Pick<CorpusSummary, 'leftOut' | 'blank' | 'dropped' | 'unused' | 'noise' | 'isPart'>,
 ): readonly string[] {
-  const { leftOut, blank, dropped = [], unused = [], isPart } = look
+  const { leftOut, blank, dropped = [], unused = [], noise = [], isPart } = look
   const rows = (many: number, what: string) =>
     `${several(many, what)}${isPart ? ' of the held-out part' : ''}`
   const unusedWords = (alike: readonly UnusedPart[]) => {
@@ -71,22 +84,34 @@ export function leftOutLines(
   }
   const reasons = [...new Set(unused.map(({ why }) => why))]
   return [
-    ...(leftOut.length > 0 ? [leftOutWords(leftOut)] : []),
+    ...skippedLines(leftOut),
+    ...noise.map(({ what, count: many, bytes: size }) => `${rows(many, what)}, ${bytes(size)}`),
     ...(blank > 0 ? [`${rows(blank, 'row')} without text`] : []),
     ...dropped.map(({ why, count: many }) => `${rows(many, 'conversation')}: ${why}`),
     ...reasons.map((reason) => unusedWords(unused.filter(({ why }) => why === reason))),
   ].map(clean)
 }
 
-const leftOutWords = (all: readonly LeftOut[]): string =>
-  listSome(all.map(({ path, why }) => `${clean(path)} (${clean(why)})`))
+const maxReasons = 20
+
+/** A line for each reason, so that a hundred images do not hide one scanned PDF. */
+function skippedLines(all: readonly LeftOut[]): readonly string[] {
+  const reasons = [...new Set(all.map(({ why }) => why))].slice(0, maxReasons)
+  const rest = all.filter(({ why }) => !reasons.includes(why)).length
+  const lines = reasons.map((reason) => {
+    const files = all.filter(({ why }) => why === reason)
+    const [{ remedy }] = files
+    return `${listSome(files.map(({ path }) => path))} (${reason})${remedy === undefined ? '' : `: ${remedy}`}`
+  })
+  return rest === 0 ? lines : [...lines, `${several(rest, 'more file')}, which \`skein data --json\` lists`]
+}
 
 const heldOutWords = (files: CorpusSummary['heldOutFiles']): string =>
   files === undefined ? '' : `: ${listSome(files.map((path) => clean(path)))}`
 
 const maxNamed = 3
 
-function listSome(files: readonly string[]): string {
-  const rest = files.length - maxNamed
+function listSome(files: readonly string[], all = files.length): string {
+  const rest = all - maxNamed
   return `${files.slice(0, maxNamed).join(', ')}${rest > 0 ? ` and ${several(rest, 'more file')}` : ''}`
 }

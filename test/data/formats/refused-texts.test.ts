@@ -1,8 +1,10 @@
 // Files that are not text are recognised by their first bytes, whatever their names.
+
 import assert from 'node:assert/strict'
 import { mkdirSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
+import { openTestText } from '../../../src/data/corpus.js'
 import { corpusSource, silentListener } from '../../../src/data/corpus-source.js'
 import { withFiles } from '../files.js'
 import { refusalOf, textOf } from '../reading.js'
@@ -16,7 +18,7 @@ tar.write('ustar', 257)
 /** What each of them is reported as. */
 const others: Readonly<Record<string, readonly [content: Buffer, what: RegExp]>> = {
   'paper.txt': [latin('%PDF-1.7\n%\xe2\xe3\xcf\xd3\n1 0 obj'), /is a PDF/],
-  'letter.txt': [latin('{\\rtf1\\ansi{\\fonttbl} Hello}'), /a Rich Text Format document/],
+  'memo.txt': [latin('{\\rtf1\\ansi{\\fonttbl} Hello'), /a Rich Text Format document/],
   'letter.doc': [latin('\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1\0\0'), /from an old version of Microsoft Office/],
   'letter.docx': [zip('word/document.xml'), /a Microsoft Word document/],
   'sheet.csv': [zip('xl/workbook.xml'), /a Microsoft Excel workbook/],
@@ -54,7 +56,7 @@ describe('A file that is not text', () => {
       async (folder) => {
         symlinkSync('nowhere', join(folder, 'dead.txt'))
         assert.equal(await textOf(folder), 'geese\n')
-        const { leftOut } = await corpusSource({ corpus: folder }, silentListener)
+        const { leftOut } = await openTestText({ corpus: folder })
         const why = new Map(leftOut.map((one) => [one.path, one.why]))
         assert.equal(leftOut.length, Object.keys(others).length + 1)
         for (const [name, [, what]] of Object.entries(others))

@@ -20,6 +20,8 @@ const options = (changes: Partial<PeerOptions>): PeerOptions =>
     column: null,
     promptColumn: null,
     answerColumn: null,
+    speaker: null,
+    noise: null,
     ...changes,
   }) as PeerOptions
 

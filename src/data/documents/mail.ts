@@ -1,0 +1,61 @@
+// The subject and the decoded body of a mail, or of each one in a mailbox.
+import PostalMime from 'postal-mime'
+import { sum } from '../../base/statistics.js'
+import type { CorpusStats } from '../corpus-stats.js'
+import type { DataFile } from '../data-file.js'
+import { openBytes, streamOf } from '../formats/bytes.js'
+import type { Rows } from '../formats/document.js'
+import { textOfHtml } from '../formats/html.js'
+import { mboxLine } from './detect.js'
+import { encrypted, maxUnpackedBytes, tooLarge } from './unreadable.js'
+
+export async function textOfMail(path: string, bytes: Buffer, found: CorpusStats): Promise<string> {
+  const start = bytes.toString('utf8', 0, 3) === '\ufeff' ? 3 : 0
+  const {
+    subject = '',
+    text = '',
+    html = '',
+    headerLines,
+    attachments,
+  } = await PostalMime.parse(bytes.subarray(start))
+  const body = text.trim() || (await textOfHtml(streamOf(Buffer.from(html)), path))
+  const isSealed = attachments.some(({ mimeType }) => /pgp-encrypted|pkcs7-mime/.test(mimeType))
+  if ((isSealed && body === '') || body.startsWith('-----BEGIN PGP MESSAGE')) throw encrypted(path)
+  found.dropNoise('mail header', sum(headerLines.map(({ line }) => line.length + 1)))
+  for (const { content } of attachments) found.dropNoise('mail attachment', Buffer.byteLength(content))
+  return `${subject}\n\n${body}`.trim()
+}
+
+export async function* textsOfMailbox(file: DataFile, found: CorpusStats): Rows {
+  for await (const message of messagesOf(file)) {
+    const bytes = Buffer.from(
+      message.slice(message.indexOf('\n') + 1).replace(/\n>(>*From )/g, '\n$1'),
+      'latin1',
+    )
+    // One bad message must not cost the thousands beside it.
+    const text = await textOfMail(file.name, bytes, found).catch(() => null)
+    if (text === null) found.dropNoise('encrypted or damaged mail', bytes.length)
+    else yield text
+  }
+}
+
+const between = new RegExp(`\\n(?=${mboxLine.source})`)
+/** Longer than the line between two messages, which may span two pieces. */
+const overlap = 500
+
+async function* messagesOf(file: DataFile): AsyncGenerator<string, void, undefined> {
+  let [begun, tail] = ['', '']
+  for await (const piece of openBytes(file)) {
+    const parts = (tail + Buffer.from(piece).toString('latin1')).split(between)
+    const last = parts.pop()!
+    for (const part of parts) {
+      yield begun + part
+      begun = ''
+    }
+    begun += last.slice(0, -overlap)
+    tail = last.slice(-overlap)
+    if (begun.length > maxUnpackedBytes)
+      throw tooLarge(`a message in ${file.name}`, 'delete it from the mailbox')
+  }
+  yield begun + tail
+}

@@ -1,0 +1,60 @@
+// Why a document gives no text, and the limits on what is read into memory.
+import { UserError } from '../../base/user-error.js'
+import type { DataFile } from '../data-file.js'
+import { openBytes } from '../formats/bytes.js'
+
+/** Ends the command if the file was named, and only skips it in a folder. */
+export class Unreadable extends UserError {
+  /** @param why follows the name of the file, for example `is encrypted` */
+  constructor(path: string, why: string, remedy: string, cause?: unknown) {
+    super('data', `${path} ${why}`, remedy, { cause })
+  }
+}
+
+export const maxUnpackedBytes = 256 * 2 ** 20
+/** Real documents stay far below this, and the XML parser takes longer for each tag the deeper it is. */
+export const maxDepth = 1_000
+
+export const resave = 'open it in its own program, save it as plain text or CSV, and use that file'
+
+export const tooLarge = (path: string, remedy = resave): Error =>
+  new Unreadable(
+    path,
+    `unpacks to more than ${maxUnpackedBytes / 2 ** 20} MiB, the limit for one file`,
+    remedy,
+  )
+
+export const tooDeep = (path: string): Error =>
+  new Unreadable(path, `is nested more than ${maxDepth} levels deep`, resave)
+
+export const withoutPassword = 'save a copy that is not encrypted, and use that file'
+export const encrypted = (path: string): Error => new Unreadable(path, 'is encrypted', withoutPassword)
+
+const speaksForItself = (error: unknown): error is Error =>
+  error instanceof UserError ||
+  (error as Error).name === 'AbortError' ||
+  (error as NodeJS.ErrnoException).code === 'ERR_MODULE_NOT_FOUND'
+
+/** Whatever a parser throws means that the file is not what it should be. @param what for example `a PDF` */
+export const damaged = (path: string, what: string, cause: unknown): Error =>
+  speaksForItself(cause)
+    ? cause
+    : new Unreadable(
+        path,
+        `is ${what}, but damaged: ${(cause as Error).message.split(/\.(\s|$)/)[0]}`,
+        'save or download it again, and use that file',
+        cause,
+      )
+
+/** @throws Unreadable beyond the limit */
+export async function wholeOf(file: DataFile, remedy?: string): Promise<Buffer> {
+  if (file.bytes > maxUnpackedBytes) throw tooLarge(file.name, remedy)
+  const pieces: Uint8Array[] = []
+  let length = 0
+  for await (const piece of openBytes(file)) {
+    length += piece.length
+    if (length > maxUnpackedBytes) throw tooLarge(file.name, remedy)
+    pieces.push(piece)
+  }
+  return Buffer.concat(pieces)
+}
