@@ -5,10 +5,11 @@ import { UserError } from '../../base/user-error.js'
 import { builtinName } from '../../data/corpus.js'
 import type { CorpusListener, ReaderVersion } from '../../data/corpus-source.js'
 import { dataError } from '../../data/data-error.js'
-import type { HomeText } from '../../protocol/outer/home-shares.js'
+import { type HomeText, usualHomeSteps } from '../../protocol/outer/home-shares.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'
 import type { DataManifest, Genesis } from '../../protocol/swarmfile/genesis.js'
 import { leastTokensOf } from '../../protocol/swarmfile/private.js'
+import { isFineTune } from '../../protocol/swarmfile/recipe.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { ownFile } from '../join/founding.js'
 import { examplesOf, type RunFigures } from '../setup.js'
@@ -32,7 +33,12 @@ export async function loadOwnText(
 ): Promise<FittedText> {
   const { corpus } = written.data
   if (corpus === ownFile || corpus === builtinName) throw noOwnText()
-  const whole = withValues(written, { 'data.shards': 1 })
+  // Only a founder has `warmStart`, so a stored run keeps the shares that it began with.
+  const choosesSteps = isFineTune(written) && written.data.homeSteps === undefined
+  const whole = withValues(written, {
+    'data.shards': 1,
+    ...(choosesSteps && { 'data.homeSteps': usualHomeSteps }),
+  })
   const dataset = await loadDataset(whole, corpus, listener, { texts, rules })
   const [tokens, least] = [dataset.tokens.train.length, leastTokensOf(written)]
   if (tokens < least)

@@ -2,7 +2,7 @@
 // would be learned by heart. So each home has a quota, and all work through theirs at the same pace.
 import { sum } from '../../base/statistics.js'
 import { passesOf, passOf } from '../inner/passes.js'
-import { leastTokensOf } from '../swarmfile/private.js'
+import { hasShares, leastTokensOf } from '../swarmfile/private.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
 
@@ -50,19 +50,48 @@ export interface Quotas {
   readonly passes: number
 }
 
-/** No text is read more than this many times as often as in one place, nor as all on average with equal shares. */
+/** The run takes at most this many times the passes of one machine, and with equal shares a text those of all on average. */
 const maxRepeats = 4
+
+/** `run.data.homeSteps` of a new fine-tune: about what facts need to be learned. */
+export const usualHomeSteps = 150
+/** The longer the answers, the fewer passes until they are only learned by heart. */
+const smallHome = { ofLargest: 0.5, passes: 32, passesTimesAnswer: 600 }
+
+/**
+ * The steps that a small text needs. On one machine, its examples stand in the same batches as those that they must be
+ * told apart from. A home by itself learns to give its answers to every question, which the next round of the others
+ * undoes. Only many such exchanges tie an answer to its question, and a share by size has too few.
+ *
+ * @param ofLargest the steps of the largest text
+ */
+export const neededSteps = (
+  { passSteps, answerTokens }: HomeText,
+  ofLargest: number,
+  wanted: number,
+): number =>
+  answerTokens === undefined
+    ? 0
+    : Math.min(
+        wanted,
+        smallHome.ofLargest * ofLargest,
+        passSteps * Math.min(smallHome.passes, smallHome.passesTimesAnswer / answerTokens),
+      )
 
 export function quotasOf(homes: readonly Home[], run: RunConfig, stop: StopConfig): Quotas {
   const whole = sum(homes.map(({ text }) => text.passSteps))
   // Short answers need more passes than plain text.
   const autos = homes.map(({ text }) => passOf(whole, text.answerTokens, run.adapter !== undefined).auto)
   const most = Math.max(1, ...autos)
+  const ofLargest = Math.max(...homes.map(({ text }, i) => text.passSteps * autos[i]))
+  const wanted = hasShares(run) ? (run.data.homeSteps ?? 0) : 0
   const quotas = homes.map(({ text, steps }, i) => {
     const size =
       run.data.shares === 'equal'
         ? Math.min(whole / homes.length, maxRepeats * text.passSteps)
-        : text.passSteps * (stop.epochs === 'auto' ? autos[i] / most : 1)
+        : stop.epochs === 'auto'
+          ? Math.max(text.passSteps * (autos[i] / most), neededSteps(text, ofLargest, wanted) / most)
+          : text.passSteps
     return { size, done: steps / size, leastSteps: leastSteps(text, run) }
   })
   const auto = Math.round(most * Math.min(maxRepeats, Math.max(1, sum(sharesOfLargest(quotas)))))

@@ -47,6 +47,14 @@ export const dataSchema = z.strictObject({
     .describe(
       'How the homes of a private run share the steps: by the `size` of their texts, the default; in `equal` parts; or by the `speed` of their machines, so that none waits.',
     ),
+  homeSteps: z
+    .number()
+    .int()
+    .nonnegative()
+    .optional()
+    .describe(
+      'Steps that a home with few, short answers is brought up to, if a private run chooses its passes and shares by `size`. A new fine-tune sets 150; 0 keeps the shares strictly by size.',
+    ),
   leastTokens: count
     .optional()
     .describe(

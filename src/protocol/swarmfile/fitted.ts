@@ -3,6 +3,7 @@
 import type { RunConfig } from './run-schema.js'
 
 export const fittedKeys = [
+  'data.homeSteps',
   'data.shards',
   'inner.batch',
   'inner.minLearningRate',

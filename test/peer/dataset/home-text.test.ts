@@ -38,6 +38,13 @@ describe("A home's text", () => {
     assert.notEqual(await revision(1), await revision(1, 'run.data.tokenizer=gpt2'))
   })
 
+  it('gets its least steps only from the founder of a fine-tune', async () => {
+    const stepsWith = async (...set: string[]) => (await loaded(...set)).run.data.homeSteps
+    assert.equal(await stepsWith('run.warmStart=model'), 150)
+    assert.equal(await stepsWith('run.warmStart=model', 'run.data.homeSteps=0'), 0)
+    assert.equal(await stepsWith(), undefined)
+  })
+
   it("is not named in the run's settings, even if it is public", () => {
     const { data } = portableRun(runWith('run.data.corpus=hf://clinic/letters', 'run.data.column=diagnosis'))
     assert.doesNotMatch(JSON.stringify(data), /clinic|diagnosis/)

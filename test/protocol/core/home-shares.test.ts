@@ -21,6 +21,22 @@ describe('Homes', () => {
     assert.equal(homesOf(...Array(10).fill(4)).auto, 4 * alone)
   })
 
+  it('bring few, short answers up to the steps that facts need, in runs that were founded so', () => {
+    const share = (sizes: number[], answerTokens?: number, { homeSteps = 150, epochs = 0 } = {}) => {
+      const homes = sizes.map((passSteps) => ({
+        text: { tokens: 200 * passSteps, passSteps, answerTokens, examples: 1, revision: 0 },
+        steps: 0,
+      }))
+      const data = { ...run.data, ...(homeSteps > 0 && { homeSteps }) }
+      const [large, small] = quotasOf(homes, { ...run, data }, { epochs: epochs || 'auto' }).quotas
+      return Number((small.size / large.size).toFixed(3))
+    }
+    assert.equal(share([20, 4], 8), 0.5)
+    const bySize = [share([20, 4]), share([20, 4], 300), share([2_000, 400], 8)]
+    assert.deepEqual(bySize, [0.2, 0.2, 0.2])
+    assert.deepEqual([share([20, 4], 8, { homeSteps: 0 }), share([20, 4], 8, { epochs: 3 })], [0.2, 0.2])
+  })
+
   it('weigh a small text more, up to a bound, unless the model is trained already', () => {
     const { quotas } = homesOf(1_000, 100, 1)
     const weights = (isWarm: boolean) => quotas.map((_, own) => homeWeight(quotas, own, isWarm).toFixed(1))

@@ -1,5 +1,7 @@
 // The leader of a private run tells all members how each home is doing, as workers have no ledger to look it up in.
+
 import { sum } from '../../../base/statistics.js'
+import { neededSteps, usualHomeSteps } from '../../outer/home-shares.js'
 import { hasShares, isPrivate, maxHomes } from '../../swarmfile/private.js'
 import type { LeaderState } from '../leader-state.js'
 import { presentMembers } from '../ledger/ledger.js'
@@ -52,4 +54,17 @@ export function warnOfAbsence(ctx: StepContext, name: string): void {
   const amends = hasShares(ctx.state.setup.run) ? ' It makes up for its steps when it is back.' : ''
   const message = `While ${name} is away, the model does not learn its text, and forgets some of it.${amends}`
   report(ctx, { type: 'warning', message })
+}
+
+/** At the end of a fine-tune. A home's loss does not show this, as it falls with the mere form of the answers. */
+export function warnOfSmallHomes(ctx: StepContext): void {
+  const { lead, setup } = ctx.state
+  if (lead === null || !setup.isWarm || !isPrivate(setup.run) || setup.run.data.shares === 'equal') return
+  const { present } = standingOf(lead.head, setup)
+  const most = Math.max(...present.map(({ home }) => home.steps))
+  for (const { name, home } of present) {
+    if (home.steps >= neededSteps(home.text, most, usualHomeSteps) / 2) continue
+    const message = `${name} took only ${home.steps} steps, against ${most} of another home, so the model may not have learned its answers. A new fine-tune gives it more if you leave its end and its shares to skein; --set run.data.shares=equal does so at the cost of the larger homes.`
+    report(ctx, { type: 'warning', message })
+  }
 }

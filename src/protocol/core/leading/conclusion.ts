@@ -9,7 +9,7 @@ import { isJudging } from '../following/pulse.js'
 import { isSavingResult, saveResult } from '../following/saving-best.js'
 import { stopWork } from '../following/worker.js'
 import { finalToValidate } from '../homes/own-loss.js'
-import { tellHomes } from '../homes/table.js'
+import { tellHomes, warnOfSmallHomes } from '../homes/table.js'
 import type { LeaderState } from '../leader-state.js'
 import { presentMembers } from '../ledger/ledger.js'
 import type { FinalStats } from '../messages.js'
@@ -214,6 +214,7 @@ function conclude(ctx: StepContext): void {
   const latest = latestLoss(ctx.state)
   emit(ctx, { type: 'checkpoint', version, loss: latest?.version === version ? latest.loss : null })
   tellHomes(ctx)
+  warnOfSmallHomes(ctx)
   summarise(ctx, lead, replica, ending)
   const { setup, epoch } = ctx.state
   for (const id of remainingPeers(lead))

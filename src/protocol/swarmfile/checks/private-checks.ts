@@ -8,7 +8,9 @@ export function privateRun(file: Unvalidated): readonly Problem[] {
   const data = group(run.data)
   if (data.at !== 'home')
     return [
-      ...['shares', 'leastTokens'].flatMap((key) => (data[key] === undefined ? [] : [['run', 'data', key]])),
+      ...['shares', 'homeSteps', 'leastTokens'].flatMap((key) =>
+        data[key] === undefined ? [] : [['run', 'data', key]],
+      ),
       ...list(file.peers).flatMap((peer, at) =>
         group(peer).corpus === undefined ? [] : [['peers', at, 'corpus']],
       ),
