@@ -49,9 +49,13 @@ export async function loadOwnText(
   return { dataset, run: fittedRun(whole, dataset) }
 }
 
-/** A run's settings as they were before they were fitted to the founder's text. Replay is the same for all sites. */
+/** A run's settings as they were before they were fitted to the founder's text. Template and replay are the same for all sites. */
 export function unfitted(run: RunConfig, { written }: Genesis): RunConfig {
-  const before = withValues(run, { ...written, 'inner.replay': run.inner.replay ?? null })
+  const before = withValues(run, {
+    ...written,
+    'data.template': run.data.template ?? null,
+    'inner.replay': run.inner.replay ?? null,
+  })
   return canGrow(run.model) ? before : { ...before, model: run.model }
 }
 

@@ -8,8 +8,10 @@ import { isExternal, isLoop } from '../../protocol/swarmfile/external.js'
 import { type Genesis, runIdOf } from '../../protocol/swarmfile/genesis.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
+import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { findCustomModel } from '../checkpoints/custom-model.js'
 import { warmStartOf } from '../checkpoints/warm-start.js'
+import { withWritableEnd } from '../dataset/answer-end.js'
 import { corpusReports } from '../dataset/corpus-reports.js'
 import { type Dataset, unknownData } from '../dataset/dataset.js'
 import { type FittedText, loadCommonText } from '../dataset/fitted-run.js'
@@ -74,11 +76,13 @@ export async function foundNewRun(
   const listener = corpusReports(reporter, stop)
   const cluster = clusterFor(options, swarm, { before: null, member: null })
   const texts = textsBeside(options.folder)
+  const load = (written: RunConfig) =>
+    isPrivate(written)
+      ? loadOwnText(written, corpusReports(reporter.privately, stop), texts)
+      : loadCommonText(written, listener, texts)
   const { dataset, run } = isLoop(swarm.run)
     ? { dataset: unknownData, run: swarm.run }
-    : isPrivate(swarm.run)
-      ? await loadOwnText(swarm.run, corpusReports(reporter.privately, stop), texts)
-      : await loadCommonText(swarm.run, listener, texts)
+    : await withWritableEnd(swarm.run, load, listener)
   const external = isExternal(run) ? await foundExternal(run, options, { reporter, stop }) : undefined
   const start = external?.start ?? (await warmStartOf(run, dataset, listener))
   const steps = options.isStopTyped ? null : external?.program?.hello.steps

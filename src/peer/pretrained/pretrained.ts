@@ -179,7 +179,7 @@ interface Weights {
 }
 
 /** Large models are split into several files, with an index that tells which tensor is in which. */
-async function readWeights(folder: string): Promise<Weights> {
+export async function readWeights(folder: string): Promise<Weights> {
   const path = join(folder, WEIGHTS)
   if (existsSync(path)) return { path, tensors: await openSafetensors(path) }
   const index = join(folder, INDEX)

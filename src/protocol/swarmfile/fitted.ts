@@ -5,6 +5,7 @@ import type { RunConfig } from './run-schema.js'
 export const fittedKeys = [
   'data.homeSteps',
   'data.shards',
+  'data.template',
   'inner.batch',
   'inner.minLearningRate',
   'inner.replay',
@@ -14,9 +15,9 @@ export const fittedKeys = [
 ] as const
 
 /** Null for a key that is not set. */
-export type FittedValues = Partial<Record<(typeof fittedKeys)[number], number | null>>
+export type FittedValues = Partial<Record<(typeof fittedKeys)[number], number | string | null>>
 
-type Groups = Readonly<Record<string, Readonly<Record<string, number | undefined>>>>
+type Groups = Readonly<Record<string, Readonly<Record<string, number | string | undefined>>>>
 
 export function withValues(run: RunConfig, values: FittedValues = {}): RunConfig {
   const groups = { ...(run as unknown as Groups) }

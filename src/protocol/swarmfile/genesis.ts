@@ -87,7 +87,7 @@ const genesisSchema = z.strictObject({
   /** The swarm file's stop rule, if `--for` or `--until` replaced it. */
   stopOfFile: stopSchema.optional(),
   /** What the swarm file says for the keys of `run` that were fitted to the data. */
-  written: z.partialRecord(z.enum(fittedKeys), z.number().nullable()).optional(),
+  written: z.partialRecord(z.enum(fittedKeys), z.union([z.number(), z.string()]).nullable()).optional(),
   data: dataManifestSchema,
   clusters: z.array(clusterSchema).min(1),
   /** In hierarchical runs, the name of the peer that founds each cluster's swarm. */

@@ -1,0 +1,91 @@
+// Makes sure that a fine-tune can learn to end its answers. A base model often has a chat template whose marks it never
+// saw, and adapters leave their rows frozen.
+import { UserError } from '../../base/user-error.js'
+import { chatmlFor } from '../../data/chat/chatml.js'
+import { templateOf } from '../../data/chat/template.js'
+import type { CorpusListener } from '../../data/corpus-source.js'
+import { endsOf, singleToken } from '../../data/special-tokens.js'
+import type { Tokenizer } from '../../data/tokenizer.js'
+import { withValues } from '../../protocol/swarmfile/fitted.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
+import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
+import type { LazyTensor } from '../../protocol/vectors/layout.js'
+import { openStoredModel } from '../checkpoints/stored-model.js'
+import { ensureLocalModel } from '../pretrained/hub-model.js'
+import { isPretrained, readWeights } from '../pretrained/pretrained.js'
+import { distinctness, headAmong } from '../pretrained/untrained-tokens.js'
+import { StoreError } from '../store/store-error.js'
+import type { FittedText } from './fitted-run.js'
+
+/**
+ * `<|im_end|>` has 0.015 in SmolLM2-135M, and 0.14 after its instruction tuning. A model that names a token as its eos
+ * is believed, unless the row is a copy of another.
+ */
+const leastDistinctness = { mark: 0.05, eos: 0.001 }
+
+/**
+ * Loads the data of a new run, and again with another template if the model cannot write the end of answers.
+ *
+ * @throws UserError if no other token can take its place
+ */
+export async function withWritableEnd(
+  written: RunConfig,
+  load: (run: RunConfig) => Promise<FittedText>,
+  listener: CorpusListener,
+): Promise<FittedText> {
+  const text = await load(written)
+  const { tokens, tokenizer } = text.dataset
+  const { warmStart, adapter, data } = written
+  // Other homes may have conversations.
+  const mayAnswer = tokens.isOfAnswers || isPrivate(written)
+  if (!mayAnswer || warmStart === undefined || adapter === undefined || tokenizer === null) return text
+  const head = await headOf(await ensureLocalModel(warmStart, listener), written, listener)
+  if (head === undefined) {
+    listener.warn(
+      `skein cannot read the output layer of ${warmStart}, and so cannot tell whether it can end an answer. If answers run on, start from an instruction-tuned model.`,
+    )
+    return text
+  }
+  const template = await mendedTemplate(data.template ?? chatmlFor(tokenizer), tokenizer, head, listener)
+  return template === null ? text : load(withValues(written, { 'data.template': template }))
+}
+
+async function headOf(place: string, { model }: RunConfig, listener: CorpusListener) {
+  try {
+    return headAmong(
+      (await (isPretrained(place) ? readWeights(place) : openStoredModel(place, listener))).tensors,
+    )
+  } catch (error) {
+    // transformers reads more types of tensors, and reports a damaged file itself.
+    if (model.kind === 'transformers' && error instanceof StoreError) return undefined
+    throw error
+  }
+}
+
+/** Null if the template is fine as it is. */
+async function mendedTemplate(
+  source: string,
+  tokenizer: Tokenizer,
+  head: LazyTensor,
+  listener: CorpusListener,
+): Promise<string | null> {
+  const isUntrained = async (id: number) =>
+    (await distinctness(head, id)) < leastDistinctness[endsOf(tokenizer).includes(id) ? 'eos' : 'mark']
+  const mark = templateOf(source).ending.trim()
+  const id = singleToken(tokenizer, mark)
+  if (id === null || !(await isUntrained(id))) return null
+  const problem = `ends answers with ${mark}, which this model was never trained to write, and adapters cannot teach it a new token`
+  for (const other of endsOf(tokenizer)) {
+    const eos = tokenizer.decode([other])
+    const mended = source.replaceAll(mark, () => eos)
+    if ((await isUntrained(other)) || singleToken(tokenizer, templateOf(mended).ending.trim()) !== other)
+      continue
+    listener.warn(`The chat template ${problem}. The run and its exports use ${eos} in its place.`)
+    return mended
+  }
+  throw new UserError(
+    'config',
+    `the chat template ${problem}, so its answers would never end`,
+    'start from an instruction-tuned model, or train all weights with --set run.adapter=null',
+  )
+}

@@ -1,0 +1,88 @@
+// Fine-tunes of base models that never saw the token with which their chat template ends an answer.
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { peerId } from '../../../src/base/ids.js'
+import { openTokens } from '../../../src/base/node/token-file.js'
+import { warmStartAssignments } from '../../../src/cli/supervisor/warm-start-options.js'
+import { silentListener } from '../../../src/data/corpus-source.js'
+import { withWritableEnd } from '../../../src/peer/dataset/answer-end.js'
+import { loadCommonText } from '../../../src/peer/dataset/fitted-run.js'
+import { unfitted } from '../../../src/peer/dataset/home-text.js'
+import { checkSameRun, foundRun } from '../../../src/peer/join/founding.js'
+import { readSafetensors, writeSafetensors } from '../../../src/peer/store/safetensors-file.js'
+import { readSwarmFile } from '../../../src/peer/swarm-source.js'
+import { genesisText, parseGenesis } from '../../../src/protocol/swarmfile/genesis.js'
+import { Workplace } from '../../cli/processes.js'
+import { assistant, jsonLines, user } from '../../data/chat/marked.js'
+import { chatModel, FIRST_ADDED, saveModel } from '../pretrained/model-folder.js'
+
+const [endOfText, imStart, imEnd] = [FIRST_ADDED, FIRST_ADDED + 1, FIRST_ADDED + 2]
+
+describe('The end of answers', () => {
+  const place = new Workplace()
+  const at = (...names: string[]) => join(place.folder, ...names)
+  before(() => {
+    const chats = Array.from({ length: 20 }, (_, i) => ({ messages: [user(`Bird ${i}?`), assistant('ooo')] }))
+    writeFileSync(at('chats.jsonl'), jsonLines(...chats))
+  })
+  after(() => place.remove())
+
+  /** @param untrained tokens whose rows are `apart` of the usual distance from that of `<|im_start|>` */
+  async function founded(untrained: number[], { apart = 0.015, config = {}, set = [] as string[] } = {}) {
+    const own = {
+      ...(chatModel.files['tokenizer_config.json'] as object),
+      eos_token: '<|endoftext|>',
+      ...config,
+    }
+    await saveModel(at('base'), { ...chatModel, files: { 'tokenizer_config.json': own } })
+    const { tensors } = await readSafetensors(at('base', 'model.safetensors'))
+    const {
+      data,
+      shape: [, width],
+    } = tensors.get('model.embed_tokens.weight')!
+    for (const id of untrained)
+      for (let i = 0; i < width; i++)
+        data[id * width + i] = apart * data[id * width + i] + (1 - apart) * data[imStart * width + i]
+    await writeSafetensors(at('base', 'model.safetensors'), [...tensors.values()], {})
+
+    const file = 'peers/finetune.yaml'
+    const from = await warmStartAssignments(at('base'), { file, set: [] })
+    const swarm = readSwarmFile(file, [...from, `run.data.corpus=${at('chats.jsonl')}`, ...set])
+    const warnings: string[] = []
+    const listener = { ...silentListener, warn: (message: string) => warnings.push(message) }
+    const { run, dataset } = await withWritableEnd(swarm.run, loadCommonText, listener)
+    const train = openTokens(dataset.tokens.train)
+    const learned = [endOfText, imEnd].filter((id) => train.subarray(0, train.length).includes(id))
+    return { swarm, run, dataset, warnings, learned }
+  }
+
+  it("is the model's own eos if it cannot write the template's, or that of ChatML", async () => {
+    for (const config of [{}, { chat_template: null }]) {
+      const { learned, warnings } = await founded([imEnd], { config })
+      assert.deepEqual(learned, [endOfText])
+      assert.match(warnings.join(), /with <\|im_end\|>, which this model was never.*use <\|endoftext\|>/)
+    }
+  })
+
+  it('is then the same for every home, and the run still matches its swarm file', async () => {
+    const { swarm, run, dataset } = await founded([imEnd])
+    const genesis = parseGenesis(genesisText(foundRun(swarm, dataset.manifest, {}, peerId('wren'), run)))
+    checkSameRun(genesis, swarm.run)
+    assert.equal(unfitted(genesis.run, genesis).data.template, run.data.template)
+  })
+
+  it('stays after instruction tuning, if the model names it as its eos, or if all weights are trained', async () => {
+    for (const how of [
+      { apart: 0.14 },
+      { config: { eos_token: '<|im_end|>' } },
+      { set: ['run.adapter=null'] },
+    ]) {
+      const { learned, warnings } = await founded([imEnd], how)
+      assert.deepEqual([learned, warnings], [[imEnd], []])
+    }
+  })
+
+  it('is refused before training if the model can write no end at all', () =>
+    assert.rejects(founded([imEnd, endOfText], { apart: 0 }), /answers would never end/))
+})
