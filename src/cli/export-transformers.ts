@@ -1,8 +1,10 @@
 // Exports the result of a run that transformers trained. transformers and PEFT write the weights themselves.
+
 import { join, resolve } from 'node:path'
 import { sum } from '../base/statistics.js'
 import { UserError } from '../base/user-error.js'
-import { copyTokenizer, openTransformers } from '../peer/external/trained-transformers.js'
+import { completeExport } from '../peer/external/export-files.js'
+import { openTransformers } from '../peer/external/trained-transformers.js'
 import { writeFileAtomically } from '../peer/store/atomic.js'
 import { elements } from '../protocol/vectors/layout.js'
 import type { Io } from './io.js'
@@ -25,7 +27,7 @@ export async function exportTransformers(
   { what, folder, part, isGguf }: Request,
   io: Io,
 ): Promise<readonly string[]> {
-  const { transformers: base, theta, template, origin = {} } = trained
+  const { transformers: base, theta, tokenizer, template, origin = {} } = trained
   if (isGguf)
     throw new UserError(
       'usage',
@@ -47,7 +49,8 @@ export async function exportTransformers(
     const merges = adapter !== undefined && part === 'whole'
     await trainer.save(theta, resolve(folder), merges).finally(() => trainer.close())
   })
-  await copyTokenizer(base.folder, folder, template)
+  const speech = { tokenizer, template, learnedAnswers: origin.data?.learned !== undefined }
+  for (const warning of await completeExport(base.folder, folder, speech)) warningOn(io)(warning)
   const parameters = sum(
     tensors.map(({ shape, frozen }) => (adapter && frozen === undefined ? 0 : elements(shape))),
   )
@@ -61,6 +64,9 @@ export async function exportTransformers(
   return [
     `${folder} holds the adapters of ${what}. To use them in Python:`,
     '  from peft import AutoPeftModelForCausalLM',
-    `  model = AutoPeftModelForCausalLM.from_pretrained(${JSON.stringify(folder)})`,
+    '  from transformers import GenerationConfig',
+    // PEFT would keep the base's, which may lack the end of answers.
+    `  ends = GenerationConfig.from_pretrained(${JSON.stringify(folder)})`,
+    `  model = AutoPeftModelForCausalLM.from_pretrained(${JSON.stringify(folder)}, generation_config=ends)`,
   ]
 }

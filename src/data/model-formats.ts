@@ -160,3 +160,10 @@ async function jsonIn({ files }: ModelFiles, path: string): Promise<unknown> {
     return undefined
   }
 }
+
+/** They prepare images, video or audio for a model. skein only passes them on to exports. */
+export const processorFiles = [
+  'preprocessor_config.json',
+  'processor_config.json',
+  'video_preprocessor_config.json',
+]

@@ -10,6 +10,7 @@ import {
   isPeftAmong,
   isWhole,
   peftFiles,
+  processorFiles,
   unsupportedFormat,
   weightsAmong,
 } from '../model-formats.js'
@@ -34,6 +35,7 @@ const described = [
   'special_tokens_map.json',
   'chat_template.jinja',
   'generation_config.json',
+  ...processorFiles,
   'README.md',
   'config.json',
 ]

@@ -1,6 +1,5 @@
 // Uses the result of a run that transformers trained: to measure it, to write with it, or to export it.
-import { existsSync } from 'node:fs'
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { UserError } from '../../base/user-error.js'
@@ -12,7 +11,6 @@ import { TransformersTrainer } from '../../training/external/transformers-traine
 import { type Tensors, tensorDifference, tensorsSchema } from '../../training/model/external.js'
 import { thetaIn } from '../checkpoints/checkpoint-file.js'
 import { readJson } from '../pretrained/pretrained.js'
-import { writeFileAtomically } from '../store/atomic.js'
 import { baseOfCheckpoints, type TransformersBase } from './transformers-model.js'
 
 export interface TrainedTransformers extends TransformersBase {
@@ -58,13 +56,4 @@ export async function openTransformers(
     `${base.folder} is not the model that the run started from: ${difference}`,
     'put that model there again, and use the version of transformers that trained it',
   )
-}
-
-const tokenizerFiles = ['tokenizer.json', 'tokenizer_config.json', 'special_tokens_map.json']
-
-/** Gives an export the base's tokenizer, with the run's chat template. */
-export async function copyTokenizer(from: string, to: string, template: string | null): Promise<void> {
-  for (const name of tokenizerFiles.filter((one) => existsSync(join(from, one))))
-    await writeFileAtomically(join(to, name), [await readFile(join(from, name))])
-  if (template !== null) await writeFileAtomically(join(to, 'chat_template.jinja'), [Buffer.from(template)])
 }

@@ -36,12 +36,12 @@ export function exportedTokens(speech: TokenConventions): SpecialTokens {
 /** @param format GGUF is for llama.cpp and Ollama, a folder for transformers */
 export function tokenWarnings(
   speech: TokenConventions,
-  decoder: Decoder,
+  decoder: Decoder | null,
   format: 'gguf' | 'folder',
 ): readonly string[] {
   const { template, tokenizer } = speech
   const ending = template == null ? '' : templateOf(template).ending
-  const variant = decoder.kind === 'llama' ? decoder.config.variant : 'gpt'
+  const variant = decoder?.kind === 'llama' ? decoder.config.variant : 'gpt'
   const isOverridden = variant === (format === 'gguf' ? 'qwen3' : 'qwen2') && !splitsLikeQwen(tokenizer)
   const warnings = [
     ending !== '' &&

@@ -52,7 +52,7 @@ export async function pretrainedTokens(
 }
 
 /** An unreadable file counts as missing, because a model can do without any of these. */
-export const objectsIn = (folder: string, ...names: readonly string[]): Promise<object[]> =>
+export const objectsIn = (folder: string, ...names: readonly string[]): Promise<Record<string, unknown>[]> =>
   Promise.all(
     names.map(async (name) => {
       try {

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import torch
 from peft import AutoPeftModelForCausalLM
-from transformers import AutoModelForCausalLM, AutoTokenizer, Gemma3ForCausalLM, Gemma3TextConfig
+from transformers import AutoModelForCausalLM, AutoTokenizer, Gemma3ForCausalLM, Gemma3TextConfig, GenerationConfig
 
 command, *folders = sys.argv[1:]
 for folder in folders:
@@ -14,13 +14,18 @@ for folder in folders:
         torch.manual_seed(0)
         sizes = {"hidden_size": 32, "intermediate_size": 64, "num_hidden_layers": 2, "head_dim": 16}
         heads = {"num_attention_heads": 2, "num_key_value_heads": 1, "initializer_range": 0.2}
-        tokens = {"vocab_size": len(tokenizer), "bos_token_id": 258, "eos_token_id": 259, "pad_token_id": 257}
+        # As in a base model, its eos is not the end of answers.
+        tokens = {"vocab_size": len(tokenizer), "bos_token_id": 258, "eos_token_id": 257, "pad_token_id": 257}
         Gemma3ForCausalLM(Gemma3TextConfig(**sizes, **heads, **tokens)).save_pretrained(folder)
         continue
     is_adapter = (Path(folder) / "adapter_config.json").exists()
-    model = (AutoPeftModelForCausalLM if is_adapter else AutoModelForCausalLM).from_pretrained(folder)
+    model = (
+        AutoPeftModelForCausalLM.from_pretrained(folder, generation_config=GenerationConfig.from_pretrained(folder))
+        if is_adapter
+        else AutoModelForCausalLM.from_pretrained(folder)
+    )
     asked = tokenizer.apply_chat_template(
         [{"role": "user", "content": "Bird 7?"}], add_generation_prompt=True, return_tensors="pt"
     )
     written = model.generate(**asked, max_new_tokens=12, do_sample=False)[0, asked["input_ids"].shape[1] :]
-    print(tokenizer.decode(written, skip_special_tokens=True))
+    print(tokenizer.decode(written))

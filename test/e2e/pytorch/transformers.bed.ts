@@ -62,7 +62,10 @@ describe('A model of transformers', () => {
       skein('export', 'friend', '--out', 'merged'),
       skein('export', 'run', '--adapter', '--out', 'peft'),
     ])
-    assert.equal(runPython([helper('gemma.py'), 'answer', at('merged'), at('peft')]), 'Geese.\nGeese.\n')
+    assert.equal(
+      runPython([helper('gemma.py'), 'answer', at('merged'), at('peft')]),
+      'Geese.<|im_end|>\n'.repeat(2),
+    )
     assert.match((await place.run('export', 'run', '--gguf')).stderr, /exports it for transformers only/)
   })
 
