@@ -43,13 +43,13 @@ describe('A browser that opened the link of a run with adapters', () => {
     await nest.close()
   })
 
-  async function founding(name: string, context: number, template?: string): Promise<Partial<PeerOptions>> {
+  async function founding(name: string, context: number, data = {}): Promise<Partial<PeerOptions>> {
     const files = { ...baseModel.files, 'config.json': { max_position_embeddings: context } }
     const folder = await saveModel(nest.folder(name), { ...baseModel, files })
     const swarm = tinySwarm({
       ...{ warmStart: folder, model: { kind: 'llama', preset: 'nano', context }, adapter: {} },
       inner: { ...tinySwarm({}).run.inner, replay: 1 },
-      data: { shards: 4, heldOut: 0.1, tokenizer: join(folder, 'tokenizer.json'), template },
+      data: { shards: 4, heldOut: 0.1, tokenizer: join(folder, 'tokenizer.json'), ...data },
       ...{ ...endless, membership: 'ticket', grace: 'all' },
     })
     return { founder: true, swarm, link: true, listen }
@@ -114,7 +114,11 @@ describe('A browser that opened the link of a run with adapters', () => {
 
   it("asks a chat model by the run's template, and shows why that failed, also after training", async () => {
     const picky = `{% if messages[0].content == 'Ducks?' %}{{ raise_exception('only geese') }}{% endif %}${chatml}`
-    const chen = nest.start({ name: 'chen', engine: 'onnx-cpu', ...(await founding('chat', 64, picky)) })
+    const chen = nest.start({
+      name: 'chen',
+      engine: 'onnx-cpu',
+      ...(await founding('chat', 64, { template: picky })),
+    })
     const page = await invited(await browser.newContext(), /download includes the base model/, chen)
     await contribute(page, 'paula', chen)
     const ask = async (question: string) => {
@@ -133,6 +137,18 @@ describe('A browser that opened the link of a run with adapters', () => {
       .waitFor()
     await page.close()
     await chen.stop()
+  })
+
+  it('contributes to a run that holds nothing out', async () => {
+    const all = nest.start({
+      name: 'alle',
+      engine: 'onnx-cpu',
+      ...(await founding('all', 32, { heldOut: 0 })),
+    })
+    const page = await invited(await browser.newContext(), /download includes the base model/, all)
+    await contribute(page, 'tab', all)
+    await leave(page)
+    await all.stop()
   })
 
   it('gets the base from another member if the link is from a holder, which has none', async () => {
