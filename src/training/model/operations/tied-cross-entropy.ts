@@ -67,9 +67,12 @@ export function tiedEvaluation(
   }
 }
 
-/** The ids are in float32, like every other result of an engine. */
-export const likeliestOf = (logits_NV: tf.Tensor2D): tf.Tensor1D =>
-  tf.cast(tf.argMax<tf.Tensor1D>(logits_NV, 1), 'float32')
+/** Equals argMax, in float32. That operator gives 64-bit integers, which WebGPU cannot convert. */
+export function likeliestOf(logits_NV: tf.Tensor2D): tf.Tensor1D {
+  const V = logits_NV.shape[1]
+  const isLargest_NV = tf.cast(tf.greaterEqual(logits_NV, tf.max(logits_NV, 1, true)), 'float32')
+  return tf.sub(V, tf.max(tf.mul(isLargest_NV, tf.sub(V, tf.range(0, V))), 1))
+}
 
 interface TokenBlock {
   readonly x: tf.Tensor2D
