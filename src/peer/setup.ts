@@ -8,7 +8,7 @@ import { tokensPerExample } from '../protocol/core/ledger/best.js'
 import type { InvitationUsed } from '../protocol/core/ledger/entries.js'
 import type { HeldState, PeerSetup } from '../protocol/core/state.js'
 import { shardScheduleSteps } from '../protocol/inner/learning-rate.js'
-import { type Pass, passOf } from '../protocol/inner/passes.js'
+import { type Pass, passOf, passOfLabels } from '../protocol/inner/passes.js'
 import { readingOf } from '../protocol/inner/reading.js'
 import { stateBytes } from '../protocol/outer/memory.js'
 import type { Mesh } from '../protocol/ports/mesh.js'
@@ -17,6 +17,7 @@ import { hasHeldOut } from '../protocol/swarmfile/data-schema.js'
 import { isLoop } from '../protocol/swarmfile/external.js'
 import type { Genesis } from '../protocol/swarmfile/genesis.js'
 import { clusterRun, noData, shardsOf, upperRun } from '../protocol/swarmfile/hierarchy.js'
+import { learnsLabels } from '../protocol/swarmfile/recipe.js'
 import type { HierarchyConfig } from '../protocol/swarmfile/run-schema.js'
 import { scheduledSteps, tokensPerStep } from '../protocol/swarmfile/schedule.js'
 import { MAX_ADDRESS_CHARS, MAX_ADDRESSES } from '../protocol/wire/fields.js'
@@ -58,7 +59,10 @@ export function runFigures(
   }
   const sizes = readingOf(openSplit(tokens), model.rowLength).shardSizes(run.data.shards)
   const inRow = tokens.packing === undefined ? model.predictions : tokens.train.length / tokens.packing.rows
-  const pass = passOf(sum(sizes) / run.inner.batch, tokens.packing?.answerTokens, run.adapter !== undefined)
+  const steps = sum(sizes) / run.inner.batch
+  const pass = learnsLabels(run, tokens.packing)
+    ? passOfLabels(steps)
+    : passOf(steps, tokens.packing?.answerTokens, run.adapter !== undefined)
   const scheduleSteps = shardScheduleSteps(scheduledSteps(run, inRow, pass), sizes)
   return {
     model,
@@ -197,6 +201,7 @@ export function examplesOf(
 ): number | undefined {
   if (data.sample !== undefined || run.hierarchy !== undefined || isLoop(run) || !hasHeldOut(run))
     return undefined
+  if (learnsLabels(run, data.packing)) return undefined
   const rows = run.validation.batches * run.inner.batch
   const { packing } = data
   if (packing !== undefined)

@@ -11,7 +11,7 @@ import { adapterWeightDecay } from '../../protocol/outer/recipe/tuning.js'
 import { isExternal } from '../../protocol/swarmfile/external.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'
 import { innerSchema } from '../../protocol/swarmfile/inner-schema.js'
-import { isChosen, isFineTune } from '../../protocol/swarmfile/recipe.js'
+import { isChosen, isFineTune, learnsLabels } from '../../protocol/swarmfile/recipe.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { predictionsOf } from '../../training/model/config.js'
 import { runFigures } from '../setup.js'
@@ -69,10 +69,9 @@ export function fittedRun(written: RunConfig, dataset: Dataset): RunConfig {
     }),
     ...(run.adapter !== undefined &&
       isChosen(run, 'inner.weightDecay') && {
-        'inner.weightDecay': adapterWeightDecay(
-          { run, parameters: model.layout.size, tokensPerStep, newData },
-          steps,
-        ),
+        'inner.weightDecay': learnsLabels(run, packing)
+          ? 0
+          : adapterWeightDecay({ run, parameters: model.layout.size, tokensPerStep, newData }, steps),
       }),
   })
 }

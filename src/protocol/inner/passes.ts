@@ -26,6 +26,14 @@ export function passOf(steps: number, answerTokens = Number.POSITIVE_INFINITY, h
   return { steps, auto: Math.max(1, Math.round(Math.min(mostPasses, byAnswers, Math.sqrt(onePass / steps)))) }
 }
 
+/** A classifier's accuracy still rises when its loss no longer falls, so it gets more epochs. */
+const ofLabels = { most: 6, onePass: 10_000 }
+
+export const passOfLabels = (steps: number): Pass => ({
+  steps,
+  auto: Math.max(1, Math.round(Math.min(ofLabels.most, Math.sqrt(ofLabels.onePass / steps)))),
+})
+
 /** Adapters learn the form of answers at once, and their facts only after about this many steps in a row. */
 const stepsOfAdapters = 150
 

@@ -17,6 +17,10 @@ export const isChosen = ({ recipe, given = [] }: RunConfig, key: RecipeKey): boo
 export const isFineTune = (run: RunConfig, isWarm = run.warmStart !== undefined): boolean =>
   run.recipe !== undefined && isWarm
 
+/** Whether adapters are trained as a classifier. The sites of a private run may have other kinds of data. */
+export const learnsLabels = (run: RunConfig, packing: { readonly labels?: true } | undefined): boolean =>
+  packing?.labels === true && run.adapter !== undefined && !isPrivate(run)
+
 /**
  * Completes a run that has a recipe. Once defaults are filled in, a value that was typed looks like one that was
  * not, so the typed ones are listed.

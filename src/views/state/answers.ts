@@ -1,6 +1,5 @@
 // How a model answers questions, before and after training, for every view.
 import type { RecordOf } from '../../protocol/records.js'
-import { percent } from '../format/numbers.js'
 
 export interface Answers {
   /** Of version 0. */
@@ -39,18 +38,6 @@ export function compared({ before, after }: Answers): readonly Compared[] {
     return sideBySide(question, { before: was, after: is, expected })
   })
 }
-
-/** Such as `0 % -> 75 % (9 of 12 held-out answers)`; null if it was not measured. */
-export function exactMatchText({ before, after }: Answers, arrow = '->'): string | null {
-  const measured = [before, after].flatMap((record) => record?.exact ?? [])
-  const last = measured.at(-1)
-  if (last === undefined) return null
-  const shares = measured.map(({ right, of }) => percent(right / of)).join(` ${arrow} `)
-  return `${shares} (${last.right} of ${last.of} held-out answers)`
-}
-
-export const driftText = ({ changed }: RecordOf<'drift'>): string =>
-  `${percent(changed)} of predictions changed on general conversations`
 
 export const driftExample = ({ example: { question, before, after } }: RecordOf<'drift'>): Compared =>
   sideBySide(question, { before, after })

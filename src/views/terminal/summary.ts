@@ -1,5 +1,6 @@
 // The summary printed at the end of a run.
 
+import { driftText, exactMatchText } from '../format/answers-text.js'
 import {
   bytes,
   clean,
@@ -13,7 +14,7 @@ import {
   quality,
   speed,
 } from '../format/format.js'
-import { type Compared, compared, driftExample, driftText, exactMatchText } from '../state/answers.js'
+import { type Compared, compared, driftExample } from '../state/answers.js'
 import { isUnvalidated } from '../state/held-out.js'
 import { activityOf, type PeerState, totalBytes } from '../state/peer-state.js'
 import type { SwarmState } from '../state/swarm-state.js'

@@ -12,7 +12,7 @@ import { unfitted } from '../../../src/peer/dataset/home-text.js'
 import { checkSameFile, foundRun } from '../../../src/peer/join/founding.js'
 import { withOriginalConfig } from '../../../src/peer/join/resuming.js'
 import { prepareReplay } from '../../../src/peer/replay.js'
-import { runFigures } from '../../../src/peer/setup.js'
+import { examplesOf, runFigures } from '../../../src/peer/setup.js'
 import { stopRules } from '../../../src/peer/stop-rules.js'
 import { readSwarmFile, readSwarmText } from '../../../src/peer/swarm-source.js'
 import type { Report } from '../../../src/protocol/core/reports.js'
@@ -194,6 +194,15 @@ describe('Replay', () => {
       '1',
     )
     assert.equal(await noticeOf(labels, ...adapters, 'run.inner.replay=0.5'), '0.5')
+  })
+
+  it('gives way to the recipe of a classifier: six epochs, no weight decay, and the last version', async () => {
+    const { genesis, dataset } = await founded(labels, ...adapters)
+    const figures = runFigures(genesis, dataset)
+    assert.deepEqual(
+      [figures.pass?.auto, genesis.run.inner.weightDecay, examplesOf(genesis, figures)],
+      [6, 0, undefined],
+    )
   })
 
   it('is otherwise said to be off, and why', async () => {

@@ -1,7 +1,8 @@
 // Questions with the model's answers before and after training.
 
 import { Fragment } from 'preact'
-import { type Compared, compared, driftExample, driftText, exactMatchText } from '../../state/answers.js'
+import { driftText, exactMatchText } from '../../format/answers-text.js'
+import { type Compared, compared, driftExample } from '../../state/answers.js'
 import { isUnvalidated } from '../../state/held-out.js'
 import type { SwarmState } from '../../state/swarm-state.js'
 
