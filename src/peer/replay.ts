@@ -1,4 +1,5 @@
 // Prepares replay before a peer asks for work, or tells the user of a fine-tune why there is none.
+import { replayWeight } from '../protocol/swarmfile/inner-schema.js'
 import type { Trainer } from '../protocol/ports/trainer.js'
 import { isLoop } from '../protocol/swarmfile/external.js'
 import type { Genesis } from '../protocol/swarmfile/genesis.js'
@@ -26,7 +27,7 @@ export async function prepareReplay(
 }
 
 function whyOff({ run, written = {} }: Run): string {
-  const remedy = 'a new run gets it with --set run.inner.replay=1'
+  const remedy = `a new run gets it with --set run.inner.replay=${replayWeight}`
   if (run.model.kind === 'transformers') return 'it does not work for models that transformers trains'
   if (run.adapter === undefined) return 'it needs adapters, and this run trains all weights'
   if (run.inner.replay === undefined) return `the run was founded without it; ${remedy}`

@@ -1,5 +1,6 @@
 // Completes the configuration of a new run once its data is known.
 
+import { replayWeight } from '../../protocol/swarmfile/inner-schema.js'
 import { openTokens } from '../../base/node/token-file.js'
 import { UserError } from '../../base/user-error.js'
 import type { CorpusListener } from '../../data/corpus-source.js'
@@ -23,7 +24,6 @@ const smallText = 4_000_000
 const minStepsPerPass = 25
 /** The warm-up takes at most this share of a run that counts passes. */
 const warmupShare = 0.1
-const replayWeight = 1
 
 export interface FittedText {
   readonly dataset: Dataset

@@ -83,8 +83,24 @@ function chatWording(run: RunConfig, tokenizer: Tokenizer, data: readonly TokenA
     start,
     length,
     ends: single(endTokensOf(template, tokenizer)),
-    chat: { toAnswer, questionMarks, questionLength: lengths.question, questions },
+    chat: {
+      toAnswer,
+      questionMarks,
+      questionLength: lengths.question,
+      questions,
+      firstWords: firstWordsOf(data),
+    },
   }
+}
+
+/** Those of at least a tenth of the conversations. */
+function firstWordsOf(data: readonly TokenArray[]): number[] {
+  const all = data.flatMap((tokens) =>
+    answerSpans(tokens)
+      .slice(0, 1)
+      .map(([from]) => tokens[from]),
+  )
+  return [...new Set(all)].filter((word) => all.filter((one) => one === word).length >= all.length / 10)
 }
 
 const plainWording = (tokenizer: Tokenizer, context: number): Wording => ({

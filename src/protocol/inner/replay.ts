@@ -26,6 +26,8 @@ export interface ReplayScript {
     readonly questionLength: number
     /** A sample of the dataset's questions. */
     readonly questions: readonly (readonly number[])[]
+    /** The tokens that many of its answers begin with. The base's answers are given one of them. */
+    readonly firstWords: readonly number[]
   }
 }
 

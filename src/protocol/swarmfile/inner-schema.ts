@@ -22,6 +22,9 @@ const pullSchema = z.strictObject({
     ),
 })
 
+/** What the recipe gives `replay`. A higher weight keeps no more, and facts are learned more slowly. */
+export const replayWeight = 0.3
+
 export const innerSchema = z.strictObject({
   method: z
     .enum(['adamw', 'muon', 'gradient'])
@@ -60,7 +63,7 @@ export const innerSchema = z.strictObject({
     .max(100)
     .optional()
     .describe(
-      'Weight of replay against forgetting: of the KL divergence from the base, on conversations that the base writes itself. 0 turns it off. It needs adapters on a `gpt` or `llama`; the recipe then sets it to 1, unless the answers are labels.',
+      `Weight of replay against forgetting: of the KL divergence from the base, on conversations that the base writes itself. 0 turns it off. It needs adapters on one of skein's own architectures; the recipe then sets it to ${replayWeight}, unless the answers are labels.`,
     ),
   beta1: decay.default(0.9).describe('Decay rate of the first moment, which is also the momentum of Muon.'),
   beta2: decay.default(0.95).describe('Decay rate of the second moment.'),

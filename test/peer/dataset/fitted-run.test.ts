@@ -151,8 +151,9 @@ describe('The end of a fine-tune', () => {
     const adapter = 'run.adapter={}'
     assert.deepEqual(
       [await decayOf(), await decayOf(adapter), await decayOf(adapter, 'run.inner.weightDecay=0.1')],
-      [0.1, 12, 0.1],
+      [0.1, 3.6, 0.1],
     )
+    assert.equal(await decayOf(adapter, 'run.inner.replay=0'), 12)
     assert.ok((await decayOf(adapter, 'run.stop.epochs=500')) < 2)
   })
 
@@ -191,7 +192,7 @@ describe('Replay', () => {
         answering((i) => `It is at mill ${i % 6}.`),
         ...adapters,
       ),
-      '1',
+      '0.3',
     )
     assert.equal(await noticeOf(labels, ...adapters, 'run.inner.replay=0.5'), '0.5')
   })
@@ -206,7 +207,7 @@ describe('Replay', () => {
   })
 
   it('is otherwise said to be off, and why', async () => {
-    assert.match(await noticeOf(labels, ...adapters), /labels from a small set.*run.inner.replay=1/)
+    assert.match(await noticeOf(labels, ...adapters), /labels from a small set.*run.inner.replay=0.3/)
     assert.match(await noticeOf(chats(20), ...adapters, 'run.inner.replay=0'), /is 0/)
     assert.match(await noticeOf(chats(20), adapters[0]), /trains all weights/)
     assert.match(
@@ -225,5 +226,6 @@ describe('Replay', () => {
       [1, 0, null].map((weight) => atSite(weight).replay),
       [1, 0, undefined],
     )
+    assert.equal(atSite(null).weightDecay, atSite(0).weightDecay)
   })
 })

@@ -26,7 +26,7 @@ const counting: Pick<Engine, 'readBase'> = {
 describe('The base writes', () => {
   /** The distinct conversations, with their targets in brackets. */
   async function written(chat?: Partial<ReplayScript['chat']>, ends: number[] = []): Promise<string[]> {
-    const usual = { toAnswer: [30], questionMarks: [], questionLength: 3, questions: [] }
+    const usual = { toAnswer: [30], questionMarks: [], questionLength: 3, questions: [], firstWords: [] }
     const script = { count: 32, seed: 1, start: [1], length: 6, ends, chat: chat && { ...usual, ...chat } }
     const all = await writeReplay(counting as Engine, script, () => {})
     const texts = all.map(({ tokens }) =>
@@ -47,6 +47,11 @@ describe('The base writes', () => {
       '1 2 3 4 30 [31] [32]',
     ])
     assert.deepEqual(await written({ questions: [[10, 11, 12]] }), ['1 2 3 4 30 [31] [32]'])
+  })
+
+  it("a wording of the dataset up to its subject, and an answer after the dataset's first word", async () => {
+    const questions = [5, 6, 7, 8].map((subject) => [10, 20, subject])
+    assert.deepEqual(await written({ questions, firstWords: [35] }), ['1 10 20 21 30 35 [36]', '1 2 3 4 30 35 [36]'])
   })
 
   it('plain text if it has no chat template', async () => {

@@ -21,7 +21,7 @@ export const script: ReplayScript = {
   start: [5, 6, 7],
   length: 9,
   ends: [],
-  chat: { toAnswer: [1, 2], questionMarks: [], questionLength: 3, questions: [[8, 9]] },
+  chat: { toAnswer: [1, 2], questionMarks: [], questionLength: 3, questions: [[8, 9]], firstWords: [] },
 }
 export const row = { slots: 15, targets: 4, replay: { targets: 4, width: 32 } }
 export const weight = 2.5

@@ -181,16 +181,16 @@ export function rateFactorOf(text: HomeText | undefined, { run, newData }: Model
 }
 
 /** Rate times decay, summed over a run; and the steps of a run below which it is less. */
-const adapterDecay = { sum: 1.2, steps: 100 }
+const adapterDecay = { sum: 1.2, withReplay: 0.36, steps: 100 }
 /** The decay of every home acts on what all have taught, and none knows the others when it starts. */
 const assumedHomes = 3
 
 /**
  * The weight decay of adapters, which pulls the model back to its base, so that it forgets far less. It follows the
- * length of the run, as a long one must still remember its first data at the end.
+ * length of the run, as a long one must still remember its first data at the end. Replay does most of that work.
  */
 export function adapterWeightDecay(subject: ModelFacts, length: number): number {
-  const sum = adapterDecay.sum / (isPrivate(subject.run) ? assumedHomes : 1)
+  const sum = adapterDecay[subject.run.inner.replay ? 'withReplay' : 'sum'] / (isPrivate(subject.run) ? assumedHomes : 1)
   return rounded(sum / innerRate(subject, length) / Math.max(length, adapterDecay.steps))
 }
 

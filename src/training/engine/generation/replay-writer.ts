@@ -9,8 +9,8 @@ import { sample } from './sampling.js'
 
 /** A fine-tune spreads most to questions that are worded like its own, so this share of them begins alike. */
 const ALIKE = 0.75
-/** With a longer opening, the base would be asked about the dataset's own subjects. */
-const MAX_OPENING = 3
+/** An opening that so many different questions share is a wording, and does not name a subject yet. */
+const COMMON = 4
 /** Tokens are drawn among those whose logit is within this of the largest (min-p sampling). */
 const LOGIT_RANGE = 4
 
@@ -18,13 +18,14 @@ const LOGIT_RANGE = 4
 export function writeReplay(engine: Engine, script: ReplayScript, check: () => void): Promise<Replayed[]> {
   const { count, start, length, seed, chat } = script
   const known = new Set(chat?.questions.flatMap(pairsIn))
+  const openings = openingsOf(chat?.questions ?? [])
   const shared = start.slice(0, -1)
   return Lanes.with(engine, shared, length, async (lanes) => {
     const written: Draft[] = []
     while (written.length < count) {
       const drafts = Array.from(
         { length: Math.min(LANES, count - written.length) },
-        (_, lane) => new Draft(script, randomStream(seed, written.length + lane)),
+        (_, lane) => new Draft(script, openings, randomStream(seed, written.length + lane)),
       )
       for (let index = 0; index < length && drafts.some(({ isOver }) => !isOver); index++) {
         check()
@@ -46,6 +47,21 @@ export function writeReplay(engine: Engine, script: ReplayScript, check: () => v
 const pairsIn = (tokens: readonly number[]): string[] =>
   tokens.slice(1).map((token, i) => `${tokens[i]} ${token}`)
 
+/**
+ * Each question up to where its subject begins. The base then asks the same about something else, so the model has to
+ * recognize the dataset by its subjects, and not by its wordings.
+ */
+function openingsOf(questions: readonly (readonly number[])[]): (readonly number[])[] {
+  const prefixesOf = (question: readonly number[]) => question.map((_, i) => question.slice(0, i + 1))
+  const distinct = [...new Map(questions.map((one) => [one.join(), one])).values()]
+  const counts = new Map<string, number>()
+  for (const prefix of distinct.flatMap(prefixesOf))
+    counts.set(prefix.join(), (counts.get(prefix.join()) ?? 0) + 1)
+  return distinct.map(
+    (one) => prefixesOf(one).findLast((prefix) => counts.get(prefix.join())! >= COMMON) ?? one.slice(0, 1),
+  )
+}
+
 /** A conversation while it is being written. */
 class Draft {
   readonly question: number[] = []
@@ -59,14 +75,13 @@ class Draft {
 
   constructor(
     private readonly script: ReplayScript,
+    openings: readonly (readonly number[])[],
     private readonly uniform: () => number,
   ) {
     this.#tokens = script.start.map((id) => -1 - id)
     this.#isAsking = script.chat !== undefined
-    const { questions = [] } = script.chat ?? {}
-    if (questions.length === 0 || uniform() >= ALIKE) return
-    const model = questions[Math.floor(uniform() * questions.length)]
-    this.#given = model.slice(0, 1 + Math.floor(uniform() * Math.min(MAX_OPENING, model.length >> 1)))
+    if (openings.length > 0 && uniform() < ALIKE)
+      this.#given = [...openings[Math.floor(uniform() * openings.length)]]
   }
 
   get last(): number {
@@ -76,7 +91,8 @@ class Draft {
   continue({ logits, means }: Prediction): void {
     if (this.isOver) return
     const { chat, ends } = this.script
-    const unlearned = (this.#isAsking ? this.#ask(logits) : undefined) ?? this.#given.shift()
+    const unlearned =
+      (this.#isAsking ? this.#ask(logits) : undefined) ?? this.#given.shift()
     if (unlearned !== undefined) {
       this.#tokens.push(-1 - unlearned)
       return
@@ -89,15 +105,17 @@ class Draft {
 
   /** The next token of the question; undefined once that is complete. */
   #ask(logits: Float32Array): number | undefined {
-    const { toAnswer, questionMarks, questionLength } = this.script.chat!
-    const token = this.#given.shift() ?? drawn(logits, LOGIT_RANGE, this.uniform())
+    const { toAnswer, questionMarks, questionLength, firstWords } = this.script.chat!
+    const token = this.#given.shift() ?? drawn(logits, LOGIT_RANGE, this.uniform(), questionMarks)
     const isComplete = this.question.length >= questionLength || questionMarks.includes(this.last)
     if (!isComplete && !this.script.ends.includes(token)) {
       this.question.push(token)
       return token
     }
     this.#isAsking = false
-    this.#given = [...toAnswer]
+    // Holding the model to the base's first word would keep it from giving a learned answer to a question in new words.
+    const first = Math.floor(this.uniform() * firstWords.length)
+    this.#given = [...toAnswer, ...firstWords.slice(first, first + 1)]
     return undefined
   }
 
@@ -109,17 +127,18 @@ class Draft {
   }
 }
 
-/** Sorting a whole vocabulary for every token would take as long as the forward pass. */
-function drawn(logits: Float32Array, range: number, draw: number): number {
+/** The tokens whose logit is within a range of the largest. Sorting them all would take as long as the forward pass. */
+function within(logits: Float32Array, range: number): number[] {
   let largest = Number.NEGATIVE_INFINITY
   for (let id = 0; id < logits.length; id++) if (logits[id] > largest) largest = logits[id]
   const ids: number[] = []
   for (let id = 0; id < logits.length; id++) if (logits[id] >= largest - range) ids.push(id)
-  return ids[
-    sample(
-      Float32Array.from(ids, (id) => logits[id]),
-      { temperature: 1 },
-      draw,
-    )
-  ]
+  return ids
+}
+
+/** @param preferred taken whenever it is in range */
+function drawn(logits: Float32Array, range: number, draw: number, preferred: readonly number[] = []): number {
+  const ids = within(logits, range)
+  const own = Float32Array.from(ids, (id) => logits[id])
+  return preferred.find((id) => ids.includes(id)) ?? ids[sample(own, { temperature: 1 }, draw)]
 }
