@@ -1,9 +1,10 @@
 // Prepares replay before a peer asks for work, or tells the user of a fine-tune why there is none.
-import { replayWeight } from '../protocol/swarmfile/inner-schema.js'
+
 import type { Trainer } from '../protocol/ports/trainer.js'
 import { isLoop } from '../protocol/swarmfile/external.js'
 import type { Genesis } from '../protocol/swarmfile/genesis.js'
-import { withNotices } from './notices.js'
+import { replayWeight } from '../protocol/swarmfile/inner-schema.js'
+import { corpusReports } from './dataset/corpus-reports.js'
 import type { Reporter } from './reporter.js'
 
 type Run = Pick<Genesis, 'run' | 'written' | 'warmStart' | 'nothingToForget'>
@@ -15,10 +16,8 @@ export async function prepareReplay(
 ): Promise<void> {
   const { replay: weight = 0 } = genesis.run.inner
   if (weight > 0 && trainer.prepareReplay !== undefined) {
-    const conversations = await withNotices(
-      reporter,
-      'writing conversations for replay',
-      trainer.prepareReplay(),
+    const conversations = await trainer.prepareReplay(
+      corpusReports(reporter, new AbortController().signal).replay,
     )
     const off = conversations === 0 && { off: 'the base wrote no question that the dataset lacks' }
     reporter.report({ type: 'replay', weight, conversations, ...off })

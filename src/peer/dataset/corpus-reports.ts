@@ -15,7 +15,7 @@ export function corpusReports(
   reporter: Pick<Reporter, 'report' | 'warn'>,
   stop: AbortSignal,
   nowMs = () => performance.now(),
-): CorpusListener & { readonly rounding: (share: number) => void } {
+): CorpusListener & Readonly<Record<'rounding' | 'replay', (share: number) => void>> {
   let next = nowMs() + EVERY_MS
   /** @param isDue reports it even if the last report was less than a second ago */
   const tell = (report: Report, isDue = false) => {
@@ -23,7 +23,7 @@ export function corpusReports(
     next = nowMs() + EVERY_MS
     reporter.report(report)
   }
-  const preparing = (doing: 'reading' | 'tokenizing' | 'rounding') => {
+  const preparing = (doing: 'reading' | 'tokenizing' | 'rounding' | 'replay') => {
     let first: { readonly ms: number; readonly share: number } | null = null
     let before = 0
     return (share: number) => {
@@ -45,6 +45,7 @@ export function corpusReports(
     reading: preparing('reading'),
     tokenizing: preparing('tokenizing'),
     rounding: preparing('rounding'),
+    replay: preparing('replay'),
     fetching: (what, bytes, total) =>
       tell({ type: 'transfer', what, bytes, total, donors: 0 }, bytes === total),
   }

@@ -1,6 +1,5 @@
 // Completes the configuration of a new run once its data is known.
 
-import { replayWeight } from '../../protocol/swarmfile/inner-schema.js'
 import { openTokens } from '../../base/node/token-file.js'
 import { UserError } from '../../base/user-error.js'
 import type { CorpusListener } from '../../data/corpus-source.js'
@@ -11,7 +10,7 @@ import { stepsOfPasses } from '../../protocol/inner/passes.js'
 import { adapterWeightDecay } from '../../protocol/outer/recipe/tuning.js'
 import { isExternal } from '../../protocol/swarmfile/external.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'
-import { innerSchema } from '../../protocol/swarmfile/inner-schema.js'
+import { innerSchema, replayWeight } from '../../protocol/swarmfile/inner-schema.js'
 import { isChosen, isFineTune, learnsLabels } from '../../protocol/swarmfile/recipe.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { predictionsOf } from '../../training/model/config.js'

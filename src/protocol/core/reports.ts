@@ -331,7 +331,7 @@ export type Report =
   | {
       /** Sent about once a second while a text takes more than a second to prepare. */
       readonly type: 'preparing'
-      readonly doing: 'reading' | 'tokenizing' | 'rounding'
+      readonly doing: 'reading' | 'tokenizing' | 'rounding' | 'replay'
       /** Completed share, from 0 to 1. */
       readonly share: number
       /** Estimated time left at the current pace. */

@@ -243,7 +243,7 @@ export interface Trainer {
    *
    * @returns how many there are
    */
-  prepareReplay?(): Promise<number>
+  prepareReplay?(onShare: (done: number) => void): Promise<number>
   /**
    * Takes `steps` local steps. Rejects with RoundAborted after `abort`. The inner state is then
    * unchanged, unless the round had already finished: in that case the new state is kept, as for a

@@ -137,11 +137,14 @@ export class LocalTrainer {
   }
 
   /** Lets the base write the conversations to replay, once. @returns how many there are */
-  async prepareReplay(): Promise<number> {
+  async prepareReplay(onShare: (done: number) => void = () => {}): Promise<number> {
     const { replay } = this.setup
     if (replay === undefined) return 0
     this.#replayed ??= await this.engine.do('the conversations for replay', (engine) =>
-      writeReplay(engine, replay.script, () => this.#refuseWhenClosing()),
+      writeReplay(engine, replay.script, (done) => {
+        this.#refuseWhenClosing()
+        onShare(done)
+      }),
     )
     return this.#replayed.length
   }

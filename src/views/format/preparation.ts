@@ -1,3 +1,7 @@
 // What a peer is busy with before it trains, in words.
-export const preparation = (doing: string): string =>
-  doing === 'rounding' ? 'rounding the base model' : `${doing} its text`
+const ofModel: Readonly<Record<string, string>> = {
+  rounding: 'rounding the base model',
+  replay: 'writing samples for replay',
+}
+
+export const preparation = (doing: string): string => ofModel[doing] ?? `${doing} its text`

@@ -51,7 +51,10 @@ describe('The base writes', () => {
 
   it("a wording of the dataset up to its subject, and an answer after the dataset's first word", async () => {
     const questions = [5, 6, 7, 8].map((subject) => [10, 20, subject])
-    assert.deepEqual(await written({ questions, firstWords: [35] }), ['1 10 20 21 30 35 [36]', '1 2 3 4 30 35 [36]'])
+    assert.deepEqual(await written({ questions, firstWords: [35] }), [
+      '1 10 20 21 30 35 [36]',
+      '1 2 3 4 30 35 [36]',
+    ])
   })
 
   it('plain text if it has no chat template', async () => {

@@ -190,7 +190,9 @@ const assumedHomes = 3
  * length of the run, as a long one must still remember its first data at the end. Replay does most of that work.
  */
 export function adapterWeightDecay(subject: ModelFacts, length: number): number {
-  const sum = adapterDecay[subject.run.inner.replay ? 'withReplay' : 'sum'] / (isPrivate(subject.run) ? assumedHomes : 1)
+  const sum =
+    adapterDecay[subject.run.inner.replay ? 'withReplay' : 'sum'] /
+    (isPrivate(subject.run) ? assumedHomes : 1)
   return rounded(sum / innerRate(subject, length) / Math.max(length, adapterDecay.steps))
 }
 

@@ -14,8 +14,12 @@ const COMMON = 4
 /** Tokens are drawn among those whose logit is within this of the largest (min-p sampling). */
 const LOGIT_RANGE = 4
 
-/** @param check called before every forward pass; may throw to stop */
-export function writeReplay(engine: Engine, script: ReplayScript, check: () => void): Promise<Replayed[]> {
+/** @param onShare receives the progress before every forward pass; may throw to stop */
+export function writeReplay(
+  engine: Engine,
+  script: ReplayScript,
+  onShare: (done: number) => void,
+): Promise<Replayed[]> {
   const { count, start, length, seed, chat } = script
   const known = new Set(chat?.questions.flatMap(pairsIn))
   const openings = openingsOf(chat?.questions ?? [])
@@ -28,7 +32,7 @@ export function writeReplay(engine: Engine, script: ReplayScript, check: () => v
         (_, lane) => new Draft(script, openings, randomStream(seed, written.length + lane)),
       )
       for (let index = 0; index < length && drafts.some(({ isOver }) => !isOver); index++) {
-        check()
+        onShare((written.length + (drafts.length * index) / length) / count)
         const predictions = await lanes.read(
           drafts.map(({ last }) => last),
           index,
@@ -91,8 +95,7 @@ class Draft {
   continue({ logits, means }: Prediction): void {
     if (this.isOver) return
     const { chat, ends } = this.script
-    const unlearned =
-      (this.#isAsking ? this.#ask(logits) : undefined) ?? this.#given.shift()
+    const unlearned = (this.#isAsking ? this.#ask(logits) : undefined) ?? this.#given.shift()
     if (unlearned !== undefined) {
       this.#tokens.push(-1 - unlearned)
       return

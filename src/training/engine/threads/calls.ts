@@ -39,10 +39,11 @@ export type ReturnedRound = Omit<RoundResult, 'gradient' | 'inner'> & {
   readonly inner: InnerOf<Returned>
 }
 
-export interface TrainingService extends Pick<LocalTrainer, 'initial' | 'calibrate' | 'prepareReplay'> {
+export interface TrainingService extends Pick<LocalTrainer, 'initial' | 'calibrate'> {
   /** Of the first engine. */
   info(): EngineInfo
   train(round: Omit<Round, 'theta'> & { readonly theta: Passed }, id: number): Promise<ReturnedRound>
+  prepareReplay(): Promise<number>
   restore(inner: InnerOf<Passed>): Promise<void>
   /** Nested, so that its arrays are not handed over. */
   inner(): Pick<ReturnedRound, 'inner'>
@@ -56,6 +57,7 @@ export interface TrainingProgress {
   train: StepProgress
   /** The share that is done. */
   evaluate: number
+  prepareReplay: number
   /** A token. */
   generate: number
 }

@@ -89,8 +89,8 @@ class ThreadTrainer implements Trainer {
     ])
   }
 
-  prepareReplay(): Promise<number> {
-    return this.#thread.callInTurn('prepareReplay', async () => [])
+  prepareReplay(onShare: (done: number) => void): Promise<number> {
+    return this.#thread.callInTurn('prepareReplay', async () => [], onShare)
   }
 
   async train({ theta, ...round }: Round, onStep: (report: StepProgress) => void): Promise<RoundResult> {
