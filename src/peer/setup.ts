@@ -187,6 +187,7 @@ export function peerSetup(
     parameters: figures.model.layout.size,
     isWarm: warmStart !== undefined,
     examples: examplesOf({ run, data }, figures),
+    ...(learnsLabels(run, data.packing) && { learnsLabels: true }),
     held,
   }
 }
@@ -201,7 +202,6 @@ export function examplesOf(
 ): number | undefined {
   if (data.sample !== undefined || run.hierarchy !== undefined || isLoop(run) || !hasHeldOut(run))
     return undefined
-  if (learnsLabels(run, data.packing)) return undefined
   const rows = run.validation.batches * run.inner.batch
   const { packing } = data
   if (packing !== undefined)

@@ -69,6 +69,30 @@ describe('A fine-tune with adapters', () => {
     assert.ok(changed > 0 && example.before !== example.after)
   })
 
+  it('learns labels from a table without replay, and keeps its best version beside its result', async () => {
+    const rows = Array.from({ length: 40 }, (_, i) => `Bird ${i}?,${i % 2 ? 'odd' : 'even'}\n`)
+    writeFileSync(at('birds.csv'), `text,category\n${rows.join('')}`)
+    const table = [
+      '--corpus',
+      'birds.csv',
+      '--prompt-column',
+      'text',
+      '--answer-column',
+      'category',
+      '--json',
+    ]
+    const records = recordsIn(
+      (await skein('up', 'finetune', '--from', 'model', ...table, '--threads', '1', '--out', 'labels'))
+        .stdout,
+    )
+    assert.match(recordsOf(records, 'replay')[0].off ?? '', /labels/)
+    assert.equal(recordsOf(records, 'best').at(-1)?.isResult, false)
+    assert.equal(
+      JSON.parse((await skein('eval', 'labels', ...table, '--checkpoint', 'best')).stdout).answers,
+      40,
+    )
+  })
+
   it('is the same model merged, and as a folder for PEFT', async () => {
     await skein('export', 'run', '--out', 'merged')
     await skein('export', 'run', '--adapter', '--out', 'peft')

@@ -6,7 +6,7 @@ import type { Report } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
 import { RoundAborted } from '../../protocol/ports/trainer.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
-import { isFineTune } from '../../protocol/swarmfile/recipe.js'
+import { isFineTune, learnsLabels } from '../../protocol/swarmfile/recipe.js'
 import { reasonOf } from '../runtime/reason.js'
 import { Checkpointer } from './checkpointer.js'
 import type { Evaluation } from './evaluation.js'
@@ -21,7 +21,7 @@ export interface HeldRun {
 
 export class Results {
   readonly keeper: Checkpointer
-  readonly #isFineTune: boolean
+  readonly #isBestResult: boolean
 
   /** @param held null until the peer has started */
   constructor(
@@ -31,13 +31,14 @@ export class Results {
     private readonly report: (report: Report) => void,
   ) {
     const validation = () => held()?.state.replica?.ledger.validation
-    this.#isFineTune = isFineTune(run.genesis.run, isWarm)
+    this.#isBestResult =
+      isFineTune(run.genesis.run, isWarm) && !learnsLabels(run.genesis.run, run.genesis.data.packing)
     this.keeper = new Checkpointer({
       folder: run.folder,
       write: (...checkpoint) => writeCheckpoint(run, ...checkpoint),
       prune: () => pruneCheckpointsOf(run),
       firstLoss: () => validation()?.initial ?? null,
-      isBestResult: this.#isFineTune,
+      isBestResult: this.#isBestResult,
       lossOf: (version) => {
         const last = validation()?.last
         return last?.version === version ? last.loss : null
@@ -66,7 +67,7 @@ export class Results {
     { setup, lead, replica, result }: PeerState,
     start: () => Promise<Vector>,
   ): Promise<void> {
-    const version = (this.#isFineTune ? result?.version : undefined) ?? replica?.applied
+    const version = (this.#isBestResult ? result?.version : undefined) ?? replica?.applied
     if (version === undefined || (lead === null && setup.self.home === undefined)) return
     const theta = (await this.held()?.theta(version)) ?? (await this.keeper.read(version))
     if (theta === undefined) return

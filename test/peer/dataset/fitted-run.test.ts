@@ -12,7 +12,7 @@ import { unfitted } from '../../../src/peer/dataset/home-text.js'
 import { checkSameFile, foundRun } from '../../../src/peer/join/founding.js'
 import { withOriginalConfig } from '../../../src/peer/join/resuming.js'
 import { prepareReplay } from '../../../src/peer/replay.js'
-import { examplesOf, runFigures } from '../../../src/peer/setup.js'
+import { runFigures } from '../../../src/peer/setup.js'
 import { stopRules } from '../../../src/peer/stop-rules.js'
 import { readSwarmFile, readSwarmText } from '../../../src/peer/swarm-source.js'
 import type { Report } from '../../../src/protocol/core/reports.js'
@@ -197,13 +197,10 @@ describe('Replay', () => {
     assert.equal(await noticeOf(labels, ...adapters, 'run.inner.replay=0.5'), '0.5')
   })
 
-  it('gives way to the recipe of a classifier: six epochs, no weight decay, and the last version', async () => {
+  it('gives way to the recipe of a classifier: six epochs and no weight decay', async () => {
     const { genesis, dataset } = await founded(labels, ...adapters)
     const figures = runFigures(genesis, dataset)
-    assert.deepEqual(
-      [figures.pass?.auto, genesis.run.inner.weightDecay, examplesOf(genesis, figures)],
-      [6, 0, undefined],
-    )
+    assert.deepEqual([figures.pass?.auto, genesis.run.inner.weightDecay], [6, 0])
   })
 
   it('is otherwise said to be off, and why', async () => {

@@ -34,14 +34,14 @@ export function overfitReason(state: PeerState): string | null {
 const examplesOf = ({ lead, setup }: PeerState): number =>
   ((lead && meanLoss(lead, setup)) ?? setup).examples ?? 0
 
-const mayEndEarly = ({ stop }: PeerSetup, ledger?: LedgerState): boolean =>
-  (ledger?.stop ?? stop).epochs === 'auto'
+const mayEndEarly = ({ stop, learnsLabels }: PeerSetup, ledger?: LedgerState): boolean =>
+  !learnsLabels && (ledger?.stop ?? stop).epochs === 'auto'
 
 /** Warns once of each rise. Private runs and those from scratch have many more validations, so one says little there. */
 export function warnOfRise(ctx: StepContext, before: Validations, { best, last }: Validations): void {
   const { setup } = ctx.state
   const rises = isFineTune(setup.run, setup.isWarm === true) && !isPrivate(setup.run) ? 1 : 2
-  if (best?.rises !== rises || before.best?.rises === rises || last === null) return
+  if (setup.learnsLabels || best?.rises !== rises || before.best?.rises === rises || last === null) return
   const message = [
     `The validation loss has risen from ${best.loss.toFixed(3)} at version ${best.version} to ${last.loss.toFixed(3)} at version ${last.version}.`,
     'If that lasts, the model is learning its data by heart and gets worse at everything else; more data or fewer passes help.',

@@ -127,10 +127,11 @@ describe('A traced program', () => {
     assertEqualResults({ nextM, nextV }, unchanged, 0)
   })
 
-  it('evaluates the loss without a gradient', async () => {
+  it('evaluates the loss and the likeliest tokens without a gradient', async () => {
     const feeds = { ...leaves, tokens: ids(ROWS, config.context + 1) }
     await assertEqual(traceEvaluation(model, ROWS), feeds, (given) => {
-      return { loss: gpt(config).loss(given as Parameters, given.tokens as tf.Tensor2D) }
+      const inputs = [given as Parameters, given.tokens as tf.Tensor2D] as const
+      return { loss: gpt(config).loss(...inputs), likeliest: gpt(config).evaluate(...inputs).likeliest! }
     })
   })
 
