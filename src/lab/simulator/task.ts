@@ -9,7 +9,7 @@ import type { Evaluation, InnerState, Round } from '../../protocol/ports/trainer
 /** Figures of a run that depend on its data. */
 export type SwarmFigures = Pick<
   PeerSetup,
-  'shardSizes' | 'scheduleSteps' | 'tokensPerStep' | 'examples' | 'pass' | 'newData'
+  'shardSizes' | 'scheduleSteps' | 'tokensPerStep' | 'examples' | 'learnsLabels' | 'pass' | 'newData'
 >
 
 export interface TrainedRound {

@@ -70,7 +70,14 @@ describe('A model of transformers', () => {
   })
 
   it("trains all weights if asked, and measures the loss that skein's own engine does", async () => {
-    const briefly = ['--stop-after', '1', '--set', 'run.localSteps=2', '--set', 'run.model.kind=transformers']
+    const briefly = [
+      '--stop-after',
+      '1',
+      '--set',
+      'run.localSteps=60',
+      '--set',
+      'run.model.kind=transformers',
+    ]
     const summary = await skein(
       'up',
       '--from',

@@ -18,13 +18,19 @@ const taskOf = (optimum: number): SimulatedTask => ({
   evaluate: ([x]) => ({ loss: 1 + 100 * (x - optimum) ** 2 }),
 })
 
-function fineTune({ optimum = 0.08, examples = 100, stop = {}, validation = {} } = {}): SimulatedSwarm {
+function fineTune({
+  optimum = 0.08,
+  examples = 100,
+  learnsLabels = false,
+  stop = {},
+  validation = {},
+} = {}): SimulatedSwarm {
   const changes = {
     ...{ recipe: 'auto', warmStart: 'model', stop: { versions, ...stop } },
     given: ['inner.learningRate', 'localSteps', 'validation.everyVersions'],
     validation: { everyVersions: 6, ...validation },
   }
-  const figures = { ...toyFigures(runConfig(changes)), examples }
+  const figures = { ...toyFigures(runConfig(changes)), examples, learnsLabels }
   return simulate({ devices, changes, figures, task: taskOf(optimum) }).startAll()
 }
 
@@ -50,6 +56,11 @@ describe('A fine-tune whose loss rises', () => {
     assertAllKeep(swarm, best)
     assert.equal(warnings(swarm).length, 1, warnings(swarm).join('\n'))
     assert.match(warnings(swarm)[0], /has risen from 1\.\d+ at version \d+ .* the run ends if/)
+  })
+
+  it('goes on without a warning if it learns labels', async () => {
+    const swarm = await fineTune({ stop: { epochs: 'auto' }, learnsLabels: true }).run(600_000)
+    assert.deepEqual([swarm.of('run-finished')[0].versions, warnings(swarm)], [versions, []])
   })
 
   for (const [when, options, said] of [
