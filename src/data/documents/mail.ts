@@ -1,5 +1,6 @@
 // The subject and the decoded body of a mail, or of each one in a mailbox.
 import PostalMime from 'postal-mime'
+import { decodeWith } from '../../base/node/text-encoding.js'
 import { sum } from '../../base/statistics.js'
 import type { CorpusStats } from '../corpus-stats.js'
 import type { DataFile } from '../data-file.js'
@@ -9,21 +10,47 @@ import { textOfHtml } from '../formats/html.js'
 import { mboxLine } from './detect.js'
 import { encrypted, maxUnpackedBytes, tooLarge } from './unreadable.js'
 
-export async function textOfMail(path: string, bytes: Buffer, found: CorpusStats): Promise<string> {
+/** Of mails forwarded within each other. Deeper ones count as attachments. */
+const maxForwards = 10
+
+/** Some versions of Node give the parser control characters for the quotes, dashes and euro of Windows-1252. */
+const withPunctuation = (text: string): string =>
+  text.replace(/[\x80-\x9f]+/g, (some) => decodeWith('windows-1252', Buffer.from(some, 'latin1')))
+
+export async function textOfMail(
+  path: string,
+  bytes: Buffer,
+  found: CorpusStats,
+  depth = 0,
+): Promise<string> {
   const start = bytes.toString('utf8', 0, 3) === '\ufeff' ? 3 : 0
+  // The parser would write the date of a forwarded mail in this machine's language and time zone.
+  const options = { forceRfc822Attachments: true }
   const {
     subject = '',
     text = '',
     html = '',
     headerLines,
     attachments,
-  } = await PostalMime.parse(bytes.subarray(start))
+  } = await PostalMime.parse(bytes.subarray(start), options)
   const body = text.trim() || (await textOfHtml(streamOf(Buffer.from(html)), path))
   const isSealed = attachments.some(({ mimeType }) => /pgp-encrypted|pkcs7-mime/.test(mimeType))
   if ((isSealed && body === '') || body.startsWith('-----BEGIN PGP MESSAGE')) throw encrypted(path)
   found.dropNoise('mail header', sum(headerLines.map(({ line }) => line.length + 1)))
-  for (const { content } of attachments) found.dropNoise('mail attachment', Buffer.byteLength(content))
-  return `${subject}\n\n${body}`.trim()
+  const texts = [withPunctuation(`${subject}\n\n${body}`).trim()]
+  const isBounce = attachments.some(({ mimeType }) =>
+    /^message\/(delivery-status|feedback-report)/.test(mimeType),
+  )
+  for (const { content, mimeType, disposition } of attachments) {
+    const isForwarded = mimeType === 'message/rfc822' && disposition !== 'attachment' && !isBounce
+    const inner =
+      isForwarded && depth < maxForwards
+        ? await textOfMail(path, Buffer.from(content as ArrayBuffer), found, depth + 1).catch(() => null)
+        : null
+    if (inner === null) found.dropNoise('mail attachment', Buffer.byteLength(content))
+    else texts.push(inner)
+  }
+  return texts.join('\n\n').trim()
 }
 
 export async function* textsOfMailbox(file: DataFile, found: CorpusStats): Rows {

@@ -71,6 +71,17 @@ describe('A document', () => {
     '1700000000.M1P2.host': [mail, 'Gänse\n\nGrüße'],
     Inbox: [`From - Mon Mar  3 10:00:00 2025\n${mail}\n`.repeat(20), 'Gänse\n\nGrüße\n\n'.repeat(20).trim()],
     letter: ['From: Bo\nTo: Ada\n\nHello', 'From: Bo\nTo: Ada\n\nHello'],
+    'outlook.eml': [
+      Buffer.from(
+        'Subject: =?windows-1252?Q?It=92s?=\nContent-Type: text/plain; charset=windows-1252\n\n\x80 5',
+        'latin1',
+      ),
+      'It’s\n\n€ 5',
+    ],
+    'forwarded.eml': [
+      `Subject: Fwd\nContent-Type: message/rfc822\n\nDate: Mon, 3 Mar 2025 10:00:00 +0000\n${mail}`,
+      'Fwd\n\nGänse\n\nGrüße',
+    ],
     'folder.zip': [
       zipOf({
         'b.docx': docxOf(paragraph('B')),
