@@ -32,8 +32,15 @@ export function documentFormat(name: string, head: string): FileFormat | Refusal
   // Office keeps encrypted documents in the container of its old formats.
   if (named !== undefined && head.startsWith('\xd0\xcf\x11\xe0'))
     return { what: 'an encrypted Office document', remedy: withoutPassword }
-  if (mboxLine.exec(head.slice(0, 500))?.index === 0) return { kind: 'mbox' }
+  if (isMailbox(head)) return { kind: 'mbox' }
   return isMail(name, head.replace(/^\xef\xbb\xbf/, '')) ? { kind: 'mail' } : null
+}
+
+function isMailbox(head: string): boolean {
+  if (mboxLine.exec(head.slice(0, 500))?.index !== 0) return false
+  // A note may begin with "From 9:00 to 10:30".
+  const [header] = head.split(/\n\r?\n/, 1)
+  return /^From:|^From .* \w{3} \w{3} [ \d]?\d \d\d:\d\d/im.test(header) || transportField.test(header)
 }
 
 function isMail(name: string, head: string): boolean {

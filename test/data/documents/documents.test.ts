@@ -82,6 +82,10 @@ describe('A document', () => {
       `Subject: Fwd\nContent-Type: message/rfc822\n\nDate: Mon, 3 Mar 2025 10:00:00 +0000\n${mail}`,
       'Fwd\n\nGänse\n\nGrüße',
     ],
+    'meeting.md': [
+      'From 9:00 to 10:30\nTopic: geese\n\nAgreed',
+      'From 9:00 to 10:30\nTopic: geese\n\nAgreed',
+    ],
     'folder.zip': [
       zipOf({
         'b.docx': docxOf(paragraph('B')),
