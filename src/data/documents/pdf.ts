@@ -42,6 +42,7 @@ function withWholeWords(text: string): string {
   return text
     .replace(/[^\P{Cc}\n\t]|\p{Co}|\u00ad\n?/gu, '')
     .replace(/([¨´ˆ])([aeouAEOU])/g, (_, accent, vowel) => `${vowel}${accents[accent]}`.normalize())
+    .replace(/(?<=\p{L}\p{Ll})-\n(?=(?:and|und|oder)\s)/gu, '- ')
     .replace(/(\p{L}{1,3}\p{Ll})-\n(\p{Ll}{1,4})/gu, (_, a, b) =>
       compounds.has(`${a}-${b}`) ? `${a}-${b}` : a + b,
     )
@@ -62,6 +63,14 @@ function withoutMargins(pages: PdfText['pages'], found: CorpusStats): readonly s
     for (const shape of new Set(lines.filter(isOuter).map(shapeOf))) add(shape, 1)
     for (const shape of new Set(lines.slice(3, -3).map(shapeOf))) add(shape, -1)
   }
+  const outer = new Map<string, string[]>()
+  for (const line of pages.flatMap((lines) => lines.filter(isOuter))) {
+    const alike = outer.get(shapeOf(line)) ?? []
+    alike.push(line)
+    outer.set(shapeOf(line), alike)
+  }
+  // Bare page numbers are mixed with those of footnotes.
+  for (const [shape, alike] of outer) if (shape !== '0' && !isSteady(alike)) counts.delete(shape)
   const isKept = (line: string, i: number, lines: readonly string[]) => {
     const isRunning =
       line !== '' &&
@@ -71,6 +80,19 @@ function withoutMargins(pages: PdfText['pages'], found: CorpusStats): readonly s
     return !isRunning
   }
   return pages.map((lines) => lines.filter(isKept).join('\n').trim())
+}
+
+/** A head may be on every other page only, and missing where a chapter begins. */
+const maxPageStep = 4
+
+/** Whether lines mostly stay the same or count pages, unlike the amounts and dates of a form. */
+function isSteady(lines: readonly string[]): boolean {
+  const numbers = lines.map((line) => (line.match(/\d+/g) ?? []).map(Number))
+  const steady = numbers.slice(1).filter((own, i) => {
+    const steps = own.map((number, at) => number - numbers[i][at])
+    return lines[i + 1] === lines[i] || steps.some((step) => step > 0 && step <= maxPageStep)
+  })
+  return 2 * steady.length >= lines.length - 1
 }
 
 const limits: PdfLimits = { maxBytes: maxUnpackedBytes, exitCode: 77 }

@@ -86,6 +86,7 @@ describe('A document', () => {
       'From 9:00 to 10:30\nTopic: geese\n\nAgreed',
       'From 9:00 to 10:30\nTopic: geese\n\nAgreed',
     ],
+    'suspended.pdf': [pdfOf([['Vor-', 'und Nachteile']]), 'Vor- und Nachteile'],
     'folder.zip': [
       zipOf({
         'b.docx': docxOf(paragraph('B')),
@@ -108,6 +109,18 @@ describe('A document', () => {
     )
     assert.equal(text, bodies.map((lines) => lines.join('\n')).join('\n\n'))
     assert.match(warnings, /no text on 1 of its 4 pages/)
+  })
+
+  it('keeps amounts that every page has in the same place', async () => {
+    const bodies = [120, 87, 430].map((total, page) => [
+      ...[...'abcdefghij'].map((line) => 'abc'[page] + line),
+      `Total: ${total}.00`,
+    ])
+    const { text } = await read(
+      'a.pdf',
+      pdfOf(bodies.map((lines, i) => ['May 2025', ...lines, `${i + 1} of 3`])),
+    )
+    assert.equal(text, bodies.map((lines) => lines.join('\n')).join('\n\n'))
   })
 
   it('names the sheets that are not read', async () => {
