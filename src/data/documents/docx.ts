@@ -1,4 +1,5 @@
 // The text of a Word document and its footnotes, with tracked changes accepted.
+import type { CorpusStats } from '../corpus-stats.js'
 import type { DataFile } from '../data-file.js'
 import { Archive } from './archive.js'
 import { mainPartOf, relationsOf, walk } from './xml.js'
@@ -7,7 +8,10 @@ import { mainPartOf, relationsOf, walk } from './xml.js'
 const skip = ['del', 'moveFrom', 'rPrChange', 'pPrChange', 'Fallback', 'rt']
 const characters = new Map(Object.entries({ tab: '\t', ptab: '\t', br: '\n', cr: '\n', noBreakHyphen: '-' }))
 
-export async function textOfDocx(file: DataFile): Promise<string> {
+const withoutLayout = (path: string): string =>
+  `The equations of ${path} lose their fraction bars, powers and brackets, so that ½ is read as 12. If they matter, write them as plain text.`
+
+export async function textOfDocx(file: DataFile, found: CorpusStats): Promise<string> {
   const archive = await Archive.open(file)
   const main = await mainPartOf(archive)
   const related = await relationsOf(archive, main)
@@ -15,11 +19,11 @@ export async function textOfDocx(file: DataFile): Promise<string> {
     (kind) => related.find(({ type }) => type === kind)?.path ?? [],
   )
   const texts: string[] = []
-  for (const part of [main, ...notes]) texts.push(await textOf(archive, part))
+  for (const part of [main, ...notes]) texts.push(await textOf(archive, part, found))
   return texts.filter((text) => text !== '').join('\n\n')
 }
 
-async function textOf(archive: Archive, part: string): Promise<string> {
+async function textOf(archive: Archive, part: string, found: CorpusStats): Promise<string> {
   const parts: string[] = []
   /** What comes before the next text, if any follows. */
   let [gap, bullet] = ['', '']
@@ -43,7 +47,8 @@ async function textOf(archive: Archive, part: string): Promise<string> {
     },
     text: (text, parent) => parent === 't' && write(text),
     close(name) {
-      if (name === 'p') bullet = ''
+      if (name === 'oMath') found.warn(withoutLayout(archive.path))
+      else if (name === 'p') bullet = ''
       else if (name === 'tr') gap = '\n'
       else if (name === 'tbl' || name === 'txbxContent') gap = '\n\n'
       if (name !== 'tc') return

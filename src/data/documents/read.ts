@@ -49,7 +49,7 @@ async function textOf(
     case 'pdf':
       return (await import('./pdf.js')).textOfPdf(file, found)
     case 'docx':
-      return (await import('./docx.js')).textOfDocx(file)
+      return (await import('./docx.js')).textOfDocx(file, found)
     case 'epub':
       return (await import('./epub.js')).textOfEpub(file)
     case 'rtf':
