@@ -17,7 +17,7 @@ interface Sent {
 }
 
 const stamp =
-  /^[\u200e\u200f]?\[?(\d{1,4})[./-] ?(\d{1,2})[./-] ?(\d{1,4})\.?,? (\d{1,2})[:.](\d\d)(?:[:.]\d\d)?(?:\s?([ap])\.?\s?m\.?)?(?:\]| -) (?:([^:\n"“„]{1,60}):(?: |$))?/gim
+  /^[\u200e\u200f]?\[?(\d{1,4})[./-] ?(\d{1,2})[./-] ?(\d{1,4})\.?,? (\d{1,2})[:.](\d\d)(?:[:.]\d\d)?(?:\s?([ap])\.?\s?m\.?)?(?:\]| -) (?:((?:[^:\n"“„]|["“„][^:\n"“”„]{1,30}["“”]){1,60}):(?: |$))?/gim
 
 /** Names come with marks of direction, unusual spaces, and a tilde if they are not among the contacts. */
 const plainName = (name: string): string =>
@@ -48,9 +48,20 @@ function messagesIn(chat: string): readonly Sent[] {
   })
 }
 
-/** What WhatsApp writes for media, calls and deleted messages. iOS marks it in every language. */
-const placeholder =
-  /\u200e.*|^<[^<>\n=/]{1,60}>$|^[\w-]{1,60}\.\w{2,4} \([^()\n]{1,30}\)$|<This message was edited>$|^(?:null|This message was deleted|You deleted this message|Missed (?:voice|video) call)$/gm
+/** What WhatsApp writes for media, calls and deleted messages. */
+const placeholder = new RegExp(
+  [
+    // iOS marks it in every language. Pasted text has that mark too, so after a caption only a few words count.
+    /^\u200e.*/,
+    /(?:\u200e\d+\s\p{L}+\s)?\u200e(?:<.{1,300}>|[\p{L}\p{M} ]{1,30})$/u,
+    /^<[^<>\n=/]{1,60}>$|<This message was edited>$/,
+    /^[\w-]{1,60}(?:-WA\d+\.\w{2,4}|\.(?:pdf|vcf|docx?|xlsx?|pptx?|txt|csv|zip|jpe?g|png|mp[34])) \([^()\n]{1,30}\)$/,
+    /^(?:null|This message was deleted|You deleted this message|Missed (?:voice|video) call)$/,
+  ]
+    .map(({ source }) => source)
+    .join('|'),
+  'gmu',
+)
 
 const spoken = (all: readonly Sent[]) =>
   all.flatMap(({ who, times, text: written }) => {

@@ -36,6 +36,20 @@ describe('A WhatsApp chat with a speaker', () => {
     assert.deepEqual(texts, ['user:Bo: A\nCy: B;assistant:«C;»'])
   })
 
+  it('keeps what only resembles a notice', async () => {
+    for (const said of ['12.50 (with tip)', 'example.org (cheaper)', 'It is \u200e20 x 30 cm, so it fits']) {
+      const { texts } = await read(
+        chatOf(
+          'Bo "Bear" K: A',
+          'Bo changed the subject from "a" to "b: c"',
+          `Ada L: ${said}`,
+          'Ada L: See \u200eimage omitted',
+        ),
+      )
+      assert.deepEqual(texts, [`user:A;assistant:«${said}\nSee;»`])
+    }
+  })
+
   it('lists who writes if that person does not', () =>
     assert.rejects(read(chatOf('Ada L: A', 'Bo: B', 'Bo: C'), 'Ada'), {
       remedy: /\(Ada L, Bo\), as in --speaker ['"]Ada L['"]$/,
