@@ -18,7 +18,7 @@ const least = { base64: 200, svg: 500, fields: 3 }
 // The patterns use only ASCII, so they find the same in characters and in bytes.
 const uri = String.raw`data:[\w.+/-]{0,99}(?:;[\w=.-]{1,40}){0,3};base64,(?=[\w+/]{40})`
 const svg = String.raw`<svg[ \n][^<>]{1,2000}>[ \t\n]{0,200}<`
-const escapedSvg = String.raw`data:image/svg\+xml[\w;=-]{0,30},%3[Cc][^")>\n]*`
+const escapedSvg = String.raw`data:image/svg\+xml[\w;=-]{0,30},%3[Cc][^")>\n]*?(?:(?:/|%2[Ff])svg%3[Ee](?!%)|(?=[")>\n]|$))`
 const fieldName = String.raw`(?:From|To|C[Cc]|Bcc|Date|Subject|Received|References|Sender|Precedence|Importance|Organization|[A-Z][A-Za-z]{0,20}-[\w-]{1,60}):`
 const starts = new RegExp(
   String.raw`(${uri})|(${svg})|(${escapedSvg})|(?<![^\n])(${fieldName})|(?<![\w+/-])[\w+/-]{60}`,

@@ -44,6 +44,7 @@ describe('Noise', () => {
   it('is dropped without the words around it', () => {
     for (const one of noise) assert.equal(cleaned(`Grüße\n${one}\nThanks\n`), 'Grüße\n\nThanks\n')
     assert.equal(cleaned(`${header}Bo: Hello`), 'Bo: Hello')
+    assert.equal(cleaned("Use 'data:image/svg+xml,%3Csvg%3E%3C/svg%3E' here."), "Use '' here.")
   })
 
   it('is not seen in text that resembles it', () => {
