@@ -136,14 +136,19 @@ class RecordReader {
 
   /** @throws UnusableConversation */
   ofPair({ prompts, answer: name }: Pair, isNamed: boolean): Conversation {
+    // That no label applies has to be learned too.
+    if (isNamed && Array.isArray(this.fields[name])) this.#left.add(name)
     const answer = this.#take([name])
     if (answer === undefined) throw new UnusableConversation('the answer is empty')
     const parts = prompts.flatMap((prompt) => this.#take([prompt]) ?? [])
     if (parts.length === 0) throw new UnusableConversation('the question is empty')
+    // A list beside a text may hold its choices. Lists alone may be whole columns.
+    const isRow = parts.some(({ value }) => typeof value !== 'object')
+    const written = (part: Field) => textOf(isRow ? flattened(part.value) : part.value, quoted(part.name))
     const asked =
       prompts.length === 1
         ? this.#messagesOf(parts[0], 'user')
-        : [{ role: 'user', content: parts.map((part) => textOf(part.value, quoted(part.name))).join('\n\n') }]
+        : [{ role: 'user', content: parts.map(written).join('\n\n') }]
     const column = [...prompts, name].join(', ')
     if (!isNamed)
       return this.#completed({
@@ -151,7 +156,7 @@ class RecordReader {
         column,
       })
     // Several labels, or a structured answer, are learned as JSON.
-    const value = typeof answer.value === 'object' ? JSON.stringify(answer.value) : answer.value
+    const value = flattened(answer.value)
     const messages = this.#withSystem(this.#answered(asked, prompts[0], { name, value }))
     return this.#accounted({ messages, column })
   }
@@ -340,6 +345,8 @@ class RecordReader {
 }
 
 type Turns = Pick<Conversation, 'messages' | 'column'>
+
+const flattened = (value: unknown): unknown => (typeof value === 'object' ? JSON.stringify(value) : value)
 
 const renamed = ({ name }: Field): string => `to learn them anyway, remove or rename ${quoted(name)}`
 
