@@ -163,14 +163,13 @@ const withQuote = (place: RecordLocation): Error =>
   )
 
 function withoutColumn({ name }: DataFile, rows: readonly Row[], records: Records): Error {
+  // A title above the names is narrower than most rows, and a row with a remark beside it is wider.
+  const widths = rows.map((row) => row.findLastIndex((cell) => !isBlank(cell)) + 1)
+  const several = widths.filter((width) => width > 1).sort((a, b) => a - b)
+  const usual = several[several.length >> 1] ?? 1
   // pandas has its index in an unnamed first column.
-  const widest = rows.reduce(
-    (best, row) => (row.length > best.length && !row.slice(1).some(isBlank) ? row : best),
-    [] as Row,
-  )
-  const names = (isEmpty(widest) ? (rows.find((row) => !isEmpty(row)) ?? []) : widest).filter(
-    (cell) => !isBlank(cell),
-  )
+  const full = rows.find((row, i) => widths[i] >= usual && !row.slice(1, usual).some(isBlank))
+  const names = (full ?? rows.find((row) => !isEmpty(row)) ?? []).filter((cell) => !isBlank(cell))
   return records.missing(name, names, {
     message: `${name} has no column \`${records.column}\`; it has ${listOf(names)}`,
     remedy:

@@ -84,6 +84,11 @@ describe('columns of prompts and answers', () => {
     }
   })
 
+  it('are suggested by the headings, though a row has a remark beside it', () =>
+    assert.rejects(accountOf('a.csv', 'FAQ,,\nFrage,Antwort,\nWo?,Da.,\nWer?,Ich.,check\n'), {
+      remedy: /--prompt-column Frage --answer-column Antwort/,
+    }))
+
   it('are suggested for labels beside a text, but not for metadata', () => {
     assert.deepEqual(likelyPair(['label', 'label_text'], 'text'), by('text', 'label_text').pair)
     assert.deepEqual(likelyPair(['id', 'Kategorie'], 'text'), by('text', 'Kategorie').pair)
