@@ -30,6 +30,40 @@ export interface Replayed {
 export const packedLength = ({ slots, targets, replay }: RowSize): number =>
   3 * slots + (replay === undefined ? 0 : replay.targets * (2 + replay.width)) + 2 * targets
 
+/** How many entries of each kind of list are used. The rest of a row is padding. */
+export type RowUse = Readonly<Record<'slots' | 'targets' | 'replayed', number>>
+
+/** The most that any row of a batch uses. Slots after the last prediction have no effect on the loss. */
+export function usedIn(batch: Int32Array, size: RowSize): RowUse {
+  const used = { slots: 0, targets: 0, replayed: 0 }
+  for (const row of rowsOfBatch(batch, packedLength(size))) {
+    const { sources, targets, replaySources, weights } = listsOf(row, size)
+    used.targets = Math.max(used.targets, targets.findLastIndex((token) => token >= 0) + 1)
+    used.replayed = Math.max(used.replayed, weights.findLastIndex((weight) => weight > 0) + 1)
+    for (const slot of [...sources, ...replaySources]) used.slots = Math.max(used.slots, slot + 1)
+  }
+  return used
+}
+
+/** Views of a row's lists. */
+export function listsOf(row: Int32Array, { slots, targets, replay = { targets: 0, width: 0 } }: RowSize) {
+  let end = 0
+  const next = (length: number): Int32Array => {
+    end += length
+    return row.subarray(end - length, end)
+  }
+  return {
+    ids: next(slots),
+    positions: next(slots),
+    reaches: next(slots),
+    replaySources: next(replay.targets),
+    weights: next(replay.targets),
+    means: next(replay.targets * replay.width),
+    sources: next(targets),
+    targets: next(targets),
+  }
+}
+
 /** The last token of a conversation is only predicted, so it takes no slot. */
 export function sharedSlots(before: TokenArray | undefined, next: TokenArray): number {
   if (before === undefined) return 0
@@ -52,9 +86,7 @@ export function packedRow(
 ): Int32Array {
   const row = new Int32Array(packedLength(size))
   const { targets: room = 0, width = 0 } = size.replay ?? {}
-  const [ids, positions, reaches, rest] = [0, 1, 2, 3].map((list) => row.subarray(list * size.slots))
-  const [replaySources, weights, means] = [0, 1, 2].map((list) => rest.subarray(list * room))
-  const [sources, targets] = [2, 1].map((list) => row.subarray(row.length - list * size.targets))
+  const { ids, positions, reaches, replaySources, weights, means, sources, targets } = listsOf(row, size)
   targets.fill(-1)
   const all = [...conversations, ...replayed.map(({ tokens }) => tokens)]
   const path: number[] = []

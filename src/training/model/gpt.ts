@@ -46,7 +46,7 @@ export function decode(p: Weights, tokens_TB: tf.Tensor2D, config: ModelConfig, 
   const { heads, headSize, family } = config
   const isNeo = family === 'gpt-neo'
   const shape: AttentionShape = { context: T, batch: B, heads, headSize, ...(isNeo && { scale: 1 }) }
-  const all = queryBlocks(T, T, 1, tree)
+  const all = queryBlocks(T, config.context, 1, tree)
   const near = isNeo && T > NEO_WINDOW ? queryBlocks(T, NEO_WINDOW, 1, tree) : all
 
   const tokens_ND = embed(p['embedding.tokens'] as Matrix, tf.reshape(tokens_TB, [T * B]))

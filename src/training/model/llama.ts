@@ -41,7 +41,7 @@ export function decode(p: Weights, tokens_TB: tf.Tensor2D, config: LlamaConfig, 
   const [T, B] = tokens_TB.shape
   const { heads, keyHeads, headSize, layers } = config
   const shape: AttentionShape = { context: T, batch: B, heads: keyHeads, headSize }
-  const blocks = queryBlocks(T, T, heads / keyHeads, tree)
+  const blocks = queryBlocks(T, config.context, heads / keyHeads, tree)
   const turns = tree === undefined ? angles({ ...config, context: T }) : anglesAt(config, tree.positions_TB)
 
   let x_ND = embed(p['embedding.tokens'] as Matrix, tf.reshape(tokens_TB, [T * B]))

@@ -1,6 +1,7 @@
 // The interface of a model for engines and the trainer.
 
 import { UserError } from '../../base/user-error.js'
+import type { RowUse } from '../../protocol/inner/packed-row.js'
 import type { AdapterConfig } from '../../protocol/swarmfile/adapter-schema.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import type { Layout } from '../../protocol/vectors/layout.js'
@@ -26,6 +27,13 @@ export interface Base {
   read(piece: TextPiece): TextRead & { readonly means: tf.Tensor2D }
 }
 
+/** The part of packed rows to compute. Each number may exceed the rows' size by less than its `blocks`. */
+export interface Trim {
+  readonly used: RowUse
+  /** The equal blocks that slots and targets are processed in. */
+  readonly blocks: RowUse
+}
+
 export interface Model<Given = Parameters> extends Architecture {
   readonly kind: ModelChoice['kind']
   /** The user's file that defines it, for messages; unset for built-in models. */
@@ -41,7 +49,7 @@ export interface Model<Given = Parameters> extends Architecture {
   /** Approximate multiplications and additions per row in a training step. */
   readonly operations: number
   /** Mean loss in nats per prediction of [B, rowLength]; used for gradients. */
-  loss(parameters: Given, rows: tf.Tensor2D): tf.Scalar
+  loss(parameters: Given, rows: tf.Tensor2D, trim?: Trim): tf.Scalar
   /** Used if no gradient is needed. */
   evaluate(parameters: Given, rows: tf.Tensor2D): Evaluated
   /** A version with fewer layers, whose speed allows an estimate for this one. */

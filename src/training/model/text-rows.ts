@@ -1,8 +1,8 @@
 // What a language model reads from the rows of a batch, and what it has to predict.
 // Shapes: B rows, T tokens in each, K targets, R replayed ones, D residual width. Everything is ordered by position first.
 
-import { type RowSize, replayUnits } from '../../protocol/inner/packed-row.js'
-import type { Model, Weights } from './model.js'
+import { type RowSize, type RowUse, replayUnits } from '../../protocol/inner/packed-row.js'
+import type { Model, Trim, Weights } from './model.js'
 import { embed } from './operations/embedding.js'
 import type { FrozenMatrix, Matrix } from './operations/frozen.js'
 import { replayDivergence } from './operations/replay-divergence.js'
@@ -26,36 +26,46 @@ export function nextTokenLoss(
   headOf: (p: Weights) => Matrix,
 ): Pick<Model<Weights>, 'loss' | 'evaluate'> {
   /** The inputs of the head, and the token that it has to predict from each; negative ones do not count. */
-  const predicting = (p: Weights, rows: tf.Tensor2D) => {
+  const predicting = (p: Weights, rows: tf.Tensor2D, trim?: Trim) => {
     const [B, length] = rows.shape
     const byPosition: tf.Tensor2D = tf.transpose(rows)
     const list = (first: number, count: number) => tf.slice(byPosition, [first, 0], [count, B])
     if (size === undefined)
       return { x_KD: decode(p, idsOf(list(0, length - 1))), targets_K: flat(list(1, length - 1)) }
     const { slots: T, targets: K, replay } = size
-    const x_ND = decode(p, list(0, T), { positions_TB: list(T, T), reaches_TB: list(2 * T, T) })
+    const used = (all: tf.Tensor2D, kind: keyof RowUse, padding = 0): tf.Tensor2D =>
+      trim === undefined
+        ? all
+        : tf.gather(
+            tf.concat([all, tf.fill<tf.Rank.R2>([trim.blocks[kind], all.shape[1]], padding, 'int32')]),
+            tf.range(0, trim.used[kind], 1, 'int32'),
+          )
+    const [tokens_TB, positions_TB, reaches_TB] = [0, T, 2 * T].map((first) => used(list(first, T), 'slots'))
+    const x_ND = decode(p, tokens_TB, { positions_TB, reaches_TB })
     const at = (slots: tf.Tensor2D) =>
       embed(x_ND, flat(tf.add(tf.mul(slots, tf.scalar(B, 'int32')), tf.range(0, B, 1, 'int32'))))
-    const targets_K = flat(list(length - K, K))
+    const targets_K = flat(used(list(length - K, K), 'targets', -1))
     const divergence =
       replay &&
       (() => {
         const { targets: R, width: D } = replay
-        const weights_RB = tf.mul(real(list(3 * T + R, R), replayUnits.weight), tf.max(sharesOf(targets_K)))
-        const means_RDB = tf.reshape(real(list(3 * T + 2 * R, R * D), replayUnits.mean), [R, D, B])
+        const replayed = (first: number, values = 1) =>
+          used(tf.reshape(list(3 * T + first, R * values), [R, -1]), 'replayed')
+        const weights_RB = tf.mul(real(replayed(R), replayUnits.weight), tf.max(sharesOf(targets_K)))
+        const means_RDB = tf.reshape(real(replayed(2 * R, D), replayUnits.mean), [-1, D, B])
         return replayDivergence(
-          at(list(3 * T, R)),
+          at(replayed(0)),
           headOf(p) as FrozenMatrix,
-          tf.reshape(tf.transpose(means_RDB, [0, 2, 1]), [R * B, D]),
-          tf.reshape(weights_RB, [R * B, 1]),
+          tf.reshape(tf.transpose(means_RDB, [0, 2, 1]), [-1, D]),
+          tf.reshape(weights_RB, [-1, 1]),
         )
       })
-    return { x_KD: at(list(length - 2 * K, K)), targets_K, divergence }
+    return { x_KD: at(used(list(length - 2 * K, K), 'targets')), targets_K, divergence }
   }
   return {
-    loss: (p, rows) => {
-      const { x_KD, targets_K, divergence } = predicting(p, rows)
-      const loss = tiedCrossEntropy(x_KD, headOf(p), targets_K)
+    loss: (p, rows, trim) => {
+      const { x_KD, targets_K, divergence } = predicting(p, rows, trim)
+      const loss = tiedCrossEntropy(x_KD, headOf(p), targets_K, trim?.blocks.targets)
       return divergence === undefined ? loss : tf.add(loss, divergence())
     },
     evaluate: (p, rows) => {

@@ -1,7 +1,9 @@
 // LoRA (arXiv 2106.09685) over a frozen base, against the same model with all of its weights.
+
 import assert from 'node:assert/strict'
 import * as fc from 'fast-check'
 import { baseTensors } from '../../../src/peer/pretrained/base-file.js'
+import { packedRow, paddedRow, type RowSize, usedIn } from '../../../src/protocol/inner/packed-row.js'
 import { adapterSchema } from '../../../src/protocol/swarmfile/adapter-schema.js'
 import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
 import { viewOf } from '../../../src/protocol/vectors/layout.js'
@@ -12,17 +14,21 @@ import { peakBytes } from '../../../src/training/engine/onnx/liveness.js'
 import { lowerForCpu } from '../../../src/training/engine/onnx/lower-cpu.js'
 import { lowerForWebgpu } from '../../../src/training/engine/onnx/lower-gpu.js'
 import { traceFlatGradient, traceGradient } from '../../../src/training/engine/onnx/programs.js'
+import { traceTrimmedGradient } from '../../../src/training/engine/onnx/trimmed-gradient.js'
 import { openEngine, openPlanned } from '../../../src/training/engine/open-engine.js'
+import { productsOf } from '../../../src/training/engine/trace/resizable.js'
 import { adapted } from '../../../src/training/model/adapters/adapted.js'
 import { BLOCK } from '../../../src/training/model/adapters/base-layout.js'
 import { targetsOf } from '../../../src/training/model/adapters/lora.js'
 import { dequantize, quantize } from '../../../src/training/model/adapters/quantize.js'
+import { gpt } from '../../../src/training/model/gpt.js'
 import { llama } from '../../../src/training/model/llama.js'
 import { resolveLlama } from '../../../src/training/model/llama-sizes.js'
 import type { Model } from '../../../src/training/model/model.js'
 import { widenedAtOnce } from '../../../src/training/model/operations/frozen.js'
 import { toPretrained, transposed } from '../../../src/training/model/pretrained/tensors.js'
 import { withOwnCache } from '../../support/own-cache.js'
+import { conversationsOf, flatOf } from '../engine/packed-rows.js'
 import { relativeDifference } from './backend.js'
 import { shaken, smallDecoders, smallLlama, withAdapters } from './with-adapters.js'
 
@@ -238,5 +244,43 @@ describe('The rounding of a base', () => {
     const values = new Float32Array(Uint32Array.from({ length: 0x4700 }, (_, bits) => bits << 16).buffer)
     const back = dequantize(quantize(values, 16), values.length, 16)
     assert.ok(values.every((value, i) => Math.abs(back[i] - value) <= (value < 2 ** -17 ? 2 ** -25 : 0)))
+  })
+})
+
+describe('Adapters on packed rows', () => {
+  withOwnCache()
+
+  const rows = conversationsOf(3, 64)
+  const batchOf = (size: RowSize, some = rows) => flatOf(some.map((row) => packedRow(row, size)))
+
+  for (const [name, whole] of Object.entries(smallDecoders))
+    it(`give ${name} the gradient of each conversation alone, however much of a row is padding`, async () => {
+      const { decoder } = whole
+      const { model: plain, theta } = await withAdapters(whole)
+      const open = async (model: Model) =>
+        (await hostEngine(model, options, 1)).train(theta, freshInner(theta.length))
+      const alone = await open(plain)
+      // The first has an odd number of slots, the second several blocks of targets.
+      for (const size of [
+        { slots: 15, targets: 9 },
+        { slots: 300, targets: 70_000 },
+      ]) {
+        const packed = decoder.kind === 'gpt' ? gpt(decoder.config, size) : llama(decoder.config, size)
+        const together = await open({ ...(await withAdapters(packed)).model, recomputes: size.slots > 15 })
+        for (const some of [rows, rows.map((row) => row.slice(-1))]) {
+          const expected = await alone.gradient(flatOf(some.flat().map((one) => paddedRow(one, 12))))
+          const { loss, gradient } = await together.gradient(batchOf(size, some))
+          assert.ok(Math.abs(loss / expected.loss - 1) < 1e-5)
+          assert.ok(relativeDifference(gradient, expected.gradient) < 1e-4)
+        }
+      }
+    })
+
+  it('compute only as many slots and targets as the fullest row uses', async () => {
+    const size = { slots: 200, targets: 80 }
+    const { model } = await withAdapters(llama(resolveLlama({ preset: 'nano', context: 12 }, 64), size))
+    const { sizesFor } = await traceTrimmedGradient(model, size, 2)
+    assert.deepEqual(usedIn(batchOf(size), size), { slots: 14, targets: 9, replayed: 0 })
+    assert.deepEqual(sizesFor(batchOf(size)), productsOf([14 / 2, 9, 1]))
   })
 })

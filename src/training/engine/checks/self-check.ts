@@ -1,7 +1,7 @@
 // Runs training steps of a tiny model on an engine, and compares
 // them with known results of TensorFlow.js's cpu backend.
 
-import { packedRow, type RowSize } from '../../../protocol/inner/packed-row.js'
+import { flatBatch, listsOf, packedRow, type RowSize } from '../../../protocol/inner/packed-row.js'
 import type { InnerState } from '../../../protocol/ports/trainer.js'
 import { resolveModel } from '../../model/config.js'
 import { gpt } from '../../model/gpt.js'
@@ -170,6 +170,8 @@ export function freshInner(size: number): InnerState {
 export function syntheticTokens({ rowLength, vocabulary, packed }: Model, rows: number): Int32Array {
   if (packed === undefined)
     return Int32Array.from({ length: rows * rowLength }, (_, i) => (i * 7) % vocabulary)
-  // Each token alone, as a step takes the same time for any tree.
-  return new Int32Array(rows * rowLength)
+  // Each token alone, as a step takes the same time for any tree that fills the row.
+  const row = new Int32Array(rowLength)
+  listsOf(row, packed).sources.fill(packed.slots - 1)
+  return flatBatch(new Array(rows).fill(row))
 }

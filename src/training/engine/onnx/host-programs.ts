@@ -1,8 +1,10 @@
 // The compiled programs for the CPU. Each is traced and compiled when it is first needed.
+
 import type { Tensor } from 'onnxruntime-node'
 import type { Model } from '../../model/model.js'
 import type { MuonPart } from '../../model/muon.js'
 import type { Graph } from '../trace/graph.js'
+import { SIZES } from '../trace/resizable.js'
 import type { HostAddition } from '../trace/scatter.js'
 import { lowerForCpu } from './lower-cpu.js'
 import { traceDirections, traceEvaluation, traceGradient, traceReading } from './programs.js'
@@ -15,6 +17,7 @@ import {
   type Runtime,
   tensorFor,
 } from './runtime.js'
+import { traceTrimmedGradient } from './trimmed-gradient.js'
 
 export type Tensors = Readonly<Record<string, Tensor>>
 
@@ -32,6 +35,8 @@ export interface WritingProgram {
 export interface GradientProgram extends WritingProgram {
   /** Additions of rows to outputs, done by the host after each run. */
   readonly additions: readonly HostAddition[]
+  /** The inputs other than the parameters. */
+  feedsFor(tokens: Int32Array): Tensors
 }
 
 /**
@@ -57,8 +62,15 @@ export class HostPrograms {
 
   gradient(rows: number): Promise<GradientProgram> {
     return cached(this.#gradients, rows, async () => {
-      const { graph, additions } = lowerForCpu(await traceGradient(this.model, rows))
-      return { run: await compileInPlace(graph, onCpu(this.threads)), graph, additions }
+      const { model, runtime } = this
+      const trimmed = model.base && model.packed && (await traceTrimmedGradient(model, model.packed, rows))
+      const { graph, additions } = lowerForCpu(trimmed?.graph ?? (await traceGradient(model, rows)))
+      const sizesFor = trimmed?.sizesFor
+      const feedsFor = (tokens: Int32Array): Tensors => ({
+        tokens: tensorFor(runtime, graph, 'tokens', tokens),
+        ...(sizesFor && { [SIZES]: tensorFor(runtime, graph, SIZES, sizesFor(tokens)) }),
+      })
+      return { run: await compileInPlace(graph, onCpu(this.threads)), graph, additions, feedsFor }
     })
   }
   directions(part: MuonPart): Promise<WritingProgram> {

@@ -88,13 +88,13 @@ export class HostTraining implements TrainingSession {
 
   /** Returns the loss of one micro-batch, and stores its gradient in the given buffer. */
   async #differentiatePart(tokens: Int32Array, rows: number, into: number): Promise<number> {
-    const { runtime, model } = this.programs
+    const { model } = this.programs
     const program = await this.programs.gradient(rows)
     const leaves = this.programs.leaves(program.graph, (index) => {
       return this.buffers.view(THETA, model.layout.tensors[index])
     })
     const outputs = this.#outputs(program.graph, into)
-    await program.run({ ...leaves, tokens: tensorFor(runtime, program.graph, 'tokens', tokens) }, outputs)
+    await program.run({ ...leaves, ...program.feedsFor(tokens) }, outputs)
     for (const addition of program.additions) addRows(addition, outputs)
     return outputs.loss.data[0] as number
   }

@@ -5,6 +5,7 @@ import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { bytesUnder } from '../../../protocol/vectors/vector.js'
 import { onnxType } from '../trace/elementwise.js'
 import { type Attribute, bytesOf, type Graph, type Node, sizeOf, type Value } from '../trace/graph.js'
+import { SIZES } from '../trace/resizable.js'
 
 const IR_VERSION = 10
 
@@ -179,7 +180,11 @@ function valueInfo(name: string, { type, shape }: Value): Uint8Array {
   const shapeProto = message((proto) => {
     for (const extent of shape) bytes(proto, 1, dimension(extent))
   })
-  const tensorType = message((proto) => bytes(integer(proto, 1, onnxType[type]), 2, shapeProto))
+  // If it knew the shape of the sizes, the runtime would infer symbolic shapes from them, which takes 30 times as long.
+  const tensorType = message((proto) => {
+    integer(proto, 1, onnxType[type])
+    if (name !== SIZES) bytes(proto, 2, shapeProto)
+  })
   const typeProto = message((proto) => bytes(proto, 1, tensorType))
   return message((info) => bytes(text(info, 1, name), 2, typeProto))
 }

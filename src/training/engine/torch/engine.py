@@ -227,8 +227,11 @@ class Decoder:
             return x, self.logits(x.flatten(0, 1)), rows[:, 1:].flatten()
         ids, positions, reaches = rows[:, : 3 * self.slots].chunk(3, 1)
         sources, targets = rows[:, -2 * self.predictions :].chunk(2, 1)
-        x = self.read(ids, tree=(positions, reaches))
-        return x, self.logits(x.take_along_dim(sources[..., None], 1).flatten(0, 1)), targets.flatten()
+        # Padding is skipped: the slots after the last one that predicts, and the targets that do not count.
+        replayed = rows[:, 3 * self.slots :][:, : self.replay["targets"] if self.replay else 0]
+        used = int(torch.cat([sources, replayed], 1).max()) + 1
+        x = self.read(ids[:, :used], tree=(positions[:, :used], reaches[:, :used]))
+        return x, self.logits(x.take_along_dim(sources[..., None], 1)[targets >= 0]), targets[targets >= 0]
 
     def losses(self, rows: torch.Tensor) -> torch.Tensor:
         """The summed loss of rows. Replay adds only a gradient, as in src/training/model/operations/replay-divergence.ts."""

@@ -49,7 +49,7 @@ export function adapted(
     base: { path, adapter, tensors, bytes: baseBytes(tensors), read },
     // No gradients of the frozen weights.
     operations: (whole.operations * 2) / 3,
-    loss: (p, rows) => whole.loss(weights(p), rows),
+    loss: (p, rows, trim) => whole.loss(weights(p), rows, trim),
     evaluate: (p, rows) => whole.evaluate(weights(p), rows),
     shallow: () => adapted(whole.shallow(), { adapter, base: path }, tensors),
     text: { ...text, read: (p, piece) => text.read(weights(p), piece) },

@@ -10,17 +10,16 @@ import { withGradient } from './custom-gradient.js'
 export const MASKED = -1e9
 
 /**
- * Smallest block of queries; there are at most two. More blocks would skip more of the future, but gain
- * nothing.
+ * Longer contexts have two blocks of queries. More blocks would skip more of the future, but gain nothing.
  */
-const SMALLEST_BLOCK = 128
-const MAX_BLOCKS = 2
+const LONGEST_WHOLE = 128
+export const QUERY_BLOCKS = 2
 
 /**
  * Up to this context, the weights are kept for the gradient. Beyond it they would outgrow a layer's other
  * activations, so the gradient computes them again.
  */
-const LONGEST_KEPT = 256
+export const LONGEST_KEPT = 256
 
 export interface AttentionShape {
   readonly context: number
@@ -47,7 +46,7 @@ export interface QueryBlock {
  * @param tree for packed rows
  */
 export function queryBlocks(context: number, window = context, sharing = 1, tree?: Tree): QueryBlock[] {
-  const size = Math.max(SMALLEST_BLOCK, Math.ceil(context / MAX_BLOCKS))
+  const size = context <= LONGEST_WHOLE ? context : Math.ceil(context / QUERY_BLOCKS)
   return Array.from({ length: Math.ceil(context / size) }, (_, block) => {
     const first = block * size
     const end = Math.min(context, first + size)

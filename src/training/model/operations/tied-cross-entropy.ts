@@ -27,11 +27,20 @@ export function plainTiedCrossEntropy(
   return tf.sum(tf.mul(tf.sub(logSumExp_N, chosen_N), shares_N))
 }
 
-/** Equals plainTiedCrossEntropy, and is finite for logits of any size. */
-export function tiedCrossEntropy(x_ND: tf.Tensor2D, embedding_VD: Matrix, targets_N: tf.Tensor1D): tf.Scalar {
+/**
+ * Equals plainTiedCrossEntropy, and is finite for logits of any size.
+ *
+ * @param blocks by default as many as the targets need
+ */
+export function tiedCrossEntropy(
+  x_ND: tf.Tensor2D,
+  embedding_VD: Matrix,
+  targets_N: tf.Tensor1D,
+  blocks?: number,
+): tf.Scalar {
   const isFrozen = embedding_VD instanceof FrozenMatrix
   const forward = () => {
-    const parts = tokenBlocks(x_ND, embedding_VD, targets_N).map((block) =>
+    const parts = tokenBlocks(x_ND, embedding_VD, targets_N, blocks).map((block) =>
       lossAndGradients(block, embedding_VD),
     )
     const value = tf.addN(parts.map(({ loss }) => loss))
@@ -82,13 +91,23 @@ interface TokenBlock {
   readonly shares: tf.Tensor2D
 }
 
-function tokenBlocks(x_ND: tf.Tensor2D, embedding_VD: Matrix, targets_N: tf.Tensor1D): TokenBlock[] {
+const blocksFor = (N: number, V: number, least: number): number =>
+  Math.ceil(N / Math.max(least, BLOCK_BYTES / (V * Float32Array.BYTES_PER_ELEMENT)))
+
+/** The number of blocks for N targets under a frozen table. */
+export const frozenBlocks = (N: number, V: number): number =>
+  blocksFor(N, V, Math.min(MIN_FROZEN_BLOCK, MAX_FROZEN_LOGITS / V))
+
+function tokenBlocks(
+  x_ND: tf.Tensor2D,
+  embedding_VD: Matrix,
+  targets_N: tf.Tensor1D,
+  blocks?: number,
+): TokenBlock[] {
   const [[N, D], V] = [x_ND.shape, embedding_VD.shape[0]]
   // Every block adds to the gradient of the embedding, [V, D]: with 2 D tokens that is half as large as its logits.
-  const least =
-    embedding_VD instanceof FrozenMatrix ? Math.min(MIN_FROZEN_BLOCK, MAX_FROZEN_LOGITS / V) : 2 * D
-  const most = Math.max(least, BLOCK_BYTES / (V * Float32Array.BYTES_PER_ELEMENT))
-  const size = Math.ceil(N / Math.ceil(N / most))
+  const usual = embedding_VD instanceof FrozenMatrix ? frozenBlocks(N, V) : blocksFor(N, V, 2 * D)
+  const size = Math.ceil(N / (blocks ?? usual))
   const ids_N = idsOf(targets_N)
   const shares_N1 = sharesOf(targets_N)
   return Array.from({ length: Math.ceil(N / size) }, (_, block) => {

@@ -1,0 +1,49 @@
+// The gradient of adapters as one program that skips the padding of packed rows, so a step costs what its tokens cost.
+// A program for each length would take a second to compile, and keep memory of its own.
+import { type RowSize, usedIn } from '../../../protocol/inner/packed-row.js'
+import type { Model } from '../../model/model.js'
+import { LONGEST_KEPT, QUERY_BLOCKS } from '../../model/operations/attention.js'
+import { frozenBlocks } from '../../model/operations/tied-cross-entropy.js'
+import type { Graph } from '../trace/graph.js'
+import { productsOf, type Recorded, resizable } from '../trace/resizable.js'
+import { rewrite } from '../trace/rewrite.js'
+import { scatterByProduct } from '../trace/scatter.js'
+import { traceGradient } from './programs.js'
+
+/** The lengths of a block in the two recordings. Those for slots lie on the same side of `LONGEST_KEPT` as the row. */
+const primes = { short: [107, 109], long: [521, 523], targets: [1061, 1063], replayed: [1091, 1093] }
+const kinds = ['slots', 'targets', 'replayed'] as const
+
+export interface TrimmedGradient {
+  readonly graph: Graph
+  /** The graph's input `SIZES` for a batch. */
+  sizesFor(tokens: Int32Array): Int32Array
+}
+
+export async function traceTrimmedGradient(
+  model: Model,
+  size: RowSize,
+  rows: number,
+): Promise<TrimmedGradient> {
+  const blocks = {
+    slots: QUERY_BLOCKS,
+    targets: frozenBlocks(rows * size.targets, model.vocabulary),
+    replayed: 1,
+  }
+  const lengths = { ...primes, slots: size.slots <= LONGEST_KEPT ? primes.short : primes.long }
+  const record = async (turn: number): Promise<Recorded> => {
+    const sizes = kinds.map((kind) => lengths[kind][turn])
+    const [slots, targets, replayed] = kinds.map((kind, i) => blocks[kind] * sizes[i])
+    const trim = { used: { slots, targets, replayed }, blocks }
+    const graph = await traceGradient({ ...model, loss: (p, batch) => model.loss(p, batch, trim) }, rows)
+    // Lowered here already, as it adds constants that depend on the sizes.
+    return { graph: rewrite(graph, [scatterByProduct]), sizes }
+  }
+  return {
+    graph: resizable(await record(0), await record(1)),
+    sizesFor: (tokens) => {
+      const used = usedIn(tokens, size)
+      return productsOf(kinds.map((kind) => Math.max(1, Math.ceil(used[kind] / blocks[kind]))))
+    },
+  }
+}
