@@ -11,6 +11,7 @@ export const stream = {
   apart: 7,
   jitter: 8,
   replay: 9,
+  promptDropout: 10,
 } as const
 
 /** Two unrelated starting values, for the two words of a 64-bit hash. */

@@ -6,8 +6,8 @@ import type { CorpusListener } from '../../data/corpus-source.js'
 import { dataError } from '../../data/data-error.js'
 import { shardAt } from '../../protocol/inner/batches.js'
 import { sequencesIn } from '../../protocol/inner/conversations.js'
-import { stepsOfPasses } from '../../protocol/inner/passes.js'
-import { adapterWeightDecay } from '../../protocol/outer/recipe/tuning.js'
+import { passesOf, stepsOfPasses } from '../../protocol/inner/passes.js'
+import { adapterWeightDecay, promptDropoutFor } from '../../protocol/outer/recipe/tuning.js'
 import { isExternal } from '../../protocol/swarmfile/external.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'
 import { innerSchema, replayWeight } from '../../protocol/swarmfile/inner-schema.js'
@@ -63,6 +63,10 @@ export function fittedRun(written: RunConfig, dataset: Dataset): RunConfig {
   if (steps === undefined) return run
   const newData = packing === undefined ? 'text' : 'answers'
   return withValues(run, {
+    ...(isFineTune(run) &&
+      learnsLabels(run, packing) && {
+        'inner.promptDropout': run.inner.promptDropout ?? promptDropoutFor(passesOf(run.stop, pass) ?? 1),
+      }),
     ...(isChosen(run, 'inner.warmupSteps') && {
       'inner.warmupSteps': Math.min(run.inner.warmupSteps, Math.ceil(warmupShare * steps)),
     }),

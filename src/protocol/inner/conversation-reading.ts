@@ -1,13 +1,15 @@
 // Reads conversations as rows. Every epoch shuffles those of a shard and packs them anew, so each is read once in an
 // epoch, and in other company each time.
-import { hash32, permute, stream } from '../../base/random.js'
+
+import { hash32, permute, stream, uniform } from '../../base/random.js'
 import type { TokenArray, Tokens } from '../../base/tokens.js'
 import type { Packing } from '../swarmfile/genesis.js'
 import { heldOutRows, type Reading, shardAt } from './batches.js'
 import { inRows, type Sequence, sequencesIn, tokensOfSequence } from './conversations.js'
 import { flatBatch, packedRow, paddedRow } from './packed-row.js'
+import { commonIds, withDropout } from './prompt-dropout.js'
 
-export function readConversations(train: Tokens, heldOut: Tokens, packing: Packing): Reading {
+export function readConversations(train: Tokens, heldOut: Tokens, packing: Packing, dropout = 0): Reading {
   const { context, row: size } = packing
   const read = (tokens: Tokens, rows: readonly (readonly Sequence[])[]): TokenArray[][] =>
     rows.map((row) => row.map((one) => tokensOfSequence(tokens, one)))
@@ -19,13 +21,17 @@ export function readConversations(train: Tokens, heldOut: Tokens, packing: Packi
     let epochs = known.get(shard)
     if (epochs?.seed !== seed) {
       const { start, length } = shardAt(train.length, shard, shards)
-      epochs = new Epochs(train, learnable(train, context, start, start + length), packing, shard, seed)
+      epochs = new Epochs(
+        train,
+        learnable(train, context, start, start + length),
+        packing,
+        shard,
+        seed,
+        dropout,
+      )
       known.set(shard, epochs)
     }
-    return read(
-      train,
-      Array.from({ length: rows }, (_, row) => epochs.row(position * rows + row)),
-    )
+    return Array.from({ length: rows }, (_, row) => epochs.row(position * rows + row))
   }
   return {
     shardSizes: (shards) => Array.from({ length: shards }, () => packing.rows / shards),
@@ -56,6 +62,7 @@ class Epochs {
   /** The number of each epoch's first row, as far as known. Epochs differ by a row or two. */
   readonly #firsts = [0]
   #packed: { readonly epoch: number; readonly rows: readonly Sequence[][] } | null = null
+  #common: ReadonlySet<number> | undefined
 
   constructor(
     private readonly tokens: Tokens,
@@ -63,14 +70,27 @@ class Epochs {
     private readonly packing: Packing,
     private readonly shard: number,
     readonly seed: number,
+    private readonly dropout: number,
   ) {}
 
-  row(number: number): readonly Sequence[] {
+  row(number: number): readonly TokenArray[] {
     const firsts = this.#firsts
     while (firsts[firsts.length - 1] <= number)
       firsts.push(firsts[firsts.length - 1] + this.#rowsOf(firsts.length - 1).length)
     const epoch = firsts.findLastIndex((first) => first <= number)
-    return this.#rowsOf(epoch)[number - firsts[epoch]]
+    const row = [...this.#read(this.#rowsOf(epoch)[number - firsts[epoch]])]
+    const { seed, shard, dropout } = this
+    if (dropout === 0) return row
+    this.#common ??= commonIds(this.#read(this.sequences))
+    return withDropout(
+      row,
+      this.#common,
+      (...place) => uniform(seed, stream.promptDropout, shard, number, ...place) < dropout,
+    )
+  }
+
+  *#read(sequences: readonly Sequence[]): Generator<TokenArray> {
+    for (const one of sequences) yield tokensOfSequence(this.tokens, one)
   }
 
   #rowsOf(epoch: number): readonly Sequence[][] {

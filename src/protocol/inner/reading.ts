@@ -16,8 +16,12 @@ export type ReadableSplit = Parts<Tokens> & Pick<TokenSplit, 'sample' | 'packing
  * @param rowLength integers that the model takes per row: for text the number of tokens, otherwise the values
  * of a sample and its class
  */
-export function readingOf({ sample, packing, ...parts }: ReadableSplit, rowLength: number): Reading {
-  if (packing !== undefined) return readConversations(parts.train, parts.heldOut, packing)
+export function readingOf(
+  { sample, packing, ...parts }: ReadableSplit,
+  rowLength: number,
+  promptDropout?: number,
+): Reading {
+  if (packing !== undefined) return readConversations(parts.train, parts.heldOut, packing, promptDropout)
   if (sample === undefined) return readText(parts, rowLength - 1)
   const { train, heldOut } = parts
   // Sample records are views of memory, so they cannot come from a file.

@@ -8,6 +8,7 @@ export const fittedKeys = [
   'data.template',
   'inner.batch',
   'inner.minLearningRate',
+  'inner.promptDropout',
   'inner.replay',
   'inner.warmupSteps',
   'inner.weightDecay',

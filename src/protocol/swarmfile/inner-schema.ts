@@ -65,6 +65,11 @@ export const innerSchema = z.strictObject({
     .describe(
       `Weight of replay against forgetting: of the KL divergence from the base, on conversations that the base writes itself. 0 turns it off. It needs adapters on one of skein's own architectures; the recipe then sets it to ${replayWeight}, unless the answers are labels.`,
     ),
+  promptDropout: decay
+    .optional()
+    .describe(
+      'Probability that training leaves out a token of a prompt in a conversation, against overfitting. Tokens that all conversations have are kept. For adapters on labels, the recipe sets 0.03 for each epoch after the first, up to 0.15.',
+    ),
   beta1: decay.default(0.9).describe('Decay rate of the first moment, which is also the momentum of Muon.'),
   beta2: decay.default(0.95).describe('Decay rate of the second moment.'),
   epsilon: positive.default(1e-8).describe('Added to the denominator to avoid division by zero.'),

@@ -84,11 +84,11 @@ export class LocalTrainer {
   ) {
     this.#size = model.layout.size
     const tokens = openSplit(setup.tokens)
-    if (setup.replay === undefined) this.#data = readingOf(tokens, model.rowLength)
+    if (setup.replay === undefined) this.#data = readingOf(tokens, model.rowLength, setup.inner.promptDropout)
     else {
       const { context } = textOf(model)
       this.#data = withReplay(
-        readingOf(tokens, context + 1),
+        readingOf(tokens, context + 1, setup.inner.promptDropout),
         context,
         setup.replay,
         () => this.#replayed ?? [],

@@ -18,7 +18,11 @@ import { ExternalTrainer, type Step } from './external-trainer.js'
 
 export class TransformersTrainer extends ExternalTrainer implements Trainer {
   readonly #model = architectureOf(this.setup.model, this.setup.tokens)
-  readonly #data = readingOf(openSplit(this.setup.tokens), this.#model.rowLength)
+  readonly #data = readingOf(
+    openSplit(this.setup.tokens),
+    this.#model.rowLength,
+    this.setup.inner.promptDropout,
+  )
   /** Whether the program's model differs from the one in its folder. */
   #hasChanged = false
 

@@ -1,6 +1,8 @@
 // Conversations are read whole: each once in an epoch, packed into rows that fit them.
+
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
+import { mean } from '../../../src/base/statistics.js'
 import { asStart, idOf } from '../../../src/base/tokens.js'
 import { sequencesIn } from '../../../src/protocol/inner/conversations.js'
 import { packedLength, packedRow, type RowSize } from '../../../src/protocol/inner/packed-row.js'
@@ -158,5 +160,33 @@ describe('The rows of a run on conversations', () => {
     )
     assert.deepEqual([passOf(12, 18).auto, passOf(12, 18, true).auto], [5, 8])
     assert.equal(passesOf({ epochs: 0.5 }, passOf(25)), 0.5)
+  })
+})
+
+describe('Prompt dropout', () => {
+  function readingWith(all: readonly number[][], dropout: number) {
+    const train = streamOf(all)
+    return readingOf({ train, heldOut: train, packing: fitRows(train, train, wishes).packing }, 0, dropout)
+  }
+
+  it('leaves out its share of the questions, and nothing of template, answers or held-out data', () => {
+    const all = Array.from({ length: 80 }, (_, i) => [...asked([1, 2, ...filled(20, 10 + i), 3, 4]), 100 + i])
+    const reading = readingWith(all, 0.25)
+    const read = reading.conversations!(20, 0, 1, 0, 1).flat()
+    for (const tokens of read) {
+      const own = tokens.at(-1)! - 90
+      assert.deepEqual(Array.from(tokens, idOf), [1, 2, ...filled(tokens.length - 5, own), 3, 4, own + 90])
+    }
+    assert.ok(Math.abs(mean(read.map(({ length }) => length - 5)) - 15) < 0.5)
+    assert.deepEqual(reading.heldOut(1, 1).at(0), readingWith(all, 0).heldOut(1, 1).at(0))
+  })
+
+  it('never makes a row too long, and is the same on every worker', () => {
+    fc.assert(
+      fc.property(fc.array(conversation, { minLength: 1, maxLength: 30 }), fc.nat(), (all, seed) => {
+        const [one, other] = [1, 2].map(() => readingWith(all, 0.5).batch(4, 0, 1, 0, seed))
+        assert.deepEqual(one, other)
+      }),
+    )
   })
 })

@@ -196,6 +196,9 @@ export function adapterWeightDecay(subject: ModelFacts, length: number): number 
   return rounded(sum / innerRate(subject, length) / Math.max(length, adapterDecay.steps))
 }
 
+/** Prompts that are read more often need more variation. */
+export const promptDropoutFor = (epochs: number): number => rounded(within(0.03 * (epochs - 1), 0, 0.15))
+
 /** Validating takes at most this share of the leader's time, unless the run would then be validated too seldom. */
 const validatingShare = 0.02
 const minValidations = 8
