@@ -215,8 +215,9 @@ export class PeerNode {
       ? await withNotices(
           reporter,
           preparingEngine(weights),
-          open(await withReplaySetup(setup, effectiveGenesis.run, dataset.tokenizer), (message) =>
-            reporter.warn(message),
+          open(
+            await withReplaySetup(setup, effectiveGenesis.run, dataset.tokenizer, options.name),
+            (message) => reporter.warn(message),
           ),
         )
       : noTrainer(layout.size)

@@ -11,6 +11,7 @@ import { shardScheduleSteps } from '../protocol/inner/learning-rate.js'
 import { type Pass, passOf, passOfLabels } from '../protocol/inner/passes.js'
 import { readingOf } from '../protocol/inner/reading.js'
 import { stateBytes } from '../protocol/outer/memory.js'
+import { type Splitting, splittingOf } from '../protocol/outer/recipe/global-batch.js'
 import type { Mesh } from '../protocol/ports/mesh.js'
 import type { Beside, TrainerSetup } from '../protocol/ports/trainer.js'
 import { hasHeldOut } from '../protocol/swarmfile/data-schema.js'
@@ -39,6 +40,7 @@ export interface RunFigures {
   /** Unknown for a user's loop. */
   readonly pass?: Pass
   readonly newData?: PeerSetup['newData']
+  readonly splitting?: Splitting
 }
 
 /** @param tensors those of an external model, once they are known */
@@ -70,6 +72,7 @@ export function runFigures(
     scheduleSteps,
     tokensPerStep: tokensPerStep(run.inner, inRow),
     pass,
+    ...(run.inner.split && tokens.packing && { splitting: splittingOf(tokens.packing, run.inner.batch) }),
     ...(warmStart !== undefined &&
       !nothingToForget && { newData: tokens.packing === undefined ? 'text' : 'answers' }),
   }
@@ -134,16 +137,23 @@ export function trainerSetup(
   }
 }
 
-/** The setup of the engine that trains, if the run has replay. */
+/**
+ * The setup of the engine that trains, if the run has replay.
+ *
+ * @param name of the peer, unless one engine trains for all
+ */
 export async function withReplaySetup(
   setup: TrainerSetup,
   run: Genesis['run'],
   tokenizer: Dataset['tokenizer'],
+  name?: string,
 ): Promise<TrainerSetup> {
   if (!run.inner.replay || setup.adapted === undefined || tokenizer === null) return setup
   // A tab downloads Jinja only if it needs it.
   const { replaySetup } = await import('./dataset/replay-setup.js')
-  return { ...setup, replay: replaySetup(run, setup, tokenizer) }
+  const peers = run.inner.split ? Math.max(run.startPeers, setup.hasJoined ? 2 : 1) : 1
+  const share = peers > 1 && name !== undefined ? { peers, name } : undefined
+  return { ...setup, replay: replaySetup(run, setup, tokenizer, share) }
 }
 
 /** The addresses at which others can reach this peer, up to the number that fits into a message. */
@@ -171,7 +181,7 @@ export function peerSetup(
   self: Pick<PeerSetup['self'], 'id' | 'cluster' | 'addresses' | 'home'>,
   held: HeldState | null,
 ): PeerSetup {
-  const { shardSizes: sizes, scheduleSteps, tokensPerStep, pass, newData } = figures
+  const { shardSizes: sizes, scheduleSteps, tokensPerStep, pass, newData, splitting } = figures
   return {
     self: { ...self, name: options.name, role: options.role },
     run,
@@ -182,6 +192,7 @@ export function peerSetup(
     scheduleSteps,
     tokensPerStep,
     pass,
+    ...(splitting && { splitting }),
     // The same on every home, whatever its own text is.
     newData: newData && (data.packing === undefined ? 'text' : 'answers'),
     parameters: figures.model.layout.size,

@@ -77,6 +77,9 @@ export type End = Pick<
 
 type Applied = RecordOf<'applied'>
 
+/** Steps on a part of a batch count by their share. */
+const batchesIn = ({ steps, batchShare = 1 }: Applied): number => steps * batchShare
+
 /** Whether a run has finished and no more records will follow. Only complete runs count. */
 export const isComplete = (records: readonly EventRecord[]): boolean =>
   recordsOf(records, 'run-finished').some(isOfRun)
@@ -97,7 +100,7 @@ export function measuresOf(records: readonly EventRecord[], end?: End): Measures
     beganAt,
     perUpdate: finished.tokens / Math.max(1, finished.steps),
   })
-  const updates = sum(applied.map(({ steps }) => steps))
+  const updates = Math.floor(sum(applied.map(batchesIn)))
   const trainTokens = started.at(0)?.trainTokens
   const { judged = finished.versions } = finished
   // Validators do not report a loss that is not a number.
@@ -209,7 +212,7 @@ function curveOf(
       .map(({ version, loss }) => [version, loss]),
   )
   const contributed = workOf(recordsOf(records, 'contributed'), ({ assignment }) => assignment)
-  const stepsUntil = totalUntil(work, ({ steps }) => steps)
+  const stepsUntil = totalUntil(work, batchesIn)
   const bytesUntil = totalUntil(contributed, ({ bytes }) => bytes)
   return [...validated]
     .sort(([a], [b]) => a - b)

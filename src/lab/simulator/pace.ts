@@ -13,7 +13,7 @@ export interface Pace {
 /** A load lasts for the time of this many steps, about a round, so that it does not average out within one. */
 const stepsPerLoad = 20
 
-/** Duration of a number of steps that start at `fromMs`. */
+/** Duration of a number of steps that start at `fromMs`. Those on a part of a batch count as fractions. */
 export function stepsMs(pace: Pace, fromMs: number, steps: number): number {
   if (pace.jitter === undefined) return unloadedMs(pace, fromMs, steps)
   const { spread, seed } = pace.jitter
@@ -21,7 +21,9 @@ export function stepsMs(pace: Pace, fromMs: number, steps: number): number {
   for (let step = 0; step < steps; step++) {
     const load = Math.floor(at / (1000 * pace.secondsPerStep * stepsPerLoad))
     // On average a device takes as many steps per second as it does without.
-    at += unloadedMs(pace, at, 1) * Math.exp(spread * normal(seed, stream.jitter, load) + spread ** 2 / 2)
+    at +=
+      unloadedMs(pace, at, Math.min(1, steps - step)) *
+      Math.exp(spread * normal(seed, stream.jitter, load) + spread ** 2 / 2)
   }
   return at - fromMs
 }

@@ -9,7 +9,14 @@ import type { Evaluation, InnerState, Round } from '../../protocol/ports/trainer
 /** Figures of a run that depend on its data. */
 export type SwarmFigures = Pick<
   PeerSetup,
-  'shardSizes' | 'scheduleSteps' | 'tokensPerStep' | 'examples' | 'learnsLabels' | 'pass' | 'newData'
+  | 'shardSizes'
+  | 'scheduleSteps'
+  | 'tokensPerStep'
+  | 'examples'
+  | 'learnsLabels'
+  | 'pass'
+  | 'newData'
+  | 'splitting'
 >
 
 export interface TrainedRound {

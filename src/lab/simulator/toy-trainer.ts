@@ -19,7 +19,12 @@ const toyScheduleSteps = 1_000
 export function toyFigures({ data, inner }: RunConfig): SwarmFigures {
   const shardSizes = Array.from({ length: data.shards }, () => toyShardSize)
   const scheduleSteps = shardScheduleSteps(toyScheduleSteps, shardSizes)
-  return { shardSizes, scheduleSteps, tokensPerStep: inner.batch }
+  return {
+    shardSizes,
+    scheduleSteps,
+    tokensPerStep: inner.batch,
+    ...(inner.split && { splitting: { fixed: 0.15, conversations: inner.batch } }),
+  }
 }
 
 /** The loss on shard s is |theta - optimum_s|^2 / 2 per coordinate. */

@@ -34,7 +34,7 @@ export interface TrainerParts {
   readonly clock: VirtualClock
   readonly task: SimulatedTask
   /** The rules for local steps. */
-  readonly rules: LocalRules
+  readonly rules: LocalRules & { readonly inner: { readonly overlap?: boolean } }
   /** Decides whether the round that is ending fails, and how. */
   readonly sabotage: (peer: string) => TrainerFault | null
 }
@@ -74,7 +74,8 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort'> {
   async train(planned: Round, onStep: (report: StepProgress) => void): Promise<RoundResult> {
     const { peer } = this
     const { clock, task, rules, sabotage } = this.parts
-    const msOf = (taken: number) => stepsMs(peer.device, clock.now, gradientsIn(rules, planned, taken))
+    const msOf = (taken: number) =>
+      stepsMs(peer.device, clock.now, gradientsIn(rules, planned, taken) * (planned.plan?.batch?.cost ?? 1))
     let steps = planned.plan?.forMs === undefined ? maxSteps(planned) : 1
     while (steps < maxSteps(planned) && shouldContinue(planned, steps, msOf(steps))) steps++
     const trainMs = msOf(steps)
@@ -89,8 +90,10 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort'> {
     if (this.#closed) return never
     this.#inner = inner ?? noInner
     const common = { learningRate: 0, ms: trainMs / steps }
-    if (losses === undefined) onStep({ step: steps, loss, ...common })
-    else for (const [at, stepLoss] of losses.entries()) onStep({ step: at + 1, loss: stepLoss, ...common })
+    // Steps ahead are counted by their reports.
+    const each = losses ?? (rules.inner.overlap ? new Array<number>(steps).fill(loss) : undefined)
+    if (each === undefined) onStep({ step: steps, loss, ...common })
+    else for (const [at, stepLoss] of each.entries()) onStep({ step: at + 1, loss: stepLoss, ...common })
     if (this.#sabotage === 'too-large') for (const i of gradient.keys()) gradient[i] *= 1_000
     return { gradient, inner: this.#inner, meanLoss: loss, steps, trainMs, emulatedMs: 0 }
   }

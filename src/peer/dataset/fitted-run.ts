@@ -9,9 +9,10 @@ import { sequencesIn } from '../../protocol/inner/conversations.js'
 import { passesOf, stepsOfPasses } from '../../protocol/inner/passes.js'
 import { adapterWeightDecay, promptDropoutFor } from '../../protocol/outer/recipe/tuning.js'
 import { isExternal } from '../../protocol/swarmfile/external.js'
-import { withValues } from '../../protocol/swarmfile/fitted.js'
+import { type FittedValues, withValues } from '../../protocol/swarmfile/fitted.js'
+import type { Packing } from '../../protocol/swarmfile/genesis.js'
 import { innerSchema, replayWeight } from '../../protocol/swarmfile/inner-schema.js'
-import { isChosen, isFineTune, learnsLabels } from '../../protocol/swarmfile/recipe.js'
+import { isChosen, isFineTune, isTimed, learnsLabels } from '../../protocol/swarmfile/recipe.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { predictionsOf } from '../../training/model/config.js'
 import { runFigures } from '../setup.js'
@@ -53,6 +54,7 @@ export function fittedRun(written: RunConfig, dataset: Dataset): RunConfig {
     'inner.minLearningRate': minRateOf(written),
     ...(isOne && { 'data.shards': 1 }),
     'inner.batch': batch,
+    ...teamwork(written, packing),
     ...(choosesReplay(written) && { 'inner.replay': packing?.labels ? 0 : replayWeight }),
     ...(packing !== undefined &&
       packing.context !== predictionsOf(written.model) && { 'model.context': packing.context }),
@@ -82,6 +84,25 @@ export function fittedRun(written: RunConfig, dataset: Dataset): RunConfig {
 /** Only a founder has `warmStart`. So the sites of a private run keep its choice, also if it was founded without replay. */
 const choosesReplay = (run: RunConfig): boolean =>
   isFineTune(run) && run.inner.replay === undefined && run.adapter !== undefined && !isExternal(run)
+
+/** Whether workers split a batch, and overlap training with transfers. @throws UserError if asked for in vain */
+function teamwork(run: RunConfig, packing: Packing | undefined): FittedValues {
+  const { split, overlap, method, pull } = run.inner
+  const canOverlap = isTimed(run) && !isExternal(run) && run.fragments === undefined && pull === undefined
+  const canSplit = canOverlap && method === 'adamw' && packing?.fill !== undefined
+  const impossible = overlap && !canOverlap ? 'overlap' : split && !canSplit ? 'split' : null
+  if (impossible !== null)
+    throw new UserError(
+      'config',
+      `run.inner.${impossible} needs ${canOverlap ? 'adapters that AdamW trains on conversations' : "the recipe's timed rounds on one of skein's own architectures, without private data, fragments or pulls"}`,
+      `leave it out with --set run.inner.${impossible}=null`,
+    )
+  if (!isFineTune(run) || run.adapter === undefined) return {}
+  return {
+    ...(canOverlap && { 'inner.overlap': overlap ?? true }),
+    ...(canSplit && isChosen(run, 'inner.batch') && { 'inner.split': split ?? true }),
+  }
+}
 
 /** In large steps, a few passes over a short text would be over before the model has moved. */
 function rowsOfText(run: RunConfig, { tokens }: Dataset): number {

@@ -14,7 +14,7 @@ import { predictionsOf } from '../../training/model/config.js'
 /** The context grows no further unless it is asked to, as the memory of attention grows with its square. */
 const maxUnasked = 4_096
 
-type Run = Pick<RunConfig, 'model' | 'inner' | 'warmStart'>
+type Run = Pick<RunConfig, 'model' | 'inner' | 'warmStart'> & Partial<Pick<RunConfig, 'adapter' | 'data'>>
 
 /** Other models see only one conversation in a row. */
 const packs = ({ kind }: ModelChoice): boolean => kind === 'gpt' || kind === 'llama'
@@ -36,7 +36,9 @@ export function fitConversations(
   const { model, inner } = run
   const least = predictionsOf(model)
   const most = model.context ?? Math.max(least, Math.min(maxUnasked, maxContext(run)))
-  const wishes = { contexts: [least, most], batch: inner.batch, packs: packs(model) } as const
+  // A private site fits its rows again whenever it starts, so they have to stay as they are.
+  const trims = run.adapter !== undefined && run.data?.at !== 'home'
+  const wishes = { contexts: [least, most], batch: inner.batch, packs: packs(model), trims } as const
   return fitRows(isRead ? openTokens(train) : { unread: train.length }, openTokens(heldOut), wishes)
 }
 

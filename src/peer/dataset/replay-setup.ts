@@ -27,30 +27,43 @@ const room = { share: 1 / 8, most: 128 }
 /** Conversations for each row of the run, and their limits. Writing one costs about as much as replaying it once. */
 const pool = { perRow: 0.6, least: 2 * LANES, most: 16 * LANES }
 
+/** A peer that expects to be one of several who split a batch, and so writes only its share of the conversations. */
+export interface ReplayShare {
+  readonly peers: number
+  readonly name: string
+}
+
 /** For a run with `inner.replay` above 0. Only the first shard has to be there. */
 export function replaySetup(
   run: RunConfig,
   { tokens: { train, packing }, scheduleSteps }: Pick<TrainerSetup, 'tokens' | 'scheduleSteps'>,
   tokenizer: Tokenizer,
+  { peers, name }: ReplayShare = { peers: 1, name: '' },
 ): ReplaySetup {
   const context = predictionsOf(run.model)
   const { length: end } = shardAt(train.length, 0, run.data.shards)
   const data = packing === undefined ? [] : someConversations(openTokens(train), context, end)
   const wording = chatWording(run, tokenizer, data) ?? plainWording(tokenizer, context)
   const wanted = LANES * Math.ceil((pool.perRow * sum(scheduleSteps) * run.inner.batch) / LANES)
-  const count = Math.min(pool.most, Math.max(pool.least, wanted))
+  const all = Math.min(pool.most, Math.max(pool.least, wanted))
+  const count = LANES * Math.max(1, Math.floor(all / peers / LANES))
   // The sites of a private run differ in their data, and so write different conversations.
-  const seed = hash32(run.seed, stream.replay, train.length)
+  const seed = hash32(run.seed, stream.replay, train.length, ...new TextEncoder().encode(name))
 
   const { slots, targets } = packing?.row ?? { slots: context, targets: context }
-  const own = Math.max(wording.length, Math.min(room.most, Math.round(room.share * slots)))
+  const own = Math.max(
+    wording.length,
+    Math.min(room.most, Math.round(room.share * (packing?.fill?.slots ?? slots))),
+  )
   const start = Int32Array.from(wording.start)
   const shared = data.length === 0 ? 0 : Math.min(...data.map((one) => sharedSlots(one, start)))
   const replay = { targets: own, width: sizesOf(run.model).width }
+  const added = start.length - 1 - shared + own
   return {
     weight: run.inner.replay ?? 0,
     script: { ...wording, count, seed },
-    row: { slots: slots + start.length - 1 - shared + own, targets, replay },
+    row: { slots: slots + added, targets, replay },
+    ...(packing?.fill && { slots: added }),
   }
 }
 

@@ -8,7 +8,7 @@ import type { Assignment, Verdict } from '../../protocol/core/ledger/entries.js'
 import type { Manifest } from '../../protocol/core/messages.js'
 import type { WorkerRecord, WorkerRecords } from '../../protocol/inner/worker-record.js'
 import { fragmentCount } from '../../protocol/outer/fragments.js'
-import { RoundAborted, type RoundResult, type Trainer } from '../../protocol/ports/trainer.js'
+import { RoundAborted, type Trainer } from '../../protocol/ports/trainer.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { codecNamed, codecsOf } from '../../protocol/vectors/codec.js'
 import type { Residual } from '../../protocol/vectors/error-feedback.js'
@@ -16,6 +16,7 @@ import { fragmentAt } from '../../protocol/vectors/fragments.js'
 import type { MixingState } from '../../protocol/vectors/mixing.js'
 import type { Coded, Uncoded } from './coding.js'
 import type { Dispatch } from './driver.js'
+import { Overlap, type OverlappedResult } from './overlap.js'
 import { Positions, type UnmergedContribution } from './positions.js'
 import { reasonOf } from './reason.js'
 import type { TimeTracker, Work } from './work.js'
@@ -48,7 +49,7 @@ interface Start {
 
 /** A round in progress, with only the parts of its start that are still needed: the position is large. */
 interface RunningRound {
-  readonly result: Promise<RoundResult>
+  readonly result: Promise<OverlappedResult>
   readonly start: Start | { readonly drift: null }
 }
 
@@ -60,7 +61,7 @@ export interface RoundParts {
   readonly records: WorkerRecords
   readonly run: RoundRules
   readonly time: TimeTracker
-  readonly world: Pick<World, 'yieldToEventLoop'>
+  readonly world: Pick<World, 'now' | 'yieldToEventLoop'>
   readonly dispatch: Dispatch
   readonly fail: (error: unknown) => void
   /** Resolves once the data of a shard is available. */
@@ -89,9 +90,11 @@ export class Rounds implements Work {
   #taken: Promise<unknown> = Promise.resolve()
 
   readonly #positions: Positions
+  readonly #overlap: Overlap
 
   constructor(private readonly parts: RoundParts) {
     this.#positions = new Positions(parts.world)
+    this.#overlap = new Overlap(parts.trainer, parts.time, parts.world)
   }
 
   /** Restores what survived a restart. */
@@ -130,6 +133,7 @@ export class Rounds implements Work {
 
   abort(): void {
     this.#attempt.aborted = true
+    void this.#overlap.drop()
     this.parts.trainer.abort()
   }
 
@@ -173,7 +177,6 @@ export class Rounds implements Work {
     const begun = await this.#start(attempt, assignment, heldAt(assignment.base, theta), without)
     if (begun === null) return
     const result = await begun.result
-    this.parts.time.roundDone(result.emulatedMs)
     const finished = this.#turns.take(() => this.#finish(attempt, assignment, begun.start, result, codec))
     this.#taken = finished.catch(() => {})
     await finished
@@ -202,17 +205,16 @@ export class Rounds implements Work {
     await this.#taken
     if (attempt.aborted) return null
     const round = { theta: start.position, shard, position, steps, ...(plan !== undefined && { plan }) }
-    const result = this.parts.trainer.train(round, (report) => {
-      this.parts.time.stepped(report)
-      const { step, loss, ms } = report
+    const result = this.#overlap.train(round, attempt, ({ step, loss, ms }) => {
       this.parts.dispatch({ type: 'stepped', assignment: id, step, loss, ms })
     })
     return { result, start: start.drift === null ? { drift: null } : start }
   }
 
-  /** Resolves once the trainer's latest result has been read. */
-  trainerIsFree(): Promise<unknown> {
-    return this.#taken
+  /** Resolves once the trainer's latest result has been read. Steps ahead are discarded. */
+  async trainerIsFree(): Promise<void> {
+    await this.#taken
+    await this.#overlap.drop()
   }
 
   async startFrom(held: Promise<Vector>, without: readonly AssignmentId[]): Promise<Start> {
@@ -266,13 +268,13 @@ export class Rounds implements Work {
     attempt: Attempt,
     { id, base, fragment }: Assignment,
     start: RunningRound['start'],
-    result: RoundResult,
+    result: OverlappedResult,
     codec: CodecName,
   ) {
     // An earlier contribution for the same assignment was never reported; this one replaces it.
     const before = await this.#residualWithout(this.#kept.get(id)?.residual ?? null)
     if (attempt.aborted) return
-    const { gradient, steps, meanLoss: loss, trainMs, inner } = result
+    const { gradient, steps, meanLoss: loss, trainMs, aheadMs, inner } = result
     const { density, feedback } = this.parts.run.compression
     const of = fragment === undefined ? {} : { fragment }
     const into = await this.#memoryFor(gradient.length, before)
@@ -299,6 +301,7 @@ export class Rounds implements Work {
       ...of,
       norm,
       speed: (steps * 1000) / trainMs,
+      ...(aheadMs !== undefined && { aheadMs }),
       loss,
       ...cut,
     }
@@ -320,6 +323,7 @@ export class Rounds implements Work {
     if (start.drift !== null) for (const taken of start.takenIn) this.#appliedFragments.delete(taken)
     this.#kept.set(id, { manifest, bytes: payload, residual: made })
     this.#failure = null
+    this.#overlap.goOn()
     this.parts.dispatch({ type: 'trained', manifest })
   }
 

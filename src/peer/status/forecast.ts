@@ -90,7 +90,10 @@ function plannedPace(ledger: LedgerState, localSteps: number): Work | null {
     if (speed === null) return null
     const own = rounds.filter((round) => round.worker === worker.id).map(({ steps }) => steps)
     const usual = worker.steps > 0 ? worker.steps / worker.contributions : localSteps
-    paces.push({ version: speed / (own.length > 0 ? mean(own) : usual) / 1000, steps: speed / 1000 })
+    paces.push({
+      version: speed / (own.length > 0 ? mean(own) : usual) / 1000,
+      steps: (speed * (worker.batch?.share ?? 1)) / 1000,
+    })
   }
   return { version: sum(paces.map(({ version }) => version)), steps: sum(paces.map(({ steps }) => steps)) }
 }

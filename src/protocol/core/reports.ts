@@ -199,6 +199,8 @@ export type Report =
   | { readonly type: 'stop-rule'; readonly stop: StopConfig }
   /** What holds as of ledger entry `index`, by which views tell news from the report of a peer that is behind. */
   | ({ readonly type: 'tuned'; readonly index: Index } & Tuned)
+  /** This worker's share of a single machine's batch, and the conversations in it. With 0 it stands by. */
+  | { readonly type: 'batch-share'; readonly share: number; readonly conversations: number }
   /** When the run will end, as far as its leader can tell. */
   | ({ readonly type: 'outlook' } & Outlook)
   /** A worker that may choose its codec switched to another one. */
@@ -219,6 +221,8 @@ export type Report =
       readonly loss: number
       /** Measured local steps per second of the worker. */
       readonly speed: number
+      /** Set if each step read only this share of a batch. */
+      readonly batchShare?: number
       /** Set for a merge: how many of the steps were taken without a leader. */
       readonly apart?: number
       /** The held-out loss before a merge. `loss` is then the one after it. */

@@ -5,6 +5,7 @@ import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '..
 import type { Pass } from '../inner/passes.js'
 import type { Transfer } from '../outer/compression.js'
 import type { HomeText } from '../outer/home-shares.js'
+import type { Splitting } from '../outer/recipe/global-batch.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
 import type { WorkApart } from './apart/state.js'
@@ -42,6 +43,8 @@ export interface PeerSetup {
   readonly scheduleSteps: readonly number[]
   /** Average over the run's data. */
   readonly tokensPerStep: number
+  /** Set if workers split a global batch. */
+  readonly splitting?: Splitting
   /** Number of parameters in the model. */
   readonly parameters: number
   /** True if the run started from a trained model. */
@@ -172,6 +175,8 @@ export interface Worker {
   /** The current codec and the latest transfer times, if the run lets workers choose their codec. */
   readonly codec: CodecName | null
   readonly transfers: readonly Transfer[]
+  /** The index of the latest entry that gave it a share of a batch. */
+  readonly splitAt?: number
 }
 
 export interface Validation {

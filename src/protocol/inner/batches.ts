@@ -4,6 +4,7 @@
 import { hash32, permute, stream, uniform } from '../../base/random.js'
 import type { TokenArray, Tokens } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
+import type { Interval } from './round-plan.js'
 
 /** A contiguous part of the training data. */
 interface Shard {
@@ -101,6 +102,15 @@ export interface Batches {
   conversationsAt?(index: number): readonly (readonly TokenArray[])[]
 }
 
+/** What a step reads of batches that are split. */
+export interface Part {
+  readonly rows: readonly (readonly TokenArray[])[]
+  /** The numbers of the whole batches' rows that begin in it. Each row begins in exactly one part. */
+  readonly begun: readonly number[]
+  /** The flat array. */
+  readonly batch: Int32Array
+}
+
 export interface Reading {
   /** Sizes |D_i| of all shards, in rows. @throws UserError if a shard would be empty */
   shardSizes(shards: number): number[]
@@ -112,6 +122,8 @@ export interface Reading {
   batch(rows: number, shard: number, shards: number, position: number, seed: number): Int32Array
   /** The conversations in each row of that batch, if the data has them. */
   conversations?(...step: Parameters<Reading['batch']>): readonly (readonly TokenArray[])[]
+  /** The conversations in fractions of batches, packed anew; only if the model packs them. */
+  part?(rows: number, shard: number, shards: number, data: readonly Interval[], seed: number): Part
   /** Held-out batches of the same size, at most this many, and the same ones every time. */
   heldOut(rows: number, batches: number): Batches
 }

@@ -6,7 +6,7 @@ import type { TokenArray, Tokens } from '../../base/tokens.js'
 import type { Packing } from '../swarmfile/genesis.js'
 import { heldOutRows, type Reading, shardAt } from './batches.js'
 import { inRows, type Sequence, sequencesIn, tokensOfSequence } from './conversations.js'
-import { flatBatch, packedRow, paddedRow } from './packed-row.js'
+import { flatBatch, packedRow, paddedRow, type RowSize, slotsIn, targetsIn } from './packed-row.js'
 import { commonIds, withDropout } from './prompt-dropout.js'
 
 export function readConversations(train: Tokens, heldOut: Tokens, packing: Packing, dropout = 0): Reading {
@@ -37,6 +37,15 @@ export function readConversations(train: Tokens, heldOut: Tokens, packing: Packi
     shardSizes: (shards) => Array.from({ length: shards }, () => packing.rows / shards),
     conversations,
     batch: (...step) => batchOf(conversations(...step)),
+    part:
+      size &&
+      ((rows, shard, shards, data, seed) => {
+        const spans = data.map(({ position, steps }) => [position * rows, (position + steps) * rows] as const)
+        const rowAt = (number: number) => conversations(1, shard, shards, number, seed)[0]
+        const packed = filled(conversationsIn(spans, rowAt), size)
+        const begun = spans.flatMap(([from, to]) => integersIn(from, to))
+        return { rows: packed, begun, batch: batchOf(packed) }
+      }),
     heldOut: (most, batches) => {
       held ??= inRows(heldOut, learnable(heldOut, context), size)
       const all = held
@@ -49,6 +58,38 @@ export function readConversations(train: Tokens, heldOut: Tokens, packing: Packi
       return { count, conversationsAt, at: (batch) => batchOf(conversationsAt(batch)) }
     },
   }
+}
+
+const integersIn = (from: number, to: number): number[] =>
+  Array.from({ length: Math.ceil(to) - Math.ceil(from) }, (_, i) => Math.ceil(from) + i)
+
+/** The conversations of row r lie evenly spaced in [r, r + 1). If none is in the spans, the nearest is read again. */
+function conversationsIn(
+  spans: readonly (readonly [from: number, to: number])[],
+  rowAt: (number: number) => readonly TokenArray[],
+): TokenArray[] {
+  const found = spans.flatMap(([from, to]) =>
+    integersIn(Math.floor(from), to).flatMap((number) => {
+      const row = rowAt(number)
+      const indexAt = (place: number) => Math.round(Math.max(0, place - number) * row.length)
+      return row.slice(indexAt(from), indexAt(to))
+    }),
+  )
+  if (found.length > 0) return found
+  const [[from]] = spans
+  const row = rowAt(Math.floor(from))
+  return [row[Math.floor((from % 1) * row.length)]]
+}
+
+/** Rows of this size that hold the conversations in their order. */
+function filled(conversations: readonly TokenArray[], size: RowSize): TokenArray[][] {
+  const rows: TokenArray[][] = [[]]
+  for (const one of conversations) {
+    const longer = [...rows[rows.length - 1], one]
+    if (slotsIn(longer) <= size.slots && targetsIn(longer) <= size.targets) rows[rows.length - 1] = longer
+    else rows.push([one])
+  }
+  return rows
 }
 
 function learnable(...where: Parameters<typeof sequencesIn>): Sequence[] {
@@ -98,7 +139,7 @@ class Epochs {
       const { tokens, sequences, packing, shard, seed } = this
       const order = hash32(seed, stream.dataOrder, shard, epoch)
       const shuffled = sequences.map((_, i) => sequences[permute(i, sequences.length, order)])
-      this.#packed = { epoch, rows: inRows(tokens, shuffled, packing.row) }
+      this.#packed = { epoch, rows: inRows(tokens, shuffled, packing.fill ?? packing.row) }
     }
     return this.#packed.rows
   }

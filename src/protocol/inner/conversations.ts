@@ -83,7 +83,8 @@ interface OpenRow {
 const openRows = 16
 
 /**
- * Puts each sequence into the row where it takes the fewest slots, the oldest of those that are equal.
+ * Puts each sequence into the row where it takes the fewest slots, the oldest of those that are equal. One that is
+ * larger than the size gets a row of its own.
  *
  * @param size undefined for one sequence in each row
  */

@@ -1,6 +1,7 @@
 // A row that holds several conversations. They form a tree: what one begins with like the one before it, such as a
 // system prompt, is there only once. A token sees those on its path from the root, which are just those of its own
 // conversation, so loss and gradient are the same as for each conversation alone.
+import { sum } from '../../base/statistics.js'
 import { idOf, type TokenArray } from '../../base/tokens.js'
 
 /**
@@ -72,6 +73,12 @@ export function sharedSlots(before: TokenArray | undefined, next: TokenArray): n
   while (shared < most && idOf(before[shared]) === idOf(next[shared])) shared += 1
   return shared
 }
+
+export const slotsIn = (row: readonly TokenArray[]): number =>
+  sum(row.map((one, i) => one.length - 1 - sharedSlots(row[i - 1], one)))
+
+export const targetsIn = (conversations: readonly TokenArray[]): number =>
+  sum(conversations.map((tokens) => tokens.subarray(1).filter((token) => token >= 0).length))
 
 /**
  * All conversations must fit.

@@ -4,7 +4,16 @@ import { hash32, permute, stream } from '../../base/random.js'
 import { sum } from '../../base/statistics.js'
 import type { TokenArray } from '../../base/tokens.js'
 import type { Reading } from './batches.js'
-import { flatBatch, packedRow, type Replayed, type RowSize, rowsOfBatch, sharedSlots } from './packed-row.js'
+import {
+  flatBatch,
+  packedRow,
+  type Replayed,
+  type RowSize,
+  rowsOfBatch,
+  sharedSlots,
+  slotsIn,
+  targetsIn,
+} from './packed-row.js'
 
 /** What the base is asked to write. All lists are token ids. */
 export interface ReplayScript {
@@ -36,6 +45,8 @@ export interface ReplaySetup {
   readonly script: ReplayScript
   /** The size of a row with room for replay. */
   readonly row: Required<RowSize>
+  /** The most slots that replay takes in a row; by default all that are free. */
+  readonly slots?: number
 }
 
 type Rows = readonly (readonly TokenArray[])[]
@@ -48,21 +59,45 @@ type Rows = readonly (readonly TokenArray[])[]
 export function withReplay(
   data: Reading,
   context: number,
-  { row: size, weight }: Omit<ReplaySetup, 'script'>,
+  { row: size, weight, slots = size.slots }: Omit<ReplaySetup, 'script'>,
   pool: () => readonly Replayed[],
 ): Reading {
   const windows = (batch: Int32Array): Rows => rowsOfBatch(batch, context + 1).map((row) => [row])
+  /** @param numbers of the rows that get replay, from the first on */
+  const filledUp = (rows: Rows, numbers: readonly number[], order: number, weight: number): Int32Array => {
+    const added = rows.map((row, i) =>
+      i < numbers.length ? fitting(row, size, slots, drawn(pool(), numbers[i], order)) : [],
+    )
+    const each =
+      (weight * targetsIn(rows.flat())) / Math.max(1, targetsIn(added.flat().map(({ tokens }) => tokens)))
+    return flatBatch(rows.map((row, i) => packedRow(row, size, added[i], each)))
+  }
+  const { part } = data
   return {
     shardSizes: data.shardSizes,
     batch: (...step) => {
       const [count, shard, , position, seed] = step
       const rows = data.conversations?.(...step) ?? windows(data.batch(...step))
-      const order = hash32(seed, stream.replay, shard)
-      const added = rows.map((row, i) => fitting(row, size, drawn(pool(), position * count + i, order)))
-      const replayed = sum(added.flat().map(({ tokens }) => targetsIn(tokens)))
-      const each = (weight * sum(rows.flat().map(targetsIn))) / Math.max(1, replayed)
-      return flatBatch(rows.map((row, i) => packedRow(row, size, added[i], each)))
+      return filledUp(
+        rows,
+        rows.map((_, i) => position * count + i),
+        hash32(seed, stream.replay, shard),
+        weight,
+      )
     },
+    // A row's replay is not split. It goes to one part, where it weighs as much more as that part is smaller.
+    part:
+      part &&
+      ((...step) => {
+        const [count, shard, , read, seed] = step
+        const { rows, begun } = part(...step)
+        const factor = begun.length / (count * sum(read.map(({ steps }) => steps)))
+        return {
+          rows,
+          begun,
+          batch: filledUp(rows, begun, hash32(seed, stream.replay, shard), weight * factor),
+        }
+      }),
     heldOut: (...which) => {
       const held = data.heldOut(...which)
       const rowsAt = (index: number) => held.conversationsAt?.(index) ?? windows(held.at(index))
@@ -70,8 +105,6 @@ export function withReplay(
     },
   }
 }
-
-const targetsIn = (tokens: TokenArray): number => tokens.subarray(1).filter((token) => token >= 0).length
 
 /** The candidates for a row. Each place in a row goes through the whole pool before it repeats a conversation. */
 function* drawn(pool: readonly Replayed[], row: number, order: number): Generator<Replayed> {
@@ -84,10 +117,11 @@ function* drawn(pool: readonly Replayed[], row: number, order: number): Generato
 function fitting(
   row: readonly TokenArray[],
   size: Required<RowSize>,
+  most: number,
   candidates: Iterable<Replayed>,
 ): Replayed[] {
   const taken: Replayed[] = []
-  let slots = size.slots - sum(row.map((one, i) => one.length - 1 - sharedSlots(row[i - 1], one)))
+  let slots = Math.min(most, size.slots - slotsIn(row))
   let { targets } = size.replay
   for (const { tokens, means } of candidates) {
     const before = taken.at(-1)?.tokens ?? row.at(-1)

@@ -1,5 +1,5 @@
-// Chooses context and rows for the conversations that are there. All rows of a run have one size, since compiled
-// engines need a program for each.
+// Chooses context and rows for the conversations that are there. All rows of a run have one size, by which
+// engines plan their memory.
 import { mean, sum } from '../../base/statistics.js'
 import type { Tokens } from '../../base/tokens.js'
 import type { Packing } from '../swarmfile/genesis.js'
@@ -13,6 +13,8 @@ export interface RowPreferences {
   readonly batch: number
   /** Whether the model can keep several conversations in a row apart. */
   readonly packs: boolean
+  /** Whether a step skips padding, so that rows need not be filled to the length of the longest conversation. */
+  readonly trims?: boolean
 }
 
 export interface Fit {
@@ -51,8 +53,12 @@ export function fitRows(
   const largest = isUnread
     ? { slots: context, targets: context }
     : { slots: most(all, ({ length }) => length - 1), targets: most(all, ({ targets }) => targets) }
-  const row = wishes.packs && count > 0 ? sizeFor(tokens, sample, largest, wishes.batch) : undefined
-  const inRow = count / Math.max(1, inRows(tokens, sample, row).length)
+  const sized = (least: RowSize) =>
+    wishes.packs && count > 0 ? sizeFor(tokens, sample, least, wishes.batch) : undefined
+  const full = sized(largest)
+  const row = full && { slots: full.slots, targets: full.targets }
+  const fill = wishes.trims ? sized({ slots: 0, targets: 0 }) : undefined
+  const inRow = count / Math.max(1, inRows(tokens, sample, fill ?? row).length)
   const conversations = Math.round(trained.length * (isUnread ? train.unread / heldOut.length : 1))
   const rows = Math.round(conversations / inRow)
   const answerTokens = Math.round(mean(sample.map(({ targets }) => targets)))
@@ -64,6 +70,7 @@ export function fitRows(
       answerTokens,
       rows,
       ...(row !== undefined && { row }),
+      ...(fill !== undefined && { fill }),
     },
     batch: Math.max(1, Math.min(rows, Math.round(wishes.batch / inRow))),
     tooLong,
@@ -78,7 +85,12 @@ function contextFor(sequences: readonly Sequence[], { contexts: [least, limit] }
   return needed <= least ? least : Math.min(limit, roundedUp(needed, 32))
 }
 
-function sizeFor(tokens: Tokens, sample: readonly Sequence[], largest: RowSize, batch: number): RowSize {
+function sizeFor(
+  tokens: Tokens,
+  sample: readonly Sequence[],
+  largest: RowSize,
+  batch: number,
+): NonNullable<Packing['fill']> {
   const read = sample.map((one) => tokensOfSequence(tokens, one))
   // Far apart in the sample, as neighbours in a file are often alike and will not be neighbours in a row.
   const other = (i: number) => (read.length < 2 ? undefined : read[(i + (read.length >> 1)) % read.length])
@@ -91,6 +103,7 @@ function sizeFor(tokens: Tokens, sample: readonly Sequence[], largest: RowSize, 
   // With room to spare, as a target costs less than a slot.
   return {
     slots,
+    shared: Math.round(shared),
     targets: roundedUp(Math.max(largest.targets, Math.min(1.15 * usual, Math.max(slots, usual))), 8),
   }
 }

@@ -8,17 +8,19 @@ export const fittedKeys = [
   'data.template',
   'inner.batch',
   'inner.minLearningRate',
+  'inner.overlap',
   'inner.promptDropout',
   'inner.replay',
+  'inner.split',
   'inner.warmupSteps',
   'inner.weightDecay',
   'model.context',
 ] as const
 
 /** Null for a key that is not set. */
-export type FittedValues = Partial<Record<(typeof fittedKeys)[number], number | string | null>>
+export type FittedValues = Partial<Record<(typeof fittedKeys)[number], number | string | boolean | null>>
 
-type Groups = Readonly<Record<string, Readonly<Record<string, number | string | undefined>>>>
+type Groups = Readonly<Record<string, Readonly<Record<string, number | string | boolean | undefined>>>>
 
 export function withValues(run: RunConfig, values: FittedValues = {}): RunConfig {
   const groups = { ...(run as unknown as Groups) }

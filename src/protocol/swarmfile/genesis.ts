@@ -28,6 +28,12 @@ const packingSchema = z.strictObject({
     .strictObject({ slots: count, targets: count })
     .optional()
     .describe('Size of a row, unless the model takes only one conversation in each.'),
+  fill: z
+    .strictObject({ slots: count, targets: count, shared: z.number().int().nonnegative() })
+    .optional()
+    .describe(
+      'For adapters, whose steps skip padding: how far a row is filled unless one conversation is longer, and the slots that its conversations share.',
+    ),
 })
 
 /** Identifies the corpus by content, as machines may keep it under different paths. */
@@ -87,7 +93,9 @@ const genesisSchema = z.strictObject({
   /** The swarm file's stop rule, if `--for` or `--until` replaced it. */
   stopOfFile: stopSchema.optional(),
   /** What the swarm file says for the keys of `run` that were fitted to the data. */
-  written: z.partialRecord(z.enum(fittedKeys), z.union([z.number(), z.string()]).nullable()).optional(),
+  written: z
+    .partialRecord(z.enum(fittedKeys), z.union([z.number(), z.string(), z.boolean()]).nullable())
+    .optional(),
   data: dataManifestSchema,
   clusters: z.array(clusterSchema).min(1),
   /** In hierarchical runs, the name of the peer that founds each cluster's swarm. */

@@ -33,6 +33,18 @@ export const innerSchema = z.strictObject({
       '`adamw` is the inner optimizer, whose state stays on the worker. `muon` updates the matrices in the blocks of a `gpt` or `llama` with Muon, and the rest with AdamW at the same learning rate; its steps take longer and learn more. With `gradient`, each round sends the clipped gradient of one batch, and the only optimizer is the outer one, `adamw` (data-parallel training).',
     ),
   batch: count.default(8).describe('Sequences per local step.'),
+  split: z
+    .boolean()
+    .optional()
+    .describe(
+      "Whether the leader divides a global batch among the workers by their speed, so that more machines take shorter steps instead of more epochs. It needs adapters on conversations that all peers have, and the recipe's timed rounds. The recipe then turns it on, unless `batch` is set.",
+    ),
+  overlap: z
+    .boolean()
+    .optional()
+    .describe(
+      "Whether a worker trains on while its contribution travels, and adds the others' progress when it arrives. It needs the recipe's timed rounds, and memory for up to four more copies of the parameters. The recipe turns it on for adapters.",
+    ),
   learningRate: positive.default(3e-3).describe('Peak learning rate of the schedule (Eq. 3).'),
   minLearningRate: z
     .number()

@@ -19,10 +19,12 @@ import type {
   RefuseEntry,
   ReportEntry,
   RevokeEntry,
+  SplitEntry,
   TuneEntry,
   ValidateEntry,
 } from '../core/ledger/entries.js'
 import { maxReturnedIntervals } from '../core/ledger/ledger.js'
+import { shareUnit } from '../inner/round-plan.js'
 import { stopSchema } from '../swarmfile/stop-schema.js'
 import { stintsSchema } from './apart.js'
 import {
@@ -45,14 +47,24 @@ import { manifestSchema } from './manifest.js'
 
 const rate = z.number().nonnegative()
 
+/** An amount of data. */
+const batches = z
+  .number()
+  .nonnegative()
+  .refine((value) => Number.isSafeInteger(value / shareUnit), { error: 'is no multiple of 1/64' })
+const batchSchema = z.strictObject({ share: batches.max(1), cost: z.number().positive().max(1) })
+
 const planSchema = z.strictObject({
   intervals: z
-    .array(z.strictObject({ position: whole, steps: index }))
+    .array(z.strictObject({ position: batches, steps: batches.positive() }))
     .min(1)
     .max(maxReturnedIntervals + 1)
     .readonly(),
   rates: z.strictObject({ from: rate, to: rate, warmed: whole }),
   forMs: z.number().positive().optional(),
+  batch: batchSchema.extend({ share: batches.positive().lt(1) }).optional(),
+  adamw: z.strictObject({ beta2: rate.lt(1), weightDecay: rate }).optional(),
+  ahead: index.optional(),
   progress: z
     .tuple([rate.max(1), rate.max(1)])
     .readonly()
@@ -69,6 +81,7 @@ export const tuningSchema = z.strictObject({
   momentum: rate,
   innerRate: rate,
   validateEvery: index,
+  split: z.strictObject({ globalBatch: rate, weightDecay: rate }).optional(),
 })
 
 const deltasSchema = z
@@ -91,7 +104,7 @@ const assignmentSchema = exactly<Assignment>()(
       broadcast: broadcastSchema.optional(),
       inCrowd: z.literal(true).optional(),
       shard: whole,
-      position: whole,
+      position: batches,
       steps: whole,
       plan: planSchema.optional(),
       fragment: whole.optional(),
@@ -235,6 +248,9 @@ const entrySchemas = [
   ),
   exactly<TuneEntry & EntryPosition>()(
     z.strictObject({ ...place, kind: z.literal('tune'), tuning: tuningSchema, reason: entryText }),
+  ),
+  exactly<SplitEntry & EntryPosition>()(
+    z.strictObject({ ...place, kind: z.literal('split'), worker: peerIdSchema, batch: batchSchema }),
   ),
   exactly<FinishEntry & EntryPosition>()(
     z.strictObject({

@@ -20,6 +20,7 @@ export const manifestSchema = exactly<Manifest>()(
     chunks: z.array(hashSchema).min(1).max(MAX_CHUNKS).readonly(),
     norm: z.number().nonnegative(),
     speed,
+    aheadMs: z.number().nonnegative().optional(),
     loss: z.number(),
     apart: z.strictObject({ ...apartFields, measured: measuredSchema.optional() }).optional(),
   }),

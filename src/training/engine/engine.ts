@@ -1,6 +1,8 @@
 // The interface of engines, which execute models: they hold
 // parameters on a device, take training steps and compute logits.
+
 import type { WritableHandle } from '../../base/vectors.js'
+import type { BatchSettings } from '../../protocol/inner/round-plan.js'
 import type { IdleGpu, InnerState, MemoryReport } from '../../protocol/ports/trainer.js'
 
 export interface Engine {
@@ -84,8 +86,10 @@ export const isFiniteStep = ({ loss, norm }: StepMetrics): boolean =>
 export interface TrainingSession {
   /**
    * Takes one optimizer step on a flat batch. `isFiniteStep` tells from the metrics whether it was taken.
+   *
+   * @param adamw in place of the engine's options, which must have `split`
    */
-  step(tokens: Int32Array, learningRate: number): Promise<StepMetrics>
+  step(tokens: Int32Array, learningRate: number, adamw?: BatchSettings): Promise<StepMetrics>
   /**
    * The flat, unclipped gradient of a batch, without taking
    * a step. The caller may use it until the next call.

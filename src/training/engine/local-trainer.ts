@@ -10,7 +10,7 @@ import { localStep } from '../../protocol/inner/local-step.js'
 import type { Replayed } from '../../protocol/inner/packed-row.js'
 import { readingOf } from '../../protocol/inner/reading.js'
 import { withReplay } from '../../protocol/inner/replay.js'
-import { positionAt, shouldContinue } from '../../protocol/inner/round-plan.js'
+import { dataAt, positionAt, shouldContinue } from '../../protocol/inner/round-plan.js'
 import { isLarge } from '../../protocol/outer/memory.js'
 import {
   type Evaluation,
@@ -174,7 +174,7 @@ export class LocalTrainer {
         const start = performance.now()
         const { loss, learningRate, gradient } = await this.#step(session, round, step)
         const ownMs = performance.now() - start
-        const sleepMs = this.#pace.sleepMs(ownMs, performance.now())
+        const sleepMs = this.#pace.sleepMs(ownMs, performance.now(), round.plan?.batch?.cost)
         if (sleepMs > 0) control.sleep(sleepMs)
         const ms = performance.now() - start
         trainMs += ms
@@ -251,7 +251,10 @@ export class LocalTrainer {
       await session.pull(await this.#state.whole(round.theta), given.share)
       return { loss: null, learningRate: 0, gradient: null }
     }
-    const tokens = this.#batch(round.shard, positionAt(round, step), round.order)
+    const tokens =
+      round.plan?.batch === undefined
+        ? this.#batch(round.shard, positionAt(round, step), round.order)
+        : this.#part(round, step)
     if (given.kind === 'gradient') {
       const { gradient, ...metrics } = await session.gradient(tokens)
       requireFinite(metrics, round, step)
@@ -259,7 +262,7 @@ export class LocalTrainer {
       return { loss: metrics.loss, learningRate: 0, gradient }
     }
     const { learningRate } = given
-    const metrics = await session.step(tokens, learningRate)
+    const metrics = await session.step(tokens, learningRate, round.plan?.adamw)
     requireFinite(metrics, round, step)
     return { loss: metrics.loss, learningRate, gradient: null }
   }
@@ -267,6 +270,12 @@ export class LocalTrainer {
   #batch(shard: number, place: number, order = this.setup.seed): Int32Array {
     const { shards, inner } = this.setup
     return this.#data.batch(inner.batch, shard, shards, place, order)
+  }
+
+  #part(round: Round, step: number): Int32Array {
+    const { shards, inner, seed } = this.setup
+    if (this.#data.part === undefined) throw new Error('only batches of packed conversations can be split')
+    return this.#data.part(inner.batch, round.shard, shards, dataAt(round, step), seed).batch
   }
 
   #inference<T>(what: string, theta: Vector, work: (session: InferenceSession) => Promise<T>): Promise<T> {

@@ -277,7 +277,9 @@ async function made(
   ...others: readonly string[]
 ): Promise<Engine> {
   const { model, options, batch, microBatch = batch } = work
-  const engine = await make(model, options, microBatch < batch ? microBatch : undefined)
+  // Parts of two batches may need a row more than a whole one.
+  const hasParts = microBatch < batch || options.split
+  const engine = await make(model, options, hasParts ? Math.min(microBatch, batch) : undefined)
   const own = engine.reason === '' ? [] : [engine.reason]
   return { ...engine, reason: [why, ...own, ...others].join('; ') }
 }

@@ -27,13 +27,17 @@ export class Pace {
     this.#dueAt = at
   }
 
-  /** How long to sleep, in ms, after a step that took `ownMs` and ended at `at`. */
-  sleepMs(ownMs: number, at: number): number {
-    this.#recentMs.push(ownMs)
+  /**
+   * How long to sleep, in ms, after a step that took `ownMs` and ended at `at`.
+   *
+   * @param cost of that step, where one with a whole batch has 1
+   */
+  sleepMs(ownMs: number, at: number, cost = 1): number {
+    this.#recentMs.push(ownMs / cost)
     if (this.#recentMs.length > REMEMBERED_STEPS) this.#recentMs.shift()
     const { slowdown, stepMs = slowdown * this.#usualMs, paceChanges = [] } = this.device
     const factor = paceChanges.findLast(({ atMs }) => this.openedAt + atMs <= at)?.factor ?? 1
-    this.#dueAt += factor * stepMs
+    this.#dueAt += factor * stepMs * cost
     const isFullSpeed = this.device.stepMs === undefined && slowdown * factor === 1
     return isFullSpeed ? 0 : Math.max(0, this.#dueAt - at)
   }

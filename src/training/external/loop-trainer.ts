@@ -1,10 +1,12 @@
 // A user's own training loop as a trainer. Model, data, optimizer and learning rates are the loop's.
+
+import { setTimeout as pause } from 'node:timers/promises'
 import { hash32, stream } from '../../base/random.js'
+import { StepsAhead } from '../../base/steps-ahead.js'
 import type { Vector } from '../../base/vectors.js'
 import { maxSteps } from '../../protocol/inner/round-plan.js'
 import { type Round, RoundAborted, type Trainer } from '../../protocol/ports/trainer.js'
 import { ExternalTrainer, type Step, type TimedStep } from './external-trainer.js'
-import { StepsAhead } from './steps-ahead.js'
 
 /** A loop cannot be timed beforehand, so its first round has as many steps as the fastest peer's. It ends after this. */
 const FIRST_ROUND_MS = 60_000
@@ -67,9 +69,10 @@ export class LoopTrainer extends ExternalTrainer implements Trainer {
     if (round.plan === undefined || steps < 2 || this.#hasEnded) return
     this.#finishedAt = performance.now()
     this.#ahead = new StepsAhead({
-      waitMs: this.#waitedMs > this.patienceMs ? 0 : this.patienceMs,
       most: Math.floor(steps / 2),
-      mark: async () => {
+      mark: async (signal) => {
+        await pause(this.#waitedMs > this.patienceMs ? 0 : this.patienceMs, null, { signal }).catch(() => {})
+        if (signal.aborted) return
         await this.program.fetch('other', this.info.parameters, (file) => ({ do: 'write', file }))
         this.pace.begin(performance.now())
       },

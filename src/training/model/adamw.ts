@@ -19,6 +19,9 @@ export interface StepScalars {
   /** 1 - beta1^t and 1 - beta2^t at the t-th update. */
   readonly correction1: tf.Scalar
   readonly correction2: tf.Scalar
+  /** In place of the options, where the batch size changes. */
+  readonly beta2?: tf.Scalar
+  readonly weightDecay?: tf.Scalar
 }
 
 /** The t-th update's bias corrections, t from 1. */
@@ -44,13 +47,18 @@ export function adamw(
   { theta, m, v }: InnerTensors,
   g: tf.Tensor1D,
   norm: tf.Scalar,
-  { learningRate, correction1, correction2 }: StepScalars,
+  scalars: StepScalars,
   decayed: number,
-  { weightDecay, beta1, beta2, epsilon, clip }: AdamwOptions,
+  options: AdamwOptions,
 ): InnerTensors {
+  const { learningRate, correction1, correction2, weightDecay, beta1, beta2, epsilon, clip } = {
+    ...options,
+    ...scalars,
+  }
+  const fresh2 = typeof beta2 === 'number' ? 1 - beta2 : tf.sub(1, beta2)
   const clipped = clippedTo(clip, g, norm)
   const m1 = tf.add(tf.mul(m, beta1), tf.mul(clipped, 1 - beta1)) as tf.Tensor1D
-  const v1 = tf.add(tf.mul(v, beta2), tf.mul(tf.square(clipped), 1 - beta2)) as tf.Tensor1D
+  const v1 = tf.add(tf.mul(v, beta2), tf.mul(tf.square(clipped), fresh2)) as tf.Tensor1D
 
   const deviation = tf.add(tf.sqrt(tf.div(v1, correction2)), epsilon)
   const move = tf.mul(tf.div(m1, deviation), tf.div(learningRate, correction1))

@@ -10,7 +10,7 @@ import { orthogonalized } from './newton-schulz.js'
 import { tf } from './tensorflow.js'
 
 /** The options of the inner optimizer, which is AdamW unless `method` is `muon`. */
-export type InnerOptions = AdamwOptions & Partial<Pick<InnerConfig, 'method'>>
+export type InnerOptions = AdamwOptions & Partial<Pick<InnerConfig, 'method' | 'split'>>
 
 /** The parameters that Muon updates. They fill [first, end) of the flat buffer, within those that decay. */
 export interface MuonPart {

@@ -1,5 +1,7 @@
 // Says what the recipe of a run chose, in terminals and browsers.
+
 import type { Tuned } from '../../protocol/core/reports.js'
+import type { RecordOf } from '../../protocol/records.js'
 import { several } from './numbers.js'
 
 const methods = { adamw: 'AdamW', muon: 'Muon', gradient: 'gradients for AdamW' } as const
@@ -17,4 +19,11 @@ export function recipeText({ method, innerRate, localSteps, isTimed, outer }: Tu
     return `${inner}; no outer step, each round is taken as it is`
   const often = bufferSize === 1 ? '' : `, once in ${bufferSize} contributions`
   return `${inner}; outer step ${short(rate)} with momentum ${short(momentum)}${often}`
+}
+
+export function batchShareText({ share, conversations }: RecordOf<'batch-share'>): string {
+  if (share === 0)
+    return 'stands by: the run has enough machines for its data, or far faster ones, and would not end sooner with this one. It steps in if others leave'
+  const size = Number(conversations.toPrecision(2))
+  return `trains on about ${size} conversation${size === 1 ? '' : 's'} a step, ${share === 1 ? 'a whole batch' : 'its share of the global batch'}`
 }

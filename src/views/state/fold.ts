@@ -51,7 +51,8 @@ function withCounted(state: SwarmState, record: RecordOf<'applied'>): SwarmState
   const { swarm = '', version, steps, worker, staleness } = record
   const versions = [...(state.counted[swarm] ?? []), version].sort((a, b) => a - b).slice(-COUNTED_VERSIONS)
   const counted = { ...state.counted, [swarm]: versions }
-  if (!isClusterRecord(state, record)) return { ...state, counted, steps: state.steps + steps }
+  if (!isClusterRecord(state, record))
+    return { ...state, counted, steps: state.steps + steps * (record.batchShare ?? 1) }
   // The local steps in a cluster's report were already counted from the records of that cluster.
   const cluster = clusterOf(state, worker)
   const sums = { reports: cluster.reports + 1, contributions: cluster.contributions + steps }

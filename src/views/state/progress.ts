@@ -25,7 +25,7 @@ export function progressOf(state: SwarmState): StopProgress | null {
   const rules = [
     ...(passes && state.pass ? [rule(state.steps / state.pass.steps, passes, 'passes')] : []),
     ...(stop.versions === undefined ? [] : [rule(state.version, stop.versions, 'versions')]),
-    ...(stop.steps === undefined ? [] : [rule(state.steps, stop.steps, 'steps')]),
+    ...(stop.steps === undefined ? [] : [rule(Math.floor(state.steps), stop.steps, 'steps')]),
     ...(stop.tokens === undefined ? [] : [rule(state.steps * state.tokensPerStep, stop.tokens, 'tokens')]),
     ...(stop.minutes === undefined ? [] : [rule(minutes, stop.minutes, 'minutes')]),
     ...(stop.until === undefined ? [] : [rule(minutes, minutesAt(Date.parse(stop.until)), 'minutes')]),

@@ -18,7 +18,7 @@ import {
 } from '../format/format.js'
 import { awaitedText, homeText } from '../format/homes-text.js'
 import { preparation } from '../format/preparation.js'
-import { recipeText } from '../format/recipe-text.js'
+import { batchShareText, recipeText } from '../format/recipe-text.js'
 import type { LossPoint } from '../state/loss-curve.js'
 import { progressOf } from '../state/progress.js'
 import { isClusterRecord, type SwarmState } from '../state/swarm-state.js'
@@ -170,6 +170,8 @@ export class PlainView implements View {
         return this.#ends.next(record, record.pass ?? state.pass)
       case 'tuned':
         return this.#recipeLine(state.tuned ?? record)
+      case 'batch-share':
+        return batchShareText(record)
       case 'codec-chosen':
         return `compresses its contributions with ${record.reason}`
       case 'preparing':

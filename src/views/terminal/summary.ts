@@ -144,7 +144,7 @@ function runFacts(state: SwarmState): string[][] {
   const most = end?.maxStaleness ?? Math.max(0, ...state.peers.map((peer) => peer.stalenessMax))
   const read = state.validation.at(-1)?.accuracy === undefined ? 'tokens' : 'samples'
   const tokens = end === null || state.config?.model.kind === 'loop' ? '' : `, ${count(end.tokens)} ${read}`
-  const steps = end?.steps ?? state.steps
+  const steps = end?.steps ?? Math.floor(state.steps)
   const passes =
     state.pass === undefined
       ? ''

@@ -1,6 +1,7 @@
 // Checks the invariants of the protocol after every event of a simulation, which ends as
 // soon as one is violated.
 
+import { shareUnit } from '../../../protocol/inner/round-plan.js'
 import type { Hash, Index, PeerId, Term, Version } from '../../../base/ids.js'
 import { applyEntry } from '../../../protocol/core/ledger/apply-entry.js'
 import { allVoters } from '../../../protocol/core/ledger/configuration.js'
@@ -54,7 +55,7 @@ export class Invariants {
     private readonly peers: ReadonlyMap<PeerId, SimulatedPeer>,
     private readonly run: RunConfig,
   ) {
-    this.work = new WorkInvariants()
+    this.work = new WorkInvariants(run.inner.split ? shareUnit : 1)
     this.#leaders = new LeaderInvariants(peers)
     this.#ledger = first.ledger
     this.#outer = first

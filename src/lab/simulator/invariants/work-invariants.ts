@@ -3,7 +3,7 @@
 import type { AssignmentId, PeerId } from '../../../base/ids.js'
 import type { Assignment, Verdict } from '../../../protocol/core/ledger/entries.js'
 import type { LedgerState } from '../../../protocol/core/ledger/ledger.js'
-import { type Interval, intervalsOf } from '../../../protocol/inner/round-plan.js'
+import { batchShareOf, type Interval, intervalsOf } from '../../../protocol/inner/round-plan.js'
 import { violated } from './invariant-violation.js'
 import { MergeInvariants } from './merge-invariants.js'
 
@@ -17,6 +17,9 @@ export class WorkInvariants {
   readonly #steps = new Map<number | PeerId, Map<number, AssignmentId>>()
   /** The fewest steps in a round of each home. */
   readonly #owners = new Map<PeerId, number>()
+
+  /** @param unit the least part of a batch that can be assigned */
+  constructor(private readonly unit: number) {}
 
   /** A peer has been admitted with a text of its own. */
   owns(peer: PeerId, leastSteps: number): void {
@@ -47,7 +50,7 @@ export class WorkInvariants {
       violated(`${worker} is assigned ${id} after ${after}, but ${open.join() || 'nothing'} is open`)
     this.#openOf.set(worker, [...open, id])
     this.#given.set(id, assignment)
-    for (const step of positionsIn(intervalsOf(assignment))) {
+    for (const step of this.#positionsIn(intervalsOf(assignment))) {
       const other = this.#stepsOf(shard).get(step)
       if (other !== undefined)
         violated(`step ${step} of shard ${shard} is assigned to both ${other} and ${id}`)
@@ -70,8 +73,8 @@ export class WorkInvariants {
       (this.#openOf.get(worker) ?? []).filter((open) => open !== id),
     )
     this.#merges.settled(entry, given)
-    const taken = entry.kind === 'apply' ? entry.steps : 0
-    for (const step of positionsIn(intervalsOf(given)).slice(taken))
+    const taken = entry.kind === 'apply' ? (entry.steps * batchShareOf(given)) / this.unit : 0
+    for (const step of this.#positionsIn(intervalsOf(given)).slice(taken))
       this.#stepsOf(this.#shardOf(given)).delete(step)
   }
 
@@ -92,12 +95,12 @@ export class WorkInvariants {
     const owned = Object.values(members).flatMap(({ id, home }) => (home ? [[id, home.shard] as const] : []))
     for (const [shard, { reserved, returned }] of [...shards.entries(), ...owned]) {
       const steps = this.#stepsOf(shard)
-      const waiting = new Set(positionsIn(returned))
+      const waiting = new Set(this.#positionsIn(returned))
       let unassigned = 0
-      for (let step = 0; step < reserved; step++) {
+      for (let step = 0; step < reserved; step += this.unit) {
         if (steps.has(step) && waiting.has(step))
           violated(`step ${step} of shard ${shard} is assigned and waiting at once`)
-        if (!steps.has(step) && !waiting.has(step)) unassigned++
+        if (!steps.has(step) && !waiting.has(step)) unassigned += this.unit
       }
       const lost = unassigned - (typeof shard === 'number' ? this.#merges.stepsOn(shard, shards) : 0)
       if (lost !== 0) violated(`${lost} steps of shard ${shard} are lost`)
@@ -105,7 +108,9 @@ export class WorkInvariants {
         if (step >= reserved) violated(`step ${step} of shard ${shard} is not reserved`)
     }
   }
-}
 
-const positionsIn = (intervals: readonly Interval[]): number[] =>
-  intervals.flatMap(({ position, steps }) => Array.from({ length: steps }, (_, i) => position + i))
+  #positionsIn(intervals: readonly Interval[]): number[] {
+    const { unit } = this
+    return intervals.flatMap(({ position, steps }) => Array.from({ length: steps / unit }, (_, i) => position + i * unit))
+  }
+}

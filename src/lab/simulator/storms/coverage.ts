@@ -20,6 +20,7 @@ export const entryKinds: readonly Entry['kind'][] = [
   'validate',
   'limit',
   'tune',
+  'split',
   'finish',
 ]
 

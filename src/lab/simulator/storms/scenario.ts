@@ -1,6 +1,8 @@
 // Everything about a storm that its seed determines in advance: the peers, the network, the settings of the
 // run, and the number of faults.
+
 import { outerOptimizerNames } from '../../../protocol/outer/optimizer.js'
+import { isTimed } from '../../../protocol/swarmfile/recipe.js'
 import { type OuterConfig, type RunConfig, runSchema } from '../../../protocol/swarmfile/run-schema.js'
 import type { NetworkModel } from '../network.js'
 import type { Device } from '../peer.js'
@@ -114,7 +116,13 @@ function withHomes(drawn: RunConfig, devices: readonly Device[]): Pick<Scenario,
     shares: dice.pick(['size', 'size', 'equal', 'speed'] as const),
   } as const
   // Such a run would wait for a peer that joins late.
-  const run = { ...allowed, data, roundsAhead: 0, startPeers: Math.min(2, drawn.startPeers) }
+  const run = {
+    ...allowed,
+    inner: { ...drawn.inner, split: false, overlap: false },
+    data,
+    roundsAhead: 0,
+    startPeers: Math.min(2, drawn.startPeers),
+  }
   return {
     run,
     devices: devices.map((device, at) => ({ ...device, home: toyHome(run, at, dice.whole(2, 60)) })),
@@ -130,7 +138,11 @@ function withRecipe(run: RunConfig): RunConfig {
   if (dice.chance(0.3)) return { ...run, recipe: 'auto', given: [...given, 'align', 'outer.bufferSize'] }
   const outer = { ...run.outer, method: 'delayed-nesterov', activation: 0 }
   const timed = dice.chance(0.8) ? ({ dylu: true, grace: 'auto', roundsAhead: 0 } as const) : {}
-  return { ...run, ...timed, outer, recipe: 'auto', given: [...given] }
+  const chosen: RunConfig = { ...run, ...timed, outer, recipe: 'auto', given: [...given] }
+  if (!isTimed(chosen) || run.fragments !== undefined || !dice.chance(0.6)) return chosen
+  // The shorter the schedule, the smaller the shares. With a batch of 2, most workers stand by.
+  const sizes = { scheduleSteps: dice.whole(100, 400), batch: dice.pick([2, 8, 8]) }
+  return { ...chosen, inner: { ...run.inner, ...sizes, split: dice.chance(0.8), overlap: dice.chance(0.8) } }
 }
 
 /** In half of the runs that allow it, peers without a leader train apart. */

@@ -224,6 +224,8 @@ export class TraceFormatter {
         return `${place} merge ${entry.round.id} of the upper swarm${entry.afresh ? ' afresh' : ''}, version ${entry.version}`
       case 'limit':
         return `${place} stop at ${JSON.stringify(entry.stop)}`
+      case 'split':
+        return `${place} split: ${entry.batch.share} of a batch for ${this.nameOf(entry.worker)}`
       case 'tune':
         return `${place} tune ${JSON.stringify(entry.tuning)}`
       case 'finish':

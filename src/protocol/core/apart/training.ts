@@ -110,7 +110,9 @@ function withPlan(ctx: StepContext, round: RoundApart, trained: TrainedApart): R
     { ...reached, tokensPerStep, pass: passIn(ctx.state), time: timeLimitOf(ctx) },
     { versions: 1, steps, ms: worker.speed ? (1000 * steps) / worker.speed : null },
   )
-  const usual = replica?.ledger.tuned?.tuning.innerRate ?? innerRate(setup, lengthOf(horizon, steps))
+  // These steps take whole batches.
+  const tuned = run.inner.split ? undefined : replica?.ledger.tuned
+  const usual = tuned?.tuning.innerRate ?? innerRate(setup, lengthOf(horizon, steps))
   const peak = usual * rateFactorOf(setup.self.home, setup)
   const rates = { ...ratesBetween(horizon, [0, 1], peak, run), warmed: reached.steps }
   return { ...round, plan: { intervals: [{ position, steps }], rates } }

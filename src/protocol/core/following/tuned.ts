@@ -1,10 +1,12 @@
-// What a replica tells its user about the choices of the run's recipe.
+// What a peer tells its user about the choices of the run's recipe.
+
 import { isLoop } from '../../swarmfile/external.js'
 import { isTimed } from '../../swarmfile/recipe.js'
 import { tunesOuter } from '../leading/recipe.js'
+import type { EntryOf } from '../ledger/entries.js'
 import type { Tuned } from '../reports.js'
 import type { PeerState } from '../state.js'
-import { report, type StepContext } from '../step-context.js'
+import { changeWorker, report, type StepContext } from '../step-context.js'
 
 /** By the committed entries; null without a ledger, or without a choice in it. */
 export function tunedOf({ replica, setup: { run } }: PeerState): Tuned | null {
@@ -25,4 +27,12 @@ export function tunedOf({ replica, setup: { run } }: PeerState): Tuned | null {
 export function reportTuned(ctx: StepContext): void {
   const tuned = tunedOf(ctx.state)
   if (tuned !== null) report(ctx, { type: 'tuned', index: ctx.state.replica?.ledger.index ?? 0, ...tuned })
+}
+
+/** Tells a worker's user of its share of a batch, once although the entry may arrive several times. */
+export function reportShare(ctx: StepContext, { index, batch: { share } }: EntryOf<'split'>): void {
+  const { worker, setup } = ctx.state
+  if (index <= (worker.splitAt ?? 0) || setup.splitting === undefined) return
+  changeWorker(ctx, { splitAt: index })
+  report(ctx, { type: 'batch-share', share, conversations: share * setup.splitting.conversations })
 }

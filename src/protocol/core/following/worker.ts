@@ -33,6 +33,7 @@ import {
   unsettled,
 } from './offering.js'
 import { assignmentsOf } from './pulse.js'
+import { reportShare } from './tuned.js'
 
 /** Acts on a ledger entry that concerns this worker. The same entry may arrive several times. */
 export function workerOnEntry(ctx: StepContext, entry: Entry): void {
@@ -47,6 +48,9 @@ export function workerOnEntry(ctx: StepContext, entry: Entry): void {
     case 'refuse':
     case 'expire':
       if (entry.worker === self) onVerdict(ctx, entry.assignment, entry.kind, null)
+      break
+    case 'split':
+      if (entry.worker === self) reportShare(ctx, entry)
       break
     case 'evict':
       if (entry.peer === self && isStaying(ctx)) rejoin(ctx, entry.reason)
@@ -338,6 +342,8 @@ export function dropRound(ctx: StepContext): void {
 export function stopWork(ctx: StepContext): void {
   dropRound(ctx)
   pauseApart(ctx)
+  // It may be training between two rounds.
+  if (ctx.state.setup.run.inner.overlap) emit(ctx, { type: 'abort-training' })
   if (ctx.state.worker.pending.length > 0) emit(ctx, { type: 'cancel-timer', name: 'reoffer' })
   changeWorker(ctx, { pending: [] })
 }

@@ -180,14 +180,14 @@ function scheduled({ run: { inner }, scheduleSteps }: PeerSetup, round: Assignme
  * The reported speed, limited by what the arrival time allows. This leader cannot know how long a round
  * assigned by an earlier leader took.
  */
-function measure(ctx: StepContext, { assignment, steps, speed: reported }: Manifest) {
+function measure(ctx: StepContext, { assignment, steps, speed: reported, aheadMs = 0 }: Manifest) {
   const givenAt = ctx.state.lead?.assignedAt[assignment]
   if (givenAt === undefined || steps === 0) return { speed: reported, overheadMs: null }
-  const elapsedMs = ctx.at - givenAt
+  const elapsedMs = ctx.at - givenAt + aheadMs
   // A cluster's report includes contributions collected while the previous report was in transit, so it may
   // well arrive at once.
   const speed = ctx.state.setup.isUpper ? reported : clampSpeed(reported, steps, elapsedMs)
-  return { speed, overheadMs: Math.max(0, elapsedMs - (steps / speed) * 1000) }
+  return { speed, overheadMs: Math.min(ctx.at - givenAt, Math.max(0, elapsedMs - (steps / speed) * 1000)) }
 }
 
 /** The worker offered its contribution, or chunks were lost on the way, so the payload is pulled by hash. */

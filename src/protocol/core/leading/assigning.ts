@@ -28,8 +28,9 @@ import {
   consumedSteps,
   type LedgerState,
   openAssignmentsOf,
+  presentMembers,
   presentWorkers,
-  shardOf,
+  standsBy,
 } from '../ledger/ledger.js'
 import type { Moved } from '../ledger/manifest.js'
 import type { PeerState } from '../state.js'
@@ -46,6 +47,7 @@ import {
 import { holdsLease, propose } from './proposals.js'
 import { tuneIfDue } from './recipe.js'
 import { expectedEnd, overheadsOf, speedOf, speedsMeasured } from './round-times.js'
+import { splitIfDue } from './splitting.js'
 import { isWindingUp, stopIfDue } from './stop.js'
 import { keepBaseIfSuspect } from './watching.js'
 
@@ -73,6 +75,9 @@ export function addIdleWorker(ctx: StepContext, worker: PeerId): void {
   const member = lead.head.members[worker]
   if (member?.present !== true || member.role === 'holder' || openAssignmentsOf(lead.head, worker).length > 0)
     return
+  // Its turn comes with the next rounds, or now if nobody is left to take those.
+  if (standsBy(member))
+    return presentWorkers(lead.head).length === 0 && mayAssign(ctx) ? splitIfDue(ctx) : undefined
   const isAtOnce = lead.window === null && !isSynchronous(ctx.state.setup.run)
   changeLead(ctx, { idle: [...lead.idle, worker], closing: lead.closing || isAtOnce })
   assignIfDue(ctx)
@@ -161,7 +166,7 @@ export function isGathered({ state: { lead, setup } }: StepContext): boolean {
   return (
     (gatherOver && !isPrivate(setup.run)) ||
     head.version > 0 ||
-    presentWorkers(head).length >= setup.run.startPeers
+    presentMembers(head).filter(({ role }) => role !== 'holder').length >= setup.run.startPeers
   )
 }
 
@@ -180,7 +185,9 @@ export function assignIfDue(ctx: StepContext): void {
   // A synchronous round may have ended the run without an arrival, because its last worker was lost.
   stopIfDue(ctx)
   if (!mayAssign(ctx) || isWindingUp(ctx)) return
-  const workers = lead.idle.filter((worker) => !lead.returning.includes(worker))
+  splitIfDue(ctx)
+  const { members } = (ctx.state.lead ?? lead).head
+  const workers = lead.idle.filter((worker) => !lead.returning.includes(worker) && !standsBy(members[worker]))
   if (!readyBroadcast(ctx, workers)) return
   tuneIfDue(ctx)
   const conditions = beginRounds(ctx, ctx.state.lead ?? lead, workers)
@@ -231,6 +238,9 @@ function closeWindow(ctx: StepContext): void {
   changeLead(ctx, { window: null, closing: false })
 }
 
+/** A worker that trains on between its rounds loses those steps if it changes shards, so it does that less often. */
+const roundsInShard = 8
+
 /**
  * Assigns one round.
  *
@@ -247,9 +257,11 @@ function assign(
   const { head } = lead
   const { run } = setup
   const index = head.index + 1
-  const shard = isPrivate(run) ? 0 : drawShard(head, run)
+  const { ahead, contributions } = head.members[worker]
+  const begun = contributions % roundsInShard === 0 ? undefined : ahead?.shard
+  const shard = isPrivate(run) ? 0 : (begun ?? drawShard(head, run))
   const { window, fastest } = conditions
-  const round = planRound(ctx, lead, worker, shardOf(head, { worker, shard }), conditions)
+  const round = planRound(ctx, lead, worker, shard, conditions)
   const { failures } = head.members[worker]
   const expected = {
     steps: round.steps,

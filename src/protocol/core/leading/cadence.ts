@@ -31,6 +31,7 @@ export function roundUntil(
   lead: LeaderState,
   worker: PeerId,
   at: number,
+  overlaps = false,
 ) {
   const fastest = fastestOf(lead.head) ?? (1000 * steps) / everyMs
   const stepMs = 1000 / (speedOf(lead.head.members[worker]) ?? fastest)
@@ -40,7 +41,7 @@ export function roundUntil(
   const forMs = firstMs + missed * everyMs
   return {
     forMs,
-    steps: stepsIn(forMs, stepMs),
+    steps: stepsIn(forMs + (overlaps ? overheadOf(lead, worker) : 0), stepMs),
     isDue: missed === 0,
     /** From now to its end, in steps of the fastest worker. */
     span: ((dueAt - at) / everyMs + missed) * steps,

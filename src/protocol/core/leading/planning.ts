@@ -1,8 +1,8 @@
 // What a round is to be: how many steps, on which data and, in a run with a recipe, at which rates and until when.
 
 import type { PeerId } from '../../../base/ids.js'
-import { sum } from '../../../base/statistics.js'
 import { leastSteps } from '../../outer/home-shares.js'
+import { beta2For } from '../../outer/recipe/global-batch.js'
 import { isLoop } from '../../swarmfile/external.js'
 import { hasShares } from '../../swarmfile/private.js'
 import { hasWindows, isChosen, isTimed } from '../../swarmfile/recipe.js'
@@ -12,15 +12,16 @@ import { stepsOfHomes } from '../homes/standing.js'
 import type { LeaderState } from '../leader-state.js'
 import type { Assignment } from '../ledger/entries.js'
 import {
+  type Member,
   nextInterval,
   nextIntervals,
   openAssignmentsOf,
   presentWorkers,
-  type Shard,
+  shardOf,
 } from '../ledger/ledger.js'
 import { changeLead, type StepContext } from '../step-context.js'
 import { isAnyDue, roundUntil, runningCadence, waitMs } from './cadence.js'
-import { type Outlook, outlookOf, pauseOf, progressFor, ratesFor, stepsNow } from './recipe.js'
+import { beatMs, type Outlook, outlookOf, progressFor, ratesFor, stepsNow } from './recipe.js'
 import { fastestOf, graceOf, type Pace, paceOf, stepsFor } from './round-times.js'
 import { timeLimitOf } from './stop.js'
 
@@ -68,7 +69,7 @@ export function beginRounds(ctx: StepContext, lead: LeaderState, workers: readon
     return { fastest, ends: null, outlook, window: head.window + 1, localSteps, ofHomes }
   }
   if (isTimed(run) && fastest !== null) {
-    const everyMs = (1000 * localSteps) / fastest + pauseOf(lead)
+    const everyMs = beatMs(lead, run, (1000 * localSteps) / fastest)
     changeLead(ctx, { cadence: { dueAt: ctx.at + everyMs, everyMs, steps: localSteps } })
   }
   const pace = paceOf(lead, { ...effectiveGenesis(run, lead), localSteps }, workers, ctx.at)
@@ -88,13 +89,15 @@ export function planRound(
   ctx: StepContext,
   lead: LeaderState,
   worker: PeerId,
-  shard: Shard,
+  shardIndex: number,
   conditions: Conditions,
 ): Pick<Assignment, 'position' | 'steps' | 'plan'> {
   const { run } = ctx.state.setup
   const { head, cadence } = lead
   const { localSteps, window, outlook } = conditions
-  const text = head.members[worker].home?.text
+  const member = head.members[worker]
+  const text = member.home?.text
+  const shard = shardOf(head, { worker, shard: shardIndex })
   const counted =
     conditions.ofHomes?.get(worker) ??
     Math.max(
@@ -104,14 +107,22 @@ export function planRound(
   if (outlook === null) return nextInterval(shard, counted)
   // A lone worker counts its steps, so that a seed gives the same model whatever the clock says.
   const isAlone = presentWorkers(head).length === 1 && timeLimitOf(ctx) === null
-  const timed = cadence === null || isAlone ? null : roundUntil(cadence, lead, worker, ctx.at)
+  const timed =
+    cadence === null || isAlone ? null : roundUntil(cadence, lead, worker, ctx.at, member.ahead !== undefined)
   const limit = isChosen(run, 'localSteps') ? Number.POSITIVE_INFINITY : localSteps
   const expected = timed?.steps ?? (isTimed(run) ? localSteps : counted)
-  const intervals = nextIntervals(
-    shard,
-    timed === null ? expected : Math.min(limit, Math.ceil(reserve * expected)),
-  )
-  const steps = Math.min(expected, sum(intervals.map((interval) => interval.steps)))
+  const most = timed === null ? expected : Math.min(limit, Math.ceil(reserve * expected))
+  const steps = Math.min(expected, most)
+  const ahead = run.inner.overlap && timed !== null && presentWorkers(head).length > 1 ? most - 1 : 0
+  const begunBy = (one: Member) => (one.ahead?.shard === shardIndex ? one.ahead.intervals : [])
+  const others = run.inner.overlap
+    ? presentWorkers(head)
+        .filter((one) => one !== member)
+        .flatMap(begunBy)
+    : []
+  const batchShare = member.batch?.share ?? 1
+  const intervals = nextIntervals(shard, most + ahead, batchShare, { own: begunBy(member), others })
+  const { split } = outlook.tuning
   const before = openAssignmentsOf(head, worker).length
   const span = timed?.span ?? localSteps
   return {
@@ -122,6 +133,9 @@ export function planRound(
       rates: ratesFor(ctx.state.setup, head, outlook, span, before, text),
       ...(isLoop(run) && progressFor(outlook, span, before)),
       share: steps / localSteps,
+      ...(batchShare < 1 && { batch: member.batch }),
+      ...(split && { adamw: { beta2: beta2For(run, batchShare), weightDecay: split.weightDecay } }),
+      ...(ahead > 0 && { ahead }),
       ...(timed !== null && { forMs: timed.forMs }),
       ...(hasWindows(run) && (timed?.isDue ?? true) && { window }),
       ...(text !== undefined && askForLoss(ctx, worker, head.version) && { validates: true }),

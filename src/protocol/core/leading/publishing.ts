@@ -58,6 +58,7 @@ function workerOf(entry: Entry): PeerId | null {
     case 'apply':
     case 'refuse':
     case 'expire':
+    case 'split':
       return entry.worker
     case 'evict':
       return entry.peer

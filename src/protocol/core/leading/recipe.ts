@@ -8,15 +8,24 @@ import type { Rates, RoundPlan } from '../../inner/round-plan.js'
 import { type HomeText, homeWeight, sharesOfLargest } from '../../outer/home-shares.js'
 import { type Horizon, horizonOf, roundsLeft } from '../../outer/recipe/horizon.js'
 import { reasonFor } from '../../outer/recipe/reasons.js'
+import { contributingMs, outerStepMs } from '../../outer/recipe/round-costs.js'
 import {
   defaultSteps,
   differ,
+  lengthOf,
   rateFactorOf,
   ratesBetween,
   type Tuning,
+  transferShare,
   tuningFor,
 } from '../../outer/recipe/tuning.js'
-import { type Measured, sharesOf, weightOf } from '../../outer/recipe/worker-weights.js'
+import {
+  batchesOf,
+  type Measured,
+  sharesOf,
+  weightByTokens,
+  weightOf,
+} from '../../outer/recipe/worker-weights.js'
 import { hasShares } from '../../swarmfile/private.js'
 import { hasWindows, isChosen, isTimed } from '../../swarmfile/recipe.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
@@ -34,11 +43,13 @@ import { passIn, ruleOf, timeLimitOf, tokensPerStepIn } from './stop.js'
 export function tuneIfDue(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   if (lead === null || setup.run.recipe === undefined) return
-  const pause = inSteps(pauseOf(lead), pacemaker(lead, ctx.state.setup))
+  const speed = pacemaker(lead, setup)
+  const workers = measured(lead, setup)
   const facts = {
     ...setup,
-    workers: measured(lead, setup),
-    pause,
+    workers,
+    pause: inSteps(pauseOf(lead), speed),
+    upkeep: inSteps(contributingMs(setup.parameters) + workers.length * outerStepMs(setup.parameters), speed),
     horizon: horizonAt(ctx, lead, defaultSteps),
   }
   const tuning = tuningFor(facts)
@@ -68,6 +79,8 @@ function measured(lead: LeaderState, setup: PeerSetup, workers = presentWorkers(
   return workers.map((member) => ({
     speed: run.dylu ? Math.min(most, speedShare(member, fastest)) : 1,
     overhead: isTimed(run) ? inSteps(overheadOf(lead, member.id) - pauseMs, fastest) : 0,
+    overlaps: run.inner.overlap,
+    batch: member.batch?.share,
   }))
 }
 
@@ -96,6 +109,20 @@ export function pauseOf(lead: LeaderState): number {
 
 const inSteps = (ms: number, fastest: number | null): number => (ms / 1000) * (fastest ?? 0)
 
+/** How long a round lasts whose steps take `trainMs`. */
+export const beatMs = (lead: LeaderState, { inner }: RunConfig, trainMs: number): number =>
+  trainMs + Math.max(0, pauseOf(lead) - (inner.overlap ? transferShare * trainMs : 0))
+
+/** What all workers read while the fastest takes a step. */
+const batchesPerStep = (workers: readonly Measured[]): number => sum(batchesOf(workers)) || 1
+
+/** Infinite if no amount of data or time ends the run, as smaller batches would then only make it learn less. */
+export function batchesInRun(ctx: StepContext, lead: LeaderState): number {
+  const horizon = horizonAt(ctx, lead, defaultSteps)
+  if (horizon === null || horizon.by === 'versions') return Number.POSITIVE_INFINITY
+  return lengthOf(horizon, defaultSteps) * batchesPerStep(measured(lead, ctx.state.setup))
+}
+
 /** The end of the run, if the fastest worker takes rounds of `steps`. */
 function horizonAt(ctx: StepContext, lead: LeaderState, steps: number): Horizon | null {
   const { setup } = ctx.state
@@ -113,8 +140,8 @@ function horizonAt(ctx: StepContext, lead: LeaderState, steps: number): Horizon 
     },
     {
       versions: Math.max(1, workers.length),
-      steps: steps * Math.max(1, sum(workers.map(({ speed }) => speed))),
-      ms: fastest === null ? null : (1000 * steps) / fastest + pauseOf(lead),
+      steps: steps * batchesPerStep(workers),
+      ms: fastest === null ? null : beatMs(lead, setup.run, (1000 * steps) / fastest),
     },
   )
 }
@@ -214,12 +241,16 @@ export function outerStepFor(
   // The others make up for a suspect.
   const suspects = new Set(lead.watch.suspects)
   const counts = ({ id }: Member) => id === worker || !suspects.has(id)
-  const shares = sharesOf(measured(lead, setup, presentWorkers(lead.head).filter(counts)), localSteps)
+  const workers = measured(lead, setup, presentWorkers(lead.head).filter(counts))
+  const shares = sharesOf(workers, localSteps)
+  const inRound = tuning.split
+    ? weightByTokens(plan.share, plan.batch?.share ?? 1, workers)
+    : weightOf(plan.share, shares)
   // Those who cannot keep the beat are not among the weights of a round, so together they count as one worker.
   const offBeat = plan.window === undefined ? shares.filter((share) => share === 0).length : 0
   const weight = hasShares(setup.run)
     ? weightOfHome(lead, setup, worker)
-    : weightOf(plan.share, shares) / Math.max(1, offBeat) / (1 + roundsLate)
+    : inRound / Math.max(1, offBeat) / (1 + roundsLate)
   if (!hasWindows(setup.run)) return { weight, tuned: byCount }
   // A suspect's contribution may never count, so the step of momentum does not wait for it.
   const isAwaited = (other: Assignment) =>

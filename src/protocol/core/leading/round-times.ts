@@ -105,18 +105,25 @@ export function graceOf(lead: LeaderState, run: RunConfig): number {
 }
 
 /** Speeds of the latest rounds, or that of the calibration before the first. A speed of 0 means not measured. */
-export function speedsMeasured({ speeds, rehearsed }: Member): readonly number[] {
+export function speedsMeasured({ speeds, rehearsed, batch }: Member): readonly number[] {
   const measured = speeds.filter((speed) => speed > 0)
-  return measured.length > 0 || rehearsed === null || rehearsed <= 0 ? measured : [rehearsed]
+  const known = measured.length > 0 || rehearsed === null || rehearsed <= 0 ? measured : [rehearsed]
+  return known.map((speed) => speed / (batch?.cost ?? 1))
 }
 
 /**
- * The current estimate: the median of measured rounds, or the calibration before the first one. A speed of 0
+ * Whole batches per second: the median of measured rounds, or the calibration before the first one. A speed of 0
  * means not measured.
  */
-export const speedOf = memoized(({ speeds, rehearsed }: Member): number | null => {
+export function wholeSpeedOf({ speeds, rehearsed }: Member): number | null {
   const speed = robustSpeed(speeds) ?? rehearsed
   return speed !== null && speed > 0 ? speed : null
+}
+
+/** Steps per second with the worker's share of a batch. */
+export const speedOf = memoized((member: Member): number | null => {
+  const speed = wholeSpeedOf(member)
+  return speed === null ? null : speed / (member.batch?.cost ?? 1)
 })
 
 const speedsOf = (workers: readonly Member[]): number[] =>

@@ -57,14 +57,14 @@ function limitReached(ctx: StepContext): string | null {
 const assumedSteps = 30
 
 /**
- * With workers side by side, `epochs: auto` stands for more passes. A peer without a ledger cannot tell, and counts
- * one worker.
+ * With workers side by side, `epochs: auto` stands for more passes, unless they split a batch. A peer without a ledger
+ * cannot tell, and counts one worker.
  */
 export function passIn({ setup, lead, replica }: PeerState): Pass | undefined {
   const { pass, run } = setup
   const ledger = lead?.head ?? replica?.ledger
   if (isPrivate(run)) return ledger && passOfHomes(ledger, setup)
-  if (pass === undefined || ledger === undefined) return pass
+  if (pass === undefined || ledger === undefined || run.inner.split) return pass
   const workers =
     (ledger.steps + assumedSteps * presentWorkers(ledger).length) / (mostSteps(ledger) + assumedSteps)
   return { ...pass, auto: passesTogether(pass, Math.max(1, workers), run.adapter !== undefined) }

@@ -2,11 +2,12 @@
 
 import { without } from '../../../base/records.js'
 import { sum } from '../../../base/statistics.js'
-import { type Interval, intervalsOf, unread } from '../../inner/round-plan.js'
+import { type Interval, intervalsOf, outside, unread } from '../../inner/round-plan.js'
 import { bestAfter } from './best.js'
 import { type Assignment, changesTheta, type Entry, type EntryOf, type ValidateEntry } from './entries.js'
 import { admittedHome, areComparable, withHome, withHomeLosses, withHomeSteps } from './home-entries.js'
 import {
+  freeIntervals,
   type LedgerState,
   type Member,
   type Settlement,
@@ -97,6 +98,10 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
       const since = tuned?.tuning.bufferSize === tuning.bufferSize ? tuned.since : window
       return { ...state, tuned: { tuning, reason, window, since } }
     }
+    case 'split': {
+      const member = state.members[entry.worker]
+      return member === undefined ? state : withMember(state, { ...member, batch: entry.batch })
+    }
     case 'finish':
       return { ...state, finished: { reason: entry.reason, ok: entry.ok } }
   }
@@ -143,6 +148,7 @@ function admit(state: LedgerState, entry: EntryOf<'admit'>): LedgerState {
       refusals: 0,
       settled: known?.settled ?? [],
       ...(home && { home }),
+      ...(known?.present && known.batch && { batch: known.batch }),
     },
   )
 }
@@ -155,30 +161,34 @@ function isOtherDevice({ rehearsed }: Member, speed: number | null): boolean {
 
 function reserve(state: LedgerState, assignment: Assignment): LedgerState {
   if (assignment.steps === 0) return state
-  return withShard(
-    state,
-    assignment,
-    intervalsOf(assignment).reduce(withReserved, shardOf(state, assignment)),
-  )
+  const shard = shardOf(state, assignment)
+  const free = outside(freeIntervals(shard), intervalsOf(assignment))
+  return withShard(withoutAhead(state, assignment), assignment, {
+    ...shard,
+    reserved: free[free.length - 1].position,
+    returned: free.slice(0, -1),
+  })
 }
 
-function withReserved(shard: Shard, { position, steps }: Interval): Shard {
-  const left = shard.returned.find((interval) => interval.position === position)
-  if (left === undefined) return { ...shard, reserved: position + steps }
-  const rest = { position: position + steps, steps: left.steps - steps }
-  const returned = shard.returned.flatMap((interval) =>
-    interval !== left ? [interval] : rest.steps > 0 ? [rest] : [],
-  )
-  return { ...shard, returned }
+function withoutAhead(state: LedgerState, { worker }: Assignment): LedgerState {
+  if (state.members[worker]?.ahead === undefined) return state
+  const { ahead: _, ...member } = state.members[worker]
+  return withMember(state, member)
 }
 
 function credit(state: LedgerState, entry: EntryOf<'apply'>): LedgerState {
   const { version } = entry
   const steps = entry.steps + (entry.apart?.steps ?? 0)
   checkVersion(state, entry)
+  const round: Assignment | undefined = state.open[entry.assignment]
+  const { share, cost } = round?.plan?.batch ?? { share: 1, cost: 1 }
+  const batches = (state.stepFraction ?? 0) + steps * share
   const credited = (member: Member): Member => ({
     ...member,
-    speeds: entry.steps === 0 ? member.speeds : [...member.speeds, entry.speed].slice(-speedsKept),
+    speeds: entry.steps === 0 ? member.speeds : [...member.speeds, entry.speed * cost].slice(-speedsKept),
+    ...(round?.plan?.ahead !== undefined && {
+      ahead: { shard: round.shard, intervals: unread(round, steps) },
+    }),
     steps: member.steps + steps,
     contributions: member.contributions + 1,
     failures: 0,
@@ -187,7 +197,8 @@ function credit(state: LedgerState, entry: EntryOf<'apply'>): LedgerState {
   return {
     ...settle(state, { assignment: entry.assignment, outcome: 'apply', version }, credited),
     version,
-    steps: state.steps + steps,
+    steps: state.steps + Math.floor(batches),
+    ...(share < 1 && { stepFraction: batches % 1 }),
     staleness: {
       sum: state.staleness.sum + entry.staleness,
       max: Math.max(state.staleness.max, entry.staleness),

@@ -3,7 +3,7 @@
 
 import type { CodecName } from '../../../base/codec-names.js'
 import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../../../base/ids.js'
-import type { RoundPlan } from '../../inner/round-plan.js'
+import type { BatchShare, RoundPlan } from '../../inner/round-plan.js'
 import type { HomeText } from '../../outer/home-shares.js'
 import type { TunedStep } from '../../outer/optimizers/delayed-nesterov.js'
 import type { Tuning } from '../../outer/recipe/tuning.js'
@@ -257,6 +257,12 @@ export interface TuneEntry {
   readonly tuning: Tuning
   readonly reason: string
 }
+/** From its next round on, a worker has this share of a batch. With 0 it stands by, as it would not help. */
+export interface SplitEntry {
+  readonly kind: 'split'
+  readonly worker: PeerId
+  readonly batch: BatchShare
+}
 export interface FinishEntry {
   readonly kind: 'finish'
   /** How long the run had been in progress, in ms, if it has a time limit. */
@@ -281,6 +287,7 @@ export type EntryBody =
   | MergeEntry
   | LimitEntry
   | TuneEntry
+  | SplitEntry
   | FinishEntry
 export type Entry = EntryBody & { readonly index: Index; readonly term: Term }
 export type EntryOf<Kind extends Entry['kind']> = Extract<Entry, { kind: Kind }>

@@ -68,6 +68,7 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
     case 'apply': {
       const { term, index, assignment, fragment, staleness, steps, loss, speed, apart } = entry
       const worker = nameOf(ctx, entry.worker)
+      const batch = before.open[assignment]?.plan?.batch
       report(ctx, {
         type: 'applied',
         version: before.version + 1,
@@ -78,6 +79,7 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
         ...(fragment !== undefined && { fragment }),
         staleness,
         steps: steps + (apart?.steps ?? 0),
+        ...(batch && { batchShare: batch.share }),
         loss,
         speed,
         ...(apart !== undefined && { apart: apart.steps }),
@@ -110,6 +112,7 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
     }
     case 'limit':
     case 'tune':
+    case 'split':
     case 'validate':
     case 'finish':
       break

@@ -3,7 +3,7 @@
 
 import type { AssignmentId, Epoch, Index, PeerId, Term, Version } from '../../../base/ids.js'
 import { memoized } from '../../../base/memoized.js'
-import { firstSteps, type Interval } from '../../inner/round-plan.js'
+import { type BatchShare, firstSteps, type Interval, outside } from '../../inner/round-plan.js'
 import type { Home } from '../../outer/home-shares.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import type { Best } from './best.js'
@@ -26,8 +26,12 @@ export interface Member {
   readonly through: InvitationUsed | null
   /** Steps per second in the calibration before joining, used until a round is measured. */
   readonly rehearsed: number | null
-  /** Measured steps per second of the latest rounds, oldest first. */
+  /** Measured steps per second of the latest rounds, oldest first, converted to whole batches. */
   readonly speeds: readonly number[]
+  /** Its share of a batch that is split; all of one by default. */
+  readonly batch?: BatchShare
+  /** Between its rounds: the data that it trains on meanwhile, which is saved for its next one. */
+  readonly ahead?: { readonly shard: number; readonly intervals: readonly Interval[] }
   /** Number of local steps applied. */
   readonly steps: number
   readonly contributions: number
@@ -107,8 +111,10 @@ export interface LedgerState {
   readonly open: Readonly<Record<AssignmentId, Assignment>>
   /** Number of the latest grace window that led to assignments. */
   readonly window: number
-  /** Local steps applied by all workers together. */
+  /** Local steps applied by all workers together. Those on parts of a batch count by their share. */
   readonly steps: number
+  /** What those add up to beyond the whole number. */
+  readonly stepFraction?: number
   readonly staleness: { readonly sum: number; readonly max: number }
   readonly validation: {
     readonly first: number | null
@@ -175,11 +181,13 @@ const byWorker = memoized((open: LedgerState['open']) => {
   return all
 })
 
+export const standsBy = ({ batch }: Member): boolean => batch?.share === 0
+
 const present = memoized((members: LedgerState['members']) => {
   const all = Object.values(members).filter((member) => member.present)
   return {
     all,
-    workers: all.filter(({ role }) => role !== 'holder'),
+    workers: all.filter((member) => member.role !== 'holder' && !standsBy(member)),
     replicas: all.filter(({ replica }) => replica),
   }
 })
@@ -211,9 +219,37 @@ export function nextInterval(shard: Shard, steps: number): Interval {
 /** Most returned intervals in one round. A round leaves fewer behind, so they do not pile up. */
 export const maxReturnedIntervals = 6
 
-/** Data for this many steps: intervals that were returned, then new ones. */
-export const nextIntervals = ({ reserved, returned }: Shard, steps: number): Interval[] =>
-  firstSteps([...returned.slice(0, maxReturnedIntervals), { position: reserved, steps }], steps)
+/** The data that is not assigned: intervals that were returned, then the endless rest. */
+export const freeIntervals = ({ reserved, returned }: Shard): readonly Interval[] => [
+  ...returned,
+  { position: reserved, steps: Number.POSITIVE_INFINITY },
+]
+
+/**
+ * Data for this many steps: what the worker has begun, intervals that were returned, then new ones.
+ *
+ * @param share of a batch in each step
+ * @param begun the data that this worker and the others train on between their rounds
+ */
+export function nextIntervals(
+  shard: Shard,
+  steps: number,
+  share = 1,
+  { own, others }: Readonly<Record<'own' | 'others', readonly Interval[]>> = { own: [], others: [] },
+): Interval[] {
+  const free = freeIntervals(shard)
+  const all = [...outside(own, outside(own, free)), ...outside(free, [...own, ...others])]
+  const usable = share < 1 ? all : all.flatMap(wholeBatches)
+  return firstSteps(
+    [...usable.slice(0, -1).slice(0, maxReturnedIntervals), ...usable.slice(-1)],
+    steps * share,
+  )
+}
+
+function wholeBatches({ position, steps }: Interval): Interval[] {
+  const [first, end] = [Math.ceil(position), Math.floor(position + steps)]
+  return end > first ? [{ position: first, steps: end - first }] : []
+}
 
 /** n_i of Eq. 2 in local steps: those assigned and not returned. */
 export function consumedSteps(shard: Shard): number {

@@ -22,6 +22,8 @@ export interface Manifest {
   readonly norm: number
   /** Measured local steps per second, including emulated slowdown. */
   readonly speed: number
+  /** How long it had trained already when the round began, if the run overlaps training with transfers. */
+  readonly aheadMs?: number
   /** Mean training loss over the round, in nats per token. */
   readonly loss: number
   /** Set if this merges a model that was trained without a leader. */

@@ -1,6 +1,7 @@
 // The recipe: the settings that a person would tune, from what the leader knows. docs/limits.md says how its
 // constants were found.
 
+import { sum } from '../../../base/statistics.js'
 import { sizesOf } from '../../inner/muon-work.js'
 import { isExternal } from '../../swarmfile/external.js'
 import { hasShares, isPrivate } from '../../swarmfile/private.js'
@@ -8,7 +9,7 @@ import { isChosen } from '../../swarmfile/recipe.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import type { HomeText } from '../home-shares.js'
 import type { Horizon } from './horizon.js'
-import { type Measured, machinesOf, sharesOf } from './worker-weights.js'
+import { batchesOf, type Measured, machinesOf, sharesOf } from './worker-weights.js'
 
 /** The settings in force. Those that the user gave are repeated here. */
 export interface Tuning {
@@ -22,6 +23,8 @@ export interface Tuning {
   readonly innerRate: number
   /** Versions between validations. */
   readonly validateEvery: number
+  /** Set if workers split a batch: the one of all together, and the weight decay that suits it. */
+  readonly split?: { readonly globalBatch: number; readonly weightDecay: number }
 }
 
 /** What the recipe knows of the model. */
@@ -39,6 +42,8 @@ export interface RunFacts extends ModelFacts {
   readonly workers: readonly Measured[]
   /** Time per round that every worker loses, in steps of the fastest. */
   readonly pause: number
+  /** Processor time that a round costs a replica, in the same unit. */
+  readonly upkeep?: number
   /** The end of the run, as seen with rounds of `defaultSteps`. */
   readonly horizon: Horizon | null
 }
@@ -72,14 +77,41 @@ export function tuningFor(facts: RunFacts): Tuning {
   const length = lengthOf(horizon, localSteps)
   const machines = machinesOf(sharesOf(workers, localSteps))
   const bufferSize = isChosen(run, 'outer.bufferSize') ? Math.max(1, workers.length) : run.outer.bufferSize
-  const outer = outerStep(machines)
+  const divided = run.inner.split && workers.length > 1 ? forGlobalBatch(facts, length) : null
+  const outer = divided?.outer ?? outerStep(machines)
   return {
     bufferSize,
     localSteps,
     outerRate: isChosen(run, 'outer.learningRate') ? outer.rate : run.outer.learningRate,
     momentum: isChosen(run, 'outer.momentum') ? outer.momentum : run.outer.momentum,
-    innerRate: innerRate(facts, length, machines),
+    innerRate: divided?.innerRate ?? innerRate(facts, length, machines),
+    ...(divided && { split: divided.split }),
     validateEvery: validateEvery(run, bufferSize, localSteps, horizon),
+  }
+}
+
+/** AdamW divides by the noise of a worker's own gradient, so the mean of n workers needs a rate of up to sqrt(n) times. */
+const splitPower = 0.4
+
+/** Settings with which workers that split a batch go about as far on the same data as one does alone. */
+function forGlobalBatch(facts: RunFacts, length: number) {
+  const { run, workers } = facts
+  const batches = batchesOf(workers)
+  const globalBatch = sum(batches)
+  const alone = innerRate(facts, length * globalBatch)
+  const factor = isChosen(run, 'inner.learningRate') ? (globalBatch / Math.max(...batches)) ** splitPower : 1
+  // A larger global batch means fewer steps, which momentum makes longer.
+  const stride = Math.sqrt(Math.max(1, globalBatch))
+  const { weightDecay } = run.inner
+  return {
+    innerRate: factor === 1 ? alone : rounded(alone * factor),
+    outer: { rate: 1, momentum: rounded(1 - 1 / stride) },
+    split: {
+      globalBatch: rounded(globalBatch),
+      weightDecay: isChosen(run, 'inner.weightDecay')
+        ? rounded((weightDecay * stride) / factor)
+        : weightDecay,
+    },
   }
 }
 
@@ -88,10 +120,12 @@ export const lengthOf = (horizon: Horizon | null, localSteps: number): number =>
   horizon === null ? endlessSteps : (horizon.by === 'versions' ? localSteps : defaultSteps) / horizon.perRound
 
 /** As short as is worth it, and doubled while slow lines lose more than longer rounds do. */
-function roundSteps({ run, workers, pause, horizon }: RunFacts): number {
+function roundSteps(facts: RunFacts): number {
+  const { run, workers, pause, horizon } = facts
   const length = lengthOf(horizon, defaultSteps)
   const isCounted = horizon?.by === 'versions'
   const isAlone = workers.length <= 1
+  if (run.inner.overlap && !isAlone && !isCounted) return overlappedSteps(facts, length)
   const usualFewest = isAlone ? defaultSteps : minSteps
   const ofPasses =
     hasShares(run) && !isAlone
@@ -114,6 +148,24 @@ function roundSteps({ run, workers, pause, horizon }: RunFacts): number {
   for (let doublings = 1; doublings <= most; doublings++)
     if (progress(doublings) > progress(best)) best = doublings
   return shortest * 2 ** best
+}
+
+/** The most of a round that its transfers may last, so that they end in time also if they are slower than usual. */
+export const transferShare = 0.65
+/** The most of a round that its upkeep may take, unless the run would have too few rounds. */
+const upkeepLimit = { share: 0.05, rounds: 12 }
+
+/** Transfers cost no time then, so a round only has to outlast them. Lines that are too slow for any round do not count. */
+function overlappedSteps({ workers, pause, upkeep = 0 }: RunFacts, length: number): number {
+  const longest = length / minOfPasses
+  const transfers = workers.map(({ overhead }) => (pause + overhead) / transferShare)
+  const steps = Math.max(
+    Math.min(maxSteps, length / enoughRounds),
+    Math.min(Math.max(minSteps, upkeep / upkeepLimit.share), length / upkeepLimit.rounds),
+    Math.min(longest, pause / transferShare),
+    ...transfers.filter((needed) => needed <= longest),
+  )
+  return Math.ceil(steps)
 }
 
 /** The mean of more machines has less noise, so momentum can carry it further. Alone, the step is the worker's own. */
@@ -238,7 +290,7 @@ export function ratesBetween(
 
 /** Measurements waver. Settings follow only changes that matter, or every round would have an entry. */
 export function differ(a: Tuning, b: Tuning): boolean {
-  const isApart = (key: keyof Tuning, factor: number) => a[key] > b[key] * factor || b[key] > a[key] * factor
+  const isApart = (key: Exclude<keyof Tuning, 'split'>, factor: number) => a[key] > b[key] * factor || b[key] > a[key] * factor
   return (
     isApart('localSteps', 1.3) ||
     isApart('innerRate', 1.2) ||

@@ -7,6 +7,10 @@ export interface Measured {
   readonly speed: number
   /** Time per round that it loses to transfers beyond what everyone does, in steps of the fastest worker. */
   readonly overhead: number
+  /** Set if it trains on during that time. */
+  readonly overlaps?: boolean
+  /** Its share of a batch, if workers split one. */
+  readonly batch?: number
 }
 
 /** A worker that could train for less than this share of a round takes several rounds' time for one of its own. */
@@ -14,10 +18,14 @@ export const leastBusy = 0.25
 
 /** The steps that each worker takes in a round of `steps`, as a share of those; 0 if its line cannot keep up. */
 export const sharesOf = (workers: readonly Measured[], steps: number): number[] =>
-  workers.map(({ speed, overhead }) => {
+  workers.map(({ speed, overhead, overlaps }) => {
     const busy = 1 - overhead / steps
-    return busy < leastBusy ? 0 : speed * busy
+    return busy < leastBusy ? 0 : speed * (overlaps ? 1 : busy)
   })
+
+/** The batches that each worker reads while the fastest takes a step. */
+export const batchesOf = (workers: readonly Measured[]): number[] =>
+  workers.map(({ speed, batch = 1 }) => speed * batch)
 
 const moment = (shares: readonly number[], power: number): number =>
   sum(shares.map((share) => share ** power))
@@ -38,3 +46,7 @@ export function weightOf(share: number, shares: readonly number[]): number {
   if (!(most > 0)) return 1
   return Math.min(share, most) / Math.max(moment(shares, 2) / most, sum(shares) / maxWeight)
 }
+
+/** The weight where workers split a batch: the contribution's share of the tokens that a round is expected to learn. */
+export const weightByTokens = (share: number, batch: number, workers: readonly Measured[]): number =>
+  Math.min(1, (Math.min(1, share) * batch) / sum(batchesOf(workers)))

@@ -1,5 +1,6 @@
 // The eager engine: runs the model kernel by kernel on the current TensorFlow.js backend.
 
+import type { BatchSettings } from '../../../protocol/inner/round-plan.js'
 import type { InnerState } from '../../../protocol/ports/trainer.js'
 import { biasCorrections, type InnerTensors } from '../../model/adamw.js'
 import { type Model, textOf, unpack } from '../../model/model.js'
@@ -56,16 +57,17 @@ class EagerTraining implements TrainingSession {
     this.#updates = inner.updates
   }
 
-  async step(tokens: Int32Array, learningRate: number): Promise<StepMetrics> {
+  async step(tokens: Int32Array, learningRate: number, adamw?: BatchSettings): Promise<StepMetrics> {
     const before = this.#state
-    const [correction1, correction2] = biasCorrections(this.settings.options, this.#updates + 1)
+    const options = { ...this.settings.options, ...adamw }
+    const [correction1, correction2] = biasCorrections(options, this.#updates + 1)
     const { theta, m, v, loss, norm } = tf.tidy(() => {
       const scalars = {
         learningRate: tf.scalar(learningRate),
         correction1: tf.scalar(correction1),
         correction2: tf.scalar(correction2),
       }
-      return { ...eagerStep({ ...before, ...scalars }, tokens, this.settings) }
+      return { ...eagerStep({ ...before, ...scalars }, tokens, { ...this.settings, options }) }
     })
     this.#state = { theta, m, v }
     tf.dispose([before.theta, before.m, before.v])

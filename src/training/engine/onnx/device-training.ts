@@ -1,5 +1,7 @@
 // Training on a GPU. A step is one program, or several if the batch is processed in parts.
+
 import type { Tensor } from 'onnxruntime-node'
+import type { BatchSettings } from '../../../protocol/inner/round-plan.js'
 import type { InnerState } from '../../../protocol/ports/trainer.js'
 import { biasCorrections } from '../../model/adamw.js'
 import { type Gradient, isFiniteStep, type StepMetrics, type TrainingSession } from '../engine.js'
@@ -35,25 +37,26 @@ export class DeviceTraining implements TrainingSession {
     this.#updates = inner.updates
   }
 
-  step(tokens: Int32Array, learningRate: number): Promise<StepMetrics> {
+  step(tokens: Int32Array, learningRate: number, adamw?: BatchSettings): Promise<StepMetrics> {
     const { model, microBatch } = this.programs
     const rows = tokens.length / model.rowLength
-    return rows <= microBatch ? this.#whole(tokens, rows, learningRate) : this.#inParts(tokens, learningRate)
+    const inputs = this.#stateAnd(learningRate, adamw)
+    return rows <= microBatch ? this.#whole(tokens, rows, inputs) : this.#inParts(tokens, inputs)
   }
 
   /** A whole step in one program, which does not change the state if loss or gradient is not finite. */
-  async #whole(tokens: Int32Array, rows: number, learningRate: number): Promise<StepMetrics> {
+  async #whole(tokens: Int32Array, rows: number, inputs: Tensors): Promise<StepMetrics> {
     const program = await this.programs.step(rows)
-    const feeds = { ...this.#stateAnd(learningRate), tokens: idsOf(this.programs.runtime, tokens, rows) }
+    const feeds = { ...inputs, tokens: idsOf(this.programs.runtime, tokens, rows) }
     const { loss, norm } = await this.#advance(program, feeds, ['loss', 'norm'])
     const metrics = { loss: numberOf(loss), norm: numberOf(norm) }
     if (isFiniteStep(metrics)) this.#updates += 1
     return metrics
   }
 
-  async #inParts(tokens: Int32Array, learningRate: number): Promise<StepMetrics> {
+  async #inParts(tokens: Int32Array, inputs: Tensors): Promise<StepMetrics> {
     const { loss, gradient } = await this.#differentiate(tokens)
-    const metrics = await this.#update({ loss, norm: await this.#norm(gradient) }, gradient, learningRate)
+    const metrics = await this.#update({ loss, norm: await this.#norm(gradient) }, gradient, inputs)
     gradient.dispose()
     return metrics
   }
@@ -89,22 +92,27 @@ export class DeviceTraining implements TrainingSession {
     return Math.sqrt(numberOf(squares))
   }
 
-  async #update(metrics: StepMetrics, gradient: Tensor, learningRate: number): Promise<StepMetrics> {
+  async #update(metrics: StepMetrics, gradient: Tensor, inputs: Tensors): Promise<StepMetrics> {
     if (!isFiniteStep(metrics)) return metrics
     const norm = scalar(this.programs.runtime, metrics.norm)
-    await this.#advance(await this.programs.update(), { ...this.#stateAnd(learningRate), gradient, norm }, [])
+    await this.#advance(await this.programs.update(), { ...inputs, gradient, norm }, [])
     this.#updates += 1
     return metrics
   }
 
-  #stateAnd(learningRate: number): Tensors {
-    const { runtime, options } = this.programs
+  #stateAnd(learningRate: number, adamw?: BatchSettings): Tensors {
+    const { runtime } = this.programs
+    const options = { ...this.programs.options, ...adamw }
     const [correction1, correction2] = biasCorrections(options, this.#updates + 1)
     return {
       ...named(STATE, this.#state),
       learningRate: scalar(runtime, learningRate),
       correction1: scalar(runtime, correction1),
       correction2: scalar(runtime, correction2),
+      ...(options.split && {
+        beta2: scalar(runtime, options.beta2),
+        weightDecay: scalar(runtime, options.weightDecay),
+      }),
     }
   }
 

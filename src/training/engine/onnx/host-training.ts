@@ -3,6 +3,7 @@
 
 import { sum } from '../../../base/statistics.js'
 import type { WritableHandle } from '../../../base/vectors.js'
+import type { BatchSettings } from '../../../protocol/inner/round-plan.js'
 import type { InnerState } from '../../../protocol/ports/trainer.js'
 import { biasCorrections } from '../../model/adamw.js'
 import type { InnerOptions, MuonPart } from '../../model/muon.js'
@@ -64,11 +65,11 @@ export class HostTraining implements TrainingSession {
     this.state = { theta: handle(THETA), m: handle(M), v: handle(V), updates: inner.updates }
   }
 
-  async step(tokens: Int32Array, learningRate: number): Promise<StepMetrics> {
+  async step(tokens: Int32Array, learningRate: number, adamw?: BatchSettings): Promise<StepMetrics> {
     const loss = await this.#differentiate(tokens)
     const norm = this.#norm()
     const metrics = { loss, norm }
-    if (isFiniteStep(metrics)) await this.#update(norm, learningRate)
+    if (isFiniteStep(metrics)) await this.#update(norm, learningRate, { ...this.options, ...adamw })
     return metrics
   }
 
@@ -131,10 +132,10 @@ export class HostTraining implements TrainingSession {
       kernels.draw(pointers[moved], pointers[towards], length, share)
   }
 
-  async #update(norm: number, learningRate: number): Promise<void> {
-    const { beta1, beta2, epsilon, clip, weightDecay } = this.options
+  async #update(norm: number, learningRate: number, options: InnerOptions): Promise<void> {
+    const { beta1, beta2, epsilon, clip, weightDecay } = options
     this.state.updates += 1
-    const [correction1, correction2] = biasCorrections(this.options, this.state.updates)
+    const [correction1, correction2] = biasCorrections(options, this.state.updates)
     const clipped = norm > clip ? clip / norm : 1
     const scale2 = 1 / correction2
     const rate = learningRate / correction1

@@ -54,6 +54,13 @@ export function traceFlatGradient(model: Model, rows: number): Promise<Graph> {
   )
 }
 
+const scalarsOf = ({ split }: InnerOptions): Record<string, TensorSpec> => ({
+  learningRate: scalar,
+  correction1: scalar,
+  correction2: scalar,
+  ...(split && { beta2: scalar, weightDecay: scalar }),
+})
+
 /** One update of flat tensors, given a gradient and its norm. */
 export function traceUpdate(model: Model, options: InnerOptions): Promise<Graph> {
   const { size } = model.layout
@@ -63,9 +70,7 @@ export function traceUpdate(model: Model, options: InnerOptions): Promise<Graph>
     v: float(size),
     gradient: float(size),
     norm: scalar,
-    learningRate: scalar,
-    correction1: scalar,
-    correction2: scalar,
+    ...scalarsOf(options),
   }
   return trace(inputs, (tensors) => {
     const state = tensors as unknown as StepInputs
@@ -115,9 +120,7 @@ export function traceStep(model: Model, rows: number, options: InnerOptions): Pr
     m: float(layout.size),
     v: float(layout.size),
     tokens: tokensOf(model, rows),
-    learningRate: scalar,
-    correction1: scalar,
-    correction2: scalar,
+    ...scalarsOf(options),
   }
   return trace(
     inputs,

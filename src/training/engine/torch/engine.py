@@ -360,12 +360,12 @@ class Training:
             total += loss.item()
         return {"loss": total, "norm": torch.linalg.vector_norm(self.gradient).item()}
 
-    def step(self, tokens, most, rate):
+    def step(self, tokens: torch.Tensor, most: int, rate: float, adamw: dict[str, float]) -> dict[str, float]:
         """Takes a step as in src/training/model/step.ts. If loss or gradient is not finite, nothing changes."""
         metrics = self.differentiate(tokens, most)
         if not all(map(math.isfinite, metrics.values())):
             return metrics
-        o = self.model.options
+        o = self.model.options | adamw
         self.updates += 1
         if metrics["norm"] > o["clip"]:
             self.gradient *= o["clip"] / metrics["norm"]
@@ -373,15 +373,15 @@ class Training:
         self.theta[: self.model.decayed] *= 1 - rate * o["weightDecay"]
         muon = self.model.muon
         if muon is None:
-            self.adamw(slice(None), rate)
+            self.adamw(slice(None), rate, o)
         else:
-            self.adamw(slice(muon["first"]), rate)
+            self.adamw(slice(muon["first"]), rate, o)
             self.muon(slice(muon["first"], muon["end"]), rate)
-            self.adamw(slice(muon["end"], None), rate)
+            self.adamw(slice(muon["end"], None), rate, o)
         return metrics
 
-    def adamw(self, part: slice, rate: float) -> None:
-        o, gradient = self.model.options, self.gradient[part]
+    def adamw(self, part: slice, rate: float, o: dict) -> None:
+        gradient = self.gradient[part]
         v = self.v[part].mul_(o["beta2"]).addcmul_(gradient, gradient, value=1 - o["beta2"])
         deviation = (v / (1 - o["beta2"] ** self.updates)).sqrt_().add_(o["epsilon"])
         self.theta[part].addcdiv_(self.m[part], deviation, value=-rate / (1 - o["beta1"] ** self.updates))
@@ -496,7 +496,7 @@ def main():
             with torch.inference_mode():
                 reply({}, *session.read(request["at"], *arrays))
         elif do == "step":
-            reply(session.step(*arrays, request["most"], request["rate"]))
+            reply(session.step(*arrays, request["most"], request["rate"], request.get("adamw", {})))
         elif do == "gradient":
             reply(session.differentiate(*arrays, request["most"]), session.gradient)
         elif do == "pull":

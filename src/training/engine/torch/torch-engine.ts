@@ -1,6 +1,7 @@
 // The engine `torch`: PyTorch in a separate process, on the GPU it finds or on the CPU.
 
 import { replayUnits } from '../../../protocol/inner/packed-row.js'
+import type { BatchSettings } from '../../../protocol/inner/round-plan.js'
 import type { InnerState } from '../../../protocol/ports/trainer.js'
 import { scaleOf, targetsOf } from '../../model/adapters/lora.js'
 import { NEO_WINDOW, NORM_EPSILON } from '../../model/config.js'
@@ -222,8 +223,10 @@ class TorchTraining implements TrainingSession {
     this.#session = sessions.begin({ do: 'train', updates }, theta, m, v)
   }
 
-  async step(tokens: Int32Array, rate: number): Promise<StepMetrics> {
-    return metricsOf(await this.#ask({ do: 'step', rate, most: this.sessions.rowsAtOnce(tokens) }, tokens))
+  async step(tokens: Int32Array, rate: number, adamw?: BatchSettings): Promise<StepMetrics> {
+    return metricsOf(
+      await this.#ask({ do: 'step', rate, adamw, most: this.sessions.rowsAtOnce(tokens) }, tokens),
+    )
   }
 
   async gradient(tokens: Int32Array): Promise<Gradient> {

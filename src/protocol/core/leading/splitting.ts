@@ -1,0 +1,34 @@
+// The leader splits the global batch among the workers, and again as they come, go or change their speed.
+import { batchShares } from '../../outer/recipe/global-batch.js'
+import { type Member, presentMembers } from '../ledger/ledger.js'
+import type { StepContext } from '../step-context.js'
+import { propose } from './proposals.js'
+import { batchesInRun } from './recipe.js'
+import { wholeSpeedOf } from './round-times.js'
+
+/** Speeds waver. Shares follow only changes by this factor, and a worker keeps its place against one this much faster. */
+const tolerance = 1.25
+
+/** Adds an entry for each worker whose share no longer suits. The caller makes sure that this leader may. */
+export function splitIfDue(ctx: StepContext): void {
+  const { lead, setup } = ctx.state
+  if (lead === null || setup.splitting === undefined) return
+  const speedOf = (member: Member) => wholeSpeedOf(member) ?? 0
+  const rank = (member: Member) => speedOf(member) * (member.batch?.share ? tolerance : 1)
+  // One whose rounds keep failing must not take the place of another.
+  const workers = presentMembers(lead.head)
+    .filter((member) => member.role !== 'holder' && member.failures < 2 && speedOf(member) > 0)
+    .sort((a, b) => rank(b) - rank(a))
+  const shares = batchShares(workers.map(speedOf), batchesInRun(ctx, lead), setup.splitting)
+  const changes = workers.map(({ id: worker, batch }, i) => ({
+    worker,
+    batch: shares[i],
+    before: batch?.share ?? 1,
+  }))
+  const matters = changes.some(
+    ({ batch: { share }, before }) => Math.max(share, before) > tolerance * Math.min(share, before),
+  )
+  if (!matters) return
+  for (const { worker, batch, before } of changes)
+    if (batch.share !== before) propose(ctx, { kind: 'split', worker, batch })
+}

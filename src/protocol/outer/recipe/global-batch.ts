@@ -1,0 +1,71 @@
+// The global batch of workers that split it, and each one's share. Sizes are in batches of a machine that trains alone.
+
+import { sum } from '../../../base/statistics.js'
+import { type BatchShare, shareUnit } from '../../inner/round-plan.js'
+import type { Packing } from '../../swarmfile/genesis.js'
+import { innerSchema } from '../../swarmfile/inner-schema.js'
+import type { RunConfig } from '../../swarmfile/run-schema.js'
+
+/** What the data says about smaller batches. */
+export interface Splitting {
+  /** The share of a step's time that they do not save. */
+  readonly fixed: number
+  /** In a whole batch, on average. */
+  readonly conversations: number
+}
+
+/** Widening the base and updating the adapters take about as long as this many tokens. */
+const fixedTokens = 20
+
+export const splittingOf = ({ fill, conversations, rows }: Packing, batch: number): Splitting | undefined =>
+  fill && {
+    fixed: (fill.shared + fixedTokens) / (fill.slots + fixedTokens) / batch,
+    conversations: (batch * conversations) / rows,
+  }
+
+/** The critical batch size grows with the data. It is taken to be the run's batches over this number. */
+const criticalSteps = 75
+/** Adapters need about this many steps in a row, whatever their batch size. */
+const fewestSteps = 120
+/** Even the shortest run has room for a conversation on each of eight machines. */
+const alwaysAllowed = 1.25
+/** A machine with less than this share of the fastest one's speed adds less than its contributions cost the others. */
+const leastSpeed = 1 / 20
+/** Larger parts would often not fit in the rows of a whole batch. */
+const largestPart = 0.8
+
+/**
+ * Shares in proportion to speed, of at least one conversation. Machines that would not help get 0.
+ *
+ * A step of each of n machines takes f + (1 - f) G / n, and a loss takes 1 + C / G times the fewest steps, where C is the
+ * critical batch size (arXiv 1812.06162). Their product is least at the global batch G = sqrt(C n f / (1 - f)).
+ *
+ * @param speeds with whole batches, in any unit, in the order in which machines are wanted
+ * @param batches that the run reads in all
+ */
+export function batchShares(
+  speeds: readonly number[],
+  batches: number,
+  { fixed, conversations }: Splitting,
+): BatchShare[] {
+  const least = Math.min(1, shareUnit * Math.ceil(1 / conversations / shareUnit))
+  const largest = Math.max(alwaysAllowed, batches / fewestSteps)
+  const fastest = Math.max(...speeds)
+  const useful = speeds.map((speed, i) =>
+    (i + 1) * least <= largest && speed >= leastSpeed * fastest ? speed / fastest : 0,
+  )
+  const machines = sum(useful)
+  const best = Math.sqrt(((batches / criticalSteps) * machines * fixed) / (1 - fixed))
+  const global = Math.max(1, Math.min(best, largest, machines))
+  return useful.map((speed) => {
+    const part = Math.max(least, shareUnit * Math.round((global * speed) / machines / shareUnit))
+    const share = speed === 0 ? 0 : part > largestPart ? 1 : part
+    return { share, cost: 1 - (1 - fixed) * (1 - share) }
+  })
+}
+
+const usualBeta2 = innerSchema.parse({}).beta2
+
+/** Keeps the half-life of the second moment in tokens (arXiv 2507.07101). Any value but the default is the user's. */
+export const beta2For = ({ inner: { beta2 } }: RunConfig, share: number): number =>
+  beta2 === usualBeta2 ? beta2 ** share : beta2

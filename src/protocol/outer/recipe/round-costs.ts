@@ -1,0 +1,10 @@
+// The processor time that a round takes beside its steps. docs/measurements.md has the machine.
+
+/** Milliseconds for a million parameters. */
+const perMillion = { contributing: 40, outerStep: 25 }
+
+/** A worker encodes and saves its contribution, and loads the next version. */
+export const contributingMs = (parameters: number): number => (perMillion.contributing * parameters) / 1e6
+
+/** A replica checks, stores and applies one contribution. */
+export const outerStepMs = (parameters: number): number => (perMillion.outerStep * parameters) / 1e6
