@@ -41,6 +41,8 @@ export interface RunFigures {
   readonly pass?: Pass
   readonly newData?: PeerSetup['newData']
   readonly splitting?: Splitting
+  /** About as many as the held-out data fills. */
+  readonly heldOutBatches?: number
 }
 
 /** @param tensors those of an external model, once they are known */
@@ -72,6 +74,7 @@ export function runFigures(
     scheduleSteps,
     tokensPerStep: tokensPerStep(run.inner, inRow),
     pass,
+    heldOutBatches: Math.ceil((steps * tokens.heldOut.length) / tokens.train.length),
     ...(run.inner.split && tokens.packing && { splitting: splittingOf(tokens.packing, run.inner.batch) }),
     ...(warmStart !== undefined &&
       !nothingToForget && { newData: tokens.packing === undefined ? 'text' : 'answers' }),

@@ -18,6 +18,7 @@ import type { Checks } from '../../protocol/swarmfile/parse.js'
 import { parseSweep } from '../../protocol/swarmfile/parse-sweep.js'
 import { commandLine } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
+import { assignmentsFrom, type FromOption, fromOption, warmStartIn } from '../from-option.js'
 import type { Io } from '../io.js'
 import { realRuns, VirtualRuns } from '../lab-run.js'
 import { LabProgress } from '../output/lab-progress.js'
@@ -32,7 +33,7 @@ import {
 } from '../run-options.js'
 import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
 
-interface LabOptions extends DataLayout, EngineOptions {
+interface LabOptions extends DataLayout, EngineOptions, FromOption {
   readonly quick: boolean
   readonly real: boolean
   readonly jobs?: number
@@ -66,6 +67,7 @@ export function addLab(program: Command, context: CommandContext, exit: (code: E
       '--out <dir>',
       'folder for runs, rows.json and table.md; example: --out runs/first (default: runs/NAME)',
     )
+    .addOption(fromOption())
     .option('--corpus <path>', 'text to train on, instead of the one in the file; example: --corpus ~/books')
     .option(
       '--set <key=value>',
@@ -85,13 +87,20 @@ export function addLab(program: Command, context: CommandContext, exit: (code: E
     `
 Examples:
   skein lab peers/heterogeneity.yaml --quick
-  skein lab peers/heterogeneity.yaml --corpus tinyshakespeare.txt --jobs 8`,
+  skein lab peers/heterogeneity.yaml --corpus tinyshakespeare.txt --jobs 8
+  skein lab speedup --from hf://HuggingFaceTB/SmolLM2-135M-Instruct --corpus chats.jsonl`,
   )
 }
 
 async function lab(context: CommandContext, file: string, options: LabOptions): Promise<ExitCode> {
   const { quick, real, corpus, json, engine, verbose } = options
-  const set = [...layoutAssignments(options), ...options.set]
+  const named = warmStartIn(file, options.set)
+  const from = options.from ?? (named.hasModel ? undefined : named.from)
+  const set = [
+    ...layoutAssignments(options),
+    ...options.set,
+    ...(await assignmentsFrom({ ...options, from }, file, context.io)),
+  ]
   const device = deviceOf(options)
   const text = corpus === undefined ? [] : [`run.data.corpus=${JSON.stringify(corpus)}`]
   const sweep = parseSweep(readSwarmText(file), file, [...text, ...set], quick, checksFor(options))

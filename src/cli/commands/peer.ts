@@ -1,4 +1,5 @@
 // `skein peer FILE --name NAME`: runs one peer of a swarm file.
+
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
@@ -13,6 +14,7 @@ import { nearest } from '../../protocol/swarmfile/nearest.js'
 import type { PeerConfig, SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { type Invocation, resumeCommand } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
+import { assignmentsFrom, type FromOption, fromOption } from '../from-option.js'
 import {
   addNetworkOptions,
   addRole,
@@ -41,7 +43,7 @@ import { withStoredRun } from '../supervisor/stored-run.js'
 import { readTargets } from '../targets.js'
 import { relayFor } from './relay.js'
 
-interface PeerCommandOptions extends RunOptions, RoleOptions {
+interface PeerCommandOptions extends RunOptions, RoleOptions, FromOption {
   readonly name: string
   readonly bootstrap: readonly string[]
   readonly reportToParent: boolean
@@ -59,6 +61,7 @@ export function addPeer(program: Command, context: CommandContext, exit: (code: 
       'Starts one peer of a swarm file in this process. The first peer in the file founds the run; the others look for it by mDNS and at the bootstrap addresses. Ctrl-C saves and stops.',
     )
     .requiredOption('--name <name>', 'which peer in the file to start; example: --name anser')
+    .addOption(fromOption())
     .action(async (named: string | undefined) => {
       const typed = command.optsWithGlobals<PeerCommandOptions>()
       const { file, options, original } = await startOf(context, command, named)
@@ -102,12 +105,15 @@ async function startOf(
   command: Command,
   named?: string,
 ): Promise<StartOptions<PeerCommandOptions>> {
-  const options = command.optsWithGlobals<PeerCommandOptions>()
+  const { from, ...options } = command.optsWithGlobals<PeerCommandOptions>()
   const { resume, out, name, reportToParent } = options
   // `up` passes all options to the processes that it starts.
   if (resume && out !== undefined && !reportToParent && (named === undefined || existsSync(out)))
     return resumedOptions(command, { folder: out, peer: name, named }, io)
-  if (named !== undefined) return { file: named, original: lastingPath(named), options }
+  if (named !== undefined) {
+    const set = [...options.set, ...(await assignmentsFrom({ ...options, from }, named, io))]
+    return { file: named, original: lastingPath(named), options: { ...options, set } }
+  }
   throw new UserError(
     'usage',
     "missing required argument 'file'",

@@ -7,15 +7,18 @@ import type { Choice, Requirements, RunPlan } from '../../lab/experiments/planne
 import { readSwarmFile } from '../../peer/swarm-source.js'
 import { maxMembers } from '../../protocol/core/ledger/crowd.js'
 import { virtualChecks } from '../../protocol/swarmfile/checks/virtual-checks.js'
+import { type DataLayout, layoutAssignments } from '../../protocol/swarmfile/data-layout.js'
 import { isChosen } from '../../protocol/swarmfile/recipe.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { bytes, count, duration, percent, several } from '../../views/format/format.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
 import type { CommandContext, ExitCode } from '../context.js'
+import { assignmentsFrom, type FromOption, fromOption, warmStartIn } from '../from-option.js'
 import { withProgress } from '../output/progress.js'
-import { collect } from '../run-options.js'
+import { addLayoutOptions, collect } from '../run-options.js'
 
-interface PlanOptions {
+interface PlanOptions extends FromOption, DataLayout {
+  readonly corpus?: string
   readonly set: readonly string[]
   readonly onPaper: boolean
   readonly json: boolean
@@ -23,12 +26,16 @@ interface PlanOptions {
 
 /** Adds the command. */
 export function addPlan(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
-  program
-    .command('plan')
+  addLayoutOptions(program.command('plan'))
     .argument('<file>', 'swarm file that describes `devices` and `links`')
     .summary('predicts how long a run would take on given devices and links, without training')
     .description(
-      'Predicts the time, utilisation, staleness and traffic of a run from the devices and links in its swarm file, without training. Also suggests the round length, codec and layout that keep those devices busy.',
+      'Predicts the time, utilisation, staleness and traffic of a run from the devices and links in its swarm file, without training. Also suggests the round length, codec and layout that keep those devices busy. If the run counts epochs, says how much sooner 2, 4 and 8 machines would finish.',
+    )
+    .addOption(fromOption())
+    .option(
+      '--corpus <path>',
+      'dataset instead of the one in the file, read if the run counts epochs or has adapters; example: --corpus chats.jsonl',
     )
     .option(
       '--set <key=value>',
@@ -43,11 +50,16 @@ export function addPlan(program: Command, context: CommandContext, exit: (code: 
     )
     .option('--json', 'prints one JSON document and nothing else; example: --json > plan.json', false)
     .addHelpText('after', '\nExample:\n  skein plan peers/two-clusters.yaml --set links.0.bytesPerSecond=1e6')
-    .action(async (path: string, { set, onPaper, json }: PlanOptions) => {
+    .action(async (path: string, options: PlanOptions) => {
       const { io } = context
-      const file = readSwarmFile(path, set, virtualChecks)
-      const { dataShape } = await import('../../peer/dataset/dataset.js')
-      const data = await dataShape(file.run)
+      const { onPaper, json, corpus, from = warmStartIn(path, options.set).from } = options
+      const set = [
+        ...layoutAssignments(options),
+        ...options.set,
+        ...(await assignmentsFrom({ ...options, from }, path, io)),
+      ]
+      const { plannedRun } = await import('../../lab/experiments/texts.js')
+      const { file, data } = await plannedRun(readSwarmFile(path, set, virtualChecks), corpus)
       const columns = io.stdout.columns ?? 100
       const print = (document: object, lines: readonly string[]) =>
         io.stdout.write(`${json ? JSON.stringify(document, null, 2) : lines.join('\n')}\n`)
@@ -76,13 +88,19 @@ const assumptions = [
   'shorter rounds learn more from each token, and codecs cost little loss; see the experiments for figures',
 ] as const
 
-function planLines(file: SwarmFile, { own, needs, choices, best }: RunPlan, columns: number): string[] {
+function planLines(
+  file: SwarmFile,
+  { own, needs, choices, best, speedups }: RunPlan,
+  columns: number,
+): string[] {
   const { compression, hierarchy } = file.run
   const isOfRecipe = isChosen(file.run, 'localSteps')
   const rounds = `H = ${own.localSteps}${isOfRecipe ? ' (chosen by its recipe)' : ''}`
   return [
     `${file.name}: ${several(file.peers.length, 'peer')}, ${count(own.tokens)} tokens`,
-    ...[...factsOf(own), ...needsFacts(needs)].map(([label, value]) => `  ${label.padEnd(18)}${value}`),
+    ...[...factsOf(own), ...needsFacts(needs), ...speedupFacts(speedups)].map(
+      ([label, value]) => `  ${label.padEnd(18)}${value}`,
+    ),
     '',
     `shortest rounds (H local steps) that keep the devices busy; the file has ${rounds}, ${compression.codec}, ${hierarchy === undefined ? 'flat' : 'hierarchical'}:`,
     ...tableLines(choices, columnsOf, columns),
@@ -123,6 +141,12 @@ const factsOf = (own: Forecast): readonly (readonly [string, string])[] => [
   ['staleness', `mean ${own.meanStaleness.toFixed(2)}, largest ${own.maxStaleness}`],
   ['bytes sent', `${bytes(own.bytes)}, between clusters ${bytes(own.interClusterBytes)}`],
 ]
+
+const speedupFacts = (speedups: RunPlan['speedups']): readonly (readonly [string, string])[] =>
+  speedups.map(({ machines, seconds, speedup }) => [
+    `${machines} machines`,
+    `${duration(1000 * seconds)}, ${speedup.toFixed(1)} times as fast as one, if all are like the first peer`,
+  ])
 
 function needsFacts({ memory, lines }: Requirements): readonly (readonly [string, string])[] {
   const rate = (needed: number | null) => (needed === null ? 'an infinite rate' : `${bytes(needed)}/s`)

@@ -26,6 +26,7 @@ import {
   resumeCommand,
 } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
+import { fromOption } from '../from-option.js'
 import { addNetworkOptions, SWARM_FILE_LISTEN_DEFAULT } from '../network-options.js'
 import { addDeadlineOptions, addRunOptions, addTicket, assignmentsOf, checkCluster } from '../run-options.js'
 import { failedMessage, reportProgress, sendToParent } from '../supervisor/child-channel.js'
@@ -59,10 +60,7 @@ export function addUp(program: Command, context: CommandContext, exit: (code: Ex
     .description(
       'Starts every peer that a swarm file lists for this machine, each in its own process, and shows their progress until the run ends. Ctrl-C saves and stops.',
     )
-    .option(
-      '--from <folder>',
-      'starts from a trained model, with its sizes and tokenizer: a run folder, a folder written by `skein export`, a model saved by transformers (Llama, Qwen2, Qwen3, GPT-2, GPT-Neo), adapters for one saved by PEFT, or hf://OWNER/NAME from Hugging Face; example: --from runs/trio/export',
-    )
+    .addOption(fromOption())
     .option(
       '--private',
       'keeps texts at home: each machine trains on its own --corpus, which is not sent to the others, and the run begins once two are there; members can still learn parts of a text from the model; for a private network, see --psk; example: --corpus my-chats.jsonl --private',

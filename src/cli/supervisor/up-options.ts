@@ -1,18 +1,16 @@
 // The swarm file and options with which `skein up` starts or resumes a run.
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
-import { optionTable } from '../../peer/options/table.js'
 import { chooseRunFolder } from '../../peer/store/run-folder.js'
 import { lastingPath, readSwarmFile, readSwarmText } from '../../peer/swarm-source.js'
 import { SwarmDocument } from '../../protocol/swarmfile/document.js'
 import { group } from '../../protocol/swarmfile/unvalidated.js'
-import { checkpointNote } from '../checkpoint-option.js'
 import type { CommandContext } from '../context.js'
-import { fetchModelArgument } from '../model-argument.js'
+import { assignmentsFrom, type FromOption } from '../from-option.js'
 import { assignmentsOf, type RunOptions } from '../run-options.js'
 import { checkStartedByUp, resumedOptions, type StartOptions } from './resumed-options.js'
 
-export type UpOptions = RunOptions & { readonly from?: string; readonly private?: true }
+export type UpOptions = RunOptions & FromOption & { readonly private?: true }
 
 /** A resumed run takes over the options stored in its folder. `typed` has the assignments of this command line alone. */
 export async function upOptions(
@@ -38,7 +36,7 @@ async function begun(
   const set = [
     ...(typed.private ? privateAssignments(file) : []),
     ...typed.set,
-    ...(await assignmentsFrom(typed, file, context)),
+    ...(await assignmentsFrom(typed, file, context.io)),
   ]
   return { file, original: lastingPath(file), options: { ...typed, set } }
 }
@@ -67,18 +65,4 @@ async function resumed(
   const { folder } = chooseRunFolder({ name, out, resume: true })
   if (named === undefined) checkStartedByUp(folder)
   return resumedOptions(command, { folder, peer: null, named }, io)
-}
-
-async function assignmentsFrom(
-  { from: model, set, maxMemory, command }: UpOptions,
-  file: string,
-  { io }: CommandContext,
-): Promise<readonly string[]> {
-  if (model === undefined) return []
-  if (command !== undefined)
-    throw new UserError('usage', '--from: your program loads its own model', 'leave it out')
-  const { checkBeforeDownload, warmStartAssignments } = await import('./warm-start-options.js')
-  const limit = maxMemory === undefined ? null : optionTable.maxMemory.convert(maxMemory)
-  const accept = (config: string) => checkBeforeDownload(model, config, { file, set }, limit)
-  return warmStartAssignments(await fetchModelArgument(model, io, accept), { file, set }, checkpointNote(io))
 }

@@ -3,8 +3,11 @@
 
 import { hash32 } from '../../base/random.js'
 import { mean, sum } from '../../base/statistics.js'
+import type { RunFigures } from '../../peer/setup.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { shardScheduleSteps } from '../../protocol/inner/learning-rate.js'
+import { type Pass, passesTogether, stepsOfPasses } from '../../protocol/inner/passes.js'
+import { shareUnit } from '../../protocol/inner/round-plan.js'
 import type { Round } from '../../protocol/ports/trainer.js'
 import { recordsOf } from '../../protocol/records.js'
 import { isChosen } from '../../protocol/swarmfile/recipe.js'
@@ -22,6 +25,9 @@ import { type Measures, measuresOf } from './measures.js'
 import { noise } from './virtual/noise.js'
 import { VirtualFaults } from './virtual/virtual-faults.js'
 import { reportFinalAccounts, startAll, virtualSwarm } from './virtual/virtual-swarm.js'
+
+/** The shape of samples or the vocabulary, and the figures of the dataset if it was read. */
+export type PlannedData = DataShape & { readonly figures?: RunFigures }
 
 export interface Forecast {
   /** From the first assignment to the last version. */
@@ -56,13 +62,12 @@ const simulatedRoundsWithChanges = 64
 const dimensions = 1024
 
 /**
- * @param data the shape of samples, or the vocabulary
  * @param records receives the records of the simulation
  * @throws UserError if the sizes of the model do not fit together, or do not fit the data
  */
 export async function forecast(
   file: SwarmFile,
-  data: DataShape,
+  data: PlannedData,
   records: EventRecord[] = [],
 ): Promise<Forecast> {
   const { run } = file
@@ -85,14 +90,14 @@ export async function forecast(
   }
   const scale = model.layout.size / dimensions
   const task = new StandInTask(run.seed)
-  const figures = { ...figuresOf(run, model), model }
+  const figures = data.figures ?? { ...figuresOf(run, model), model }
   const shortFile = { ...file, run: { ...run, stop: isCutOff ? whole : short } }
   const swarm = virtualSwarm(shortFile, { figures, task, record, clock, scale })
   const faults = faultsOf(file).length === 0 ? null : new VirtualFaults(file, swarm, () => {})
   startAll(file, swarm)
   await clock.run()
   reportFinalAccounts(file, swarm, { clock, record })
-  return { ...forecastOf(records, file), localSteps }
+  return { ...forecastOf(records, file, figures.pass), localSteps }
 }
 
 /** Stops after some rounds of each peer, or sooner if the run's own limits are reached. */
@@ -112,13 +117,21 @@ function figuresOf(run: RunConfig, { predictions }: Architecture): SwarmFigures 
   return { shardSizes, scheduleSteps, tokensPerStep: tokensPerStep(run.inner, predictions) }
 }
 
-function forecastOf(records: readonly EventRecord[], file: SwarmFile): Omit<Forecast, 'localSteps'> {
+function forecastOf(
+  records: readonly EventRecord[],
+  file: SwarmFile,
+  pass?: Pass,
+): Omit<Forecast, 'localSteps'> {
   const measures = measuresOf(records)
   const { seconds, tokens, updates, interClusterBytes, meanSteps, meanStaleness, maxStaleness } = measures
   const accounts = recordsOf(records, 'peer-finished')
   const bytes = sum(accounts.flatMap(({ bytesSent }) => Object.values(bytesSent)))
-  const factor = durationFactor(measures, file.run.stop)
-  const rounds = updates / meanSteps / accounts.length
+  const { run } = file
+  const steps = accounts.map((account) => account.steps)
+  const workers = run.inner.split ? 1 : sum(steps) / Math.max(...steps)
+  const together = pass && { ...pass, auto: passesTogether(pass, workers, run.adapter !== undefined) }
+  const factor = durationFactor(measures, file.run.stop, stepsOfPasses(run.stop, together))
+  const rounds = (run.inner.split ? measures.serverUpdates : updates / meanSteps) / accounts.length
   return {
     seconds: seconds * factor,
     tokens: tokens * factor,
@@ -139,10 +152,16 @@ function forecastOf(records: readonly EventRecord[], file: SwarmFile): Omit<Fore
  * How many times longer the whole run is than the simulated part, until it reaches the
  * first of its own limits.
  */
-function durationFactor({ serverUpdates, updates, tokens, seconds }: Measures, stop: StopConfig): number {
+function durationFactor(
+  { serverUpdates, updates, tokens, seconds }: Measures,
+  stop: StopConfig,
+  stepsOfEpochs?: number,
+): number {
   const rules = [
     [stop.versions, serverUpdates],
     [stop.steps, updates],
+    // The last round may read more than is left, and takes its time.
+    [stepsOfEpochs && Math.max(stepsOfEpochs, updates), updates],
     [stop.tokens, tokens],
     [stop.minutes && 60 * stop.minutes, seconds],
   ] as const
@@ -165,7 +184,7 @@ class StandInTask implements SimulatedTask {
   }
 
   train(_: Float32Array, { shard, position }: Omit<Round, 'theta'>): TrainedRound {
-    return { gradient: noise(hash32(this.seed, shard, position), dimensions), loss: 1 }
+    return { gradient: noise(hash32(this.seed, shard, position / shareUnit), dimensions), loss: 1 }
   }
 
   evaluate() {

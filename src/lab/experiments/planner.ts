@@ -1,11 +1,13 @@
 // Finds the length of rounds, codec and layout that keep given devices busy on given links. For each codec
 // and layout it looks for the shortest sufficient rounds.
+
 import type { CodecName } from '../../base/codec-names.js'
+import { secondsPerStep } from '../../protocol/swarmfile/devices.js'
 import { isChosen } from '../../protocol/swarmfile/recipe.js'
 import { hierarchySchema } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
-import { architectureOf, type DataShape } from '../../training/model/kinds.js'
-import { type Forecast, forecast } from './forecast.js'
+import { architectureOf } from '../../training/model/kinds.js'
+import { type Forecast, forecast, type PlannedData } from './forecast.js'
 import { busy, codecs, type Memory, memoryOf, minimumRate } from './requirements.js'
 import { maximum } from './statistics.js'
 
@@ -43,6 +45,8 @@ export interface RunPlan {
    * together with none of them.
    */
   readonly best: Choice | null
+  /** With several machines like the first peer, against one. Empty unless the run counts epochs. */
+  readonly speedups: readonly Readonly<Record<'machines' | 'seconds' | 'speedup', number>>[]
 }
 
 /** What the run requires of devices and links, regardless of what the file says they have. */
@@ -66,13 +70,12 @@ const [leastSteps, mostSteps] = [10, 1_280]
 const minimumGain = 1.02
 
 /**
- * @param data the shape of samples, or the vocabulary
  * @param progress receives the progress, from 0 to 1
  * @throws UserError if the sizes of the model do not fit together, or do not fit the data
  */
 export async function planRun(
   file: SwarmFile,
-  data: DataShape,
+  data: PlannedData,
   progress: (share: number) => void = () => {},
 ): Promise<RunPlan> {
   const forecastLater = (one: SwarmFile) => afterYield(() => forecast(one, data))
@@ -89,7 +92,32 @@ export async function planRun(
   const choices: Choice[] = []
   for (const layout of layouts) choices.push(...(await choicesOf(layout, find)))
   const together = choices.filter(({ isTogether }) => isTogether)
-  return { own, needs, choices, best: together.sort(better).at(0) ?? null }
+  const speedups =
+    data.figures && file.run.stop.epochs !== undefined ? await speedupsOf(file, forecastLater) : []
+  return { own, needs, choices, best: together.sort(better).at(0) ?? null, speedups }
+}
+
+async function speedupsOf(file: SwarmFile, forecastOf: (file: SwarmFile) => Promise<Forecast>) {
+  const [first] = file.peers
+  const { overheads, jitter } = file.devices
+  const devices = { overheads, jitter, changes: [], secondsPerStep: [secondsPerStep(file, first)] }
+  const times: { machines: number; seconds: number }[] = []
+  for (const machines of [1, 2, 4, 8]) {
+    const peers = Array.from({ length: machines }, (_, i) => ({
+      ...first,
+      name: i === 0 ? first.name : `${first.name}-${i}`,
+      slowdown: 1,
+    }))
+    const { seconds } = await forecastOf({
+      ...file,
+      faults: undefined,
+      devices,
+      peers,
+      run: { ...file.run, startPeers: machines },
+    })
+    times.push({ machines, seconds })
+  }
+  return times.slice(1).map((time) => ({ ...time, speedup: times[0].seconds / time.seconds }))
 }
 
 /** One choice per codec, in their order. */

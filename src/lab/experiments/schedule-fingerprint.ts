@@ -34,7 +34,7 @@ export class FingerprintTask implements SimulatedTask {
     const steps = maxSteps(round)
     const planned = plan === undefined ? [] : new TextEncoder().encode(canonicalJson(plan))
     const start = Number.parseInt(digestVector(theta, sha256).slice(0, 12), 16)
-    const fingerprint = hash32(start, shard, position, steps, before?.updates ?? 0, ...planned)
+    const fingerprint = hash32(start, shard, Math.floor(position), steps, before?.updates ?? 0, ...planned)
     return {
       gradient: noise(fingerprint, this.dimensions),
       loss: anyLoss,

@@ -2,10 +2,13 @@
 
 import { type CorpusListener, silentListener } from '../../data/corpus-source.js'
 import { withWritableEnd } from '../../peer/dataset/answer-end.js'
+import { dataShape } from '../../peer/dataset/dataset.js'
 import { type FittedText, loadCommonText } from '../../peer/dataset/fitted-run.js'
 import { loadOwnText } from '../../peer/dataset/home-text.js'
+import { runFigures } from '../../peer/setup.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
+import type { PlannedData } from './forecast.js'
 
 /** @param corpus replaces those in the file */
 export async function loadTexts(
@@ -21,4 +24,16 @@ export async function loadTexts(
     texts.push(await withWritableEnd({ ...run, data }, (one) => loadOwnText(one, listener), listener))
   }
   return texts
+}
+
+/** A run as far as a forecast has to know it. The dataset is read only if it decides the run's length or its batches. */
+export async function plannedRun(
+  file: SwarmFile,
+  corpus?: string,
+): Promise<{ file: SwarmFile; data: PlannedData }> {
+  const { run: written } = file
+  if (isPrivate(written) || (written.stop.epochs ?? written.adapter) === undefined)
+    return { file, data: await dataShape(written) }
+  const [{ run, dataset }] = await loadTexts(file, corpus)
+  return { file: { ...file, run }, data: { ...dataset.tokens, figures: runFigures({ run }, dataset) } }
 }

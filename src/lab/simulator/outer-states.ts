@@ -22,7 +22,7 @@ import { chunkLayoutOf } from '../../protocol/wire/chunks.js'
 import type { OuterSteps } from './outer-steps.js'
 
 /** Duration of an outer step of the toy, which is short compared to a round. */
-const outerStepMs = 1
+const toyStepMs = 1
 
 /** The snapshot that a byte array represents. */
 const givenAs = new WeakMap<Uint8Array, Snapshot>()
@@ -43,6 +43,7 @@ export interface StatesParts {
   readonly outerSteps: OuterSteps
   /** All codecs, including those that the run does not allow, because the report of a cluster may use any. */
   readonly allCodecs: ReadonlyMap<CodecName, Codec>
+  readonly outerStepMs?: number
   /** Resolves after the given time, if the process is still alive. */
   readonly passed: (ms: number) => Promise<void>
   /** Reports an error that must never occur in a healthy peer. */
@@ -69,7 +70,7 @@ export class VirtualStates implements LatestStates<Snapshot>, FetchedThetas, Ser
       const { version } = ledger
       const before = this.held.get(version - 1)
       if (before === undefined) throw new Error(`version ${version - 1} is missing`)
-      await this.parts.passed(outerStepMs)
+      await this.parts.passed(this.parts.outerStepMs ?? toyStepMs)
       const next = this.parts.outerSteps.next(before, entry, ledger, payloads)
       this.#hold(next)
       this.#newest = version

@@ -33,6 +33,8 @@ export interface Device extends Pace {
   readonly home?: { readonly text: HomeText; readonly task: SimulatedTask }
   /** By default, a validation is short compared to a round. */
   readonly validationMs?: number
+  /** If set, this work and validations share one processor with training. */
+  readonly overheads?: Readonly<Record<'contributingMs' | 'outerStepMs', number>>
 }
 
 /** The peer's end of the virtual network. */

@@ -50,16 +50,24 @@ export type OpenPeer = (
 /** Duration of a validation of the toy, which is short compared to a round. */
 const validationMs = 5
 
+/** Resolves once work of this duration is done. */
+type Busy = (ms: number) => Promise<void>
+
 /** Opens the process of a peer in its swarm. */
 export const openProcess: OpenPeer = (parts, peer, setup, snapshots) => {
   const { processes } = parts
   const { disk } = peer
   const mesh = new VirtualMesh(peer, parts)
-  const common = commonParts(parts, peer)
   const trainer = new VirtualTrainer(peer, { ...parts, task: taskOf(parts, peer) })
+  const { overheads } = peer.device
+  const work: Busy = (ms) => {
+    if (overheads !== undefined) trainer.interrupt(ms)
+    return processes.passed(peer, ms)
+  }
+  const common = commonParts(parts, peer, work)
   const isCluster = setup.run.hierarchy !== undefined
   const own: SwarmPeer<Snapshot> = new SwarmPeer<Snapshot>({
-    ...{ ...common, ...storeOf(parts, peer, snapshots), setup, mesh },
+    ...{ ...common, ...storeOf(parts, peer, snapshots, work), setup, mesh },
     bestStore: bestStoreOf(peer),
     work: takeRounds,
     upperModel: isCluster
@@ -94,7 +102,11 @@ export const openProcess: OpenPeer = (parts, peer, setup, snapshots) => {
     const time = { begin: () => account.begin(), stepped: () => {}, roundDone: () => {} }
     const { workerRecords: records, apartRecords, workerRecord: kept } = disk
     const ensureShard = async () => {}
-    const code = (uncoded: Uncoded) => trainer.code(uncoded, world)
+    const encode = (uncoded: Uncoded) => trainer.code(uncoded, world)
+    const code: typeof encode =
+      overheads === undefined
+        ? encode
+        : (uncoded) => work(overheads.contributingMs).then(() => encode(uncoded))
     const shared = { trainer, code, time, world, dispatch, fail, ensureShard }
     const rounds = new Rounds({ ...shared, records, run: setup.run })
     if (kept !== null) {
@@ -121,15 +133,25 @@ export function storeOf(
   { clock, processes, outerSteps, allCodecs }: ProcessParts,
   peer: SimulatedPeer,
   snapshots: Memory['snapshots'],
+  passed: Busy = (ms) => processes.passed(peer, ms),
 ): ReplicaStore<Snapshot> {
-  const passed = (ms: number) => processes.passed(peer, ms)
   const fail = (error: unknown) => clock.fail(error)
-  const states = new VirtualStates(snapshots, { outerSteps, allCodecs, passed, fail })
+  const states = new VirtualStates(snapshots, {
+    outerSteps,
+    allCodecs,
+    passed,
+    fail,
+    outerStepMs: peer.device.overheads?.outerStepMs,
+  })
   return { log: peer.disk, payloads: peer.disk, snapshots: peer.disk, states }
 }
 
 /** The parts of a peer that are the same in every swarm. */
-export function commonParts(parts: ProcessParts, peer: SimulatedPeer): UpperPeerParts<Snapshot>['holder'] {
+export function commonParts(
+  parts: ProcessParts,
+  peer: SimulatedPeer,
+  passed: Busy = (ms) => parts.processes.passed(peer, ms),
+): UpperPeerParts<Snapshot>['holder'] {
   const { clock, processes, invariants } = parts
   /** The driver of the current process. Events from a process that has died are ignored. */
   const driver = () => peer.memory?.driver
@@ -144,7 +166,7 @@ export function commonParts(parts: ProcessParts, peer: SimulatedPeer): UpperPeer
       const { device } = peer
       // A forward pass takes a third of a step.
       const ms = batches === undefined ? device.validationMs : stepsMs(device, clock.now, batches) / 3
-      await processes.passed(peer, ms ?? validationMs)
+      await passed(ms ?? validationMs)
       return found
     },
     conclude: (say) => {

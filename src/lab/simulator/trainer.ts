@@ -61,6 +61,8 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort'> {
   #sabotage: TrainerFault | null = null
   #cancel: (() => void) | null = null
   #closed = false
+  /** Time that other work has taken from training. The next steps make up for it. */
+  #owedMs = 0
 
   constructor(
     private readonly peer: SimulatedWorker,
@@ -71,10 +73,18 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort'> {
     this.#inner = inner
   }
 
+  /** Other work takes the processor for this long. */
+  interrupt(ms: number): void {
+    if (this.#cancel !== null) this.#owedMs += ms
+  }
+
   async train(planned: Round, onStep: (report: StepProgress) => void): Promise<RoundResult> {
     const { peer } = this
     const { clock, task, rules, sabotage } = this.parts
+    const owedMs = this.#owedMs
+    this.#owedMs = 0
     const msOf = (taken: number) =>
+      owedMs +
       stepsMs(peer.device, clock.now, gradientsIn(rules, planned, taken) * (planned.plan?.batch?.cost ?? 1))
     let steps = planned.plan?.forMs === undefined ? maxSteps(planned) : 1
     while (steps < maxSteps(planned) && shouldContinue(planned, steps, msOf(steps))) steps++

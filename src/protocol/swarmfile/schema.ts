@@ -71,6 +71,12 @@ export const devicesSchema = z.strictObject({
     .max(10_000)
     .optional()
     .describe('Number of peers, if the file does not list them; they are assigned to the clusters in turn.'),
+  overheads: z
+    .boolean()
+    .optional()
+    .describe(
+      'In virtual time: whether encoding, saving, outer steps and validations take as long as on a real peer with one core, and take that time from training. By default they do in runs with adapters; otherwise they take a few milliseconds.',
+    ),
   jitter: z
     .number()
     .gt(0)

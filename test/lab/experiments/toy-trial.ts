@@ -5,6 +5,7 @@ import { VirtualClock } from '../../../src/lab/simulator/clock.js'
 import { QuadraticTask, toyFigures } from '../../../src/lab/simulator/toy-trainer.js'
 import type { EventRecord } from '../../../src/protocol/core/reports.js'
 import type { SwarmFile } from '../../../src/protocol/swarmfile/schema.js'
+import { architectureOf } from '../../../src/training/model/kinds.js'
 
 /** Number of parameters, and so the size of every contribution. */
 export const toyBytes = 64
@@ -18,7 +19,7 @@ export async function recordsOfToy(file: SwarmFile): Promise<EventRecord[]> {
   const rules = { inner, scheduleSteps: figures.scheduleSteps, seed }
   const task = new QuadraticTask(toyBytes / Float32Array.BYTES_PER_ELEMENT, rules)
   const swarm = virtualSwarm(file, {
-    figures: { ...figures, model: { vocabulary: 256 } },
+    figures: { ...figures, model: architectureOf(file.run.model, { vocabulary: 256 }) },
     task,
     record,
     clock,

@@ -1,4 +1,5 @@
 // Simulates the swarm of a swarm file in virtual time: its devices, its links and the records of its peers.
+
 import type { RunId, Version } from '../../../base/ids.js'
 import { programVersion } from '../../../base/node/program-version.js'
 import { hash32 } from '../../../base/random.js'
@@ -6,6 +7,7 @@ import type { Tokenizer } from '../../../data/tokenizer.js'
 import type { RunFigures } from '../../../peer/setup.js'
 import type { EventRecord } from '../../../protocol/core/reports.js'
 import { stepCost } from '../../../protocol/inner/muon-work.js'
+import { contributingMs, outerStepMs } from '../../../protocol/outer/recipe/round-costs.js'
 import type { EngineInfo } from '../../../protocol/ports/trainer.js'
 import { paceChanges, secondsPerStep } from '../../../protocol/swarmfile/devices.js'
 import { type Genesis, textLengthOf } from '../../../protocol/swarmfile/genesis.js'
@@ -23,7 +25,7 @@ import { recordOf, timeAt } from './virtual-records.js'
 
 /** What a simulation needs besides the file. */
 export interface VirtualSwarm {
-  readonly figures: SwarmFigures & { readonly model: { readonly vocabulary: number } }
+  readonly figures: SwarmFigures & Pick<RunFigures, 'model' | 'heldOutBatches'>
   readonly task: SimulatedTask
   /** In a private run, one for each peer of the file. */
   readonly homes?: readonly Device['home'][]
@@ -95,14 +97,25 @@ export function startAll({ peers, links }: SwarmFile, swarm: ReturnType<typeof v
     swarm.clock.after(founderHeadStartMs + at * intervalMs, () => swarm.start(name))
 }
 
-function devicesOf(file: SwarmFile, { model }: VirtualSwarm['figures']): readonly Device[] {
+function devicesOf(
+  file: SwarmFile,
+  { model, heldOutBatches = Infinity }: VirtualSwarm['figures'],
+): readonly Device[] {
   const cost = stepCost(file.run.model, file.run.inner, model.vocabulary)
-  const { jitter: spread } = file.devices
+  const { adapter, validation } = file.run
+  const { jitter: spread, overheads = adapter !== undefined } = file.devices
+  // A forward pass is a third of a step, or half of one that computes no gradients for the base.
+  const validationSteps = Math.min(validation.batches, heldOutBatches) / (adapter === undefined ? 3 : 2)
+  const { size } = model.layout
   return file.peers.map((peer, at) => ({
     name: peer.name,
     cluster: peer.cluster,
     secondsPerStep: cost * secondsPerStep(file, peer),
     changes: paceChanges(file, peer),
+    ...(overheads && {
+      overheads: { contributingMs: contributingMs(size), outerStepMs: outerStepMs(size) },
+      validationMs: 1000 * validationSteps * secondsPerStep(file, peer),
+    }),
     ...(spread !== undefined && { jitter: { spread, seed: hash32(file.run.seed, at) } }),
   }))
 }

@@ -1,7 +1,6 @@
 // Checks the invariants of the protocol after every event of a simulation, which ends as
 // soon as one is violated.
 
-import { shareUnit } from '../../../protocol/inner/round-plan.js'
 import type { Hash, Index, PeerId, Term, Version } from '../../../base/ids.js'
 import { applyEntry } from '../../../protocol/core/ledger/apply-entry.js'
 import { allVoters } from '../../../protocol/core/ledger/configuration.js'
@@ -16,6 +15,7 @@ import type { Configuration, LedgerState } from '../../../protocol/core/ledger/l
 import { entryAt, lastPoint, termAt } from '../../../protocol/core/ledger/log.js'
 import type { Message } from '../../../protocol/core/messages.js'
 import type { PeerState, Replica } from '../../../protocol/core/state.js'
+import { shareUnit } from '../../../protocol/inner/round-plan.js'
 import { leastSteps } from '../../../protocol/outer/home-shares.js'
 import { type Snapshot, VersionBroken } from '../../../protocol/outer/snapshot.js'
 import type { RunConfig } from '../../../protocol/swarmfile/run-schema.js'

@@ -111,6 +111,8 @@ export class WorkInvariants {
 
   #positionsIn(intervals: readonly Interval[]): number[] {
     const { unit } = this
-    return intervals.flatMap(({ position, steps }) => Array.from({ length: steps / unit }, (_, i) => position + i * unit))
+    return intervals.flatMap(({ position, steps }) =>
+      Array.from({ length: steps / unit }, (_, i) => position + i * unit),
+    )
   }
 }

@@ -290,7 +290,8 @@ export function ratesBetween(
 
 /** Measurements waver. Settings follow only changes that matter, or every round would have an entry. */
 export function differ(a: Tuning, b: Tuning): boolean {
-  const isApart = (key: Exclude<keyof Tuning, 'split'>, factor: number) => a[key] > b[key] * factor || b[key] > a[key] * factor
+  const isApart = (key: Exclude<keyof Tuning, 'split'>, factor: number) =>
+    a[key] > b[key] * factor || b[key] > a[key] * factor
   return (
     isApart('localSteps', 1.3) ||
     isApart('innerRate', 1.2) ||
