@@ -90,7 +90,7 @@ export async function forecast(
   }
   const scale = model.layout.size / dimensions
   const task = new StandInTask(run.seed)
-  const figures = data.figures ?? { ...figuresOf(run, model), model }
+  const figures = { ...(data.figures ?? figuresOf(run, model)), model, realParameters: model.layout.size }
   const shortFile = { ...file, run: { ...run, stop: isCutOff ? whole : short } }
   const swarm = virtualSwarm(shortFile, { figures, task, record, clock, scale })
   const faults = faultsOf(file).length === 0 ? null : new VirtualFaults(file, swarm, () => {})
@@ -180,7 +180,7 @@ class StandInTask implements SimulatedTask {
   constructor(private readonly seed: number) {}
 
   initial(): Float32Array {
-    return new Float32Array(dimensions)
+    return noise(this.seed, dimensions)
   }
 
   train(_: Float32Array, { shard, position }: Omit<Round, 'theta'>): TrainedRound {

@@ -17,6 +17,7 @@ export type SwarmFigures = Pick<
   | 'pass'
   | 'newData'
   | 'splitting'
+  | 'realParameters'
 >
 
 export interface TrainedRound {

@@ -23,6 +23,7 @@ export function toyFigures({ data, inner }: RunConfig): SwarmFigures {
     shardSizes,
     scheduleSteps,
     tokensPerStep: inner.batch,
+    ...(inner.overlap && { realParameters: 2e6 }),
     ...(inner.split && { splitting: { fixed: 0.15, conversations: inner.batch } }),
   }
 }

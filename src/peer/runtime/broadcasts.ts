@@ -65,7 +65,8 @@ export class Broadcasts {
     const { codecs, newRoom, world } = this.parts
     const { length } = theta
     const codec = codecNamed(codecs, name)
-    const before = from === null ? null : this.#wholes.open(from)
+    const before =
+      from === null ? null : from === 'zeros' ? bytesUnder(new Float32Array(length)) : this.#wholes.open(from)
     if (from !== null && before === null) throw new Error('the previous one is gone')
     const exact = new ContentHasher(fp32.encodedBytes(length))
     const rooms: NamedRoom[] = []
@@ -88,7 +89,11 @@ export class Broadcasts {
       if (exact.name() !== digest) throw new Error('it no longer matches its digest')
       this.#wholes.add(whole.name(), whole.content)
       if (before !== null) this.#deltas.add(delta.name(), delta.content)
-      return { digest: whole.name(), delta: before === null ? null : { payload: delta.name(), codec: name } }
+      return {
+        digest: whole.name(),
+        delta: before === null ? null : { payload: delta.name(), codec: name },
+        ...(from === 'zeros' && { fromZeros: true }),
+      }
     } catch (error) {
       for (const { content } of rooms) release(content)
       throw error

@@ -95,7 +95,7 @@ export class ModelFetches {
     this.#deltas.clear()
   }
 
-  #versionWith(digest: Hash | undefined): Version | undefined {
+  #versionWith(digest: Hash | null | undefined): Version | undefined {
     return [...this.#taken].findLast(([, one]) => one === digest)?.[0]
   }
 
@@ -168,7 +168,8 @@ export class ModelFetches {
       return this.#deltas.open(payload) ?? fetch(payload, codec)
     }
     const held = this.#versionWith(since?.digest)
-    const start = held === undefined ? undefined : await states.theta(held)
+    const zeros = since?.digest === null ? new Float32Array(parameters) : undefined
+    const start = held === undefined ? zeros : await states.theta(held)
     if (since === undefined || start === undefined) return fetch(digest, 'fp32', neighbours)
     const deltas: { content: Uint8Array | BulkContent; codec: CodecName }[] = []
     try {

@@ -256,7 +256,7 @@ export type Effect =
       readonly term: Term
       readonly version: Version
       readonly digest: Hash
-      readonly from: Hash | null
+      readonly from: Hash | 'zeros' | null
       readonly codec: CodecName
     }
   /** Fetch the version that a round starts from: its `broadcast` if there is one to be had, or else theta. */

@@ -43,6 +43,8 @@ export interface PeerSetup {
   readonly scheduleSteps: readonly number[]
   /** Average over the run's data. */
   readonly tokensPerStep: number
+  /** In a simulation whose vectors stand for longer ones: their length, for estimates of time. */
+  readonly realParameters?: number
   /** Set if workers split a global batch. */
   readonly splitting?: Splitting
   /** Number of parameters in the model. */

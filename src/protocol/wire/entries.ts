@@ -90,7 +90,7 @@ const deltasSchema = z
   .readonly()
 const broadcastSchema = z.strictObject({
   digest: hashSchema,
-  since: z.strictObject({ digest: hashSchema, deltas: deltasSchema }).optional(),
+  since: z.strictObject({ digest: hashSchema.nullable(), deltas: deltasSchema }).optional(),
 })
 
 const assignmentSchema = exactly<Assignment>()(

@@ -27,6 +27,7 @@ import { addIdleWorker } from './assigning.js'
 import { evict } from './evicting.js'
 import { hasReplicaSlotFor } from './promoting.js'
 import { holdsLease, nameOf, propose, sendEntries } from './proposals.js'
+import { joinsQuickly } from './quick-join.js'
 import { changeProgress, followers, progressOf, unknownProgress } from './replication.js'
 
 /** Most revocations listed in a welcome. */
@@ -233,7 +234,9 @@ function admit(ctx: StepContext, peer: PeerId, join: Join): void {
   const isNeeded = votes || (name === setup.run.validation.by && isTrusted)
   // Holding the outer state is the only job of a holder.
   const onlyHolds = role === 'holder' && !setup.isUpper
-  const replica = isNeeded || onlyHolds || (role !== 'worker' && hasReplicaSlotFor(ctx, cluster, replicas))
+  const trainsFirst = joinsQuickly(setup) && lead.head.members[peer]?.replica !== true
+  const replica =
+    isNeeded || onlyHolds || (role !== 'worker' && !trainsFirst && hasReplicaSlotFor(ctx, cluster, replicas))
   propose(ctx, {
     kind: 'admit',
     peer,

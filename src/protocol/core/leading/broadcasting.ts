@@ -14,6 +14,7 @@ import type { Assignment } from '../ledger/entries.js'
 import type { PeerSetup, Replica } from '../state.js'
 import { changeLead, emit, report, type StepContext } from '../step-context.js'
 import { runningCadence } from './cadence.js'
+import { joinsQuickly } from './quick-join.js'
 
 export const noBroadcast: Broadcasting = { version: null, isMaking: false, chain: [], given: {} }
 
@@ -29,6 +30,12 @@ export function readyBroadcast(ctx: StepContext, workers: readonly PeerId[]): bo
   const codec = codecFor(lead, replica, setup)
   if (broadcast.version === version || codec === 'fp32') return true
   changeLead(ctx, { broadcast: { ...broadcast, isMaking: true, madeFor: { digest, window } } })
+  const isNew = (id: PeerId) =>
+    !lead.head.members[id].replica && !broadcast.chain.some((link) => link.digest === broadcast.given[id])
+  if (joinsQuickly(setup) && workers.some(isNew)) {
+    emit(ctx, { type: 'make-broadcast', term, version, digest, from: 'zeros', codec: 'int8' })
+    return false
+  }
   const from = broadcast.chain.at(-1)?.digest ?? null
   emit(ctx, { type: 'make-broadcast', term, version, digest, from, codec })
   return false
@@ -94,11 +101,18 @@ export function broadcastFor(
   changeLead(ctx, { broadcast: { ...lead.broadcast, given: { ...given, [worker]: digest } } })
   if (version === replica.applied && digest === replica.digest) return {}
   const held = chain.findLastIndex((link) => link.digest === given[worker])
-  const deltas = chain.slice(held + 1).flatMap(({ delta }) => delta ?? [])
-  const isShorter = held >= 0 && bytesOf(deltas, setup) < fp32.encodedBytes(setup.parameters)
+  const anew = chain.findLastIndex((link) => link.fromZeros)
+  const deltas = chain.slice(Math.max(held + 1, anew)).flatMap(({ delta }) => delta ?? [])
+  const isShorter =
+    Math.max(held, anew) >= 0 &&
+    deltas.length <= deltasKept &&
+    bytesOf(deltas, setup) < fp32.encodedBytes(setup.parameters)
   return {
     ...(version !== replica.applied && { base: version, baseDigest: madeFor.digest }),
-    broadcast: { digest, ...(isShorter && { since: { digest: given[worker], deltas } }) },
+    broadcast: {
+      digest,
+      ...(isShorter && { since: { digest: anew > held ? null : given[worker], deltas } }),
+    },
   }
 }
 

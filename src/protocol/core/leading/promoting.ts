@@ -6,6 +6,7 @@ import { type Member, presentMembers } from '../ledger/ledger.js'
 import type { StepContext } from '../step-context.js'
 import { isGathered } from './assigning.js'
 import { holdsLease, propose } from './proposals.js'
+import { mayFetchSnapshot } from './quick-join.js'
 
 /**
  * Whether a cluster may have one more replica. If most replicas were far from the leader, every contribution
@@ -32,6 +33,7 @@ export function promoteIfDue(ctx: StepContext): void {
   const isFar = ({ cluster }: Member) => Number(cluster !== setup.self.cluster)
   const [next] = members
     .filter((member) => mayHold(ctx, member) && hasReplicaSlotFor(ctx, member.cluster, replicas))
+    .filter((member) => mayFetchSnapshot(lead, member, setup))
     .sort(
       (a, b) =>
         held(replicas, a.cluster) - held(replicas, b.cluster) ||

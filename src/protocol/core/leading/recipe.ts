@@ -43,13 +43,14 @@ import { passIn, ruleOf, timeLimitOf, tokensPerStepIn } from './stop.js'
 export function tuneIfDue(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   if (lead === null || setup.run.recipe === undefined) return
+  const { realParameters = setup.parameters } = setup
   const speed = pacemaker(lead, setup)
   const workers = measured(lead, setup)
   const facts = {
     ...setup,
     workers,
     pause: inSteps(pauseOf(lead), speed),
-    upkeep: inSteps(contributingMs(setup.parameters) + workers.length * outerStepMs(setup.parameters), speed),
+    upkeep: inSteps(contributingMs(realParameters) + workers.length * outerStepMs(realParameters), speed),
     horizon: horizonAt(ctx, lead, defaultSteps),
   }
   const tuning = tuningFor(facts)

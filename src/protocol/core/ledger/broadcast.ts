@@ -16,13 +16,15 @@ export interface Delta {
 export interface Link {
   readonly digest: Hash
   readonly delta: Delta | null
+  /** Set if the delta was added to zeros, so that a joiner needs nothing else. */
+  readonly fromZeros?: true
 }
 
 /** How a worker gets the broadcast that its round starts from. */
 export interface Broadcast {
   readonly digest: Hash
-  /** The way from the vector that it was last assigned; absent if it has to fetch the whole. */
-  readonly since?: { readonly digest: Hash; readonly deltas: readonly Delta[] }
+  /** The way from the vector that it was last assigned, or from zeros (null); absent if it has to fetch the whole. */
+  readonly since?: { readonly digest: Hash | null; readonly deltas: readonly Delta[] }
 }
 
 /** Eight deltas in 4 bits are larger than the whole. */

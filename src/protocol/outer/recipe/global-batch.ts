@@ -27,7 +27,7 @@ export const splittingOf = ({ fill, conversations, rows }: Packing, batch: numbe
 const criticalSteps = 75
 /** Adapters need about this many steps in a row, whatever their batch size. */
 const fewestSteps = 120
-/** Even the shortest run has room for a conversation on each of eight machines. */
+/** Even the shortest run gets this global batch, which has a conversation for each of eight machines. */
 const alwaysAllowed = 1.25
 /** A machine with less than this share of the fastest one's speed adds less than its contributions cost the others. */
 const leastSpeed = 1 / 20
@@ -56,7 +56,7 @@ export function batchShares(
   )
   const machines = sum(useful)
   const best = Math.sqrt(((batches / criticalSteps) * machines * fixed) / (1 - fixed))
-  const global = Math.max(1, Math.min(best, largest, machines))
+  const global = Math.min(Math.max(alwaysAllowed, best), largest, machines)
   return useful.map((speed) => {
     const part = Math.max(least, shareUnit * Math.round((global * speed) / machines / shareUnit))
     const share = speed === 0 ? 0 : part > largestPart ? 1 : part

@@ -261,6 +261,8 @@ function validateEvery(run: RunConfig, workers: number, localSteps: number, hori
   if (!isChosen(run, 'validation.everyVersions')) return everyVersions
   // A forward pass takes a third of a step.
   const steps = Math.min(batches / 3 / validatingShare, length / minValidations)
+  // Short rounds would otherwise be validated more often than those of one machine.
+  if (run.inner.split && workers > 1) return workers * Math.ceil(steps / localSteps)
   return Math.max(
     horizon?.by === 'passes' ? workers : everyVersions,
     workers * Math.floor(steps / localSteps),
