@@ -12,6 +12,8 @@ devices: { count: 1, secondsPerStep: [2] }          # that model on one core, wi
 sweep:
   seeds: [1]
   baseline: { machines: one }
+  quick:
+    sweep.except: [{ machines: [four, four at 10 Mbit/s, eight at 100 Mbit/s, three unequal] }]
   vary:
     machines:
       one: {}
@@ -21,4 +23,4 @@ sweep:
         { devices.count: 4, run.startPeers: 4, links: [{ within: home, bytesPerSecond: 1.25e6, latencyMs: 40 }] }
       eight at 100 Mbit/s:
         { devices.count: 8, run.startPeers: 8, links: [{ within: home, bytesPerSecond: 12.5e6, latencyMs: 1 }] }
-      speeds 5, 2 and 1: { devices: { count: 3, secondsPerStep: [2, 5, 10] }, run.startPeers: 3 }
+      three unequal: { devices: { count: 3, secondsPerStep: [2, 5, 10] }, run.startPeers: 3 }

@@ -87,10 +87,49 @@ describe('A fine-tune with adapters', () => {
     )
     assert.match(recordsOf(records, 'replay')[0].off ?? '', /labels/)
     assert.equal(recordsOf(records, 'best').at(-1)?.isResult, false)
+    assert.equal(JSON.parse(readFileSync(at('labels', 'genesis.json'), 'utf8')).run.inner.promptDropout, 0.15)
     assert.equal(
       JSON.parse((await skein('eval', 'labels', ...table, '--checkpoint', 'best')).stdout).answers,
       40,
     )
+  })
+
+  it('is split between two peers, who read the data as often as one', async () => {
+    const two = ['peers=null', 'devices.count=2', 'run.startPeers=2'].flatMap((one) => ['--set', one])
+    const records = recordsIn(
+      (await skein('up', 'finetune', '--from', 'model', ...quick, ...two, '--out', 'two', '--json')).stdout,
+    )
+    assert.ok(recordsOf(records, 'applied').some(({ batchShare }) => batchShare !== undefined))
+    const [alone, together] = [trained, records].map((all) => recordsOf(all, 'run-finished')[0].steps)
+    assert.ok(together < 1.3 * alone, `${together} batches, not ${alone}`)
+    assert.ok((await lossOf('two')) < loss + 0.1)
+  })
+
+  it('can be simulated, planned and started as one peer, from the same model', async () => {
+    const job = ['--corpus', 'chats.jsonl', '--set', 'run.stop.epochs=1', '--json']
+    const [{ parameters }] = recordsOf(trained, 'run-started')
+    const peer = await skein(
+      'peer',
+      'finetune',
+      '--name',
+      'wren',
+      '--from',
+      'model',
+      '--threads',
+      '1',
+      ...job,
+    )
+    assert.equal(recordsOf(recordsIn(peer.stdout), 'run-started')[0].parameters, parameters)
+    const { rows } = JSON.parse((await skein('lab', 'speedup', '--quick', '--from', 'model', ...job)).stdout)
+    const { speedups } = JSON.parse(
+      (await skein('plan', 'finetune', '--set', 'run.warmStart=model', ...job)).stdout,
+    )
+    const simulated = rows[0].seconds.mean / rows[1].seconds.mean
+    assert.ok(
+      simulated > 1.5 && Math.abs(speedups[0].speedup / simulated - 1) < 0.1,
+      `${simulated}, planned ${speedups[0].speedup}`,
+    )
+    assert.match((await place.run('plan', 'solo', '--set', 'run.warmStart=nowhere')).stderr, /nowhere/)
   })
 
   it('is the same model merged, and as a folder for PEFT', async () => {

@@ -2,12 +2,19 @@
 
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
-import { mean } from '../../../src/base/statistics.js'
+import { mean, median } from '../../../src/base/statistics.js'
 import { asStart, idOf } from '../../../src/base/tokens.js'
 import { sequencesIn } from '../../../src/protocol/inner/conversations.js'
-import { packedLength, packedRow, type RowSize } from '../../../src/protocol/inner/packed-row.js'
+import {
+  listsOf,
+  packedLength,
+  packedRow,
+  type RowSize,
+  usedIn,
+} from '../../../src/protocol/inner/packed-row.js'
 import { passesOf, passOf } from '../../../src/protocol/inner/passes.js'
 import { readingOf } from '../../../src/protocol/inner/reading.js'
+import { withReplay } from '../../../src/protocol/inner/replay.js'
 import { fitRows, type RowPreferences } from '../../../src/protocol/inner/row-size.js'
 
 const asked = (ids: readonly number[]): number[] => ids.map((id) => -1 - id)
@@ -188,5 +195,59 @@ describe('Prompt dropout', () => {
         assert.deepEqual(one, other)
       }),
     )
+  })
+})
+
+describe('Rows whose padding is skipped', () => {
+  const short = Array.from({ length: 80 }, (_, i) => [...asked([1, 2, ...filled(8, 10 + i)]), 100 + i])
+  function readingWith(all: readonly number[][]) {
+    const train = streamOf(all)
+    const { packing } = fitRows(train, train, { ...wishes, trims: true })
+    return { size: packing.row!, reading: readingOf({ train, heldOut: train, packing }, 0) }
+  }
+
+  it('stay short beside one long conversation', () => {
+    const { size, reading } = readingWith([...short, [...asked(filled(300, 5)), 6]])
+    const slots = Array.from({ length: 7 }, (_, step) => usedIn(reading.batch(1, 0, 1, step, 1), size).slots)
+    assert.ok(size.slots >= 300 && median(slots) < 100, `${slots}`)
+  })
+
+  it('can be read in parts, which together have each conversation and each row once', () => {
+    const { reading } = readingWith(short)
+    for (const steps of [1 / 4, 3 / 8, 3 / 4]) {
+      const parts = Array.from({ length: 6 / steps }, (_, i) =>
+        reading.part!(1, 0, 1, [{ position: i * steps, steps }], 1),
+      )
+      assert.deepEqual(
+        parts.flatMap(({ rows }) => rows.flat()),
+        reading.conversations!(6, 0, 1, 0, 1).flat(),
+      )
+      assert.deepEqual(
+        parts.flatMap(({ begun }) => begun),
+        [0, 1, 2, 3, 4, 5],
+      )
+    }
+  })
+
+  it('give every part something to learn, in rows that hold it', () => {
+    const sixtyFourths = (min: number, max: number) => fc.integer({ min, max }).map((count) => count / 64)
+    const interval = fc.record({ position: sixtyFourths(0, 500), steps: sixtyFourths(1, 63) })
+    fc.assert(
+      fc.property(fc.array(conversation, { minLength: 1, maxLength: 30 }), interval, (all, data) => {
+        const { size, reading } = readingWith(all)
+        assert.ok(usedIn(reading.part!(1, 0, 1, [data], 1).batch, size).targets > 0)
+      }),
+    )
+  })
+
+  it('share their replay: one part in four has it, at the weight of the whole row', () => {
+    const { size, reading } = readingWith(short)
+    const row = { ...size, slots: size.slots + 2, replay: { targets: 1, width: 1 } }
+    const pool = [{ tokens: Int32Array.of(...asked([1, 2, 3]), 4), means: Float32Array.of(0) }]
+    const replaying = withReplay(reading, 16, { row, weight: 0.5 }, () => pool)
+    const weights = [0, 1, 2, 3].map(
+      (i) => listsOf(replaying.part!(1, 0, 1, [{ position: i / 4, steps: 1 / 4 }], 1).batch, row).weights[0],
+    )
+    assert.deepEqual(weights, [listsOf(replaying.batch(1, 0, 1, 0, 1), row).weights[0], 0, 0, 0])
   })
 })

@@ -1,26 +1,8 @@
 // Runs with a recipe in virtual time: the leader follows who trains, keeps rounds together and plans the end.
 import assert from 'node:assert/strict'
 import { sum } from '../../../src/base/statistics.js'
-import type { SimulationOptions } from '../../../src/lab/simulator/options.js'
-import type { Entry, EntryOf } from '../../../src/protocol/core/ledger/entries.js'
 import { LinkQueues } from '../../../src/protocol/swarmfile/link-queues.js'
-import { equals, simulate } from './swarms.js'
-
-/** A swarm, and the entries that its leaders have written. */
-function withRecipe(changes: Record<string, unknown>, options: Partial<SimulationOptions> = {}) {
-  const log = new Map<number, Entry>()
-  const swarm = simulate({
-    changes: { recipe: 'auto', given: ['inner.learningRate'], ...changes },
-    trace: ({ effects }) => {
-      for (const effect of effects)
-        if (effect.type === 'persist') for (const entry of effect.entries) log.set(entry.index, entry)
-    },
-    ...options,
-  })
-  const entries = <Kind extends Entry['kind']>(kind: Kind) =>
-    [...log.values()].filter((entry): entry is EntryOf<Kind> => entry.kind === kind)
-  return { swarm, entries }
-}
+import { equals, simulate, withRecipe } from './swarms.js'
 
 describe('A run with a recipe', () => {
   it('is tuned again when workers join and leave, and not in between', async () => {

@@ -1,8 +1,10 @@
 // Ready-made simulated swarms for the tests.
+
 import assert from 'node:assert/strict'
 import type { SimulationOptions, TraceLine } from '../../../src/lab/simulator/options.js'
 import { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import { QuadraticTask } from '../../../src/lab/simulator/toy-trainer.js'
+import type { Entry, EntryOf } from '../../../src/protocol/core/ledger/entries.js'
 import type { Message } from '../../../src/protocol/core/messages.js'
 import { type RunConfig, runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 
@@ -97,4 +99,20 @@ export function appliedSince(swarm: SimulatedSwarm, atMs: number): Set<string> {
       .filter(({ at }) => at >= atMs)
       .map(({ worker }) => worker),
   )
+}
+
+/** A swarm with a recipe, and the entries that its leaders have written. */
+export function withRecipe(changes: Record<string, unknown>, options: Partial<SimulationOptions> = {}) {
+  const log = new Map<number, Entry>()
+  const swarm = simulate({
+    changes: { recipe: 'auto', given: ['inner.learningRate'], ...changes },
+    trace: ({ effects }) => {
+      for (const effect of effects)
+        if (effect.type === 'persist') for (const entry of effect.entries) log.set(entry.index, entry)
+    },
+    ...options,
+  })
+  const entries = <Kind extends Entry['kind']>(kind: Kind) =>
+    [...log.values()].filter((entry): entry is EntryOf<Kind> => entry.kind === kind)
+  return { swarm, entries }
 }

@@ -58,6 +58,7 @@ const failuresWhileWaiting = 16
 export function onRoundSettled(ctx: StepContext, worker: PeerId): void {
   const { lead } = ctx.state
   if (lead === null || openAssignmentsOf(lead.head, worker).length > 0) return
+  if (standsBy(lead.head.members[worker])) return assignIfDue(ctx)
   const idle = lead.idle.includes(worker) ? lead.idle : [...lead.idle, worker]
   if (lead.window === null) {
     const afterMs = windowMs(lead, ctx.state.setup.run, ctx.at)
@@ -75,9 +76,7 @@ export function addIdleWorker(ctx: StepContext, worker: PeerId): void {
   const member = lead.head.members[worker]
   if (member?.present !== true || member.role === 'holder' || openAssignmentsOf(lead.head, worker).length > 0)
     return
-  // Its turn comes with the next rounds, or now if nobody is left to take those.
-  if (standsBy(member))
-    return presentWorkers(lead.head).length === 0 && mayAssign(ctx) ? splitIfDue(ctx) : undefined
+  if (standsBy(member)) return
   const isAtOnce = lead.window === null && !isSynchronous(ctx.state.setup.run)
   changeLead(ctx, { idle: [...lead.idle, worker], closing: lead.closing || isAtOnce })
   assignIfDue(ctx)
@@ -128,8 +127,13 @@ export function fail(
   assignIfDue(ctx)
 }
 
-/** Runs with every heartbeat: gives work to workers whose pause is over. */
+/** Runs with every heartbeat: gives work to workers whose pause is over, and to those on standby if nobody else is left. */
 export function resumeRested(ctx: StepContext): void {
+  const { lead, setup } = ctx.state
+  if (setup.splitting && lead !== null && presentWorkers(lead.head).length === 0 && mayAssign(ctx)) {
+    splitIfDue(ctx)
+    assignIfDue(ctx)
+  }
   for (const [worker, until] of entriesOf(ctx.state.lead?.resting ?? {})) {
     if (until > ctx.at) continue
     const { [worker]: _, ...resting } = ctx.state.lead?.resting ?? {}
@@ -186,8 +190,7 @@ export function assignIfDue(ctx: StepContext): void {
   stopIfDue(ctx)
   if (!mayAssign(ctx) || isWindingUp(ctx)) return
   splitIfDue(ctx)
-  const { members } = (ctx.state.lead ?? lead).head
-  const workers = lead.idle.filter((worker) => !lead.returning.includes(worker) && !standsBy(members[worker]))
+  const workers = (ctx.state.lead ?? lead).idle.filter((worker) => !lead.returning.includes(worker))
   if (!readyBroadcast(ctx, workers)) return
   tuneIfDue(ctx)
   const conditions = beginRounds(ctx, ctx.state.lead ?? lead, workers)

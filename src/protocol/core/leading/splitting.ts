@@ -1,7 +1,7 @@
 // The leader splits the global batch among the workers, and again as they come, go or change their speed.
 import { batchShares } from '../../outer/recipe/global-batch.js'
-import { type Member, presentMembers } from '../ledger/ledger.js'
-import type { StepContext } from '../step-context.js'
+import { type Member, openAssignmentsOf, presentMembers, standsBy } from '../ledger/ledger.js'
+import { changeLead, type StepContext } from '../step-context.js'
 import { propose } from './proposals.js'
 import { batchesInRun } from './recipe.js'
 import { wholeSpeedOf } from './round-times.js'
@@ -17,7 +17,10 @@ export function splitIfDue(ctx: StepContext): void {
   const rank = (member: Member) => speedOf(member) * (member.batch?.share ? tolerance : 1)
   // One whose rounds keep failing must not take the place of another.
   const workers = presentMembers(lead.head)
-    .filter((member) => member.role !== 'holder' && member.failures < 2 && speedOf(member) > 0)
+    .filter(
+      (member) =>
+        member.role !== 'holder' && (member.failures < 2 || standsBy(member)) && speedOf(member) > 0,
+    )
     .sort((a, b) => rank(b) - rank(a))
   const shares = batchShares(workers.map(speedOf), batchesInRun(ctx, lead), setup.splitting)
   const changes = workers.map(({ id: worker, batch }, i) => ({
@@ -31,4 +34,10 @@ export function splitIfDue(ctx: StepContext): void {
   if (!matters) return
   for (const { worker, batch, before } of changes)
     if (batch.share !== before) propose(ctx, { kind: 'split', worker, batch })
+  const { head } = ctx.state.lead ?? lead
+  const recalled = workers.filter(
+    (member) => standsBy(member) && openAssignmentsOf(head, member.id).length === 0,
+  )
+  const idle = new Set([...lead.idle, ...recalled.map(({ id }) => id)])
+  changeLead(ctx, { idle: [...idle].filter((id) => !standsBy(head.members[id])) })
 }

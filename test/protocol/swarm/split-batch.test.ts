@@ -1,0 +1,133 @@
+// Workers that split a global batch, train on while their contributions travel, and join without a snapshot.
+import assert from 'node:assert/strict'
+import { sum } from '../../../src/base/statistics.js'
+import type { SimulationOptions } from '../../../src/lab/simulator/options.js'
+import { LinkQueues } from '../../../src/protocol/swarmfile/link-queues.js'
+import { equals, withRecipe } from './swarms.js'
+
+const inner = { learningRate: 0.002, minLearningRate: 0.001, warmupSteps: 4, split: true, overlap: true }
+
+function splitting(
+  count: number,
+  changes: Record<string, unknown> = {},
+  options: Partial<SimulationOptions> = {},
+) {
+  const run = { inner, startPeers: count, data: { shards: 1 }, stop: { steps: 150 }, ...changes }
+  return withRecipe(run, { devices: equals(count, 1), ...options })
+}
+
+async function finished(...setting: Parameters<typeof splitting>) {
+  const { swarm, entries } = splitting(...setting)
+  await swarm.startAll().run()
+  const { ledger, work } = swarm.invariants
+  work.checkIntervals(ledger)
+  return { swarm, entries, ledger, ms: swarm.of('applied').at(-1)!.at }
+}
+
+/** A thousand values stand for the 8.7M of adapters for a model of 360M parameters. */
+const homeLines = (): Partial<SimulationOptions> => ({
+  dimensions: 1024,
+  lines: new LinkQueues([{ within: 'lake', bytesPerSecond: 1.25e6, latencyMs: 40 }], 8.7e6 / 1024),
+})
+const compression = { codec: 'int4' }
+
+describe('A split batch', () => {
+  it('lets four workers read the data of one in a third of the virtual time', async () => {
+    const [one, four] = [await finished(1), await finished(4)]
+    assert.deepEqual(one.entries('split'), [])
+    assert.ok(four.ledger.steps < 154, `${four.ledger.steps} batches`)
+    assert.ok(one.ms / four.ms > 2.9, `a speedup of ${one.ms / four.ms}`)
+    assert.equal(
+      Math.floor(sum(four.swarm.of('applied').map(({ steps, batchShare = 1 }) => steps * batchShare))),
+      four.ledger.steps,
+    )
+  })
+
+  it('weighs contributions by their tokens', async () => {
+    const devices = equals(2).map((device, i) => ({ ...device, secondsPerStep: 1 + i }))
+    const { swarm, entries } = await finished(2, {}, { devices })
+    const round = swarm.of('applied').slice(6, 8)
+    const batches = round.map(({ steps, batchShare = 1 }) => steps * batchShare)
+    for (const [i, { weight }] of entries('apply').slice(6, 8).entries())
+      assert.ok(Math.abs(weight - batches[i] / sum(batches)) < 0.05, `${weight} for ${batches}`)
+  })
+
+  it('follows a friend who comes and goes, and keeps the settings of the user', async () => {
+    const { swarm, entries } = splitting(2, {
+      startPeers: 1,
+      given: ['inner.learningRate', 'inner.weightDecay'],
+    })
+    swarm.start('peer-0')
+    await swarm.run(10_000)
+    swarm.start('peer-1')
+    await swarm.run(50_000)
+    swarm.stop('peer-1')
+    await swarm.run()
+    const own = swarm.of('batch-share').filter(({ peer }) => peer === 'peer-0')
+    assert.deepEqual(
+      own.map(({ conversations }) => conversations),
+      [5, 8],
+    )
+    assert.ok(entries('tune').every(({ tuning }) => tuning.innerRate === inner.learningRate))
+    const plans = entries('assign').map(({ assignment }) => assignment.plan!)
+    assert.deepEqual(plans.find(({ batch }) => batch)?.adamw, { beta2: 0.95 ** (5 / 8), weightDecay: 0.1 })
+    for (const { intervals } of plans.filter(({ batch }) => !batch))
+      assert.ok(intervals.flatMap(Object.values).every(Number.isInteger), 'whole batches begin where rows do')
+  })
+
+  it('tells a machine that would not help to stand by, until the other leaves', async () => {
+    const devices = equals(2).map((device, i) => ({ ...device, secondsPerStep: [3, 0.1][i] }))
+    const { swarm } = splitting(2, { replicas: 1, stop: { steps: 120 } }, { devices })
+    await swarm.startAll().run(10_000)
+    assert.ok(swarm.of('assigned').every(({ worker }) => worker === 'peer-1'))
+    swarm.stop('peer-1')
+    await swarm.run()
+    assert.deepEqual(
+      swarm.of('batch-share').map(({ peer, share }) => `${peer} ${share}`),
+      ['peer-0 0', 'peer-0 1'],
+    )
+    assert.equal(swarm.invariants.ledger.finished?.ok, true)
+  })
+})
+
+describe('On home lines', () => {
+  it('overlap turns the time of transfers into steps that count', async () => {
+    const rateOf = async (overlap: boolean) => {
+      const changes = {
+        compression,
+        replicas: 1,
+        localSteps: 16,
+        given: ['inner.learningRate', 'localSteps'],
+        stop: { steps: 400 },
+      }
+      const { swarm } = await finished(
+        2,
+        { ...changes, inner: { ...inner, split: false, overlap } },
+        homeLines(),
+      )
+      const [first, ...rest] = swarm
+        .of('applied')
+        .filter(({ worker }) => worker === 'peer-1')
+        .slice(3, -1)
+      return (1000 * sum(rest.map(({ steps }) => steps))) / (rest.at(-1)!.at - first.at)
+    }
+    assert.ok((await rateOf(false)) < 0.6)
+    assert.ok((await rateOf(true)) > 0.95)
+  })
+
+  it('a late joiner trains from a twelfth of a snapshot, and becomes a replica later', async () => {
+    const { swarm } = splitting(2, { compression, startPeers: 1, stop: { minutes: 14 } }, homeLines())
+    swarm.start('peer-0')
+    await swarm.run(70_000)
+    swarm.start('peer-1')
+    await swarm.run(80_000)
+    assert.equal(swarm.peer('peer-1').memory?.driver.state.worker.now.phase, 'training')
+    await swarm.run()
+    const joined = swarm.of('joined').filter(({ name }) => name === 'peer-1')
+    assert.deepEqual(
+      joined.map(({ replica }) => replica),
+      [false, true],
+    )
+    assert.equal(swarm.peer('peer-1').memory?.driver.state.replica?.ledger.finished?.ok, true)
+  })
+})
