@@ -99,17 +99,18 @@ function forGlobalBatch(facts: RunFacts, length: number) {
   const batches = batchesOf(workers)
   const globalBatch = sum(batches)
   const alone = innerRate(facts, length * globalBatch)
-  const factor = isChosen(run, 'inner.learningRate') ? (globalBatch / Math.max(...batches)) ** splitPower : 1
-  // A larger global batch means fewer steps, which momentum makes longer.
-  const stride = Math.sqrt(Math.max(1, globalBatch))
+  const machines = globalBatch / Math.max(...batches)
+  const factor = isChosen(run, 'inner.learningRate') ? machines ** splitPower : 1
+  const outer = outerStep(machines)
+  const stride = (factor * outer.rate) / (1 - outer.momentum)
   const { weightDecay } = run.inner
   return {
     innerRate: factor === 1 ? alone : rounded(alone * factor),
-    outer: { rate: 1, momentum: rounded(1 - 1 / stride) },
+    outer,
     split: {
       globalBatch: rounded(globalBatch),
       weightDecay: isChosen(run, 'inner.weightDecay')
-        ? rounded((weightDecay * stride) / factor)
+        ? rounded((weightDecay * globalBatch) / stride)
         : weightDecay,
     },
   }
@@ -125,7 +126,6 @@ function roundSteps(facts: RunFacts): number {
   const length = lengthOf(horizon, defaultSteps)
   const isCounted = horizon?.by === 'versions'
   const isAlone = workers.length <= 1
-  if (run.inner.overlap && !isAlone && !isCounted) return overlappedSteps(facts, length)
   const usualFewest = isAlone ? defaultSteps : minSteps
   const ofPasses =
     hasShares(run) && !isAlone
@@ -133,6 +133,7 @@ function roundSteps(facts: RunFacts): number {
       : Math.min(defaultSteps, Math.ceil(length / minOfPasses))
   const fewest = horizon?.by === 'passes' ? ofPasses : usualFewest
   const shortest = isCounted ? defaultSteps : Math.round(within(length / enoughRounds, fewest, maxSteps))
+  if (run.inner.overlap && !isAlone && !isCounted) return overlappedSteps(facts, length, shortest)
   // A seed then gives the same model whatever the clock says. But a GPU would spend most of its time on the exchange.
   if (isAlone && horizon?.by !== 'time' && !isExternal(run)) return shortest
   const kept = isAlone ? afterDoubling.alone : afterDoubling.together
@@ -153,14 +154,19 @@ function roundSteps(facts: RunFacts): number {
 /** The most of a round that its transfers may last, so that they end in time also if they are slower than usual. */
 export const transferShare = 0.65
 /** The most of a round that its upkeep may take, unless the run would have too few rounds. */
-const upkeepLimit = { share: 0.05, rounds: 12 }
+const upkeepLimit = { share: 0.05, rounds: 24 }
 
 /** Transfers cost no time then, so a round only has to outlast them. Lines that are too slow for any round do not count. */
-function overlappedSteps({ workers, pause, upkeep = 0 }: RunFacts, length: number): number {
+function overlappedSteps(
+  { run, workers, pause, upkeep = 0 }: RunFacts,
+  length: number,
+  usual: number,
+): number {
   const longest = length / minOfPasses
   const transfers = workers.map(({ overhead }) => (pause + overhead) / transferShare)
   const steps = Math.max(
-    Math.min(maxSteps, length / enoughRounds),
+    // Workers with small batches drift apart sooner.
+    run.inner.split ? Math.min(maxSteps, length / enoughRounds) : usual,
     Math.min(Math.max(minSteps, upkeep / upkeepLimit.share), length / upkeepLimit.rounds),
     Math.min(longest, pause / transferShare),
     ...transfers.filter((needed) => needed <= longest),
