@@ -6,10 +6,11 @@ import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 /**
  * V8 counts buffers towards the growth of its heap. A peer's heap is small and a model's buffers are large, so by
  * default it marks the whole heap several times a second while a contribution passes. With this it does so a seventh
- * as often. Adapters do without: their contributions are rare, and the garbage would be a tenth of a peer's memory.
- * The library leaves the flags of its host's process alone.
+ * as often. Adapters do without, unless they split a batch: their contributions are rare, and the garbage would be a
+ * tenth of a peer's memory. The library leaves the flags of its host's process alone.
  */
 export function tuneGarbageCollector(record: EventRecord): void {
-  if (record.type === 'run-started' && (record.config as RunConfig).adapter === undefined)
-    setFlagsFromString('--heap-growing-percent=400')
+  if (record.type !== 'run-started') return
+  const { adapter, inner } = record.config as RunConfig
+  if (adapter === undefined || inner.split) setFlagsFromString('--heap-growing-percent=400')
 }

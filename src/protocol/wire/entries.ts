@@ -51,7 +51,8 @@ const rate = z.number().nonnegative()
 const batches = z
   .number()
   .nonnegative()
-  .refine((value) => Number.isSafeInteger(value / shareUnit), { error: 'is no multiple of 1/64' })
+  .max(Number.MAX_SAFE_INTEGER)
+  .refine((value) => Number.isInteger(value / shareUnit), { error: 'is no multiple of 1/64' })
 const batchSchema = z.strictObject({ share: batches.max(1), cost: z.number().positive().max(1) })
 
 const planSchema = z.strictObject({

@@ -152,8 +152,8 @@ export class LocalTrainer {
   /**
    * Takes the round's local steps. If it fails, the inner state does not change, unless the engine has the only copy.
    *
-   * @param into receives the resulting gradient, unless the trainer has room for it; new memory by default, and may be
-   * the round's theta
+   * @param into receives the resulting gradient, and may be the round's theta; by default the trainer's room for it, or
+   * new memory
    * @throws RoundAborted at most one step after the abort
    * @throws UserError that names the step if its loss or gradient is not finite
    */
@@ -184,13 +184,17 @@ export class LocalTrainer {
         control.onStep({ step, loss: losses[losses.length - 1], learningRate, ms })
       }
       if (control.isAborted()) throw new RoundAborted('aborted after the last step')
-      const gradient = room ?? into ?? new Float32Array(this.#size)
+      const gradient = into ?? room ?? new Float32Array(this.#size)
       if (sent === null) {
         const end = await finish()
         // The engine must not fail from here on: another one could not
         // restart the round, as its initial state is overwritten.
         await fill(gradient, async (from, to) =>
-          subtract(await sliceOf(round.theta, from, to), await sliceOf(end, from, to)),
+          subtract(
+            await sliceOf(round.theta, from, to),
+            await sliceOf(end, from, to),
+            into?.subarray(from, to),
+          ),
         )
       } else await copyInto(gradient, sent)
       return { gradient, inner: this.inner, meanLoss: mean(losses), steps, trainMs, emulatedMs }

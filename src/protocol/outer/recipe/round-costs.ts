@@ -1,7 +1,7 @@
 // The processor time that a round takes beside its steps. docs/measurements.md has the machine.
 
 /** Milliseconds for a million parameters. */
-const perMillion = { contributing: 40, outerStep: 25 }
+const perMillion = { contributing: 80, outerStep: 45 }
 
 /** A worker encodes and saves its contribution, and loads the next version. */
 export const contributingMs = (parameters: number): number => (perMillion.contributing * parameters) / 1e6
