@@ -42,7 +42,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     rule: 'a leader of an older term is refused',
-    seed: 191,
+    seed: 274,
     file: 'following/leader-claims.js',
     code: 'if (epoch === state.epoch && term < state.term)',
     instead: 'if (false)',
@@ -203,11 +203,11 @@ export const mutants: readonly Mutant[] = [
     instead: '0',
   },
   {
-    rule: 'a turn to merge reserves no data',
-    seed: 97,
+    rule: 'returned data that a round does not take stays free',
+    seed: 1,
     file: 'ledger/apply-entry.js',
-    code: 'if (assignment.steps === 0)',
-    instead: 'if (false)',
+    code: 'returned: free.slice(0, -1)',
+    instead: 'returned: []',
   },
   {
     rule: 'a home keeps its text when it becomes a replica',
