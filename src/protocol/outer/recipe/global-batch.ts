@@ -64,8 +64,12 @@ export function batchShares(
   })
 }
 
-const usualBeta2 = innerSchema.parse({}).beta2
+const usual = innerSchema.parse({})
+/** The outer momentum already averages over rounds. With the usual beta1 as well, a gradient would act far too late. */
+const splitBeta1 = 0.5
 
-/** Keeps the half-life of the second moment in tokens (arXiv 2507.07101). Any value but the default is the user's. */
-export const beta2For = ({ inner: { beta2 } }: RunConfig, share: number): number =>
-  beta2 === usualBeta2 ? beta2 ** share : beta2
+/** beta2 keeps its half-life in tokens (arXiv 2507.07101). Any value but the default is the user's. */
+export const betasFor = ({ inner: { beta1, beta2 } }: RunConfig, share: number) => ({
+  beta1: beta1 === usual.beta1 ? splitBeta1 : beta1,
+  beta2: beta2 === usual.beta2 ? beta2 ** share : beta2,
+})
