@@ -1,4 +1,5 @@
 // Writes the report of a lab or a run: a self-contained page, and its plots as files.
+
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
@@ -12,6 +13,7 @@ import { lossLine } from './losses.js'
 import { type Figure, pageOf, pageTheme } from './page.js'
 import { stalenessShares } from './rounds.js'
 import { commonSetup } from './setup.js'
+import { speedupChart, speedupsOf } from './speedup-chart.js'
 import { readSubjects, type Subject } from './subjects.js'
 
 export interface ReportFiles {
@@ -57,7 +59,9 @@ const write = (path: string, content: string | Uint8Array): Promise<void> =>
   writeFileAtomically(path, [typeof content === 'string' ? new TextEncoder().encode(content) : content])
 
 function chartsOf(subjects: readonly Subject[]): readonly Chart[] {
-  const words = labelsOf(subjects.map(({ row }) => row))
+  const rows = subjects.map(({ row }) => row)
+  const words = labelsOf(rows)
+  const speedups = speedupsOf(rows)
   const each = <What>(of: (subject: Subject) => What): readonly Series<What>[] =>
     subjects.map((subject, at) => ({ ...words[at], of: of(subject) }))
   const isOwnAccount = subjects.some((subject) => subject.isOwnAccount)
@@ -68,6 +72,7 @@ function chartsOf(subjects: readonly Subject[]): readonly Chart[] {
       subjects.some((subject) => subject.isTrainingLoss) ? 'training loss' : undefined,
     )
   return [
+    ...(speedups.length > 0 ? [speedupChart(speedups)] : []),
     ...amounts.map(lossBy),
     ...(isOwnAccount ? [] : [stalenessChart(each(({ rounds }) => stalenessShares(rounds)))]),
     ...subjects.flatMap(({ rounds, row }, at) => {
