@@ -1,6 +1,7 @@
 // Runs the production runtime in a simulated process, with a virtual clock, network and disk.
 
 import type { CodecName } from '../../base/codec-names.js'
+import { copyOf, isHandle } from '../../base/vectors.js'
 import { ApartWork } from '../../peer/runtime/apart/apart-work.js'
 import type { BestStore } from '../../peer/runtime/best-version.js'
 import type { Uncoded } from '../../peer/runtime/coding.js'
@@ -162,7 +163,9 @@ export function commonParts(
     deltaBase: async () => ({}),
     checkpoint: async (version, _, loss) => parts.checkpoint(peer, { type: 'checkpoint', version, loss }),
     evaluate: async (theta, batches) => {
-      const found = await clock.result(taskOf(parts, peer).evaluate(inMemory(theta), batches))
+      const found = await clock.result(
+        taskOf(parts, peer).evaluate(isHandle(theta) ? await copyOf(theta) : theta, batches),
+      )
       const { device } = peer
       // A forward pass takes a third of a step.
       const ms = batches === undefined ? device.validationMs : stepsMs(device, clock.now, batches) / 3
