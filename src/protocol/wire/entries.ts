@@ -83,6 +83,7 @@ export const tuningSchema = z.strictObject({
   innerRate: rate,
   validateEvery: index,
   split: z.strictObject({ globalBatch: rate, weightDecay: rate }).optional(),
+  epochFactor: rate.min(1).optional(),
 })
 
 const deltasSchema = z

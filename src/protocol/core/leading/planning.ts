@@ -48,7 +48,7 @@ export const windowMs = (lead: LeaderState, run: RunConfig, at: number): number 
     ? Number.POSITIVE_INFINITY
     : lead.cadence === null
       ? graceOf(lead, effectiveGenesis(run, lead))
-      : waitMs(lead.cadence, at)
+      : waitMs(lead.cadence, at, run.inner.overlap)
 
 /** Whether rounds of the current window are still out; null if a window does not wait for its own rounds. */
 export const isWindowAwaited = (lead: LeaderState, run: RunConfig): boolean | null =>
