@@ -95,7 +95,9 @@ describe('A fine-tune with adapters', () => {
   })
 
   it('is split between two peers, who read the data as often as one', async () => {
-    const two = ['peers=null', 'devices.count=2', 'run.startPeers=2'].flatMap((one) => ['--set', one])
+    const two = ['peers=null', 'devices.count=2', 'run.startPeers=2', 'run.inner.split=true'].flatMap(
+      (one) => ['--set', one],
+    )
     const records = recordsIn(
       (await skein('up', 'finetune', '--from', 'model', ...quick, ...two, '--out', 'two', '--json')).stdout,
     )
@@ -106,7 +108,15 @@ describe('A fine-tune with adapters', () => {
   })
 
   it('can be simulated, planned and started as one peer, from the same model', async () => {
-    const job = ['--corpus', 'chats.jsonl', '--set', 'run.stop.epochs=1', '--json']
+    const job = [
+      '--corpus',
+      'chats.jsonl',
+      '--set',
+      'run.stop.epochs=1',
+      '--set',
+      'run.inner.split=true',
+      '--json',
+    ]
     const [{ parameters }] = recordsOf(trained, 'run-started')
     const peer = await skein(
       'peer',
