@@ -66,7 +66,7 @@ export function batchShares(
 }
 
 /** With fewer rounds, workers that split a batch learn clearly less from the same data. */
-export const leastRounds = 12
+const leastRounds = 12
 
 /** The factor on the epochs that makes up for having only this many rounds. */
 export const epochFactorFor = (rounds: number): number => Math.sqrt(Math.max(1, leastRounds / rounds))

@@ -8,7 +8,7 @@ import { hasShares, isPrivate } from '../../swarmfile/private.js'
 import { isChosen } from '../../swarmfile/recipe.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import type { HomeText } from '../home-shares.js'
-import { epochFactorFor, leastRounds } from './global-batch.js'
+import { epochFactorFor } from './global-batch.js'
 import type { Horizon } from './horizon.js'
 import { batchesOf, type Measured, machinesOf, sharesOf } from './worker-weights.js'
 
@@ -167,7 +167,7 @@ function roundSteps(facts: RunFacts): number {
 /** The most of a round that its transfers may last, so that they end in time also if they are slower than usual. */
 export const transferShare = 0.65
 /** The most of a round that its upkeep may take, unless the run would have too few rounds. */
-const upkeepShare = 0.05
+const upkeepLimit = { share: 0.05, rounds: 24 }
 
 /** Transfers cost no time then, so a round only has to outlast them. Lines that are too slow for any round do not count. */
 function overlappedSteps(
@@ -180,7 +180,7 @@ function overlappedSteps(
   const steps = Math.max(
     // Workers with small batches drift apart sooner.
     run.inner.split ? Math.min(maxSteps, length / enoughRounds) : usual,
-    Math.min(Math.max(minSteps, upkeep / upkeepShare), length / leastRounds),
+    Math.min(Math.max(minSteps, upkeep / upkeepLimit.share), length / upkeepLimit.rounds),
     Math.min(longest, pause / transferShare),
     // Where the batch is split, such workers stand by instead.
     ...transfers.map((needed) => (run.inner.split || needed <= longest ? Math.min(longest, needed) : 0)),
