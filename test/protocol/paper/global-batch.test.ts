@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { sum } from '../../../src/base/statistics.js'
-import { batchShares, betasFor } from '../../../src/protocol/outer/recipe/global-batch.js'
+import { batchShares, beta2For } from '../../../src/protocol/outer/recipe/global-batch.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 
 const data = { fixed: 0.2, conversations: 8 }
@@ -37,12 +37,7 @@ describe('The global batch', () => {
   })
 
   it("keeps the half-life of beta2 in tokens (arXiv 2507.07101), unless it is the user's", () => {
-    assert.ok(Math.abs(betasFor(runSchema.parse({}), 1 / 4).beta2 ** 4 - 0.95) < 1e-12)
-  })
-
-  it('lowers beta1, but keeps the betas that a user has set', () => {
-    const inner = { beta1: 0.8, beta2: 0.99 }
-    assert.equal(betasFor(runSchema.parse({}), 1 / 4).beta1, 0.5)
-    assert.deepEqual(betasFor(runSchema.parse({ inner }), 1 / 4), inner)
+    assert.ok(Math.abs(beta2For(runSchema.parse({}), 1 / 4) ** 4 - 0.95) < 1e-12)
+    assert.equal(beta2For(runSchema.parse({ inner: { beta2: 0.99 } }), 1 / 4), 0.99)
   })
 })

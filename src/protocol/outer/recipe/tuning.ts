@@ -8,7 +8,6 @@ import { hasShares, isPrivate } from '../../swarmfile/private.js'
 import { isChosen } from '../../swarmfile/recipe.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import type { HomeText } from '../home-shares.js'
-import { epochFactorFor } from './global-batch.js'
 import type { Horizon } from './horizon.js'
 import { batchesOf, type Measured, machinesOf, sharesOf } from './worker-weights.js'
 
@@ -26,8 +25,6 @@ export interface Tuning {
   readonly validateEvery: number
   /** Set if workers split a batch: the one of all together, and the weight decay that suits it. */
   readonly split?: { readonly globalBatch: number; readonly weightDecay: number }
-  /** On the automatic epochs, if a split batch has had long rounds. It never falls, or the run might end abruptly. */
-  readonly epochFactor?: number
 }
 
 /** What the recipe knows of the model. */
@@ -47,8 +44,6 @@ export interface RunFacts extends ModelFacts {
   readonly pause: number
   /** Processor time that a round costs a replica, in the same unit. */
   readonly upkeep?: number
-  /** The factor that is in force; undefined unless the run chooses its epochs. */
-  readonly epochFactor?: number
   /** The end of the run, as seen with rounds of `defaultSteps`. */
   readonly horizon: Horizon | null
 }
@@ -82,9 +77,7 @@ export function tuningFor(facts: RunFacts): Tuning {
   const length = lengthOf(horizon, localSteps)
   const machines = machinesOf(sharesOf(workers, localSteps))
   const bufferSize = isChosen(run, 'outer.bufferSize') ? Math.max(1, workers.length) : run.outer.bufferSize
-  const isSplit = run.inner.split && workers.length > 1
-  const epochFactor = isSplit ? raisedEpochFactor(facts, length / localSteps) : (facts.epochFactor ?? 1)
-  const divided = isSplit ? forGlobalBatch(facts, length, epochFactor) : null
+  const divided = run.inner.split && workers.length > 1 ? forGlobalBatch(facts, length) : null
   const outer = divided?.outer ?? outerStep(machines)
   return {
     bufferSize,
@@ -93,21 +86,15 @@ export function tuningFor(facts: RunFacts): Tuning {
     momentum: isChosen(run, 'outer.momentum') ? outer.momentum : run.outer.momentum,
     innerRate: divided?.innerRate ?? innerRate(facts, length, machines),
     ...(divided && { split: divided.split }),
-    ...(epochFactor > 1 && { epochFactor }),
     validateEvery: validateEvery(run, bufferSize, localSteps, horizon),
   }
-}
-
-function raisedEpochFactor({ epochFactor, horizon, workers }: RunFacts, rounds: number): number {
-  if (epochFactor === undefined || horizon?.by !== 'passes') return epochFactor ?? 1
-  return Math.max(epochFactor, rounded(Math.min(workers.length, epochFactorFor(rounds / epochFactor))))
 }
 
 /** AdamW divides by the noise of a worker's own gradient, so the mean of n workers needs a rate of up to sqrt(n) times. */
 const splitPower = 0.4
 
 /** Settings with which workers that split a batch go about as far on the same data as one does alone. */
-function forGlobalBatch(facts: RunFacts, length: number, epochFactor: number) {
+function forGlobalBatch(facts: RunFacts, length: number) {
   const { run, workers } = facts
   const batches = batchesOf(workers)
   const globalBatch = sum(batches)
@@ -123,7 +110,7 @@ function forGlobalBatch(facts: RunFacts, length: number, epochFactor: number) {
     split: {
       globalBatch: rounded(globalBatch),
       weightDecay: isChosen(run, 'inner.weightDecay')
-        ? rounded((weightDecay * globalBatch) / stride / epochFactor)
+        ? rounded((weightDecay * globalBatch) / stride)
         : weightDecay,
     },
   }
@@ -133,8 +120,6 @@ function forGlobalBatch(facts: RunFacts, length: number, epochFactor: number) {
 export const lengthOf = (horizon: Horizon | null, localSteps: number): number =>
   horizon === null ? endlessSteps : (horizon.by === 'versions' ? localSteps : defaultSteps) / horizon.perRound
 
-const roundOfPasses = (length: number): number => Math.min(defaultSteps, Math.ceil(length / minOfPasses))
-
 /** As short as is worth it, and doubled while slow lines lose more than longer rounds do. */
 function roundSteps(facts: RunFacts): number {
   const { run, workers, pause, horizon } = facts
@@ -143,7 +128,9 @@ function roundSteps(facts: RunFacts): number {
   const isAlone = workers.length <= 1
   const usualFewest = isAlone ? defaultSteps : minSteps
   const ofPasses =
-    hasShares(run) && !isAlone ? Math.min(minSteps, Math.ceil(length / minOfHomes)) : roundOfPasses(length)
+    hasShares(run) && !isAlone
+      ? Math.min(minSteps, Math.ceil(length / minOfHomes))
+      : Math.min(defaultSteps, Math.ceil(length / minOfPasses))
   const fewest = horizon?.by === 'passes' ? ofPasses : usualFewest
   const shortest = isCounted ? defaultSteps : Math.round(within(length / enoughRounds, fewest, maxSteps))
   if (run.inner.overlap && !isAlone && !isCounted) return overlappedSteps(facts, length, shortest)
@@ -182,8 +169,7 @@ function overlappedSteps(
     run.inner.split ? Math.min(maxSteps, length / enoughRounds) : usual,
     Math.min(Math.max(minSteps, upkeep / upkeepLimit.share), length / upkeepLimit.rounds),
     Math.min(longest, pause / transferShare),
-    // Where the batch is split, such workers stand by instead.
-    ...transfers.map((needed) => (run.inner.split || needed <= longest ? Math.min(longest, needed) : 0)),
+    ...transfers.filter((needed) => needed <= longest),
   )
   return Math.ceil(steps)
 }
@@ -282,8 +268,7 @@ function validateEvery(run: RunConfig, workers: number, localSteps: number, hori
   // A forward pass takes a third of a step.
   const steps = Math.min(batches / 3 / validatingShare, length / minValidations)
   // Short rounds would otherwise be validated more often than those of one machine.
-  if (run.inner.split && workers > 1)
-    return workers * Math.ceil(Math.max(steps, roundOfPasses(length)) / localSteps)
+  if (run.inner.split && workers > 1) return workers * Math.ceil(steps / localSteps)
   return Math.max(
     horizon?.by === 'passes' ? workers : everyVersions,
     workers * Math.floor(steps / localSteps),
@@ -313,7 +298,7 @@ export function ratesBetween(
 
 /** Measurements waver. Settings follow only changes that matter, or every round would have an entry. */
 export function differ(a: Tuning, b: Tuning): boolean {
-  const isApart = (key: Exclude<keyof Tuning, 'split' | 'epochFactor'>, factor: number) =>
+  const isApart = (key: Exclude<keyof Tuning, 'split'>, factor: number) =>
     a[key] > b[key] * factor || b[key] > a[key] * factor
   return (
     isApart('localSteps', 1.3) ||
