@@ -19,7 +19,7 @@ describe('A fine-tune with adapters', () => {
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line))
-  const quick = ['--corpus', 'chats.jsonl', '--threads', '1', '--set', 'run.inner.learningRate=0.01']
+  const quick = ['--corpus', 'chats.jsonl', '--threads', '1', '--set', 'run.inner.learningRate=0.002']
 
   async function skein(...args: string[]) {
     const ended = await place.run(...args)
@@ -95,9 +95,7 @@ describe('A fine-tune with adapters', () => {
   })
 
   it('is split between two peers, who read the data as often as one', async () => {
-    const two = ['peers=null', 'devices.count=2', 'run.startPeers=2', 'run.inner.split=true'].flatMap(
-      (one) => ['--set', one],
-    )
+    const two = ['peers=null', 'devices.count=2', 'run.startPeers=2'].flatMap((one) => ['--set', one])
     const records = recordsIn(
       (await skein('up', 'finetune', '--from', 'model', ...quick, ...two, '--out', 'two', '--json')).stdout,
     )
@@ -108,15 +106,7 @@ describe('A fine-tune with adapters', () => {
   })
 
   it('can be simulated, planned and started as one peer, from the same model', async () => {
-    const job = [
-      '--corpus',
-      'chats.jsonl',
-      '--set',
-      'run.stop.epochs=1',
-      '--set',
-      'run.inner.split=true',
-      '--json',
-    ]
+    const job = ['--corpus', 'chats.jsonl', '--set', 'run.stop.epochs=1', '--json']
     const [{ parameters }] = recordsOf(trained, 'run-started')
     const peer = await skein(
       'peer',

@@ -100,10 +100,7 @@ function teamwork(run: RunConfig, packing: Packing | undefined): FittedValues {
   if (!isFineTune(run) || run.adapter === undefined) return {}
   return {
     ...(canOverlap && { 'inner.overlap': overlap ?? true }),
-    // Facts are learned far worse from a split batch (docs/measurements.md).
-    ...(canSplit &&
-      learnsLabels(run, packing) &&
-      isChosen(run, 'inner.batch') && { 'inner.split': split ?? true }),
+    ...(canSplit && isChosen(run, 'inner.batch') && { 'inner.split': split ?? true }),
   }
 }
 

@@ -27,7 +27,11 @@ export interface BatchShare {
 export const shareUnit = 1 / 64
 
 /** The settings of AdamW that depend on the batch size. */
-export type BatchSettings = Readonly<Record<'beta2' | 'weightDecay', number>>
+export interface BatchSettings {
+  readonly beta1?: number
+  readonly beta2: number
+  readonly weightDecay: number
+}
 
 export interface RoundPlan {
   /** The data, in the order in which it is read. The round ends when it runs out. */

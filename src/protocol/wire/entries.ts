@@ -64,7 +64,7 @@ const planSchema = z.strictObject({
   rates: z.strictObject({ from: rate, to: rate, warmed: whole }),
   forMs: z.number().positive().optional(),
   batch: batchSchema.extend({ share: batches.positive().lt(1) }).optional(),
-  adamw: z.strictObject({ beta2: rate.lt(1), weightDecay: rate }).optional(),
+  adamw: z.strictObject({ beta1: rate.lt(1).optional(), beta2: rate.lt(1), weightDecay: rate }).optional(),
   ahead: index.optional(),
   progress: z
     .tuple([rate.max(1), rate.max(1)])
@@ -83,6 +83,7 @@ export const tuningSchema = z.strictObject({
   innerRate: rate,
   validateEvery: index,
   split: z.strictObject({ globalBatch: rate, weightDecay: rate }).optional(),
+  epochFactor: rate.min(1).optional(),
 })
 
 const deltasSchema = z

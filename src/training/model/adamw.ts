@@ -20,6 +20,7 @@ export interface StepScalars {
   readonly correction1: tf.Scalar
   readonly correction2: tf.Scalar
   /** In place of the options, where the batch size changes. */
+  readonly beta1?: tf.Scalar
   readonly beta2?: tf.Scalar
   readonly weightDecay?: tf.Scalar
 }
@@ -55,9 +56,11 @@ export function adamw(
     ...options,
     ...scalars,
   }
-  const fresh2 = typeof beta2 === 'number' ? 1 - beta2 : tf.sub(1, beta2)
+  const [fresh1, fresh2] = [beta1, beta2].map((beta) =>
+    typeof beta === 'number' ? 1 - beta : tf.sub(1, beta),
+  )
   const clipped = clippedTo(clip, g, norm)
-  const m1 = tf.add(tf.mul(m, beta1), tf.mul(clipped, 1 - beta1)) as tf.Tensor1D
+  const m1 = tf.add(tf.mul(m, beta1), tf.mul(clipped, fresh1)) as tf.Tensor1D
   const v1 = tf.add(tf.mul(v, beta2), tf.mul(tf.square(clipped), fresh2)) as tf.Tensor1D
 
   const deviation = tf.add(tf.sqrt(tf.div(v1, correction2)), epsilon)

@@ -1,8 +1,10 @@
 // The global batch and its shares.
+
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { sum } from '../../../src/base/statistics.js'
-import { batchShares, beta2For } from '../../../src/protocol/outer/recipe/global-batch.js'
+import { batchShares, betasFor } from '../../../src/protocol/outer/recipe/global-batch.js'
+import { defaultSteps, tuningFor } from '../../../src/protocol/outer/recipe/tuning.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 
 const data = { fixed: 0.2, conversations: 8 }
@@ -37,7 +39,43 @@ describe('The global batch', () => {
   })
 
   it("keeps the half-life of beta2 in tokens (arXiv 2507.07101), unless it is the user's", () => {
-    assert.ok(Math.abs(beta2For(runSchema.parse({}), 1 / 4) ** 4 - 0.95) < 1e-12)
-    assert.equal(beta2For(runSchema.parse({ inner: { beta2: 0.99 } }), 1 / 4), 0.99)
+    assert.ok(Math.abs(betasFor(runSchema.parse({}), 1 / 4).beta2 ** 4 - 0.95) < 1e-12)
   })
+
+  it('lowers beta1, but keeps the betas that a user has set', () => {
+    const inner = { beta1: 0.8, beta2: 0.99 }
+    assert.equal(betasFor(runSchema.parse({}), 1 / 4).beta1, 0.5)
+    assert.deepEqual(betasFor(runSchema.parse({ inner }), 1 / 4), inner)
+  })
+})
+
+describe('The epochs of a split batch', () => {
+  /** Four workers, in a run that has 120 steps without further epochs. */
+  const factorOf = (localSteps: number, done: number, epochFactor?: number) =>
+    tuningFor({
+      run: runSchema.parse({ recipe: 'auto', inner: { split: true }, localSteps, given: ['localSteps'] }),
+      parameters: 1e6,
+      tokensPerStep: 200,
+      workers: new Array(4).fill({ speed: 1, overhead: 0, batch: 0.25 }),
+      pause: 0,
+      epochFactor,
+      horizon: { by: 'passes', done, perRound: defaultSteps / 120 / (epochFactor ?? 1) },
+    }).epochFactor ?? 1
+
+  it('grow by (24 / rounds)^0.3, unless the user has set them', () => {
+    assert.deepEqual(
+      [5, 10, 20].map((steps) => factorOf(steps, 0, 1)),
+      [1, 1.2, 1.5],
+    )
+    assert.equal(factorOf(20, 0), 1)
+  })
+
+  it('fall again if a link recovers, as far as that leaves room for the decay of the learning rate', () => {
+    assert.deepEqual(
+      [0.1, 0.32, 0.5].map((done) => factorOf(5, done, 1.5)),
+      [1, 1.2, 1.5],
+    )
+  })
+
+  it('do not grow once the learning rate decays', () => assert.equal(factorOf(20, 0.5, 1), 1))
 })

@@ -1,8 +1,11 @@
 // Workers that split a global batch, train on while their contributions travel, and join without a snapshot.
+
 import assert from 'node:assert/strict'
 import { sum } from '../../../src/base/statistics.js'
 import type { SimulationOptions } from '../../../src/lab/simulator/options.js'
+import { toyFigures } from '../../../src/lab/simulator/toy-trainer.js'
 import { LinkQueues } from '../../../src/protocol/swarmfile/link-queues.js'
+import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { equals, withRecipe } from './swarms.js'
 
 const inner = { learningRate: 0.002, minLearningRate: 0.001, warmupSteps: 4, split: true, overlap: true }
@@ -25,9 +28,9 @@ async function finished(...setting: Parameters<typeof splitting>) {
 }
 
 /** A thousand values stand for the 8.7M of adapters for a model of 360M parameters. */
-const homeLines = (): Partial<SimulationOptions> => ({
+const homeLines = (bytesPerSecond = 1.25e6): Partial<SimulationOptions> => ({
   dimensions: 1024,
-  lines: new LinkQueues([{ within: 'lake', bytesPerSecond: 1.25e6, latencyMs: 40 }], 8.7e6 / 1024),
+  lines: new LinkQueues([{ within: 'lake', bytesPerSecond, latencyMs: 40 }], 8.7e6 / 1024),
 })
 const compression = { codec: 'int4' }
 
@@ -70,7 +73,11 @@ describe('A split batch', () => {
     )
     assert.ok(entries('tune').every(({ tuning }) => tuning.innerRate === inner.learningRate))
     const plans = entries('assign').map(({ assignment }) => assignment.plan!)
-    assert.deepEqual(plans.find(({ batch }) => batch)?.adamw, { beta2: 0.95 ** (5 / 8), weightDecay: 0.1 })
+    assert.deepEqual(plans.find(({ batch }) => batch)?.adamw, {
+      beta1: 0.5,
+      beta2: 0.95 ** (5 / 8),
+      weightDecay: 0.1,
+    })
     for (const { intervals } of plans.filter(({ batch }) => !batch))
       assert.ok(intervals.flatMap(Object.values).every(Number.isInteger), 'whole batches begin where rows do')
   })
@@ -113,6 +120,43 @@ describe('On home lines', () => {
     }
     assert.ok((await rateOf(false)) < 0.6)
     assert.ok((await rateOf(true)) > 0.95)
+  })
+
+  const short = { compression, stop: { epochs: 'auto' } }
+  const withEpochs = (bytesPerSecond?: number) => ({
+    ...homeLines(bytesPerSecond),
+    figures: {
+      ...toyFigures(runSchema.parse({ inner, data: { shards: 1 } })),
+      pass: { steps: 60, auto: 5 },
+      realParameters: 8.7e6,
+    },
+  })
+
+  it('a short run makes up for its long rounds with epochs, and all workers keep the beat', async () => {
+    const [near, far] = [await finished(3, short, withEpochs(125e6)), await finished(3, short, withEpochs())]
+    assert.match(near.ledger.finished!.reason, /^5 passes/)
+    assert.match(far.ledger.finished!.reason, /^8 passes/)
+    assert.ok(
+      far
+        .entries('apply')
+        .slice(6)
+        .every(({ staleness }) => staleness <= 2),
+    )
+  })
+
+  it('a machine whose link would delay the end stands by, and fetches no snapshot', async () => {
+    const [alone, both] = [
+      await finished(1, short, withEpochs()),
+      await finished(2, short, withEpochs(0.2e6)),
+    ]
+    assert.equal(both.swarm.of('batch-share').findLast(({ peer }) => peer === 'peer-1')?.share, 0)
+    assert.equal(both.entries('admit').filter(({ replica }) => replica).length, 1)
+    assert.ok(both.ms < 1.1 * alone.ms, `${both.ms} against ${alone.ms} virtual ms`)
+  })
+
+  it('a machine whose contributions never arrive takes no weight from the other', async () => {
+    const { entries } = await finished(2, { compression, stop: { steps: 600 } }, withEpochs(1e3))
+    assert.equal(entries('apply').at(-3)?.weight, 1)
   })
 
   it('a late joiner trains from a twelfth of a snapshot, and becomes a replica later', async () => {

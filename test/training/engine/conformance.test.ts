@@ -194,9 +194,9 @@ function suite(load: (() => Promise<MakeEngine>) | null): void {
     }
   })
 
-  it('takes beta2 and weight decay from a step, where the batch is split', async () => {
+  it('takes the betas and weight decay from a step, where the batch is split', async () => {
     const make = await load!()
-    const adamw = { beta2: 0.5, weightDecay: 20 }
+    const adamw = { beta1: 0.3, beta2: 0.5, weightDecay: 20 }
     const after = async (changes: object, given?: typeof adamw) =>
       inSession(await make(gpt(config), { ...options, ...changes }), async (session) => {
         await session.step(batchOf(config, ROWS, 0), 0.01, given)
@@ -204,6 +204,7 @@ function suite(load: (() => Promise<MakeEngine>) | null): void {
       })
     const [actual, expected] = [await after({ split: true }, adamw), await after(adamw)]
     assert.ok(relativeDistance(actual.theta, expected.theta) < 1e-5)
+    assert.ok(relativeDistance(actual.inner.m, expected.inner.m) < 1e-5)
     assert.ok(relativeDistance(actual.inner.v, expected.inner.v) < 1e-5)
   })
 

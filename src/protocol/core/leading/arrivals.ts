@@ -19,6 +19,7 @@ import { changeLead, changeReplica, emit, refuse, type StepContext, send } from 
 import { fail, onRoundSettled } from './assigning.js'
 import { implausible, movedBy } from './plausible.js'
 import { holdsLease, nameOf, propose, sendEntries } from './proposals.js'
+import { laterTransfersOf } from './quick-join.js'
 import { outerStepFor } from './recipe.js'
 import { revokeIfBroken } from './revoking.js'
 import { stopIfDue } from './stop.js'
@@ -159,7 +160,8 @@ function apply(ctx: StepContext, from: PeerId, manifest: Manifest, judged: Judge
   })
   if (overheadMs !== null) {
     const { overheads, ownOverheads } = lead
-    const withThis = (known: readonly number[] = []) => [...known, overheadMs].slice(-overheadsKept)
+    const expectedMs = overheadMs * laterTransfersOf(lead.head.members[from], ctx.state.setup)
+    const withThis = (known: readonly number[] = []) => [...known, expectedMs].slice(-overheadsKept)
     const own = { ...ownOverheads, [from]: withThis(ownOverheads[from]) }
     changeLead(ctx, { overheads: withThis(overheads), ownOverheads: own })
   }

@@ -270,7 +270,8 @@ function assign(
     steps: round.steps,
     speeds: speedsMeasured(head.members[worker]),
     overheads: overheadsOf(lead, worker),
-    transferMs: lead.ownOverheads[worker] === undefined ? firstTransferMs(setup.parameters) : 0,
+    transferMs:
+      lead.ownOverheads[worker] === undefined ? firstTransferMs(setup.realParameters ?? setup.parameters) : 0,
     failures,
   }
   const id = assignmentId(index)

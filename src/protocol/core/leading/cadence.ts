@@ -21,7 +21,9 @@ export function runningCadence(lead: LeaderState, at: number): Cadence | null {
 }
 
 /** How long a worker that arrives now waits for the others. One that is far ahead of the beat trains on instead. */
-export function waitMs({ dueAt, everyMs }: Cadence, at: number): number {
+export function waitMs({ dueAt, everyMs }: Cadence, at: number, overlaps = false): number {
+  // It trains while it waits, and a window that falls apart costs everybody one more delta.
+  if (overlaps) return Math.max(0, dueAt + everyMs - at)
   return dueAt - at > everyMs / 2 ? 0 : Math.max(0, dueAt + shareOfAlignedRound * everyMs - at)
 }
 
@@ -37,8 +39,10 @@ export function roundUntil(
   const stepMs = 1000 / (speedOf(lead.head.members[worker]) ?? fastest)
   const firstMs = dueAt - at - overheadOf(lead, worker)
   const leastMs = Math.max(stepMs / (1 + lateShare), (leastBusy * 1000 * steps) / fastest)
-  const missed = Math.max(0, Math.ceil((leastMs - firstMs) / everyMs))
-  const forMs = firstMs + missed * everyMs
+  // With overlap, the others train on while they wait for one that is a little late.
+  const lateMs = overlaps ? everyMs / 2 : 0
+  const missed = Math.max(0, Math.ceil((leastMs - firstMs - lateMs) / everyMs))
+  const forMs = Math.max(firstMs + missed * everyMs, overlaps ? stepMs : 0)
   return {
     forMs,
     steps: stepsIn(forMs + (overlaps ? overheadOf(lead, worker) : 0), stepMs),

@@ -2,7 +2,7 @@
 
 import type { PeerId } from '../../../base/ids.js'
 import { leastSteps } from '../../outer/home-shares.js'
-import { beta2For } from '../../outer/recipe/global-batch.js'
+import { betasFor } from '../../outer/recipe/global-batch.js'
 import { isLoop } from '../../swarmfile/external.js'
 import { hasShares } from '../../swarmfile/private.js'
 import { hasWindows, isChosen, isTimed } from '../../swarmfile/recipe.js'
@@ -48,7 +48,7 @@ export const windowMs = (lead: LeaderState, run: RunConfig, at: number): number 
     ? Number.POSITIVE_INFINITY
     : lead.cadence === null
       ? graceOf(lead, effectiveGenesis(run, lead))
-      : waitMs(lead.cadence, at)
+      : waitMs(lead.cadence, at, run.inner.overlap)
 
 /** Whether rounds of the current window are still out; null if a window does not wait for its own rounds. */
 export const isWindowAwaited = (lead: LeaderState, run: RunConfig): boolean | null =>
@@ -134,7 +134,7 @@ export function planRound(
       ...(isLoop(run) && progressFor(outlook, span, before)),
       share: steps / localSteps,
       ...(batchShare < 1 && { batch: member.batch }),
-      ...(split && { adamw: { beta2: beta2For(run, batchShare), weightDecay: split.weightDecay } }),
+      ...(split && { adamw: { ...betasFor(run, batchShare), weightDecay: split.weightDecay } }),
       ...(ahead > 0 && { ahead }),
       ...(timed !== null && { forMs: timed.forMs }),
       ...(hasWindows(run) && (timed?.isDue ?? true) && { window }),

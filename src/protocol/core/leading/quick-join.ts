@@ -2,10 +2,10 @@
 // a broadcast in 8 bits, and becomes a replica once its work has paid for the download.
 import { downlinkOf } from '../../swarmfile/downlink.js'
 import type { LeaderState } from '../leader-state.js'
-import { type Member, standsBy } from '../ledger/ledger.js'
+import { type Member, mostSteps, standsBy } from '../ledger/ledger.js'
 import type { PeerSetup } from '../state.js'
 import { overheadOf, pauseOf } from './recipe.js'
-import { speedOf } from './round-times.js'
+import { fastestOf, speedOf } from './round-times.js'
 
 /** The snapshot of a smaller model arrives within ten seconds at 10 Mbit/s. */
 const leastParameters = 1e6
@@ -19,10 +19,15 @@ const transfersToPay = 5 * 12
 const longestMs = 10 * 60_000
 
 export function mayFetchSnapshot(lead: LeaderState, member: Member, setup: PeerSetup): boolean {
-  if (!joinsQuickly(setup) || standsBy(member)) return true
-  const trainedMs = (1000 * member.steps) / (speedOf(member) ?? 1)
-  return (
-    member.steps > 0 &&
-    trainedMs >= Math.min(longestMs, transfersToPay * (overheadOf(lead, member.id) - pauseOf(lead)))
-  )
+  if (!joinsQuickly(setup)) return true
+  // One that stands by has time, but its download would hold up the others on the donor's link.
+  const [steps, speed] = standsBy(member)
+    ? [mostSteps(lead.head), fastestOf(lead.head)]
+    : [member.steps, speedOf(member)]
+  const dueMs = Math.min(longestMs, transfersToPay * (overheadOf(lead, member.id) - pauseOf(lead)))
+  return steps > 0 && (1000 * steps) / (speed ?? 1) >= dueMs
 }
+
+/** What later transfers will take, as a share of this round's. The first moves 8 + 4 bits a parameter instead of 4 + 4. */
+export const laterTransfersOf = ({ contributions, replica }: Member, setup: PeerSetup): number =>
+  joinsQuickly(setup) && !replica && contributions === 0 ? 2 / 3 : 1

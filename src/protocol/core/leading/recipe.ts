@@ -32,7 +32,7 @@ import type { RunConfig } from '../../swarmfile/run-schema.js'
 import { standingOf } from '../homes/standing.js'
 import type { LeaderState } from '../leader-state.js'
 import type { ApplyEntry, Assignment } from '../ledger/entries.js'
-import { type LedgerState, type Member, mostSteps, presentWorkers } from '../ledger/ledger.js'
+import { keepsFailing, type LedgerState, type Member, mostSteps, presentWorkers } from '../ledger/ledger.js'
 import type { PeerSetup } from '../state.js'
 import { changeLead, type StepContext } from '../step-context.js'
 import { propose } from './proposals.js'
@@ -51,11 +51,15 @@ export function tuneIfDue(ctx: StepContext): void {
     workers,
     pause: inSteps(pauseOf(lead), speed),
     upkeep: inSteps(contributingMs(realParameters) + workers.length * outerStepMs(realParameters), speed),
+    epochFactor: epochFactorOf(ctx, lead),
     horizon: horizonAt(ctx, lead, defaultSteps),
   }
   const tuning = tuningFor(facts)
   if (isDue(lead.head, tuning)) propose(ctx, { kind: 'tune', tuning, reason: reasonFor(tuning, facts) })
 }
+
+const epochFactorOf = (ctx: StepContext, { head }: LeaderState): number | undefined =>
+  ruleOf(ctx).epochs === 'auto' ? (head.tuned?.tuning.epochFactor ?? 1) : undefined
 
 /** Most windows for which settings are kept although they no longer suit. */
 const longestHold = 100
@@ -77,7 +81,9 @@ function measured(lead: LeaderState, setup: PeerSetup, workers = presentWorkers(
   const pauseMs = pauseOf(lead)
   // Counted rounds have H steps at most.
   const most = isTimed(run) && isChosen(run, 'localSteps') ? Number.POSITIVE_INFINITY : 1
-  return workers.map((member) => ({
+  // The others have taken over the part of a split batch that does not arrive.
+  const delivering = run.inner.split ? workers.filter((member) => !keepsFailing(member)) : workers
+  return (delivering.length > 0 ? delivering : workers).map((member) => ({
     speed: run.dylu ? Math.min(most, speedShare(member, fastest)) : 1,
     overhead: isTimed(run) ? inSteps(overheadOf(lead, member.id) - pauseMs, fastest) : 0,
     overlaps: run.inner.overlap,
@@ -121,7 +127,8 @@ const batchesPerStep = (workers: readonly Measured[]): number => sum(batchesOf(w
 export function batchesInRun(ctx: StepContext, lead: LeaderState): number {
   const horizon = horizonAt(ctx, lead, defaultSteps)
   if (horizon === null || horizon.by === 'versions') return Number.POSITIVE_INFINITY
-  return lengthOf(horizon, defaultSteps) * batchesPerStep(measured(lead, ctx.state.setup))
+  const batches = lengthOf(horizon, defaultSteps) * batchesPerStep(measured(lead, ctx.state.setup))
+  return batches / (epochFactorOf(ctx, lead) ?? 1)
 }
 
 /** The end of the run, if the fastest worker takes rounds of `steps`. */

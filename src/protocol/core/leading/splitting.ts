@@ -1,9 +1,12 @@
 // The leader splits the global batch among the workers, and again as they come, go or change their speed.
-import { batchShares } from '../../outer/recipe/global-batch.js'
-import { type Member, openAssignmentsOf, presentMembers, standsBy } from '../ledger/ledger.js'
+
+import { median } from '../../../base/statistics.js'
+import { batchShares, soonestTeam } from '../../outer/recipe/global-batch.js'
+import { transferShare } from '../../outer/recipe/tuning.js'
+import { keepsFailing, type Member, openAssignmentsOf, presentMembers, standsBy } from '../ledger/ledger.js'
 import { changeLead, type StepContext } from '../step-context.js'
 import { propose } from './proposals.js'
-import { batchesInRun } from './recipe.js'
+import { batchesInRun, pauseOf } from './recipe.js'
 import { wholeSpeedOf } from './round-times.js'
 
 /** Speeds waver. Shares follow only changes by this factor, and a worker keeps its place against one this much faster. */
@@ -14,15 +17,25 @@ export function splitIfDue(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   if (lead === null || setup.splitting === undefined) return
   const speedOf = (member: Member) => wholeSpeedOf(member) ?? 0
-  const rank = (member: Member) => speedOf(member) * (member.batch?.share ? tolerance : 1)
+  const bonusOf = (member: Member) => (member.batch?.share ? tolerance : 1)
+  const rank = (member: Member) => speedOf(member) * bonusOf(member)
   // One whose rounds keep failing must not take the place of another.
   const workers = presentMembers(lead.head)
     .filter(
       (member) =>
-        member.role !== 'holder' && (member.failures < 2 || standsBy(member)) && speedOf(member) > 0,
+        member.role !== 'holder' && (!keepsFailing(member) || standsBy(member)) && speedOf(member) > 0,
     )
     .sort((a, b) => rank(b) - rank(a))
-  const shares = batchShares(workers.map(speedOf), batchesInRun(ctx, lead), setup.splitting)
+  const batches = batchesInRun(ctx, lead)
+  // A link that is not measured yet counts as the best one, so that its machine is tried.
+  const pauseMs = pauseOf(lead)
+  const machines = workers.map((member) => ({
+    speed: speedOf(member),
+    roundSeconds: median(lead.ownOverheads[member.id] ?? [pauseMs]) / 1000 / transferShare / bonusOf(member),
+  }))
+  const team = new Set(soonestTeam(machines, batches, setup.splitting))
+  const speeds = machines.map((one) => (team.has(one) ? one.speed : 0))
+  const shares = batchShares(speeds, batches, setup.splitting)
   const changes = workers.map(({ id: worker, batch }, i) => ({
     worker,
     batch: shares[i],

@@ -64,7 +64,9 @@ export function passIn({ setup, lead, replica }: PeerState): Pass | undefined {
   const { pass, run } = setup
   const ledger = lead?.head ?? replica?.ledger
   if (isPrivate(run)) return ledger && passOfHomes(ledger, setup)
-  if (pass === undefined || ledger === undefined || run.inner.split) return pass
+  if (pass === undefined || ledger === undefined) return pass
+  if (run.inner.split)
+    return { ...pass, auto: Math.round(pass.auto * (ledger.tuned?.tuning.epochFactor ?? 1)) }
   const workers =
     (ledger.steps + assumedSteps * presentWorkers(ledger).length) / (mostSteps(ledger) + assumedSteps)
   return { ...pass, auto: passesTogether(pass, Math.max(1, workers), run.adapter !== undefined) }

@@ -181,6 +181,8 @@ const byWorker = memoized((open: LedgerState['open']) => {
   return all
 })
 
+export const keepsFailing = ({ failures }: Member): boolean => failures >= 2
+
 export const standsBy = ({ batch }: Member): boolean => batch?.share === 0
 
 const present = memoized((members: LedgerState['members']) => {

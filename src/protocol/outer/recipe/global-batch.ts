@@ -51,8 +51,9 @@ export function batchShares(
   const least = Math.min(1, shareUnit * Math.ceil(1 / conversations / shareUnit))
   const largest = Math.max(alwaysAllowed, batches / fewestSteps)
   const fastest = Math.max(...speeds)
-  const useful = speeds.map((speed, i) =>
-    (i + 1) * least <= largest && speed >= leastSpeed * fastest ? speed / fastest : 0,
+  let taken = 0
+  const useful = speeds.map((speed) =>
+    speed >= leastSpeed * fastest && ++taken * least <= largest ? speed / fastest : 0,
   )
   const machines = sum(useful)
   const best = Math.sqrt(((batches / criticalSteps) * machines * fixed) / (1 - fixed))
@@ -64,8 +65,47 @@ export function batchShares(
   })
 }
 
-const usualBeta2 = innerSchema.parse({}).beta2
+/** With fewer rounds, workers that split a batch learn clearly less from the same data. */
+export const leastRounds = 24
 
-/** Keeps the half-life of the second moment in tokens (arXiv 2507.07101). Any value but the default is the user's. */
-export const beta2For = ({ inner: { beta2 } }: RunConfig, share: number): number =>
-  beta2 === usualBeta2 ? beta2 ** share : beta2
+/** The factor on the epochs that makes up for having only this many rounds. */
+export const epochFactorFor = (rounds: number): number => Math.max(1, leastRounds / rounds) ** 0.3
+
+interface Linked {
+  /** Whole batches per second. */
+  readonly speed: number
+  /** The shortest round that its transfers fit in. */
+  readonly roundSeconds: number
+}
+
+/** The machines that end the run soonest. A slow link makes the rounds of all longer, which may cost more than it adds. */
+export function soonestTeam<One extends Linked>(
+  machines: readonly One[],
+  batches: number,
+  { fixed }: Splitting,
+): One[] {
+  const nearest = machines.toSorted((a, b) => a.roundSeconds - b.roundSeconds)
+  const fastest = Math.max(...machines.map(({ speed }) => speed))
+  let best = { size: 0, seconds: 1 / fastest }
+  let [together, most] = [0, 0]
+  for (const [i, { speed, roundSeconds }] of nearest.entries()) {
+    together += speed
+    most = Math.max(most, speed)
+    const perBatch = fixed / most + (1 - fixed) / together
+    const seconds = perBatch * epochFactorFor((batches * perBatch) / roundSeconds)
+    if (seconds <= best.seconds) best = { size: i + 1, seconds }
+  }
+  return best.size > 0
+    ? nearest.slice(0, best.size)
+    : nearest.filter(({ speed }) => speed === fastest).slice(0, 1)
+}
+
+const usual = innerSchema.parse({})
+/** The outer momentum already averages over rounds. With the usual beta1 as well, a gradient would act far too late. */
+const splitBeta1 = 0.5
+
+/** beta2 keeps its half-life in tokens (arXiv 2507.07101). Any value but the default is the user's. */
+export const betasFor = ({ inner: { beta1, beta2 } }: RunConfig, share: number) => ({
+  beta1: beta1 === usual.beta1 ? splitBeta1 : beta1,
+  beta2: beta2 === usual.beta2 ? beta2 ** share : beta2,
+})

@@ -5,7 +5,7 @@ import { hasShares } from '../../swarmfile/private.js'
 import { lengthOf, type RunFacts, type Tuning } from './tuning.js'
 import { machinesOf, sharesOf } from './worker-weights.js'
 
-export function reasonFor({ localSteps, split }: Tuning, facts: RunFacts): string {
+export function reasonFor({ localSteps, split, epochFactor }: Tuning, facts: RunFacts): string {
   const { run, workers, horizon, isWarm, newData } = facts
   const shares = sharesOf(workers, localSteps)
   const late = shares.filter((share) => share === 0).length
@@ -22,6 +22,7 @@ export function reasonFor({ localSteps, split }: Tuning, facts: RunFacts): strin
         ? `${workers.length} workers split a batch of ${split.globalBatch} times a single machine's`
         : `${workers.length} ${many} count as ${machinesOf(shares).toFixed(1)} of the ${foremost}`,
     ...(late > 0 ? [`${late} of them behind a line too slow for these rounds`] : []),
+    ...(epochFactor ? [`about ${epochFactor} times the epochs, to make up for long rounds`] : []),
     ...(isLoop(run) ? [] : [newData === undefined ? start : `a fine-tune on ${newData}`]),
     horizon === null
       ? 'no end in sight'

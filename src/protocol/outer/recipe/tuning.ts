@@ -8,6 +8,7 @@ import { hasShares, isPrivate } from '../../swarmfile/private.js'
 import { isChosen } from '../../swarmfile/recipe.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import type { HomeText } from '../home-shares.js'
+import { epochFactorFor, leastRounds } from './global-batch.js'
 import type { Horizon } from './horizon.js'
 import { batchesOf, type Measured, machinesOf, sharesOf } from './worker-weights.js'
 
@@ -25,6 +26,8 @@ export interface Tuning {
   readonly validateEvery: number
   /** Set if workers split a batch: the one of all together, and the weight decay that suits it. */
   readonly split?: { readonly globalBatch: number; readonly weightDecay: number }
+  /** On the automatic epochs, if a split batch has long rounds. */
+  readonly epochFactor?: number
 }
 
 /** What the recipe knows of the model. */
@@ -44,6 +47,8 @@ export interface RunFacts extends ModelFacts {
   readonly pause: number
   /** Processor time that a round costs a replica, in the same unit. */
   readonly upkeep?: number
+  /** The factor that is in force; undefined unless the run chooses its epochs. */
+  readonly epochFactor?: number
   /** The end of the run, as seen with rounds of `defaultSteps`. */
   readonly horizon: Horizon | null
 }
@@ -77,7 +82,9 @@ export function tuningFor(facts: RunFacts): Tuning {
   const length = lengthOf(horizon, localSteps)
   const machines = machinesOf(sharesOf(workers, localSteps))
   const bufferSize = isChosen(run, 'outer.bufferSize') ? Math.max(1, workers.length) : run.outer.bufferSize
-  const divided = run.inner.split && workers.length > 1 ? forGlobalBatch(facts, length) : null
+  const isSplit = run.inner.split && workers.length > 1
+  const epochFactor = run.inner.split ? nextEpochFactor(facts, length / localSteps) : 1
+  const divided = isSplit ? forGlobalBatch(facts, length, epochFactor) : null
   const outer = divided?.outer ?? outerStep(machines)
   return {
     bufferSize,
@@ -86,15 +93,25 @@ export function tuningFor(facts: RunFacts): Tuning {
     momentum: isChosen(run, 'outer.momentum') ? outer.momentum : run.outer.momentum,
     innerRate: divided?.innerRate ?? innerRate(facts, length, machines),
     ...(divided && { split: divided.split }),
+    ...(epochFactor > 1 && { epochFactor }),
     validateEvery: validateEvery(run, bufferSize, localSteps, horizon),
   }
+}
+
+/** It can only change before the learning rate decays, and must leave room for the whole decay. */
+function nextEpochFactor({ epochFactor, horizon, workers }: RunFacts, rounds: number): number {
+  if (epochFactor === undefined || horizon?.by !== 'passes') return epochFactor ?? 1
+  const used = horizon.done / (1 - decayShare)
+  if (used >= 1) return epochFactor
+  const wanted = Math.min(workers.length, epochFactorFor(rounds / epochFactor))
+  return rounded(Math.max(1, wanted, used * epochFactor))
 }
 
 /** AdamW divides by the noise of a worker's own gradient, so the mean of n workers needs a rate of up to sqrt(n) times. */
 const splitPower = 0.4
 
 /** Settings with which workers that split a batch go about as far on the same data as one does alone. */
-function forGlobalBatch(facts: RunFacts, length: number) {
+function forGlobalBatch(facts: RunFacts, length: number, epochFactor: number) {
   const { run, workers } = facts
   const batches = batchesOf(workers)
   const globalBatch = sum(batches)
@@ -110,7 +127,7 @@ function forGlobalBatch(facts: RunFacts, length: number) {
     split: {
       globalBatch: rounded(globalBatch),
       weightDecay: isChosen(run, 'inner.weightDecay')
-        ? rounded((weightDecay * globalBatch) / stride)
+        ? rounded((weightDecay * globalBatch) / stride / epochFactor)
         : weightDecay,
     },
   }
@@ -120,6 +137,8 @@ function forGlobalBatch(facts: RunFacts, length: number) {
 export const lengthOf = (horizon: Horizon | null, localSteps: number): number =>
   horizon === null ? endlessSteps : (horizon.by === 'versions' ? localSteps : defaultSteps) / horizon.perRound
 
+const roundOfPasses = (length: number): number => Math.min(defaultSteps, Math.ceil(length / minOfPasses))
+
 /** As short as is worth it, and doubled while slow lines lose more than longer rounds do. */
 function roundSteps(facts: RunFacts): number {
   const { run, workers, pause, horizon } = facts
@@ -128,9 +147,7 @@ function roundSteps(facts: RunFacts): number {
   const isAlone = workers.length <= 1
   const usualFewest = isAlone ? defaultSteps : minSteps
   const ofPasses =
-    hasShares(run) && !isAlone
-      ? Math.min(minSteps, Math.ceil(length / minOfHomes))
-      : Math.min(defaultSteps, Math.ceil(length / minOfPasses))
+    hasShares(run) && !isAlone ? Math.min(minSteps, Math.ceil(length / minOfHomes)) : roundOfPasses(length)
   const fewest = horizon?.by === 'passes' ? ofPasses : usualFewest
   const shortest = isCounted ? defaultSteps : Math.round(within(length / enoughRounds, fewest, maxSteps))
   if (run.inner.overlap && !isAlone && !isCounted) return overlappedSteps(facts, length, shortest)
@@ -154,11 +171,11 @@ function roundSteps(facts: RunFacts): number {
 /** The most of a round that its transfers may last, so that they end in time also if they are slower than usual. */
 export const transferShare = 0.65
 /** The most of a round that its upkeep may take, unless the run would have too few rounds. */
-const upkeepLimit = { share: 0.05, rounds: 24 }
+const upkeepShare = 0.05
 
 /** Transfers cost no time then, so a round only has to outlast them. Lines that are too slow for any round do not count. */
 function overlappedSteps(
-  { run, workers, pause, upkeep = 0 }: RunFacts,
+  { run, workers, pause, upkeep = 0, epochFactor = 1 }: RunFacts,
   length: number,
   usual: number,
 ): number {
@@ -167,9 +184,10 @@ function overlappedSteps(
   const steps = Math.max(
     // Workers with small batches drift apart sooner.
     run.inner.split ? Math.min(maxSteps, length / enoughRounds) : usual,
-    Math.min(Math.max(minSteps, upkeep / upkeepLimit.share), length / upkeepLimit.rounds),
+    Math.min(Math.max(minSteps, upkeep / upkeepShare), length / epochFactor / leastRounds),
     Math.min(longest, pause / transferShare),
-    ...transfers.filter((needed) => needed <= longest),
+    // Where the batch is split, such workers stand by instead.
+    ...transfers.map((needed) => (run.inner.split || needed <= longest ? Math.min(longest, needed) : 0)),
   )
   return Math.ceil(steps)
 }
@@ -268,7 +286,8 @@ function validateEvery(run: RunConfig, workers: number, localSteps: number, hori
   // A forward pass takes a third of a step.
   const steps = Math.min(batches / 3 / validatingShare, length / minValidations)
   // Short rounds would otherwise be validated more often than those of one machine.
-  if (run.inner.split && workers > 1) return workers * Math.ceil(steps / localSteps)
+  if (run.inner.split && workers > 1)
+    return workers * Math.ceil(Math.max(steps, roundOfPasses(length)) / localSteps)
   return Math.max(
     horizon?.by === 'passes' ? workers : everyVersions,
     workers * Math.floor(steps / localSteps),
@@ -298,7 +317,7 @@ export function ratesBetween(
 
 /** Measurements waver. Settings follow only changes that matter, or every round would have an entry. */
 export function differ(a: Tuning, b: Tuning): boolean {
-  const isApart = (key: Exclude<keyof Tuning, 'split'>, factor: number) =>
+  const isApart = (key: Exclude<keyof Tuning, 'split' | 'epochFactor'>, factor: number) =>
     a[key] > b[key] * factor || b[key] > a[key] * factor
   return (
     isApart('localSteps', 1.3) ||

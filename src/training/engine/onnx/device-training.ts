@@ -110,6 +110,7 @@ export class DeviceTraining implements TrainingSession {
       correction1: scalar(runtime, correction1),
       correction2: scalar(runtime, correction2),
       ...(options.split && {
+        beta1: scalar(runtime, options.beta1),
         beta2: scalar(runtime, options.beta2),
         weightDecay: scalar(runtime, options.weightDecay),
       }),

@@ -58,7 +58,7 @@ const scalarsOf = ({ split }: InnerOptions): Record<string, TensorSpec> => ({
   learningRate: scalar,
   correction1: scalar,
   correction2: scalar,
-  ...(split && { beta2: scalar, weightDecay: scalar }),
+  ...(split && { beta1: scalar, beta2: scalar, weightDecay: scalar }),
 })
 
 /** One update of flat tensors, given a gradient and its norm. */
