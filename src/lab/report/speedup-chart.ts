@@ -12,15 +12,16 @@ export interface SpeedupPoint {
 /** Rounds that are under way when a run ends make its tokens differ by up to this share. */
 const tolerance = 0.1
 
-/** The rows that train on as many tokens as the baseline. Empty unless that is one row with one machine. */
+/** The rows that train on the baseline's tokens, or on more in less time. Empty unless that is one row with one machine. */
 export function speedupsOf(rows: readonly Row[]): SpeedupPoint[] {
   const baselines = rows.filter(({ settings, baseline }) => baseline !== null && hasAll(settings, baseline))
   const [alone] = baselines
   if (baselines.length !== 1 || alone.peers !== 1) return []
   return rows.flatMap(({ settings, peers: machines, seconds, tokens }) => {
     if (machines === 1 || !seconds || !tokens || !alone.seconds || !alone.tokens) return []
-    if (Math.abs(tokens.mean / alone.tokens.mean - 1) > tolerance) return []
-    return { name: Object.values(settings).join(', '), machines, speedup: alone.seconds.mean / seconds.mean }
+    const [work, speedup] = [tokens.mean / alone.tokens.mean, alone.seconds.mean / seconds.mean]
+    if (work < 1 - tolerance || (work > 1 + tolerance && speedup < 1 + tolerance)) return []
+    return { name: Object.values(settings).join(', '), machines, speedup }
   })
 }
 

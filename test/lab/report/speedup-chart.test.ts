@@ -19,6 +19,13 @@ describe('The plot of speedups', () => {
     assert.match(await svgOf(speedupChart(points), printTheme), />ideal<.*>four</s)
   })
 
+  it('keeps a row that ends sooner despite more epochs, but none that does less work', () => {
+    const others = [results[0], result('slow links', 4, 150, 1400), result('stopped', 4, 50, 500)]
+    assert.deepEqual(speedupsOf(rowsOf(others, [1], { machines: 'one' })), [
+      { name: 'slow links', machines: 4, speedup: 2 },
+    ])
+  })
+
   it('needs a single machine as the baseline', () => {
     for (const baseline of [null, { machines: 'four' }])
       assert.deepEqual(speedupsOf(rowsOf(results, [1], baseline)), [])
