@@ -20,6 +20,7 @@ import { Results } from './checkpoints/results.js'
 import type { CheckpointedRun } from './checkpoints/run-checkpoints.js'
 import { CorpusCopy } from './dataset/fetched-corpus.js'
 import { declared, withoutText } from './dataset/home-text.js'
+import { fetchReplay, offeredReplay } from './dataset/shared-replay.js'
 import { tensorBytes } from './external/external-model.js'
 import { openerOf } from './external/open-external.js'
 import { noTrainer } from './holder.js'
@@ -211,14 +212,16 @@ export class PeerNode {
     const setup = trainerSetup(effectiveGenesis, dataset, this.#figures, options, base)
     const { layout, frozen: weights = layout.size } = this.#figures.model
     const open = external?.program ? openerOf(external.program, this.#onValidated) : this.parts.openTrainer
+    const training = trains
+      ? await withReplaySetup(setup, effectiveGenesis.run, dataset.tokenizer, options.name)
+      : setup
+    // The download runs while the engine is being prepared.
+    const fetched = fetchReplay(effectiveGenesis, mesh, training.replay, dataset.tokens.vocabulary)
     const trainer = trains
       ? await withNotices(
           reporter,
           preparingEngine(weights),
-          open(
-            await withReplaySetup(setup, effectiveGenesis.run, dataset.tokenizer, options.name),
-            (message) => reporter.warn(message),
-          ),
+          open(training, (message) => reporter.warn(message)),
         )
       : noTrainer(layout.size)
     this.#trainer = trainer
@@ -257,7 +260,10 @@ export class PeerNode {
       )
     if (options.resume && trains) await this.#apart.restore()
     const speed = trains ? await calibrate(this.parts, trainer, stop) : null
-    if (trains) await unlessStopped(prepareReplay(effectiveGenesis, trainer, reporter), stop)
+    if (trains) {
+      const replayed = fetched.then((given) => prepareReplay(effectiveGenesis, trainer, reporter, given))
+      corpus.replay = offeredReplay(effectiveGenesis, mesh, (await unlessStopped(replayed, stop)) ?? [])
+    }
     stop.throwIfAborted()
     const record = options.resume && trains ? await this.#workerFiles.restore(trainer) : null
     const held = await this.#ownStates.begin(trainer)
@@ -395,10 +401,10 @@ export class PeerNode {
 }
 
 /** Waits for optional work, but only until the peer is asked to stop; closing it then ends the work. */
-function unlessStopped(work: Promise<void>, stop: AbortSignal): Promise<void> {
-  const stopped = new Promise<void>((resolve) => {
-    if (stop.aborted) resolve()
-    else stop.addEventListener('abort', () => resolve(), { once: true })
+function unlessStopped<Result>(work: Promise<Result>, stop: AbortSignal): Promise<Result | undefined> {
+  const stopped = new Promise<undefined>((resolve) => {
+    if (stop.aborted) resolve(undefined)
+    else stop.addEventListener('abort', () => resolve(undefined), { once: true })
   })
   return Promise.race([work, stopped])
 }

@@ -1,5 +1,6 @@
 // Prepares replay before a peer asks for work, or tells the user of a fine-tune why there is none.
 
+import type { Replayed } from '../protocol/inner/packed-row.js'
 import type { Trainer } from '../protocol/ports/trainer.js'
 import { isLoop } from '../protocol/swarmfile/external.js'
 import type { Genesis } from '../protocol/swarmfile/genesis.js'
@@ -9,20 +10,27 @@ import type { Reporter } from './reporter.js'
 
 type Run = Pick<Genesis, 'run' | 'written' | 'warmStart' | 'nothingToForget'>
 
+/** @param given the conversations of another peer, which spare this one the writing */
 export async function prepareReplay(
   genesis: Run,
   trainer: Pick<Trainer, 'prepareReplay'>,
   reporter: Pick<Reporter, 'report' | 'warn'>,
-): Promise<void> {
+  given?: readonly Replayed[],
+): Promise<readonly Replayed[]> {
   const { replay: weight = 0 } = genesis.run.inner
   if (weight > 0 && trainer.prepareReplay !== undefined) {
-    const conversations = await trainer.prepareReplay(
+    const replayed = await trainer.prepareReplay(
       corpusReports(reporter, new AbortController().signal).replay,
+      given,
     )
+    const conversations = replayed.length
     const off = conversations === 0 && { off: 'the base wrote no question that the dataset lacks' }
     reporter.report({ type: 'replay', weight, conversations, ...off })
-  } else if (genesis.warmStart !== undefined && !genesis.nothingToForget && !isLoop(genesis.run))
+    return replayed
+  }
+  if (genesis.warmStart !== undefined && !genesis.nothingToForget && !isLoop(genesis.run))
     reporter.report({ type: 'replay', weight: 0, conversations: 0, off: whyOff(genesis) })
+  return []
 }
 
 function whyOff({ run, written = {} }: Run): string {

@@ -105,6 +105,26 @@ describe('A fine-tune with adapters', () => {
     assert.ok((await lossOf('two')) < loss + 0.1)
   })
 
+  it("gives a late joiner the founder's samples for replay", async () => {
+    const local = ['--threads', '1', '--listen', '127.0.0.1']
+    const endless = ['--corpus', 'chats.jsonl', '--set', 'run.stop.epochs=1000', '--out', 'early']
+    const founder = place.start('up', 'finetune', '--from', 'model', ...endless, ...local)
+    const samples = /replays \d+ samples/
+    const written = samples.exec(await founder.shows('leads term 1'))?.[0] ?? assert.fail()
+    const joiner = place.start(
+      'join',
+      (await skein('ticket', 'early')).stdout.trim(),
+      '--out',
+      'late',
+      ...local,
+    )
+    assert.equal(samples.exec(await joiner.shows(samples))?.[0], written)
+    for (const peer of [joiner, founder]) {
+      peer.process.kill('SIGINT')
+      await peer.ended
+    }
+  })
+
   it('can be simulated, planned and started as one peer, from the same model', async () => {
     const job = ['--corpus', 'chats.jsonl', '--set', 'run.stop.epochs=1', '--json']
     const [{ parameters }] = recordsOf(trained, 'run-started')

@@ -181,5 +181,7 @@ function describe(name: BulkName): string {
       return "the list of the model's tensors"
     case 'base':
       return 'the base model'
+    case 'replay':
+      return 'the samples for replay'
   }
 }

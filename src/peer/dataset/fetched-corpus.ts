@@ -195,6 +195,8 @@ export function onSharedMemory(bytes: Uint8Array, isWide: boolean): TokenArray {
 
 /** The tokens as one block of bytes, built on the first request and dropped once requests stop. */
 export class CorpusCopy {
+  /** Set once the base has written the conversations for replay, if this peer passes them on. */
+  replay: Uint8Array | null = null
   #bytes: Uint8Array | null = null
   #timer: NodeJS.Timeout | undefined
 
@@ -211,6 +213,7 @@ export class CorpusCopy {
   /** Serves the training data that other peers need before they can train; null for anything else. */
   readonly serve = async (name: BulkName): Promise<Uint8Array | BulkContent | null> => {
     if (name.kind === 'base') return this.base
+    if (name.kind === 'replay') return this.replay
     if (name.kind === 'tensors') return this.tensors
     if (this.data.isUnread && name.kind !== 'tokenizer') return null
     switch (name.kind) {

@@ -1,5 +1,4 @@
-// What this peer's base is asked to write for replay, and the room that it gets in a row. None of it is sent or stored,
-// as it may quote a private dataset.
+// What this peer's base is asked to write for replay, and the room that it gets in a row.
 import { openTokens } from '../../base/node/token-file.js'
 import { hash32, stream } from '../../base/random.js'
 import { sum } from '../../base/statistics.js'
@@ -13,7 +12,7 @@ import { someConversations } from '../../protocol/inner/conversations.js'
 import { answerSpans } from '../../protocol/inner/exact-match.js'
 import { sizesOf } from '../../protocol/inner/muon-work.js'
 import { sharedSlots } from '../../protocol/inner/packed-row.js'
-import type { ReplayScript, ReplaySetup } from '../../protocol/inner/replay.js'
+import { MAX_REPLAYED, type ReplayScript, type ReplaySetup } from '../../protocol/inner/replay.js'
 import type { TrainerSetup } from '../../protocol/ports/trainer.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { LANES } from '../../training/engine/generation/lanes.js'
@@ -25,7 +24,7 @@ const lengths = { question: 14, withAnswer: 26 }
 /** Replay gets this share of a long row, within the limits of one conversation and of the most slots. */
 const room = { share: 1 / 8, most: 128 }
 /** Conversations for each row of the run, and their limits. Writing one costs about as much as replaying it once. */
-const pool = { perRow: 0.6, least: 2 * LANES, most: 16 * LANES }
+const pool = { perRow: 0.6, least: 2 * LANES, most: MAX_REPLAYED }
 
 /** A peer that expects to be one of several who split a batch, and so writes only its share of the conversations. */
 export interface ReplayShare {

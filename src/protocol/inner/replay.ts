@@ -15,6 +15,9 @@ import {
   targetsIn,
 } from './packed-row.js'
 
+/** The most conversations that a peer replays. */
+export const MAX_REPLAYED = 512
+
 /** What the base is asked to write. All lists are token ids. */
 export interface ReplayScript {
   /** How many conversations. */

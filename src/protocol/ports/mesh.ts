@@ -49,6 +49,8 @@ export type BulkName =
   | { readonly kind: 'tensors' }
   /** The frozen weights under the run's adapters. */
   | { readonly kind: 'base' }
+  /** The conversations that the founder's base wrote for replay. */
+  | { readonly kind: 'replay' }
 
 /** Content that a donor provides. It must not change during a transfer; the receiver would notice. */
 export interface BulkContent {

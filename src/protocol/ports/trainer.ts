@@ -3,6 +3,7 @@
 import type { TokenArray, TokenFile } from '../../base/tokens.js'
 import type { Vector } from '../../base/vectors.js'
 import type { JudgedAnswers } from '../inner/exact-match.js'
+import type { Replayed } from '../inner/packed-row.js'
 import type { ReplaySetup } from '../inner/replay.js'
 import type { RoundPlan } from '../inner/round-plan.js'
 import type { AdapterConfig } from '../swarmfile/adapter-schema.js'
@@ -241,9 +242,9 @@ export interface Trainer {
   /**
    * Lets the base write the conversations to replay, which the first round does otherwise.
    *
-   * @returns how many there are
+   * @param given are taken instead
    */
-  prepareReplay?(onShare: (done: number) => void): Promise<number>
+  prepareReplay?(onShare: (done: number) => void, given?: readonly Replayed[]): Promise<readonly Replayed[]>
   /**
    * Takes `steps` local steps. Rejects with RoundAborted after `abort`. The inner state is then
    * unchanged, unless the round had already finished: in that case the new state is kept, as for a

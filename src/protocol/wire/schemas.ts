@@ -296,6 +296,7 @@ export const bulkNameSchema = exactly<BulkName>()(
     z.strictObject({ kind: z.literal('held-out') }),
     z.strictObject({ kind: z.literal('tokenizer') }),
     z.strictObject({ kind: z.literal('tensors') }),
+    z.strictObject({ kind: z.literal('replay') }),
     z.strictObject({ kind: z.literal('base') }),
   ]),
 )

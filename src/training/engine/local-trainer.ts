@@ -136,17 +136,22 @@ export class LocalTrainer {
     })
   }
 
-  /** Lets the base write the conversations to replay, once. @returns how many there are */
-  async prepareReplay(onShare: (done: number) => void = () => {}): Promise<number> {
+  /** Lets the base write the conversations to replay, once, unless they are given. */
+  async prepareReplay(
+    onShare: (done: number) => void = () => {},
+    given?: readonly Replayed[],
+  ): Promise<readonly Replayed[]> {
     const { replay } = this.setup
-    if (replay === undefined) return 0
-    this.#replayed ??= await this.engine.do('the conversations for replay', (engine) =>
-      writeReplay(engine, replay.script, (done) => {
-        this.#refuseWhenClosing()
-        onShare(done)
-      }),
-    )
-    return this.#replayed.length
+    if (replay === undefined) return []
+    this.#replayed ??=
+      given ??
+      (await this.engine.do('the conversations for replay', (engine) =>
+        writeReplay(engine, replay.script, (done) => {
+          this.#refuseWhenClosing()
+          onShare(done)
+        }),
+      ))
+    return this.#replayed
   }
 
   /**

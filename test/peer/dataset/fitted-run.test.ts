@@ -180,7 +180,7 @@ describe('Replay', () => {
     const report = (record: Report) => record.type === 'replay' && said.push(record.off ?? record.weight)
     await prepareReplay(
       { ...genesis, warmStart: 'digest' },
-      { prepareReplay: async () => 64 },
+      { prepareReplay: async () => new Array(64) },
       { report, warn: assert.fail },
     )
     return said.join()

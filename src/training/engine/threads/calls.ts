@@ -1,6 +1,8 @@
 // What a peer's main thread may ask of its training thread, and what it hears from it.
+
 import type { TokenArray } from '../../../base/tokens.js'
 import type { FilePlace } from '../../../base/vectors.js'
+import type { Replayed } from '../../../protocol/inner/packed-row.js'
 import type {
   EngineInfo,
   Evaluation,
@@ -43,7 +45,7 @@ export interface TrainingService extends Pick<LocalTrainer, 'initial' | 'calibra
   /** Of the first engine. */
   info(): EngineInfo
   train(round: Omit<Round, 'theta'> & { readonly theta: Passed }, id: number): Promise<ReturnedRound>
-  prepareReplay(): Promise<number>
+  prepareReplay(given?: readonly Replayed[]): Promise<readonly Replayed[]>
   restore(inner: InnerOf<Passed>): Promise<void>
   /** Nested, so that its arrays are not handed over. */
   inner(): Pick<ReturnedRound, 'inner'>

@@ -72,7 +72,7 @@ async function openService(openEngine: OpenEngine): Promise<TrainingService> {
     info: () => info,
     initial: () => trainer.initial(),
     calibrate: (theta) => trainer.calibrate(theta),
-    prepareReplay: () => trainer.prepareReplay(report),
+    prepareReplay: (given) => trainer.prepareReplay(report, given),
     train: async ({ theta, ...round }, id) => {
       // The result overwrites theta, which nobody needs after the round.
       const into = isHandle(theta) ? undefined : theta

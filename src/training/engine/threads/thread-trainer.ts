@@ -5,6 +5,7 @@ import { deserializeError, type SerializedError } from '../../../base/serialized
 import type { TokenArray } from '../../../base/tokens.js'
 import { UserError } from '../../../base/user-error.js'
 import { isHandle, type Vector, whileKept } from '../../../base/vectors.js'
+import type { Replayed } from '../../../protocol/inner/packed-row.js'
 import {
   type EngineInfo,
   type Evaluation,
@@ -89,8 +90,8 @@ class ThreadTrainer implements Trainer {
     ])
   }
 
-  prepareReplay(onShare: (done: number) => void): Promise<number> {
-    return this.#thread.callInTurn('prepareReplay', async () => [], onShare)
+  prepareReplay(onShare: (done: number) => void, given?: readonly Replayed[]): Promise<readonly Replayed[]> {
+    return this.#thread.callInTurn('prepareReplay', async () => [given], onShare)
   }
 
   async train({ theta, ...round }: Round, onStep: (report: StepProgress) => void): Promise<RoundResult> {

@@ -1,0 +1,64 @@
+// The founder passes its conversations for replay on to joiners, as they take far longer to write than to download.
+import { z } from 'zod'
+import { idOf } from '../../base/tokens.js'
+import { type Replayed, targetsIn } from '../../protocol/inner/packed-row.js'
+import { MAX_REPLAYED } from '../../protocol/inner/replay.js'
+import type { Mesh } from '../../protocol/ports/mesh.js'
+import type { TrainerSetup } from '../../protocol/ports/trainer.js'
+import type { Genesis } from '../../protocol/swarmfile/genesis.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
+import { decode, encode } from '../../protocol/wire/codec.js'
+
+type Run = Pick<Genesis, 'run' | 'founder'>
+
+/** They may quote a private dataset. And peers that start together each write a part, which is no slower. */
+const isShared = ({ run }: Run): boolean => !isPrivate(run) && run.startPeers === 1
+
+/** What this peer serves; null if nothing. */
+export function offeredReplay(
+  genesis: Run,
+  { self }: Pick<Mesh, 'self'>,
+  replayed: readonly Replayed[],
+): Uint8Array | null {
+  if (!isShared(genesis) || genesis.founder !== self || replayed.length === 0) return null
+  return encode(
+    replayed.map(({ tokens, means }) => ({
+      tokens: [...tokens],
+      means: new Uint8Array(means.buffer, means.byteOffset, means.byteLength),
+    })),
+  )
+}
+
+/**
+ * Only the founder is asked, as no hash vouches for them.
+ *
+ * @returns undefined if this peer has to write its own, as when the founder is away or still writing
+ */
+export async function fetchReplay(
+  genesis: Run,
+  mesh: Pick<Mesh, 'peers' | 'fetch'>,
+  replay: TrainerSetup['replay'],
+  vocabulary: number,
+): Promise<Replayed[] | undefined> {
+  const founder = mesh.peers().filter((peer) => peer === genesis.founder)
+  if (replay === undefined || !isShared(genesis) || founder.length === 0) return undefined
+  const { width } = replay.row.replay
+  const length = replay.script.start.length + replay.script.length
+  const conversation = z
+    .strictObject({
+      tokens: z.array(z.int().refine((token) => idOf(token) < vocabulary)).max(length),
+      means: z.instanceof(Uint8Array),
+    })
+    .transform(({ tokens, means }) => ({
+      tokens: Int32Array.from(tokens),
+      means: new Float32Array(new Uint8Array(means).buffer),
+    }))
+    .refine(
+      ({ tokens, means }) => means.length === width * targetsIn([tokens]) && means.every(Number.isFinite),
+    )
+  const atMost = MAX_REPLAYED * length * (width + 2) * Float32Array.BYTES_PER_ELEMENT
+  return mesh
+    .fetch({ kind: 'replay' }, founder, null, { atMost })
+    .then((bytes) => decode(bytes, z.array(conversation).max(MAX_REPLAYED), atMost))
+    .catch(() => undefined)
+}
