@@ -55,11 +55,12 @@ export const noInner: InnerState = { m: new Float32Array(0), v: new Float32Array
 /** Operations of a process that has died never complete. */
 const never = new Promise<never>(() => {})
 
-export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort'> {
+export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'cutShort'> {
   /** The inner optimizer's state after the latest round. */
   #inner: InnerState | null = null
   #sabotage: TrainerFault | null = null
   #cancel: (() => void) | null = null
+  #cutShort: (() => void) | null = null
   #closed = false
   /** Time that other work has taken from training. The next steps make up for it. */
   #owedMs = 0
@@ -83,15 +84,15 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort'> {
     const { clock, task, rules, sabotage } = this.parts
     const owedMs = this.#owedMs
     this.#owedMs = 0
+    const beganAt = clock.now
     const msOf = (taken: number) =>
       owedMs +
-      stepsMs(peer.device, clock.now, gradientsIn(rules, planned, taken) * (planned.plan?.batch?.cost ?? 1))
-    let steps = planned.plan?.forMs === undefined ? maxSteps(planned) : 1
-    while (steps < maxSteps(planned) && shouldContinue(planned, steps, msOf(steps))) steps++
-    const trainMs = msOf(steps)
+      stepsMs(peer.device, beganAt, gradientsIn(rules, planned, taken) * (planned.plan?.batch?.cost ?? 1))
+    let due = planned.plan?.forMs === undefined ? maxSteps(planned) : 1
+    while (due < maxSteps(planned) && shouldContinue(planned, due, msOf(due))) due++
+    const theta = inMemory(planned.theta)
+    const { steps, trainMs } = await this.#passed(due, msOf)
     const round = cutAt(planned, steps)
-    const theta = inMemory(round.theta)
-    await this.#passed(trainMs, steps)
     this.#sabotage = sabotage(peer.name)
     if (this.#sabotage === 'engine-fails') throw new Error('the engine failed')
     const { gradient, loss, losses, inner } = await clock.result(
@@ -120,6 +121,10 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort'> {
     this.#cancel?.()
   }
 
+  cutShort(): void {
+    if (this.#cancel !== null) this.#cutShort?.()
+  }
+
   /** Encodes the latest round, with the fault that was drawn for it. */
   async code(uncoded: Uncoded, world: Pick<World, 'yieldToEventLoop'>): Promise<Coded> {
     const coded = await code(uncoded, world)
@@ -139,16 +144,26 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort'> {
   }
 
   /** Simulates the duration of local steps. Rejects if they are aborted. */
-  #passed(ms: number, steps: number): Promise<void> {
+  #passed(due: number, msOf: (steps: number) => number): Promise<{ steps: number; trainMs: number }> {
     const { clock } = this.parts
     const { account } = this.peer
     const beganAt = clock.now
     return new Promise((resolve, reject) => {
-      const cancel = clock.after(ms, () => {
-        this.#cancel = null
-        account.trained(ms, steps)
-        this.peer.whenAwake(resolve)
-      })
+      const endAfter = (steps: number) => {
+        const trainMs = msOf(steps)
+        return clock.after(Math.max(0, trainMs - (clock.now - beganAt)), () => {
+          this.#cancel = null
+          account.trained(trainMs, steps)
+          this.peer.whenAwake(() => resolve({ steps, trainMs }))
+        })
+      }
+      let cancel = endAfter(due)
+      this.#cutShort = () => {
+        let steps = 1
+        while (steps < due && beganAt + msOf(steps) < clock.now) steps++
+        cancel()
+        cancel = endAfter(steps)
+      }
       this.#cancel = () => {
         this.#cancel = null
         cancel()

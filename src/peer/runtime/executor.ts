@@ -111,6 +111,8 @@ export class Executor {
         return this.#apart.forget()
       case 'abort-training':
         return rounds.abort()
+      case 'cut-round-short':
+        return rounds.cutShort?.()
       case 'make-report':
         return duties.makeReport(effect)
       case 'publish-contribution':

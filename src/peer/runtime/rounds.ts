@@ -31,6 +31,7 @@ export type RoundRules = Pick<RunConfig, 'compression' | 'fragments'>
 /** A round, from its start until it has been reported. */
 export interface Attempt {
   aborted: boolean
+  isCutShort?: boolean
 }
 
 interface PendingContribution {
@@ -54,7 +55,7 @@ interface RunningRound {
 }
 
 export interface RoundParts {
-  readonly trainer: Pick<Trainer, 'train' | 'abort'>
+  readonly trainer: Pick<Trainer, 'train' | 'abort' | 'cutShort'>
   readonly code: (uncoded: Uncoded) => Promise<Coded>
   /** Makes room for a residual; in memory by default. */
   readonly newVector?: (length: number) => Promise<WritableVector>
@@ -137,6 +138,11 @@ export class Rounds implements Work {
     this.parts.trainer.abort()
   }
 
+  cutShort(): void {
+    this.#attempt.isCutShort = true
+    this.parts.trainer.cutShort?.()
+  }
+
   payload({ assignment, payload }: Manifest): Uint8Array | null {
     const kept = this.#kept.get(assignment)
     return kept?.manifest.payload === payload ? kept.bytes : null
@@ -206,6 +212,8 @@ export class Rounds implements Work {
     if (attempt.aborted) return null
     const round = { theta: start.position, shard, position, steps, ...(plan !== undefined && { plan }) }
     const result = this.#overlap.train(round, attempt, ({ step, loss, ms }) => {
+      // The trainer may not have had the round yet when it was told.
+      if (attempt.isCutShort) this.parts.trainer.cutShort?.()
       this.parts.dispatch({ type: 'stepped', assignment: id, step, loss, ms })
     })
     return { result, start: start.drift === null ? { drift: null } : start }

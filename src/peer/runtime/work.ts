@@ -23,6 +23,7 @@ export interface Work {
     codec: CodecName,
   ): void
   abort(): void
+  cutShort?(): void
   /** The payload of a finished contribution that has no verdict yet. */
   payload(manifest: Manifest): Uint8Array | null
   /** A finished contribution's payload by its hash, for peers that pull it. */

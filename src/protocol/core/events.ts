@@ -318,6 +318,8 @@ export type Effect =
     }
   | { readonly type: 'forget-apart' }
   | { readonly type: 'abort-training' }
+  /** End the round after the current step, and contribute what it has learned. */
+  | { readonly type: 'cut-round-short' }
   /** Encode the cluster's progress since its last report, as its contribution to a round of the upper swarm. */
   | {
       readonly type: 'make-report'

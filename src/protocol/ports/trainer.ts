@@ -253,6 +253,8 @@ export interface Trainer {
    */
   train(round: Round, onStep: (report: StepProgress) => void): Promise<RoundResult>
   abort(): void
+  /** Lets the running round end as usual after its current step. */
+  cutShort?(): void
   /** Restores a saved inner state after a restart. */
   restore(inner: InnerState<Vector>): Promise<void>
   /** The inner state once the current round is over, until the next one begins. */

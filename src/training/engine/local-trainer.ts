@@ -58,6 +58,7 @@ interface StepResult {
 /** Lets the caller watch and abort a round. */
 export interface RoundControl {
   isAborted(): boolean
+  isCutShort?(): boolean
   /** Blocks this thread; returns early if the round is aborted. */
   sleep(ms: number): void
   onStep(report: StepProgress): void
@@ -187,6 +188,7 @@ export class LocalTrainer {
         sent = gradient
         if (loss !== null) losses.push(loss)
         control.onStep({ step, loss: losses[losses.length - 1], learningRate, ms })
+        if (control.isCutShort?.()) break
       }
       if (control.isAborted()) throw new RoundAborted('aborted after the last step')
       const gradient = into ?? room ?? new Float32Array(this.#size)

@@ -82,6 +82,20 @@ describe('A split batch', () => {
       assert.ok(intervals.flatMap(Object.values).every(Number.isInteger), 'whole batches begin where rows do')
   })
 
+  it("ends the founder's long round when friends come, and counts it in full", async () => {
+    const { swarm, entries } = splitting(4, { startPeers: 1, stop: { steps: 300 } })
+    swarm.start('peer-0')
+    await swarm.run(8_000)
+    for (const friend of [1, 2, 3]) swarm.start(`peer-${friend}`)
+    await swarm.run()
+    const [first] = entries('apply')
+    const [planned, ...later] = entries('assign').map(({ assignment }) => assignment)
+    assert.deepEqual([planned.steps, first.assignment, first.weight], [30, planned.id, 1])
+    assert.ok(first.steps < 12, `${first.steps} steps`)
+    assert.ok(later.every(({ base, steps }) => base > 0 && steps < 20))
+    swarm.invariants.work.checkIntervals(swarm.invariants.ledger)
+  })
+
   it('tells a machine that would not help to stand by, until the other leaves', async () => {
     const devices = equals(2).map((device, i) => ({ ...device, secondsPerStep: [3, 0.1][i] }))
     const { swarm } = splitting(2, { replicas: 1, stop: { steps: 120 } }, { devices })

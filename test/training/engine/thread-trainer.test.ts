@@ -86,6 +86,14 @@ describe('A trainer in its thread', () => {
     assert.deepEqual((await trainer.train(next, ignore)).inner, (await other.train(next, ignore)).inner)
   })
 
+  it('cuts a round short with the result of its steps so far, and takes the next one whole', async () => {
+    const start = { theta: await trainer.initial(), shard: 0, position: 0 }
+    const { steps, gradient } = await trainer.train({ ...start, steps: 100_000 }, () => trainer.cutShort?.())
+    assert.deepEqual(gradient, (await other.train({ ...start, steps }, ignore)).gradient)
+    assert.ok(steps < 100_000)
+    assert.equal((await trainer.train({ ...start, steps: 3 }, ignore)).steps, 3)
+  })
+
   it('rejects a round that finished before it noticed the abort, and begins the next round afterwards', async () => {
     const deaf = await opened(tinySetup(), new URL('./deaf-thread.js', import.meta.url))
     // Large enough to be passed in shared memory.

@@ -159,6 +159,8 @@ export class TraceFormatter {
         return 'delete the own model'
       case 'abort-training':
         return 'stop training'
+      case 'cut-round-short':
+        return 'end the round after this step'
       case 'make-report':
         return `prepare the report for upper round ${effect.round.id}`
       case 'publish-contribution':

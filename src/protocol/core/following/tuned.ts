@@ -1,12 +1,13 @@
-// What a peer tells its user about the choices of the run's recipe.
+// How a peer follows the choices of the run's recipe, and tells its user about them.
 
+import { isCutShort } from '../../inner/round-plan.js'
 import { isLoop } from '../../swarmfile/external.js'
 import { isTimed } from '../../swarmfile/recipe.js'
 import { tunesOuter } from '../leading/recipe.js'
 import type { EntryOf } from '../ledger/entries.js'
 import type { Tuned } from '../reports.js'
 import type { PeerState } from '../state.js'
-import { changeWorker, report, type StepContext } from '../step-context.js'
+import { changeWorker, emit, report, type StepContext } from '../step-context.js'
 
 /** By the committed entries; null without a ledger, or without a choice in it. */
 export function tunedOf({ replica, setup: { run } }: PeerState): Tuned | null {
@@ -29,10 +30,12 @@ export function reportTuned(ctx: StepContext): void {
   if (tuned !== null) report(ctx, { type: 'tuned', index: ctx.state.replica?.ledger.index ?? 0, ...tuned })
 }
 
-/** Tells a worker's user of its share of a batch, once although the entry may arrive several times. */
-export function reportShare(ctx: StepContext, { index, batch: { share } }: EntryOf<'split'>): void {
+/** A worker gets another share of a batch. It acts once, although the entry may arrive several times. */
+export function takeShare(ctx: StepContext, { index, batch: { share } }: EntryOf<'split'>): void {
   const { worker, setup } = ctx.state
   if (index <= (worker.splitAt ?? 0) || setup.splitting === undefined) return
   changeWorker(ctx, { splitAt: index })
   report(ctx, { type: 'batch-share', share, conversations: share * setup.splitting.conversations })
+  if (worker.now.phase === 'training' && isCutShort(worker.now.assignment, share))
+    emit(ctx, { type: 'cut-round-short' })
 }

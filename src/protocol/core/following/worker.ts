@@ -33,7 +33,7 @@ import {
   unsettled,
 } from './offering.js'
 import { assignmentsOf } from './pulse.js'
-import { reportShare } from './tuned.js'
+import { takeShare } from './tuned.js'
 
 /** Acts on a ledger entry that concerns this worker. The same entry may arrive several times. */
 export function workerOnEntry(ctx: StepContext, entry: Entry): void {
@@ -50,7 +50,7 @@ export function workerOnEntry(ctx: StepContext, entry: Entry): void {
       if (entry.worker === self) onVerdict(ctx, entry.assignment, entry.kind, null)
       break
     case 'split':
-      if (entry.worker === self) reportShare(ctx, entry)
+      if (entry.worker === self) takeShare(ctx, entry)
       break
     case 'evict':
       if (entry.peer === self && isStaying(ctx)) rejoin(ctx, entry.reason)

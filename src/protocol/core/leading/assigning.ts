@@ -47,7 +47,7 @@ import {
 import { holdsLease, propose } from './proposals.js'
 import { tuneIfDue } from './recipe.js'
 import { expectedEnd, overheadsOf, speedOf, speedsMeasured } from './round-times.js'
-import { splitIfDue } from './splitting.js'
+import { awaitsLoneRound, splitIfDue } from './splitting.js'
 import { isWindingUp, stopIfDue } from './stop.js'
 import { keepBaseIfSuspect } from './watching.js'
 
@@ -190,6 +190,7 @@ export function assignIfDue(ctx: StepContext): void {
   stopIfDue(ctx)
   if (!mayAssign(ctx) || isWindingUp(ctx)) return
   splitIfDue(ctx)
+  if (awaitsLoneRound(ctx)) return
   const workers = (ctx.state.lead ?? lead).idle.filter((worker) => !lead.returning.includes(worker))
   if (!readyBroadcast(ctx, workers)) return
   tuneIfDue(ctx)

@@ -4,7 +4,7 @@
 import type { PeerId } from '../../../base/ids.js'
 import { memoized } from '../../../base/memoized.js'
 import { median, sum } from '../../../base/statistics.js'
-import type { Rates, RoundPlan } from '../../inner/round-plan.js'
+import { isCutShort, type Rates, type RoundPlan } from '../../inner/round-plan.js'
 import { type HomeText, homeWeight, sharesOfLargest } from '../../outer/home-shares.js'
 import { type Horizon, horizonOf, roundsLeft } from '../../outer/recipe/horizon.js'
 import { reasonFor } from '../../outer/recipe/reasons.js'
@@ -244,6 +244,9 @@ export function outerStepFor(
   const { open, version } = lead.head
   const byCount = { learningRate, momentum, isMilestone: (version + 1) % bufferSize === 0 }
   if (!isChosen(setup.run, 'outer.bufferSize')) return { weight: 1 / bufferSize, tuned: byCount }
+  // Newcomers have no part in a round that was cut short for them.
+  if (bufferSize === 1 && isCutShort({ plan }, lead.head.members[worker].batch?.share))
+    return { weight: 1, tuned: byCount }
   // Others have gone on for this many rounds without it, so it points the less where the model should go.
   const roundsLate = Math.max(0, staleness / bufferSize - 1 - setup.run.roundsAhead)
   // The others make up for a suspect.

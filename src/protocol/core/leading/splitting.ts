@@ -1,6 +1,7 @@
 // The leader splits the global batch among the workers, and again as they come, go or change their speed.
 
 import { median } from '../../../base/statistics.js'
+import { isCutShort } from '../../inner/round-plan.js'
 import { batchShares, soonestTeam } from '../../outer/recipe/global-batch.js'
 import { transferShare } from '../../outer/recipe/tuning.js'
 import { keepsFailing, type Member, openAssignmentsOf, presentMembers, standsBy } from '../ledger/ledger.js'
@@ -54,3 +55,14 @@ export function splitIfDue(ctx: StepContext): void {
   const idle = new Set([...lead.idle, ...recalled.map(({ id }) => id)])
   changeLead(ctx, { idle: [...idle].filter((id) => !standsBy(head.members[id])) })
 }
+
+/**
+ * Whether a lone worker is ending its long round for newcomers. They wait for that step: beside the whole round, they
+ * would use up much of a short run's data for a single outer step.
+ */
+export const awaitsLoneRound = ({ state: { lead, setup } }: StepContext): boolean =>
+  setup.splitting !== undefined &&
+  lead !== null &&
+  Object.values(lead.head.open).some((round) =>
+    isCutShort(round, lead.head.members[round.worker].batch?.share),
+  )

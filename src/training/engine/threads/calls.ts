@@ -18,7 +18,7 @@ import type { LocalTrainer } from '../local-trainer.js'
 /** Passed to the thread when it starts. */
 export interface ThreadSetup {
   readonly setup: TrainerSetup
-  /** One Int32 in shared memory: the id of the round that should stop, or CLOSING. Ids start at 1. */
+  /** In shared memory: the id of the round to abort, or CLOSING, and that of the round to cut short. Ids start at 1. */
   readonly aborted: Int32Array
 }
 

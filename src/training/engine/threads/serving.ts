@@ -112,6 +112,7 @@ function controlOf(id: number): RoundControl {
   const isAborted = () => isClosing() || Atomics.load(aborted, 0) === id
   return {
     isAborted,
+    isCutShort: () => Atomics.load(aborted, 1) === id,
     sleep: (ms) => {
       const seen = Atomics.load(aborted, 0)
       if (seen !== id && seen !== CLOSING) Atomics.wait(aborted, 0, seen, ms)

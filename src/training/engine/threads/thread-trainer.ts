@@ -59,7 +59,7 @@ class ThreadTrainer implements Trainer {
   info!: EngineInfo
   readonly opened: Promise<void>
   readonly #thread: ServiceThread<TrainingService, TrainingProgress>
-  readonly #aborted = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
+  readonly #aborted = new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT))
   /** The parameters at the start of the current round, which its result then overwrites. */
   readonly #theta = new SharedMemory()
   #rounds = 0
@@ -132,6 +132,10 @@ class ThreadTrainer implements Trainer {
 
   abort(): void {
     if (this.#running !== null && !this.#thread.hasEnded) this.#stop(this.#running)
+  }
+
+  cutShort(): void {
+    Atomics.store(this.#aborted, 1, this.#rounds)
   }
 
   restore({ m, v, updates }: InnerState<Vector>): Promise<void> {
