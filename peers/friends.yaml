@@ -1,5 +1,5 @@
 # Does every machine that joins make the model better, with nothing tuned? Every row has the same five minutes.
-#   skein lab peers/friends.yaml --corpus tinyshakespeare.txt     # about 55 minutes on 2 free cores; --quick: a minute
+#   skein lab peers/friends.yaml --corpus tinyshakespeare.txt     # about an hour on 2 free cores; --quick: a minute
 name: friends
 run:
   model: { kind: llama, preset: nano, width: 64, context: 64 }   # 75k parameters
@@ -23,18 +23,21 @@ sweep:
     - { machines: *added, start: trained }
     - { machines: sixteen in parallel, start: trained }
     - { machines: two, time: quarter }
-    - { machines: sixteen, time: half }
     - { job: million, start: trained }
-    - { job: &larger [long, million], machines: [two, sixteen] }
+    - { job: &larger [long, million], machines: two }
+    - { job: million, machines: sixteen }
     - { job: *larger, machines: *parallel }
     - { job: *larger, machines: *added }
-    - { job: long, machines: eight }
-    - { job: long, time: [half, quarter] }
+    - { job: long, machines: three, time: [half, quarter] }
+    - { job: long, machines: &many [eight, sixteen], time: [all, half] }
+    - { job: long, machines: *many, start: trained }
+    - { time: eighth, job: [short, million] }
+    - { time: eighth, machines: [one with AdamW, one, three] }
   quick:
     sweep.except:
       - { job: *larger }
       - { start: trained }
-      - { time: quarter }
+      - { time: [quarter, eighth] }
       - { machines: [one with AdamW, one], time: half }
       - { machines: [two, eight, sixteen] }
       - { machines: *parallel }
@@ -80,3 +83,4 @@ sweep:
       all: {}
       half: { run.stop.minutes: 2.5 }
       quarter: { run.stop.minutes: 1.25 }
+      eighth: { run.stop.minutes: 0.625 }
