@@ -42,7 +42,7 @@ function trainInTab({ setup, round }: Given): Promise<{ moment: number[]; meanLo
       if (error) reject(new Error(error.message))
       else if (result) resolve({ moment: [...(result.inner.m as Float32Array)], meanLoss: result.meanLoss })
     }
-    thread.postMessage({ workerData: { setup: { ...setup, tokens }, aborted: new Int32Array(1) } })
+    thread.postMessage({ workerData: { setup: { ...setup, tokens }, aborted: new Int32Array(2) } })
     thread.postMessage({ method: 'train', args: [{ ...round, theta: Float32Array.from(round.theta) }, 1] })
   })
 }
