@@ -95,7 +95,11 @@ describe('A fine-tune with adapters', () => {
   })
 
   it('is split between two peers, who read the data as often as one', async () => {
-    const two = ['peers=null', 'devices.count=2', 'run.startPeers=2'].flatMap((one) => ['--set', one])
+    // Beside steps this short, a busy machine would count as a slow link, and get long rounds and more epochs.
+    const two = ['peers=null', 'devices.count=2', 'run.startPeers=2', 'run.localSteps=3'].flatMap((one) => [
+      '--set',
+      one,
+    ])
     const records = recordsIn(
       (await skein('up', 'finetune', '--from', 'model', ...quick, ...two, '--out', 'two', '--json')).stdout,
     )
