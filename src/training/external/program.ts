@@ -130,7 +130,8 @@ export class TrainerProgram {
 
   /** Lets it fill a file with so many values. They can be read until that file is used again. */
   async fetch(name: FileName, length: number, request: (file: string) => Request): Promise<VectorHandle> {
-    const file = await open(this.pathOf(name), 'a')
+    // Windows does not let a file that is open for appending be given a length.
+    const file = await open(this.pathOf(name), constants.O_WRONLY | constants.O_CREAT)
     await file.truncate(length * Float32Array.BYTES_PER_ELEMENT).finally(() => file.close())
     await this.ask(request(this.pathOf(name)))
     return vectorIn({ file: this.pathOf(name), position: 0, length })
