@@ -11,6 +11,7 @@ import { baseBytes, baseLayout } from '../training/model/adapters/base-layout.js
 import { loraLayout } from '../training/model/adapters/lora.js'
 import type { Decoder } from '../training/model/pretrained/decoder.js'
 import { namesOf } from '../training/model/pretrained/tensors.js'
+import { checkNodeHolds } from './capacity.js'
 
 /** Without activations, which depend on the data and can be kept small. */
 const leastBytes = (decoder: Decoder, adapter?: AdapterConfig): number =>
@@ -46,7 +47,10 @@ export function checkCanFit(
   hasJoined = false,
 ): void {
   const [needed, available] = [leastBytes(decoder, adapter), usableMemory(maxMemory)]
-  if (needed <= available) return
+  if (needed <= available) {
+    if (adapter === undefined) checkNodeHolds(namesOf(decoder).layout.size)
+    return
+  }
   const [has, more] =
     available === maxMemory
       ? [`--max-memory allows only ${gigabytes(available)}`, 'allow more with --max-memory']

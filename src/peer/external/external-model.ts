@@ -14,6 +14,7 @@ import {
   tensorDifference,
   tensorsSchema,
 } from '../../training/model/external.js'
+import { checkCapacity } from '../capacity.js'
 import { baseModelIn } from '../checkpoints/origin.js'
 import { corpusReports } from '../dataset/corpus-reports.js'
 import { bytesNamed, type CorpusFetch, fetchFromMembers } from '../dataset/fetched-corpus.js'
@@ -58,6 +59,7 @@ export async function foundExternal(
     const { size } = sizesOfTensors(tensors).layout
     if (size === 0)
       throw new UserError('usage', 'no parameter of the model requires a gradient', 'unfreeze those to train')
+    await checkCapacity(run, size, options.folder, starting.reporter)
     await keep(tensors, base, options)
     const start = { tensors: contentName(tensorBytes(tensors)) }
     if (base === null) return { tensors, program, start }
@@ -84,6 +86,7 @@ export async function joinExternal(
     stored ??
     (await fetchFromMembers(starting, { kind: 'tensors' }, hash(content), { atMost: MAX_TENSORS_BYTES }))
   const tensors = tensorsSchema.parse(JSON.parse(new TextDecoder().decode(bytes)))
+  await checkCapacity(run, sizesOfTensors(tensors).layout.size, options.folder, starting.reporter)
   if (options.role === 'holder') {
     const { adapter } = run
     await keep(tensors, isLoop(run) ? null : { folder: checkpoints, from: warmStartFrom, adapter }, options)
