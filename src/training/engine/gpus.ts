@@ -46,7 +46,11 @@ export function showOnlyGpu(device: number | null, env = process.env): () => voi
 const TIMEOUT_MS = 5000
 
 const askDriver = (query: readonly string[]): string =>
-  execFileSync('nvidia-smi', query, { timeout: TIMEOUT_MS, stdio: ['ignore', 'pipe', 'ignore'] }).toString()
+  execFileSync('nvidia-smi', query, {
+    timeout: TIMEOUT_MS,
+    stdio: ['ignore', 'pipe', 'ignore'],
+    windowsHide: true,
+  }).toString()
 
 /**
  * Free memory of an NVIDIA GPU in bytes. Null if there is

@@ -1,6 +1,8 @@
 // Selecting GPUs by index, when only some of them are visible to the process.
 import assert from 'node:assert/strict'
 import { freeGpuMemory, gpuName, showOnlyGpu } from '../../../src/training/engine/gpus.js'
+import { providerForGpu } from '../../../src/training/engine/onnx/providers.js'
+import { withFiles } from '../../data/files.js'
 
 describe('A GPU selected by index', () => {
   it('is one of those visible to the process, numbered as in nvidia-smi', () => {
@@ -71,4 +73,19 @@ describe('The free memory of a GPU', () => {
       null,
     )
   })
+})
+
+describe('The provider for a GPU on Linux', () => {
+  for (const [device, arch, provider] of [
+    ['nvidia0', 'x64', 'cuda'],
+    ['nvidia13', 'x64', 'cuda'],
+    ['nvidia5', 'arm64', 'webgpu'],
+    ['dri/renderD129', 'x64', 'webgpu'],
+    ['dxg', 'x64', 'webgpu'],
+    ['nvidiactl', 'x64', null],
+  ] as const)
+    it(`is ${provider} with only /dev/${device} on ${arch}`, () =>
+      withFiles({ [device]: '' }, async (devices) =>
+        assert.equal(providerForGpu({ platform: 'linux', arch }, devices), provider),
+      ))
 })

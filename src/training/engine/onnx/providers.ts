@@ -123,9 +123,14 @@ export function simplified({ message }: Error): Pick<UnusableEngine, 'why' | 'me
  * The best provider for the GPU that the system reports; null if it reports none. WebGPU could then only be
  * emulated on the CPU, and probing it would make the graphics library print warnings.
  */
-export function providerForGpu(): GpuProvider | null {
-  if (process.platform !== 'linux') return 'webgpu'
-  if (existsSync('/dev/nvidia0')) return process.arch === 'x64' ? 'cuda' : 'webgpu'
-  const isThere = existsSync('/dev/dri') && readdirSync('/dev/dri').some((name) => name.startsWith('renderD'))
-  return isThere || existsSync('/dev/dxg') ? 'webgpu' : null
+export function providerForGpu(
+  { platform, arch }: Pick<NodeJS.Process, 'platform' | 'arch'> = process,
+  devices = '/dev',
+): GpuProvider | null {
+  if (platform !== 'linux') return 'webgpu'
+  const has = (folder: string, name: RegExp) =>
+    existsSync(folder) && readdirSync(folder).some((one) => name.test(one))
+  // In a container, a GPU keeps the number that it has on the host.
+  if (has(devices, /^nvidia\d+$/)) return arch === 'x64' ? 'cuda' : 'webgpu'
+  return has(`${devices}/dri`, /^renderD/) || has(devices, /^dxg$/) ? 'webgpu' : null
 }
