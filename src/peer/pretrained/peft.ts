@@ -77,7 +77,7 @@ const configSchema = z.looseObject({
   lora_alpha: z.number().positive().default(8),
   use_rslora: z.boolean().nullish(),
   // The others change the base when they start.
-  init_lora_weights: z.literal([true, false, 'gaussian', 'eva', 'orthogonal']).optional(),
+  init_lora_weights: z.literal([true, false, 'gaussian', 'eva', 'orthogonal', 'nora', 'mica']).optional(),
   use_dora: unset,
   rank_pattern: unset,
   alpha_pattern: unset,

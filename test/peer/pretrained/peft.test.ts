@@ -43,6 +43,13 @@ describe('A folder of PEFT', () => {
     assert.equal((await openPeft((await saved({ use_rslora: true })).folder)).adapters.adapter.alpha, 12)
   })
 
+  it('is read after any initialization that leaves the base as it is', async () => {
+    for (const way of ['gaussian', 'nora', 'mica']) {
+      const { folder, theta } = await saved({ init_lora_weights: way })
+      assert.deepEqual((await openPeft(folder)).adapters, { adapter, theta })
+    }
+  })
+
   it('is fetched from Hugging Face', async () => {
     const { folder } = await saved()
     const files = Object.fromEntries(
