@@ -4,11 +4,28 @@ import { join } from 'node:path'
 import type { DataFile } from '../data-file.js'
 import { writeToCache } from './cache.js'
 
-/**
- * An interruption loses at most one block; large enough to use the full speed of a connection with high
- * latency.
- */
+/** An interruption loses only the blocks that are on their way. */
 export const blockBytes = 8 * 2 ** 20
+
+/** Each block waits for a redirect and a second request, during which the others keep the connection busy. */
+const blocksAtOnce = 4
+
+/** Reads a whole file in order, several blocks at a time. */
+export async function* readAhead({ bytes, read }: DataFile): AsyncGenerator<Uint8Array> {
+  const coming: Promise<Uint8Array>[] = []
+  try {
+    for (let at = 0; at < bytes; at += blockBytes) {
+      const block = read(at, Math.min(bytes, at + blockBytes))
+      // Its failure is thrown when its turn comes.
+      block.catch(() => {})
+      if (coming.push(block) === blocksAtOnce) yield coming.shift()!
+    }
+    yield* coming
+  } finally {
+    // What still arrives after a failure is kept for the next attempt.
+    await Promise.allSettled(coming)
+  }
+}
 
 export interface ServedFile {
   readonly name: string

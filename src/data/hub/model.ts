@@ -15,7 +15,7 @@ import {
   weightsAmong,
 } from '../model-formats.js'
 import { copyToCache, writeToCache } from './cache.js'
-import { blockBytes, cachedFile } from './cached-file.js'
+import { cachedFile, readAhead } from './cached-file.js'
 import { contentsOf, type Needed } from './contents.js'
 import type { Caches, HubEndpoint } from './endpoint.js'
 import type { Fetching, HubListener } from './hub.js'
@@ -203,14 +203,13 @@ async function isIntact(copy: DataFile, file: ListedFile): Promise<boolean> {
 
 /** Streams a file. @returns whether it has its hash: that of git, or SHA-256 for large files */
 async function* hashed(
-  { read }: DataFile,
+  source: DataFile,
   { bytes, id, isUnhashed }: ListedFile,
 ): AsyncGenerator<Uint8Array, boolean> {
   const isLarge = id.length === 64
   const hash = createHash(isLarge ? 'sha256' : 'sha1')
   if (!isLarge) hash.update(`blob ${bytes}\0`)
-  for (let at = 0; at < bytes; at += blockBytes) {
-    const block = await read(at, Math.min(bytes, at + blockBytes))
+  for await (const block of readAhead(source)) {
     hash.update(block)
     yield block
   }

@@ -23,6 +23,8 @@ export function withRetries(
   wait: (ms: number, signal?: AbortSignal) => Promise<void> = (ms, signal) =>
     setTimeout(ms, undefined, { signal }),
 ): typeof fetch {
+  // Requests that wait at the same time share one warning.
+  let waiting = 0
   return async (input, init) => {
     let waitedMs = 0
     for (let tries = 0; ; tries++) {
@@ -33,8 +35,8 @@ export function withRetries(
       const ms = Math.max(askedMs, leastMs * 2 ** tries)
       const { host } = new URL(answer.url)
       if (waitedMs + ms > maxWaitMs) throw tooLong(host, ms)
-      warn(`${host} is busy: trying again in ${seconds(ms)}.`)
-      await wait(ms, stop)
+      if (waiting++ === 0) warn(`${host} is busy: trying again in ${seconds(ms)}.`)
+      await wait(ms, stop).finally(() => waiting--)
       waitedMs += ms
     }
   }

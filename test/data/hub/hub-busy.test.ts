@@ -48,6 +48,18 @@ describe('A hub that is busy', () => {
     assert.deepEqual(waits, [250, 500, 1_000, 2_000])
   })
 
+  it('is reported once for requests that wait together', async () => {
+    server.busy.push([429, { 'retry-after': '7' }], [429, { 'retry-after': '7' }])
+    const waiting: (() => void)[] = []
+    const untilBothWait = () =>
+      new Promise<void>((resolve) => {
+        if (waiting.push(resolve) === 2) for (const wake of waiting) wake()
+      })
+    const ask = withRetries(fetch, { warn: (message) => warnings.push(message) }, 250, untilBothWait)
+    await Promise.all([ask(server.endpoint), ask(server.endpoint)])
+    assert.equal(warnings.length, 1)
+  })
+
   it('is not waited for longer than ten minutes', () =>
     withFiles({}, async (folder) => {
       assert.equal(maxWaitMs, 600_000)

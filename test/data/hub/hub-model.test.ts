@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { UserError } from '../../../src/base/user-error.js'
-import { blockBytes } from '../../../src/data/hub/cached-file.js'
+import { blockBytes, readAhead } from '../../../src/data/hub/cached-file.js'
 import { fetchedFrom, fetchModel } from '../../../src/data/hub/model.js'
 import { hubModel } from '../../../src/data/hub/reference.js'
 import { withFiles } from '../files.js'
@@ -112,19 +112,32 @@ describe('A model of the hub', () => {
       )
     }))
 
+  it('is read four blocks at a time, and in order even if later ones arrive or fail first', async () => {
+    const waiting: (() => void)[] = []
+    let most = 0
+    const read = async (start: number) => {
+      await new Promise<void>((arrive) => {
+        most = Math.max(most, waiting.push(arrive))
+        setImmediate(() => waiting.pop()?.())
+      })
+      if (start === 6 * blockBytes) throw new Error('cut off')
+      return Uint8Array.of(start / blockBytes)
+    }
+    const taken: number[] = []
+    await assert.rejects(async () => {
+      for await (const [index] of readAhead({ name: 'weights', bytes: 9 * blockBytes, read }))
+        taken.push(index)
+    }, /cut off/)
+    assert.deepEqual([taken, most, waiting], [[0, 1, 2, 3, 4, 5], 4, []])
+  })
+
   it('resumes an interrupted download', () =>
     withHub(made, async (fetch, server) => {
       // The second block and all that try it again.
       const first = `0-${blockBytes - 1}`
-      await assert.rejects(
-        async () => {
-          const fetching = fetch('hf://geese/tiny')
-          while (!server.ranges.includes(first)) await new Promise(setImmediate)
-          server.broken = 5
-          await fetching
-        },
-        refusal(/tiny\/model\.safetensors stopped/),
-      )
+      server.broken = 5
+      server.brokenFrom = blockBytes
+      await assert.rejects(fetch('hf://geese/tiny'), refusal(/tiny\/model\.safetensors stopped/))
       server.broken = 0
       const folder = await fetch('hf://geese/tiny')
       assert.ok(existsSync(join(folder, 'config.json')))

@@ -63,6 +63,8 @@ export class HubServer {
   requests = 0
   /** Number of downloads to cut off before they are complete. */
   broken = 0
+  /** Ranges that start before this byte are never cut off. */
+  brokenFrom = 0
   /** The next answers, each with only a status and headers. */
   readonly busy: [status: number, headers: Readonly<Record<string, string>>][] = []
   readonly #server: Server
@@ -167,7 +169,7 @@ export class HubServer {
     })
     if (isProbe) return void response.end(part)
     this.ranges.push(`${first}-${last}`)
-    if (this.broken === 0) return void response.end(part)
+    if (this.broken === 0 || first < this.brokenFrom) return void response.end(part)
     this.broken -= 1
     response.write(part.subarray(0, part.length >> 1), () => response.destroy())
   }
