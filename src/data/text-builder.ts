@@ -1,4 +1,5 @@
 // Collects the documents of a corpus in memory, or in a file once they grow too large.
+import { randomUUID } from 'node:crypto'
 import { closeSync, mkdirSync, openSync, readSync, rmSync, writeSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
@@ -84,9 +85,6 @@ const noWindow = { begin: 0, bytes: new Uint8Array(0) }
 export const textCacheFolder = ({ XDG_CACHE_HOME }: NodeJS.ProcessEnv): string =>
   join(XDG_CACHE_HOME || join(homedir(), '.cache'), 'skein', 'texts')
 
-/** Number of files created by this process. */
-let made = 0
-
 /** A text in an unlinked file, whose disk space is freed once the text is no longer used. */
 class TextInFile implements Text {
   length = 0
@@ -101,7 +99,7 @@ class TextInFile implements Text {
   }
 
   static make(folder = textCacheFolder(process.env)): TextInFile {
-    const path = join(folder, `${process.pid}-${made++}.text`)
+    const path = join(folder, `${randomUUID()}.text`)
     try {
       mkdirSync(folder, { recursive: true })
       const file = openSync(path, 'w+')

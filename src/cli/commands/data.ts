@@ -1,5 +1,6 @@
 // `skein data PATH`: shows how a text is read, before anyone trains on it.
 
+import { randomUUID } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type Command, Option } from 'commander'
@@ -66,7 +67,7 @@ export function addData(program: Command, { io }: CommandContext): void {
         look = one
       }
       // Not shared with runs: how many tokens a run holds out depends on its model.
-      const texts = join(textCacheFolder(process.env), `look-${process.pid}`)
+      const texts = join(textCacheFolder(process.env), `look-${randomUUID()}`)
       try {
         await withProgress(io, `reading ${corpus}`, (progress) => {
           const listener: CorpusListener = {

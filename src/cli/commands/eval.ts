@@ -1,5 +1,6 @@
 // `skein eval RUN-FOLDER --corpus PATH`: how well a trained model predicts a text or classifies samples.
 
+import { randomUUID } from 'node:crypto'
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Command } from 'commander'
@@ -156,7 +157,7 @@ async function keepTokens(bytes: number, tokens: AsyncIterable<TokenArray>): Pro
   if (bytes <= maxBytesInMemory) return inMemory(tokens)
   const folder = textCacheFolder(process.env)
   await mkdir(folder, { recursive: true })
-  const writer = await TokenWriter.open(join(folder, `${process.pid}.tokens`))
+  const writer = await TokenWriter.open(join(folder, `${randomUUID()}.tokens`))
   try {
     return await writer.write(tokens)
   } finally {

@@ -44,8 +44,8 @@ export class LabFolder {
         `the folder ${path} contains something other than a lab's runs`,
         'choose another folder with --out',
       )
-    const lock = await lockFolder(join(path, lockFile), (pid) => ({
-      message: `another lab is already running in ${path} (process ${pid})`,
+    const lock = await lockFolder(join(path, lockFile), ({ pid, where }) => ({
+      message: `another lab is already running in ${path} (process ${pid}${where})`,
       remedy: 'wait until it has finished, or choose another folder with --out',
     }))
     const folder = new LabFolder(path, lock)

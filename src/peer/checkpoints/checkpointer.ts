@@ -207,7 +207,7 @@ export class Checkpointer implements BestStore {
     const endMs = this.#now() + patienceMs
     for (;;) {
       const lock = await tryLock(join(this.parts.folder, 'writer'))
-      if (typeof lock !== 'number') return lock
+      if ('release' in lock) return lock
       if (!waits || this.#now() > endMs) return null
       await after(lookAgainMs)
     }

@@ -1,8 +1,8 @@
 // Atomic file writes: write to a temporary file, fsync it, rename it into place, then fsync the folder.
-import { type FileHandle, link, open, readdir, rename, rm } from 'node:fs/promises'
+import { type FileHandle, link, open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { retryIfLocked } from '../../base/node/retry-if-locked.js'
-import { isRunning } from './process-identity.js'
+import { isRunning, pidScope } from './process-identity.js'
 import { errorCode, storeError } from './store-error.js'
 
 /** Maximum bytes per write. The system's limit is 2 GiB; smaller pieces let other writes in between. */
@@ -10,8 +10,10 @@ const pieceBytes = 16 * 2 ** 20
 const minHoleBytes = 2 ** 20
 /** Readable by all, writable by the owner: the usual mode of a file. */
 const usualMode = 0o644
-/** The process id and a counter keep the temporary names of concurrent writers apart. */
-const temporaryName = /\.(\d+)-\d+\.tmp$/
+/** The pid's scope, which earlier releases omit, the pid and a counter keep the names of concurrent writers apart. */
+const temporaryName = /\.(?:([0-9a-f]{8})-)?(\d+)-\d+\.tmp$/
+/** Another machine's file is abandoned once it has not changed for this long. Syncing gigabytes can take minutes. */
+const abandonedMs = 15 * 60_000
 
 type Pieces = Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 
@@ -93,9 +95,9 @@ export const isZeros = (bytes: Uint8Array): boolean =>
   bytes[0] === 0 && Buffer.compare(bytes.subarray(1), bytes.subarray(0, -1)) === 0
 
 /** A name beside `path` that no other writer uses and that `sweepTemporary` recognises. */
-function temporaryPath(path: string): string {
+export function temporaryPath(path: string): string {
   named += 1
-  return `${path}.${process.pid}-${named}.tmp`
+  return `${path}.${pidScope()}-${process.pid}-${named}.tmp`
 }
 
 /** Writes all bytes, at the handle's current position or starting at `position`. */
@@ -135,13 +137,17 @@ export async function sweepTemporary(folder: string): Promise<void> {
     for (const name of await readdir(folder)) {
       const writer = temporaryName.exec(name)
       const path = join(folder, name)
-      if (writer !== null && !isBeingWritten(path, Number(writer[1]))) await rm(path, { force: true })
+      if (writer !== null && !(await isBeingWritten(path, Number(writer[2]), writer[1])))
+        await rm(path, { force: true })
     }
   } catch (error) {
     throw storeError('clean', folder, error)
   }
 }
 
-/** An earlier process may have had this one's pid, so this process checks its own list of files. */
-const isBeingWritten = (path: string, writer: number): boolean =>
-  writer === process.pid ? beingWritten.has(path) : isRunning(writer)
+async function isBeingWritten(path: string, writer: number, scope = pidScope()): Promise<boolean> {
+  // An earlier process may have had this one's pid, so this process checks its own list of files.
+  if (scope === pidScope()) return writer === process.pid ? beingWritten.has(path) : isRunning(writer)
+  const found = await stat(path).catch(() => null)
+  return found === null || Date.now() - found.mtimeMs < abandonedMs
+}

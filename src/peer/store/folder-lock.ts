@@ -1,14 +1,19 @@
 // Locks a folder, a peer's or a lab's, so that only one process uses it at a time.
-import { readFile, rm } from 'node:fs/promises'
+import { open, rm, utimes } from 'node:fs/promises'
+import { hostname } from 'node:os'
 import { dirname } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { createFileOnce } from './atomic.js'
-import { isRunning, isSameProcess, processIdentity } from './process-identity.js'
+import { isRunning, isSameProcess, pidScope, processIdentity } from './process-identity.js'
 import { errorCode, StoreError, storeError } from './store-error.js'
 import { ensureFolder } from './versioned-files.js'
 
 /** How long another process may take to remove a stale lock before this one looks again: a few writes. */
 const takeoverMs = 10
+const turnMs = 200
+/** Other machines cannot look up the owner's pid. For them a lock is a lease, which the owner renews by touching it. */
+const renewMs = 2_000
+export const leaseMs = 60_000
 
 export interface FolderLock {
   /** Lets another process use the folder. */
@@ -18,43 +23,78 @@ export interface FolderLock {
 interface Owner {
   readonly pid: number
   readonly identity: string | null
+  /** Earlier releases wrote neither of these. */
+  readonly scope?: string
+  readonly host?: string
+}
+
+interface LockFile {
+  readonly text: string
+  readonly renewedMs: number
+}
+
+export interface LockHolder {
+  readonly pid: number
+  /** For messages: " on HOST" for another machine or container, and otherwise empty. */
+  readonly where: string
+  readonly renewedMs: number
 }
 
 /**
  * Locks a folder, creating it if necessary. A stale lock left by a dead process is taken over.
  *
- * @param refusal the error to report if a running process, whose pid it receives, holds the lock
+ * @param refusal the error to report if a running process holds the lock
  * @throws StoreError in that case
  */
 export async function lockFolder(
   lockPath: string,
-  refusal: (pid: number) => { readonly message: string; readonly remedy: string },
+  refusal: (holder: LockHolder) => { readonly message: string; readonly remedy: string },
 ): Promise<FolderLock> {
-  const lock = await tryLock(lockPath)
-  if (typeof lock !== 'number') return lock
+  let lock = await tryLock(lockPath)
+  // A restarted container finds its predecessor's lease. Only a renewal shows that the owner is alive.
+  const first = 'pid' in lock && lock.where !== '' ? lock.renewedMs : null
+  while ('pid' in lock && lock.renewedMs === first) {
+    await setTimeout(turnMs)
+    lock = await tryLock(lockPath)
+  }
+  if ('release' in lock) return lock
   const { message, remedy } = refusal(lock)
   throw new StoreError(lockPath, message, remedy)
 }
 
 /**
- * Like `lockFolder`, but returns the pid of the running process that holds the lock instead of throwing.
+ * Like `lockFolder`, but returns the running process that holds the lock instead of throwing.
  * @throws StoreError
  */
-export async function tryLock(lockPath: string): Promise<FolderLock | number> {
+export async function tryLock(lockPath: string): Promise<FolderLock | LockHolder> {
   await ensureFolder(dirname(lockPath))
-  const own: Owner = { pid: process.pid, identity: processIdentity(process.pid) }
-  const bytes = new TextEncoder().encode(JSON.stringify(own))
+  const own: Owner = {
+    pid: process.pid,
+    identity: processIdentity(process.pid),
+    scope: pidScope(),
+    host: hostname(),
+  }
+  const text = JSON.stringify(own)
+  const bytes = new TextEncoder().encode(text)
   while (!(await createFileOnce(lockPath, bytes))) {
     const found = await readLock(lockPath)
     if (found === null) continue
-    const owner = ownerOf(found)
-    if (owner !== null && isAlive(owner)) return owner.pid
-    await discard(lockPath, found, bytes)
+    const holder = holderOf(found)
+    if (holder !== null) return holder
+    await discard(lockPath, found.text, bytes)
   }
-  return { release: () => remove(lockPath) }
+  // A disk that fails is reported by the writes that the lock protects.
+  const renewing = setInterval(
+    () => utimes(lockPath, new Date(), new Date()).catch(() => {}),
+    renewMs,
+  ).unref()
+  return {
+    release() {
+      clearInterval(renewing)
+      return removeIf(lockPath, text)
+    },
+  }
 }
-
-const turnMs = 200
 
 /**
  * Waits until no other process is doing the same work.
@@ -70,7 +110,7 @@ export async function waitForLock(
   for (let isWaiting = false; ; isWaiting = true) {
     stop?.throwIfAborted()
     const lock = await tryLock(lockPath)
-    if (typeof lock !== 'number') return () => lock.release()
+    if ('release' in lock) return () => lock.release()
     if (!isWaiting) waits()
     await setTimeout(turnMs)
   }
@@ -78,33 +118,45 @@ export async function waitForLock(
 
 /** Locks a peer's folder. @throws StoreError if a running process holds it */
 export const lockPeer = (lockPath: string, peer: string): Promise<FolderLock> =>
-  lockFolder(lockPath, (pid) => ({
-    message: `peer ${peer} is already running as process ${pid} (${lockPath})`,
-    remedy: `stop that process (kill ${pid}) and continue with --resume, or choose another folder with --out`,
+  lockFolder(lockPath, ({ pid, where }) => ({
+    message: `peer ${peer} is already running as process ${pid}${where} (${lockPath})`,
+    remedy: `stop that process${where} (kill ${pid}) and continue with --resume, or choose another folder with --out`,
   }))
 
 /**
- * The pid of the running process that holds a peer's folder; null if there is none.
+ * The running process that holds a peer's folder; null if there is none.
  *
  * @throws StoreError if the lock cannot be read
  */
-export async function lockHolder(lockPath: string): Promise<number | null> {
+export async function lockHolder(lockPath: string): Promise<LockHolder | null> {
   const found = await readLock(lockPath)
-  const owner = found === null ? null : ownerOf(found)
-  return owner !== null && isAlive(owner) ? owner.pid : null
+  return found === null ? null : holderOf(found)
 }
 
-function isAlive({ pid, identity }: Owner): boolean {
-  if (!isRunning(pid)) return false
-  return identity === null || isSameProcess(pid, identity)
+/** Null if the lock is stale. */
+function holderOf({ text, renewedMs }: LockFile): LockHolder | null {
+  const owner = ownerOf(text)
+  if (owner === null) return null
+  const { pid, identity, scope = pidScope(), host } = owner
+  // After a reboot, the clock may be far behind.
+  if (scope !== pidScope())
+    return Math.abs(Date.now() - renewedMs) < leaseMs ? { pid, where: ` on ${host}`, renewedMs } : null
+  const isAlive = isRunning(pid) && (identity === null || isSameProcess(pid, identity))
+  return isAlive ? { pid, where: '', renewedMs } : null
 }
 
 /** Null if the lock has been released meanwhile. */
-async function readLock(lockPath: string): Promise<string | null> {
+async function readLock(lockPath: string): Promise<LockFile | null> {
   try {
-    return await readFile(lockPath, 'utf8')
+    // NFS refreshes the time of a file when it is opened, while `stat` of a path may answer from a cache.
+    const file = await open(lockPath)
+    try {
+      return { text: await file.readFile('utf8'), renewedMs: (await file.stat()).mtimeMs }
+    } finally {
+      await file.close()
+    }
   } catch (error) {
-    if (errorCode(error) === 'ENOENT') return null
+    if (errorCode(error) === 'ENOENT' || errorCode(error) === 'ESTALE') return null
     throw storeError('read', lockPath, error)
   }
 }
@@ -113,7 +165,9 @@ async function readLock(lockPath: string): Promise<string | null> {
 function ownerOf(text: string): Owner | null {
   try {
     const owner = JSON.parse(text) as Partial<Owner> | null
-    return typeof owner?.pid === 'number' ? { pid: owner.pid, identity: owner.identity ?? null } : null
+    return typeof owner?.pid === 'number'
+      ? { ...owner, pid: owner.pid, identity: owner.identity ?? null }
+      : null
   } catch {
     return null
   }
@@ -128,16 +182,19 @@ async function discard(lockPath: string, dead: string, own: Uint8Array): Promise
   const guard = `${lockPath}.takeover`
   if (await createFileOnce(guard, own)) {
     try {
-      if ((await readLock(lockPath)) === dead) await remove(lockPath)
+      await removeIf(lockPath, dead)
     } finally {
       await remove(guard)
     }
     return
   }
   const found = await readLock(guard)
-  const owner = found === null ? null : ownerOf(found)
-  if (found !== null && (owner === null || !isAlive(owner))) await remove(guard)
+  if (found !== null && holderOf(found) === null) await remove(guard)
   await setTimeout(takeoverMs)
+}
+
+async function removeIf(lockPath: string, text: string): Promise<void> {
+  if ((await readLock(lockPath))?.text === text) await remove(lockPath)
 }
 
 async function remove(lockPath: string): Promise<void> {

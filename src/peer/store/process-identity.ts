@@ -1,7 +1,27 @@
 // Tells which process a pid refers to: pids are reused, after a restart of the machine or container at once.
 import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { createHash } from 'node:crypto'
+import { readFileSync, readlinkSync } from 'node:fs'
+import { hostname } from 'node:os'
 import { errorCode } from './store-error.js'
+
+const bootId = (): string => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
+
+let scope: string | undefined
+
+/** Eight hex digits for the machine or container in which pids mean the same as here. Others may share its folders. */
+export function pidScope(): string {
+  scope ??= createHash('sha256').update(scopeName()).digest('hex').slice(0, 8)
+  return scope
+}
+
+function scopeName(): string {
+  try {
+    return `${bootId()} ${readlinkSync('/proc/self/ns/pid')}`
+  } catch {
+    return hostname()
+  }
+}
 
 /** Whether a process with this pid is running. Zombies don't count: containers may never reap them. */
 export function isRunning(pid: number): boolean {
@@ -21,7 +41,7 @@ export function isRunning(pid: number): boolean {
  */
 export function processIdentity(pid: number): string | null {
   try {
-    const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
+    const boot = bootId()
     const fields = statFields(pid)
     return fields === null ? null : `${boot}:${fields[19]}`
   } catch {
@@ -53,7 +73,12 @@ export function startedMs(pid: number, platform: NodeJS.Platform = process.platf
       : ['ps', ['-o', 'lstart=', '-p', `${pid}`]]
   try {
     const env = { ...process.env, LC_ALL: 'C' }
-    const told = execFileSync(program, args, { env, timeout: ASKING_MS, stdio: ['ignore', 'pipe', 'ignore'] })
+    const told = execFileSync(program, args, {
+      env,
+      timeout: ASKING_MS,
+      stdio: ['ignore', 'pipe', 'ignore'],
+      windowsHide: true,
+    })
     const ms = Date.parse(told.toString().trim())
     return Number.isNaN(ms) ? null : ms
   } catch {

@@ -74,7 +74,7 @@ describe('A keeper of the model', () => {
   it('does not rewrite what another peer in the folder has written, and waits while it writes', async () => {
     const [one, other] = [keeper(), keeper()]
     const writer = await tryLock(join(folder, 'writer'))
-    assert.ok(typeof writer !== 'number')
+    assert.ok('release' in writer)
     one.kept.offer(3, async () => values)
     other.kept.offer(3, async () => values)
     const closed = Promise.all([one.kept.close(), other.kept.close()])

@@ -1,10 +1,15 @@
 // Atomic writes, on real disks and on full ones.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { readdir, readFile, stat, writeFile } from 'node:fs/promises'
+import { readdir, readFile, stat, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { UserError } from '../../../src/base/user-error.js'
-import { createFileOnce, sweepTemporary, writeFileAtomically } from '../../../src/peer/store/atomic.js'
+import {
+  createFileOnce,
+  sweepTemporary,
+  temporaryPath,
+  writeFileAtomically,
+} from '../../../src/peer/store/atomic.js'
 import { StoreError, storeError } from '../../../src/peer/store/store-error.js'
 import { failure, withFolder, withHandleMethod, withSmallDisk } from './folders.js'
 
@@ -141,6 +146,7 @@ describe('A sweep', () => {
       const names = [
         'a',
         'a.tmp',
+        temporaryPath('a'),
         `a.${deadProcess()}-1.tmp`,
         `b.${process.pid}-999999.tmp`,
         `c.${process.ppid}-1.tmp`,
@@ -148,6 +154,15 @@ describe('A sweep', () => {
       for (const name of names) await writeFile(join(folder, name), '')
       await sweepTemporary(folder)
       assert.deepEqual((await readdir(folder)).sort(), ['a', 'a.tmp', `c.${process.ppid}-1.tmp`].sort())
+    }))
+
+  it("removes another machine's file only when it has stopped changing", () =>
+    withFolder(async (folder) => {
+      const [fresh, old] = [1, 2].map((count) => `base.00000000-${deadProcess()}-${count}.tmp`)
+      for (const name of [fresh, old]) await writeFile(join(folder, name), '')
+      await utimes(join(folder, old), 0, new Date(Date.now() - 3_600_000))
+      await sweepTemporary(folder)
+      assert.deepEqual(await readdir(folder), [fresh])
     }))
 
   it('leaves alone what this process is writing', () =>

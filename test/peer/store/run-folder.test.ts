@@ -3,11 +3,11 @@ import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
-import { chmod, mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { chmod, mkdir, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { UserError } from '../../../src/base/user-error.js'
-import { lockPeer } from '../../../src/peer/store/folder-lock.js'
+import { leaseMs, lockHolder, lockPeer } from '../../../src/peer/store/folder-lock.js'
 import { loadOrCreateKey } from '../../../src/peer/store/identity.js'
 import { processIdentity } from '../../../src/peer/store/process-identity.js'
 import { chooseRunFolder, discardUnstarted, laterRun } from '../../../src/peer/store/run-folder.js'
@@ -142,6 +142,40 @@ describe("A peer's lock", () => {
       await (await lockPeer(path, 'bob')).release()
     })
   })
+
+  /** No process here has this pid. */
+  const foreign = JSON.stringify({
+    pid: 2 ** 30,
+    identity: 'another boot:1',
+    scope: '00000000',
+    host: 'node7',
+  })
+
+  it('held on another machine is respected while it is renewed', () =>
+    withFolder(async (folder) => {
+      const path = join(folder, 'lock')
+      const renewed = await lockPeer(path, 'bob')
+      await writeFile(path, foreign)
+      await assert.rejects(
+        lockPeer(path, 'bob'),
+        says(/as process \d+ on node7 .*stop that process on node7/),
+      )
+      // It is no longer this process's to remove.
+      await renewed.release()
+      assert.equal((await lockHolder(path))?.where, ' on node7')
+    }))
+
+  it('left by another machine is taken over when its lease ends, or if the clock was reset', () =>
+    withFolder(async (folder) => {
+      const path = join(folder, 'lock')
+      for (const ageMs of [leaseMs - 300, -1e9]) {
+        await writeFile(path, foreign)
+        await utimes(path, 0, new Date(Date.now() - ageMs))
+        const lock = await lockPeer(path, 'bob')
+        assert.equal((await lockHolder(path))?.pid, process.pid)
+        await lock.release()
+      }
+    }))
 
   it('that names no process is taken over', () =>
     withFolder(async (folder) => {
