@@ -23,7 +23,7 @@ import { sweepTemporary, writeFileAtomically } from '../store/atomic.js'
 import { readRange } from '../store/safetensors-file.js'
 import { ensureFolder } from '../store/versioned-files.js'
 
-const basesFolder = (): string => join(userCache(process.env), 'skein', 'bases')
+export const basesFolder = (): string => join(userCache(process.env), 'skein', 'bases')
 
 export const cachedBase = ({ content }: FrozenBase): string => join(basesFolder(), `${content}.bin`)
 
