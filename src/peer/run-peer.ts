@@ -35,6 +35,7 @@ import { Reporter } from './reporter.js'
 import { reasonOf } from './runtime/reason.js'
 import { DialReports } from './status/dial-reports.js'
 import { attemptLine, dialableMembers, forwarded, reachOptionsOf } from './status/reachability.js'
+import { stayAwake } from './stay-awake.js'
 
 /** @param open opens the trainer; a parameter so that tests need no engine */
 export async function runPeer(
@@ -61,7 +62,7 @@ async function takePart(
   const options = withOwnCorpus(given)
   const { founder, resume, bootstrap } = options
   const disk = new PeerDisk(options.folder, options.name)
-  const closing: (() => Promise<void>)[] = [() => disk.close()]
+  const closing: (() => Promise<void> | void)[] = [() => disk.close()]
   try {
     if (founder && resume) await checkHoldsRun(disk.run)
     await disk.lock()
@@ -78,6 +79,7 @@ async function takePart(
       watch,
     ])
     const warn = (message: string) => reporter.warn(message)
+    if (!options.allowSleep) closing.push(stayAwake(warn))
     const calls = new DialReports(reporter.report, () => performance.now())
     const inbox = new Inbox(reporter)
     const kept = resume ? await loadGenesis(disk.run.genesis) : null

@@ -80,6 +80,7 @@ describe('A peer on the command line', () => {
       until: null,
       maxUpload: 2_500_000,
       maxDownload: null,
+      allowSleep: false,
       column: null,
       promptColumn: null,
       answerColumn: null,

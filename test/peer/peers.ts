@@ -148,6 +148,7 @@ export class Nest {
       announce: null,
       maxUpload: null,
       maxDownload: null,
+      allowSleep: true,
       column: null,
       promptColumn: null,
       answerColumn: null,

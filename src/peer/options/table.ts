@@ -123,6 +123,10 @@ export const commonOptions = {
     ...rate,
     help: 'download limit of each peer in Mbit/s; example: --max-download 50 (default: no limit)',
   },
+  allowSleep: {
+    ...flag,
+    help: 'lets this machine fall asleep when nobody uses it, which pauses its training; example: --allow-sleep',
+  },
 } satisfies Record<string, OptionRow>
 
 /** Commands add the further options by name, since not all take them, or because of their place in the help. */
