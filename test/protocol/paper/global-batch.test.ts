@@ -50,8 +50,8 @@ describe('The global batch', () => {
 })
 
 describe('The epochs of a split batch', () => {
-  /** Four workers, in a run that has 120 steps without further epochs. */
-  const factorOf = (localSteps: number, done: number, epochFactor?: number) =>
+  /** Four workers, in a run that has `length` steps without further epochs. */
+  const factorOf = (localSteps: number, done: number, epochFactor?: number, length = 120) =>
     tuningFor({
       run: runSchema.parse({ recipe: 'auto', inner: { split: true }, localSteps, given: ['localSteps'] }),
       parameters: 1e6,
@@ -59,7 +59,7 @@ describe('The epochs of a split batch', () => {
       workers: new Array(4).fill({ speed: 1, overhead: 0, batch: 0.25 }),
       pause: 0,
       epochFactor,
-      horizon: { by: 'passes', done, perRound: defaultSteps / 120 / (epochFactor ?? 1) },
+      horizon: { by: 'passes', done, perRound: defaultSteps / length / (epochFactor ?? 1) },
     }).epochFactor ?? 1
 
   it('grow by (24 / rounds)^0.3, unless the user has set them', () => {
@@ -69,6 +69,8 @@ describe('The epochs of a split batch', () => {
     )
     assert.equal(factorOf(20, 0), 1)
   })
+
+  it('stay as they are if few rounds come from a short run', () => assert.equal(factorOf(2, 0, 1, 26), 1))
 
   it('fall again if a link recovers, as far as that leaves room for the decay of the learning rate', () => {
     assert.deepEqual(

@@ -26,7 +26,7 @@ export const splittingOf = ({ fill, conversations, rows }: Packing, batch: numbe
 /** The critical batch size grows with the data. It is taken to be the run's batches over this number. */
 const criticalSteps = 75
 /** Adapters need about this many steps in a row, whatever their batch size. */
-const fewestSteps = 120
+export const fewestSteps = 120
 /** Even the shortest run gets this global batch, which has a conversation for each of eight machines. */
 const alwaysAllowed = 1.25
 /** A machine with less than this share of the fastest one's speed adds less than its contributions cost the others. */

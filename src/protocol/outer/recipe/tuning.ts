@@ -8,7 +8,7 @@ import { hasShares, isPrivate } from '../../swarmfile/private.js'
 import { isChosen } from '../../swarmfile/recipe.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import type { HomeText } from '../home-shares.js'
-import { epochFactorFor, leastRounds } from './global-batch.js'
+import { epochFactorFor, fewestSteps, leastRounds } from './global-batch.js'
 import type { Horizon } from './horizon.js'
 import { batchesOf, type Measured, machinesOf, sharesOf } from './worker-weights.js'
 
@@ -83,7 +83,7 @@ export function tuningFor(facts: RunFacts): Tuning {
   const machines = machinesOf(sharesOf(workers, localSteps))
   const bufferSize = isChosen(run, 'outer.bufferSize') ? Math.max(1, workers.length) : run.outer.bufferSize
   const isSplit = run.inner.split && workers.length > 1
-  const epochFactor = run.inner.split ? nextEpochFactor(facts, length / localSteps) : 1
+  const epochFactor = run.inner.split ? nextEpochFactor(facts, length, localSteps) : 1
   const divided = isSplit ? forGlobalBatch(facts, length, epochFactor) : null
   const outer = divided?.outer ?? outerStep(machines)
   return {
@@ -99,11 +99,17 @@ export function tuningFor(facts: RunFacts): Tuning {
 }
 
 /** It can only change before the learning rate decays, and must leave room for the whole decay. */
-function nextEpochFactor({ epochFactor, horizon, workers }: RunFacts, rounds: number): number {
+function nextEpochFactor(
+  { epochFactor, horizon, workers }: RunFacts,
+  length: number,
+  localSteps: number,
+): number {
   if (epochFactor === undefined || horizon?.by !== 'passes') return epochFactor ?? 1
   const used = horizon.done / (1 - decayShare)
   if (used >= 1) return epochFactor
-  const wanted = Math.min(workers.length, epochFactorFor(rounds / epochFactor))
+  // A very short run has few rounds too, but workers do not drift apart in so few steps.
+  const rounds = Math.max(fewestSteps, length / epochFactor) / localSteps
+  const wanted = Math.min(workers.length, epochFactorFor(rounds))
   return rounded(Math.max(1, wanted, used * epochFactor))
 }
 
