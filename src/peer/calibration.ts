@@ -3,6 +3,7 @@
 import { apartBytes } from '../protocol/outer/memory.js'
 import type { EngineInfo, Trainer } from '../protocol/ports/trainer.js'
 import { isLoop } from '../protocol/swarmfile/external.js'
+import { onCpuWarning } from '../training/engine/names.js'
 import { preparingEngine, withNotices } from './notices.js'
 import type { ReplicaStatesParts } from './replica-states.js'
 
@@ -20,11 +21,13 @@ export async function calibrate(
   stop: AbortSignal,
 ): Promise<number | null> {
   const { run: config } = entered.effectiveGenesis
-  const { parameters, frozen, name: engine, reason, threads, memory } = trainer.info
+  const { parameters, frozen, name: engine, reason, threads, memory, idleGpu, advice } = trainer.info
   if (isLoop(config)) {
     reporter.report({ type: 'engine', engine, reason, threads, stepsPerSecond: null })
     return null
   }
+  if (idleGpu !== undefined) reporter.warn(onCpuWarning(`${idleGpu.engine}: ${idleGpu.why}`, idleGpu.remedy))
+  if (advice !== undefined) reporter.warn(advice)
   // Speed does not depend on the parameters. A custom model gets its real ones, because this also checks
   // that they are usable.
   const initial = config.model.kind === 'own' ? trainer.initial() : undefined

@@ -8,6 +8,7 @@ import type { Trainer } from '../protocol/ports/trainer.js'
 import { hasHeldOut } from '../protocol/swarmfile/data-schema.js'
 import { textLengthOf } from '../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../protocol/swarmfile/private.js'
+import { validatesBetweenRounds } from '../training/engine/names.js'
 import type { openTrainer } from '../training/engine/threads/thread-trainer.js'
 import { ExternalTrainer } from '../training/external/external-trainer.js'
 import { LoopTrainer } from '../training/external/loop-trainer.js'
@@ -215,13 +216,14 @@ export class PeerNode {
     const training = trains
       ? await withReplaySetup(setup, effectiveGenesis.run, dataset.tokenizer, options.name)
       : setup
+    const warn = (message: string) => reporter.warn(message)
     // The download runs while the engine is being prepared.
-    const fetched = fetchReplay(effectiveGenesis, mesh, training.replay, dataset.tokens.vocabulary)
+    const fetched = fetchReplay(effectiveGenesis, mesh, training.replay, dataset.tokens.vocabulary, warn)
     const trainer = trains
       ? await withNotices(
           reporter,
           preparingEngine(weights),
-          open(training, (message) => reporter.warn(message)),
+          open({ ...training, devices: options.devices, folder: disk.paths.trainer }, warn),
         )
       : noTrainer(layout.size)
     this.#trainer = trainer
@@ -234,7 +236,7 @@ export class PeerNode {
       dataset,
       () => questionsOf({ ...effectiveGenesis, data: dataset.manifest }, dataset),
       (isHome ? reporter.privately : reporter).report,
-      open,
+      validatesBetweenRounds(engine) ? async () => trainer : open,
     )
     const { name, run: config } = effectiveGenesis
     const rules = this.#rules
@@ -309,7 +311,10 @@ export class PeerNode {
     const genesis = withTicketLimits(effectiveGenesis, membership?.invitationOf(mesh.self) ?? null)
     const swarms: SwarmMemberships = new SwarmMemberships({
       ...this.parts,
-      setup: peerSetup(genesis, this.#rules, this.#figures, options, self, held),
+      setup: {
+        ...peerSetup(genesis, this.#rules, this.#figures, options, self, held),
+        validatesBetweenRounds: validatesBetweenRounds(trainer.info.name),
+      },
       ownStates: this.#ownStates,
       trainer,
       record,

@@ -11,7 +11,7 @@ import { rightOf } from '../../protocol/inner/exact-match.js'
 import type { Trainer, TrainerSetup } from '../../protocol/ports/trainer.js'
 import type { RecordOf } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
-import { engineBeside } from '../../training/engine/names.js'
+import { takesDevice } from '../../training/engine/names.js'
 import { openTrainer } from '../../training/engine/threads/thread-trainer.js'
 import { type Dataset, tokensToShow } from '../dataset/dataset.js'
 import { driftBetween } from './drift.js'
@@ -84,7 +84,8 @@ export class Evaluation {
   async #open(): Promise<Trainer> {
     const waitMs = this.#notBeforeMs - this.now()
     if (waitMs > 0) await pause(waitMs, undefined, { signal: this.#closed.signal })
-    const own = engineBeside(this.beside, this.setup.device)
+    const { device } = this.setup
+    const own = { engine: this.beside, device: takesDevice(this.beside, device) ? device : null }
     const warn = (message: string) => this.report({ type: 'warning', message })
     return this.open({ ...this.setup, ...own, slowdown: 1, onlyReads: true }, warn)
   }

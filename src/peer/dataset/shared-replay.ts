@@ -1,4 +1,5 @@
 // The founder passes its conversations for replay on to joiners, as they take far longer to write than to download.
+
 import { z } from 'zod'
 import { idOf } from '../../base/tokens.js'
 import { type Replayed, targetsIn } from '../../protocol/inner/packed-row.js'
@@ -8,6 +9,7 @@ import type { TrainerSetup } from '../../protocol/ports/trainer.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { decode, encode } from '../../protocol/wire/codec.js'
+import { reasonOf } from '../runtime/reason.js'
 
 type Run = Pick<Genesis, 'run' | 'founder'>
 
@@ -39,6 +41,7 @@ export async function fetchReplay(
   mesh: Pick<Mesh, 'peers' | 'fetch'>,
   replay: TrainerSetup['replay'],
   vocabulary: number,
+  warn: (message: string) => void = () => {},
 ): Promise<Replayed[] | undefined> {
   const founder = mesh.peers().filter((peer) => peer === genesis.founder)
   if (replay === undefined || !isShared(genesis) || founder.length === 0) return undefined
@@ -60,5 +63,10 @@ export async function fetchReplay(
   return mesh
     .fetch({ kind: 'replay' }, founder, null, { atMost })
     .then((bytes) => decode(bytes, z.array(conversation).max(MAX_REPLAYED), atMost))
-    .catch(() => undefined)
+    .catch(
+      (error) =>
+        void warn(
+          `The founder's samples for replay are not available (${reasonOf(error)}), so this peer writes its own.`,
+        ),
+    )
 }

@@ -6,7 +6,7 @@ import { UserError } from '../../base/user-error.js'
 import { isLoop } from '../../protocol/swarmfile/external.js'
 import type { Genesis, Start } from '../../protocol/swarmfile/genesis.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
-import { loopLaunch, requireTransformers, transformersLaunch } from '../../training/external/launches.js'
+import { loopLaunch, requireTransformers, trainerLaunch } from '../../training/external/launches.js'
 import { type Launch, logOf, TrainerProgram } from '../../training/external/program.js'
 import {
   sizesOfTensors,
@@ -141,7 +141,7 @@ async function withProgram<Result>(
   const launch: Launch =
     base === null
       ? loopLaunch(command, devices, folder)
-      : transformersLaunch({ ...base, seed }, devices, threads, folder)
+      : trainerLaunch({ ...base, seed }, devices, threads, folder)
   const doing = `waiting for ${launch.name} to load its model, see ${logOf(launch)}`
   const program = await withNotices(reporter, doing, TrainerProgram.start(launch, stop))
   try {

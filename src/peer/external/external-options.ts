@@ -35,9 +35,9 @@ export function checkTrainerOptions(
       'leave it out',
     ],
     [
-      !isExternal(run) && devices !== undefined,
-      "--device: skein's own engines train on one GPU",
-      'choose one, as in --device 0; or let transformers train the model, by starting a run with --from MODEL --set run.model.kind=transformers',
+      devices !== undefined && engine !== 'auto' && engine !== 'torch',
+      `--device: the engine ${engine} cannot train on several GPUs`,
+      'use --engine torch, or choose one GPU, as in --device 0',
     ],
   ]
   const [, what, remedy = ''] = mistakes.find(([applies]) => applies) ?? []

@@ -1,13 +1,16 @@
 // Uses the result of a run that transformers trained: to measure it, to write with it, or to export it.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+
 import { dirname, join } from 'node:path'
 import { UserError } from '../../base/user-error.js'
 import { wholeOf } from '../../base/vectors.js'
 import type { TrainerSetup } from '../../protocol/ports/trainer.js'
-import { requireTransformers, transformersLaunch } from '../../training/external/launches.js'
+import { requireTransformers, trainerLaunch } from '../../training/external/launches.js'
 import { TrainerProgram } from '../../training/external/program.js'
-import { TransformersTrainer } from '../../training/external/transformers-trainer.js'
+import { temporaryFolder } from '../../training/external/temporary-folder.js'
+import {
+  type TransformersTrainer,
+  transformersTrainer,
+} from '../../training/external/transformers-trainer.js'
 import { type Tensors, tensorDifference, tensorsSchema } from '../../training/model/external.js'
 import { thetaIn } from '../checkpoints/checkpoint-file.js'
 import { readJson } from '../pretrained/pretrained.js'
@@ -38,19 +41,13 @@ export async function openTransformers(
   isExact = false,
 ): Promise<TransformersTrainer> {
   requireTransformers("this model's architecture needs transformers")
-  const folder = await mkdtemp(join(tmpdir(), 'skein-transformers-'))
   const devices = setup.device === null ? null : [setup.device]
-  const launch = transformersLaunch({ ...base, seed: 0, isExact }, devices, setup.threads, folder)
-  const remove = () => rm(folder, { recursive: true, force: true })
-  const program = await TrainerProgram.start(launch).catch((error) =>
-    remove().then(() => Promise.reject(error)),
+  const program = await TrainerProgram.start(
+    trainerLaunch({ ...base, seed: 0, isExact }, devices, setup.threads, temporaryFolder()),
   )
-  const trainer = new (class extends TransformersTrainer {
-    override close = () => super.close().then(remove)
-  })(program, setup, warn)
   const difference = tensors && tensorDifference(program.hello.tensors, tensors)
-  if (!difference) return trainer
-  await trainer.close()
+  if (!difference) return transformersTrainer(program, setup, warn)
+  await program.close()
   throw new UserError(
     'storage',
     `${base.folder} is not the model that the run started from: ${difference}`,

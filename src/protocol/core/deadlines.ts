@@ -53,7 +53,7 @@ const minFactor = 2
 const unsureFactor = 3
 /** Added to every deadline, to allow for one repeated offer and an election. */
 const allowanceMs = 5_000
-/** Added for a trainer in another process, which may validate, save or be started again in any round. */
+/** Added for a trainer that may validate, save or be started again in any round. */
 export const externalPauseMs = 5 * 60_000
 /** Most times that a deadline is doubled. 64 times the expected duration is enough for any device. */
 const maxDoublings = 6

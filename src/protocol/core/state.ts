@@ -45,6 +45,8 @@ export interface PeerSetup {
   readonly tokensPerStep: number
   /** In a simulation whose vectors stand for longer ones: their length, for estimates of time. */
   readonly realParameters?: number
+  /** Set if a validation delays this peer's next round. */
+  readonly validatesBetweenRounds?: boolean
   /** Set if workers split a global batch. */
   readonly splitting?: Splitting
   /** Number of parameters in the model. */

@@ -64,6 +64,10 @@ export interface TrainerSetup {
   readonly engine: string
   /** Index of the GPU to use; null if none was requested. */
   readonly device: number | null
+  /** Several GPUs, which divide the rows of each batch. */
+  readonly devices?: readonly number[] | 'all'
+  /** For the files of an engine in another process; a temporary one by default. */
+  readonly folder?: string
   readonly threads: number
   /** Factor by which each step is slowed down to emulate a slower device; 1 is full speed. */
   readonly slowdown: number
@@ -98,6 +102,8 @@ export interface EngineInfo {
   readonly memory?: MemoryReport
   /** A GPU that could be used but is not; absent if there is none, or if another engine was requested. */
   readonly idleGpu?: IdleGpu
+  /** How to get a faster engine. */
+  readonly advice?: string
 }
 
 /** A GPU that is not used. */

@@ -1,8 +1,9 @@
-// The engine that a trainer uses. If it fails, it is replaced
-// once by another engine, and the interrupted work restarts.
+// The engine that a trainer uses. If it fails and cannot recover, it is replaced
+// once by another engine. Either way, the interrupted work restarts.
 import { UserError } from '../../base/user-error.js'
 import { RoundAborted } from '../../protocol/ports/trainer.js'
 import type { Engine } from './engine.js'
+import { onCpuWarning } from './names.js'
 
 export class EngineInUse {
   #engine: Engine
@@ -42,13 +43,21 @@ export class EngineInUse {
 
   async #replaceEngine(what: string, error: Error): Promise<void> {
     const failed = this.#engine
+    const recovery = await failed.recover?.(error)
+    if (recovery) {
+      this.#engine = recovery.engine
+      return this.warn(`${recovery.what}, restarting ${what}`, this.#engine)
+    }
     const failure = `the engine ${failed.name} failed: ${error.message.split('\n')[0]}`
     if (this.#failure !== null) throw failedTwice(`${failure}; before that, ${this.#failure}`, error)
     this.#failure = failure
     this.#engine = await this.replace(failed).catch((other: Error) => {
       throw failedTwice(`${failure}; no other engine could replace it: ${other.message}`, error)
     })
-    this.warn(`${failure}; switched to ${this.#engine.name}, restarting ${what}`, this.#engine)
+    const warning = `${failure}; switched to ${this.#engine.name}, restarting ${what}`
+    const remedy =
+      'close other programs that use the GPU and start this peer again, or run skein doctor --gpu'
+    this.warn(failed.isOnGpu ? onCpuWarning(warning, remedy) : warning, this.#engine)
   }
 }
 

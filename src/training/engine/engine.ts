@@ -3,7 +3,9 @@
 
 import type { WritableHandle } from '../../base/vectors.js'
 import type { BatchSettings } from '../../protocol/inner/round-plan.js'
-import type { IdleGpu, InnerState, MemoryReport } from '../../protocol/ports/trainer.js'
+import type { EngineInfo, IdleGpu, InnerState, MemoryReport } from '../../protocol/ports/trainer.js'
+import type { Architecture } from '../model/architecture.js'
+import type { Footprint } from './memory/memory-plan.js'
 
 export interface Engine {
   /** e.g. `wasm`. */
@@ -15,8 +17,16 @@ export interface Engine {
   /** Memory needed for training, once it has been planned. */
   readonly memory?: MemoryReport
   readonly idleGpu?: IdleGpu
-  /** Whether it keeps the activations of training in bfloat16. */
-  readonly inBf16?: boolean
+  readonly isOnGpu?: boolean
+  readonly advice?: string
+  /** GPUs that divide the rows of a batch, if there can be several. */
+  readonly ranks?: number
+  /** The memory of the ways in which it can train, the fastest first. */
+  footprints?(): Promise<readonly Footprint[]>
+  /** The most that it has taken from its GPU; null if unknown. */
+  peakBytes?(): Promise<number | null>
+  /** A way to stay on its device after this error; null if there is none. */
+  recover?(error: Error): Promise<Recovery | null>
   /** Free memory of its device in bytes, null if unknown. If undefined, the system's figure applies. */
   readonly free?: number | null
   /**
@@ -25,14 +35,29 @@ export interface Engine {
    */
   train(theta: Float32Array, inner: InnerState): TrainingSession
   /**
-   * For engines whose sessions are in this process's memory: lets a trainer keep its state in one of them, from round
-   * to round, instead of in a copy.
+   * Lets a trainer keep its state in a session, from round to round, instead of in a copy.
    */
   stateOf?(session: TrainingSession): SessionState
   /** Evaluates and generates with the given parameters, which must not change until the session ends. */
   infer(theta: Float32Array): InferenceSession
   /** For models with adapters: reads `lanes` tokens at a time with the base alone, and keeps up to `slots` of them. */
   readBase?(lanes: number, slots: number): Promise<BaseSession>
+}
+
+export interface Recovery {
+  readonly engine: Engine
+  /** What happened and was done, for the user. */
+  readonly what: string
+}
+
+export const infoOf = (
+  { name, reason, threads, memory, idleGpu, advice }: Engine,
+  { layout, frozen }: Architecture,
+): EngineInfo => ({ name, reason, threads, parameters: layout.size, frozen, memory, idleGpu, advice })
+
+/** AdamW's state before the first update. */
+export function freshInner(size: number): InnerState {
+  return { m: new Float32Array(size), v: new Float32Array(size), updates: 0 }
 }
 
 /** One token for each lane. */

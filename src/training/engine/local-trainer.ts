@@ -23,12 +23,14 @@ import {
   type TrainerSetup,
 } from '../../protocol/ports/trainer.js'
 import { subtract } from '../../protocol/vectors/vector.js'
-import { type Model, textOf } from '../model/model.js'
+import type { Architecture } from '../model/architecture.js'
+import { textOf } from '../model/architecture.js'
+import type { Model } from '../model/model.js'
 import { isCalibrated } from './calibration-length.js'
 import { requireFiniteStart } from './checks/finite-start.js'
-import { freshInner } from './checks/self-check.js'
 import {
   type Engine,
+  freshInner,
   type InferenceSession,
   isFiniteStep,
   type StepMetrics,
@@ -59,10 +61,14 @@ interface StepResult {
 export interface RoundControl {
   isAborted(): boolean
   isCutShort?(): boolean
-  /** Blocks this thread; returns early if the round is aborted. */
-  sleep(ms: number): void
+  /** Ends early if the round is aborted. */
+  sleep(ms: number): unknown
   onStep(report: StepProgress): void
 }
+
+/** What a trainer needs of a model that its engine computes. */
+type TrainedModel = Architecture &
+  Pick<Model, 'kind' | 'file' | 'operations'> & { readonly text: { readonly context: number } | null }
 
 export class LocalTrainer {
   readonly #size: number
@@ -76,7 +82,7 @@ export class LocalTrainer {
 
   constructor(
     private readonly engine: EngineInUse,
-    private readonly model: Model,
+    private readonly model: TrainedModel,
     private readonly setup: TrainerSetup,
     /** Whether the trainer is closing, which ends a calibration, an evaluation or a generation. */
     private readonly isClosing: () => boolean = () => false,
@@ -105,7 +111,8 @@ export class LocalTrainer {
   }
 
   async restore(inner: InnerState<Vector>): Promise<void> {
-    if (this.setup.inner.method === 'gradient') return
+    // Runs of transformers may have been stored without moments.
+    if (this.setup.inner.method === 'gradient' || inner.m.length === 0) return
     this.#checkSize(inner.m, 'first moment')
     this.#checkSize(inner.v, 'second moment')
     await this.engine.do("the restoring of the optimizer's state", (engine) =>
@@ -181,7 +188,7 @@ export class LocalTrainer {
         const { loss, learningRate, gradient } = await this.#step(session, round, step)
         const ownMs = performance.now() - start
         const sleepMs = this.#pace.sleepMs(ownMs, performance.now(), round.plan?.batch?.cost)
-        if (sleepMs > 0) control.sleep(sleepMs)
+        if (sleepMs > 0) await control.sleep(sleepMs)
         const ms = performance.now() - start
         trainMs += ms
         emulatedMs += ms - ownMs
@@ -310,7 +317,7 @@ export class LocalTrainer {
   }
 
   #checkSize(values: Vector, what: string): void {
-    if (values.length === this.#size) return
+    if (values.length === this.#size || (values.length === 0 && this.model.kind === 'transformers')) return
     throw new UserError(
       'training',
       `${what} has ${values.length} values, but the model has ${this.#size} parameters`,

@@ -49,13 +49,12 @@ export const takesDevice = (engine: string, device: number | null): boolean =>
   device === null || choosing.includes(engine)
 
 /**
- * The engine for another thread of a process that trains on `training`. WebGPU works in only one thread, and
- * would crash the process from a second one.
+ * Whether a trainer also validates, between its rounds. A second engine would put a second base on the GPU, and WebGPU
+ * would crash the process from a second thread.
  */
-export function engineBeside(
-  training: string,
-  device: number | null,
-): { engine: string; device: number | null } {
-  const engine = training === 'onnx-webgpu' ? 'onnx-cpu' : training
-  return { engine, device: choosing.includes(engine) ? device : null }
-}
+export const validatesBetweenRounds = (engine: string): boolean =>
+  ['torch', 'external', 'onnx-webgpu', 'onnx-cuda'].includes(engine)
+
+/** It has several lines, which keeps it above the live view. */
+export const onCpuWarning = (why: string, remedy: string): string =>
+  `THE GPU IS NOT USED. This peer computes on the CPU, which may be many times slower.\nWhy: ${why}.\nWhat to do: ${remedy}`

@@ -1,31 +1,36 @@
 // Opens the requested engine, or the fastest one that works on this machine.
 
 import { shipped } from '../../base/shipped-files.js'
-import { sum } from '../../base/statistics.js'
 import { UserError } from '../../base/user-error.js'
 import type { IdleGpu, TrainerSetup } from '../../protocol/ports/trainer.js'
 import type { Model } from '../model/model.js'
 import type { InnerOptions } from '../model/muon.js'
 import { type MakeEngine, selfCheck } from './checks/self-check.js'
-import { stepTime } from './checks/trial.js'
+import { isLargeModel, stepTime } from './checks/trial.js'
 import { type BackendName, openBackend } from './eager/backends.js'
 import { eagerEngine } from './eager/eager.js'
 import type { Engine } from './engine.js'
 import { numberLikeDriver } from './gpus.js'
 import { registerGradients } from './gradients.js'
-import { availableTo } from './memory/available-memory.js'
+import { thisMachine } from './memory/available-memory.js'
 import { footprintsOf, validationBytes } from './memory/footprints.js'
-import { bestPlan, shortageOf } from './memory/memory-plan.js'
-import { checkDevice, type EngineName, parseEngineName, takesDevice } from './names.js'
+import { planned } from './memory/planned-engine.js'
+import {
+  checkDevice,
+  type EngineName,
+  parseEngineName,
+  takesDevice,
+  validatesBetweenRounds,
+} from './names.js'
 import { deviceEngine } from './onnx/device-engine.js'
 import { hostEngine } from './onnx/host-engine.js'
 import { NO_GPU, providerForGpu, refuseEmulation, requireProvider } from './onnx/providers.js'
-import { otherBuilds, torchInstallation } from './torch/installation.js'
-import { NO_TORCH, openTorch } from './torch/torch-engine.js'
+import { otherBuilds } from './torch/installation.js'
+import { openTorch } from './torch/torch-engine.js'
 import { UnusableEngine } from './unusable.js'
 
 /** What the user requested. */
-export interface EngineChoice {
+export interface EngineChoice extends Pick<TrainerSetup, 'devices' | 'folder'> {
   /** One of engineNames. */
   readonly engine: string
   /** Index of one of several GPUs; null if none was requested. */
@@ -63,13 +68,13 @@ export const loaders: Loaders = {
   },
   'onnx-cuda': ({ device }) => onGpu('cuda', device),
   tensorflow: ({ threads, device }) => onBackend('tensorflow', threads, device),
-  torch: async ({ engine, device, threads }) => {
+  torch: async ({ engine, ...choice }) => {
     // PyTorch takes seconds to start. Without a visible GPU, `auto` tries it only if SKEIN_PYTHON is set.
     const isNamed = process.env.SKEIN_PYTHON !== undefined
     const isForGpu = engine === 'auto' && !isNamed
     if (isForGpu && providerForGpu() === null)
       throw new UnusableEngine(NO_GPU, `PyTorch ${NO_GPU}`, 'choose another with --engine')
-    return openTorch({ device, threads, gpuOnly: isForGpu })
+    return openTorch({ ...choice, gpuOnly: isForGpu })
   },
   wasm: ({ threads }) => onBackend('wasm', threads),
   cpu: ({ threads }) => onBackend('cpu', threads),
@@ -91,8 +96,8 @@ async function onBackend(
   return Object.assign(make, { isOnCpu: backend.free === undefined })
 }
 
-/** Engines that use a GPU if the machine has one. */
-const mayUseGpu: readonly string[] = ['onnx-cuda', 'onnx-webgpu', 'torch']
+/** Engines that use a GPU if the machine has one, the best for large models first. */
+const mayUseGpu: readonly string[] = ['torch', 'onnx-cuda', 'onnx-webgpu']
 
 const isOnGpu = ({ name, make }: { readonly name: string; readonly make: MakeEngine }): boolean =>
   mayUseGpu.includes(name) && !make.isOnCpu
@@ -130,7 +135,7 @@ async function chooseEngine(
   gpu: ReturnType<typeof providerForGpu>,
 ): Promise<Chosen> {
   registerGradients()
-  const name = parseEngineName(choice.engine)
+  const name = choice.devices === undefined ? parseEngineName(choice.engine) : 'torch'
   checkDevice(name, choice.device)
   if (name === 'auto') return chooseFastest(choice, work, load, gpu)
   const make = fastEngines.some((fast) => fast === name)
@@ -173,10 +178,11 @@ async function chooseFastest(
 ): Promise<Chosen> {
   const ruledOut: string[] = []
   let idleGpu: IdleGpu | undefined
-  let lacksTorch = false
+  let torchRemedy: string | null = null
   const ruleOut: RuleOut = (name, error) => {
     ruledOut.push(`${name} (${shortReason(error)})`)
-    if (name === 'torch') lacksTorch = error instanceof UnusableEngine && error.why === NO_TORCH
+    if (name === 'torch' && error instanceof UnusableEngine && work.model.decoder !== undefined)
+      torchRemedy = error.remedy
     // Only Linux shows its GPUs beforehand. Elsewhere this error is how we learn that there is none.
     const isNone = process.platform !== 'linux' && error instanceof UnusableEngine && error.why === NO_GPU
     if (name !== `onnx-${gpu}` || isNone) return
@@ -184,6 +190,7 @@ async function chooseFastest(
     idleGpu = { engine: name, why: shortReason(error), remedy }
   }
   const candidates = await findCandidates(choice, work, load, ruleOut, gpu !== null)
+  if (candidates.some(({ name, make }) => name === 'torch' && make.isOnCpu)) torchRemedy = otherBuilds
   const { make, why } =
     (await fastestOf(candidates, work, ruleOut)) ?? (await lastResort(choice, load, ruledOut))
   for (const one of candidates) if (one.make !== make) one.make.discard?.()
@@ -191,12 +198,17 @@ async function chooseFastest(
   return async (asked) => {
     const engine = await made(make, asked, why, ...others)
     // A different engine may use the GPU just as well.
-    const usesGpu = isOnGpu({ name: engine.name, make }) || engine.free !== undefined
-    if (idleGpu === undefined || usesGpu) return engine
-    const { remedy } = idleGpu
-    const hasOtherBuild = candidates.some((one) => one.name === 'torch' && one.make.isOnCpu)
-    const other = lacksTorch ? `install PyTorch: ${torchInstallation}` : hasOtherBuild ? otherBuilds : null
-    return { ...engine, idleGpu: { ...idleGpu, remedy: other === null ? remedy : `${remedy}; or ${other}` } }
+    if (engine.isOnGpu || idleGpu === undefined) {
+      const isSlow = engine.isOnGpu && torchRemedy !== null && isLargeModel(work.model)
+      return isSlow
+        ? {
+            ...engine,
+            advice: `PyTorch probably trains a model of this size faster than ${engine.name}. To use it, ${torchRemedy}.`,
+          }
+        : engine
+    }
+    const other = torchRemedy === null ? '' : `; or, to use PyTorch, ${torchRemedy}`
+    return { ...engine, idleGpu: { ...idleGpu, remedy: idleGpu.remedy + other } }
   }
 }
 
@@ -237,6 +249,9 @@ function refuseUnneeded(candidates: readonly Candidate[], hasGpu: boolean): void
 async function fastestOf(candidates: readonly Candidate[], work: Work, ruleOut: RuleOut) {
   if (candidates.length === 0) return null
   if (candidates.length === 1) return { make: candidates[0].make, why: 'passed its self-check' }
+  const onGpu = mayUseGpu.flatMap((name) => candidates.filter((one) => one.name === name && isOnGpu(one)))
+  if (onGpu.length > 0 && isLargeModel(work.model))
+    return { make: onGpu[0].make, why: 'passed its self-check on the GPU' }
   const timed = await byTime(candidates, work, ruleOut)
   if (timed.length === 0) return null
   const figures = timed.map(({ name, ms }) => `${name} ${Number(ms.toPrecision(2))} ms`)
@@ -281,7 +296,11 @@ async function made(
   const hasParts = microBatch < batch || options.split
   const engine = await make(model, options, hasParts ? Math.min(microBatch, batch) : undefined)
   const own = engine.reason === '' ? [] : [engine.reason]
-  return { ...engine, reason: [why, ...own, ...others].join('; ') }
+  return {
+    ...engine,
+    isOnGpu: isOnGpu({ name: engine.name, make }) || engine.free !== undefined,
+    reason: [why, ...own, ...others].join('; '),
+  }
 }
 
 /**
@@ -289,41 +308,27 @@ async function made(
  *
  * @throws UserError as `openEngine` does
  */
-export async function openPlanned(choice: EngineChoice, work: Work): Promise<Engine> {
-  const make = await chooseEngine(choice, work, loaders, providerForGpu())
-  const first = await make(work)
-  const { model, options, batch: rows, microBatch = Number.POSITIVE_INFINITY, maxMemory, onlyReads } = work
-  if (onlyReads) return first
-  const free = first.free === undefined ? availableTo(first.name, choice.device) : first.free
-  const hasOwnMemory = first.free !== undefined || first.name === 'onnx-webgpu' || first.name === 'onnx-cuda'
-  const beside = hasOwnMemory ? {} : await besideTraining(work)
-  const reserved = sum(Object.values(beside))
-  const [unused, allowed] = [free ?? Number.POSITIVE_INFINITY, maxMemory ?? Number.POSITIVE_INFINITY]
-  const footprints = footprintsOf(
-    first.name,
-    { model, options, inBf16: first.inBf16 },
-    first.free !== undefined,
-  )
-  const plan = await bestPlan(footprints, { rows, microBatch }, Math.min(unused, allowed) - reserved)
-  const engine = await make({
-    ...work,
-    model: { ...model, recomputes: plan.recomputes },
-    microBatch: plan.microBatch,
-  })
-  const available = maxMemory === undefined ? free : Math.min(unused, allowed)
-  const memory = { ...plan, ...beside, total: plan.total + reserved, available }
-  // What is reserved is an estimate, and the system may find more. So only the user's limit is strict.
-  const shortage =
-    plan.total > unused
-      ? shortageOf(plan, unused, work)
-      : plan.total > allowed - reserved && shortageOf(plan, allowed - reserved, work, { reserved })
-  const refuse = () => {
-    throw shortage
+export async function openPlanned(
+  choice: EngineChoice,
+  work: Work,
+  load = loaders,
+  gpu = providerForGpu(),
+  machine = thisMachine,
+): Promise<Engine> {
+  const chosen = await chooseEngine(choice, work, load, gpu)
+  const { name, free } = await chosen(work)
+  const { model, options, batch, microBatch = batch, beside, onlyReads } = work
+  const footprints = async () => footprintsOf(name, { model, options }, free !== undefined)
+  const hasSecond = beside?.state !== undefined && !onlyReads && !validatesBetweenRounds(name)
+  const second = hasSecond && {
+    beside: { ...beside, validation: await validationBytes(model, Math.min(batch, microBatch)) },
   }
-  return { ...engine, memory, ...(shortage && { train: refuse }) }
-}
-
-async function besideTraining({ beside, model, batch, microBatch = batch }: Work) {
-  if (beside?.state === undefined) return { ...beside }
-  return { ...beside, validation: await validationBytes(model, Math.min(batch, microBatch)) }
+  return planned(
+    async ({ microBatch, recomputes }) => ({
+      footprints,
+      ...(await chosen({ ...work, model: { ...model, recomputes }, microBatch })),
+    }),
+    { ...work, ...second, device: choice.device },
+    machine,
+  )
 }

@@ -2,8 +2,8 @@
 
 import { copyInto, isHandle, type Vector, type WritableVector } from '../../base/vectors.js'
 import type { InnerState } from '../../protocol/ports/trainer.js'
-import { freshInner } from './checks/self-check.js'
 import type { Engine, SessionState, TrainingSession } from './engine.js'
+import { freshInner } from './engine.js'
 
 /** A session for one round. */
 export interface RoundSession {
@@ -90,13 +90,17 @@ export class TrainingState {
   /** Puts the optimizer's state where this engine needs it. */
   async #moveTo(engine: Engine): Promise<void> {
     if (this.#lasting?.engine === engine) return
-    const { inner } = this
-    if (this.isLarge && engine.stateOf !== undefined) {
-      const session = engine.train(new Float32Array(this.size), freshInner(this.size))
-      this.#lasting = { engine, session, state: engine.stateOf(session) }
-    } else if (this.#lasting === null) return
-    else this.#lasting = null
-    await this.#take(inner)
+    if (this.#lasting !== null) {
+      const { session, state } = this.#lasting
+      this.#lasting = null
+      // A process that has died took the moments with it. They are estimated again within a few steps.
+      await this.#take(state).catch(() => this.#take(freshInner(this.size)))
+      session.dispose()
+    }
+    if (!this.isLarge || engine.stateOf === undefined) return
+    const session = engine.train(new Float32Array(this.size), freshInner(this.size))
+    this.#lasting = { engine, session, state: engine.stateOf(session) }
+    if (this.#copy.updates > 0) await this.#take(this.#copy)
   }
 
   async #take({ m, v, updates }: InnerState<Vector>): Promise<void> {

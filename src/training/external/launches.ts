@@ -1,10 +1,10 @@
-// The commands that start a user's loop, and skein's own trainer for models of transformers.
+// The commands that start a user's loop, and skein's own trainer.
 import { spawnSync } from 'node:child_process'
 import { delimiter, resolve } from 'node:path'
-import { UserError } from '../../base/user-error.js'
 import type { AdapterConfig } from '../../protocol/swarmfile/adapter-schema.js'
 import { gpuName } from '../engine/gpus.js'
 import { pythonOf, torchInstallationWith } from '../engine/torch/installation.js'
+import { UnusableEngine } from '../engine/unusable.js'
 import type { Launch } from './program.js'
 import { packageFolder } from './python.js'
 
@@ -27,7 +27,7 @@ export const loopLaunch = (command: readonly string[], devices: Devices, folder:
   folder,
 })
 
-/** What python/skein/causal_lm.py loads. */
+/** What python/skein/trainer/causal_lm.py loads. */
 export interface TransformersModel {
   readonly folder: string
   readonly adapter?: AdapterConfig
@@ -36,12 +36,17 @@ export interface TransformersModel {
   readonly isExact?: boolean
 }
 
-/** Several devices make it a group, with one rank on each. */
-export function transformersLaunch(
-  model: TransformersModel,
+/**
+ * Several devices make the trainer a group, with one rank on each.
+ *
+ * @param model null for skein's own architectures, which are described to it later
+ */
+export function trainerLaunch(
+  model: TransformersModel | null,
   devices: Devices,
   threads: number,
   folder: string,
+  env = process.env,
 ): Launch {
   const ranks = devices === 'all' ? 'gpu' : (devices?.length ?? 1)
   const group = [
@@ -51,36 +56,56 @@ export function transformersLaunch(
     `--nproc-per-node=${ranks}`,
     '-m',
   ]
-  const { env } = process
+  const pretrained = model && { ...model, folder: resolve(model.folder) }
   return {
-    command: [pythonOf(env), '-m', ...(ranks === 1 ? [] : group), 'skein.causal_lm'],
-    name: 'transformers',
+    command: [pythonOf(env), '-m', ...(ranks === 1 ? [] : group), 'skein.trainer'],
+    name: model === null ? 'PyTorch' : 'transformers',
     env: {
       ...showingOnly(devices),
-      SKEIN_MODEL: JSON.stringify({ ...model, folder: resolve(model.folder), needsGpu: devices !== null }),
+      CUDA_DEVICE_ORDER: env.CUDA_DEVICE_ORDER ?? 'PCI_BUS_ID',
+      SKEIN_SETTINGS: JSON.stringify({ pretrained, needsGpu: devices !== null }),
       PYTHONPATH: [packageFolder, ...(env.PYTHONPATH ? [env.PYTHONPATH] : [])].join(delimiter),
       PYTHONSAFEPATH: '1',
       PYTHONDONTWRITEBYTECODE: '1',
       // A model's configuration can name kernels on the hub, which are code.
       HF_HUB_OFFLINE: '1',
-      ...(ranks === 1 && { OMP_NUM_THREADS: String(threads) }),
+      // Otherwise glibc returns large buffers to the system at every step, which takes up to a third of its time.
+      MALLOC_MMAP_MAX_: env.MALLOC_MMAP_MAX_ ?? '0',
+      MALLOC_TRIM_THRESHOLD_: env.MALLOC_TRIM_THRESHOLD_ ?? String(2 ** 34),
+      ...(ranks === 1 && { OMP_NUM_THREADS: String(threads), MKL_NUM_THREADS: String(threads) }),
     },
     folder,
   }
 }
 
-const packages = ['torch', 'transformers', 'peft']
+/** The minor version, as in python/pyproject.toml. */
+const LEAST_PYTHON = 10
 
-/** Takes no time, as it imports nothing. @param why starts the message @throws UserError with the command to run */
-export function requireTransformers(why: string, env = process.env): void {
+/**
+ * Takes no time, as it imports nothing.
+ *
+ * @param need starts the message
+ * @throws UnusableEngine with the command to run, unless Python is recent enough and has PyTorch and these packages
+ */
+export function requirePython(need: string, others: readonly string[], env = process.env): void {
   const python = pythonOf(env)
-  const look = `import importlib.util as u; print(*(p for p in ${JSON.stringify(packages)} if not u.find_spec(p)))`
+  // A folder named torch, such as the environment that the remedy makes, is found too, but has no origin.
+  const look = `import sys, importlib.util as u; print(sys.version_info[1], *(p for p in ${JSON.stringify(['torch', ...others])} if not getattr(u.find_spec(p), "origin", None)))`
   const { status, stdout } = spawnSync(python, ['-c', look], { encoding: 'utf8', env, windowsHide: true })
-  const missing = status === 0 ? stdout.trim().replaceAll(' ', ', ') : null
-  if (missing === '') return
-  throw new UserError(
-    'engine',
-    `${why}, but ${missing === null ? `there is no Python at ${python}` : `${python} lacks ${missing}`}`,
-    `run ${torchInstallationWith(packages.slice(1))}`,
-  )
+  const install = `run ${torchInstallationWith(others)}`
+  const withPython = `install Python 3.${LEAST_PYTHON} or later (https://www.python.org/downloads/), and in a new terminal and another folder ${install}`
+  if (status !== 0)
+    throw new UnusableEngine('no Python', `${need}, but there is no Python at ${python}`, withPython)
+  const [minor, ...missing] = stdout.trim().split(' ')
+  if (Number(minor) < LEAST_PYTHON)
+    throw new UnusableEngine(
+      'Python is too old',
+      `${need}, but ${python} is only Python 3.${minor}`,
+      withPython,
+    )
+  if (missing.length > 0)
+    throw new UnusableEngine('not installed', `${need}, but ${python} lacks ${missing.join(', ')}`, install)
 }
+
+export const requireTransformers = (need: string, env = process.env): void =>
+  requirePython(need, ['transformers', 'peft'], env)

@@ -31,8 +31,8 @@ export interface Launch {
   readonly folder: string
 }
 
-/** The pseudo-gradient of a round is still read when other work begins, so that has a file of its own. */
-const fileNames = ['round', 'other'] as const
+/** The pseudo-gradient and the moments are still read when other work begins, so they have files of their own. */
+const fileNames = ['round', 'm', 'v', 'other'] as const
 export type FileName = (typeof fileNames)[number]
 
 /** How long a command may take to end, or to restart its ranks by itself, once its connection is lost. */
@@ -94,9 +94,14 @@ export class TrainerProgram {
   }
 
   /** @throws UserError if it dies before it answers */
-  async ask(request: Request): Promise<Reply> {
-    this.tell(request)
-    return this.#parsed(replySchema, await this.#line())
+  ask(request: Request): Promise<Reply> {
+    return this.exchange(request, replySchema)
+  }
+
+  /** Like `ask`, for the requests that only skein's own trainer knows. */
+  async exchange<Message>(request: object, schema: { parse(value: unknown): Message }): Promise<Message> {
+    this.#connection?.send(request)
+    return this.#parsed(schema, await this.#line())
   }
 
   /** Sends a request that has no answer. */
@@ -130,10 +135,15 @@ export class TrainerProgram {
 
   /** Lets it fill a file with so many values. They can be read until that file is used again. */
   async fetch(name: FileName, length: number, request: (file: string) => Request): Promise<VectorHandle> {
+    const vector = await this.reserve(name, length)
+    await this.ask(request(this.pathOf(name)))
+    return vector
+  }
+
+  async reserve(name: FileName, length: number): Promise<VectorHandle> {
     // Windows does not let a file that is open for appending be given a length.
     const file = await open(this.pathOf(name), constants.O_WRONLY | constants.O_CREAT)
     await file.truncate(length * Float32Array.BYTES_PER_ELEMENT).finally(() => file.close())
-    await this.ask(request(this.pathOf(name)))
     return vectorIn({ file: this.pathOf(name), position: 0, length })
   }
 

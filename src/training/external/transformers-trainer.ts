@@ -1,110 +1,127 @@
-// A model of transformers as a trainer. Data, learning rates and sampling are skein's.
-
-import { openSplit } from '../../base/node/token-file.js'
-import type { TokenArray } from '../../base/tokens.js'
+// A model of transformers as a trainer. Its program has to run before the run exists, and does all the computing, so
+// the rounds are driven from the main thread.
+import { setTimeout as pause } from 'node:timers/promises'
+import { SerialQueue } from '../../base/serial-queue.js'
 import { UserError } from '../../base/user-error.js'
-import { type Vector, wholeOf } from '../../base/vectors.js'
-import { rateAt } from '../../protocol/inner/learning-rate.js'
-import { rowsOfBatch } from '../../protocol/inner/packed-row.js'
-import { readingOf } from '../../protocol/inner/reading.js'
-import { positionAt } from '../../protocol/inner/round-plan.js'
-import type { Evaluation, GenerationRequest, Round, Trainer } from '../../protocol/ports/trainer.js'
-import { isCalibrated } from '../engine/calibration-length.js'
-import type { Measures } from '../engine/engine.js'
-import { Continuation } from '../engine/generation/continuation.js'
-import { likeliestIn, measure } from '../engine/measuring.js'
+import { type Vector, whileKept } from '../../base/vectors.js'
+import { failuresInARow } from '../../protocol/core/deadlines.js'
+import type { Trainer, TrainerSetup } from '../../protocol/ports/trainer.js'
+import { type Engine, infoOf, type Recovery } from '../engine/engine.js'
+import { EngineInUse } from '../engine/engine-in-use.js'
+import { LocalTrainer } from '../engine/local-trainer.js'
+import { isOutOfMemory, planned } from '../engine/memory/planned-engine.js'
+import { stateFootprint } from '../engine/torch/footprint.js'
+import { TorchProcess } from '../engine/torch/process.js'
+import { sessionsOf } from '../engine/torch/sessions.js'
+import type { Architecture } from '../model/architecture.js'
+import { sizesOfTensors } from '../model/external.js'
 import { architectureOf } from '../model/kinds.js'
-import { ExternalTrainer, type Step } from './external-trainer.js'
+import { logOf, type TrainerProgram } from './program.js'
 
-export class TransformersTrainer extends ExternalTrainer implements Trainer {
-  readonly #model = architectureOf(this.setup.model, this.setup.tokens)
-  readonly #data = readingOf(
-    openSplit(this.setup.tokens),
-    this.#model.rowLength,
-    this.setup.inner.promptDropout,
+export interface TransformersTrainer extends Trainer {
+  /** Lets transformers or PEFT write the model. Nothing can be asked of it afterwards. */
+  save(theta: Vector, folder: string, merges: boolean): Promise<void>
+}
+
+/** An empty theta stands for the model as it is in its folder. */
+export async function transformersTrainer(
+  program: TrainerProgram,
+  setup: TrainerSetup,
+  warn: (message: string) => void,
+): Promise<TransformersTrainer> {
+  const torch = new TorchProcess(program)
+  const model = { ...architectureOf(setup.model, setup.tokens), ...sizesOfTensors(program.hello.tensors) }
+  const open = () =>
+    planned(({ microBatch }) => engineOf(torch, model, setup, microBatch), {
+      ...setup,
+      batch: setup.inner.batch,
+      model,
+    })
+
+  let deaths = 0
+  /** No other engine has this model, so a program that has died is started again. */
+  const reviving = (engine: Engine): Engine => ({
+    ...engine,
+    recover: async (error): Promise<Recovery> => {
+      const smaller = program.isConnected && (await engine.recover?.(error))
+      if (smaller) return { ...smaller, engine: reviving(smaller.engine) }
+      if (program.isConnected || ++deaths >= failuresInARow) explained(error)
+      await program.revive()
+      return { engine: reviving(await open()), what: `${error.message}; it was started again` }
+    },
+  })
+  const first = reviving(await open().catch(explained))
+  const local = new LocalTrainer(
+    new EngineInUse(first, open, warn),
+    { ...model, kind: 'transformers', operations: 0, text: { context: model.predictions } },
+    setup,
+    () => program.isClosed,
   )
-  /** Whether the program's model differs from the one in its folder. */
-  #hasChanged = false
 
-  calibrate(): Promise<number> {
-    return this.inTurn(new Float32Array(), async () => {
-      const times: number[] = []
-      while (!isCalibrated(times, this.info.name, 0)) {
-        const start = performance.now()
-        await this.program.ask({ do: 'step', adamw: null, ...this.#rows(this.#batch(0, 0)) })
-        times.push(performance.now() - start)
-      }
-      return 1000 / this.pace.stepMs(Math.min(...times))
-    })
-  }
-
-  evaluate(theta: Vector, batches: number, onShare: (done: number) => void = () => {}): Promise<Evaluation> {
-    const held = this.#data.heldOut(this.setup.inner.batch, batches)
-    return this.#with(theta, () => measure(held, this.#model, onShare, this.#measures))
-  }
-
-  predict(theta: Vector, texts: readonly TokenArray[]): Promise<number[][]> {
-    return this.#with(theta, () => likeliestIn(texts, this.#model, this.#model.predictions, this.#measures))
-  }
-
-  readonly #measures = async (tokens: Int32Array): Promise<Measures> => {
-    const { loss, likeliest } = await this.program.ask({ do: 'evaluate', ...this.#rows(tokens) })
-    return { loss: loss ?? Number.NaN, likeliest }
-  }
-
-  async generate(
-    theta: Vector,
-    request: GenerationRequest,
-    onToken?: (token: number) => void,
-  ): Promise<number[]> {
-    const { predictions: context, vocabulary } = this.#model
-    const text = new Continuation(request, { context, vocabulary }, onToken)
-    let asked = 0
-    const nextLogits = async (tokens: readonly number[]) => {
-      const continues = asked++ > 0
-      return wholeOf(
-        await this.program.fetch('other', vocabulary, (file) => ({ do: 'logits', tokens, continues, file })),
+  const turns = new SerialQueue()
+  const inTurn = <Result>(theta: Vector, work: () => Promise<Result>) =>
+    whileKept(theta, () => turns.take(work))
+  let running = new AbortController()
+  return {
+    info: infoOf(first, model),
+    initial: () => torch.fetch({ do: 'write' }, model.layout.size).catch(explained),
+    calibrate: () => turns.take(() => local.calibrate()),
+    train: async (round, onStep) => {
+      running = new AbortController()
+      const { signal } = running
+      const sleep = (ms: number) => pause(ms, undefined, { signal }).catch(() => {})
+      const result = await inTurn(round.theta, () =>
+        local.train(round, { isAborted: () => signal.aborted, sleep, onStep }),
       )
-    }
-    return this.#with(theta, () => text.write(nextLogits))
+      deaths = 0
+      return result
+    },
+    abort: () => running.abort(),
+    restore: (inner) => turns.take(() => local.restore(inner)),
+    inner: () => turns.take(async () => local.inner),
+    evaluate: (theta, batches, onShare) => inTurn(theta, () => local.evaluate(theta, batches, onShare)),
+    predict: (theta, texts) => inTurn(theta, () => local.predict(theta, texts)),
+    generate: (theta, request, onToken) =>
+      inTurn(theta, () => local.generate({ ...request, theta }, onToken)),
+    save: (theta, folder, merges) => torch.ask<void>({ do: 'save', folder, merges }, theta).catch(explained),
+    close: () => {
+      running.abort()
+      return program.close()
+    },
   }
+}
 
-  /** Lets transformers or PEFT write the model. Nothing can be asked of it after a merge. */
-  async save(theta: Vector, folder: string, merges: boolean): Promise<void> {
-    await this.#with(theta, () => this.program.ask({ do: 'save', folder, merges }))
-  }
+function explained(error: Error): never {
+  if (!isOutOfMemory(error)) throw error.cause instanceof UserError ? error.cause : error
+  throw new UserError(
+    'engine',
+    'transformers ran out of memory, even for one sequence at a time',
+    'free some memory, or use a smaller model or a shorter run.model.context',
+  )
+}
 
-  protected async step(round: Round, step: number): Promise<Step> {
-    const { beta1, beta2, epsilon, weightDecay, clip } = this.setup.inner
-    this.#hasChanged = true
-    const rate = rateAt(this.setup, round, step)
-    const rows = this.#rows(this.#batch(round.shard, positionAt(round, step), round.order))
-    const adamw = { rate, beta1, beta2, epsilon, weightDecay, clip }
-    const { loss } = await this.program.ask({ do: 'step', adamw, ...rows })
-    if (typeof loss === 'number') return { loss, learningRate: rate }
-    throw new UserError(
-      'training',
-      `the loss or its gradient is not finite at local step ${step} of ${round.steps}; the round is discarded`,
-      'lower run.inner.learningRate or run.outer.learningRate, or warm up longer with run.inner.warmupSteps',
-    )
-  }
-
-  /** @param theta empty for the model as it is in its folder */
-  #with<Result>(theta: Vector, work: () => Promise<Result>): Promise<Result> {
-    return this.inTurn(theta, async () => {
-      if (theta.length > 0) await this.program.load('other', theta)
-      else if (this.#hasChanged) await this.program.ask({ do: 'reset' })
-      this.#hasChanged = theta.length > 0
-      return work()
-    })
-  }
-
-  #batch(shard: number, position: number, order = this.setup.seed): Int32Array {
-    return this.#data.batch(this.setup.inner.batch, shard, this.setup.shards, position, order)
-  }
-
-  #rows(tokens: Int32Array) {
-    const rows = rowsOfBatch(tokens, this.#model.rowLength).map((row) => [...row])
-    return { rows, most: this.setup.microBatch ?? rows.length }
+async function engineOf(
+  torch: TorchProcess,
+  model: Architecture,
+  { inner, threads }: TrainerSetup,
+  microBatch: number,
+): Promise<Engine> {
+  const { launch, hello } = torch.program
+  const { rowLength, predictions } = model
+  const layout = model.layout.tensors.map((tensor) => ({ ...tensor, decayed: tensor.shape.length > 1 }))
+  const description = { sizes: { rowLength, predictions }, layout, options: inner, muon: null }
+  return {
+    ...(await sessionsOf({ torch, architecture: model, microBatch }, description)),
+    name: 'external',
+    reason: `${launch.name} (${hello.ranks === 1 ? '' : `${hello.ranks} ranks, `}${hello.device}); its output is in ${logOf(launch)}`,
+    threads,
+    footprints: async () => {
+      const { base, row } = await torch.ask<Record<'base' | 'row', number>>({
+        do: 'measure',
+        length: rowLength,
+      })
+      const activations = async (rows: number) => rows * row
+      return [{ ...stateFootprint(model, await torch.describe()), base, isBaseLoaded: true, activations }]
+    },
   }
 }

@@ -1,5 +1,6 @@
 // What is known about a model without loading tensors: enough to start a run and to save its checkpoints. The
 // network's thread, which loads no tensors, needs no more.
+import { UserError } from '../../base/user-error.js'
 import { packedLength, type RowSize } from '../../protocol/inner/packed-row.js'
 import type { Layout } from '../../protocol/vectors/layout.js'
 
@@ -27,3 +28,10 @@ export const textRows = (context: number, packed?: RowSize): RowShape & Pick<Arc
   packed === undefined
     ? { rowLength: context + 1, predictions: context }
     : { rowLength: packedLength(packed), predictions: packed.targets, packed }
+
+/** @throws UserError if it is not a language model */
+export function textOf<Text>({ text }: { readonly text: Text | null }): Text {
+  if (text !== null) return text
+  const remedy = 'choose a run that trained a language model (run.model.kind: gpt)'
+  throw new UserError('usage', 'this model cannot write text: it is a classifier', remedy)
+}

@@ -1,6 +1,5 @@
 // The interface of a model for engines and the trainer.
 
-import { UserError } from '../../base/user-error.js'
 import type { RowUse } from '../../protocol/inner/packed-row.js'
 import type { AdapterConfig } from '../../protocol/swarmfile/adapter-schema.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
@@ -104,13 +103,6 @@ export interface TextRead {
   readonly logits: tf.Tensor1D
   /** What to keep of the n tokens, by the same names: [heads, n, size]. */
   readonly kept: Parameters
-}
-
-/** @throws UserError if it is not a language model */
-export function textOf({ text }: Model): TextModel {
-  if (text !== null) return text
-  const remedy = 'choose a run that trained a language model (run.model.kind: gpt)'
-  throw new UserError('usage', 'this model cannot write text: it is a classifier', remedy)
 }
 
 /** The tensors of a flat parameter buffer. */

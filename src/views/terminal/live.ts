@@ -5,7 +5,7 @@ import { sum } from '../../base/statistics.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import type { RunRecord } from '../../protocol/records.js'
 import { rejoinedText } from '../format/apart-text.js'
-import { clean } from '../format/format.js'
+import { clean, cleanLines } from '../format/format.js'
 import { type SwarmState, unseenSwarm } from '../state/swarm-state.js'
 import type { View } from '../view.js'
 import { textLines } from './corpus-text.js'
@@ -47,7 +47,7 @@ export class LiveView implements View {
 
   record(state: SwarmState, record: RunRecord): void {
     this.#state = state
-    if (record.type === 'warning') this.#notes.push(`${record.peer}: ${record.message}`)
+    if (record.type === 'warning') this.note(cleanLines(`${record.peer}: ${record.message}`))
     if (record.type === 'refused') this.#notes.push(`${record.peer} refused ${record.what}: ${record.reason}`)
     if (record.type === 'deposed') this.#notes.push(`${record.peer} stepped down: ${record.reason}`)
     if (record.type === 'rejoined') this.#above(`${clean(record.peer)}: ${rejoinedText(record)}`)

@@ -6,9 +6,9 @@ import { copyOf } from '../../../src/base/vectors.js'
 import { recordsOf } from '../../../src/protocol/records.js'
 import { adapterSchema } from '../../../src/protocol/swarmfile/adapter-schema.js'
 import { modelSchema } from '../../../src/protocol/swarmfile/model-schema.js'
-import { transformersLaunch } from '../../../src/training/external/launches.js'
+import { trainerLaunch } from '../../../src/training/external/launches.js'
 import { TrainerProgram } from '../../../src/training/external/program.js'
-import { TransformersTrainer } from '../../../src/training/external/transformers-trainer.js'
+import { transformersTrainer } from '../../../src/training/external/transformers-trainer.js'
 import { Workplace } from '../../cli/processes.js'
 import { assistant, jsonLines, user } from '../../data/chat/marked.js'
 import { chatModel, saveModel } from '../../peer/pretrained/model-folder.js'
@@ -101,7 +101,7 @@ describe('A model of transformers', () => {
     assert.ok(Math.abs(ours - theirs) < 1e-5 && ours < before - 0.01, `${theirs} and ${ours}, from ${before}`)
   })
 
-  it('gives the pseudo-gradient of one process as a group', async () => {
+  async function opened(devices: number[] | null, warn: (message: string) => void, maxMemory?: number) {
     const model = { folder: at('gemma'), seed: 1, adapter: adapterSchema.parse({}) }
     const tiny = tinySetup()
     const setup = {
@@ -109,22 +109,44 @@ describe('A model of transformers', () => {
       model: modelSchema.parse({ kind: 'transformers', context: 8 }),
       inner: { ...tiny.inner, batch: 5, warmupSteps: 0, epsilon: 1e-4 },
     }
-    const gradients = [null, [0, 1]].map(async (devices) => {
-      const launch = transformersLaunch(model, devices, 1, at(`ranks-${devices?.length}`))
-      const onCpu = { ...launch.env, SKEIN_MODEL: JSON.stringify({ ...model, needsGpu: false }) }
-      const trainer = new TransformersTrainer(
-        await TrainerProgram.start({ ...launch, env: onCpu }),
-        setup,
-        assert.fail,
-      )
-      const round = { theta: await trainer.initial(), shard: 0, position: 0, steps: 3 }
-      return trainer
-        .train(round, () => {})
-        .then(({ gradient }) => copyOf(gradient))
-        .finally(() => trainer.close())
-    })
-    const [alone, group] = await Promise.all(gradients)
-    assert.ok(Math.max(...alone) > 1e-3)
-    assert.ok(Math.max(...alone.map((value, i) => Math.abs(value - group[i]))) < 1e-5)
+    const launch = trainerLaunch(model, devices, 1, at(`ranks-${devices?.length}`))
+    const env = { ...launch.env, SKEIN_SETTINGS: JSON.stringify({ pretrained: model, needsGpu: false }) }
+    const program = await TrainerProgram.start({ ...launch, env })
+    programs.push(program)
+    const trainer = await transformersTrainer(program, { ...setup, maxMemory }, warn)
+    const theta = await trainer.initial()
+    const round = async () =>
+      copyOf((await trainer.train({ theta, shard: 0, position: 0, steps: 3 }, () => {})).gradient)
+    return { program, trainer, round }
+  }
+  const programs: TrainerProgram[] = []
+  afterEach(() => Promise.all(programs.splice(0).map((program) => program.close())))
+  const apart = (one: Float32Array, other: Float32Array) =>
+    Math.max(...one.map((value, i) => Math.abs(value - other[i])))
+
+  it("continues from one process's optimizer state as a group, with the same pseudo-gradient", async () => {
+    const [alone, group] = await Promise.all([opened(null, assert.fail), opened([0, 1], assert.fail)])
+    const first = await alone.round()
+    await group.trainer.restore(await alone.trainer.inner())
+    const second = await alone.round()
+    assert.ok(apart(first, second) > 1e-4)
+    assert.ok(apart(second, await group.round()) < 1e-5)
+  })
+
+  it('is started again if it dies, and keeps its optimizer state', async () => {
+    const warnings: string[] = []
+    const { program, trainer, round } = await opened(null, (warning) => warnings.push(warning))
+    await round()
+    await assert.rejects(program.ask({ do: 'write', file: at('missing') }))
+    await round()
+    assert.equal((await trainer.inner()).updates, 6)
+    assert.match(warnings.join(), /^transformers failed .*started again, restarting the round$/)
+  })
+
+  it('plans its memory, and refuses a limit that one sequence exceeds', async () => {
+    const { trainer, round } = await opened(null, assert.fail, 1e6)
+    const { base = 0, activations } = trainer.info.memory!
+    assert.ok(base > 0 && activations > 0)
+    await assert.rejects(round(), /training needs at least .* --max-memory leaves it 1 MB/)
   })
 })

@@ -1,4 +1,5 @@
 // Adapters give the same results here as in PEFT, and each program reads the other's folder.
+
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,7 +11,7 @@ import { openPeft, writePeft } from '../../../src/peer/pretrained/peft.js'
 import { readSafetensors } from '../../../src/peer/store/safetensors-file.js'
 import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
 import { viewOf } from '../../../src/protocol/vectors/layout.js'
-import { freshInner } from '../../../src/training/engine/checks/self-check.js'
+import { freshInner } from '../../../src/training/engine/engine.js'
 import { openEngine } from '../../../src/training/engine/open-engine.js'
 import { modelOf } from '../../../src/training/model/models.js'
 import { Workplace } from '../../cli/processes.js'

@@ -1,8 +1,22 @@
 // Compares the engine `torch` with the compiled one, for every kind of decoder. Without PyTorch, it fails.
+
 import assert from 'node:assert/strict'
+import { copyOf } from '../../../src/base/vectors.js'
 import { probePython } from '../../../src/lab/bench/peers/contestants.js'
 import { torchCommand } from '../../../src/lab/bench/peers/torch-program.js'
+import type { Engine } from '../../../src/training/engine/engine.js'
+import { EngineInUse } from '../../../src/training/engine/engine-in-use.js'
+import { LocalTrainer } from '../../../src/training/engine/local-trainer.js'
+import { hostEngine } from '../../../src/training/engine/onnx/host-engine.js'
+import { enginesIn } from '../../../src/training/engine/torch/torch-engine.js'
+import { trainerLaunch } from '../../../src/training/external/launches.js'
+import { TrainerProgram } from '../../../src/training/external/program.js'
+import { temporaryFolder } from '../../../src/training/external/temporary-folder.js'
+import { resolveModel } from '../../../src/training/model/config.js'
+import { gpt } from '../../../src/training/model/gpt.js'
 import { withOwnCache } from '../../support/own-cache.js'
+import { tinySetup } from '../../training/engine/setup.js'
+import { relativeDifference } from '../../training/model/backend.js'
 import { smallDecoders, withAdapters } from '../../training/model/with-adapters.js'
 import { computesAsCompiled, decoders, trainsBesideCompiled } from './beside-compiled.js'
 import { missingTorch } from './torch-python.js'
@@ -24,6 +38,58 @@ describe('The engine torch', function () {
   }
 
   it('trains in the same run as a peer with another engine', () => trainsBesideCompiled('torch'))
+
+  describe('with state that stays on the device', () => {
+    const tiny = tinySetup()
+    const setup = { ...tiny, inner: { ...tiny.inner, batch: 5, epsilon: 1e-4 } }
+    const model = gpt(resolveModel(setup.model, setup.tokens.vocabulary))
+    const theta = model.initial(1)
+    const compiled = () => hostEngine(model, setup.inner, 1)
+    const trainerOn = (engine: Engine) =>
+      new LocalTrainer(new EngineInUse(engine, compiled, () => {}), model, setup, undefined, true)
+    const round = async (trainer: LocalTrainer) =>
+      copyOf(
+        (
+          await trainer.train(
+            { theta, shard: 0, position: 0, steps: 3 },
+            { isAborted: () => false, sleep() {}, onStep() {} },
+          )
+        ).gradient,
+      )
+    let program: TrainerProgram
+    afterEach(() => program.close())
+    async function onRanks(devices: number[]): Promise<LocalTrainer> {
+      const launch = trainerLaunch(null, devices, 1, temporaryFolder())
+      const env = {
+        ...launch.env,
+        SKEIN_SETTINGS: '{"needsGpu": false}',
+        ...(process.platform === 'linux' && { GLOO_SOCKET_IFNAME: 'lo' }),
+      }
+      program = await TrainerProgram.start({ ...launch, env })
+      return trainerOn(await (await enginesIn(program, 1, false))(model, setup.inner, 2))
+    }
+
+    it('trains, validates, restores and saves on two ranks as the compiled engine does', async () => {
+      const [group, alone] = [await onRanks([0, 1]), trainerOn(await compiled())]
+      await round(alone)
+      await group.restore(alone.inner)
+      for (let i = 0; i < 2; i++) {
+        assert.ok(relativeDifference(await round(group), await round(alone)) < 1e-3)
+        assert.ok(
+          Math.abs((await group.evaluate(theta, 2)).loss - (await alone.evaluate(theta, 2)).loss) < 1e-5,
+        )
+        assert.ok(relativeDifference(await copyOf(group.inner.v), await copyOf(alone.inner.v)) < 1e-3)
+      }
+      assert.equal(group.inner.updates, 9)
+    })
+
+    it('is replaced by an engine with fresh moments if its process dies', async () => {
+      const trainer = await onRanks([0])
+      const first = await round(trainer)
+      await assert.rejects(program.ask({ do: 'write', file: '' }))
+      assert.ok(relativeDifference(await round(trainer), first) < 1e-3)
+    })
+  })
 
   it('lends its models to the other trainers of `skein bench peers`', async () => {
     const command = torchCommand(process.env.SKEIN_PYTHON ?? assert.fail(), ['look'])

@@ -1,9 +1,11 @@
 // Prints the processor time of a step on `onnx-cpu` with AdamW and with Muon, beside what `stepCost` predicts.
+
 import { median } from '../../../src/base/statistics.js'
 import { stepCost } from '../../../src/protocol/inner/muon-work.js'
 import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
 import { modelSchema } from '../../../src/protocol/swarmfile/model-schema.js'
-import { freshInner, syntheticTokens } from '../../../src/training/engine/checks/self-check.js'
+import { syntheticTokens } from '../../../src/training/engine/checks/self-check.js'
+import { freshInner } from '../../../src/training/engine/engine.js'
 import { openEngine } from '../../../src/training/engine/open-engine.js'
 import { modelOf } from '../../../src/training/model/models.js'
 

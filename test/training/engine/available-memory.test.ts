@@ -1,6 +1,6 @@
 // Available memory of the machine, and of the control groups that a process is in.
 import assert from 'node:assert/strict'
-import { availableMemory } from '../../../src/training/engine/memory/available-memory.js'
+import { availableMemory, roomFor } from '../../../src/training/engine/memory/available-memory.js'
 
 describe('Available memory', () => {
   const files = (contents: Record<string, string>) => (path: string) => contents[path] ?? null
@@ -23,7 +23,7 @@ describe('Available memory', () => {
       '/proc/self/cgroup': '0::/pod\n',
       '/sys/fs/cgroup/pod/memory.max': '6000000\n',
       '/sys/fs/cgroup/pod/memory.current': '5000000\n',
-      '/sys/fs/cgroup/pod/memory.stat': 'anon 4000000\ninactive_file 700000\n',
+      '/sys/fs/cgroup/pod/memory.stat': 'anon 4000000\ninactive_file 400000\nactive_file 300000\n',
     }
     assert.equal(availableMemory(files({ ...machine, ...group }), unused), 1_700_000)
   })
@@ -55,5 +55,20 @@ describe('Available memory', () => {
       '/sys/fs/cgroup/memory.current': '2000\n',
     }
     assert.equal(availableMemory(files({ ...machine, ...group }), unused), 0)
+  })
+})
+
+describe('The room for a plan', () => {
+  const room = (platform: NodeJS.Platform, name: string, gpu: number | null = null) =>
+    roomFor({ name }, null, 0, { platform, main: () => 15e9, ofGpu: () => gpu })
+
+  it("is 60 % of a Mac's memory for every engine, together with the rest of the peer", () => {
+    for (const name of ['onnx-cpu', 'onnx-webgpu', 'torch'])
+      assert.deepEqual(room('darwin', name), { free: 15e9, budget: 9e9, isShared: true })
+  })
+
+  it("leaves a tenth of a GPU's memory, and is small if that is unknown", () => {
+    assert.equal(room('win32', 'onnx-webgpu', 10e9).budget, 9e9)
+    assert.equal(room('linux', 'onnx-webgpu').budget, 2e9)
   })
 })

@@ -8,6 +8,8 @@ import { eagerEngine } from '../../../src/training/engine/eager/eager.js'
 import type { Engine } from '../../../src/training/engine/engine.js'
 import { EngineInUse } from '../../../src/training/engine/engine-in-use.js'
 import { LocalTrainer, type RoundControl } from '../../../src/training/engine/local-trainer.js'
+import { footprintsOf } from '../../../src/training/engine/memory/footprints.js'
+import { planned } from '../../../src/training/engine/memory/planned-engine.js'
 import { openTrainer } from '../../../src/training/engine/threads/thread-trainer.js'
 import { resolveModel } from '../../../src/training/model/config.js'
 import { gpt } from '../../../src/training/model/gpt.js'
@@ -156,4 +158,25 @@ describe('A training thread whose engine fails', () => {
         new RegExp(`${engine} failed: .*; switched to ${other}, restarting the round`),
       )
     })
+})
+
+describe('An engine on a GPU that runs out of memory', () => {
+  it('halves its micro-batch, then computes activations twice, and only then falls to the CPU, prominently', async () => {
+    const make = async (): Promise<Engine> => ({
+      ...(await wasm()),
+      isOnGpu: true,
+      free: 8e9,
+      footprints: async () => footprintsOf('onnx-cpu', { model, options: setup.inner }),
+      train: () => assert.fail('Failed to allocate memory for requested buffer of size 512'),
+    })
+    const warnings: string[] = []
+    const inUse = new EngineInUse(await planned(make, { model, batch: 4, device: null }), wasm, (one) =>
+      warnings.push(one),
+    )
+    assert.ok((await new LocalTrainer(inUse, model, setup).calibrate()) > 0)
+    assert.match(
+      warnings.join('|'),
+      /^[^|]*size is now 2[^|]*\|[^|]*now 1[^|]*\|[^|]*computed twice[^|]*\|THE GPU IS NOT USED.*\n/,
+    )
+  })
 })

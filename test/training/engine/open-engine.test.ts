@@ -5,7 +5,7 @@ import { UserError } from '../../../src/base/user-error.js'
 import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
 import type { MakeEngine } from '../../../src/training/engine/checks/self-check.js'
 import type { Engine } from '../../../src/training/engine/engine.js'
-import { checkDevice, engineBeside, engineNames } from '../../../src/training/engine/names.js'
+import { checkDevice, engineNames } from '../../../src/training/engine/names.js'
 import { hostEngine } from '../../../src/training/engine/onnx/host-engine.js'
 import {
   type LoadEngine,
@@ -216,13 +216,27 @@ describe('The engine auto', () => {
     const torch = () => Promise.reject(new UnusableEngine('not installed', 'Python has no PyTorch', 'get it'))
     assert.match(
       (await on('cuda', { ...machine, torch }))!.remedy,
-      /^install it; or install PyTorch: .*SKEIN_PYTHON/,
+      /^install it; or, to use PyTorch, get it$/,
     )
     const onCpu: LoadEngine = async (choice) => Object.assign(await fast('torch')(choice), { isOnCpu: true })
     assert.match(
       (await on('cuda', { ...machine, torch: onCpu, 'onnx-cpu': missing('absent') }))!.remedy,
-      /^install it; or install the build of PyTorch for this GPU/,
+      /^install it; or, to use PyTorch, install the build of PyTorch for this GPU/,
     )
+  })
+
+  it('takes a GPU for a large model without a trial, and recommends PyTorch', async () => {
+    const large = { ...model, shallow: () => ({ ...model, operations: 1e12 }) }
+    const torch = () => Promise.reject(new UnusableEngine('not installed', 'Python has no PyTorch', 'get it'))
+    const machine = onMachine({ torch, 'onnx-webgpu': slow('onnx-webgpu') })
+    const { name, advice } = await openEngine(
+      { engine: 'auto', device: null, threads: 1 },
+      { ...work, model: large },
+      machine,
+      'webgpu',
+    )
+    assert.equal(name, 'onnx-webgpu')
+    assert.match(advice ?? '', /^PyTorch .* To use it, get it\.$/)
   })
 
   it('finds an engine on this very machine', async () => {
@@ -281,15 +295,4 @@ describe('A requested GPU', () => {
 
   for (const engine of ['auto', 'onnx-cuda', 'tensorflow'])
     it(`is accepted by the engine ${engine}`, () => checkDevice(engine, 1))
-
-  it('also applies to the engine that works beside the training, if that one can select it', () => {
-    assert.deepEqual(engineBeside('onnx-cuda', 1), { engine: 'onnx-cuda', device: 1 })
-    assert.deepEqual(engineBeside('onnx-cpu', 1), { engine: 'onnx-cpu', device: null })
-  })
-})
-
-describe('The engine that works beside the training', () => {
-  it('is not WebGPU, which only one thread of a process can use', () => {
-    assert.equal(engineBeside('onnx-webgpu', null).engine, 'onnx-cpu')
-  })
 })

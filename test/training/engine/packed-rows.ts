@@ -1,9 +1,11 @@
 // Compares an engine's results for packed conversations with those for each conversation alone.
+
 import assert from 'node:assert/strict'
 import { randomStream } from '../../../src/base/random-stream.js'
 import { packedRow, paddedRow, type RowSize } from '../../../src/protocol/inner/packed-row.js'
 import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
-import { freshInner, type MakeEngine } from '../../../src/training/engine/checks/self-check.js'
+import type { MakeEngine } from '../../../src/training/engine/checks/self-check.js'
+import { freshInner } from '../../../src/training/engine/engine.js'
 import type { Model } from '../../../src/training/model/model.js'
 import { relativeDifference } from '../model/backend.js'
 

@@ -9,11 +9,7 @@ import fc from 'fast-check'
 import { wholeOf } from '../../../src/base/vectors.js'
 import { RoundAborted } from '../../../src/protocol/ports/trainer.js'
 import { causeIn } from '../../../src/training/external/command.js'
-import {
-  loopLaunch,
-  requireTransformers,
-  transformersLaunch,
-} from '../../../src/training/external/launches.js'
+import { loopLaunch, requireTransformers, trainerLaunch } from '../../../src/training/external/launches.js'
 import { Listener } from '../../../src/training/external/listener.js'
 import { LoopTrainer } from '../../../src/training/external/loop-trainer.js'
 import { TrainerProgram } from '../../../src/training/external/program.js'
@@ -238,10 +234,10 @@ describe("A model's tensors", () => {
 
 describe('The trainer for transformers', () => {
   const launch = (devices: readonly number[] | 'all' | null) =>
-    transformersLaunch({ folder: 'gemma', seed: 1 }, devices, 2, 'out')
+    trainerLaunch({ folder: 'gemma', seed: 1 }, devices, 2, 'out')
 
   it('is a group with a rank on each of several GPUs', () => {
-    assert.deepEqual(launch(null).command.slice(1), ['-m', 'skein.causal_lm'])
+    assert.deepEqual(launch(null).command.slice(1), ['-m', 'skein.trainer'])
     assert.deepEqual(launch([1]).command, launch(null).command)
     assert.match(launch([0, 2]).command.join(' '), /torch\.distributed\.run .*--nproc-per-node=2 -m skein/)
     assert.match(launch('all').command.join(' '), /--nproc-per-node=gpu /)

@@ -1,4 +1,5 @@
 // Custom language models: their loss, gradient and texts, and the errors for invalid files.
+
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -8,9 +9,9 @@ import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
 import { modelSchema } from '../../../src/protocol/swarmfile/model-schema.js'
 import { requireFiniteStart } from '../../../src/training/engine/checks/finite-start.js'
 import { refuseLookahead } from '../../../src/training/engine/checks/lookahead.js'
-import { freshInner } from '../../../src/training/engine/checks/self-check.js'
 import { openBackend } from '../../../src/training/engine/eager/backends.js'
 import { eagerEngine } from '../../../src/training/engine/eager/eager.js'
+import { freshInner } from '../../../src/training/engine/engine.js'
 import { TextReader } from '../../../src/training/engine/generation/text-reader.js'
 import { sizesOf } from '../../../src/training/model/config.js'
 import { customModel } from '../../../src/training/model/custom/custom.js'

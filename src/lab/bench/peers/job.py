@@ -11,8 +11,9 @@ import time
 
 import torch
 
-sys.path.append(str(pathlib.Path(__file__).parents[3] / "training" / "engine" / "torch"))
-import engine  # noqa: E402
+sys.path.insert(0, str(pathlib.Path(__file__).parents[3] / "training" / "external" / "python"))
+from skein.trainer.decoder import Decoder  # noqa: E402
+from skein.trainer.training import orthogonalized  # noqa: E402
 
 
 def say(kind, **fields):
@@ -61,7 +62,7 @@ class Job:
 
 
 class Net(torch.nn.Module):
-    """The decoder of engine.py, with its parameters registered in PyTorch by name."""
+    """The decoder of the engine `torch`, with its parameters registered in PyTorch by name."""
 
     def __init__(self, job):
         super().__init__()
@@ -75,13 +76,14 @@ class Net(torch.nn.Module):
             parameter = torch.nn.Parameter(theta[first : first + size].clone().view(tensor["shape"]))
             self.register_parameter(tensor["name"].replace(".", "-"), parameter)
             named[tensor["name"]] = parameter
-            group = {"params": [parameter], "weight_decay": decay if first < job.described["decayed"] else 0.0}
+            group = {"params": [parameter], "weight_decay": decay if tensor["decayed"] else 0.0}
             self.groups.append({**group, "columns": columns.get(tensor["name"], [])})
-        self.decoder = engine.Decoder(job.described["sizes"], named)
+        self.decoder = Decoder(job.described["sizes"], named)
 
     def forward(self, rows):
         """Mean loss of rows [B, T + 1] in nats per token; here, a token is a byte."""
-        return self.decoder.losses(rows) / rows[:, 1:].numel()
+        logits = self.decoder.logits(self.decoder.read(rows[:, :-1]))
+        return torch.nn.functional.cross_entropy(logits.flatten(0, 1), rows[:, 1:].flatten())
 
 
 class Inner(torch.optim.AdamW):
@@ -103,7 +105,7 @@ class Inner(torch.optim.AdamW):
             ahead = weights.grad.lerp(state["momentum"].lerp_(weights.grad, 1 - beta), beta)
             weights *= 1 - rate * group["weight_decay"]
             for matrix, momentum in zip(weights.split(columns, 1), ahead.split(columns, 1)):
-                matrix.sub_(engine.orthogonalized(momentum[None])[0], alpha=rate * 0.2 * math.sqrt(max(matrix.shape)))
+                matrix.sub_(orthogonalized(momentum[None])[0], alpha=rate * 0.2 * math.sqrt(max(matrix.shape)))
             # AdamW skips what has no gradient.
             weights.grad = None
         super().step()

@@ -22,7 +22,7 @@ export async function writeJob(folder: string, file: SwarmFile): Promise<void> {
   const heldOut = Int32Array.from(Array.from({ length: count }, (_, i) => [...at(i)]).flat())
   const { train } = split
   const job = {
-    model: describeModel(model, run.inner, 1),
+    model: describeModel(model, run.inner),
     inner: run.inner,
     secondsPerStep: file.peers.map((peer) => secondsPerStep(file, peer)),
     muonCost: stepCost(run.model, run.inner),

@@ -275,6 +275,7 @@ function assign(
       lead.ownOverheads[worker] === undefined ? firstTransferMs(setup.realParameters ?? setup.parameters) : 0,
     failures,
   }
+  const mayPause = isExternal(run) || (worker === setup.self.id && setup.validatesBetweenRounds)
   const id = assignmentId(index)
   const assignment: Assignment = {
     id,
@@ -287,7 +288,7 @@ function assign(
     shard,
     ...round,
     ...fragmentOf(ctx, head, worker, window),
-    deadlineMs: (after?.deadlineMs ?? 0) + deadlineMs(expected) + (isExternal(run) ? externalPauseMs : 0),
+    deadlineMs: (after?.deadlineMs ?? 0) + deadlineMs(expected) + (mayPause ? externalPauseMs : 0),
   }
   const speed = speedOf(head.members[worker])
   propose(ctx, { kind: 'assign', assignment, speed, fastest, window })

@@ -11,13 +11,13 @@ export function externalRun(file: Unvalidated): readonly Problem[] {
       run.hierarchy !== undefined,
       'run.hierarchy is not supported; a group of GPUs is one peer, so remove it',
     ],
-    [inner.method === 'gradient', 'it cannot send single gradients; remove run.inner.method'],
-    [inner.pull !== undefined, 'it cannot take the steps of run.inner.pull; remove it'],
   ]
   const ofKind: Record<string, [subject: string, obstacles: typeof ofBoth]> = {
     loop: [
       'this run trains with your own loop',
       [
+        [inner.method === 'gradient', 'it cannot send single gradients; remove run.inner.method'],
+        [inner.pull !== undefined, 'it cannot take the steps of run.inner.pull; remove it'],
         [data.at === 'home', 'that never sends its data anyway; leave out --private'],
         [(data.corpus ?? 'builtin') !== 'builtin', 'that reads its own data; remove run.data.corpus'],
         [run.warmStart !== undefined, 'that loads its own model; leave out --from'],

@@ -18,7 +18,7 @@ export async function requireFiniteStart(
   session: TrainingSession,
   tokens: Int32Array,
   metrics: StepMetrics,
-  { file = '', layout }: Model,
+  { file = '', layout }: Pick<Model, 'layout' | 'file'>,
 ): Promise<void> {
   if (isFiniteStep(metrics)) return
   const { loss } = metrics

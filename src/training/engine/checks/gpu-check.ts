@@ -1,9 +1,17 @@
 // Tries everything that a run asks of an engine, and compares the results with known ones and with the CPU's.
+
+import type { Adapted } from '../../../protocol/ports/trainer.js'
+import { adapted } from '../../model/adapters/adapted.js'
 import { llama } from '../../model/llama.js'
 import { resolveLlama } from '../../model/llama-sizes.js'
+import type { DecoderModel, Model } from '../../model/model.js'
+import { freshInner } from '../engine.js'
+import { freeGpuMemory } from '../gpus.js'
 import { registerGradients } from '../gradients.js'
+import { footprintsOf } from '../memory/footprints.js'
+import { planMemory } from '../memory/memory-plan.js'
 import { type EngineChoice, type LoadEngine, loaders } from '../open-engine.js'
-import { freshInner, type MakeEngine, selfCheck, syntheticTokens } from './self-check.js'
+import { type MakeEngine, selfCheck, syntheticTokens } from './self-check.js'
 import { stepTime } from './trial.js'
 
 export interface EngineTrial {
@@ -12,6 +20,8 @@ export interface EngineTrial {
   readonly isOnCpu: boolean
   /** `failure` is null for those that it passed. */
   readonly checks: readonly { readonly what: string; readonly failure: string | null }[]
+  /** Bytes of the GPU for a step with adapters; `used` is null if the GPU does not report it. */
+  readonly memory: { readonly planned: number; readonly used: number | null } | null
   /** Of a training step, here and with `onnx-cpu`; null if it failed. */
   readonly stepMs: readonly [own: number, cpu: number] | null
 }
@@ -25,25 +35,35 @@ const tolerances = { exact: 5e-3, bf16: 5e-2 }
 /** Wide enough for the kernels that a GPU has for large matrices, with grouped keys. */
 export const trialSizes = { width: 512, heads: 8, keyHeads: 2, hidden: 1_408, layers: 2, context: 256 }
 
-/** @throws UserError if the engine cannot be loaded */
+export const trialModel = (sizes = trialSizes): DecoderModel =>
+  llama(resolveLlama({ preset: 'nano', ...sizes }, 4_096))
+
+/**
+ * @param base the frozen weights of `model`
+ * @throws UserError if the engine cannot be loaded
+ */
 export async function tryEngine(
   load: LoadEngine,
   choice: EngineChoice,
-  sizes = trialSizes,
+  model: DecoderModel,
+  base: Adapted,
 ): Promise<EngineTrial> {
   registerGradients()
   const make = await load(choice)
   try {
-    const model = llama(resolveLlama({ preset: 'nano', ...sizes }, 4_096))
     const cpu = await loaders['onnx-cpu'](choice)
     const [theta, tokens] = [model.initial(1), syntheticTokens(model, ROWS)]
-    const gradient = async (maker: MakeEngine, microBatch?: number) => {
-      const session = (await maker(model, options, microBatch)).train(theta, freshInner(theta.length))
+    const withAdapters = choice.engine === 'tensorflow' ? null : adapted(model, base)
+    const gradient = async (maker: MakeEngine, microBatch?: number, of: Model = model) => {
+      // Unlike the initial adapters, these values give both factors a gradient.
+      const start = theta.slice(0, of.layout.size)
+      const session = (await maker(of, options, microBatch)).train(start, freshInner(start.length))
       return session
         .gradient(tokens)
         .then((made) => made.gradient.slice())
         .finally(() => session.dispose())
     }
+    let memory: EngineTrial['memory'] = null
     const logits = async (maker: MakeEngine) => {
       const session = (await maker(model, options)).infer(theta)
       return session
@@ -54,6 +74,17 @@ export async function tryEngine(
     const most = tolerances[make.rounding === undefined ? 'exact' : 'bf16']
     const expected = await gradient(cpu)
     const trials: Record<string, () => Promise<void>> = {
+      // First, as engines keep the memory of their earlier work.
+      ...(withAdapters && {
+        adapters: async () => {
+          memory = await memoryOfStep(make, withAdapters, choice)
+          compare(
+            await gradient(make, undefined, withAdapters),
+            await gradient(cpu, undefined, withAdapters),
+            most,
+          )
+        },
+      }),
       'a Llama': () => selfCheck(choice.engine, make, 'llama'),
       'a GPT': () => selfCheck(choice.engine, make, 'gpt'),
       Muon: () => selfCheck(choice.engine, make, 'llama', 'muon'),
@@ -77,10 +108,31 @@ export async function tryEngine(
       description: isSound ? (await make(model, options)).reason : '',
       isOnCpu: make.isOnCpu === true,
       checks,
+      memory,
       stepMs: isSound ? [await time(make), await time(cpu)] : null,
     }
   } finally {
     make.discard?.()
+  }
+}
+
+async function memoryOfStep(
+  make: MakeEngine,
+  model: Model,
+  { device }: EngineChoice,
+): Promise<EngineTrial['memory']> {
+  const before = freeGpuMemory(device)
+  const engine = await make(model, options)
+  const [footprint] = (await engine.footprints?.()) ?? footprintsOf(engine.name, { model, options })
+  const { total: planned } = await planMemory(footprint, ROWS, ROWS)
+  const session = engine.train(model.initial(1), freshInner(model.layout.size))
+  try {
+    await session.step(syntheticTokens(model, ROWS), 0)
+    if (engine.peakBytes !== undefined) return { planned, used: await engine.peakBytes() }
+    const after = freeGpuMemory(device)
+    return { planned, used: before === null || after === null ? null : before - after }
+  } finally {
+    session.dispose()
   }
 }
 

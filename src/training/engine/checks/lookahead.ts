@@ -4,7 +4,8 @@
 import { fillNormal } from '../../../base/random-stream.js'
 import { shipped } from '../../../base/shipped-files.js'
 import { UserError } from '../../../base/user-error.js'
-import { type Model, textOf } from '../../model/model.js'
+import { textOf } from '../../model/architecture.js'
+import type { Model } from '../../model/model.js'
 import type { Engine } from '../engine.js'
 
 /**

@@ -2,7 +2,6 @@
 // them with known results of TensorFlow.js's cpu backend.
 
 import { flatBatch, listsOf, packedRow, type RowSize } from '../../../protocol/inner/packed-row.js'
-import type { InnerState } from '../../../protocol/ports/trainer.js'
 import { resolveModel } from '../../model/config.js'
 import { gpt } from '../../model/gpt.js'
 import { llama } from '../../model/llama.js'
@@ -12,7 +11,7 @@ import type { Model } from '../../model/model.js'
 import type { InnerOptions } from '../../model/muon.js'
 import { quadratic } from '../../model/quadratic.js'
 import { resnet } from '../../model/resnet.js'
-import type { Engine, StepMetrics } from '../engine.js'
+import { type Engine, freshInner, type StepMetrics } from '../engine.js'
 import { UnusableEngine } from '../unusable.js'
 
 export interface MakeEngine {
@@ -159,11 +158,6 @@ export async function stepsOf(
   } finally {
     session.dispose()
   }
-}
-
-/** AdamW's state before the first update. */
-export function freshInner(size: number): InnerState {
-  return { m: new Float32Array(size), v: new Float32Array(size), updates: 0 }
 }
 
 /** A flat batch of made-up tokens. */

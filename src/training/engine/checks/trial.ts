@@ -2,7 +2,8 @@
 
 import type { Model } from '../../model/model.js'
 import type { InnerOptions } from '../../model/muon.js'
-import { freshInner, type MakeEngine, syntheticTokens } from './self-check.js'
+import { freshInner } from '../engine.js'
+import { type MakeEngine, syntheticTokens } from './self-check.js'
 
 /** Number of timed steps after one warm-up step; the fastest counts. */
 const TIMED_STEPS = 3
@@ -11,6 +12,11 @@ const TIMED_STEPS = 3
  * Maximum number of multiplications and additions in a trial step; they take a CPU a few tenths of a second.
  */
 const OPERATIONS = 20e9
+
+/** Whether even the smallest trial would keep a CPU busy for long, or upload gigabytes for every engine. */
+export const isLargeModel = (model: Model): boolean =>
+  (model.base?.bytes ?? 0) > 1e9 ||
+  (model.decoder !== undefined && model.shallow().operations > 10 * OPERATIONS)
 
 /**
  * Time of one step in milliseconds. The model has fewer layers,

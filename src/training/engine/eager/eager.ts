@@ -3,7 +3,8 @@
 import type { BatchSettings } from '../../../protocol/inner/round-plan.js'
 import type { InnerState } from '../../../protocol/ports/trainer.js'
 import { biasCorrections, type InnerTensors } from '../../model/adamw.js'
-import { type Model, textOf, unpack } from '../../model/model.js'
+import { textOf } from '../../model/architecture.js'
+import { type Model, unpack } from '../../model/model.js'
 import type { InnerOptions } from '../../model/muon.js'
 import { tf } from '../../model/tensorflow.js'
 import {

@@ -7,6 +7,8 @@ import {
   type ReadText,
   readText,
 } from '../../../base/node/control-groups.js'
+import { sum } from '../../../base/statistics.js'
+import type { Engine } from '../engine.js'
 import { freeGpuMemory } from '../gpus.js'
 
 /** Bytes available on the machine, or in the process's control group if that is less. */
@@ -29,7 +31,7 @@ const groupsAvailable = (read: ReadText): number[] =>
 interface GroupFiles {
   readonly limit: string
   readonly used: string
-  /** Matches the entry of memory.stat for file cache that is released on demand. */
+  /** Matches the entries of memory.stat for file cache that is released on demand. */
   readonly cache: RegExp
 }
 
@@ -38,9 +40,9 @@ const files: Record<ControlGroup['version'], GroupFiles> = {
   1: {
     limit: 'memory.limit_in_bytes',
     used: 'memory.usage_in_bytes',
-    cache: /^total_inactive_file (\d+)$/m,
+    cache: /^total_(?:in)?active_file (\d+)$/gm,
   },
-  2: { limit: 'memory.max', used: 'memory.current', cache: /^inactive_file (\d+)$/m },
+  2: { limit: 'memory.max', used: 'memory.current', cache: /^(?:in)?active_file (\d+)$/gm },
 }
 
 function groupAvailable(read: ReadText, group: string, { limit, used, cache }: GroupFiles): number {
@@ -48,12 +50,54 @@ function groupAvailable(read: ReadText, group: string, { limit, used, cache }: G
   const taken = Number.parseInt(read(`${group}/${used}`) ?? '', 10)
   // `max`, or no such file: no limit.
   if (Number.isNaN(most) || Number.isNaN(taken)) return Number.POSITIVE_INFINITY
-  const givenUp = Number(cache.exec(read(`${group}/memory.stat`) ?? '')?.[1] ?? 0)
+  const givenUp = sum(
+    [...(read(`${group}/memory.stat`) ?? '').matchAll(cache)].map(([, bytes]) => Number(bytes)),
+  )
   return Math.max(0, most - taken + givenUp)
 }
 
-/** Bytes available to an engine, on its GPU if it uses one; null if unknown. */
-export function availableTo(engine: string, device: number | null): number | null {
-  const isOnGpu = engine === 'onnx-webgpu' || engine === 'onnx-cuda'
-  return isOnGpu ? freeGpuMemory(device) : availableMemory()
+export interface MachineMemory {
+  readonly platform: NodeJS.Platform
+  main(): number
+  /** Null if unknown. */
+  ofGpu(device: number | null): number | null
+}
+
+export const thisMachine: MachineMemory = {
+  platform: process.platform,
+  main: availableMemory,
+  ofGpu: freeGpuMemory,
+}
+
+/** In bytes. */
+interface Room {
+  /** Training that needs more is refused; null if unknown. */
+  readonly free: number | null
+  /** What a plan should stay within. */
+  readonly budget: number
+  /** Whether the rest of the peer uses the same memory. */
+  readonly isShared: boolean
+}
+
+/** The rest is left for the allocator's waste and for other programs. */
+export const PLANNED_SHARE = 0.9
+/** About what Metal recommends as a working set. Beyond it, a Mac swaps. */
+const MAC_SHARE = 2 / 3
+/** Assumed for a GPU that does not report its memory. A large model then takes one row at a time. */
+const SMALL_GPU = 2e9
+
+/** @param held bytes of its plan that the engine has already taken */
+export function roomFor(
+  engine: Pick<Engine, 'name' | 'free'>,
+  device: number | null,
+  held: number,
+  machine: MachineMemory,
+): Room {
+  if (machine.platform === 'darwin')
+    return { free: machine.main(), budget: PLANNED_SHARE * MAC_SHARE * machine.main(), isShared: true }
+  const free = ['onnx-webgpu', 'onnx-cuda'].includes(engine.name) ? machine.ofGpu(device) : engine.free
+  if (free !== undefined)
+    return { free, budget: free === null ? SMALL_GPU : PLANNED_SHARE * free, isShared: false }
+  const main = machine.main() + held
+  return { free: main, budget: main, isShared: true }
 }

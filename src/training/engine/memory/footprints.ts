@@ -15,7 +15,7 @@ import { traceDirections, traceEvaluation, traceGradient, traceStep } from '../o
 import type { Footprint } from './memory-plan.js'
 
 /** The model and its training options. */
-type TrainedModel = Omit<StepSettings, 'microBatch'> & { readonly inBf16?: boolean }
+type TrainedModel = Omit<StepSettings, 'microBatch'>
 
 /**
  * The footprint on the given engine. For engines on a GPU, it is about the GPU's memory.
@@ -29,7 +29,7 @@ export function footprintOf(engine: string, settings: TrainedModel, isOnGpu = fa
 /** The footprints of the ways in which an engine can train a model, the fastest first. */
 export function footprintsOf(engine: string, settings: TrainedModel, isOnGpu = false): readonly Footprint[] {
   const { model } = settings
-  const canRecompute = model.decoder !== undefined && (engine.startsWith('onnx-') || engine === 'torch')
+  const canRecompute = model.decoder !== undefined && engine.startsWith('onnx-')
   const models = canRecompute ? [model, { ...model, recomputes: true }] : [model]
   return models.map((one) => footprintOf(engine, { ...settings, model: one }, isOnGpu))
 }
@@ -41,8 +41,6 @@ function ofEngine(engine: string, settings: TrainedModel, isOnGpu: boolean): Foo
     case 'onnx-webgpu':
     case 'onnx-cuda':
       return deviceFootprint(settings, engine === 'onnx-cuda' ? lowerForCuda : lowerForWebgpu)
-    case 'torch':
-      return torchFootprint(settings, isOnGpu)
     case 'tensorflow':
       return tensorflowFootprint(settings, isOnGpu)
     default:
@@ -105,44 +103,6 @@ function deviceFootprint(settings: TrainedModel, lower: typeof lowerForWebgpu): 
     activations: memoized(async (rows) => {
       return peakBytes(lower(await traceStep(model, rows, options))) * ALLOCATOR_OVERHEAD
     }),
-  }
-}
-
-/** PyTorch's libraries in their separate process: measured 430 MB. */
-const TORCH_RUNTIME = 450e6
-
-/** Not a half, as norms and the residual stream stay in float32. Products also keep a rounded copy of their weights. */
-const BF16_SHARE = 0.6
-
-/**
- * Memory of the PyTorch process; on the CPU also this process's buffers for a round.
- * In addition to the activations of the compiled step, PyTorch holds the logits of
- * all tokens and twice the gradient of the largest tensor. This was within a sixth
- * of measurements at three sizes, with whole batches and micro-batches.
- */
-function torchFootprint({ model, inBf16 }: TrainedModel, isOnGpu: boolean): Footprint {
-  const { parameters, optimizer, gradient } = isOnGpu
-    ? { parameters: 0, optimizer: 0, gradient: 0 }
-    : roundVectors(model.layout.size, false)
-  const { layout, predictions, vocabulary } = model
-  const largest = Math.max(...layout.tensors.map(({ size }) => size))
-  const { activations, ...host } = hostFootprint(model)
-  return {
-    ...host,
-    buffers: {
-      parameters: parameters + (inBf16 ? 1.5 : 1),
-      optimizer: optimizer + 2,
-      gradient: gradient + 2,
-    },
-    runtime: isOnGpu ? 0 : TORCH_RUNTIME,
-    keepsEachSize: false,
-    activations: async (rows) => {
-      const logits = rows * predictions * vocabulary
-      return (
-        (await activations(rows)) * (inBf16 ? BF16_SHARE : 1) +
-        (1.5 * logits + 2 * largest) * Float32Array.BYTES_PER_ELEMENT
-      )
-    },
   }
 }
 

@@ -13,6 +13,8 @@ export interface Footprint {
   readonly buffers: { readonly parameters: number; readonly optimizer: number; readonly gradient: number }
   /** Bytes of the frozen weights, if the parameters are adapters. */
   readonly base?: number
+  /** Set if the base is in memory before the plan is made. */
+  readonly isBaseLoaded?: boolean
   /** Whether it is the footprint with activations that are computed twice. */
   readonly recomputes?: boolean
   /** Bytes used by the engine's libraries. */
@@ -88,7 +90,10 @@ export const OTHER_MACHINE = 'join from a machine with more memory'
 export function shortageOf(
   plan: MemoryPlan,
   available: number,
-  { model: { base }, hasJoined }: { readonly model: Pick<Model, 'base'>; readonly hasJoined?: boolean },
+  {
+    model: { base, frozen },
+    hasJoined,
+  }: { readonly model: Pick<Model, 'base' | 'frozen'>; readonly hasJoined?: boolean },
   limit?: { readonly reserved: number },
 ): UserError {
   const [has, more] =
@@ -99,7 +104,7 @@ export function shortageOf(
           `allow --max-memory ${Math.ceil((plan.total + limit.reserved) / 1e8) / 10}`,
         ]
   const less = [
-    ...(base === undefined ? ['adapters for a trained model (skein up finetune)'] : []),
+    ...((base ?? frozen) === undefined ? ['adapters for a trained model (skein up finetune)'] : []),
     ...(base !== undefined && base.adapter.baseBits > 4
       ? ['a base in 4 bits (--set run.adapter.baseBits=4)']
       : []),

@@ -2,7 +2,8 @@
 
 import type { Layout } from '../../../protocol/vectors/layout.js'
 import type { InnerTensors } from '../../model/adamw.js'
-import { type Base, type Model, type Parameters, type TextModel, textOf, unpack } from '../../model/model.js'
+import { textOf } from '../../model/architecture.js'
+import { type Base, type Model, type Parameters, type TextModel, unpack } from '../../model/model.js'
 import { directions, type InnerOptions, type MuonPart } from '../../model/muon.js'
 import { flat, lossAndGradients, type StepInputs, trainingStep, update } from '../../model/step.js'
 import { tf } from '../../model/tensorflow.js'

@@ -2,7 +2,8 @@
 // The cached keys and values are in this process's memory.
 
 import type { Tensor } from 'onnxruntime-node'
-import { type Model, textOf } from '../../model/model.js'
+import { textOf } from '../../model/architecture.js'
+import type { Model } from '../../model/model.js'
 import type { BaseSession } from '../engine.js'
 import { TextMemory, TextReader } from '../generation/text-reader.js'
 import type { Graph } from '../trace/graph.js'

@@ -7,12 +7,10 @@ import { parentPort, workerData } from 'node:worker_threads'
 import { vectorIn } from '../../../base/node/file-vector.js'
 import { type Report, serve } from '../../../base/node/thread-calls.js'
 import { isHandle, sliceOf, type Vector } from '../../../base/vectors.js'
-import type { EngineInfo } from '../../../protocol/ports/trainer.js'
 import { loadCustomModel } from '../../model/custom/load.js'
-import type { Model } from '../../model/model.js'
 import { modelOf } from '../../model/models.js'
 import { refuseLookahead } from '../checks/lookahead.js'
-import type { Engine } from '../engine.js'
+import { type Engine, infoOf } from '../engine.js'
 import { EngineInUse } from '../engine-in-use.js'
 import { LocalTrainer, type RoundControl } from '../local-trainer.js'
 import type { EngineName } from '../names.js'
@@ -48,12 +46,12 @@ const report = (progress: TrainingProgress[keyof TrainingProgress]): void => pos
 
 async function openService(openEngine: OpenEngine): Promise<TrainingService> {
   lowerPriority()
-  const { engine: name, device, threads, inner: options, microBatch } = setup
+  const { engine: name, device, devices, folder, threads, inner: options, microBatch } = setup
   const { maxMemory, beside, onlyReads, hasJoined } = setup
   await loadCustomModel(setup.model)
   const model = modelOf(setup.model, setup.tokens, setup.adapted, setup.replay?.row)
   const work = { model, options, batch: options.batch, microBatch, maxMemory, beside, onlyReads, hasJoined }
-  const engine = await openEngine({ engine: name, device, threads }, work)
+  const engine = await openEngine({ engine: name, device, devices, folder, threads }, work)
   if (setup.model.module !== undefined) await refuseLookahead(engine, model, setup.model.module)
   const replace = (failed: Engine) => {
     return openEngine({ engine: replacementOf(failed.name), device: null, threads }, work)
@@ -97,16 +95,6 @@ const returned = (vector: Vector): Returned => (isHandle(vector) ? null : vector
  * The compiled CPU engine works on most machines. If that is the one that failed, `wasm` works everywhere.
  */
 const replacementOf = (failed: string): EngineName => (failed === 'onnx-cpu' ? 'wasm' : 'onnx-cpu')
-
-const infoOf = ({ name, reason, threads, memory, idleGpu }: Engine, model: Model): EngineInfo => ({
-  name,
-  reason,
-  threads,
-  parameters: model.layout.size,
-  frozen: model.frozen,
-  memory,
-  idleGpu,
-})
 
 function controlOf(id: number): RoundControl {
   const isAborted = () => isClosing() || Atomics.load(aborted, 0) === id

@@ -1,4 +1,5 @@
 // The traced training programs. Each gives the same results as the model's code on the cpu backend.
+
 import * as tf from '@tensorflow/tfjs-core'
 import { viewOf } from '../../../../src/protocol/vectors/layout.js'
 import { registerGradients } from '../../../../src/training/engine/gradients.js'
@@ -14,9 +15,10 @@ import {
 } from '../../../../src/training/engine/onnx/programs.js'
 import type { Graph } from '../../../../src/training/engine/trace/graph.js'
 import { adamw } from '../../../../src/training/model/adamw.js'
+import { textOf } from '../../../../src/training/model/architecture.js'
 import { resolveModel } from '../../../../src/training/model/config.js'
 import { gpt } from '../../../../src/training/model/gpt.js'
-import { type Parameters, textOf, unpack } from '../../../../src/training/model/model.js'
+import { type Parameters, unpack } from '../../../../src/training/model/model.js'
 import { initialParameters, layoutOf } from '../../../../src/training/model/parameters.js'
 import { lossAndGradients, type StepInputs, trainingStep } from '../../../../src/training/model/step.js'
 import {

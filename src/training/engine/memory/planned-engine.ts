@@ -1,0 +1,79 @@
+// Makes an engine train within the memory that there is, and with less if that runs out all the same.
+import { sum } from '../../../base/statistics.js'
+import type { Beside, MemoryPlan, TrainerSetup } from '../../../protocol/ports/trainer.js'
+import type { Architecture } from '../../model/architecture.js'
+import type { Model } from '../../model/model.js'
+import type { Engine } from '../engine.js'
+import { type MachineMemory, roomFor, thisMachine } from './available-memory.js'
+import { bestPlan, shortageOf } from './memory-plan.js'
+
+type Parts = Pick<MemoryPlan, 'microBatch' | 'recomputes'>
+type Make = (parts: Parts) => Promise<Engine>
+
+interface Needs
+  extends Pick<TrainerSetup, 'device' | 'microBatch' | 'maxMemory' | 'onlyReads' | 'hasJoined'> {
+  readonly model: Architecture & Pick<Model, 'base'>
+  readonly batch: number
+  readonly beside?: Beside & { readonly validation?: number }
+}
+
+/** If no plan fits, the engine throws when training is requested. */
+export async function planned(
+  make: Make,
+  needs: Needs,
+  machine: MachineMemory = thisMachine,
+): Promise<Engine> {
+  const { batch: rows, microBatch: most = rows, maxMemory: allowed = Number.POSITIVE_INFINITY } = needs
+  const first = await make({ microBatch: most })
+  const microBatch = Math.min(most, Math.ceil(rows / (first.ranks ?? 1)))
+  if (needs.onlyReads || first.footprints === undefined) return shrinking(first, make, { microBatch }, false)
+  const footprints = await first.footprints()
+  const [{ base = 0, isBaseLoaded }] = footprints
+  const { free, budget, isShared } = roomFor(first, needs.device, isBaseLoaded ? base : 0, machine)
+  const beside = isShared ? { ...needs.beside } : {}
+  const reserved = sum(Object.values(beside))
+  // Computing activations twice is too slow to choose on a guess.
+  const isGuessed = free === null && needs.maxMemory === undefined
+  const plan = await bestPlan(
+    isGuessed ? footprints.slice(0, 1) : footprints,
+    { rows, microBatch },
+    (free === null && !isGuessed ? allowed : Math.min(budget, allowed)) - reserved,
+  )
+  const available = isGuessed ? null : Math.min(free ?? allowed, allowed)
+  const memory = { ...plan, ...beside, total: plan.total + reserved, available }
+  // What is reserved is an estimate, and the system may find more. So only the user's limit is strict.
+  const shortage =
+    free !== null && plan.total > free
+      ? shortageOf(plan, free, needs)
+      : plan.total > allowed - reserved && shortageOf(plan, allowed - reserved, needs, { reserved })
+  const refuse = () => {
+    throw shortage
+  }
+  const engine = shrinking(await make(plan), make, plan, footprints.length > 1)
+  return { ...engine, memory, ...(shortage && { train: refuse }) }
+}
+
+/** In the words of PyTorch, ONNX Runtime, Dawn, CUDA and TensorFlow. */
+export const isOutOfMemory = ({ message }: Error): boolean =>
+  /out.?of.?(device.?|host.?)?memory|failed to allocate|alloc_failed|bad.alloc|smaller than requested bytes|exceeds the max buffer size|\bOOM\b/i.test(
+    message,
+  )
+
+function shrinking(
+  engine: Engine,
+  make: Make,
+  { microBatch, recomputes }: Parts,
+  canRecompute: boolean,
+): Engine {
+  if (microBatch === 1 && (recomputes || !canRecompute)) return engine
+  const half = Math.ceil(microBatch / 2)
+  const smaller: Parts = { microBatch: half, recomputes: microBatch === 1 || recomputes }
+  const what = `ran out of memory; ${microBatch === 1 ? 'activations are now computed twice' : `the micro-batch size is now ${half}`}`
+  return {
+    ...engine,
+    recover: async (error) =>
+      isOutOfMemory(error)
+        ? { engine: shrinking(await make(smaller), make, smaller, canRecompute), what }
+        : null,
+  }
+}

@@ -1,0 +1,81 @@
+// The memory of skein's Python trainer. For its own decoders, this counts the tensors of python/skein/trainer/decoder.py.
+import { sum } from '../../../base/statistics.js'
+import { blockWeights } from '../../../protocol/inner/muon-work.js'
+import { roundVectors } from '../../../protocol/outer/memory.js'
+import type { Architecture } from '../../model/architecture.js'
+import type { Model } from '../../model/model.js'
+import type { MuonPart } from '../../model/muon.js'
+import type { Decoder } from '../../model/pretrained/decoder.js'
+import type { Footprint } from '../memory/memory-plan.js'
+import type { TorchDevice } from './process.js'
+
+const FLOAT = Float32Array.BYTES_PER_ELEMENT
+
+/** PyTorch's libraries in their separate process: measured 430 MB. */
+const RUNTIME = 450e6
+
+/** The loss is computed for so many tokens at a time. */
+export const headTokens = (vocabulary: number): number => Math.ceil(2 ** 26 / vocabulary)
+
+/** All but base and activations. Unless the device has its own memory, that includes this process's buffers for a round. */
+export function stateFootprint(
+  { layout }: Architecture,
+  { free }: Pick<TorchDevice, 'free'>,
+): Omit<Footprint, 'activations'> {
+  const round = free === null ? roundVectors(layout.size, true) : { parameters: 1, optimizer: 2, gradient: 1 }
+  return {
+    buffer: layout.size * FLOAT,
+    // Validation has parameters of its own.
+    buffers: { ...round, parameters: round.parameters + 1 },
+    runtime: free === null ? RUNTIME : 0,
+    keepsEachSize: false,
+  }
+}
+
+/** With activations that are kept, and with ones that are computed twice. */
+export function decoderFootprints(
+  model: Model,
+  { kind, config }: Decoder,
+  muon: MuonPart | null,
+  device: Pick<TorchDevice, 'free' | 'hasBf16' | 'fusesAttention'>,
+): Footprint[] {
+  const { base, layout, packed, predictions, vocabulary } = model
+  const { width, layers, heads } = config
+  const weights = blockWeights(config)
+  const [queries, keys] = weights['attention.in.weight'].columns
+  const hidden = weights['mlp.out.weight'].rows
+  const slots = packed?.slots ?? predictions
+  const narrow = device.hasBf16 ? 2 : FLOAT
+
+  const normalized = 2 * width + (kind === 'llama' && config.variant === 'qwen3' ? queries + keys : 0)
+  const scores = device.fusesAttention ? 0 : FLOAT * heads * slots
+  const ofToken = sum(
+    Object.values({
+      norms: FLOAT * normalized * (base === undefined && kind === 'llama' ? 2 : 1),
+      productInputs: narrow * (2 * width + queries + hidden + 7 * (base?.adapter.rank ?? 0)),
+      attention: device.fusesAttention
+        ? narrow * (4 * queries + (packed ? slots : 0))
+        : FLOAT * 3 * queries + scores,
+      mlp: narrow * hidden * (kind === 'llama' ? 3 : 1),
+    }),
+  )
+  // A trained tensor's gradient before it is added, or a frozen one while it is widened.
+  const largest = Math.max(width * hidden, ...layout.tensors.map(({ size }) => size))
+  const ofWeights = 2 * FLOAT * largest + (device.hasBf16 ? narrow * layout.size : 0)
+  // Newton-Schulz holds five copies of the same matrix of all blocks.
+  const ofUpdate = muon === null ? 0 : 5 * FLOAT * layers * width * hidden
+
+  return [false, true].map((recomputes) => ({
+    ...stateFootprint(model, device),
+    base: base?.bytes,
+    recomputes,
+    activations: async (rows) => {
+      const tokens = rows * slots
+      const kept = layers * (recomputes ? FLOAT * width : ofToken) + 6 * FLOAT * width
+      const inBlock = tokens * ((recomputes ? 2 : 1) * ofToken + 2 * scores)
+      // Cross-entropy holds three tensors of the logits' size.
+      const inHead = 3 * FLOAT * vocabulary * Math.min(rows * predictions, headTokens(vocabulary))
+      return Math.max(ofUpdate, tokens * kept + Math.max(inBlock, inHead) + ofWeights)
+    },
+  }))
+}

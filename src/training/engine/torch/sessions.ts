@@ -1,0 +1,174 @@
+// A model in skein's Python trainer as an engine, whichever loader has made it.
+import type { BatchSettings } from '../../../protocol/inner/round-plan.js'
+import type { InnerState } from '../../../protocol/ports/trainer.js'
+import type { Architecture } from '../../model/architecture.js'
+import {
+  type BaseSession,
+  type Engine,
+  type Gradient,
+  type InferenceSession,
+  isFiniteStep,
+  type Measures,
+  type StepMetrics,
+  type TrainingSession,
+} from '../engine.js'
+import { microBatchSizes } from '../memory/micro-batches.js'
+import { DeviceVector } from './device-vector.js'
+import type { TorchProcess } from './process.js'
+
+export interface TorchModel {
+  readonly torch: TorchProcess
+  readonly architecture: Architecture
+  /** The most rows that a rank processes at once. */
+  readonly microBatch: number
+  /** Of the residual stream, which only replay needs. */
+  readonly width?: number
+}
+
+type Registered = TorchModel & { readonly id: number }
+
+let lastId = 0
+
+/** @param description the arguments of the request `model` */
+export async function sessionsOf(
+  given: TorchModel,
+  description: object,
+): Promise<Omit<Engine, 'name' | 'reason' | 'threads'>> {
+  const { torch } = given
+  const model = { ...given, id: ++lastId }
+  await torch.ask({ do: 'model', model: model.id, ...description })
+  const { free } = await torch.describe()
+  return {
+    ...(free !== null && { free }),
+    ranks: torch.program.hello.ranks,
+    train: (theta, inner) => new TorchTraining(model, theta, inner),
+    stateOf: (session) => (session as TorchTraining).state,
+    infer: (theta) => new TorchInference(model, theta.length > 0 ? theta : undefined),
+    readBase: async () => new TorchInference(model),
+    peakBytes: async () => (await torch.ask<{ bytes: number | null }>({ do: 'peak' })).bytes,
+  }
+}
+
+const encoded = ({ buffer, byteOffset, byteLength }: ArrayBufferView): string =>
+  Buffer.from(buffer, byteOffset, byteLength).toString('base64')
+
+/** Python sends null for numbers that are not finite, because JSON cannot express them. */
+const metricsOf = ({ loss, norm }: Partial<StepMetrics>): StepMetrics => ({
+  loss: loss ?? Number.NaN,
+  norm: norm ?? Number.NaN,
+})
+
+abstract class Session {
+  readonly #id = ++lastId
+  /** If opening fails, the first request reports why. */
+  readonly #opened: Promise<void>
+  #isDisposed = false
+
+  constructor(
+    protected readonly model: Registered,
+    opening: readonly (readonly [object, Float32Array?])[],
+  ) {
+    this.#opened = (async () => {
+      for (const [request, vector] of opening)
+        if (!this.#isDisposed) await model.torch.ask({ ...request, session: this.#id }, vector)
+    })()
+    this.#opened.catch(() => {})
+  }
+
+  dispose(): void {
+    this.#isDisposed = true
+    this.model.torch.ask({ do: 'end', session: this.#id }).catch(() => {})
+  }
+
+  protected async ask<Reply>(request: object, vector?: Float32Array): Promise<Reply> {
+    await this.#opened
+    return this.model.torch.ask({ ...request, session: this.#id }, vector)
+  }
+
+  protected async fetch(request: object, length: number): Promise<Float32Array> {
+    await this.#opened
+    return this.model.torch.fetch({ ...request, session: this.#id }, length)
+  }
+
+  protected batch(tokens: Int32Array) {
+    const { architecture, microBatch } = this.model
+    return {
+      tokens: encoded(tokens),
+      most: microBatchSizes(tokens.length / architecture.rowLength, microBatch)[0],
+    }
+  }
+}
+
+class TorchTraining extends Session implements TrainingSession {
+  /** Its files are those of the process, so only one session at a time may use its vectors. */
+  readonly state: Record<'theta' | 'm' | 'v', DeviceVector> & { updates: number }
+
+  constructor(model: Registered, theta: Float32Array, { m, v, updates }: InnerState) {
+    const loads = Object.entries(updates === 0 ? { theta } : { theta, m, v })
+    super(model, [
+      [{ do: 'train', model: model.id }],
+      ...loads.map(([vector, values]) => [{ do: 'load', vector }, values] as const),
+    ])
+    const { length } = theta
+    const onDevice = (vector: 'theta' | 'm' | 'v') =>
+      new DeviceVector(model.torch.program, vector === 'theta' ? 'round' : vector, length, (request) =>
+        this.ask({ ...request, vector }),
+      )
+    this.state = { theta: onDevice('theta'), m: onDevice('m'), v: onDevice('v'), updates }
+  }
+
+  async step(tokens: Int32Array, rate: number, adamw?: BatchSettings): Promise<StepMetrics> {
+    const settings = { ...adamw, rate, update: this.state.updates + 1 }
+    const metrics = metricsOf(await this.#work({ do: 'step', settings, ...this.batch(tokens) }))
+    if (isFiniteStep(metrics)) this.state.updates++
+    return metrics
+  }
+
+  async gradient(tokens: Int32Array): Promise<Gradient> {
+    const metrics = metricsOf(await this.#work({ do: 'gradient', ...this.batch(tokens) }))
+    return { ...metrics, gradient: await this.#copy('gradient') }
+  }
+
+  async pull(anchor: Float32Array, share: number): Promise<void> {
+    await this.#work({ do: 'pull', share }, anchor)
+  }
+
+  async read(): Promise<{ theta: Float32Array; inner: InnerState }> {
+    const [theta, m, v] = await Promise.all(['theta', 'm', 'v'].map((vector) => this.#copy(vector)))
+    return { theta, inner: { m, v, updates: this.state.updates } }
+  }
+
+  #copy(vector: string): Promise<Float32Array> {
+    return this.fetch({ do: 'write', vector }, this.state.theta.length)
+  }
+
+  async #work(request: object, vector?: Float32Array): Promise<Partial<StepMetrics>> {
+    const { theta, m, v } = this.state
+    for (const one of [theta, m, v]) await one.toDevice()
+    return this.ask(request, vector)
+  }
+}
+
+class TorchInference extends Session implements InferenceSession, BaseSession {
+  /** @param theta unset for the model as it was loaded */
+  constructor(model: Registered, theta?: Float32Array) {
+    super(model, [[{ do: 'infer', model: model.id }, theta]])
+  }
+
+  async evaluate(tokens: Int32Array): Promise<Measures> {
+    const measures = await this.ask<Measures>({ do: 'evaluate', ...this.batch(tokens) })
+    return { ...measures, loss: metricsOf(measures).loss }
+  }
+
+  nextLogits(tokens: readonly number[]): Promise<Float32Array> {
+    return this.fetch({ do: 'logits', tokens }, this.model.architecture.vocabulary)
+  }
+
+  readonly read: BaseSession['read'] = async ({ tokens, places, distances, at }) => {
+    const { architecture, width = 0 } = this.model
+    const piece = { at, tokens: encoded(tokens), places: encoded(places), distances: encoded(distances) }
+    const logits = tokens.length * architecture.vocabulary
+    const both = await this.fetch({ do: 'lanes', ...piece }, logits + tokens.length * width)
+    return { logits: both.subarray(0, logits), means: both.subarray(logits) }
+  }
+}

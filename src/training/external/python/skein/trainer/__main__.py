@@ -1,0 +1,3 @@
+from skein.trainer.server import main
+
+main()

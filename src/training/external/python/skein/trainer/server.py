@@ -1,0 +1,159 @@
+"""Answers the requests of src/training/engine/torch/, each by the method of its name.
+
+SKEIN_SETTINGS is JSON that says whether the trainer `needsGpu`, and may name a `pretrained` model of transformers.
+"""
+
+import base64
+import json
+import math
+import os
+from collections.abc import Iterable
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+from typing import Any
+
+import torch
+from torch import Tensor
+
+from skein.link import Link, Message, rank
+from skein.theta import mapped
+from skein.trainer.base import Base
+from skein.trainer.decoder import Decoder
+from skein.trainer.device import describe, open_device, peak_bytes, release, summed, together
+from skein.trainer.model import Model, Network, Parameters
+from skein.trainer.training import Training
+
+
+def decoded(text: str, dtype: torch.dtype = torch.int32) -> Tensor:
+    return torch.frombuffer(bytearray(base64.b64decode(text)), dtype=dtype)
+
+
+def store(tensors: Iterable[Tensor], file: str) -> None:
+    if rank() == 0:
+        rest = mapped(file)
+        for tensor in tensors:
+            rest[: tensor.numel()].copy_(tensor.flatten())
+            rest = rest[tensor.numel() :]
+
+
+@dataclass
+class Inference:
+    model: Model
+    network: Network
+
+
+class Server:
+    def __init__(self, device: torch.device, pretrained: Message | None) -> None:
+        self.device = device
+        self.models: dict[int, Model] = {}
+        self.sessions: dict[int, Any] = {}
+        self.base: tuple[Message, Base] | None = None
+        self.pretrained: Any = None
+        if pretrained is not None:
+            from skein.trainer.causal_lm import CausalLM, Pretrained
+
+            self.pretrained = Pretrained(device, pretrained)
+            self.causal_lm = partial(CausalLM, self.pretrained)
+
+    def _decoder(self, sizes: Message, base: Message | None, parameters: Parameters) -> Decoder:
+        """All models share one upload of their base, which waits until a session needs it."""
+        if base is None:
+            return Decoder(sizes, parameters)
+        if self.base is None or self.base[0] != base:
+            self.base = base, Base(self.device, **base)
+        return Decoder(sizes, parameters, self.base[1])
+
+    def describe(self) -> Message:
+        return describe(self.device)
+
+    def peak(self) -> Message:
+        return {"bytes": peak_bytes(self.device)}
+
+    def measure(self, length: int) -> Any:
+        return self.pretrained.measure(length)
+
+    def model(self, model: int, sizes: Message, base: Message | None = None, **rest: Any) -> None:
+        network = self.causal_lm if self.pretrained else partial(self._decoder, sizes, base)
+        self.models[model] = Model(self.device, network, sizes, **rest)
+
+    def train(self, session: int, model: int) -> None:
+        self.sessions[session] = Training(self.models[model])
+
+    def infer(self, session: int, model: int, file: str | None = None) -> None:
+        """Without a file of parameters, it reads with the model as it was loaded."""
+        own = self.models[model]
+        if file is None:
+            parameters = self.pretrained.uploaded() if self.pretrained else {}
+        else:
+            parameters = own.tensors(own.zeros().copy_(mapped(file)))
+        self.sessions[session] = Inference(own, own.network(parameters))
+
+    def end(self, session: int) -> None:
+        self.sessions.pop(session, None)
+
+    def load(self, session: int, vector: str, file: str) -> None:
+        getattr(self.sessions[session], vector).copy_(mapped(file))
+
+    def write(self, file: str, session: int | None = None, vector: str = "theta") -> None:
+        store(self.pretrained.initial.values() if session is None else [getattr(self.sessions[session], vector)], file)
+
+    def step(self, session: int, tokens: str, most: int, settings: Message) -> Any:
+        return self.sessions[session].step(decoded(tokens), most, settings)
+
+    def gradient(self, session: int, tokens: str, most: int) -> Any:
+        return self.sessions[session].differentiate(decoded(tokens), most)
+
+    def pull(self, session: int, share: float, file: str) -> None:
+        own = self.sessions[session]
+        own.theta.lerp_(own.gradient.copy_(mapped(file)), share)
+
+    def evaluate(self, session: int, tokens: str, most: int) -> Message:
+        own, batch = self.sessions[session], decoded(tokens)
+        counts = [own.model.targets(rows) for rows in own.model.shares(batch)]
+        with together(self.device):
+            total = torch.zeros((), device=self.device)
+            likeliest, at = torch.zeros(sum(counts), dtype=torch.long, device=self.device), sum(counts[: rank()])
+            for rows in own.model.micro_batches(batch, most):
+                loss, found = own.network.predict(rows)
+                total += loss
+                likeliest[at : at + len(found)] = found
+                at += len(found)
+        return {"loss": summed(total).item() / max(1, sum(counts)), "likeliest": summed(likeliest).cpu().tolist()}
+
+    def logits(self, session: int, tokens: list[int], file: str) -> None:
+        if rank() == 0:
+            # Model and tokenizer may each have tokens that the other lacks.
+            vocabulary = len(mapped(file).fill_(-math.inf))
+            store([self.sessions[session].network.next_logits(tokens)[:vocabulary]], file)
+
+    def lanes(self, session: int, at: int, tokens: str, places: str, distances: str, file: str) -> None:
+        piece = decoded(tokens), decoded(places), decoded(distances, torch.float32)
+        store(self.sessions[session].network.read_lanes(at, *piece), file)
+
+    def save(self, folder: str, merges: bool, file: str) -> None:
+        initial = self.pretrained.initial
+        parts = zip(initial, mapped(file).split([one.numel() for one in initial.values()]), strict=True)
+        self.pretrained.save({name: part.view_as(initial[name]) for name, part in parts}, folder, merges)
+
+
+def answer(server: Server, request: Message) -> Message:
+    """The process survives running out of memory, so that the peer can try a smaller micro-batch."""
+    with suppress(MemoryError):
+        with together(server.device), torch.no_grad():
+            reply = getattr(server, request.pop("do"))(**request) or {}
+        # JSON has only finite numbers.
+        return {key: None if isinstance(one, float) and not math.isfinite(one) else one for key, one in reply.items()}
+    release(server.device)
+    return {"outOfMemory": True}
+
+
+def main() -> None:
+    settings = json.loads(os.environ["SKEIN_SETTINGS"])
+    server = Server(open_device(settings["needsGpu"]), settings.get("pretrained"))
+    link = Link(
+        {"tensors": server.pretrained.tensors if server.pretrained else [], "device": server.describe()["name"]}
+    )
+    with suppress(ConnectionError):
+        while True:
+            link.send(answer(server, link.receive()))

@@ -1,0 +1,86 @@
+"""The inner optimizer, on flat vectors that stay on the device. Ranks divide the rows of each batch."""
+
+import math
+
+import torch
+from torch import Tensor
+
+from skein.link import Message
+from skein.trainer.device import summed, together
+from skein.trainer.model import Model
+
+
+def orthogonalized(x: Tensor) -> Tensor:
+    """Five Newton-Schulz steps on matrices [G, rows, columns]: src/training/model/newton-schulz.ts, unscaled."""
+    if x.shape[1] > x.shape[2]:
+        return orthogonalized(x.mT).mT
+    x = x / torch.linalg.matrix_norm(x, keepdim=True).clamp(min=1e-7)
+    for _ in range(5):
+        gram = x @ x.mT
+        x = torch.baddbmm(x, torch.baddbmm(gram, gram, gram, beta=-4.775, alpha=2.0315), x, beta=3.4445)
+    return x
+
+
+class Training:
+    def __init__(self, model: Model) -> None:
+        self.model = model
+        self.theta, self.m, self.v, self.gradient = (model.zeros() for _ in range(4))
+        views = model.tensors(self.theta)
+        self.decayed = [views[tensor["name"]] for tensor in model.layout if tensor["decayed"]]
+        # Backward passes accumulate into views of one vector.
+        leaves = {name: view.detach().requires_grad_() for name, view in views.items()}
+        for name, view in model.tensors(self.gradient).items():
+            leaves[name].grad = view
+        self.network = model.network(leaves)
+
+    def differentiate(self, tokens: Tensor, most: int) -> dict[str, float]:
+        """Returns the mean loss and the norm of its gradient, which it stores in `gradient`."""
+        weight = 1 / max(1, self.model.targets(tokens))
+        with together(self.model.device), torch.enable_grad():
+            total = self.gradient.zero_().new_zeros(())
+            for rows in self.model.micro_batches(tokens, most):
+                total += self.network.backward(rows, weight)
+        return {"loss": summed(total).item() * weight, "norm": torch.linalg.vector_norm(summed(self.gradient)).item()}
+
+    def step(self, tokens: Tensor, most: int, settings: Message) -> dict[str, float]:
+        """Takes a step as in src/training/model/step.ts. If loss or gradient is not finite, nothing changes."""
+        metrics = self.differentiate(tokens, most)
+        if not all(map(math.isfinite, metrics.values())):
+            return metrics
+        o = self.model.options | settings
+        if metrics["norm"] > o["clip"]:
+            self.gradient *= o["clip"] / metrics["norm"]
+        self.m.lerp_(self.gradient, 1 - o["beta1"])
+        for tensor in self.decayed:
+            tensor *= 1 - o["rate"] * o["weightDecay"]
+        muon = self.model.muon
+        if muon is None:
+            self.adamw(slice(None), o)
+        else:
+            self.adamw(slice(muon["first"]), o)
+            self.muon(slice(muon["first"], muon["end"]), muon["tensors"], o["rate"])
+            self.adamw(slice(muon["end"], None), o)
+        return metrics
+
+    def adamw(self, part: slice, o: Message) -> None:
+        gradient = self.gradient[part]
+        v = self.v[part].mul_(o["beta2"]).addcmul_(gradient, gradient, value=1 - o["beta2"])
+        deviation = torch.div(v, 1 - o["beta2"] ** o["update"], out=gradient).sqrt_().add_(o["epsilon"])
+        self.theta[part].addcdiv_(self.m[part], deviation, value=-o["rate"] / (1 - o["beta1"] ** o["update"]))
+
+    def muon(self, part: slice, tensors: list[Message], rate: float) -> None:
+        """All blocks have the same layout, so each matrix is processed together with its like in the other blocks."""
+        layers = self.model.sizes["layers"]
+        block = tensors[: len(tensors) // layers]
+
+        def matrices(flat: Tensor) -> list[Tensor]:
+            fused = flat.view(layers, -1).split([tensor["size"] for tensor in block], 1)
+            return [
+                matrix
+                for values, tensor in zip(fused, block, strict=True)
+                for matrix in values.unflatten(1, tensor["shape"]).split(tensor["columns"], 2)
+            ]
+
+        ahead = self.gradient[part].lerp_(self.m[part], self.model.options["beta1"])
+        for weights, momenta in zip(matrices(self.theta[part]), matrices(ahead), strict=True):
+            weights.sub_(orthogonalized(momenta), alpha=rate * 0.2 * math.sqrt(max(weights.shape[1:])))
