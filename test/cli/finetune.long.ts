@@ -96,13 +96,10 @@ describe('A fine-tune with adapters', () => {
 
   it('is split between two peers, who read the data as often as one', async () => {
     // Beside steps this short, a busy machine would count as a slow link, and get long rounds and more epochs.
-    const two = [
-      'peers=null',
-      'devices.count=2',
-      'run.startPeers=2',
-      'run.localSteps=3',
-      'run.inner.split=true',
-    ].flatMap((one) => ['--set', one])
+    const two = ['peers=null', 'devices.count=2', 'run.startPeers=2', 'run.localSteps=3'].flatMap((one) => [
+      '--set',
+      one,
+    ])
     const records = recordsIn(
       (await skein('up', 'finetune', '--from', 'model', ...quick, ...two, '--out', 'two', '--json')).stdout,
     )
@@ -114,16 +111,7 @@ describe('A fine-tune with adapters', () => {
 
   it("gives a late joiner the founder's samples for replay", async () => {
     const local = ['--threads', '1', '--listen', '127.0.0.1']
-    const endless = [
-      '--corpus',
-      'chats.jsonl',
-      '--set',
-      'run.stop.epochs=1000',
-      '--set',
-      'run.inner.split=true',
-      '--out',
-      'early',
-    ]
+    const endless = ['--corpus', 'chats.jsonl', '--set', 'run.stop.epochs=1000', '--out', 'early']
     const founder = place.start('up', 'finetune', '--from', 'model', ...endless, ...local)
     const samples = /replays \d+ samples/
     const written = samples.exec(await founder.shows('leads term 1'))?.[0] ?? assert.fail()
@@ -142,15 +130,7 @@ describe('A fine-tune with adapters', () => {
   })
 
   it('can be simulated, planned and started as one peer, from the same model', async () => {
-    const job = [
-      '--corpus',
-      'chats.jsonl',
-      '--set',
-      'run.stop.epochs=1',
-      '--set',
-      'run.inner.split=true',
-      '--json',
-    ]
+    const job = ['--corpus', 'chats.jsonl', '--set', 'run.stop.epochs=1', '--json']
     const [{ parameters }] = recordsOf(trained, 'run-started')
     const peer = await skein(
       'peer',

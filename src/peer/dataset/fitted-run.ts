@@ -24,8 +24,6 @@ const smallText = 4_000_000
 const minStepsPerPass = 25
 /** The warm-up takes at most this share of a run that counts passes. */
 const warmupShare = 0.1
-/** Answers of this many tokens teach a way of answering more than single facts. */
-const longAnswer = 100
 
 export interface FittedText {
   readonly dataset: Dataset
@@ -102,10 +100,7 @@ function teamwork(run: RunConfig, packing: Packing | undefined): FittedValues {
   if (!isFineTune(run) || run.adapter === undefined) return {}
   return {
     ...(canOverlap && { 'inner.overlap': overlap ?? true }),
-    // Facts are learned worse from a split batch (docs/measurements.md).
-    ...(canSplit &&
-      (learnsLabels(run, packing) || packing.answerTokens >= longAnswer) &&
-      isChosen(run, 'inner.batch') && { 'inner.split': split ?? true }),
+    ...(canSplit && isChosen(run, 'inner.batch') && { 'inner.split': split ?? true }),
   }
 }
 

@@ -37,7 +37,7 @@ export const innerSchema = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      "Whether the leader divides a global batch among the workers by their speed, so that more machines take shorter steps instead of more epochs. It needs adapters on conversations that all peers have, and the recipe's timed rounds. The recipe turns it on for labels and for answers of 100 tokens or more, unless `batch` is set.",
+      "Whether the leader divides a global batch among the workers by their speed, so that more machines take shorter steps instead of more epochs. It needs adapters on conversations that all peers have, and the recipe's timed rounds. The recipe turns it on for such runs, unless `batch` is set.",
     ),
   overlap: z
     .boolean()
