@@ -5,7 +5,6 @@ import type { WritableHandle } from '../../base/vectors.js'
 import type { BatchSettings } from '../../protocol/inner/round-plan.js'
 import type { EngineInfo, IdleGpu, InnerState, MemoryReport } from '../../protocol/ports/trainer.js'
 import type { Architecture } from '../model/architecture.js'
-import type { Footprint } from './memory/memory-plan.js'
 
 export interface Engine {
   /** e.g. `wasm`. */
@@ -42,6 +41,28 @@ export interface Engine {
   infer(theta: Float32Array): InferenceSession
   /** For models with adapters: reads `lanes` tokens at a time with the base alone, and keeps up to `slots` of them. */
   readBase?(lanes: number, slots: number): Promise<BaseSession>
+}
+
+/** Memory that an engine needs to train a model. */
+export interface Footprint {
+  /** Bytes of one flat buffer, which holds the parameters, a moment or a gradient. */
+  readonly buffer: number
+  /** Number of these buffers at the peak of a round, by content. */
+  readonly buffers: { readonly parameters: number; readonly optimizer: number; readonly gradient: number }
+  /** Bytes of the frozen weights, if the parameters are adapters. */
+  readonly base?: number
+  /** Set if the base is in memory before the plan is made. */
+  readonly isBaseLoaded?: boolean
+  /** Whether it is the footprint with activations that are computed twice. */
+  readonly recomputes?: boolean
+  /** Bytes used by the engine's libraries. */
+  readonly runtime: number
+  /** Whether the memory for each size of micro-batch stays allocated between steps. */
+  readonly keepsEachSize: boolean
+  /** Peak memory in bytes while the gradient of this many rows is computed at once. */
+  activations(rows: number): Promise<number>
+  /** Bytes that an update needs besides the buffers, if it cannot use the memory of the activations. */
+  readonly update?: () => Promise<number>
 }
 
 export interface Recovery {

@@ -7,16 +7,12 @@ import { minParametersOnDisk, stateBytes } from '../../../src/protocol/outer/mem
 import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
 import { openBackend } from '../../../src/training/engine/eager/backends.js'
 import { eagerPeakBytes } from '../../../src/training/engine/eager/eager-memory.js'
+import type { Footprint } from '../../../src/training/engine/engine.js'
 import { EngineInUse } from '../../../src/training/engine/engine-in-use.js'
 import { registerGradients } from '../../../src/training/engine/gradients.js'
 import { LocalTrainer } from '../../../src/training/engine/local-trainer.js'
 import { footprintOf } from '../../../src/training/engine/memory/footprints.js'
-import {
-  bestPlan,
-  type Footprint,
-  planMemory,
-  shortageOf,
-} from '../../../src/training/engine/memory/memory-plan.js'
+import { bestPlan, planMemory, shortageOf } from '../../../src/training/engine/memory/memory-plan.js'
 import { microBatchSizes } from '../../../src/training/engine/memory/micro-batches.js'
 import { openPlanned } from '../../../src/training/engine/open-engine.js'
 import { resolveModel } from '../../../src/training/model/config.js'

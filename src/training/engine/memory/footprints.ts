@@ -8,11 +8,11 @@ import type { Model } from '../../model/model.js'
 import { muonPart } from '../../model/muon.js'
 import { eagerPeakBytes } from '../eager/eager-memory.js'
 import type { StepSettings } from '../eager/eager-step.js'
+import type { Footprint } from '../engine.js'
 import { peakBytes } from '../onnx/liveness.js'
 import { lowerForCpu } from '../onnx/lower-cpu.js'
 import { lowerForCuda, lowerForWebgpu } from '../onnx/lower-gpu.js'
 import { traceDirections, traceEvaluation, traceGradient, traceStep } from '../onnx/programs.js'
-import type { Footprint } from './memory-plan.js'
 
 /** The model and its training options. */
 type TrainedModel = Omit<StepSettings, 'microBatch'>

@@ -1,31 +1,11 @@
 // Predicts how much memory training will need before it starts, and makes it fit.
+
 import { sum } from '../../../base/statistics.js'
 import { UserError } from '../../../base/user-error.js'
 import type { MemoryPlan } from '../../../protocol/ports/trainer.js'
 import type { Model } from '../../model/model.js'
+import type { Footprint } from '../engine.js'
 import { microBatchSizes } from './micro-batches.js'
-
-/** Memory that an engine needs to train a model. */
-export interface Footprint {
-  /** Bytes of one flat buffer, which holds the parameters, a moment or a gradient. */
-  readonly buffer: number
-  /** Number of these buffers at the peak of a round, by content. */
-  readonly buffers: { readonly parameters: number; readonly optimizer: number; readonly gradient: number }
-  /** Bytes of the frozen weights, if the parameters are adapters. */
-  readonly base?: number
-  /** Set if the base is in memory before the plan is made. */
-  readonly isBaseLoaded?: boolean
-  /** Whether it is the footprint with activations that are computed twice. */
-  readonly recomputes?: boolean
-  /** Bytes used by the engine's libraries. */
-  readonly runtime: number
-  /** Whether the memory for each size of micro-batch stays allocated between steps. */
-  readonly keepsEachSize: boolean
-  /** Peak memory in bytes while the gradient of this many rows is computed at once. */
-  activations(rows: number): Promise<number>
-  /** Bytes that an update needs besides the buffers, if it cannot use the memory of the activations. */
-  readonly update?: () => Promise<number>
-}
 
 /**
  * @param rows sequences in a batch

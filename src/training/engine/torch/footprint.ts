@@ -1,4 +1,5 @@
 // The memory of skein's Python trainer. For its own decoders, this counts the tensors of python/skein/trainer/decoder.py.
+
 import { sum } from '../../../base/statistics.js'
 import { blockWeights } from '../../../protocol/inner/muon-work.js'
 import { roundVectors } from '../../../protocol/outer/memory.js'
@@ -6,7 +7,7 @@ import type { Architecture } from '../../model/architecture.js'
 import type { Model } from '../../model/model.js'
 import type { MuonPart } from '../../model/muon.js'
 import type { Decoder } from '../../model/pretrained/decoder.js'
-import type { Footprint } from '../memory/memory-plan.js'
+import type { Footprint } from '../engine.js'
 import type { TorchDevice } from './process.js'
 
 const FLOAT = Float32Array.BYTES_PER_ELEMENT
