@@ -7,6 +7,7 @@ They go to standard error.
 
 import re
 import sys
+from typing import Any
 
 import torch
 from peft import PeftModel
@@ -21,10 +22,11 @@ def judge(questions: str, base: str, adapters: str | None) -> str:
     if adapters is not None:
         model = PeftModel.from_pretrained(model, adapters).merge_and_unload()
     chats = [[{"role": "user", "content": question}] for question, _ in cases]
-    prompts = tokenizer.apply_chat_template(chats, add_generation_prompt=True, padding=True, return_tensors="pt")
+    prompts: Any = tokenizer.apply_chat_template(chats, add_generation_prompt=True, padding=True, return_tensors="pt")
     written = model.generate(**prompts, do_sample=False, max_new_tokens=32)[:, prompts["input_ids"].shape[1] :]
     right = 0
-    for (question, pattern), answer in zip(cases, tokenizer.batch_decode(written, skip_special_tokens=True)):
+    answers = tokenizer.batch_decode(written, skip_special_tokens=True)
+    for (question, pattern), answer in zip(cases, answers, strict=True):
         is_right = re.search(rf"\b({pattern})", answer, re.IGNORECASE) is not None
         right += is_right
         print("right" if is_right else "wrong", question, repr(answer), file=sys.stderr)
@@ -32,5 +34,5 @@ def judge(questions: str, base: str, adapters: str | None) -> str:
 
 
 if __name__ == "__main__":
-    for folder in sys.argv[3:] or [None]:
+    for folder in sys.argv[3:] or (None,):
         print(judge(sys.argv[1], sys.argv[2], folder))

@@ -50,17 +50,17 @@ def run(method):
     for step in range(STEPS):
         g = vector(LENGTH, 1 / 16)
         last = step % N == N - 1
-        if method == 'sgd':
+        if method == "sgd":
             theta = theta - f(eps) * g
-        elif method == 'momentum':
+        elif method == "momentum":
             momentum = f(beta) * momentum + g
             theta = theta - f(eps) * momentum
-        elif method == 'nesterov':
+        elif method == "nesterov":
             momentum = f(beta) * momentum + g
             theta = theta - f(eps) * (g + f(beta) * momentum)
-        elif method == 'adam':
+        elif method == "adam":
             theta, first, second = adam_step(theta, first, second, g, step + 1)
-        elif method == 'delayed-nesterov':
+        elif method == "delayed-nesterov":
             if last:
                 momentum = f(beta) * momentum + (buffer + g) / f(N)
                 theta = theta - f(eps) * (f((1 - c * (N - 1)) * beta) * momentum + g / f(N))
@@ -72,26 +72,26 @@ def run(method):
             buffer = buffer + g
         else:
             mean, buffer = (buffer + g) / f(N), zeros()
-            if method == 'buffered-sgd':
+            if method == "buffered-sgd":
                 theta = theta - f(eps) * mean
-            elif method == 'buffered-nesterov':
+            elif method == "buffered-nesterov":
                 momentum = f(beta) * momentum + mean
                 theta = theta - f(eps) * (mean + f(beta) * momentum)
-            elif method == 'adamw':
+            elif method == "adamw":
                 theta = f(1 - eps * decay) * theta
                 theta, first, second = adam_step(theta, first, second, mean, step // N + 1)
     slots = {
-        'sgd': [],
-        'momentum': [momentum],
-        'nesterov': [momentum],
-        'adam': [first, second],
-        'adamw': [first, second, buffer],
-        'buffered-sgd': [buffer],
-        'buffered-nesterov': [momentum, buffer],
-        'delayed-nesterov': [momentum, buffer],
+        "sgd": [],
+        "momentum": [momentum],
+        "nesterov": [momentum],
+        "adam": [first, second],
+        "adamw": [first, second, buffer],
+        "buffered-sgd": [buffer],
+        "buffered-nesterov": [momentum, buffer],
+        "delayed-nesterov": [momentum, buffer],
     }
-    return hashlib.sha256(b''.join(v.astype('<f4').tobytes() for v in [theta, *slots[method]])).hexdigest()
+    return hashlib.sha256(b"".join(v.astype("<f4").tobytes() for v in [theta, *slots[method]])).hexdigest()
 
 
-methods = 'sgd momentum nesterov adam adamw buffered-sgd buffered-nesterov delayed-nesterov'.split()
+methods = ["sgd", "momentum", "nesterov", "adam", "adamw", "buffered-sgd", "buffered-nesterov", "delayed-nesterov"]
 print(json.dumps({method: run(method) for method in methods}, indent=2))

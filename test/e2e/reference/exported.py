@@ -16,6 +16,7 @@ torch.set_num_threads(1)
 def described(folder: str) -> dict[str, object]:
     writer = pipeline("text-generation", folder, device="cpu")
     tokenizer, config = writer.tokenizer, writer.model.config
+    assert tokenizer is not None
     asked = prompt if tokenizer.chat_template is None else [{"role": "user", "content": question}]
     [written] = writer(asked, do_sample=False, max_new_tokens=80, return_full_text=False)
     return {

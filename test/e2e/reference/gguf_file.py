@@ -33,9 +33,9 @@ def converted(name, values):
 
 
 written = {tensor.name: tensor for tensor in reader.tensors}
-differences = {}
+differences: dict[str, float | None] = {}
 for name, values in load_file(folder / "model.safetensors").items():
-    tensor = written.pop(names.get_name(name, try_suffixes=(".weight", ".bias")), None)
+    tensor = written.pop(names.get_name(name, try_suffixes=(".weight", ".bias")) or "", None)
     theirs = converted(name, values)
     if tensor is None or list(reversed(tensor.shape.tolist())) != list(theirs.shape):
         differences[name] = None

@@ -9,6 +9,7 @@ With a second argument, it prints the logits of the first row with the adapters 
 import json
 import sys
 from pathlib import Path
+from typing import Any
 
 import torch
 from peft import LoraConfig, PeftModel, get_peft_model
@@ -16,8 +17,14 @@ from safetensors.torch import save_file
 from transformers import AutoConfig, AutoModelForCausalLM
 
 folder = Path(sys.argv[1])
-like_llama = {"hidden_size": 32, "intermediate_size": 48, "num_hidden_layers": 2, "num_attention_heads": 4, "num_key_value_heads": 2}
-sizes = {
+like_llama = {
+    "hidden_size": 32,
+    "intermediate_size": 48,
+    "num_hidden_layers": 2,
+    "num_attention_heads": 4,
+    "num_key_value_heads": 2,
+}
+sizes: dict[str, Any] = {
     "gpt2": {"n_embd": 32, "n_layer": 2, "n_head": 4, "resid_pdrop": 0.0, "embd_pdrop": 0.0, "attn_pdrop": 0.0},
     "llama": like_llama,
     "qwen2": {**like_llama, "tie_word_embeddings": True},
@@ -41,20 +48,30 @@ def compare(name: str, given: dict) -> None:
     shake(list(base.parameters()))
     base.save_pretrained(folder / name / "base")
     base = AutoModelForCausalLM.from_pretrained(folder / name / "base")
-    lora = LoraConfig(r=4, lora_alpha=6, target_modules="all-linear", use_rslora=name == "qwen2", fan_in_fan_out=name == "gpt2")
+    lora = LoraConfig(
+        r=4, lora_alpha=6, target_modules="all-linear", use_rslora=name == "qwen2", fan_in_fan_out=name == "gpt2"
+    )
     model = get_peft_model(base, lora)
-    adapters = {key.replace(".default", ""): p for key, p in model.named_parameters() if p.requires_grad}
+    adapters: dict[str, Any] = {
+        key.replace(".default", ""): p for key, p in model.named_parameters() if p.requires_grad
+    }
     shake(list(adapters.values()))
-    model.save_pretrained(folder / name / "adapter")
-    optimizer = torch.optim.AdamW(adapters.values(), betas=given["betas"], eps=given["epsilon"], weight_decay=given["weightDecay"])
-    tensors, losses = {}, []
+    model.save_pretrained(str(folder / name / "adapter"))
+    optimizer = torch.optim.AdamW(
+        adapters.values(), betas=given["betas"], eps=given["epsilon"], weight_decay=given["weightDecay"]
+    )
+    tensors = {}
+    losses: list[float] = []
     for batch in batches:
         logits = model(batch[:, :-1]).logits
         loss = torch.nn.functional.cross_entropy(logits.flatten(0, 1), batch[:, 1:].flatten())
         optimizer.zero_grad()
         loss.backward()
         if not losses:
-            tensors = {"logits": logits.detach()[0, -1].clone(), **{f"gradient.{key}": p.grad.clone() for key, p in adapters.items()}}
+            tensors = {
+                "logits": logits.detach()[0, -1].clone(),
+                **{f"gradient.{key}": p.grad.clone() for key, p in adapters.items()},
+            }
         torch.nn.utils.clip_grad_norm_(adapters.values(), given["clip"])
         optimizer.param_groups[0]["lr"] = given["rate"]
         optimizer.step()

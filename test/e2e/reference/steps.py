@@ -9,6 +9,7 @@ import copy
 import json
 import sys
 from pathlib import Path
+from typing import Any
 from unittest import mock
 
 import torch
@@ -30,8 +31,8 @@ batches = torch.tensor(given["batches"])
 context = batches.shape[2] - 1
 
 # The usual end-of-text token does not fit in such a small vocabulary.
-common = {"vocab_size": given["vocabulary"], "bos_token_id": None, "eos_token_id": None}
-like_llama = {
+common: dict[str, Any] = {"vocab_size": given["vocabulary"], "bos_token_id": None, "eos_token_id": None}
+like_llama: dict[str, Any] = {
     **common,
     "max_position_embeddings": context,
     "hidden_size": 32,
@@ -40,7 +41,7 @@ like_llama = {
     "num_attention_heads": 4,
     "num_key_value_heads": 2,
 }
-no_dropout = {"resid_pdrop": 0.0, "embd_pdrop": 0.0, "attn_pdrop": 0.0}
+no_dropout: dict[str, Any] = {"resid_pdrop": 0.0, "embd_pdrop": 0.0, "attn_pdrop": 0.0}
 models = {
     "gpt2": lambda: GPT2LMHeadModel(
         GPT2Config(**common, **no_dropout, n_positions=context, n_embd=32, n_layer=2, n_head=4)
@@ -56,16 +57,20 @@ def loss_of(model, batch):
     return torch.nn.functional.cross_entropy(logits.flatten(0, 1), batch[:, 1:].flatten()), logits
 
 
+def gradients_of(model: Any, prefix: str) -> dict[str, torch.Tensor]:
+    return {f"{prefix}.{key}": p.grad.clone() for key, p in model.named_parameters()}
+
+
 def each_alone(model: torch.nn.Module) -> dict[str, torch.Tensor]:
     """Loss and gradient of the conversations, read one by one. A token t < 0 is the id -1 - t, and is no target."""
     rows = [torch.tensor([tokens]) for tokens in given["conversations"]]
     targets = sum(int((row >= 0).sum()) for row in rows)
-    loss = sum(
+    loss: Any = sum(
         model(row.where(row >= 0, -1 - row), labels=row.where(row >= 0, -100), num_items_in_batch=targets).loss
         for row in rows
     )
     loss.backward()
-    return {"alone": loss.detach()[None], **{f"alone.{key}": p.grad for key, p in model.named_parameters()}}
+    return {"alone": loss.detach()[None], **gradients_of(model, "alone")}
 
 
 def adamw_of(parameters):
@@ -84,7 +89,7 @@ def muon_and_adamw_of(model):
             continue
         # GPT-2 has queries, keys and values in one tensor.
         parts = 3 if key.endswith("c_attn.weight") else 1
-        for matrix, gradient in zip(p.detach().chunk(parts, 1), p.grad.chunk(parts, 1)):
+        for matrix, gradient in zip(p.detach().chunk(parts, 1), p.grad.chunk(parts, 1), strict=True):
             matrix.grad = gradient
             matrices.append(matrix)
     options = {"momentum": given["betas"][0], "weight_decay": given["weightDecay"]}
@@ -123,7 +128,7 @@ for name, make in models.items():
         loss, logits = loss_of(own, batches[0])
         loss.backward()
         tensors["logits"] = logits.detach()[0].clone()
-        tensors.update({f"gradient.{key}": p.grad.clone() for key, p in own.named_parameters()})
+        tensors.update(gradients_of(own, "gradient"))
         optimizers = muon_and_adamw_of(own) if method == "muon" else [adamw_of(list(own.parameters()))]
         losses[method] = train(own, optimizers, given["learningRates"][method])
         tensors.update({f"{method}.{key}": p.detach().clone() for key, p in own.named_parameters()})

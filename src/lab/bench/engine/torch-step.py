@@ -17,6 +17,8 @@ MALLOC_TRIM_THRESHOLD_=17179869184 prevent that. And MKL does not use its AVX-51
 shows in the sgemm figure.
 """
 
+from __future__ import annotations
+
 import argparse
 import functools
 import json
@@ -25,6 +27,8 @@ import os
 import platform
 import sys
 import time
+from collections.abc import Callable
+from typing import Any, NoReturn
 
 # The same values as in src/training/model/parameters.ts and layer-norm.ts.
 MLP_EXPANSION = 4
@@ -41,21 +45,21 @@ CLIP = 1.0
 SGEMM_SECONDS = 0.2
 
 
-def say(answer):
+def say(answer: dict[str, Any]) -> None:
     print(json.dumps(answer), flush=True)
 
 
-def fail(message):
+def fail(message: str) -> NoReturn:
     say({"error": message})
     sys.exit(1)
 
 
 class Parser(argparse.ArgumentParser):
-    def error(self, message):
+    def error(self, message: str) -> NoReturn:
         fail(message)
 
 
-def parse_arguments():
+def parse_arguments() -> argparse.Namespace:
     parser = Parser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     for name in ("width", "layers", "heads", "head-size", "context", "batch", "vocabulary", "threads"):
         parser.add_argument(f"--{name}", type=int, required=True)
@@ -73,7 +77,7 @@ for variable in ("OMP_NUM_THREADS", "MKL_NUM_THREADS", "OPENBLAS_NUM_THREADS"):
 try:
     import torch
     import torch.nn.functional as F
-    from torch import nn
+    from torch import Tensor, nn
 except ImportError as error:
     fail(f"torch failed to load: {error} (in {sys.executable})")
 
@@ -81,7 +85,7 @@ except ImportError as error:
 class Block(nn.Module):
     """Causal attention and an MLP. Each has a normalised input, and adds its output to the residual stream."""
 
-    def __init__(self, width, heads, head_size):
+    def __init__(self, width: int, heads: int, head_size: int) -> None:
         super().__init__()
         self.heads, self.head_size = heads, head_size
         self.attention_norm = nn.LayerNorm(width, eps=LAYER_NORM_EPSILON)
@@ -91,11 +95,12 @@ class Block(nn.Module):
         self.mlp_in = nn.Linear(width, MLP_EXPANSION * width)
         self.mlp_out = nn.Linear(MLP_EXPANSION * width, width)
 
-    def forward(self, x):
+    def forward(self, x: Tensor) -> Tensor:
         x = x + self.attention_out(self.attend(self.attention_in(self.attention_norm(x))))
-        return x + self.mlp_out(F.gelu(self.mlp_in(self.mlp_norm(x)), approximate="tanh"))
+        out: Tensor = x + self.mlp_out(F.gelu(self.mlp_in(self.mlp_norm(x)), approximate="tanh"))
+        return out
 
-    def attend(self, qkv):
+    def attend(self, qkv: Tensor) -> Tensor:
         batch, context, _ = qkv.shape
         heads = qkv.view(batch, context, 3, self.heads, self.head_size)
         q, k, v = (part.transpose(1, 2) for part in heads.unbind(2))
@@ -106,7 +111,7 @@ class Block(nn.Module):
 class LlamaBlock(nn.Module):
     """The same with rotary positions, shared keys and values, a gated MLP, and no biases."""
 
-    def __init__(self, width, heads, key_heads, head_size, hidden, context):
+    def __init__(self, width: int, heads: int, key_heads: int, head_size: int, hidden: int, context: int) -> None:
         super().__init__()
         self.heads, self.head_size = (heads, key_heads, key_heads), head_size
         self.attention_norm = nn.RMSNorm(width, eps=LAYER_NORM_EPSILON)
@@ -120,17 +125,18 @@ class LlamaBlock(nn.Module):
         angles = torch.outer(torch.arange(context), frequencies)
         self.cos, self.sin = angles.cos(), angles.sin()
 
-    def forward(self, x):
+    def forward(self, x: Tensor) -> Tensor:
         x = x + self.attention_out(self.attend(self.attention_in(self.attention_norm(x))))
         normed = self.mlp_norm(x)
-        return x + self.mlp_out(F.silu(self.mlp_gate(normed)) * self.mlp_in(normed))
+        out: Tensor = x + self.mlp_out(F.silu(self.mlp_gate(normed)) * self.mlp_in(normed))
+        return out
 
-    def attend(self, qkv):
+    def attend(self, qkv: Tensor) -> Tensor:
         q, k, v = qkv.unflatten(-1, (-1, self.head_size)).transpose(1, 2).split(self.heads, 1)
         y = F.scaled_dot_product_attention(self.rotated(q), self.rotated(k), v, is_causal=True, enable_gqa=True)
         return y.transpose(1, 2).flatten(2)
 
-    def rotated(self, x):
+    def rotated(self, x: Tensor) -> Tensor:
         a, b = x.chunk(2, -1)
         return torch.cat((a * self.cos - b * self.sin, b * self.cos + a * self.sin), -1)
 
@@ -138,10 +144,13 @@ class LlamaBlock(nn.Module):
 class Decoder(nn.Module):
     """A pre-norm decoder with a head tied to the token embedding. A GPT has learned positions."""
 
-    def __init__(self, sizes):
+    def __init__(self, sizes: argparse.Namespace) -> None:
         super().__init__()
         width, heads, head_size, context = sizes.width, sizes.heads, sizes.head_size, sizes.context
         self.tokens = nn.Embedding(sizes.vocabulary, width)
+        block: Callable[[], nn.Module]
+        self.positions: nn.Parameter | None
+        self.norm: nn.Module
         if sizes.hidden is None:
             block = functools.partial(Block, width, heads, head_size)
             self.positions = nn.Parameter(torch.empty(context, width))
@@ -153,7 +162,7 @@ class Decoder(nn.Module):
         self.blocks = nn.ModuleList(block() for _ in range(sizes.layers))
         self.initialise()
 
-    def initialise(self):
+    def initialise(self) -> None:
         for name, parameter in self.named_parameters():
             if parameter.dim() == 2:
                 to_residual = name.endswith("_out.weight")
@@ -162,7 +171,7 @@ class Decoder(nn.Module):
             elif name.endswith("bias"):
                 nn.init.zeros_(parameter)
 
-    def forward(self, inputs, targets):
+    def forward(self, inputs: Tensor, targets: Tensor) -> Tensor:
         """Mean cross-entropy in nats per token."""
         x = self.tokens(inputs)
         if self.positions is not None:
@@ -173,14 +182,14 @@ class Decoder(nn.Module):
         return F.cross_entropy(logits.flatten(0, 1), targets.flatten())
 
 
-def adamw(model):
+def adamw(model: nn.Module) -> torch.optim.AdamW:
     """Decays only matrices. Uses the fused kernel if this torch has one for the device."""
     parameters = list(model.parameters())
     groups = [
         {"params": [p for p in parameters if p.dim() == 2], "weight_decay": WEIGHT_DECAY},
         {"params": [p for p in parameters if p.dim() < 2], "weight_decay": 0.0},
     ]
-    chosen = {"lr": LEARNING_RATE, "betas": BETAS, "eps": EPSILON}
+    chosen: dict[str, Any] = {"lr": LEARNING_RATE, "betas": BETAS, "eps": EPSILON}
     try:
         return torch.optim.AdamW(groups, fused=True, **chosen)
     except RuntimeError:
@@ -188,7 +197,7 @@ def adamw(model):
 
 
 class Bench:
-    def __init__(self):
+    def __init__(self) -> None:
         torch.set_num_threads(options.threads)
         torch.set_float32_matmul_precision("high" if options.tf32 else "highest")
         self.device = torch.device(options.device)
@@ -196,7 +205,7 @@ class Bench:
             self.model = Decoder(options)
         self.optimiser = adamw(self.model)
 
-    def ready(self):
+    def ready(self) -> dict[str, Any]:
         return {
             "ready": True,
             "torch": torch.__version__,
@@ -205,14 +214,14 @@ class Bench:
             "parameters": sum(p.numel() for p in self.model.parameters()),
         }
 
-    def steps(self, count):
+    def steps(self, count: int) -> dict[str, Any]:
         return {"ms": [1e3 * self.timed(self.step, self.batch()) for _ in range(count)]}
 
-    def batch(self):
+    def batch(self) -> Tensor:
         shape = (options.batch, options.context + 1)
         return torch.randint(options.vocabulary, shape, device=self.device)
 
-    def step(self, tokens):
+    def step(self, tokens: Tensor) -> None:
         self.optimiser.zero_grad(set_to_none=True)
         loss = self.model(tokens[:, :-1], tokens[:, 1:])
         loss.backward()
@@ -220,7 +229,7 @@ class Bench:
         nn.utils.clip_grad_norm_(self.model.parameters(), CLIP)
         self.optimiser.step()
 
-    def sgemm(self, size):
+    def sgemm(self, size: int) -> dict[str, Any]:
         a = torch.randn(size, size, device=self.device)
         b = torch.randn(size, size, device=self.device)
         product = functools.partial(torch.mm, a, b, out=torch.empty_like(a))
@@ -231,30 +240,30 @@ class Bench:
             best, spent = min(best, seconds), spent + seconds
         return {"gflops": 2 * size**3 / best / 1e9}
 
-    def memory(self):
+    def memory(self) -> dict[str, Any]:
         if self.device.type == "cuda":
             return {"peakBytes": torch.cuda.max_memory_allocated()}
         return {"peakBytes": peak_resident_bytes()}
 
-    def timed(self, work, *arguments):
+    def timed(self, work: Callable[..., object], *arguments: Tensor) -> float:
         self.synchronise()
         start = time.perf_counter()
         work(*arguments)
         self.synchronise()
         return time.perf_counter() - start
 
-    def synchronise(self):
+    def synchronise(self) -> None:
         if self.device.type == "cuda":
             torch.cuda.synchronize()
 
 
-def device_name(device):
+def device_name(device: torch.device) -> str:
     if device.type == "cuda":
         return torch.cuda.get_device_name()
     return field_of("/proc/cpuinfo", "model name") or platform.processor() or platform.machine()
 
 
-def blas_name(device):
+def blas_name(device: torch.device) -> str:
     if device.type == "cuda":
         return f"cuBLAS of CUDA {torch.version.cuda}"
     if torch.backends.mkl.is_available():
@@ -264,7 +273,7 @@ def blas_name(device):
     return next((name for name in ("OpenBLAS", "Accelerate", "BLIS") if name.lower() in traces), "unknown")
 
 
-def peak_resident_bytes():
+def peak_resident_bytes() -> int:
     status = field_of("/proc/self/status", "VmHWM")
     if status:
         return int(status.split()[0]) * 1024
@@ -274,13 +283,13 @@ def peak_resident_bytes():
     return peak if sys.platform == "darwin" else peak * 1024
 
 
-def field_of(path, name):
+def field_of(path: str, name: str) -> str:
     """The value of the first `name: value` line in a file of /proc; empty if there is none."""
     lines = contents(path).splitlines()
     return next((line.partition(":")[2].strip() for line in lines if line.startswith(name)), "")
 
 
-def contents(path):
+def contents(path: str) -> str:
     try:
         with open(path) as file:
             return file.read()
@@ -288,7 +297,7 @@ def contents(path):
         return ""
 
 
-def answer(bench, request):
+def answer(bench: Bench, request: dict[str, Any]) -> dict[str, Any]:
     run = request.get("run")
     if run == "steps":
         return bench.steps(request["count"])
@@ -299,7 +308,7 @@ def answer(bench, request):
     raise ValueError(f"cannot run {run!r}")
 
 
-def main():
+def main() -> None:
     bench = Bench()
     say(bench.ready())
     for line in sys.stdin:
@@ -309,5 +318,5 @@ def main():
 if __name__ == "__main__":
     try:
         main()
-    except Exception as error:  # reported to the bench, whatever it is
+    except Exception as error:  # noqa: BLE001 - reported to the bench, whatever it is
         fail(f"{type(error).__name__}: {error}")

@@ -9,7 +9,7 @@ import trl
 from datasets import Dataset
 
 
-def train(model: str, corpus: str, out: str, passes: float, rate: float, rank: int, alpha: float) -> None:
+def train(model: str, corpus: str, out: str, passes: float, rate: float, rank: int, alpha: int) -> None:
     with open(corpus, encoding="utf-8-sig") as lines:
         conversations = [json.loads(line)["messages"] for line in lines if line.strip()]
     pairs = Dataset.from_list([{"prompt": messages[:-1], "completion": messages[-1:]} for messages in conversations])

@@ -18,6 +18,7 @@ import re
 import socket
 import sys
 import time
+from typing import Any
 
 try:
     import torch
@@ -32,7 +33,7 @@ CHECKPOINT_SECONDS = 5
 LAST_CALL_SECONDS = 5
 
 
-def parse_arguments():
+def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("method", choices=("look", "ddp", "diloco", "hivemind"))
     parser.add_argument("--job", help="folder written by job.ts")
@@ -51,7 +52,7 @@ def parse_arguments():
     return parser.parse_args()
 
 
-def launch(options):
+def launch(options: argparse.Namespace) -> None:
     """Starts a machine under torchrun. The first machine hosts the rendezvous store."""
     from torch.distributed import run
 
@@ -59,8 +60,8 @@ def launch(options):
     if address is None:
         listener = socket.create_server((options.host, 0))
         port = listener.getsockname()[1]
-        # If torchrun created the store, it would listen on every interface.
-        store = dist.TCPStore(
+        # If torchrun created the store, it would listen on every interface. It serves while this name holds it.
+        _store = dist.TCPStore(
             options.host, port, is_master=True, wait_for_workers=False, master_listen_fd=listener.detach()
         )
         address = f"{options.host}:{port}"
@@ -85,7 +86,7 @@ def launch(options):
 class SharedModel:
     """Counts the steps of the shared model, and handles its checkpoints and validation."""
 
-    def __init__(self, job, net, options, **stateful):
+    def __init__(self, job: Job, net: Net, options: argparse.Namespace, **stateful: Any) -> None:
         self.job, self.net, self.stateful, self.step = job, net, stateful, 0
         self.path = job.out / "checkpoint.pt"
         self.every, self.validated, self.saved = options.validate_every, time.monotonic(), time.monotonic()
@@ -96,7 +97,7 @@ class SharedModel:
             for name, value in state.items():
                 stateful[name].load_state_dict(value)
 
-    def stepped(self):
+    def stepped(self) -> None:
         self.step += 1
         say("step", step=self.step, worker=self.job.worker)
         if dist.get_rank() > 0:
@@ -113,7 +114,7 @@ class SharedModel:
             say("settled")
 
 
-def join_group(job):
+def join_group(job: Job) -> tuple[int, int]:
     # The workers find each other through a file. Its name has the port, which torchrun changes at every restart.
     meeting = (job.out / f"gloo-{os.environ['MASTER_PORT']}").resolve()
     rank, workers = int(os.environ["RANK"]), int(os.environ["WORLD_SIZE"])
@@ -123,11 +124,11 @@ def join_group(job):
     return rank, workers
 
 
-def clip(net, job):
+def clip(net: Net, job: Job) -> None:
     torch.nn.utils.clip_grad_norm_(net.parameters(), job.inner["clip"])
 
 
-def ddp(job, options):
+def ddp(job: Job, options: argparse.Namespace) -> None:
     from torch.distributed.algorithms.ddp_comm_hooks import default_hooks
 
     rank, workers = join_group(job)
@@ -135,7 +136,7 @@ def ddp(job, options):
     # One bucket, so that no part of the gradient leaves before the emulated step has ended.
     parallel = torch.nn.parallel.DistributedDataParallel(net, gradient_as_bucket_view=True, bucket_cap_mb=25)
 
-    def all_reduce(state, bucket):
+    def all_reduce(state: dist.ProcessGroup, bucket: dist.GradBucket) -> torch.futures.Future[torch.Tensor]:
         # Emulates a slower device, which would have its gradient later.
         if bucket.is_last():
             pace.rest()
@@ -157,7 +158,7 @@ def ddp(job, options):
         shared.stepped()
 
 
-def diloco(job, options):
+def diloco(job: Job, options: argparse.Namespace) -> None:
     """Algorithm 1 of arXiv 2311.08105, in 16 bits. The paper's outer rate of 0.7 and momentum of 0.9 are slower here."""
     rank, workers = join_group(job)
     net, pace = Net(job), Pace(job)
@@ -185,7 +186,7 @@ def diloco(job, options):
             shared.stepped()
 
 
-def hivemind(job, options):
+def hivemind(job: Job, options: argparse.Namespace) -> None:
     """hivemind.Optimizer, with the settings that its documentation recommends for slow workers and small local runs."""
     import hivemind
     from hivemind.compression import Uniform8BitQuantization
@@ -233,30 +234,30 @@ def hivemind(job, options):
 class AveragingMonitor(logging.Handler):
     """Reports a step whenever hivemind logs that peers have averaged."""
 
-    def __init__(self, worker):
+    def __init__(self, worker: int) -> None:
         super().__init__()
         self.worker, self.steps = worker, 0
 
-    def emit(self, record):
+    def emit(self, record: logging.LogRecord) -> None:
         found = re.search(r"Averaged parameters with (\d+) peers", record.getMessage())
         if found and int(found[1]) > 1:
             self.steps += 1
             say("step", step=self.steps, worker=self.worker, peers=int(found[1]))
 
 
-def look():
+def look() -> None:
     """Prints the installed versions."""
     found, reason = None, None
     try:
         import hivemind
 
         found = hivemind.__version__
-    except Exception as error:  # it uses functions that newer versions of PyTorch have removed
+    except Exception as error:  # noqa: BLE001 - it uses functions that newer versions of PyTorch have removed
         reason = f"it fails to load with PyTorch {torch.__version__}: {error}"
     print(json.dumps({"ready": True, "torch": torch.__version__, "hivemind": found, "reason": reason}), flush=True)
 
 
-def main():
+def main() -> None:
     options = parse_arguments()
     if options.method == "look":
         return look()

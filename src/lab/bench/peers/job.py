@@ -8,6 +8,8 @@ import math
 import pathlib
 import sys
 import time
+from collections.abc import Iterator
+from typing import Any
 
 import torch
 
@@ -16,7 +18,7 @@ from skein.trainer.decoder import Decoder  # noqa: E402
 from skein.trainer.training import orthogonalized  # noqa: E402
 
 
-def say(kind, **fields):
+def say(kind: str, **fields: object) -> None:
     """Prints a message as a single write, because several processes may share the output."""
     sys.stdout.write(json.dumps({"type": kind, "time": time.time() * 1000, **fields}) + "\n")
     sys.stdout.flush()
@@ -35,10 +37,10 @@ class Job:
         self.train = self.read("train.i32", torch.int32)
         self.held_out = self.read("held-out.i32", torch.int32).long().view(-1, self.inner["batch"], self.context + 1)
 
-    def read(self, name, kind):
+    def read(self, name: str, kind: torch.dtype) -> torch.Tensor:
         return torch.frombuffer(bytearray((self.folder / name).read_bytes()), dtype=kind)
 
-    def batches(self, part=0, parts=1, seed=0):
+    def batches(self, part: int = 0, parts: int = 1, seed: int = 0) -> Iterator[torch.Tensor]:
         """Yields batches forever. An epoch visits each window of the text once, in random order, split among `parts`."""
         generator = torch.Generator().manual_seed(seed)
         while True:
@@ -49,13 +51,13 @@ class Job:
                 if len(rows) == self.inner["batch"]:
                     yield torch.stack([self.train[row : row + self.context + 1] for row in rows.tolist()]).long()
 
-    def wait_for_others(self, key="ready"):
+    def wait_for_others(self, key: str = "ready") -> None:
         """Waits until every worker is ready, so that startup time does not count."""
         (self.out / f"{key}-{self.worker}").touch()
         while any(not (self.out / f"{key}-{worker}").exists() for worker in range(self.workers)):
             time.sleep(0.01)
 
-    def validate(self, model, **fields):
+    def validate(self, model: torch.nn.Module, **fields: object) -> None:
         with torch.inference_mode():
             loss = sum(model(batch).item() for batch in self.held_out) / len(self.held_out)
         say("loss", loss=loss, **fields)
@@ -64,7 +66,7 @@ class Job:
 class Net(torch.nn.Module):
     """The decoder of the engine `torch`, with its parameters registered in PyTorch by name."""
 
-    def __init__(self, job):
+    def __init__(self, job: Job) -> None:
         super().__init__()
         theta = job.read("theta.f32", torch.float32)
         decay = job.inner["weightDecay"]
@@ -80,7 +82,7 @@ class Net(torch.nn.Module):
             self.groups.append({**group, "columns": columns.get(tensor["name"], [])})
         self.decoder = Decoder(job.described["sizes"], named)
 
-    def forward(self, rows):
+    def forward(self, rows: torch.Tensor) -> torch.Tensor:
         """Mean loss of rows [B, T + 1] in nats per token; here, a token is a byte."""
         logits = self.decoder.logits(self.decoder.read(rows[:, :-1]))
         return torch.nn.functional.cross_entropy(logits.flatten(0, 1), rows[:, 1:].flatten())
@@ -92,11 +94,11 @@ class Inner(torch.optim.AdamW):
     torch.optim.Muon has the same rule, but cannot take fused matrices apart, and DDP and hivemind expect one optimizer.
     """
 
-    def __init__(self, groups: list[dict], inner: dict, rate: float):
+    def __init__(self, groups: list[dict[str, Any]], inner: dict[str, Any], rate: float):
         super().__init__(groups, lr=rate, betas=(inner["beta1"], inner["beta2"]), eps=inner["epsilon"], fused=True)
 
     @torch.no_grad()
-    def step(self, closure=None) -> None:
+    def step(self, closure: None = None) -> None:  # type: ignore[override]
         for group in (group for group in self.param_groups if group["columns"]):
             (weights,), (beta, _), rate, columns = group["params"], group["betas"], group["lr"], group["columns"]
             state = self.state[weights]
@@ -104,7 +106,7 @@ class Inner(torch.optim.AdamW):
                 state.update(step=torch.tensor(0.0), momentum=torch.zeros_like(weights))
             ahead = weights.grad.lerp(state["momentum"].lerp_(weights.grad, 1 - beta), beta)
             weights *= 1 - rate * group["weight_decay"]
-            for matrix, momentum in zip(weights.split(columns, 1), ahead.split(columns, 1)):
+            for matrix, momentum in zip(weights.split(columns, 1), ahead.split(columns, 1), strict=True):
                 matrix.sub_(orthogonalized(momentum[None])[0], alpha=rate * 0.2 * math.sqrt(max(matrix.shape)))
             # AdamW skips what has no gradient.
             weights.grad = None
@@ -122,13 +124,13 @@ class Pace:
     """Emulates a device whose steps take a fixed time. As in src/training/engine/pace.ts, shorter sleeps make up for a step that
     was delayed on this machine."""
 
-    def __init__(self, job):
+    def __init__(self, job: Job) -> None:
         self.seconds, self.began, self.late = job.step_seconds, time.perf_counter(), 0.0
 
-    def begin(self):
+    def begin(self) -> None:
         self.began = time.perf_counter()
 
-    def rest(self):
+    def rest(self) -> None:
         due = self.began + self.seconds - self.late
         time.sleep(max(0, due - time.perf_counter()))
         self.late = time.perf_counter() - due

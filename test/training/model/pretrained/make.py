@@ -1,10 +1,11 @@
 """Makes the folders beside this file: small models as Hugging Face's transformers saves them, and the logits it computes.
 
-    pip install torch transformers && python make.py
+pip install torch transformers && python make.py
 """
 
 import json
 from pathlib import Path
+from typing import Any
 
 import torch
 from transformers import (
@@ -23,9 +24,9 @@ from transformers import (
 here = Path(__file__).parent
 vocabulary = 40
 # The usual end-of-text token is beyond so small a vocabulary.
-without_end = {"bos_token_id": None, "eos_token_id": None}
+without_end: dict[str, Any] = {"bos_token_id": None, "eos_token_id": None}
 
-like_llama = {
+like_llama: dict[str, Any] = {
     "vocab_size": vocabulary,
     "max_position_embeddings": 64,
     "hidden_size": 16,
@@ -46,7 +47,9 @@ stretched = {
 
 models = {
     "gpt2": (
-        GPT2LMHeadModel(GPT2Config(vocab_size=vocabulary, n_positions=12, n_embd=16, n_layer=2, n_head=2, **without_end)),
+        GPT2LMHeadModel(
+            GPT2Config(vocab_size=vocabulary, n_positions=12, n_embd=16, n_layer=2, n_head=2, **without_end)
+        ),
         torch.float16,
         12,
     ),
