@@ -47,19 +47,31 @@ export class Windows {
     this.#wine(['wineboot', '-i'])
     this.#wine(['winecfg', '-v', 'win10'])
     const root = fileURLToPath(packageRoot)
-    spawnSync('npm', ['pack', '--silent', '--pack-destination', this.#home], { cwd: root })
+    // Packing replaces files that other tests may have open.
+    const { SKEIN_PACKED: given } = process.env
+    if (given === undefined)
+      spawnSync('npm', ['pack', '--silent', '--pack-destination', this.#home], { cwd: root })
     spawnSync('npm', ['pack', '--silent', node], { cwd: this.#home })
     const packed = (name: string) =>
       join(this.#home, readdirSync(this.#home).find((file) => file.startsWith(name)) ?? name)
     run('tar', ['-xzf', packed('node-win'), '-C', this.#home])
+    cpSync(join(this.#home, 'package', 'bin', 'node.exe'), join(this.folder, 'node.exe'))
     writeFileSync(join(this.#home, 'package.json'), '{ "private": true }')
-    npm('install', '--os=win32', '--cpu=x64', '--ignore-scripts', packed('skein-'))
+    npm(
+      'install',
+      '--os=win32',
+      '--cpu=x64',
+      '--ignore-scripts',
+      '--no-audit',
+      '--prefer-offline',
+      given ?? packed('skein-'),
+    )
     cpSync(join(this.#home, 'node_modules'), join(this.folder, 'node_modules'), { recursive: true })
   }
 
   /** Runs a script in the folder, with nothing but this machine in reach. What it says goes to files: Wine knows no other pipes than its own. */
   async run(script: string, ...args: readonly string[]): Promise<Ended> {
-    const program = [wine, join(this.#home, 'package', 'bin', 'node.exe'), script, ...args]
+    const program = [wine, join(this.folder, 'node.exe'), script, ...args]
     const inside = 'ip link set lo up && exec "$@"'
     const paths = ['stdout', 'stderr'].map((name) => join(this.#home, name))
     const files = paths.map((path) => openSync(path, 'w'))
