@@ -1,4 +1,4 @@
-// Native TensorFlow for tests, installed with the command for users.
+// Native TensorFlow for tests: the one that SKEIN_TENSORFLOW names, or else one installed with the command for users.
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,8 +10,11 @@ const script = fileURLToPath(new URL('src/training/engine/tensorflow/install.sh'
 /** The script that created the folder. */
 const note = join(folder, 'installed-by')
 
-/** Why it is missing; null if SKEIN_TENSORFLOW points to it. @throws Error if the installation fails */
-export function whyNoNativeTensorflow(): string | null {
+/** Why it is missing; null if SKEIN_TENSORFLOW points to it. */
+export const missingTensorflow = process.env.SKEIN_TENSORFLOW === undefined ? whyNoNativeTensorflow() : null
+
+/** @throws Error if the installation fails */
+function whyNoNativeTensorflow(): string | null {
   if (process.platform !== 'linux') return 'it is made on Linux alone'
   const made = existsSync(note) && readFileSync(note, 'utf8') === readFileSync(script, 'utf8')
   const failure = made ? null : install()

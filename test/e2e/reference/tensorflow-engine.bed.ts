@@ -2,7 +2,7 @@
 import { mlp } from '../../../src/training/model/mlp.js'
 import { resnet } from '../../../src/training/model/resnet.js'
 import { computesAsCompiled, decoders, trainsBesideCompiled } from './beside-compiled.js'
-import { missing } from './native-engines.js'
+import { missingTensorflow } from './native-tensorflow.js'
 
 const models = {
   ...decoders,
@@ -13,7 +13,7 @@ const models = {
 describe('The engine tensorflow', function () {
   this.timeout(300_000)
   before(function () {
-    if (missing.tensorflow !== null) this.skip()
+    if (missingTensorflow !== null) this.skip()
   })
 
   for (const [name, model] of Object.entries(models))

@@ -1,9 +1,9 @@
 // Installs the libraries of optional engines, so that the conformance suite includes them.
-import { whyNoNativeTensorflow } from './native-tensorflow.js'
+import { missingTensorflow } from './native-tensorflow.js'
 import { missingTorch } from './torch-python.js'
 
 /** Why each library is missing; null if it is installed. */
-export const missing = { torch: missingTorch, tensorflow: whyNoNativeTensorflow() }
+const missing = { torch: missingTorch, tensorflow: missingTensorflow }
 
 if (missing.torch === null || missing.tensorflow === null)
   await import('../../training/engine/conformance.test.js')
