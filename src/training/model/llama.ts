@@ -11,6 +11,7 @@ import { type AttentionShape, causalAttention, queryBlocks } from './operations/
 import { boundary } from './operations/boundary.js'
 import { embed } from './operations/embedding.js'
 import { type Matrix, times } from './operations/frozen.js'
+import { atOnceOnGpu, FrozenOnGpu } from './operations/frozen-on-gpu.js'
 import { angles, anglesAt } from './operations/rope.js'
 import { tf } from './tensorflow.js'
 import { nextTokenLoss, type Tree } from './text-rows.js'
@@ -41,7 +42,9 @@ export function decode(p: Weights, tokens_TB: tf.Tensor2D, config: LlamaConfig, 
   const [T, B] = tokens_TB.shape
   const { heads, keyHeads, headSize, layers } = config
   const shape: AttentionShape = { context: T, batch: B, heads: keyHeads, headSize }
-  const blocks = queryBlocks(T, config.context, heads / keyHeads, tree)
+  // On a GPU, cutting and joining the blocks writes as much as they skip, and takes twice the operators.
+  const isWhole = headOf(p) instanceof FrozenOnGpu && B * heads * T * T <= atOnceOnGpu.values
+  const blocks = queryBlocks(T, config.context, heads / keyHeads, tree, isWhole)
   const turns = tree === undefined ? angles({ ...config, context: T }) : anglesAt(config, tree.positions_TB)
 
   let x_ND = embed(p['embedding.tokens'] as Matrix, tf.reshape(tokens_TB, [T * B]))

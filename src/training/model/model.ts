@@ -24,6 +24,8 @@ export interface Base {
   readonly adapter: AdapterConfig
   /** Reads without adapters, and adds the mean embedding that replay needs for each of `piece.last`. */
   read(piece: TextPiece): TextRead & { readonly means: tf.Tensor2D }
+  /** The model's computations in blocks that suit a GPU. */
+  onGpu(): Pick<Model, 'base' | 'loss' | 'evaluate' | 'text'>
 }
 
 /** The part of packed rows to compute. Each number may exceed the rows' size by less than its `blocks`. */

@@ -4,6 +4,7 @@ import type { Adapted } from '../../../protocol/ports/trainer.js'
 import { headOf } from '../llama-layers.js'
 import type { Base, DecoderModel, Model, Parameters, Weights } from '../model.js'
 import { type FrozenLayer, FrozenMatrix, stored } from '../operations/frozen.js'
+import { FrozenOnGpu } from '../operations/frozen-on-gpu.js'
 import { meanEmbedding } from '../operations/replay-divergence.js'
 import { tf } from '../tensorflow.js'
 import { type BaseTensor, baseBytes, baseLayout } from './base-layout.js'
@@ -14,6 +15,7 @@ export function adapted(
   whole: DecoderModel,
   { adapter, base: path }: Adapted,
   tensors = baseLayout(whole.decoder, adapter.baseBits),
+  Frozen = FrozenMatrix,
 ): Model {
   const { decoder, text } = whole
   const targets = new Map(targetsOf(decoder, adapter).map((target) => [target.weight.name, target]))
@@ -29,7 +31,7 @@ export function adapted(
   const weightOf = (p: Parameters | null, name: string, parts: readonly BaseTensor[]) =>
     parts[0].shape.length === 1 || name === 'embedding.positions'
       ? tf.concat(parts.map((part) => stored(path, part)))
-      : new FrozenMatrix(
+      : new Frozen(
           path,
           parts.map((part) => layerOf(p, part)),
         )
@@ -42,11 +44,15 @@ export function adapted(
     const means = meanEmbedding(tf.reshape(logits, [-1, whole.vocabulary]), headOf(frozen) as FrozenMatrix)
     return { logits, kept, means }
   }
+  const onGpu: Base['onGpu'] = () => {
+    const { base, loss, evaluate, text } = adapted(whole, { adapter, base: path }, tensors, FrozenOnGpu)
+    return { base, loss, evaluate, text }
+  }
 
   return {
     ...whole,
     ...loraArchitecture(whole, decoder, adapter),
-    base: { path, adapter, tensors, bytes: baseBytes(tensors), read },
+    base: { path, adapter, tensors, bytes: baseBytes(tensors), read, onGpu },
     // No gradients of the frozen weights.
     operations: (whole.operations * 2) / 3,
     loss: (p, rows, trim) => whole.loss(weights(p), rows, trim),

@@ -63,9 +63,14 @@ export const scalesOf = (tensor: StoredTensor): number =>
 
 /** A matrix as ranges of rows with at most about so many values, and of equal size as far as possible. */
 export function rowParts(tensor: StoredTensor, most: number): readonly StoredTensor[] {
+  const [rows, width] = tensor.shape
+  return rowRanges(tensor, Math.ceil(rows / Math.ceil((rows * width) / most)))
+}
+
+/** A matrix as ranges of so many rows, and the rest. */
+export function rowRanges(tensor: StoredTensor, size: number): readonly StoredTensor[] {
   const { shape, bits, offset } = tensor
   const [rows, width] = shape
-  const size = Math.ceil(rows / Math.ceil((rows * width) / most))
   return Array.from({ length: Math.ceil(rows / size) }, (_, part) => {
     const before = part * size * width
     return {

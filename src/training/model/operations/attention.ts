@@ -44,9 +44,16 @@ export interface QueryBlock {
  * @param window number of positions that a query sees, the last of them its own
  * @param sharing r
  * @param tree for packed rows
+ * @param isWhole whether all queries are one block, however long the context
  */
-export function queryBlocks(context: number, window = context, sharing = 1, tree?: Tree): QueryBlock[] {
-  const size = context <= LONGEST_WHOLE ? context : Math.ceil(context / QUERY_BLOCKS)
+export function queryBlocks(
+  context: number,
+  window = context,
+  sharing = 1,
+  tree?: Tree,
+  isWhole = false,
+): QueryBlock[] {
+  const size = isWhole || context <= LONGEST_WHOLE ? context : Math.ceil(context / QUERY_BLOCKS)
   return Array.from({ length: Math.ceil(context / size) }, (_, block) => {
     const first = block * size
     const end = Math.min(context, first + size)

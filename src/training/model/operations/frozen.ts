@@ -30,8 +30,8 @@ const MAX_TABLE_PARTS = 48
 /** Takes the place of one of a decoder's matrices: layers that stand side by side, or a table [V, D]. */
 export class FrozenMatrix {
   constructor(
-    private readonly path: string,
-    private readonly layers: readonly FrozenLayer[],
+    protected readonly path: string,
+    protected readonly layers: readonly FrozenLayer[],
   ) {}
 
   /** Of a table. */
@@ -43,7 +43,7 @@ export class FrozenMatrix {
   products(x: tf.Tensor2D): tf.Tensor2D[] {
     return this.layers.map(({ weight, adapter }) => {
       const product = (y: tf.Tensor2D, isTurned: boolean): tf.Tensor2D =>
-        this.#product(y, rowParts(weight, widenedAtOnce.layer), isTurned)
+        this.#product(y, this.layerParts(weight), isTurned)
       const forward = () => ({ value: product(x, weight.turned), saved: [] })
       const frozen = withGradient([x], forward, (dy) => [product(dy, !weight.turned)])
       if (adapter === undefined) return frozen
@@ -59,15 +59,19 @@ export class FrozenMatrix {
 
   /** x E^T for a table E: [N, D] to [N, V]. */
   logits(x_ND: tf.Tensor2D): tf.Tensor2D {
-    return this.#product(x_ND, this.#tableParts, true)
+    return this.#product(x_ND, this.tableParts, true)
   }
 
   /** y E for a table E: [N, V] to [N, D]. */
   mixed(y_NV: tf.Tensor2D): tf.Tensor2D {
-    return this.#product(y_NV, this.#tableParts, false)
+    return this.#product(y_NV, this.tableParts, false)
   }
 
-  get #tableParts(): readonly StoredTensor[] {
+  protected layerParts(weight: StoredTensor): readonly StoredTensor[] {
+    return rowParts(weight, widenedAtOnce.layer)
+  }
+
+  protected get tableParts(): readonly StoredTensor[] {
     const [V, D] = this.shape
     return rowParts(this.layers[0].weight, Math.max(widenedAtOnce.table, (V * D) / MAX_TABLE_PARTS))
   }

@@ -4,6 +4,7 @@
 import { tf } from '../tensorflow.js'
 import { withGradient } from './custom-gradient.js'
 import type { FrozenMatrix } from './frozen.js'
+import { FrozenOnGpu } from './frozen-on-gpu.js'
 
 /** softmax(logits) E: [R, V] to [R, D]. */
 export const meanEmbedding = (logits_RV: tf.Tensor2D, head_VD: FrozenMatrix): tf.Tensor2D =>
@@ -17,7 +18,11 @@ export function replayDivergence(
   weights_R1: tf.Tensor2D,
 ): tf.Scalar {
   const forward = () => {
-    const dx_RD = tf.mul(tf.sub(meanEmbedding(head_VD.logits(x_RD), head_VD), baseMeans_RD), weights_R1)
+    const means_RD =
+      head_VD instanceof FrozenOnGpu
+        ? head_VD.expected(x_RD).mean
+        : meanEmbedding(head_VD.logits(x_RD), head_VD)
+    const dx_RD = tf.mul(tf.sub(means_RD, baseMeans_RD), weights_R1)
     // Made from dx, so that the probabilities are freed before the backward pass.
     const corner = tf.reshape(tf.slice(dx_RD, [0, 0], [1, 1]), [])
     return { value: tf.sub<tf.Scalar>(corner, corner), saved: [dx_RD] }

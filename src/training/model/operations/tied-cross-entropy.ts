@@ -4,6 +4,8 @@ import { tf } from '../tensorflow.js'
 import { withGradient } from './custom-gradient.js'
 import { plainEmbed } from './embedding.js'
 import { FrozenMatrix, logitsOf, type Matrix } from './frozen.js'
+import { FrozenOnGpu } from './frozen-on-gpu.js'
+import { likeliestOf, logSumExpOf } from './logits.js'
 import { idsOf, sharesOf } from './targets.js'
 
 /** Preferred size of a block's logits in bytes: small enough for the processor's caches. */
@@ -40,6 +42,12 @@ export function tiedCrossEntropy(
 ): tf.Scalar {
   const isFrozen = embedding_VD instanceof FrozenMatrix
   const forward = () => {
+    if (embedding_VD instanceof FrozenOnGpu) {
+      const [chosen_ND, shares_N1] = [embedding_VD.rows(idsOf(targets_N)), sharesOf(targets_N)]
+      const { logSumExp, mean } = embedding_VD.expected(x_ND)
+      const value = lossByRows(x_ND, chosen_ND, logSumExp, shares_N1)
+      return { value, saved: [tf.mul(tf.sub(mean, chosen_ND), shares_N1)] }
+    }
     const parts = tokenBlocks(x_ND, embedding_VD, targets_N, blocks).map((block) =>
       lossAndGradients(block, embedding_VD),
     )
@@ -64,6 +72,14 @@ export function tiedEvaluation(
   embedding_VD: Matrix,
   targets_N: tf.Tensor1D,
 ): { loss: tf.Scalar; likeliest: tf.Tensor1D } {
+  if (embedding_VD instanceof FrozenOnGpu) {
+    const chosen_ND = embedding_VD.rows(idsOf(targets_N))
+    const { logSumExp, id } = embedding_VD.likeliest(x_ND)
+    return {
+      loss: lossByRows(x_ND, chosen_ND, logSumExp, sharesOf(targets_N)),
+      likeliest: tf.reshape(id, [-1]),
+    }
+  }
   const parts = tokenBlocks(x_ND, embedding_VD, targets_N).map(({ x, targets, shares }) => {
     const logits_nV = logitsOf(x, embedding_VD)
     const loss = lossOf(logits_nV, tf.softmax(logits_nV), targets, shares)
@@ -76,11 +92,16 @@ export function tiedEvaluation(
   }
 }
 
-/** Equals argMax, in float32. That operator gives 64-bit integers, which WebGPU cannot convert. */
-export function likeliestOf(logits_NV: tf.Tensor2D): tf.Tensor1D {
-  const V = logits_NV.shape[1]
-  const isLargest_NV = tf.cast(tf.greaterEqual(logits_NV, tf.max(logits_NV, 1, true)), 'float32')
-  return tf.sub(V, tf.max(tf.mul(isLargest_NV, tf.sub(V, tf.range(0, V))), 1))
+/** Sum of logsumexp(logits) - logits[target] by shares, given the targets' rows of the table. */
+function lossByRows(
+  x_ND: tf.Tensor2D,
+  chosen_ND: tf.Tensor2D,
+  logSumExp_N1: tf.Tensor2D,
+  shares_N1: tf.Tensor2D,
+): tf.Scalar {
+  // The target's logit is rounded differently here than in the sum, which could take a loss of almost 0 below it.
+  const losses_N1 = tf.abs(tf.sub(logSumExp_N1, tf.sum(tf.mul(x_ND, chosen_ND), 1, true)))
+  return tf.sum(tf.mul(losses_N1, shares_N1))
 }
 
 interface TokenBlock {
@@ -150,8 +171,7 @@ export function lossOf(
   targets_n2: tf.Tensor2D,
   shares_n1: tf.Tensor2D,
 ): tf.Scalar {
-  // The largest probability is exp(max - logsumexp), at least 1 / V: its logarithm gives logsumexp.
-  const logSumExp_n = tf.sub(tf.max(logits_nV, -1), tf.log(tf.max(probabilities_nV, -1)))
+  const logSumExp_n = logSumExpOf(logits_nV, probabilities_nV)
   const losses_n = tf.sub(logSumExp_n, tf.gatherND(logits_nV, targets_n2))
   return tf.sum(tf.mul(losses_n, tf.reshape(shares_n1, [-1])))
 }
