@@ -1,6 +1,6 @@
 // Optimizes a graph for ONNX Runtime on the CPU: fuses scalings,
 // transposes and additions into adjacent matrix products.
-import type { Graph, Node, Value } from '../trace/graph.js'
+import { type Graph, type Node, producer, scalarOf, type Value } from '../trace/graph.js'
 import { type RewriteContext, type Rule, rewrite } from '../trace/rewrite.js'
 import { type HostAddition, scatterByProduct, scatterOnHost } from '../trace/scatter.js'
 import { storedFirst } from '../trace/stored.js'
@@ -145,17 +145,10 @@ function fusedMatMul(
   return record.one('FusedMatMul', [a, b], node.outputs[0].shape, attributes, 'float32', 'com.microsoft')
 }
 
-const producer = (value: Value): Node | null => (value.source.kind === 'node' ? value.source.node : null)
-
 const isProduct = ({ operator, outputs }: Node): boolean =>
   (operator === 'MatMul' || operator === 'FusedMatMul') && outputs[0].type === 'float32'
 
 const isScalar = (value: Value): boolean => scalarOf(value) !== null
-
-/** The value of a uniform scalar; null for anything else. */
-function scalarOf({ source, shape }: Value): number | null {
-  return source.kind === 'uniform' && shape.length === 0 ? source.value : null
-}
 
 function unscaled(value: Value): { value: Value; factor: number } {
   const made = producer(value)

@@ -1,28 +1,56 @@
 // Adapts a graph to ONNX Runtime's GPU providers, which have fewer operators than the CPU provider.
-import { widenHalf } from '../../../protocol/vectors/half.js'
-import { onnxType } from '../trace/elementwise.js'
-import { type Graph, type Node, sizeOf, type Value } from '../trace/graph.js'
+import { type Graph, producer, sameShape, scalarOf, sizeOf, type Value } from '../trace/graph.js'
 import type { Recording } from '../trace/recording.js'
-import { type Rule, rewrite } from '../trace/rewrite.js'
+import { type RewriteContext, type Rule, rewrite } from '../trace/rewrite.js'
 import { scatterByProduct } from '../trace/scatter.js'
 import { storedFirst } from '../trace/stored.js'
+import { blocksByCast, castByTable } from './widening.js'
 
-export function lowerForWebgpu(recorded: Graph): Graph {
-  return storedFirst(
-    rewrite(rewrite(recorded, [scatterByProduct, halvesByTable()]), [
-      plainProduct,
-      integerSlice,
-      choiceByOne,
-    ]),
-  )
+/**
+ * Tensors of 8 and 4 bits are read as words, since the binding for Node cannot keep their own types on the device.
+ * @param hasHalves whether the device has 16-bit floats
+ */
+export function lowerForWebgpu(recorded: Graph, hasHalves = false): Graph {
+  const tables = [castByTable('int8'), castByTable('int4'), ...(hasHalves ? [] : [castByTable('float16')])]
+  const products = [matrixProduct, scaledProduct, productPlus, plainProduct]
+  const graph = rewrite(recorded, [scatterByProduct, blocksByCast('int8', 'int4')])
+  return storedFirst(rewrite(graph, [...tables, ...products, splitBySlices, integerSlice, choiceByOne]))
 }
 
-/** CUDA's product operator accepts transposed matrices, so explicit transposes are not needed. */
-export function lowerForCuda(recorded: Graph): Graph {
-  return storedFirst(rewrite(recorded, [scatterByProduct, choiceByOne]))
+/** CUDA's products accept transposed matrices. Its DequantizeLinear has blocks only in 4 bits. */
+export const lowerForCuda = (recorded: Graph): Graph => lowerPlainly(recorded, [blocksByCast('int8')])
+
+/** Enough for a CPU that runs a GPU's programs, as in a tab. */
+export const lowerPlainly = (recorded: Graph, rules: readonly Rule[] = []): Graph =>
+  storedFirst(rewrite(recorded, [scatterByProduct, choiceByOne, ...rules]))
+
+/** Gemm transposes, scales and adds in the same dispatch, but takes no batches. */
+const matrixProduct: Rule = ({ operator, inputs, attributes, outputs: [{ shape, type }] }, { record }) =>
+  operator.endsWith('MatMul') && shape.length === 2 && type === 'float32'
+    ? [record.one('Gemm', inputs, shape, attributes)]
+    : null
+
+/** The Gemm of a value that nothing else uses, if it adds nothing yet. */
+function openProduct(value: Value, { isUsedOnce }: RewriteContext) {
+  const made = producer(value)
+  return made?.operator === 'Gemm' && made.inputs.length === 2 && isUsedOnce(value) ? made : null
 }
 
-/** WebGPU's product operator does not accept transposed matrices. */
+/** (A B) c. */
+const scaledProduct: Rule = ({ operator, inputs: [x, scale] }, context) => {
+  if (operator !== 'Mul') return null
+  const [made, float] = [openProduct(x, context), scalarOf(scale)]
+  if (made === null || !float || 'alpha' in made.attributes) return null
+  return [context.record.one('Gemm', made.inputs, x.shape, { ...made.attributes, alpha: { float } })]
+}
+
+/** C + A B. */
+const productPlus: Rule = ({ operator, inputs: [added, x] }, context) => {
+  const made = operator === 'Add' && sameShape(added.shape, x.shape) ? openProduct(x, context) : null
+  return made && [context.record.one('Gemm', [...made.inputs, added], x.shape, made.attributes)]
+}
+
+/** WebGPU's product of batches does not accept transposed matrices. */
 const plainProduct: Rule = (node, { record }) => {
   if (node.operator !== 'FusedMatMul') return null
   const { transA, transB } = node.attributes
@@ -32,44 +60,29 @@ const plainProduct: Rule = (node, { record }) => {
   return [record.one('MatMul', [left, right], node.outputs[0].shape)]
 }
 
-/** Swaps the last two axes. */
+/** Swaps the last two axes, together with a transpose just before. */
 function transposed(record: Recording, x: Value): Value {
   const last = x.shape.length - 1
   const perm = [...Array(last - 1).keys(), last, last - 1]
   const shape = perm.map((axis) => x.shape[axis])
-  return record.one('Transpose', [x], shape, { perm })
+  const made = producer(x)
+  if (made?.operator !== 'Transpose') return record.one('Transpose', [x], shape, { perm })
+  const before = made.attributes.perm as readonly number[]
+  return record.one('Transpose', made.inputs, shape, { perm: perm.map((axis) => before[axis]) })
 }
 
-/** Many devices have no 16-bit floats. So stored ones are read in pairs, as integers, and looked up in a table. */
-function halvesByTable(): Rule {
-  let table: Value | undefined
-  return ({ operator, inputs: [x] }, { record }) => {
-    if (operator !== 'Cast' || x.type !== 'float16') return null
-    const pairs = pairsOf(record, x)
-    if (pairs === null) return null
-    const count = 2 ** 16
-    table ??= record.graph.constant(widenHalf(Uint16Array.from({ length: count }, (_, bits) => bits)), {
-      type: 'float32',
-      shape: [count],
-    })
-    const shift = record.graph.constant(Uint32Array.of(count), { type: 'uint32', shape: [] })
-    const high = record.binary('Div', pairs, shift)
-    const low = record.binary('Sub', pairs, record.binary('Mul', high, shift))
-    const values = [low, high].map((half) => {
-      const bits = record.one('Cast', [half], half.shape, { to: onnxType.int32 }, 'int32')
-      return record.one('Gather', [table!, bits], half.shape)
-    })
-    return [record.reshape(record.one('Concat', values, pairs.shape.with(-1, 2), { axis: -1 }), x.shape)]
-  }
-}
+/** The buffers that a shader may bind on every device. */
+const MOST_BUFFERS = 8
 
-/** A stored matrix, or some of its rows, as [..., 1] integers of 32 bits; null if its values are not in pairs. */
-function pairsOf(record: Recording, x: Value): Value | null {
-  const [{ source, shape }, ids] = producer(x)?.inputs ?? [x]
-  const halved = ids === undefined ? [sizeOf(shape) / 2, 1] : [shape[0], shape[1] / 2, 1]
-  if (source.kind !== 'stored' || !halved.every(Number.isInteger)) return null
-  const pairs = record.graph.stored(source.path, source.offset, { type: 'uint32', shape: halved })
-  return ids === undefined ? pairs : record.one('Gather', [pairs, ids], halved.with(0, x.shape[0]))
+/** A split binds its input and all of its outputs at once. */
+const splitBySlices: Rule = ({ operator, inputs: [x], attributes, outputs }, { record }) => {
+  if (operator !== 'Split' || x.type !== 'float32' || outputs.length < MOST_BUFFERS) return null
+  const axis = attributes.axis as number
+  let end = 0
+  return outputs.map(({ shape }) => {
+    end += shape[axis]
+    return record.one('Slice', [x, ...[end - shape[axis], end, axis].map((at) => record.int64([at]))], shape)
+  })
 }
 
 /** WebGPU can slice only floats, but it can gather integers too. */
@@ -97,8 +110,6 @@ const choiceByOne: Rule = (node, { record }) => {
   if (tile?.operator !== 'Tile' || sizeOf(tile.inputs[0].shape) !== 1) return null
   return [record.one('Where', [tile.inputs[0], yes, no], node.outputs[0].shape, {}, yes.type)]
 }
-
-const producer = ({ source }: Value): Node | null => (source.kind === 'node' ? source.node : null)
 
 function integers({ source }: Value): number[] {
   if (source.kind !== 'constant') throw new Error('the bounds of a slice must be known when it is recorded')

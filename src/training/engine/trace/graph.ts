@@ -12,7 +12,7 @@ const elementBytes = {
   int4: 0.5,
 } as const
 export type ElementType = keyof typeof elementBytes
-export type ElementArray = Float32Array | Int32Array | Uint32Array | BigInt64Array | Uint8Array
+export type ElementArray = Float32Array | Int32Array | Uint32Array | Uint16Array | BigInt64Array | Uint8Array
 
 /**
  * An attribute of an operator. ONNX distinguishes integers from
@@ -87,6 +87,14 @@ export const bytesOf = ({ type, shape }: OutputSpec): number => sizeOf(shape) * 
 
 export const sameShape = (a: readonly number[], b: readonly number[]): boolean =>
   a.length === b.length && a.every((extent, axis) => extent === b[axis])
+
+export const producer = (value: Value): Node | null =>
+  value.source.kind === 'node' ? value.source.node : null
+
+/** The value of a uniform scalar; null for anything else. */
+export function scalarOf({ source, shape }: Value): number | null {
+  return source.kind === 'uniform' && shape.length === 0 ? source.value : null
+}
 
 /** Builds a graph. */
 export class GraphBuilder {
