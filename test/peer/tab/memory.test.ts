@@ -11,7 +11,7 @@ import { tinySwarm } from '../peers.js'
 describe('A tab', () => {
   const { model: choice, inner: options, tokens } = tinySetup({})
   const work = { model: modelOf(choice, tokens), options, batch: 16 }
-  const rowsIn = async (bytes: number) => (await tabPlan('onnx-cuda', work, bytes)).microBatch
+  const rowsIn = async (bytes: number) => (await tabPlan('onnx-wasm', work, bytes)).microBatch
 
   before(registerGradients)
 
@@ -29,16 +29,16 @@ describe('A tab', () => {
 
   it('plans for two copies of a base', async () => {
     const large = { ...work, model: { ...adapted, base: { ...adapted.base!, bytes: 1e9 } } }
-    await assert.rejects(tabPlan('onnx-cuda', large, 2e9), /takes 2\.08 GB/)
+    await assert.rejects(tabPlan('onnx-wasm', large, 2e9), /takes 2\.08 GB/)
   })
 
   it('leaves room for the thread that writes, but trains without it rather than not at all', async () => {
     const large = { ...work, model: { ...adapted, base: { ...adapted.base!, bytes: 0.5e9 } } }
-    const roomy = await tabPlan('onnx-cuda', large, 8e9)
+    const roomy = await tabPlan('onnx-wasm', large, 8e9)
     const writer = 8e9 - roomy.available!
     assert.ok(writer > 1e9, `${writer}`)
     const inMemory = async (bytes: number) => {
-      const { microBatch, total, available } = await tabPlan('onnx-cuda', large, bytes)
+      const { microBatch, total, available } = await tabPlan('onnx-wasm', large, bytes)
       return { microBatch, canWrite: total <= available! }
     }
     assert.deepEqual(await inMemory(roomy.total + writer + 1), { microBatch: 16, canWrite: true })
@@ -47,7 +47,7 @@ describe('A tab', () => {
   })
 
   it('splits a batch into equal parts over a base, so that one session is enough', async () => {
-    const { microBatch } = await tabPlan('onnx-cuda', { ...work, model: adapted, microBatch: 6 }, 4e9)
+    const { microBatch } = await tabPlan('onnx-wasm', { ...work, model: adapted, microBatch: 6 }, 4e9)
     assert.equal(microBatch, 4)
   })
 

@@ -48,7 +48,7 @@ describe('Muon', () => {
   // The conformance suite does the same on each engine that this machine has.
   it('moves q, k, v and the other matrices of blocks by their orthogonalized Nesterov momentum, and the rest by AdamW', async () => {
     for (const [i, model] of muonModels.entries()) {
-      const engine = await deviceEngine('cpu' as 'cuda', model, muonOptions, 0, i === 0 ? undefined : 2)
+      const engine = await deviceEngine('cpu', model, muonOptions, 0, i === 0 ? undefined : 2)
       const distance = await distanceFromMuon(engine, model)
       assert.ok(distance < 1e-4, `a ${model.kind} is ${distance} of a step away`)
     }

@@ -13,8 +13,7 @@ import { tabPlan } from './tab-memory.js'
 
 type Kind = 'webgpu' | 'wasm'
 
-/** The graphs made for CUDA use only plain operations, which ONNX Runtime also supports in WebAssembly. */
-const providerOf = { webgpu: 'webgpu', wasm: 'cuda' } as const
+const providerOf = { webgpu: 'webgpu', wasm: 'cpu' } as const
 
 /** @throws Error if neither works */
 export async function openTabEngine({ engine: asked }: EngineChoice, work: Work): Promise<Engine> {
@@ -70,7 +69,7 @@ async function fasterOf({ model, options, batch }: Work): Promise<Chosen> {
 async function engineOf(kind: Kind, work: Work): Promise<Engine> {
   const { model, options } = work
   const provider = providerOf[kind]
-  const plan = work.onlyReads ? null : await tabPlan(`onnx-${provider}`, work, memory)
+  const plan = work.onlyReads ? null : await tabPlan(`onnx-${kind}`, work, memory)
   const planned = { ...model, recomputes: plan?.recomputes }
   const engine = await deviceEngine(provider, planned, options, 0, plan?.microBatch)
   return Object.assign(engine, { name: `onnx-${kind}`, memory: plan ?? undefined })

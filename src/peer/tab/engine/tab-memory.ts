@@ -21,7 +21,7 @@ const WRITER_BYTES = 300e6
  * @throws Error if even a single row does not fit
  */
 export async function tabPlan(
-  engine: 'onnx-webgpu' | 'onnx-cuda',
+  engine: 'onnx-webgpu' | 'onnx-wasm',
   { model, options, batch: rows, microBatch = rows }: Work,
   memory: number,
 ): Promise<MemoryReport> {
@@ -41,7 +41,7 @@ export async function tabPlan(
   return { ...plan, microBatch: equalParts(plan), available }
 }
 
-/** A session has the embeddings twice if they are also the head: whole, and in parts. No tensor is larger. */
+/** In WebAssembly, a session has the embeddings twice if they are also the head: whole, and in parts. No tensor is larger. */
 const bytesInPage = ({ bytes, tensors }: NonNullable<Model['base']>): number =>
   BASE_COPIES * bytes + Math.max(...tensors.map(storedBytes))
 

@@ -18,27 +18,8 @@ type Options = ort.InferenceSession.SessionOptions
 export const { Tensor, env } = runtime
 export const listSupportedBackends = () => [{ name: 'webgpu' }]
 
-/** The only session with a base. Each has its own copy, so one is released before the next is made. */
-let withBase: { readonly model: Uint8Array; readonly session: ort.InferenceSession } | null = null
-
-/** Makes the session again if another has taken its place. A tab names its base by the URL of a blob. */
-async function sessionWithBase(
-  model: Uint8Array,
-  options: Options,
-  url: string,
-): Promise<ort.InferenceSession> {
-  if (withBase?.model === model) return withBase.session
-  await releaseBase()
-  const externalData = [{ path: basename(url), data: await (await fetch(url)).blob() }]
-  withBase = { model, session: await runtime.InferenceSession.create(model, { ...options, externalData }) }
-  return withBase.session
-}
-
-async function releaseBase(): Promise<void> {
-  const session = withBase?.session
-  withBase = null
-  await session?.release()
-}
+/** A tab names its base by the URL of a blob. */
+const externalDataAt = async (url: string) => [{ path: basename(url), data: await (await fetch(url)).blob() }]
 
 /** The base, if the options are for a graph that reads it. */
 const baseFor = ({ extra }: Options): string | undefined =>
@@ -57,12 +38,14 @@ export const InferenceSession = {
       ...(preferredOutputLocation !== undefined && { preferredOutputLocation }),
     }
     const base = baseFor(given)
-    const own = base === undefined ? await runtime.InferenceSession.create(model, options) : null
+    const session = await runtime.InferenceSession.create(model, {
+      ...options,
+      ...(base !== undefined && { externalData: await externalDataAt(base) }),
+    })
     const stays = (name: string) => name in ((preferredOutputLocation as object | undefined) ?? {})
     return {
-      release: () => own?.release() ?? releaseBase(),
+      release: () => session.release(),
       run: async (feeds: Readonly<Record<string, ort.Tensor>>, fetches: Fetches) => {
-        const session = own ?? (await sessionWithBase(model, options, base as string))
         const beganMs = performance.now()
         const outputs: Record<string, ort.Tensor> = { ...(await session.run(feeds, Object.keys(fetches))) }
         for (const [name, into] of Object.entries(fetches)) {

@@ -28,6 +28,7 @@ export class TextReader {
   constructor(
     private readonly model: TextModel,
     private readonly read: (piece: PieceNumbers) => Promise<ReadNumbers>,
+    private readonly padsSingleTokens = false,
   ) {
     this.#memory = new TextMemory(model.memory)
   }
@@ -44,7 +45,7 @@ export class TextReader {
     this.#known = tokens.slice(0, first)
     for (;;) {
       const rest = tokens.length - first
-      const rows = rest === 1 ? 1 : Math.min(MAX_ROWS, this.model.context)
+      const rows = rest === 1 && !this.padsSingleTokens ? 1 : Math.min(MAX_ROWS, this.model.context)
       const count = Math.min(rest, rows)
       const { logits, kept } = await this.read({
         tokens: Int32Array.from({ length: rows }, (_, i) => (i < count ? tokens[first + i] : 0)),

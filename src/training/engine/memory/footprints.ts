@@ -9,10 +9,20 @@ import { muonPart } from '../../model/muon.js'
 import { eagerPeakBytes } from '../eager/eager-memory.js'
 import type { StepSettings } from '../eager/eager-step.js'
 import type { Footprint } from '../engine.js'
-import { peakBytes } from '../onnx/liveness.js'
+import { bucketBytes, peakBytes, peakInBuckets } from '../onnx/liveness.js'
 import { lowerForCpu } from '../onnx/lower-cpu.js'
-import { lowerForCuda, lowerForWebgpu } from '../onnx/lower-gpu.js'
-import { traceDirections, traceEvaluation, traceGradient, traceStep } from '../onnx/programs.js'
+import {
+  traceDirections,
+  traceEvaluation,
+  traceFlatGradient,
+  traceGradient,
+  traceStep,
+  traceUpdate,
+} from '../onnx/programs.js'
+import type { Provider } from '../onnx/runtime.js'
+import { hasBaseOnGpu, lowerFor, modelFor } from '../onnx/targets.js'
+import { bytesOf, type Graph } from '../trace/graph.js'
+import { storedOf } from '../trace/stored.js'
 
 /** The model and its training options. */
 type TrainedModel = Omit<StepSettings, 'microBatch'>
@@ -39,8 +49,11 @@ function ofEngine(engine: string, settings: TrainedModel, isOnGpu: boolean): Foo
     case 'onnx-cpu':
       return { ...hostFootprint(settings.model), update: () => directionsBytes(settings) }
     case 'onnx-webgpu':
+      return deviceFootprint(settings, 'webgpu')
     case 'onnx-cuda':
-      return deviceFootprint(settings, engine === 'onnx-cuda' ? lowerForCuda : lowerForWebgpu)
+      return deviceFootprint(settings, 'cuda')
+    case 'onnx-wasm':
+      return deviceFootprint(settings, 'cpu')
     case 'tensorflow':
       return tensorflowFootprint(settings, isOnGpu)
     default:
@@ -92,16 +105,38 @@ async function directionsBytes({ model, options }: TrainedModel): Promise<number
   return part === null ? 0 : peakBytes(lowerForCpu(await traceDirections(part)).graph) * ALLOCATOR_OVERHEAD
 }
 
+const bytesOn = (provider: Provider, graph: Graph): number =>
+  provider === 'webgpu' ? peakInBuckets(graph) : peakBytes(graph) * ALLOCATOR_OVERHEAD
+
+/** With a base on a GPU, gradient and update are two programs. WebGPU also rounds up the buffers of the base. */
+function adaptersFootprint({ model, options }: TrainedModel, provider: Provider): Footprint {
+  const lower = lowerFor[provider]
+  const allocated = (bytes: number) => (provider === 'webgpu' ? bucketBytes(bytes) : bytes)
+  return {
+    buffer: allocated(bufferBytes(model.layout)),
+    buffers: { parameters: 2, optimizer: 4, gradient: 1 },
+    runtime: COMPILED_RUNTIME,
+    keepsEachSize: provider === 'webgpu',
+    update: async () => bytesOn(provider, lower(await traceUpdate(model, options))),
+    activations: memoized(async (rows) => {
+      const graph = lower(await traceFlatGradient(modelFor(provider, model), rows))
+      const stored = Array.from(storedOf(graph).values(), bytesOf)
+      return bytesOn(provider, graph) + sum(stored.map(allocated)) - sum(stored)
+    }),
+  }
+}
+
 /** On the device: the state before and after a step, and all intermediate results of the step. */
-function deviceFootprint(settings: TrainedModel, lower: typeof lowerForWebgpu): Footprint {
+function deviceFootprint(settings: TrainedModel, provider: Provider): Footprint {
   const { model, options } = settings
+  if (hasBaseOnGpu(provider, model)) return adaptersFootprint(settings, provider)
   return {
     buffer: bufferBytes(model.layout),
     buffers: { parameters: 2, optimizer: 4, gradient: 0 },
     runtime: COMPILED_RUNTIME,
     keepsEachSize: true,
     activations: memoized(async (rows) => {
-      return peakBytes(lower(await traceStep(model, rows, options))) * ALLOCATOR_OVERHEAD
+      return bytesOn(provider, lowerFor[provider](await traceStep(model, rows, options)))
     }),
   }
 }

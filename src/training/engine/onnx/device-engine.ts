@@ -7,20 +7,29 @@ import { DeviceInference } from './device-inference.js'
 import { DevicePrograms } from './device-programs.js'
 import { DeviceTraining } from './device-training.js'
 import { baseReader } from './reading.js'
-import { loadRuntime } from './runtime.js'
+import { loadRuntime, type Provider } from './runtime.js'
+import { modelFor, webgpuFeatures, widensHalves } from './targets.js'
 
 /**
  * @param device index of one of several GPUs, for CUDA
  * @param microBatch maximum number of sequences processed at once
  */
 export async function deviceEngine(
-  provider: 'webgpu' | 'cuda',
+  provider: Provider,
   model: Model,
   options: InnerOptions,
   device: number,
   microBatch = Number.POSITIVE_INFINITY,
 ): Promise<Engine> {
-  const programs = new DevicePrograms(await loadRuntime(), provider, device, model, options, microBatch)
+  if (provider === 'webgpu' && model.base !== undefined) webgpuFeatures.hasHalves ??= await widensHalves()
+  const programs = new DevicePrograms(
+    await loadRuntime(),
+    provider,
+    device,
+    modelFor(provider, model),
+    options,
+    microBatch,
+  )
   return {
     name: `onnx-${provider}`,
     reason: provider === 'cuda' ? `GPU ${device}` : '',

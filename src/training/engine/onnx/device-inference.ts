@@ -3,7 +3,7 @@ import { viewOf } from '../../../protocol/vectors/layout.js'
 import type { InferenceSession, Measures } from '../engine.js'
 import type { TextReader } from '../generation/text-reader.js'
 import { meanOverParts } from '../memory/micro-batches.js'
-import { copyOf, type DevicePrograms, floats, fresh, idsOf, named, type Tensors } from './device-programs.js'
+import { copyOf, type DevicePrograms, floats, fresh, named, type Tensors } from './device-programs.js'
 import { fetchesOf, measuresOf } from './measures.js'
 import { textReader } from './reading.js'
 
@@ -21,10 +21,11 @@ export class DeviceInference implements InferenceSession {
   }
 
   evaluate(tokens: Int32Array): Promise<Measures> {
-    const { runtime, model, microBatch } = this.programs
-    return meanOverParts(tokens, model, microBatch, async (part, rows) => {
-      const program = await this.programs.evaluation(rows)
-      const feeds = { ...(await this.#leaves), tokens: idsOf(runtime, part, rows) }
+    const { model, microBatch } = this.programs
+    return meanOverParts(tokens, model, microBatch, async (part) => {
+      const ids = this.programs.idsFor('evaluation', part, tokens)
+      const program = await this.programs.evaluation(ids.dims[0])
+      const feeds = { ...(await this.#leaves), tokens: ids }
       return measuresOf(await program.run(feeds, fetchesOf(model)))
     })
   }

@@ -4,9 +4,10 @@
 import type { Tensor } from 'onnxruntime-node'
 import type { Model } from '../../model/model.js'
 import type { InnerOptions } from '../../model/muon.js'
+import { microBatchSizes } from '../memory/micro-batches.js'
 import type { Graph } from '../trace/graph.js'
 import { type TensorSpec, trace } from '../trace/trace.js'
-import { lowerForCuda, lowerForWebgpu } from './lower-gpu.js'
+import { deviceOf } from './device.js'
 import {
   traceEvaluation,
   traceFlatGradient,
@@ -16,7 +17,8 @@ import {
   traceStep,
   traceUpdate,
 } from './programs.js'
-import { compile, type Program, type Runtime } from './runtime.js'
+import type { Program, Provider, Runtime } from './runtime.js'
+import { hasBaseOnGpu, lowerFor } from './targets.js'
 
 export type Tensors = Readonly<Record<string, Tensor>>
 
@@ -27,10 +29,11 @@ export const NEXT_STATE = ['nextTheta', 'nextM', 'nextV'] as const
 /** Caches the programs, one for each purpose and size of batch. */
 export class DevicePrograms {
   readonly #known = new Map<string, Promise<Program>>()
+  readonly #lastRows = { gradient: 0, evaluation: 0 }
 
   constructor(
     readonly runtime: Runtime,
-    private readonly provider: 'webgpu' | 'cuda',
+    private readonly provider: Provider,
     private readonly device: number,
     readonly model: Model,
     readonly options: InnerOptions,
@@ -40,6 +43,31 @@ export class DevicePrograms {
   /** Whether outputs can stay on the device. */
   get isResident(): boolean {
     return this.provider === 'webgpu'
+  }
+
+  /** Whether going from one program to another uploads the base again, which takes far longer than some padding. */
+  get keepsOneSize(): boolean {
+    return this.provider === 'cuda' && this.model.base !== undefined
+  }
+
+  isOneProgram(rows: number): boolean {
+    return rows <= this.microBatch && !hasBaseOnGpu(this.provider, this.model)
+  }
+
+  /** A part of a batch as a tensor. Rows without targets may fill it up, so that the last program can be used again. */
+  idsFor(purpose: 'gradient' | 'evaluation', part: Int32Array, batch: Int32Array): Tensor {
+    const { rowLength, predictions } = this.model
+    if (!this.keepsOneSize) return idsOf(this.runtime, part, part.length / rowLength)
+    const [largest] = microBatchSizes(batch.length / rowLength, this.microBatch)
+    const last = this.#lastRows[purpose]
+    const rows = largest <= last && last <= 2 * largest ? last : largest
+    this.#lastRows[purpose] = rows
+    const blank = (at: number) => (at % rowLength < rowLength - predictions ? 0 : -1)
+    return idsOf(
+      this.runtime,
+      Int32Array.from({ length: rows * rowLength }, (_, at) => part[at] ?? blank(at)),
+      rows,
+    )
   }
 
   step(rows: number): Promise<Program> {
@@ -77,11 +105,8 @@ export class DevicePrograms {
   }
 
   /** @param resident the outputs that stay on the device, if they can */
-  compile(graph: Graph, resident: readonly string[] = []): Promise<Program> {
-    const { provider, device } = this
-    const onDevice = this.isResident && resident.length > 0 ? resident : false
-    const lower = provider === 'webgpu' ? lowerForWebgpu : lowerForCuda
-    return compile(lower(graph), { provider, device, threads: 1, onDevice })
+  async compile(graph: Graph, resident: readonly string[] = []): Promise<Program> {
+    return deviceOf(this.provider, this.device).program(lowerFor[this.provider](graph), resident)
   }
 
   #get(key: string, traceIt: () => Promise<Graph>, resident?: readonly string[]): Promise<Program> {

@@ -1,4 +1,4 @@
-// Training on a GPU. A step is one program, or several if the batch is processed in parts.
+// Training on a GPU. A step is one program, or several with a base or a batch in parts.
 
 import type { Tensor } from 'onnxruntime-node'
 import type { BatchSettings } from '../../../protocol/inner/round-plan.js'
@@ -38,10 +38,11 @@ export class DeviceTraining implements TrainingSession {
   }
 
   step(tokens: Int32Array, learningRate: number, adamw?: BatchSettings): Promise<StepMetrics> {
-    const { model, microBatch } = this.programs
-    const rows = tokens.length / model.rowLength
+    const rows = tokens.length / this.programs.model.rowLength
     const inputs = this.#stateAnd(learningRate, adamw)
-    return rows <= microBatch ? this.#whole(tokens, rows, inputs) : this.#inParts(tokens, inputs)
+    return this.programs.isOneProgram(rows)
+      ? this.#whole(tokens, rows, inputs)
+      : this.#inParts(tokens, inputs)
   }
 
   /** A whole step in one program, which does not change the state if loss or gradient is not finite. */
@@ -71,8 +72,8 @@ export class DeviceTraining implements TrainingSession {
     let gradient: Tensor | null = null
     let mean = 0
     for (const part of microBatches(tokens, model, microBatch)) {
-      const program = await this.programs.gradient(part.rows)
-      const ids = idsOf(runtime, part.tokens, part.rows)
+      const ids = this.programs.idsFor('gradient', part.tokens, tokens)
+      const program = await this.programs.gradient(ids.dims[0])
       const own = await program.run({ theta, tokens: ids }, { loss: null, gradient: null })
       mean = runningMean(mean, numberOf(own.loss), part.weight)
       if (gradient === null) {

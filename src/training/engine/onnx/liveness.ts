@@ -1,5 +1,6 @@
 // Predicts the memory that ONNX Runtime needs to run a graph. The runtime derives the order of execution and
 // the use of buffers from the graph alone; this file follows the same rules.
+import { sum } from '../../../base/statistics.js'
 import { bytesOf, type Graph, type Node, sameShape, type Value } from '../trace/graph.js'
 
 /** Operators whose output is their first input with a different shape. */
@@ -47,13 +48,34 @@ interface Buffer {
  * Peak memory for intermediate results, in bytes. It does not include inputs and outputs, which belong to the
  * caller, or the scratch space of kernels.
  */
-export function peakBytes(graph: Graph): number {
+export const peakBytes = (graph: Graph): number => peakOf(assignBuffers(graph), bytesOf)
+
+/** WebGPU's provider rounds buffers up to these sizes, if they are not larger (webgpu/buffer_manager.cc). */
+const BUCKETS = [
+  ...Array.from({ length: 13 }, (_, i) => 2 ** (11 + i)),
+  ...[12, 16, 25, 32, 42.1875, 56.25, 64, 128, 160].map((mebibytes) => mebibytes * 2 ** 20),
+]
+
+export const bucketBytes = (bytes: number): number => BUCKETS.find((bucket) => bucket >= bytes) ?? bytes
+
+/** On WebGPU, a free buffer is kept for its own bucket, so the peaks of all buckets add up. */
+export function peakInBuckets(graph: Graph): number {
   const buffers = assignBuffers(graph)
+  const bucketOf = ({ like }: Buffer) => bucketBytes(bytesOf(like))
+  const peakIn = (bucket: number) =>
+    peakOf(
+      buffers.filter((buffer) => bucketOf(buffer) === bucket),
+      () => bucket,
+    )
+  return sum(Array.from(new Set(buffers.map(bucketOf)), peakIn))
+}
+
+function peakOf(buffers: readonly Buffer[], bytesFor: (value: Value) => number): number {
   const changes = new Map<number, number>()
   const change = (step: number, bytes: number) => changes.set(step, (changes.get(step) ?? 0) + bytes)
   for (const { like, from, to } of buffers) {
-    change(from, bytesOf(like))
-    change(to + 1, -bytesOf(like))
+    change(from, bytesFor(like))
+    change(to + 1, -bytesFor(like))
   }
   let held = 0
   let peak = 0

@@ -6,6 +6,7 @@ import { bytesUnder } from '../../../protocol/vectors/vector.js'
 import { onnxType } from '../trace/elementwise.js'
 import { type Attribute, bytesOf, type Graph, type Node, sizeOf, type Value } from '../trace/graph.js'
 import { SIZES } from '../trace/resizable.js'
+import { isInFile, storedName } from '../trace/stored.js'
 
 const IR_VERSION = 10
 
@@ -41,9 +42,7 @@ export function modelFile(graph: Graph, sequence?: string): Uint8Array {
 /** The slash avoids conflicts with the names of inputs and outputs. */
 const innerName = (id: number): string => `/${id}`
 
-/** A stored tensor has one name however often it is used, so that it is loaded once. */
-const constantName = ({ id, shape, source }: Value): string =>
-  source.kind === 'stored' ? `/stored ${source.offset} ${shape}` : innerName(id)
+const constantName = (value: Value): string => (isInFile(value) ? storedName(value) : innerName(value.id))
 
 /** Names all values. The name of an output takes precedence over the generated name. */
 function nameValues(graph: Graph): Map<number, string> {

@@ -5,7 +5,7 @@ import type { Tensor } from 'onnxruntime-node'
 import { textOf } from '../../model/architecture.js'
 import type { Model } from '../../model/model.js'
 import type { BaseSession } from '../engine.js'
-import { TextMemory, TextReader } from '../generation/text-reader.js'
+import { type PieceNumbers, TextMemory, TextReader } from '../generation/text-reader.js'
 import type { Graph } from '../trace/graph.js'
 import { keptName, traceBaseReading } from './programs.js'
 import { type Program, type Runtime, tensorFor } from './runtime.js'
@@ -16,7 +16,7 @@ type Prepare = (
 ) => Promise<{ readonly program: Program; readonly leaves: Readonly<Record<string, Tensor>> }>
 
 export function textReader(
-  { runtime, model }: { runtime: Runtime; model: Model },
+  { runtime, model, keepsOneSize }: { runtime: Runtime; model: Model; keepsOneSize?: boolean },
   prepare: Prepare,
 ): TextReader {
   const text = textOf(model)
@@ -31,7 +31,7 @@ export function textReader(
     return ready
   }
   const integers = (values: Int32Array) => new runtime.Tensor('int32', values, [values.length])
-  return new TextReader(text, async ({ tokens, places, last, memory }) => {
+  const read = async ({ tokens, places, last, memory }: PieceNumbers) => {
     const { program, leaves } = await prepared(tokens.length)
     const kept = shapes.map(([name, shape]) => [name, new runtime.Tensor('float32', memory[name], shape)])
     const piece = { tokens: integers(tokens), places: integers(places), last: integers(last) }
@@ -41,7 +41,8 @@ export function textReader(
       logits: Float32Array.from(valuesOf('logits')),
       kept: Object.fromEntries(shapes.map(([name]) => [name, valuesOf(keptName(name))])),
     }
-  })
+  }
+  return new TextReader(text, read, keepsOneSize)
 }
 
 /** Its program is needed only once in a run, so it is freed with the session. */

@@ -52,19 +52,21 @@ export interface Program {
   dispose(): Promise<void>
 }
 
-export async function compile(graph: Graph, options: CompileOptions): Promise<Program> {
-  const runtime = await loadRuntime()
+export const compile = async (graph: Graph, options: CompileOptions): Promise<Program> =>
+  compileLater(graph, options)()
+
+/** Keeps only the graph's file, and compiles it anew at every call. */
+export function compileLater(graph: Graph, options: CompileOptions): () => Promise<Program> {
+  const file = modelFile(graph)
   // With an arena, each of the programs that read a model would keep its own room for widening the base.
-  const enableCpuMemArena = storedIn(graph) === undefined
-  const session = await runtime.InferenceSession.create(modelFile(graph), {
-    ...sessionOptions(graph, options),
-    enableCpuMemArena,
-  })
-  return {
-    run: async (feeds, fetches) => (await session.run(feeds, fetches)) as Readonly<Record<string, Tensor>>,
-    dispose: () => session.release(),
-  }
+  const settings = { ...sessionOptions(graph, options), enableCpuMemArena: storedIn(graph) === undefined }
+  return async () => programOf(await (await loadRuntime()).InferenceSession.create(file, settings))
 }
+
+const programOf = (session: InferenceSession): Program => ({
+  run: async (feeds, fetches) => (await session.run(feeds, fetches)) as Readonly<Record<string, Tensor>>,
+  dispose: () => session.release(),
+})
 
 /** A compiled graph that writes its outputs to the given tensors, and returns nothing. */
 export type InPlaceProgram = (

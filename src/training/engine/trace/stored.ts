@@ -1,7 +1,7 @@
 // Records the tensors of a base as constants that stay in their file, and the operators that widen them.
 import { BLOCK, type StoredTensor } from '../../model/adapters/base-layout.js'
 import { onnxType } from './elementwise.js'
-import type { ElementType, Graph, Node, Value } from './graph.js'
+import type { ElementType, Graph, Node, Source, Value } from './graph.js'
 import type { KernelRecorder } from './kernel.js'
 
 const types: Readonly<Record<StoredTensor['bits'], ElementType>> = {
@@ -33,6 +33,29 @@ export const storedTensors: Readonly<Record<string, KernelRecorder>> = {
       'float32',
     )
   },
+}
+
+export type Stored = Value & { readonly source: Extract<Source, { kind: 'stored' }> }
+
+export const isInFile = (value: Value): value is Stored => value.source.kind === 'stored'
+
+/** A stored tensor has one name however often it is used, so that it is loaded once. */
+export const storedName = ({ source, shape }: Stored): string => `/stored ${source.offset} ${shape}`
+
+/** The stored tensors that a graph reads, by name. */
+export const storedOf = ({ nodes }: Graph): ReadonlyMap<string, Stored> =>
+  new Map(nodes.flatMap(({ inputs }) => inputs.filter(isInFile)).map((value) => [storedName(value), value]))
+
+/** The same graph, with its stored tensors as further inputs. */
+export function storedAsInputs(graph: Graph): Graph {
+  const stored = storedOf(graph)
+  const input = (name: string): Value => ({ ...stored.get(name)!, source: { kind: 'input', name } })
+  const fed = (value: Value) => (isInFile(value) ? input(storedName(value)) : value)
+  return {
+    inputs: [...graph.inputs, ...Array.from(stored.keys(), (name) => ({ name, value: input(name) }))],
+    outputs: graph.outputs,
+    nodes: graph.nodes.map((node) => ({ ...node, inputs: node.inputs.map(fed) })),
+  }
 }
 
 /**
