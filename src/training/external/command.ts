@@ -27,7 +27,12 @@ export class Command {
     const output = openSync(log, 'a+')
     const from = fstatSync(output).size
     // In a group of its own, so that Ctrl-C reaches the peer first, and what it starts can be ended with it.
-    this.#child = spawn(program, args, { env, stdio: ['ignore', output, output], detached: hasGroups })
+    this.#child = spawn(program, args, {
+      env,
+      stdio: ['ignore', output, output],
+      detached: hasGroups,
+      windowsHide: true,
+    })
     const stop = () => this.stop()
     process.once('exit', stop)
     this.ended = new Promise<Ending>((resolve) => {

@@ -28,7 +28,7 @@ export abstract class ExternalTrainer {
   /** Resolves if it has no more steps to take. Rejects once its program keeps failing. */
   readonly ended: Promise<void>
   protected end: () => void = () => {}
-  #break: (error: unknown) => void = () => {}
+  protected fail: (error: unknown) => void = () => {}
   /** The program has one model, so all work with it takes turns. */
   readonly #turns = new SerialQueue()
   protected readonly pace: Pace
@@ -38,7 +38,7 @@ export abstract class ExternalTrainer {
   constructor(
     protected readonly program: TrainerProgram,
     protected readonly setup: TrainerSetup,
-    private readonly warn: (message: string) => void,
+    protected readonly warn: (message: string) => void,
   ) {
     const { launch, hello } = program
     const { layout, frozen } = sizesOfTensors(hello.tensors)
@@ -48,13 +48,13 @@ export abstract class ExternalTrainer {
     this.pace = new Pace(setup, performance.now())
     this.ended = new Promise((resolve, reject) => {
       this.end = resolve
-      this.#break = reject
+      this.fail = reject
     })
     this.ended.catch(() => {})
   }
 
-  /** Takes the step of a round that `step` counts from 1; null to end the round without it. */
-  protected abstract step(round: Round, step: number, trainedMs: number): Promise<Step | null>
+  /** Takes one or more steps of a round, from the one that `step` counts from 1; none to end the round. */
+  protected abstract step(round: Round, step: number, trainedMs: number): Promise<Step | Step[]>
 
   /** Gives the program the start of a round. Returns the steps that it has already taken for that round. */
   protected async begin({ theta }: Round): Promise<readonly TimedStep[]> {
@@ -65,16 +65,16 @@ export abstract class ExternalTrainer {
   /** Called once the program is free after a round of so many steps. */
   protected finished(_round: Round, _steps: number): void {}
 
-  /** Takes a step at the peer's pace. */
-  protected async timed(step: () => Promise<Step | null>, signal: AbortSignal): Promise<TimedStep | null> {
+  /** Takes steps at the peer's pace. */
+  protected async timed(step: () => Promise<Step | Step[]>, signal: AbortSignal): Promise<TimedStep[]> {
     const start = performance.now()
-    const taken = await step()
-    if (taken === null) return null
+    const taken = [await step()].flat()
+    if (taken.length === 0) return []
     const ownMs = performance.now() - start
     const sleepMs = this.pace.sleepMs(ownMs, performance.now())
     if (sleepMs > 0) await pause(sleepMs, null, { signal }).catch(() => {})
     const ms = performance.now() - start
-    return { ...taken, ms, emulatedMs: ms - ownMs }
+    return taken.map((one) => ({ ...one, ms: ms / taken.length, emulatedMs: (ms - ownMs) / taken.length }))
   }
 
   /** Called before a program that has died is started again. @throws its failure, if that is not known yet */
@@ -124,7 +124,7 @@ export abstract class ExternalTrainer {
   }
 
   #failed(error: Error): void {
-    if (this.program.isClosed || ++this.#failures >= failuresInARow) this.#break(error)
+    if (this.program.isClosed || ++this.#failures >= failuresInARow) this.fail(error)
     else this.warn(`${error.message}. It is started again.`)
   }
 
@@ -149,9 +149,9 @@ export abstract class ExternalTrainer {
       check()
       const taken = await this.timed(() => this.step(round, steps.length + 1, trainMs), signal)
       check()
-      if (taken === null) break
-      trainMs += taken.ms
-      count(taken)
+      if (taken.length === 0) break
+      trainMs += sum(taken.map(({ ms }) => ms))
+      taken.forEach(count)
     }
     check()
     const gradient = await this.program.fetch('round', round.theta.length, (file) => ({

@@ -3,16 +3,21 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { hash32, stream } from '../../base/random.js'
 import { StepsAhead } from '../../base/steps-ahead.js'
+import { UserError } from '../../base/user-error.js'
 import type { Vector } from '../../base/vectors.js'
 import { maxSteps } from '../../protocol/inner/round-plan.js'
 import { type Round, RoundAborted, type Trainer } from '../../protocol/ports/trainer.js'
 import { ExternalTrainer, type Step, type TimedStep } from './external-trainer.js'
+import { stepsToGrant } from './grants.js'
+import type { Reply, Request } from './protocol.js'
 
 /** A loop cannot be timed beforehand, so its first round has as many steps as the fastest peer's. It ends after this. */
 const FIRST_ROUND_MS = 60_000
 
 export class LoopTrainer extends ExternalTrainer implements Trainer {
   onValidated: (loss: number) => void = () => {}
+  /** Whether the run has other peers. */
+  hasCompany: () => boolean = () => false
   /** A shorter wait for a round is not worth the copy of the parameters that steps ahead need. */
   patienceMs = 1_000
   #loss = 0
@@ -41,7 +46,10 @@ export class LoopTrainer extends ExternalTrainer implements Trainer {
       await this.#stopAhead()
       if (theta !== undefined) await program.load('other', theta)
       const file = theta === undefined ? null : program.pathOf('other')
-      program.tell({ do: 'finish', progress: isRunOver ? 1 : this.#progress, file })
+      const request = { do: 'finish', progress: isRunOver ? 1 : this.#progress, file } as const
+      if (program.hello.protocol === 1) program.tell(request)
+      // If it ends without an answer, its exit code tells whether it has failed.
+      else await this.#ask(request).catch(() => {})
     })
     await program.ended()
   }
@@ -76,7 +84,7 @@ export class LoopTrainer extends ExternalTrainer implements Trainer {
         await this.program.fetch('other', this.info.parameters, (file) => ({ do: 'write', file }))
         this.pace.begin(performance.now())
       },
-      step: (stop) => this.timed(() => this.#stepOf(round), stop),
+      step: async (stop) => (await this.timed(() => this.#stepsOf(round, [this.#progress]), stop))[0] ?? null,
     })
   }
 
@@ -84,29 +92,50 @@ export class LoopTrainer extends ExternalTrainer implements Trainer {
     await this.#stopAhead()
   }
 
-  protected async step(round: Round, step: number, trainedMs: number): Promise<Step | null> {
+  protected async step(round: Round, step: number, trainedMs: number): Promise<Step[]> {
     this.#firstRound ??= round
-    if (round === this.#firstRound && trainedMs > FIRST_ROUND_MS) return null
+    if (round === this.#firstRound && trainedMs > FIRST_ROUND_MS) return []
     if (!this.#hasEnded) {
-      this.#progress = this.#progressAt(round, step)
-      const taken = await this.#stepOf(round)
-      if (taken !== null) return taken
+      const { slowdown, stepMs, paceChanges = [] } = this.setup
+      const isPaced = slowdown !== 1 || stepMs !== undefined || paceChanges.length > 0
+      const length = isPaced ? 1 : stepsToGrant(round, step - 1, trainedMs)
+      const taken = await this.#stepsOf(
+        round,
+        Array.from({ length }, (_, i) => this.#progressAt(round, step + i)),
+      )
+      if (taken.length > 0) return taken
     }
     // The last steps are still sent. The round after them begins once they are in the run's model.
-    if (step > 1) return null
+    if (step > 1) return []
     this.end()
     throw new RoundAborted('the loop has ended')
   }
 
-  /** Null if the loop has ended instead. */
-  async #stepOf({ shard, position }: Round): Promise<Step | null> {
+  /** Fewer than were granted if the loop has ended. @param granted the progress at each step */
+  async #stepsOf({ shard, position }: Round, granted: readonly number[]): Promise<Step[]> {
     // No two peers are given the same place in the data. PyTorch and NumPy add small numbers to seeds.
     const seed = hash32(this.setup.seed, stream.dataOrder, shard, position) >>> 2
-    const reply = await this.program.ask({ do: 'step', progress: this.#progress, seed })
+    const [progress, ...later] = granted
+    const reply = await this.#ask({ do: 'step', progress, later, seed, hasCompany: this.hasCompany() })
     if (reply.validationLoss !== undefined) this.onValidated(reply.validationLoss)
-    this.#loss = reply.loss ?? this.#loss
+    const earlier = reply.earlier?.slice(0, later.length) ?? []
+    this.#progress = granted[earlier.length]
     this.#hasEnded = reply.ended ?? false
-    return this.#hasEnded ? null : { loss: this.#loss, learningRate: 0 }
+    return (this.#hasEnded ? earlier : [...earlier, reply.loss]).map((loss) => {
+      this.#loss = loss ?? this.#loss
+      return { loss: this.#loss, learningRate: 0 }
+    })
+  }
+
+  /** For requests during which the user's code runs. */
+  async #ask(request: Request): Promise<Reply> {
+    let reply = await this.program.ask(request)
+    for (; reply.warning !== undefined; reply = await this.program.ask(request)) this.warn(reply.warning)
+    if (reply.mistake === undefined) return reply
+    // It may still be saving what it has trained.
+    if (reply.ended) await this.program.ended().catch(() => {})
+    this.fail(new UserError('usage', reply.mistake.what, reply.mistake.remedy))
+    throw new RoundAborted('the loop has a mistake')
   }
 
   async #stopAhead(): Promise<readonly TimedStep[]> {

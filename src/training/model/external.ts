@@ -11,6 +11,8 @@ export const tensorsSchema = z
       shape: z.array(z.number().int().nonnegative()).max(16),
       /** A digest of its values, if it is not trained. */
       frozen: z.string().max(64).optional(),
+      /** The same after rounding to float16. Earlier runs and packages have none. */
+      frozenFloat16: z.string().max(64).optional(),
     }),
   )
   .refine((tensors) => new Set(tensors.map(({ name }) => name)).size === tensors.length)
@@ -38,7 +40,7 @@ export const externalArchitecture = (context: number, vocabulary: number): Archi
 /** Describes the first tensor in which a model differs from the run's; null if there is none. */
 export function tensorDifference(own: Tensors, ofRun: Tensors): string | null {
   const known = new Map(own.map((tensor) => [tensor.name, tensor]))
-  for (const { name, shape, frozen } of ofRun) {
+  for (const { name, shape, frozen, frozenFloat16 } of ofRun) {
     const here = known.get(name)
     if (here === undefined) return `it lacks the run's tensor ${name}`
     if (here.shape.join() !== shape.join())
@@ -46,6 +48,7 @@ export function tensorDifference(own: Tensors, ofRun: Tensors): string | null {
     if (here.frozen === frozen) continue
     if (frozen === undefined) return `${name} is frozen here and trained in the run`
     if (here.frozen === undefined) return `${name} is trained here and frozen in the run`
+    if (frozenFloat16 !== undefined && here.frozenFloat16 === frozenFloat16) continue
     return `the frozen tensor ${name} has other values here than in the run`
   }
   const names = new Set(ofRun.map(({ name }) => name))

@@ -1,6 +1,6 @@
 // skein's Python package under real PyTorch: groups compute what one process does.
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -24,10 +24,14 @@ describe("skein's Python package", () => {
     runPython(['-m', 'mypy', `--cache-dir=${join(folder, 'mypy')}`, 'skein'], packageFolder)
   })
 
+  it('shuffles, follows schedules, digests and loads checkpoints', () => void runPython([helper('parts.py')]))
+
   /** Two rounds from parameters that the program does not have. @param waitMs between them */
-  async function rounds(command: readonly string[], waitMs = 0) {
-    const program = await TrainerProgram.start(loopLaunch(command, null, folder))
-    const trainer = new LoopTrainer(program, tinySetup(), assert.fail)
+  async function rounds(command: readonly string[], waitMs = 0, env = {}) {
+    const program = await TrainerProgram.start({ ...loopLaunch(command, null, folder), env })
+    const trainer = new LoopTrainer(program, tinySetup(), (text) =>
+      assert.match(text, /run is over|after-the-end|started again/),
+    )
     try {
       const theta = Float32Array.from({ length: trainer.info.parameters }, (_, i) => Math.sin(i + 1) / 3)
       const gradients: number[] = []
@@ -87,6 +91,45 @@ describe("skein's Python package", () => {
       const apart = Math.max(...gradients.map((value, i) => Math.abs(value - alone.gradients[i])))
       assert.ok(apart < 1e-5, `${apart}`)
     })
+
+  describe('as rank 0 of eight with FSDP2', () => {
+    async function assertRules(env = {}): Promise<void> {
+      await rounds([python, helper('fake_group.py')], 0, env)
+      const [, counts] = [...readFileSync(join(folder, 'output.log'), 'utf8').matchAll(/on NCCL: (.*)/g)].at(
+        -1,
+      )!
+      const { all_gather_into_tensor: gathers, ...others } = JSON.parse(counts)
+      assert.ok(gathers > 0)
+      // Four rounds and the end each load three tensors.
+      assert.deepEqual(others, { broadcast_: 15 }, 'a tensor is sent twice')
+    }
+
+    it("keeps NCCL's rules", () => assertRules())
+
+    for (const [mistake, file, right, wrong, failure] of [
+      [
+        "messages in the script's group",
+        'link',
+        'group=cpu_group()',
+        'group=None',
+        /CPU tensor in c10d.broadcast/,
+      ],
+      [
+        'shards gathered on the CPU',
+        'theta',
+        '.to(tensor.device_mesh.device_type)',
+        '',
+        /CPU tensor in .*all_gather/,
+      ],
+    ] as const)
+      it(`would fail with ${mistake}`, async () => {
+        const copy = join(folder, 'planted')
+        cpSync(packageFolder, copy, { recursive: true })
+        const path = join(copy, 'skein', `${file}.py`)
+        writeFileSync(path, readFileSync(path, 'utf8').replace(right, wrong))
+        await assert.rejects(assertRules({ PYTHONPATH: copy }), failure)
+      })
+  })
 
   it('has the same base in 16 bits, and does not take rounding for progress', async () => {
     const { gradients, tensors } = await rounds([python, helper('same_batch.py'), 'plain', 'bf16'])

@@ -33,6 +33,7 @@ for await (const line of createInterface({ input: socket })) {
   const request = JSON.parse(line)
   if (request.do === 'finish') {
     if (own.result !== undefined) writeFileSync(own.result, JSON.stringify({ theta: [...theta], progress }))
+    console.log('10%\r100%\nsaved')
     break
   }
   if (request.do === 'load') theta = valuesIn(request.file)

@@ -9,6 +9,7 @@ import fc from 'fast-check'
 import { wholeOf } from '../../../src/base/vectors.js'
 import { RoundAborted } from '../../../src/protocol/ports/trainer.js'
 import { causeIn } from '../../../src/training/external/command.js'
+import { stepsToGrant } from '../../../src/training/external/grants.js'
 import { loopLaunch, requireTransformers, trainerLaunch } from '../../../src/training/external/launches.js'
 import { Listener } from '../../../src/training/external/listener.js'
 import { LoopTrainer } from '../../../src/training/external/loop-trainer.js'
@@ -180,6 +181,29 @@ describe("A user's loop", () => {
   })
 })
 
+describe('A grant of steps', () => {
+  const round = { shard: 0, position: 0, steps: 100 }
+
+  it('doubles, up to two seconds and the end of the round', () => {
+    const cases = [
+      [0, 0],
+      [4, 0],
+      [40, 10_000],
+      [97, 97],
+      [5, 50_000],
+    ]
+    assert.deepEqual(
+      cases.map(([taken, ms]) => stepsToGrant(round, taken, ms)),
+      [1, 4, 8, 3, 1],
+    )
+  })
+
+  it('takes half of the time that a round has left', () => {
+    const plan = { intervals: [round], rates: { from: 0, to: 0, warmed: 0 }, forMs: 500 }
+    assert.equal(stepsToGrant({ ...round, plan }, 40, 400), 5)
+  })
+})
+
 describe('The port of a trainer', () => {
   it('serves only one connection, which begins with the secret', async () => {
     const listener = await Listener.open()
@@ -215,6 +239,13 @@ describe("A model's tensors", () => {
   it('make up theta unless they are frozen', () => {
     const { layout, frozen } = sizesOfTensors([a, b])
     assert.deepEqual([layout.size, frozen], [6, 4])
+  })
+
+  it('match by either digest, also in a run that has only the first', () => {
+    const both = { ...b, frozenFloat16: 'f00d' }
+    assert.equal(tensorDifference([both], [b]), null)
+    assert.equal(tensorDifference([{ ...both, frozen: 'dead' }], [both]), null)
+    assert.match(tensorDifference([{ ...b, frozen: '1', frozenFloat16: '2' }], [both])!, /other values/)
   })
 
   it('are refused with the first one that differs', () => {

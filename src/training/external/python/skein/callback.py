@@ -3,9 +3,10 @@
 from contextlib import ExitStack
 from typing import Any
 
-from transformers import TrainerCallback, TrainerControl, TrainerState, TrainingArguments, set_seed
+from transformers import TrainerCallback, TrainerControl, TrainerState, TrainingArguments
 
 from skein.link import is_under_skein
+from skein.schedule import follow
 from skein.swarm import Swarm, join
 
 
@@ -27,10 +28,7 @@ class Callback(TrainerCallback):
             raise ValueError("load_best_model_at_end would replace the model of the run with this peer's: turn it off")
         self._swarm = self._block.enter_context(join(of["model"], steps=state.max_steps))
         # All peers start with the same `args.seed`, and would read the same examples.
-        set_seed(self._swarm.seed)
-        sampler = getattr(of["train_dataloader"], "get_sampler", lambda: None)()
-        if hasattr(sampler, "initial_seed"):
-            sampler.initial_seed = self._swarm.seed  # type: ignore[union-attr]
+        self._swarm.shuffle(of["train_dataloader"])
         self._follow(self._swarm, state, control, of["lr_scheduler"])
 
     def on_step_end(self, args: TrainingArguments, state: TrainerState, control: TrainerControl, **of: Any) -> None:
@@ -48,11 +46,5 @@ class Callback(TrainerCallback):
 
     @staticmethod
     def _follow(swarm: Swarm, state: TrainerState, control: TrainerControl, scheduler: Any) -> None:
-        """The schedule follows the run, which others advance too. Those that react to a metric are left alone."""
         control.should_training_stop |= swarm.done
-        if swarm.progress > 0 and hasattr(scheduler, "lr_lambdas"):
-            scheduler.last_epoch = round(swarm.progress * state.max_steps)
-            for group, rate, factor in zip(
-                scheduler.optimizer.param_groups, scheduler.base_lrs, scheduler.lr_lambdas, strict=True
-            ):
-                group["lr"] = rate * factor(scheduler.last_epoch)
+        follow(swarm, scheduler, state.global_step, state.max_steps)

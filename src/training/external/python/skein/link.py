@@ -5,12 +5,13 @@ import os
 import select
 import socket
 from typing import Any
+from weakref import WeakKeyDictionary
 
 import torch.distributed as dist
 
 Message = dict[str, Any]
 
-PROTOCOL = 1
+PROTOCOL = 2
 VARIABLE = "SKEIN_TRAINER"
 # Far below the timeout of any collective.
 WAKE_SECONDS = 1.0
@@ -28,11 +29,23 @@ def rank() -> int:
     return dist.get_rank() if ranks() > 1 else 0
 
 
+_cpu_groups: WeakKeyDictionary[Any, Any] = WeakKeyDictionary()
+
+
+def cpu_group() -> Any:
+    """NCCL carries no CPU tensors, and passes objects through the current GPU, which a script need not have set."""
+    if "gloo" in dist.get_backend():
+        return None
+    if dist.group.WORLD not in _cpu_groups:
+        _cpu_groups[dist.group.WORLD] = dist.new_group(backend="gloo")
+    return _cpu_groups[dist.group.WORLD]
+
+
 def from_first_rank(value: Any) -> Any:
     """The value that rank 0 passes."""
     box = [value]
     if ranks() > 1:
-        dist.broadcast_object_list(box, src=0)
+        dist.broadcast_object_list(box, src=0, group=cpu_group())
     return box[0]
 
 
@@ -73,6 +86,12 @@ class Link:
             request: Message | None = from_first_rank(self._poll())
             if request is not None:
                 return request
+
+    def warn(self, text: str) -> None:
+        """The peer shows it, and repeats its request. No other rank takes part."""
+        self.send({"warning": text})
+        while self._socket is not None and self._poll() is None:
+            pass
 
     def close(self) -> None:
         if self._socket is not None:

@@ -1,6 +1,7 @@
 """What every trainer does for its peer: it introduces its model, and passes theta in and out."""
 
 import math
+from collections.abc import Callable
 
 from torch import nn
 
@@ -18,9 +19,10 @@ class Session:
         self.theta = Theta(model)
         self.link = Link({"tensors": self.theta.describe(), "device": self.theta.device, "steps": steps})
 
-    def next(self) -> Message:
-        """Carries out requests about theta, and returns the first other one."""
+    def next(self, after: Callable[[str], None] = lambda _: None) -> Message:
+        """Carries out requests about theta, and returns the first other one. `after` is told the kind of each."""
         while (request := self.link.receive())["do"] in ("write", "load", "subtract", "rebase"):
             getattr(self.theta, request["do"])(*(request[key] for key in ("file", "since") if key in request))
             self.link.send({})
+            after(request["do"])
         return request

@@ -10,7 +10,7 @@ import torch
 import torch.distributed as dist
 from torch import Tensor, nn
 
-from skein.link import Message, from_first_rank, rank, ranks
+from skein.link import Message, cpu_group, from_first_rank, rank, ranks
 
 # What DistributedDataParallel, torch.compile and activation checkpointing add to names.
 WRAPPERS = re.compile(r"^(?:_orig_mod\.)?module\.|(?:_orig_mod|_checkpoint_wrapped_module)\.")
@@ -27,32 +27,63 @@ def is_sharded(tensor: Tensor) -> bool:
 
 
 def gathered(tensor: Any) -> Tensor:
-    whole: Tensor = tensor.full_tensor() if is_sharded(tensor) else tensor
+    # Offloaded shards are on the CPU, where NCCL cannot gather them.
+    whole: Tensor = tensor.to(tensor.device_mesh.device_type).full_tensor() if is_sharded(tensor) else tensor
     return whole.detach()
 
 
-def digest(tensor: Tensor) -> str:
-    """Of the values in bfloat16, so that one checkpoint matches itself whether it was loaded in 16 or 32 bits."""
-    hasher = hashlib.sha256()
+def bytes_of(values: Tensor) -> bytearray:
+    buffer = bytearray(values.numel() * values.element_size())
+    torch.frombuffer(buffer, dtype=values.dtype).copy_(values)
+    return buffer
+
+
+def digests(tensor: Tensor) -> dict[str, str]:
+    """Of the values in bfloat16, and of those in float16, which loses bits of the smallest.
+
+    So a checkpoint in 16 bits matches itself in one of them, whichever type it was loaded in.
+    """
+    wide, narrow = hashlib.sha256(), hashlib.sha256()
     for part in tensor.flatten().split(SLICE) if tensor.numel() else ():
-        values = part.to(torch.bfloat16) if part.is_floating_point() else part
-        buffer = bytearray(values.numel() * values.element_size())
-        torch.frombuffer(buffer, dtype=values.dtype).copy_(values)
-        hasher.update(buffer)
-    return hasher.hexdigest()[:16]
+        for hasher, dtype in (wide, torch.bfloat16), (narrow, torch.float16):
+            part = part.to(dtype) if part.is_floating_point() else part
+            hasher.update(bytes_of(part))
+    return {"frozen": wide.hexdigest()[:16], "frozenFloat16": narrow.hexdigest()[:16]}
+
+
+def reshard(model: nn.Module) -> None:
+    """After a forward pass without a backward one, FSDP2 shows gathered copies in place of its shards."""
+    for module in model.modules():
+        if callable(method := getattr(type(module), "reshard", None)):
+            method(module)
+
+
+def parameters_of(model: nn.Module) -> dict[str, Tensor]:
+    """By the names that the run knows, in its order."""
+    if any(type(module).__name__ == "FullyShardedDataParallel" for module in model.modules()):
+        raise TypeError("FullyShardedDataParallel hides a model's tensors from skein: use FSDP2's fully_shard")
+    reshard(model)
+    named = {WRAPPERS.sub("", name): one for name, one in model.named_parameters()}
+    return {name: named[name] for name in sorted(named)}
+
+
+def assign(one: Any, whole: Tensor) -> None:
+    """In place, so the optimizer keeps its state. Every rank has the whole tensor, and keeps its shard."""
+    if not is_sharded(one):
+        one.copy_(whole)
+        return
+    from torch.distributed.tensor import distribute_tensor
+
+    unsent: Message = {"src_data_rank": None} if torch.__version__ >= "2.7" else {}
+    one.to_local().copy_(distribute_tensor(whole, one.device_mesh, one.placements, **unsent).to_local())
 
 
 class Theta:
     """All ranks call every method. Tensors are gathered one at a time, so a model need not fit on one device."""
 
     def __init__(self, model: nn.Module) -> None:
-        if any(type(module).__name__ == "FullyShardedDataParallel" for module in model.modules()):
-            raise TypeError("FullyShardedDataParallel hides a model's tensors from skein: use FSDP2's fully_shard")
         self._model = model
-        self._reshard()
-        self._all = sorted(
-            ((WRAPPERS.sub("", name), one) for name, one in model.named_parameters()), key=lambda p: p[0]
-        )
+        self._all = list(parameters_of(model).items())
         self._trained = [one for _, one in self._all if one.requires_grad]
         shapes = [(name, tuple(one.shape), one.requires_grad) for name, one in self._all]
         if from_first_rank(shapes) != shapes:
@@ -70,7 +101,7 @@ class Theta:
             tensors.append({"name": name, "shape": list(one.shape)})
             if not one.requires_grad:
                 whole = gathered(one)
-                tensors[-1]["frozen"] = digest(whole) if rank() == 0 else ""
+                tensors[-1].update(digests(whole) if rank() == 0 else {"frozen": ""})
         return tensors
 
     @torch.no_grad()
@@ -92,17 +123,8 @@ class Theta:
 
     @torch.no_grad()
     def load(self, path: str) -> None:
-        """In place, so the optimizer keeps its state."""
         for one, stored in self._beside(path):
-            if is_sharded(one):
-                self._scatter(one, stored)
-                continue
-            if stored is not None:
-                one.copy_(stored)
-            if ranks() > 1:
-                whole = one.detach().contiguous()
-                dist.broadcast(whole, src=0)
-                one.copy_(whole)
+            assign(one, stored if stored is not None and ranks() == 1 else self._broadcast(one, stored))
 
     @torch.no_grad()
     def rebase(self, path: str, since: str) -> None:
@@ -113,26 +135,20 @@ class Theta:
                 torch.sub(whole.to(mark.device), mark, out=mark).add_(start)
         self.load(since)
 
-    def _scatter(self, one: Any, stored: Tensor | None) -> None:
-        from torch.distributed.tensor import distribute_tensor
-
-        whole = torch.empty(one.shape, dtype=one.dtype, device=one.device_mesh.device_type)
+    @staticmethod
+    def _broadcast(one: Any, stored: Tensor | None) -> Tensor:
+        device = one.device_mesh.device_type if is_sharded(one) else one.device
+        whole = torch.empty(one.shape, dtype=one.dtype, device=device)
         if stored is not None:
             whole.copy_(stored)
-        dist.broadcast(whole, src=0)
-        one.to_local().copy_(distribute_tensor(whole, one.device_mesh, one.placements).to_local())
+        dist.broadcast(whole, src=0, group=cpu_group() if whole.is_cpu else None)
+        return whole
 
     def _beside(self, path: str) -> Iterator[tuple[Tensor, Tensor | None]]:
         """Each trained tensor, with its part of the file on rank 0."""
-        self._reshard()
+        reshard(self._model)
         vector = mapped(path) if rank() == 0 and self._trained else None
         offset = 0
         for one in self._trained:
             yield one, None if vector is None else vector[offset : offset + one.numel()].view(one.shape)
             offset += one.numel()
-
-    def _reshard(self) -> None:
-        """After a forward pass without a backward one, FSDP2 shows gathered copies in place of its shards."""
-        for module in self._model.modules():
-            if callable(reshard := getattr(type(module), "reshard", None)):
-                reshard(module)
