@@ -67,7 +67,7 @@ export function resumeCommand(
 ): string {
   const line = (args: readonly string[]) => commandLine([command.name(), ...args, ...afterMark(options)])
   if (folder === null) return line([...operands, ...argumentsFor(command, { ...options, resume: false })])
-  const { json, web, webAt, link, linkAt } = options
-  const shown = argumentsFor(command, { json, web, webAt, link, linkAt })
+  const { json, follow, web, webAt, link, linkAt } = options
+  const shown = argumentsFor(command, { json, follow, web, webAt, link, linkAt })
   return line([...told, '--resume', '--out', folder, ...shown])
 }

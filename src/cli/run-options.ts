@@ -24,6 +24,7 @@ export interface RunOptions extends ParsedOptions, Omit<WebOptions, 'link'> {
   readonly seed?: number
   readonly set: readonly string[]
   readonly json: boolean
+  readonly follow?: boolean
   readonly verbose: boolean
   readonly ticket?: string
   /** What follows `--`. */
@@ -52,6 +53,7 @@ export function addRunOptions(command: Command): Command {
     )
     .addOption(optionFor('psk'))
     .addOption(optionFor('resume'))
+    .option('--follow', 'also prints the output of your own program; example: --follow -- python train.py')
     .option('--json', 'prints only events, one JSON object per line; example: --json > events.jsonl', false)
 }
 

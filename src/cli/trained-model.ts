@@ -142,7 +142,7 @@ async function ofCheckpoint(path: string): Promise<DescribedModel> {
     throw new UserError(
       'usage',
       `${path} holds the parameters of your own program, whose model skein cannot compute`,
-      `load them there: model.load_state_dict(safetensors.torch.load_file(${JSON.stringify(path)}), strict=False)`,
+      `load them there: skein.load(model, ${JSON.stringify(path)})`,
     )
   const { model, data, tokenizer, specialTokens, adapted } = contentOf(metadata, path)
   return {

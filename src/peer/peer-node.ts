@@ -31,7 +31,7 @@ import { baseContent } from './join/local-base.js'
 import type { Membership } from './join/membership.js'
 import { routingHandlers, serveFrom } from './message-router.js'
 import { preparingEngine, withNotices } from './notices.js'
-import { allStop, type PeerOutcome } from './options/peer-options.js'
+import { allStop, loopEnded, type PeerOutcome } from './options/peer-options.js'
 import { outcomeOf } from './outcome.js'
 import { loopDelay } from './real-world.js'
 import { prepareReplay } from './replay.js'
@@ -132,10 +132,11 @@ export class PeerNode {
     if (stop.aborted) requestStop()
     stop.addEventListener('abort', requestStop)
     const loop = this.#trainer instanceof LoopTrainer ? this.#trainer : null
+    if (loop !== null) loop.hasCompany = () => driver.state.connected.length > 0
     let hasLoopEnded = false
     const leave = () => {
       hasLoopEnded = true
-      requestStop()
+      swarms.requestStop(false, 'its loop has ended')
     }
     if (this.#trainer instanceof ExternalTrainer) this.#trainer.ended.then(leave, this.#fail)
     try {
@@ -148,6 +149,7 @@ export class PeerNode {
       // Written first, because the newer of the two models is the one that is used later.
       if (leftOut !== null) await this.#apart.close()
       await this.#keepNewest()
+      if (loop !== null) this.#results.keeper.reportNewest()
       await this.#apart.close()
       await this.#keepInner()
       const evaluation = this.parts.options.role === 'holder' ? null : this.#evaluation
@@ -166,7 +168,7 @@ export class PeerNode {
         const waiting = withNotices(this.parts.reporter, 'waiting for your program to end', finishing)
         await (stop.aborted ? waiting : unlessStopped(waiting, stop))
       }
-      return hasLoopEnded && !isOver ? { kind: 'finished', reason: "this peer's loop has ended" } : outcome
+      return hasLoopEnded && !isOver ? { kind: 'finished', reason: loopEnded } : outcome
     } finally {
       stop.removeEventListener('abort', requestStop)
     }

@@ -141,10 +141,10 @@ export class SwarmMemberships {
     this.driver.dispatch({ type: 'started', speed, holding: manifests, apart })
   }
 
-  /** This peer's user stops it. @param together whether the whole run stops */
-  requestStop(together: boolean): void {
+  /** @param together whether the whole run stops @param reason for the others, unless its user stops it */
+  requestStop(together: boolean, reason?: string): void {
     this.upper?.requestStop(together)
-    this.driver.dispatch({ type: 'stop-requested', together })
+    this.driver.dispatch({ type: 'stop-requested', together, reason })
   }
 
   /** This peer's user shuts out another peer. */

@@ -50,16 +50,30 @@ describe("A run of users' own loops", () => {
     assert.equal(resultIn('one.json').progress.length, 10)
     assert.match(
       (await answer(['sample', at('one')])).stderr,
-      /parameters of your own program.*\n.*load_state_dict/,
+      /parameters of your own program.*\n.*skein\.load\(model, /,
     )
   })
 
   it('ends with a loop that ends first, and keeps its last steps', async () => {
     const program = fakeLoop({ endsAfter: 2, isSilent: true, result: 'two.json' })
     const exact = ['--set', 'run.compression.codec=fp32']
-    const { code, stdout } = await place.run('up', 'solo', '--out', 'two', ...exact, '--', ...program)
+    const { code, stdout } = await place.run(
+      'up',
+      'solo',
+      '--out',
+      'two',
+      '--follow',
+      ...exact,
+      '--',
+      ...program,
+    )
     assert.equal(code, 0)
     assert.doesNotMatch(stdout, /loss/)
+    assert.match(stdout, /wren \| 100%\n.*wren \| saved\n/)
+    assert.match(
+      stdout,
+      /finished: this peer's loop has ended[\s\S]*checkpoint +two.checkpoints.version-0+1\./,
+    )
     assert.deepEqual(resultIn('two.json').theta, Array(6).fill(0.75))
   })
 
@@ -99,7 +113,9 @@ describe("A run of users' own loops", () => {
     )
     const friend = await joins('friend', '--', ...fakeLoop({ endsAfter: 3, result: 'friend.json' }))
     assert.deepEqual([friend.code, (await founder.ended).code], [0, 0])
-    assert.match(friend.stdout, /finished: this peer's loop has ended/)
+    assert.match(friend.stdout, /finished: this peer's loop has ended[\s\S]*checkpoint +friend/)
+    assert.doesNotMatch(friend.stdout, /\| saved/)
+    assert.match((await founder.ended).stdout, /"type":"left".*its loop has ended/)
     assert.deepEqual(
       [resultIn('friend.json').progress.length, resultIn('four.json').progress.length],
       [3, 17],

@@ -83,8 +83,8 @@ class Swarm {
   }
 
   /** The peer has reached the end of the run, but its process is still running. */
-  isThrough(name: string): void {
-    this.#listeners.get(name)?.message({ kind: 'outcome', outcome: { kind: 'finished', reason: 'done' } })
+  isThrough(name: string, reason = 'done'): void {
+    this.#listeners.get(name)?.message({ kind: 'outcome', outcome: { kind: 'finished', reason } })
   }
 
   finishes(name: string): void {
@@ -193,6 +193,17 @@ describe('A swarm on one machine', () => {
     swarm.finishes('branta')
     swarm.finishes('cygnus')
     assert.deepEqual(await swarm.end, { kind: 'finished' })
+  })
+
+  it("lets the other loops go on when the leader's has ended", async () => {
+    const swarm = new Swarm(three, { lingerMs: 1 })
+    const reason = "this peer's loop has ended"
+    swarm.begins(three)
+    for (const name of three) {
+      swarm.isThrough(name, reason)
+      swarm.dies(name, 0, null)
+    }
+    assert.deepEqual([await swarm.end, swarm.signals], [{ kind: 'finished', reason }, []])
   })
 
   it('stops peers that do not exit after the end of the run, including the leader', async () => {

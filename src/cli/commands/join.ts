@@ -136,7 +136,14 @@ async function join(
   // The ticket itself is a secret and not kept; the addresses in it are not.
   const lasting = { ...options, bootstrap: place.addresses }
   const entered = () => saveOptions(peerPaths(folder, name).given, lasting)
-  return runAndShow(context, { peer, json: options.json, web: options, toResume, entered })
+  return runAndShow(context, {
+    peer,
+    json: options.json,
+    follow: options.follow,
+    web: options,
+    toResume,
+    entered,
+  })
 }
 
 /** The options as given; with --resume, completed by those stored in the run folder. */

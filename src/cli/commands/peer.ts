@@ -185,7 +185,14 @@ async function peer(
   const told = () => [...(existsSync(copyBeside(given)) ? [] : [file]), '--name', own.name]
   const toResume = () => resumeCommand(invocation, told(), isKept() ? folder : null)
   const entered = () => saveOptions(given, options, source)
-  return runAndShow(context, { peer: peerOptions, json: options.json, web: options, toResume, entered })
+  return runAndShow(context, {
+    peer: peerOptions,
+    json: options.json,
+    follow: options.follow,
+    web: options,
+    toResume,
+    entered,
+  })
 }
 
 /** The local peers of a run share its folder, so only the founder of a new run requires `--out` to be empty. */

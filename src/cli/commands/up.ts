@@ -144,7 +144,13 @@ async function up(
   const page = await openPage(context.io, { ...options, listen }, folder)
   let isLinked = false
   const withColumns = options.resume ? undefined : commandWithColumns(invocation.command)
-  const display = await Display.open(context.io, { ...options, withColumns }, folder, state, page)
+  const display = await Display.open(
+    context.io,
+    { ...options, withColumns, followed: options.follow ? local : [] },
+    folder,
+    state,
+    page,
+  )
   const faulty = await faultyRun(swarm, folder, display)
   const lines = new LinkQueues(swarm.links)
   const toResume = (kept: boolean) => resumeCommand(invocation, [], kept ? folder : null)
@@ -252,7 +258,9 @@ async function supervised(
 async function report(end: SwarmEnd, display: Display, folder: string, resume: string): Promise<ExitCode> {
   switch (end.kind) {
     case 'finished':
-      display.summarize(folder, afterRunCommands(folder, display.model, display.answers))
+      display.summarize(folder, afterRunCommands(folder, display.model, display.answers), {
+        ended: end.reason,
+      })
       return 0
     case 'stopped':
       display.summarize(folder, [resume])

@@ -1,6 +1,7 @@
 // Chooses how to display a run, and displays it.
 
 import { existsSync } from 'node:fs'
+import { peerPaths } from '../../peer/store/run-paths.js'
 import type { RunRecord } from '../../protocol/records.js'
 import type { DataLayout } from '../../protocol/swarmfile/data-layout.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
@@ -14,10 +15,15 @@ import { type SummaryOptions, summaryLines } from '../../views/terminal/summary.
 import type { View } from '../../views/view.js'
 import { commandLine } from '../command-line.js'
 import type { Io } from '../io.js'
+import { FollowedOutput } from './followed-output.js'
+
+const FOLLOW_MS = 200
 
 export interface DisplayOptions {
   readonly json: boolean
   readonly verbose: boolean
+  /** The peers whose programs' output is printed too. */
+  readonly followed?: readonly string[]
   /** The command that would train on other columns. */
   readonly withColumns?: (layout: DataLayout) => string
 }
@@ -29,6 +35,7 @@ export class Display {
   readonly #json: boolean
   #state: SwarmState
   #silent = false
+  #stopFollowing = () => {}
   #hasConversations = false
   #withColumns: DisplayOptions['withColumns']
 
@@ -55,7 +62,27 @@ export class Display {
     state: SwarmState,
     page: View | null = null,
   ): Promise<Display> {
-    return new Display(io, options, await chooseView(io, options, folder), state, page)
+    const display = new Display(io, options, await chooseView(io, options, folder), state, page)
+    if (options.followed?.length) await display.#follow(options.followed, folder)
+    return display
+  }
+
+  /** The output stays off the live page, which others may see. */
+  async #follow(peers: readonly string[], folder: string): Promise<void> {
+    const { logOf } = await import('../../training/external/program.js')
+    const outputs = peers.map(
+      (peer) => new FollowedOutput(logOf({ folder: peerPaths(folder, peer).trainer })),
+    )
+    const print = (isLast = false) => {
+      if (this.#silent) return
+      for (const [at, output] of outputs.entries())
+        for (const line of output.newLines(isLast)) this.#view.note(clean(`${peers[at]} | ${line}`))
+    }
+    const timer = setInterval(print, FOLLOW_MS).unref()
+    this.#stopFollowing = () => {
+      clearInterval(timer)
+      print(true)
+    }
   }
 
   record(record: RunRecord): void {
@@ -89,6 +116,7 @@ export class Display {
 
   /** Ends the view without a summary. */
   close(): void {
+    this.#stopFollowing()
     if (!this.#silent) this.#view.close()
     this.#silent = true
     this.page?.close()
@@ -130,10 +158,14 @@ export class Display {
 const narrowest = 20
 
 /** JSON if asked for, the live view on a terminal, plain lines everywhere else and together with a log. */
-async function chooseView(io: Io, { json, verbose }: DisplayOptions, folder: string): Promise<View> {
+async function chooseView(
+  io: Io,
+  { json, verbose, followed }: DisplayOptions,
+  folder: string,
+): Promise<View> {
   if (json) return new JsonView(io.stdout, io.stderr)
   const isPlain = io.stdout.isTTY !== true || io.env.TERM === 'dumb' || io.stdout.columns < narrowest
-  if (isPlain || verbose) return new PlainView(io.stdout)
+  if (isPlain || verbose || followed?.length) return new PlainView(io.stdout)
   // Loaded on demand, because it takes longer than all other views.
   const { LiveView } = await import('../../views/terminal/live.js')
   return new LiveView(io.stdout, colorsFor(io.stdout, io.env), commandLine(['ticket', folder]))

@@ -42,7 +42,14 @@ export function peerArguments(
     resume,
     ...{ set: assignmentsOf(options), seed: undefined },
     // The ticket is passed along with the addresses to dial, and this process displays the run.
-    ...{ ticket: undefined, json: undefined, web: undefined, webAt: undefined, linkAt: undefined },
+    ...{
+      ticket: undefined,
+      json: undefined,
+      follow: undefined,
+      web: undefined,
+      webAt: undefined,
+      linkAt: undefined,
+    },
   }
   const verbose = options.verbose ? ['--verbose'] : []
   return [

@@ -20,6 +20,7 @@ import { ShutdownTimeout } from './shutdown-timeout.js'
 export interface PeerRunOptions {
   readonly peer: PeerOptions
   readonly json: boolean
+  readonly follow?: boolean
   readonly web: WebOptions
   /** Returns the command line that resumes this peer; called after it has stopped. */
   readonly toResume: () => string
@@ -37,7 +38,8 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
   const state = peer.resume ? await withPreviousEvents(unseen, folder) : unseen
   const { resume, link, listen } = peer
   const page = await openPage(context.io, { ...web, resume, link, listen }, folder)
-  const display = await Display.open(context.io, { json, verbose }, folder, state, page)
+  const followed = options.follow ? [name] : []
+  const display = await Display.open(context.io, { json, verbose, followed }, folder, state, page)
   const log = diagnosticLog(name, verbose ? 'debug' : 'silent')
   const stop = stopSignal(
     () => {

@@ -25,7 +25,7 @@ const rowsThat = (mark: 'isForOneSession' | 'isPath') =>
 /** Options that only apply to one session. Tickets are secret, and an admitted peer needs none to come back. */
 const passing = new Set([
   ...rowsThat('isForOneSession'),
-  ...['out', 'json', 'verbose', 'web', 'webAt', 'linkAt', 'ticket', 'name', 'from'],
+  ...['out', 'json', 'follow', 'verbose', 'web', 'webAt', 'linkAt', 'ticket', 'name', 'from'],
   ...['reportToParent', 'onlyBootstrap', 'typedStop'],
 ])
 const paths = new Set<string>(rowsThat('isPath'))

@@ -3,7 +3,7 @@
 
 import { availableParallelism } from 'node:os'
 import { UserError } from '../../base/user-error.js'
-import type { PeerOutcome } from '../../peer/options/peer-options.js'
+import { loopEnded, type PeerOutcome } from '../../peer/options/peer-options.js'
 import { maxCircle } from '../../protocol/core/ledger/crowd.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { allStopMessage, type ChildMessage } from './child-channel.js'
@@ -35,13 +35,17 @@ export interface SupervisorOptions {
 }
 
 export type SwarmEnd =
-  | { readonly kind: 'finished' }
+  /** With a reason if the run itself has not reached its end. */
+  | { readonly kind: 'finished'; readonly reason?: string }
   /**
    * The run can be resumed. It was stopped by Ctrl-C or by a signal to an indispensable peer, or its leader was lost
    * when only the summary and the last checkpoint were missing.
    */
   | { readonly kind: 'stopped' }
   | { readonly kind: 'failed'; readonly error: UserError }
+
+const hasLoopEnded = (outcome?: PeerOutcome): boolean =>
+  outcome?.kind === 'finished' && outcome.reason === loopEnded
 
 // Leaving and a last download of theta over a slow link take seconds; if it takes longer than this, a peer hangs.
 const LINGER_MS = 20_000
@@ -168,7 +172,8 @@ export class Supervisor {
       case 'outcome':
         this.#outcomes.set(name, message.outcome)
         // From now on, all peers have limited time to exit, including this one.
-        if (message.outcome.kind === 'finished' && this.#isHead(name)) this.#linger()
+        if (message.outcome.kind === 'finished' && !hasLoopEnded(message.outcome) && this.#isHead(name))
+          this.#linger()
         return
       case 'failed':
         this.#errors.set(
@@ -238,6 +243,9 @@ export class Supervisor {
   /** A run that was stopped when only the sample was missing still counts as finished. */
   #verdict(): SwarmEnd {
     if (this.#end?.kind === 'failed') return this.#end
+    const outcomes = [...this.#outcomes.values()]
+    if (this.#end === null && outcomes.length > 0 && outcomes.every(hasLoopEnded))
+      return { kind: 'finished', reason: loopEnded }
     const hasLostLeader = this.#crashes.has(this.#head() ?? '')
     if (this.#isOver() && this.#isWholeRun() && hasLostLeader) return { kind: 'stopped' }
     const finished = [...this.#outcomes].some(([name, { kind }]) => kind === 'finished' && this.#isHead(name))
@@ -248,6 +256,8 @@ export class Supervisor {
   /** Decides what the end of one peer means for the rest. */
   #handleEnd(name: string, end: ProcessEnd): void {
     const outcome = this.#outcomes.get(name)
+    // The loops of the others go on.
+    if (hasLoopEnded(outcome)) return
     if (outcome?.kind === 'finished') {
       if (this.#isHead(name) || !this.#running.has(this.#head() ?? '')) this.#linger()
       return

@@ -57,6 +57,7 @@ export interface CheckpointerParts {
 export class Checkpointer implements BestStore {
   #newest: Model | null = null
   #written: Version = 0
+  #reported: Version = 0
   /** The latest version for which this peer wrote a broadcast, until it has written the version itself. */
   #approximate: Version | null = null
   readonly #turns = new SerialQueue()
@@ -127,6 +128,18 @@ export class Checkpointer implements BestStore {
     await this.#turns.take(() => this.#writeNewest(true))
   }
 
+  /** Names the newest checkpoint, if it was written in passing. */
+  reportNewest(): void {
+    const version = this.#newest?.version ?? 0
+    const path = versionPath(this.parts.folder, version)
+    if (version !== this.#reported && existsSync(path)) this.#report(version, path)
+  }
+
+  #report(version: Version, path: string): void {
+    this.#reported = version
+    this.parts.report({ type: 'checkpoint', version, path })
+  }
+
   async #writeNewest(isLast: boolean): Promise<void> {
     const model = this.#newest
     if (model === null || model.version === 0 || model.version === this.#written) return
@@ -146,7 +159,7 @@ export class Checkpointer implements BestStore {
    * next version
    */
   async #write(model: Model, mustBe: boolean): Promise<void> {
-    const { folder, lossOf, firstLoss, report } = this.parts
+    const { folder, lossOf, firstLoss } = this.parts
     const { version, isApproximate } = model
     const least = version === this.#approximate && !isApproximate ? version + 1 : version
     const isThere = async () => (await listVersions(folder)).some((file) => file.version >= least)
@@ -159,7 +172,7 @@ export class Checkpointer implements BestStore {
       if (loss === null && (await isThere())) return
       this.#approximate = isApproximate ? version : null
       const path = await this.#save(model, loss, firstLoss())
-      if (mustBe && path !== null) report({ type: 'checkpoint', version, path })
+      if (mustBe && path !== null) this.#report(version, path)
     } finally {
       // The version itself may have arrived meanwhile.
       if (!isApproximate || this.#newest === model) this.#written = version
@@ -171,7 +184,7 @@ export class Checkpointer implements BestStore {
     const { version } = model
     const path = await this.#alone(() => this.#save(model, loss, this.parts.firstLoss()))
     this.#written = version
-    if (path !== null) this.parts.report({ type: 'checkpoint', version, path })
+    if (path !== null) this.#report(version, path)
   }
 
   /** Writes a version, or only its losses if it is there. @returns its path; null if this peer does not have it */

@@ -66,6 +66,9 @@ export type PeerOutcome =
    */
   | { readonly kind: 'stopped'; readonly isOnTime?: true }
 
+/** Why a peer has finished although its run has not. */
+export const loopEnded = "this peer's loop has ended"
+
 /** The reason for stopping all of a run's peers at once, so that none continues without the others. */
 export const allStop = new DOMException('The whole run stops.', 'AbortError')
 

@@ -166,7 +166,7 @@ export type NewEvent =
   /** This peer's addresses have changed. */
   | { readonly type: 'moved'; readonly addresses: readonly string[] }
   /** With `together`, peers that could go on without this one stop as well. */
-  | { readonly type: 'stop-requested'; readonly together: boolean }
+  | { readonly type: 'stop-requested'; readonly together: boolean; readonly reason?: string }
   /** This peer's user wants to shut out a peer, or everyone who joined by an invitation. */
   | { readonly type: 'shut-out-requested'; readonly who: PeerId; readonly reason: string }
 

@@ -279,7 +279,7 @@ function handle(ctx: StepContext, event: PeerEvent): void {
     case 'moved':
       return onMoved(ctx, event.addresses)
     case 'stop-requested':
-      return onStopRequested(ctx, event.together)
+      return onStopRequested(ctx, event.together, event.reason)
     case 'shut-out-requested':
       return onRevokeRequested(ctx, event.who, event.reason)
     default:

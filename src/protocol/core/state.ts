@@ -279,7 +279,7 @@ export interface PeerState {
   readonly pendingRevocations: Readonly<Record<PeerId, string>>
   /** The stop rule that this peer's user asks for, until the ledger records it. */
   readonly requestedStop: StopConfig | null
-  /** The user is stopping this peer, which hands over what it can first. */
-  readonly leaving: boolean
+  /** Why this peer is stopping, if it is. It hands over what it can first. */
+  readonly leaving: string | false
   readonly ended: boolean
 }

@@ -14,16 +14,16 @@ const stopped = 'stopped by its user'
  * Ctrl-C: everything durable is kept, a round in progress is returned, and leadership is handed over. If all
  * peers stop together, no one can take over: the voters would remove each other until one votes alone.
  */
-export function onStopRequested(ctx: StepContext, together: boolean): void {
+export function onStopRequested(ctx: StepContext, together: boolean, reason = stopped): void {
   if (ctx.state.leaving) return leave(ctx)
   stopWork(ctx)
   if (together) return leave(ctx)
   const successor = successorOf(ctx)
   const owes = isElectable(ctx.state) || !hasNewestModel(ctx.state)
   const mustWait = ctx.state.lead === null ? owes && hasLeader(ctx) : successor !== null || transferVote(ctx)
-  change(ctx, { leaving: true })
-  if (ctx.state.lead === null) toLeader(ctx, { type: 'leave', reason: stopped })
-  else if (successor !== null) transferLeadership(ctx, successor, stopped)
+  change(ctx, { leaving: reason })
+  if (ctx.state.lead === null) toLeader(ctx, { type: 'leave', reason })
+  else if (successor !== null) transferLeadership(ctx, successor, reason)
   if (!mustWait) return leave(ctx)
   emit(ctx, { type: 'set-timer', name: 'leaving', afterMs: leavingMs })
 }
@@ -47,11 +47,11 @@ export function leaveIfFree(ctx: StepContext): void {
 
 /** Tells a new leader that this peer is leaving. */
 export function announceLeaving(ctx: StepContext): void {
-  if (ctx.state.leaving) toLeader(ctx, { type: 'leave', reason: stopped })
+  if (ctx.state.leaving) toLeader(ctx, { type: 'leave', reason: ctx.state.leaving })
 }
 
 export function leave(ctx: StepContext): void {
   if (ctx.state.ended) return
   change(ctx, { ended: true })
-  emit(ctx, { type: 'end', outcome: 'stopped', reason: stopped })
+  emit(ctx, { type: 'end', outcome: 'stopped', reason: ctx.state.leaving || stopped })
 }

@@ -90,7 +90,7 @@ const modelOf = ({ round, payload }: MergeEntry): Model | null =>
 /** @returns whether to wait for this version; repeated announcements change nothing */
 export function fetchNewestModel(ctx: StepContext, { version, digest }: VersionReady | ModelReady): boolean {
   const { newest, finishing, leaving } = ctx.state
-  const isLast = finishing !== null || leaving
+  const isLast = finishing !== null || leaving !== false
   if (needsNoModel(ctx.state) || !(isLast || mayFetch(ctx))) return false
   const known = newest !== null && newest.version >= version ? newest : null
   if (known !== null && (known.isLast || known.phase !== 'missed')) {
