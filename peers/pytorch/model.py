@@ -6,6 +6,7 @@ from pathlib import Path
 import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
+from torch.utils.data import DataLoader
 
 CONTEXT = 64
 
@@ -36,3 +37,9 @@ def batches(path: str, seed: int, size: int = 8) -> Iterator[Tensor]:
     chance = torch.Generator().manual_seed(seed)
     while True:
         yield rows[torch.randint(len(rows), (size,), generator=chance)].long()
+
+
+def loader_of(path: str, size: int = 8) -> DataLoader[Tensor]:
+    """One pass over a text, in random order."""
+    text = torch.frombuffer(bytearray(Path(path).read_bytes()), dtype=torch.uint8).long()
+    return DataLoader(text.unfold(0, CONTEXT + 1, CONTEXT), size, shuffle=True)  # type: ignore[arg-type]

@@ -7,13 +7,14 @@ import { recordsOf } from '../../../src/protocol/records.js'
 import { type Running, realMain, start, Workplace, watched } from '../../cli/processes.js'
 import { assistant, jsonLines, user } from '../../data/chat/marked.js'
 import { chatModel, saveModel } from '../../peer/pretrained/model-folder.js'
-import { example, inProject, python, recordsIn, runPython, torchrun } from './environment.js'
+import { example, helper, inProject, python, recordsIn, runPython, torchrun } from './environment.js'
 
 describe('The examples for PyTorch', () => {
   const place = new Workplace()
   const started: Running[] = []
   const at = (...names: string[]) => join(place.folder, ...names)
   const text = inProject('README.md')
+  before(() => saveModel(at('llama'), chatModel))
   after(async () => {
     for (const { process } of started) process.kill('SIGTERM')
     await Promise.all(started.map(({ ended }) => ended))
@@ -29,9 +30,13 @@ describe('The examples for PyTorch', () => {
   }
   const ticketOf = async (founder: Running) => /"ticket":"(\w+)"/.exec(await founder.shows('"ticket":'))![1]
   async function recordsOfAll(peers: readonly Running[]) {
-    const ends = await Promise.all(peers.map(({ ended }) => ended))
-    for (const { code, stderr } of ends) assert.equal(code, 0, stderr)
-    return ends.flatMap(({ stdout }) => recordsIn(stdout))
+    // If one fails, the others may wait for it.
+    const each = peers.map(async ({ ended }) => {
+      const { code, stdout, stderr } = await ended
+      assert.equal(code, 0, stderr)
+      return recordsIn(stdout)
+    })
+    return (await Promise.all(each)).flat()
   }
   /** Asserts that the programs saved exactly the run's newest checkpoint. */
   function assertSaved(run: string, saved: readonly string[]): void {
@@ -97,7 +102,7 @@ for path in sys.argv[2:]:
     const program = [python, example('train.py'), text, '--steps', '60']
     const founder = machine('site', ['up', 'solo', '--set', 'run.startPeers=2'], program)
     const scripts = {
-      skein: `a=$1 b=$2; shift 2; exec '${process.execPath}' '${realMain}' $a $b --out '${at('job')}' --listen 127.0.0.1 "$@"`,
+      skein: `a=$1 b=$2; shift 2; exec '${process.execPath}' '${realMain}' $a $b --listen 127.0.0.1 "$@"`,
       // The job's own folder stays as it is.
       torchrun: `for a; do shift; set -- "$@" "\${a/#train_group.py/${example('train_group.py')}}"; done; exec '${python}' -m torch.distributed.run "$@"`,
       srun: 'shift; SLURM_NODEID=1 "$@" & SLURM_NODEID=0 "$@" && wait $!',
@@ -112,6 +117,8 @@ for path in sys.argv[2:]:
       'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])',
     ])
     const slurm = {
+      SLURM_JOB_ID: '7',
+      SLURM_TMPDIR: at('bin'),
       SLURM_NNODES: '2',
       SLURM_GPUS_ON_NODE: '1',
       SLURMD_NODENAME: '127.0.0.1',
@@ -124,11 +131,57 @@ for path in sys.argv[2:]:
     await job.shows('trains with your program (2 ranks, cpu)')
     const workers = recordsOf(await recordsOfAll([founder, job]), 'applied').map(({ worker }) => worker)
     assert.equal(new Set(workers).size, 2)
-    assertSaved(at('site', 'run'), [at('site', 'model.pt'), at('bin', 'model.pt')])
+    assertSaved(at('bin', 'skein-7'), [at('site', 'model.pt'), at('bin', 'model.pt')])
+  })
+
+  /** Two peers that end with one model, without a warning. @returns their contributions */
+  async function pair(name: string, saved: string, ...args: string[]) {
+    const program = [python, example(`train_${name}.py`), ...args]
+    const together = ['startPeers=2', 'localSteps=10', 'grace=all'].flatMap((one) => ['--set', `run.${one}`])
+    const first = machine(name, ['up', 'solo', ...together], program)
+    const second = machine(`${name}-2`, ['join', await ticketOf(first), '--name', 'second'], program)
+    const records = await recordsOfAll([first, second])
+    assert.deepEqual(
+      recordsOf(records, 'warning').filter(({ message }) => /swarm\.|skein\.|shared/.test(message)),
+      [],
+    )
+    assertSaved(at(name, 'run'), [at(name, saved), at(`${name}-2`, saved)])
+    const applied = recordsOf(records, 'applied')
+    assert.notEqual(applied[0].worker, applied[1].worker)
+    return applied
+  }
+  const adapters = join('tuned', 'adapter_model.safetensors')
+  /** The values that a trainer has logged under a name. */
+  function logged(key: string, name: string, peer = 'wren'): number[] {
+    const log = readFileSync(at(name, 'run', 'peers', peer, 'trainer', 'output.log'), 'utf8')
+    return [...log.matchAll(RegExp(`'${key}': '?([\\d.e-]+)`, 'g'))].map(([, value]) => Number(value))
+  }
+
+  for (const name of ['accelerate', 'lightning'])
+    it(`let ${name} train on two peers, each on its own order of the data`, async () => {
+      const losses = (await pair(name, 'model.pt', text, '--steps', '80')).map(({ loss }) => loss)
+      assert.notEqual(losses[0], losses[1])
+      assert.ok(losses[0] > 4 && losses.at(-1)! < 3.6, losses.join())
+    })
+
+  it("let TRL's DPOTrainer learn a preference on two peers", async () => {
+    const answers = { chosen: ' Geese do.', rejected: ' Not a swan.' }
+    const pairs = Array.from({ length: 160 }, (_, i) => ({ prompt: `Bird ${i}?`, ...answers }))
+    writeFileSync(at('pairs.jsonl'), jsonLines(...pairs))
+    await pair('dpo', adapters, at('llama'), at('pairs.jsonl'), '--steps', '60', '--rate', '3e-3')
+    // Without a preference, the loss is ln 2.
+    assert.ok(logged('loss', 'dpo').at(-1)! < 0.4, logged('loss', 'dpo').join())
+  })
+
+  it("let TRL's GRPOTrainer raise its reward on two peers", async () => {
+    runPython([helper('letters.py')], place.folder)
+    await pair('grpo', adapters, at('letters'), at('letters.jsonl'), '--steps', '100', '--rate', '3e-3')
+    const rewards = logged('reward', 'grpo')
+    assert.notEqual(logged('entropy', 'grpo')[0], logged('entropy', 'grpo-2', 'second')[0])
+    assert.ok(rewards.at(-1)! > 1.5 * rewards[0], rewards.join())
   })
 
   it("let TRL's SFTTrainer train on two peers, each on its own order of the data", async () => {
-    await saveModel(at('llama'), chatModel)
     const chats = Array.from({ length: 160 }, (_, i) => ({
       messages: [user(`Bird ${i}?`), assistant('Geese do.')],
     }))
@@ -147,8 +200,7 @@ for path in sys.argv[2:]:
     assert.ok(Math.abs(one.loss - other.loss) > 1e-4, 'the same examples would give the same loss')
     assert.ok(applied.at(-1)!.loss < one.loss - 0.1, applied.map(({ loss }) => loss).join())
     assert.match(recordsOf(records, 'run-finished')[0].reason, /^1[2-5]\d local steps taken/)
-    const log = readFileSync(at('first', 'run', 'peers', 'wren', 'trainer', 'output.log'), 'utf8')
-    const rates = [...log.matchAll(/'learning_rate': '?([\d.e-]+)/g)].map(([, rate]) => Number(rate))
+    const rates = logged('learning_rate', 'first')
     assert.ok(rates.at(-1)! < 3e-4, `its schedule follows the run, but had ${rates}`)
     assertSaved(
       at('first', 'run'),
