@@ -10,7 +10,6 @@ import { textLengthOf } from '../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../protocol/swarmfile/private.js'
 import { validatesBetweenRounds } from '../training/engine/names.js'
 import type { openTrainer } from '../training/engine/threads/thread-trainer.js'
-import { ExternalTrainer } from '../training/external/external-trainer.js'
 import { LoopTrainer } from '../training/external/loop-trainer.js'
 import { timeIsUp } from './alarm.js'
 import { calibrate } from './calibration.js'
@@ -138,7 +137,7 @@ export class PeerNode {
       hasLoopEnded = true
       swarms.requestStop(false, 'its loop has ended')
     }
-    if (this.#trainer instanceof ExternalTrainer) this.#trainer.ended.then(leave, this.#fail)
+    loop?.ended.then(leave, this.#fail)
     try {
       const ending = await Promise.race([driver.ended, this.#broken])
       this.#account.finish()

@@ -2,24 +2,54 @@
 
 import { setTimeout as pause } from 'node:timers/promises'
 import { hash32, stream } from '../../base/random.js'
+import { SerialQueue } from '../../base/serial-queue.js'
+import { mean, sum } from '../../base/statistics.js'
 import { StepsAhead } from '../../base/steps-ahead.js'
 import { UserError } from '../../base/user-error.js'
-import type { Vector } from '../../base/vectors.js'
-import { maxSteps } from '../../protocol/inner/round-plan.js'
-import { type Round, RoundAborted, type Trainer } from '../../protocol/ports/trainer.js'
-import { ExternalTrainer, type Step, type TimedStep } from './external-trainer.js'
+import { copyOf, type Vector, whileKept } from '../../base/vectors.js'
+import { failuresInARow } from '../../protocol/core/deadlines.js'
+import { maxSteps, shouldContinue } from '../../protocol/inner/round-plan.js'
+import {
+  type EngineInfo,
+  type InnerState,
+  type Round,
+  RoundAborted,
+  type RoundResult,
+  type StepProgress,
+  type Trainer,
+  type TrainerSetup,
+} from '../../protocol/ports/trainer.js'
+import { Pace } from '../engine/pace.js'
+import { sizesOfTensors } from '../model/external.js'
 import { stepsToGrant } from './grants.js'
+import { logOf, type TrainerProgram } from './program.js'
 import type { Reply, Request } from './protocol.js'
 
 /** A loop cannot be timed beforehand, so its first round has as many steps as the fastest peer's. It ends after this. */
 const FIRST_ROUND_MS = 60_000
 
-export class LoopTrainer extends ExternalTrainer implements Trainer {
+/** The optimizer's state stays in the program. */
+const nothing: InnerState = { m: new Float32Array(), v: new Float32Array(), updates: 0 }
+
+type Step = Pick<StepProgress, 'loss' | 'learningRate'>
+type TimedStep = Step & { readonly ms: number; readonly emulatedMs: number }
+
+export class LoopTrainer implements Trainer {
+  readonly info: EngineInfo
+  /** Resolves if it has no more steps to take. Rejects once its program keeps failing. */
+  readonly ended: Promise<void>
   onValidated: (loss: number) => void = () => {}
   /** Whether the run has other peers. */
   hasCompany: () => boolean = () => false
   /** A shorter wait for a round is not worth the copy of the parameters that steps ahead need. */
   patienceMs = 1_000
+  #end: () => void = () => {}
+  #fail: (error: unknown) => void = () => {}
+  /** The program has one model, so all work with it takes turns. */
+  readonly #turns = new SerialQueue()
+  readonly #pace: Pace
+  #round = new AbortController()
+  #failures = 0
   #loss = 0
   #progress = 0
   #firstRound: Round | null = null
@@ -34,6 +64,47 @@ export class LoopTrainer extends ExternalTrainer implements Trainer {
   readonly predict = unavailable
   readonly generate = unavailable
 
+  constructor(
+    private readonly program: TrainerProgram,
+    private readonly setup: TrainerSetup,
+    private readonly warn: (message: string) => void,
+  ) {
+    const { launch, hello } = program
+    const { layout, frozen } = sizesOfTensors(hello.tensors)
+    const ranks = hello.ranks === 1 ? '' : `${hello.ranks} ranks, `
+    const reason = `${launch.name} (${ranks}${hello.device}); its output is in ${logOf(launch)}`
+    this.info = { name: 'external', reason, threads: setup.threads, parameters: layout.size, frozen }
+    this.#pace = new Pace(setup, performance.now())
+    this.ended = new Promise((resolve, reject) => {
+      this.#end = resolve
+      this.#fail = reject
+    })
+    this.ended.catch(() => {})
+  }
+
+  /** The parameters that the program has. */
+  initial(): Promise<Float32Array> {
+    return this.#inTurn(nothing.m, async () =>
+      copyOf(await this.program.fetch('other', this.info.parameters, (file) => ({ do: 'write', file }))),
+    )
+  }
+
+  train(round: Round, onStep: (report: StepProgress) => void): Promise<RoundResult> {
+    this.#round = new AbortController()
+    const { signal } = this.#round
+    return this.#inTurn(round.theta, () => this.#train(round, signal, onStep))
+  }
+
+  abort(): void {
+    this.#round.abort()
+  }
+
+  async restore(): Promise<void> {}
+
+  async inner(): Promise<InnerState> {
+    return nothing
+  }
+
   /**
    * Ends the loop with these parameters, and waits for the rest of its program.
    *
@@ -42,7 +113,7 @@ export class LoopTrainer extends ExternalTrainer implements Trainer {
   async finish(theta: Vector | undefined, isRunOver: boolean): Promise<void> {
     const { program } = this
     this.abort()
-    await this.inTurn(theta ?? new Float32Array(), async () => {
+    await this.#inTurn(theta ?? new Float32Array(), async () => {
       await this.#stopAhead()
       if (theta !== undefined) await program.load('other', theta)
       const file = theta === undefined ? null : program.pathOf('other')
@@ -54,12 +125,72 @@ export class LoopTrainer extends ExternalTrainer implements Trainer {
     await program.ended()
   }
 
-  override close(): Promise<void> {
+  close(): Promise<void> {
     this.#stopAhead().catch(() => {})
-    return super.close()
+    this.abort()
+    return this.program.close()
   }
 
-  protected override async begin(round: Round): Promise<readonly TimedStep[]> {
+  /** Does work with a program that runs, and keeps theta until then. */
+  #inTurn<Result>(theta: Vector, work: () => Promise<Result>): Promise<Result> {
+    const attempt = async () => {
+      try {
+        // This throws the failure of a program that died in a step ahead.
+        if (!this.program.isConnected) await this.#stopAhead()
+        await this.program.revive()
+        return await work()
+      } catch (error) {
+        if (!(error instanceof RoundAborted) && !this.program.isConnected) this.#failed(error as Error)
+        throw error
+      }
+    }
+    return whileKept(theta, () => this.#turns.take(attempt))
+  }
+
+  #failed(error: Error): void {
+    if (this.program.isClosed || ++this.#failures >= failuresInARow) this.#fail(error)
+    else this.warn(`${error.message}. It is started again.`)
+  }
+
+  async #train(
+    round: Round,
+    signal: AbortSignal,
+    onStep: (report: StepProgress) => void,
+  ): Promise<RoundResult> {
+    const check = () => {
+      if (signal.aborted) throw new RoundAborted('the round was aborted')
+    }
+    check()
+    const steps: TimedStep[] = []
+    const count = (taken: TimedStep) => {
+      const { emulatedMs: _, ...progress } = taken
+      onStep({ ...progress, step: steps.push(taken) })
+    }
+    for (const taken of await this.#begin(round)) count(taken)
+    this.#pace.begin(performance.now())
+    let trainMs = sum(steps.map(({ ms }) => ms))
+    while (shouldContinue(round, steps.length, trainMs)) {
+      check()
+      const taken = await this.#timed(() => this.#nextSteps(round, steps.length + 1, trainMs), signal)
+      check()
+      if (taken.length === 0) break
+      trainMs += sum(taken.map(({ ms }) => ms))
+      taken.forEach(count)
+    }
+    check()
+    const gradient = await this.program.fetch('round', round.theta.length, (file) => ({
+      do: 'subtract',
+      file,
+    }))
+    this.#failures = 0
+    this.#goAhead(round, steps.length)
+    const meanLoss = mean(steps.map(({ loss }) => loss).filter((loss) => loss !== 0))
+    const emulatedMs = sum(steps.map((step) => step.emulatedMs))
+    return { gradient, inner: nothing, meanLoss, steps: steps.length, trainMs, emulatedMs }
+  }
+
+  /** Gives the program the start of a round. Returns the steps that it has already taken for that round. */
+  async #begin(round: Round): Promise<readonly TimedStep[]> {
     const { program } = this
     if (this.#finishedAt !== null) this.#waitedMs = performance.now() - this.#finishedAt
     this.#finishedAt = null
@@ -73,7 +204,7 @@ export class LoopTrainer extends ExternalTrainer implements Trainer {
   }
 
   /** A run without the recipe is exactly the paper's, in which a worker waits. */
-  protected override finished(round: Round, steps: number): void {
+  #goAhead(round: Round, steps: number): void {
     if (round.plan === undefined || steps < 2 || this.#hasEnded) return
     this.#finishedAt = performance.now()
     this.#ahead = new StepsAhead({
@@ -82,17 +213,27 @@ export class LoopTrainer extends ExternalTrainer implements Trainer {
         await pause(this.#waitedMs > this.patienceMs ? 0 : this.patienceMs, null, { signal }).catch(() => {})
         if (signal.aborted) return
         await this.program.fetch('other', this.info.parameters, (file) => ({ do: 'write', file }))
-        this.pace.begin(performance.now())
+        this.#pace.begin(performance.now())
       },
-      step: async (stop) => (await this.timed(() => this.#stepsOf(round, [this.#progress]), stop))[0] ?? null,
+      step: async (stop) =>
+        (await this.#timed(() => this.#stepsOf(round, [this.#progress]), stop))[0] ?? null,
     })
   }
 
-  protected override async lost(): Promise<void> {
-    await this.#stopAhead()
+  /** Takes steps at the peer's pace. */
+  async #timed(step: () => Promise<Step[]>, signal: AbortSignal): Promise<TimedStep[]> {
+    const start = performance.now()
+    const taken = await step()
+    if (taken.length === 0) return []
+    const ownMs = performance.now() - start
+    const sleepMs = this.#pace.sleepMs(ownMs, performance.now())
+    if (sleepMs > 0) await pause(sleepMs, null, { signal }).catch(() => {})
+    const ms = performance.now() - start
+    return taken.map((one) => ({ ...one, ms: ms / taken.length, emulatedMs: (ms - ownMs) / taken.length }))
   }
 
-  protected async step(round: Round, step: number, trainedMs: number): Promise<Step[]> {
+  /** Takes one or more steps of a round, from the one that `step` counts from 1; none to end the round. */
+  async #nextSteps(round: Round, step: number, trainedMs: number): Promise<Step[]> {
     this.#firstRound ??= round
     if (round === this.#firstRound && trainedMs > FIRST_ROUND_MS) return []
     if (!this.#hasEnded) {
@@ -107,7 +248,7 @@ export class LoopTrainer extends ExternalTrainer implements Trainer {
     }
     // The last steps are still sent. The round after them begins once they are in the run's model.
     if (step > 1) return []
-    this.end()
+    this.#end()
     throw new RoundAborted('the loop has ended')
   }
 
@@ -134,7 +275,7 @@ export class LoopTrainer extends ExternalTrainer implements Trainer {
     if (reply.mistake === undefined) return reply
     // It may still be saving what it has trained.
     if (reply.ended) await this.program.ended().catch(() => {})
-    this.fail(new UserError('usage', reply.mistake.what, reply.mistake.remedy))
+    this.#fail(new UserError('usage', reply.mistake.what, reply.mistake.remedy))
     throw new RoundAborted('the loop has a mistake')
   }
 
