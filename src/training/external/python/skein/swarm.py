@@ -129,7 +129,8 @@ class Swarm:
         for text in texts:
             if self._session is not None and text not in self._warned:
                 self._warned.add(text)
-                self._session.link.warn(text)
+                # The live view would cut a single line off.
+                self._session.link.warn(text.replace(". ", ".\n", 1))
 
     def _follow(self, session: Session) -> Message:
         """Waits until the peer asks for more steps, or ends the run."""

@@ -83,7 +83,7 @@ class Watch:
         self.uncounted[optimizer] += 1
         is_late = time.monotonic() - self._uncounted_since > UNCOUNTED_SECONDS
         if self.uncounted[optimizer] > (1 if is_late else UNCOUNTED_STEPS):
-            yield f"The steps of {kind} are not counted, so no round ends: {HOW_TO_COUNT}."
+            yield f"The steps of {kind} are not counted. For a round to end, {HOW_TO_COUNT}."
 
     def after(self, request: str) -> Iterator[str]:
         """Looks at the model when a round has begun or ended."""
