@@ -6,7 +6,7 @@ import { wholeOf } from '../../base/vectors.js'
 import type { TrainerSetup } from '../../protocol/ports/trainer.js'
 import { requireTransformers, trainerLaunch } from '../../training/external/launches.js'
 import { TrainerProgram } from '../../training/external/program.js'
-import { temporaryFolder } from '../../training/external/temporary-folder.js'
+import { temporaryFolder } from '../../training/external/temporary-files.js'
 import {
   type TransformersTrainer,
   transformersTrainer,

@@ -22,6 +22,7 @@ import {
   takesDevice,
   validatesBetweenRounds,
 } from './names.js'
+import { deviceOf } from './onnx/device.js'
 import { deviceEngine } from './onnx/device-engine.js'
 import { hostEngine } from './onnx/host-engine.js'
 import { NO_GPU, providerForGpu, refuseEmulation, requireProvider } from './onnx/providers.js'
@@ -83,7 +84,9 @@ export const loaders: Loaders = {
 async function onGpu(provider: 'webgpu' | 'cuda', device: number | null): Promise<MakeEngine> {
   if (device !== null) numberLikeDriver()
   await requireProvider(provider, device ?? 0)
-  return (model, options, microBatch) => deviceEngine(provider, model, options, device ?? 0, microBatch)
+  const make: MakeEngine = (model, options, microBatch) =>
+    deviceEngine(provider, model, options, device ?? 0, microBatch)
+  return Object.assign(make, { release: () => deviceOf(provider, device ?? 0).release() })
 }
 
 async function onBackend(
@@ -271,6 +274,7 @@ async function byTime(candidates: readonly Candidate[], { model, options, batch 
       if (error instanceof UserError && error.kind === 'config') throw error
       ruleOut(name, error as Error)
     }
+    await make.release?.()
   }
   return timed.sort((one, other) => one.ms - other.ms)
 }

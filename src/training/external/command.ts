@@ -56,6 +56,10 @@ export class Command {
     return this.#isRunning
   }
 
+  unref(): void {
+    this.#child.unref()
+  }
+
   stop(): void {
     this.#signal('SIGTERM')
     setTimeout(() => this.#signal('SIGKILL'), KILL_AFTER_MS).unref()

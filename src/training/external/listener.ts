@@ -43,6 +43,10 @@ export class Listener {
     this.#next = this.#expect()
   }
 
+  unref(): void {
+    for (const one of [this.#server, ...this.#sockets]) one.unref()
+  }
+
   close(): void {
     this.#server.close()
     for (const socket of this.#sockets) socket.destroy()

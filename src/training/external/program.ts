@@ -1,4 +1,5 @@
 // A trainer in another process. It answers one request at a time, and is started again if it dies.
+
 import { constants, mkdir, open, rm } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -20,6 +21,7 @@ import {
   replySchema,
 } from './protocol.js'
 import { packageInstallation } from './python.js'
+import { removeAtExit } from './temporary-files.js'
 
 export interface Launch {
   readonly command: readonly string[]
@@ -75,6 +77,13 @@ export class TrainerProgram {
     }
   }
 
+  /** Lets this thread end without closing it, and then removes its files. */
+  unref(): void {
+    this.#command?.unref()
+    this.listener.unref()
+    for (const name of fileNames) removeAtExit(this.pathOf(name))
+  }
+
   get isConnected(): boolean {
     return this.#connection !== null
   }
@@ -101,7 +110,9 @@ export class TrainerProgram {
   /** Like `ask`, for the requests that only skein's own trainer knows. */
   async exchange<Message>(request: object, schema: { parse(value: unknown): Message }): Promise<Message> {
     this.#connection?.send(request)
-    return this.#parsed(schema, await this.#line())
+    // After `unref`, nothing else would keep this thread alive until the answer.
+    const waiting = setInterval(() => {}, WIND_DOWN_MS)
+    return this.#parsed(schema, await this.#line().finally(() => clearInterval(waiting)))
   }
 
   /** Sends a request that has no answer. */

@@ -6,17 +6,18 @@ import { join } from 'node:path'
 import type { RowSize } from '../../../src/protocol/inner/packed-row.js'
 import { adapterSchema } from '../../../src/protocol/swarmfile/adapter-schema.js'
 import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
-import { syntheticTokens } from '../../../src/training/engine/checks/self-check.js'
+import { type MakeEngine, syntheticTokens } from '../../../src/training/engine/checks/self-check.js'
 import { isLargeModel } from '../../../src/training/engine/checks/trial.js'
 import { freshInner } from '../../../src/training/engine/engine.js'
 import { EngineInUse } from '../../../src/training/engine/engine-in-use.js'
 import { LocalTrainer } from '../../../src/training/engine/local-trainer.js'
+import { hostEngine } from '../../../src/training/engine/onnx/host-engine.js'
 import { loaders, openPlanned } from '../../../src/training/engine/open-engine.js'
 import { TorchProcess } from '../../../src/training/engine/torch/process.js'
 import { enginesIn } from '../../../src/training/engine/torch/torch-engine.js'
 import { trainerLaunch } from '../../../src/training/external/launches.js'
 import { TrainerProgram } from '../../../src/training/external/program.js'
-import { temporaryFolder } from '../../../src/training/external/temporary-folder.js'
+import { temporaryFolder } from '../../../src/training/external/temporary-files.js'
 import { adapted } from '../../../src/training/model/adapters/adapted.js'
 import { resolveModel } from '../../../src/training/model/config.js'
 import { gpt } from '../../../src/training/model/gpt.js'
@@ -123,6 +124,28 @@ describe('The engine torch on a GPU', () => {
   for (const [name, user] of Object.entries(users))
     it(`is chosen for Qwen3-1.7B on ${name}, uploads one base, and leaves a tenth free`, () =>
       keepsToPlan(user, withBase(qwen())))
+
+  it('leaves a Mac without PyTorch to WebGPU, with a tenth free too', async () => {
+    const missing = () => Promise.reject(new Error('not installed'))
+    const webgpu: MakeEngine = async (model, options) => ({
+      ...(await hostEngine(model, options, 1)),
+      name: 'onnx-webgpu',
+    })
+    const { name, memory } = await openPlanned(
+      { engine: 'auto', device: null, threads: 1 },
+      {
+        model: withBase(qwen()),
+        options: innerSchema.parse({}),
+        batch: 8,
+        beside: { program: 0.3e9, state: 0.2e9 },
+      },
+      { ...loaders, torch: missing, 'onnx-cuda': missing, 'onnx-webgpu': async () => webgpu },
+      'webgpu',
+      { platform: 'darwin', main: () => 2 ** 34, ofGpu: () => null },
+    )
+    assert.deepEqual([name, memory!.microBatch], ['onnx-webgpu', 1])
+    assert.ok(memory!.total <= 0.9 * users['a Mac with 16 GB'].bytes)
+  })
 
   it('keeps to its plan with conversations, replay and a base in 4 bits', () =>
     keepsToPlan(

@@ -107,8 +107,9 @@ async function load(name: Exclude<EngineName, 'auto'>): Promise<Loaded> {
     return usual.rounding?.exact ?? usual
   }
   try {
-    await make()
-    return { make }
+    const first = await make()
+    // Each call would start a Python of its own.
+    return { make: name === 'torch' ? async () => first : make }
   } catch (error) {
     if (error instanceof UserError) return { missing: error.message.split('\n')[0] }
     throw error

@@ -167,7 +167,7 @@ describe('An engine on a GPU that runs out of memory', () => {
       isOnGpu: true,
       free: 8e9,
       footprints: async () => footprintsOf('onnx-cpu', { model, options: setup.inner }),
-      train: () => assert.fail('Failed to allocate memory for requested buffer of size 512'),
+      train: () => assert.fail('WebGPU validation failed. [Invalid Buffer (unlabeled)] is invalid'),
     })
     const warnings: string[] = []
     const inUse = new EngineInUse(await planned(make, { model, batch: 4, device: null }), wasm, (one) =>

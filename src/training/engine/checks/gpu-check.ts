@@ -112,6 +112,7 @@ export async function tryEngine(
       stepMs: isSound ? [await time(make), await time(cpu)] : null,
     }
   } finally {
+    await make.release?.()
     make.discard?.()
   }
 }

@@ -19,6 +19,8 @@ export interface MakeEngine {
   (model: Model, options: InnerOptions, microBatch?: number): Engine | Promise<Engine>
   /** Frees the shared process of these engines if none of them is chosen. */
   readonly discard?: () => void
+  /** Frees what these engines have on their GPU. They stay usable. */
+  readonly release?: () => Promise<void>
   /** Set if these engines found no GPU. */
   readonly isOnCpu?: boolean
   /** Present if these engines train in less than float32: the same ones in float32, and how a user gets those. */

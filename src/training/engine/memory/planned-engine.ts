@@ -53,11 +53,13 @@ export async function planned(
   return { ...engine, memory, ...(shortage && { train: refuse }) }
 }
 
-/** In the words of PyTorch, ONNX Runtime, Dawn, CUDA and TensorFlow. */
-export const isOutOfMemory = ({ message }: Error): boolean =>
-  /out.?of.?(device.?|host.?)?memory|failed to allocate|alloc_failed|bad.alloc|smaller than requested bytes|exceeds the max buffer size|\bOOM\b/i.test(
-    message,
-  )
+const outOfMemory = [
+  /out.?of.?(device.?|host.?)?memory|failed to allocate|alloc_failed|bad.alloc|\bOOM\b/i,
+  // WebGPU reports only the consequences of a buffer that it could not have.
+  /\[Invalid Buffer|\[Device\] is lost|Too many storage buffers|Failed to create GPU buffer/,
+]
+
+export const isOutOfMemory = ({ message }: Error): boolean => outOfMemory.some((words) => words.test(message))
 
 function shrinking(
   engine: Engine,

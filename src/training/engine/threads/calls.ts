@@ -31,8 +31,8 @@ export type Passed = Float32Array | FilePlace
 /** The vectors that the thread keeps. */
 export type KeptName = 'gradient' | 'm' | 'v'
 
-/** A vector on its way from the thread: its values, or null if they have to be asked for with `slice`. */
-export type Returned = Float32Array | null
+/** A vector on its way from the thread: null if its values have to be asked for with `slice`. */
+export type Returned = Passed | null
 
 export type InnerOf<Values> = Omit<InnerState, 'm' | 'v'> & Readonly<Record<'m' | 'v', Values>>
 

@@ -89,7 +89,7 @@ async function openService(openEngine: OpenEngine): Promise<TrainingService> {
 }
 
 const opened = (vector: Passed): Vector => (isHandle(vector) ? vectorIn(vector) : vector)
-const returned = (vector: Vector): Returned => (isHandle(vector) ? null : vector)
+const returned = (vector: Vector): Returned => (isHandle(vector) ? (vector.place ?? null) : vector)
 
 /**
  * The compiled CPU engine works on most machines. If that is the one that failed, `wasm` works everywhere.

@@ -1,5 +1,6 @@
 // The main thread's side of the trainer, which forwards every call to the training thread.
 
+import { vectorIn } from '../../../base/node/file-vector.js'
 import { ServiceThread } from '../../../base/node/thread-calls.js'
 import { deserializeError, type SerializedError } from '../../../base/serialized-error.js'
 import type { TokenArray } from '../../../base/tokens.js'
@@ -187,7 +188,8 @@ class ThreadTrainer implements Trainer {
 
   #kept(name: KeptName, values: Returned): Vector {
     const read = (from: number, to: number) => this.#thread.call('slice', [name, from, to])
-    return values ?? { length: this.info.parameters, read }
+    if (values === null) return { length: this.info.parameters, read }
+    return isHandle(values) ? vectorIn(values) : values
   }
 
   #isAborted(round: number): boolean {

@@ -1,7 +1,7 @@
 // A vector that stays on PyTorch's device. It passes through a file only when this process reads or has changed it.
 import { closeSync, constants, openSync, writeSync } from 'node:fs'
 import { vectorIn } from '../../../base/node/file-vector.js'
-import type { WritableHandle } from '../../../base/vectors.js'
+import type { FilePlace, WritableHandle } from '../../../base/vectors.js'
 import { bytesUnder } from '../../../protocol/vectors/vector.js'
 import type { FileName, TrainerProgram } from '../../external/program.js'
 
@@ -18,6 +18,11 @@ export class DeviceVector implements WritableHandle {
     private readonly ask: (request: object) => Promise<unknown>,
   ) {
     this.#file = program.pathOf(name)
+  }
+
+  /** Lets other threads read a pseudo-gradient while this one validates. */
+  get place(): FilePlace | undefined {
+    return this.#isChanged ? { file: this.#file, position: 0, length: this.length } : undefined
   }
 
   async read(from: number, to: number): Promise<Float32Array> {

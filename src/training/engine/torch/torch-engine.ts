@@ -4,7 +4,7 @@ import { replayUnits } from '../../../protocol/inner/packed-row.js'
 import type { TrainerSetup } from '../../../protocol/ports/trainer.js'
 import { requirePython, trainerLaunch } from '../../external/launches.js'
 import { TrainerProgram } from '../../external/program.js'
-import { temporaryFolder } from '../../external/temporary-folder.js'
+import { temporaryFolder } from '../../external/temporary-files.js'
 import { scaleOf, targetsOf } from '../../model/adapters/lora.js'
 import { NEO_WINDOW, NORM_EPSILON } from '../../model/config.js'
 import type { Base, Model } from '../../model/model.js'
@@ -51,6 +51,7 @@ export async function openTorch(
       throw new UnusableEngine(why, `PyTorch ${why}`, 'choose another with --device, or omit it')
     },
   )
+  program.unref()
   const make = await enginesIn(program, threads, wanted)
   if (!choice.gpuOnly || !make.isOnCpu) return make
   make.discard?.()
