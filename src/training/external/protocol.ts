@@ -22,8 +22,6 @@ export type Hello = z.infer<typeof helloSchema>
 export const replySchema = z.object({
   /** Null if it is not finite. */
   loss: z.number().nullish(),
-  /** Of an evaluation: the likeliest token at each target. */
-  likeliest: z.array(z.number()).optional(),
   validationLoss: z.number().optional(),
   /** A loop has ended instead of taking the step. */
   ended: z.literal(true).optional(),
@@ -37,17 +35,8 @@ export const replySchema = z.object({
 
 export type Reply = z.infer<typeof replySchema>
 
-/** A batch, and the most of its rows to process at once. */
-interface Rows {
-  readonly rows: readonly (readonly number[])[]
-  readonly most: number
-}
-
-type AdamW = Readonly<Record<'rate' | 'beta1' | 'beta2' | 'epsilon' | 'weightDecay' | 'clip', number>>
-
 export type Request =
   | { readonly do: 'write' | 'load' | 'subtract'; readonly file: string }
-  // For a user's loop.
   | { readonly do: 'rebase'; readonly file: string; readonly since: string }
   | {
       readonly do: 'step'
@@ -58,15 +47,3 @@ export type Request =
       readonly hasCompany: boolean
     }
   | { readonly do: 'finish'; readonly progress: number; readonly file: string | null }
-  // For a trainer on skein's data.
-  | ({ readonly do: 'step'; readonly adamw: AdamW | null } & Rows)
-  | ({ readonly do: 'evaluate' } & Rows)
-  | {
-      readonly do: 'logits'
-      readonly tokens: readonly number[]
-      /** Whether the parameters are those of the request before. */
-      readonly continues: boolean
-      readonly file: string
-    }
-  | { readonly do: 'reset' }
-  | { readonly do: 'save'; readonly folder: string; readonly merges: boolean }
