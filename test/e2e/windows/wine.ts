@@ -9,6 +9,7 @@ import {
   openSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   writeFileSync,
 } from 'node:fs'
@@ -56,6 +57,7 @@ export class Windows {
       join(this.#home, readdirSync(this.#home).find((file) => file.startsWith(name)) ?? name)
     run('tar', ['-xzf', packed('node-win'), '-C', this.#home])
     cpSync(join(this.#home, 'package', 'bin', 'node.exe'), join(this.folder, 'node.exe'))
+    cpSync(new URL('append-only.js', import.meta.url), join(this.folder, 'append-only.mjs'))
     writeFileSync(join(this.#home, 'package.json'), '{ "private": true }')
     npm(
       'install',
@@ -66,12 +68,12 @@ export class Windows {
       '--prefer-offline',
       given ?? packed('skein-'),
     )
-    cpSync(join(this.#home, 'node_modules'), join(this.folder, 'node_modules'), { recursive: true })
+    renameSync(join(this.#home, 'node_modules'), join(this.folder, 'node_modules'))
   }
 
   /** Runs a script in the folder, with nothing but this machine in reach. What it says goes to files: Wine knows no other pipes than its own. */
   async run(script: string, ...args: readonly string[]): Promise<Ended> {
-    const program = [wine, join(this.folder, 'node.exe'), script, ...args]
+    const program = [wine, join(this.folder, 'node.exe'), '--import=./append-only.mjs', script, ...args]
     const inside = 'ip link set lo up && exec "$@"'
     const paths = ['stdout', 'stderr'].map((name) => join(this.#home, name))
     const files = paths.map((path) => openSync(path, 'w'))
