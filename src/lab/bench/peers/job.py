@@ -14,8 +14,8 @@ from typing import Any
 import torch
 
 sys.path.insert(0, str(pathlib.Path(__file__).parents[3] / "training" / "external" / "python"))
-from skein.trainer.decoder import Decoder  # noqa: E402
-from skein.trainer.training import orthogonalized  # noqa: E402
+from skein.trainer.decoder import Decoder
+from skein.trainer.training import orthogonalized
 
 
 def say(kind: str, **fields: object) -> None:
@@ -72,7 +72,8 @@ class Net(torch.nn.Module):
         decay = job.inner["weightDecay"]
         columns = {tensor["name"]: tensor["columns"] for tensor in job.described["muon"]["tensors"]}
         # The parameter groups of the optimizer. Only matrices decay.
-        self.groups, named = [], {}
+        self.groups = []
+        named: dict[str, torch.Tensor] = {}
         for tensor in job.described["layout"]:
             first, size = tensor["offset"], tensor["size"]
             parameter = torch.nn.Parameter(theta[first : first + size].clone().view(tensor["shape"]))
