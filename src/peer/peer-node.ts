@@ -1,6 +1,7 @@
 // A peer in its run: the core's driver with all its adapters, from the first event to the last byte saved.
 
 import { programVersion } from '../base/node/program-version.js'
+import { lacksNewestModel } from '../protocol/core/following/newest.js'
 import type { HeldState } from '../protocol/core/state.js'
 import type { HomeText } from '../protocol/outer/home-shares.js'
 import { isLarge } from '../protocol/outer/memory.js'
@@ -163,6 +164,10 @@ export class PeerNode {
       // Ctrl-C ends the user's program, as it would without skein.
       if (loop !== null && (!stop.aborted || stop.reason === timeIsUp)) {
         void this.#watch?.close()
+        if (lacksNewestModel(driver.state))
+          this.parts.reporter.warn(
+            "Your program may end with an older version, as the run's newest did not arrive in time.\nFor that one, give skein.load a checkpoint of the leader.",
+          )
         const finishing = loop.finish(await this.#results.keeper.newest(), isOver)
         const waiting = withNotices(this.parts.reporter, 'waiting for your program to end', finishing)
         await (stop.aborted ? waiting : unlessStopped(waiting, stop))

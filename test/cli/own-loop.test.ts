@@ -115,6 +115,7 @@ describe("A run of users' own loops", () => {
     assert.deepEqual([friend.code, (await founder.ended).code], [0, 0])
     assert.match(friend.stdout, /finished: this peer's loop has ended[\s\S]*checkpoint +friend/)
     assert.doesNotMatch(friend.stdout, /\| saved/)
+    assert.doesNotMatch((await founder.ended).stdout, /older version/)
     assert.match((await founder.ended).stdout, /"type":"left".*its loop has ended/)
     assert.deepEqual(
       [resultIn('friend.json').progress.length, resultIn('four.json').progress.length],

@@ -125,3 +125,11 @@ export function onModelFetched(ctx: StepContext, version: Version, problem: stri
       message: `Could not fetch version ${version}, the newest one: ${problem}. This peer keeps the version it had before.`,
     })
 }
+
+/** Whether a peer that has ended was still catching up. */
+export function lacksNewestModel({ replica, newest, installing, finishing }: PeerState): boolean {
+  if (newest?.isLast && newest.phase === 'held') return false
+  if (replica === null) return finishing !== null || installing
+  const { version, finished } = replica.ledger
+  return installing || replica.applied < version || (finishing !== null && finished === null)
+}
