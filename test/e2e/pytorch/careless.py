@@ -29,7 +29,7 @@ with skein.join(model, None if has("uncounted") else optimizer, steps=10_000) as
         if step == 5 and has("thaws"):
             model.requires_grad_(True)
         if has("averages"):
-            model[0].bias.data.mul_(0.99)
+            model.get_parameter("0.bias").data.mul_(0.99)
         if has("progress"):
             optimizer.param_groups[0]["lr"] = 0.05 * (1 - swarm.progress)
         optimizer.zero_grad()

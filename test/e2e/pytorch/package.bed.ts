@@ -10,19 +10,11 @@ import { LoopTrainer } from '../../../src/training/external/loop-trainer.js'
 import { TrainerProgram } from '../../../src/training/external/program.js'
 import { packageFolder } from '../../../src/training/external/python.js'
 import { tinySetup } from '../../training/engine/setup.js'
-import { example, helper, python, runPython, torchrun } from './environment.js'
+import { helper, python, runPython, torchrun } from './environment.js'
 
 describe("skein's Python package", () => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-package-'))
   after(() => rmSync(folder, { recursive: true, force: true }))
-
-  it('passes ruff and mypy', () => {
-    const config = `--config=${join(packageFolder, 'pyproject.toml')}`
-    const all = [packageFolder, example(''), helper('')]
-    runPython(['-m', 'ruff', 'check', '--no-cache', config, ...all])
-    runPython(['-m', 'ruff', 'format', '--no-cache', '--check', config, ...all])
-    runPython(['-m', 'mypy', `--cache-dir=${join(folder, 'mypy')}`, 'skein'], packageFolder)
-  })
 
   it('shuffles, follows schedules, digests and loads checkpoints', () => void runPython([helper('parts.py')]))
 

@@ -100,6 +100,13 @@ class Tensors(unittest.TestCase):
     def test_stored_runs_keep_their_digest(self) -> None:
         self.assertEqual(digests(torch.tensor([1.0, 3e-7, -0.1]))["frozen"], "6c55ffa63ba93183")
 
+    def test_a_round_of_steps_ahead_is_no_standstill(self) -> None:
+        watch = Watch(model := nn.Linear(2, 2))
+        for _ in range(30):
+            model.bias.data.add_(1)
+            watch.counted()
+        self.assertEqual([*watch.after("rebase"), *watch.after("subtract")], [])
+
     def test_a_replaced_layer_is_named(self) -> None:
         watch = Watch(model := nn.Sequential(nn.Linear(2, 2)))
         model[0] = nn.Linear(2, 2)

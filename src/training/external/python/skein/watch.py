@@ -89,6 +89,9 @@ class Watch:
         """Looks at the model when a round has begun or ended."""
         if request in ("load", "rebase"):
             self._start = self._shared_checksums()
+        if request == "rebase":
+            # The steps that were taken ahead are part of that start.
+            self._still_steps = 0
         if request != "subtract":
             return
         if self.has_moved():
