@@ -164,11 +164,12 @@ export class PeerNode {
       // Ctrl-C ends the user's program, as it would without skein.
       if (loop !== null && (!stop.aborted || stop.reason === timeIsUp)) {
         void this.#watch?.close()
-        if (lacksNewestModel(driver.state))
+        const isBehind = lacksNewestModel(driver.state)
+        if (isBehind)
           this.parts.reporter.warn(
-            "Your program may end with an older version, as the run's newest did not arrive in time.\nFor that one, give skein.load a checkpoint of the leader.",
+            "Your program keeps its own parameters, as the run's newest version did not arrive in time.\nFor that one, give skein.load a checkpoint of the leader.",
           )
-        const finishing = loop.finish(await this.#results.keeper.newest(), isOver)
+        const finishing = loop.finish(isBehind ? null : await this.#results.keeper.newest(), isOver)
         const waiting = withNotices(this.parts.reporter, 'waiting for your program to end', finishing)
         await (stop.aborted ? waiting : unlessStopped(waiting, stop))
       }

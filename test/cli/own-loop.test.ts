@@ -115,7 +115,7 @@ describe("A run of users' own loops", () => {
     assert.deepEqual([friend.code, (await founder.ended).code], [0, 0])
     assert.match(friend.stdout, /finished: this peer's loop has ended[\s\S]*checkpoint +friend/)
     assert.doesNotMatch(friend.stdout, /\| saved/)
-    assert.doesNotMatch((await founder.ended).stdout, /older version/)
+    assert.doesNotMatch((await founder.ended).stdout, /keeps its own parameters/)
     assert.match((await founder.ended).stdout, /"type":"left".*its loop has ended/)
     assert.deepEqual(
       [resultIn('friend.json').progress.length, resultIn('four.json').progress.length],
@@ -134,7 +134,7 @@ describe("A run of users' own loops", () => {
       [['--private', '--', 'x'], /never sends its data anyway/],
       [['--engine', 'wasm', '--', 'x'], /--engine wasm: this run trains in PyTorch/],
       [['--set', 'run.stop.epochs=2', '--', 'x'], /set run\.stop\.steps instead/],
-      [['--device', '0,1'], /own engines train on one GPU/],
+      [['--device', '0,1', '--engine', 'onnx-cuda'], /onnx-cuda cannot train on several GPUs/],
       [['--device', '1,1'], /Expected each GPU once/],
     ]
     for (const [args, message] of cases) assert.match((await answer(['up', 'solo', ...args])).stderr, message)
