@@ -2,6 +2,7 @@
 
 import sys
 from pathlib import Path
+from typing import Any
 
 import torch
 from peft import AutoPeftModelForCausalLM
@@ -16,7 +17,8 @@ for folder in folders:
         heads = {"num_attention_heads": 2, "num_key_value_heads": 1, "initializer_range": 0.2}
         # As in a base model, its eos is not the end of answers.
         tokens = {"vocab_size": len(tokenizer), "bos_token_id": 258, "eos_token_id": 257, "pad_token_id": 257}
-        Gemma3ForCausalLM(Gemma3TextConfig(**sizes, **heads, **tokens)).save_pretrained(folder)
+        config: dict[str, Any] = {**sizes, **heads, **tokens}
+        Gemma3ForCausalLM(Gemma3TextConfig(**config)).save_pretrained(folder)
         continue
     is_adapter = (Path(folder) / "adapter_config.json").exists()
     model = (
@@ -24,7 +26,7 @@ for folder in folders:
         if is_adapter
         else AutoModelForCausalLM.from_pretrained(folder)
     )
-    asked = tokenizer.apply_chat_template(
+    asked: Any = tokenizer.apply_chat_template(
         [{"role": "user", "content": "Bird 7?"}], add_generation_prompt=True, return_tensors="pt"
     )
     written = model.generate(**asked, max_new_tokens=12, do_sample=False)[0, asked["input_ids"].shape[1] :]

@@ -7,7 +7,7 @@ self-check need values, and stay on the CPU. The argument is JSON: the `device` 
 import json
 import sys
 import weakref
-from typing import Any
+from typing import Any, ClassVar
 
 import torch
 from skein.trainer import decoder, server
@@ -22,7 +22,7 @@ CPU, META = torch.device("cpu"), torch.device("meta")
 
 class Gpu(TorchDispatchMode):
     used = peak = uploaded = 0
-    storages: dict[int, int] = {}
+    storages: ClassVar[dict[int, int]] = {}
 
     def __torch_dispatch__(self, operator: Any, types: Any, args: Any = (), kwargs: Any = None) -> Any:
         operands = [one for one in tree_leaves((args, kwargs)) if isinstance(one, Tensor)]
