@@ -169,7 +169,7 @@ export class PeerNode {
           this.parts.reporter.warn(
             "Your program keeps its own parameters, as the run's newest version did not arrive in time.\nFor that one, give skein.load a checkpoint of the leader.",
           )
-        const finishing = loop.finish(isBehind ? null : await this.#results.keeper.newest(), isOver)
+        const finishing = loop.finish(isBehind ? undefined : await this.#results.keeper.newest(), isOver)
         const waiting = withNotices(this.parts.reporter, 'waiting for your program to end', finishing)
         await (stop.aborted ? waiting : unlessStopped(waiting, stop))
       }
