@@ -10,6 +10,6 @@ serve(parentPort, {
   async train({ theta }: { readonly theta: Float32Array }) {
     await after(50)
     began.push(theta[0])
-    return { gradient: Float32Array.from(began), inner: {} }
+    return { gradient: Float32Array.from(began), inner: { m: null, v: null } }
   },
 })
