@@ -46,7 +46,10 @@ export async function openTransformers(
     trainerLaunch({ ...base, seed: 0, isExact }, devices, setup.threads, temporaryFolder()),
   )
   const difference = tensors && tensorDifference(program.hello.tensors, tensors)
-  if (!difference) return transformersTrainer(program, setup, warn)
+  if (!difference)
+    return transformersTrainer(program, setup, warn).catch((error) =>
+      program.close().then(() => Promise.reject(error)),
+    )
   await program.close()
   throw new UserError(
     'storage',

@@ -184,8 +184,8 @@ async function chooseFastest(
   let torchRemedy: string | null = null
   const ruleOut: RuleOut = (name, error) => {
     ruledOut.push(`${name} (${shortReason(error)})`)
-    if (name === 'torch' && error instanceof UnusableEngine && work.model.decoder !== undefined)
-      torchRemedy = error.remedy
+    const isUninstalled = error instanceof UnusableEngine && !error.why.startsWith('failed its self-check')
+    if (name === 'torch' && isUninstalled && work.model.decoder !== undefined) torchRemedy = error.remedy
     // Only Linux shows its GPUs beforehand. Elsewhere this error is how we learn that there is none.
     const isNone = process.platform !== 'linux' && error instanceof UnusableEngine && error.why === NO_GPU
     if (name !== `onnx-${gpu}` || isNone) return

@@ -207,6 +207,7 @@ describe('The engine auto', () => {
     const idle = { engine: 'onnx-cuda', why: 'not installed', remedy: 'install it' }
     assert.deepEqual(await on('cuda', machine), idle)
     assert.equal(await on(null, machine), undefined)
+    assert.deepEqual(await on('cuda', { ...machine, torch: distorted(fast('torch'), (loss) => -loss) }), idle)
     // No hint if another engine uses the GPU, or if the GPU works but is slower than the CPU.
     assert.equal(
       await on('cuda', { ...machine, 'onnx-webgpu': fast('onnx-webgpu'), 'onnx-cpu': slow('onnx-cpu') }),
