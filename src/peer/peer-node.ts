@@ -195,11 +195,11 @@ export class PeerNode {
     await this.#swarms?.upper?.close()
     this.#swarms?.driver.close()
     await this.#trainer?.close()
+    await this.#workerFiles.close()
     await this.#evaluation?.close()
     // Last, because the engines read from these files.
     await this.#ownStates.closeUpper()
     await this.#ownStates.close()
-    this.#workerFiles.close()
     await statusWritten
   }
 

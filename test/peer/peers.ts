@@ -171,7 +171,7 @@ export class Nest {
   async close(): Promise<void> {
     await Promise.allSettled(this.#peers.map((peer) => peer.stop()))
     this.#peers = []
-    await rm(this.#folder, { recursive: true, force: true })
+    await rm(this.#folder, { recursive: true, force: true, maxRetries: 5 })
   }
 }
 

@@ -62,6 +62,7 @@ export class Checkpointer implements BestStore {
   #approximate: Version | null = null
   readonly #turns = new SerialQueue()
   #isWaiting = false
+  #isClosed = false
   #nextMs = 0
 
   constructor(private readonly parts: CheckpointerParts) {}
@@ -75,7 +76,7 @@ export class Checkpointer implements BestStore {
     const waitMs = Math.max(0, this.#nextMs - this.#now())
     void after(waitMs, undefined, { ref: false }).then(() => {
       this.#isWaiting = false
-      void this.#turns.take(() => this.#writeNewest(false)).catch(() => {})
+      if (!this.#isClosed) void this.#turns.take(() => this.#writeNewest(false)).catch(() => {})
     })
   }
 
@@ -123,8 +124,9 @@ export class Checkpointer implements BestStore {
     return model === null ? undefined : ((await model.theta()) ?? this.read(model.version))
   }
 
-  /** Writes the newest version to disk before the peer stops. @throws StoreError */
+  /** Writes the newest version to disk before the peer stops. One that arrives later is not written. @throws StoreError */
   async close(): Promise<void> {
+    this.#isClosed = true
     await this.#turns.take(() => this.#writeNewest(true))
   }
 

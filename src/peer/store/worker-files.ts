@@ -4,6 +4,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { AssignmentId } from '../../base/ids.js'
+import { SerialQueue } from '../../base/serial-queue.js'
 import type { Vector, WritableVector } from '../../base/vectors.js'
 import type { FinishedRound, WorkerRecord, WorkerRecords } from '../../protocol/inner/worker-record.js'
 import type { InnerState, Trainer } from '../../protocol/ports/trainer.js'
@@ -23,6 +24,8 @@ export class WorkerFiles implements WorkerRecords {
   #saved: { readonly atMs: number; readonly updates: number }
   #residuals: VectorFiles | null = null
   #places = 0
+  #isClosed = false
+  readonly #writes = new SerialQueue()
 
   /** @param now in ms */
   constructor(
@@ -34,7 +37,11 @@ export class WorkerFiles implements WorkerRecords {
   }
 
   /** @throws StoreError */
-  async save(round: FinishedRound<Vector>): Promise<void> {
+  save(round: FinishedRound<Vector>): Promise<void> {
+    return this.#write(() => this.#save(round))
+  }
+
+  async #save(round: FinishedRound<Vector>): Promise<void> {
     const { worker } = this.paths
     if (!this.isLarge) return saveWorkerRecord(worker, round)
     const { codec, fragment } = round.contribution.manifest
@@ -47,13 +54,13 @@ export class WorkerFiles implements WorkerRecords {
 
   /** @throws StoreError */
   settle(assignment: AssignmentId, outcome: Outcome): Promise<void> {
-    return settleContribution(this.paths.worker, assignment, outcome)
+    return this.#write(() => settleContribution(this.paths.worker, assignment, outcome))
   }
 
   /** Room for a residual. That of a large model is in a file, which is not flushed and ends with the process. */
   readonly newVector = async (length: number): Promise<WritableVector> => {
     if (!this.isLarge) return new Float32Array(length)
-    this.#residuals ??= await VectorFiles.create(this.paths.residuals, length)
+    this.#residuals ??= await this.#write(() => VectorFiles.create(this.paths.residuals, length))
     return this.#residuals.vector(this.#places++)
   }
 
@@ -81,13 +88,20 @@ export class WorkerFiles implements WorkerRecords {
     if (!this.isLarge) return
     trainer.abort()
     // No round follows, and the moments need the room.
-    this.close()
+    await this.#write(async () => this.#residuals?.close())
     await this.#saveInner(await trainer.inner())
   }
 
-  close(): void {
+  /** An aborted round may still be writing, which must not go on once the peer has unlocked its folder. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await this.#writes.settled()
     this.#residuals?.close()
-    this.#residuals = null
+  }
+
+  async #write<Result>(write: () => Promise<Result>): Promise<Result> {
+    if (this.#isClosed) throw new Error('the peer has stopped')
+    return this.#writes.take(write)
   }
 
   get #innerPath(): string {

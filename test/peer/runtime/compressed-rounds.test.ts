@@ -110,7 +110,7 @@ describe('Compressed rounds', () => {
               }
               // One more round without loss, which sends everything still owed.
               const last = await one.round(new Array<number>(length).fill(0), 'fp32')
-              files.close()
+              await files.close()
               const counted = one.saved.filter(({ contribution: { manifest } }) => {
                 return manifest.assignment === last || truth.has(manifest.assignment)
               })

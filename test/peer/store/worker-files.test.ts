@@ -1,6 +1,7 @@
 // What the worker of a large model stores: every contribution, but the optimizer's state only now and then.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
 import { assignmentId } from '../../../src/base/ids.js'
 import { copyOf, type Vector } from '../../../src/base/vectors.js'
 import { peerPaths } from '../../../src/peer/store/run-paths.js'
@@ -45,6 +46,18 @@ async function found(folder: string) {
 }
 
 describe('The files of a worker with a large model', () => {
+  it('are complete once they are closed, and do not change afterwards', () =>
+    withFolder(async (folder) => {
+      const files = filesIn(folder)
+      const saved = files.save(roundOf(1)).then(() => 'saved')
+      await files.close()
+      assert.equal(await Promise.race([saved, setImmediate('still writing')]), 'saved')
+      await assert.rejects(files.save(roundOf(2)), /has stopped/)
+      await assert.rejects(files.settle(assignmentId(1), 'expire'), /has stopped/)
+      await assert.rejects(files.newVector(2), /has stopped/)
+      assert.deepEqual((await found(folder)).open, [roundOf(1).contribution])
+    }))
+
   it('have every contribution without a verdict after a crash, and the inner state from time to time', () =>
     withFolder(async (folder) => {
       let nowMs = 0
