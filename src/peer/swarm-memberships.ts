@@ -136,7 +136,7 @@ export class SwarmMemberships {
     const holding = this.parts.record?.contributions ?? []
     const apart = this.parts.common.apart.trained
     this.parts.record = null
-    if (isUpperVoter) void this.upper?.stand()
+    if (isUpperVoter) void this.upper?.startReplica()
     const manifests = holding.map(({ manifest }) => manifest)
     this.driver.dispatch({ type: 'started', speed, holding: manifests, apart })
   }

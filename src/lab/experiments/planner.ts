@@ -2,8 +2,8 @@
 // and layout it looks for the shortest sufficient rounds.
 
 import type { CodecName } from '../../base/codec-names.js'
+import { isChosen } from '../../protocol/recipe/choices.js'
 import { secondsPerStep } from '../../protocol/swarmfile/devices.js'
-import { isChosen } from '../../protocol/swarmfile/recipe.js'
 import { hierarchySchema } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { architectureOf } from '../../training/model/kinds.js'

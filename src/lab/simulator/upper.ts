@@ -44,7 +44,7 @@ export const openUpper =
         held: null,
       }),
       open: async () => {
-        queueMicrotask(() => void upper.stand().then(watch))
+        queueMicrotask(() => void upper.startReplica().then(watch))
         return { ...storeOf(parts, peer, snapshots), held, close: async () => {} }
       },
       holder: common,
@@ -76,7 +76,7 @@ export const openUpper =
       serve: async (name) =>
         (name.kind === 'payload' ? await memoryOf(peer).serve(name) : null) ?? upper.serve(name),
       begin: () => {
-        if (held !== null || self.id === founder) void upper.stand()
+        if (held !== null || self.id === founder) void upper.startReplica()
       },
       hear: (from, message, channel) => peer.whenAwake(() => upper.message(from, message, channel)),
       connected: (other) => peer.whenAwake(() => upper.connected(other)),

@@ -6,7 +6,7 @@ import { passIn, ruleOf, timeLimitOf } from '../../protocol/core/leading/stop.js
 import { type LedgerState, presentWorkers } from '../../protocol/core/ledger/ledger.js'
 import type { Outlook } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
-import { stepsOfPasses } from '../../protocol/inner/passes.js'
+import { stepsOfPasses } from '../../protocol/recipe/epochs.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 
 /** Short rounds mostly wait, which no speed shows. In this time, several of them would have to arrive. */

@@ -2,7 +2,7 @@
 // Messages never contain tensors: they refer to them by hash, and tensors travel in chunks.
 
 import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
-import type { HomeText } from '../outer/home-shares.js'
+import type { HomeText } from '../recipe/site-shares.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
 import type { Copy } from './apart/state.js'
 import type { Candidate } from './ledger/best.js'

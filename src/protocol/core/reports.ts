@@ -3,10 +3,10 @@
 // concerned), added when it is written.
 
 import type { AssignmentId, Hash, Index, PeerId, RunId, Term, Version } from '../../base/ids.js'
-import type { Pass } from '../inner/passes.js'
 import type { CorpusSummary } from '../ports/corpus-summary.js'
 import type { Attempt } from '../ports/paths.js'
 import type { MemoryReport } from '../ports/trainer.js'
+import type { Pass } from '../recipe/epochs.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
 import type { Limits } from './ledger/entries.js'
 import type { Rejoined } from './ledger/manifest.js'

@@ -2,10 +2,10 @@
 
 import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
-import type { Pass } from '../inner/passes.js'
 import type { Transfer } from '../outer/compression.js'
-import type { HomeText } from '../outer/home-shares.js'
-import type { Splitting } from '../outer/recipe/global-batch.js'
+import type { Pass } from '../recipe/epochs.js'
+import type { Splitting } from '../recipe/global-batch.js'
+import type { HomeText } from '../recipe/site-shares.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
 import type { WorkApart } from './apart/state.js'
@@ -132,11 +132,8 @@ export interface Replica extends Log {
 
 export type WorkerPhase =
   | { readonly phase: 'idle' }
-  /**
-   * `asked` is true once the base version was requested. Otherwise it comes from this peer's own outer state,
-   * or is requested after the welcome.
-   */
-  | { readonly phase: 'fetching'; readonly assignment: Assignment; readonly requestedStop: boolean }
+  /** Unless the base version was requested, it comes from this peer's own outer state, or after the welcome. */
+  | { readonly phase: 'fetching'; readonly assignment: Assignment; readonly isBaseRequested: boolean }
   | {
       readonly phase: 'training'
       readonly assignment: Assignment

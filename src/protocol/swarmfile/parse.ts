@@ -1,10 +1,10 @@
 // Parses a swarm file: returns a validated configuration, or reports every problem at once.
 import { UserError } from '../../base/user-error.js'
+import { withRecipe } from '../recipe/choices.js'
 import { crossChecks } from './checks/cross-checks.js'
 import { withCountedPeers } from './devices.js'
 import { SwarmDocument } from './document.js'
 import { type Problem, problemsOf } from './issues.js'
-import { withRecipe } from './recipe.js'
 import { type SwarmFile, swarmFileSchema } from './schema.js'
 import { group } from './unvalidated.js'
 

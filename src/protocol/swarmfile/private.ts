@@ -5,9 +5,6 @@ type Run = Pick<RunConfig, 'data'>
 
 export const isPrivate = ({ data }: Run): boolean => data.at === 'home'
 
-/** Whether texts and not speeds decide the steps. Then the homes begin each round together. */
-export const hasShares = (run: Run): boolean => isPrivate(run) && run.data.shares !== 'speed'
-
 /** An update from one small batch gives its text away. One from more tokens than the model is wide is harder to read. */
 export const leastTokensOf = ({ data }: Run): number => data.leastTokens ?? 1_024
 

@@ -1,11 +1,11 @@
 // The schema of a run: every setting that defines it, with its unit, default and description.
 import * as z from 'zod'
 import { codecNames } from '../../base/codec-names.js'
+import { recipeKeys } from '../recipe/keys.js'
 import { adapterSchema } from './adapter-schema.js'
 import { dataSchema } from './data-schema.js'
 import { innerSchema } from './inner-schema.js'
 import { modelSchema } from './model-schema.js'
-import { recipeKeys } from './recipe-keys.js'
 import { stopSchema } from './stop-schema.js'
 import { count, decay, name, positive } from './values.js'
 

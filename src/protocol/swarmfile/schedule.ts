@@ -1,6 +1,5 @@
 // The number of tokens per local step, and the length of a run's learning-rate schedule.
-import type { Pass } from '../inner/passes.js'
-import { stepsOfPasses } from '../inner/passes.js'
+import { type Pass, stepsOfPasses } from '../recipe/epochs.js'
 import type { InnerConfig } from './inner-schema.js'
 import type { RunConfig } from './run-schema.js'
 

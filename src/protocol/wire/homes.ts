@@ -2,7 +2,7 @@
 import * as z from 'zod'
 import type { HomeLoss } from '../core/ledger/entries.js'
 import type { HomesTable } from '../core/messages.js'
-import type { HomeText } from '../outer/home-shares.js'
+import type { HomeText } from '../recipe/site-shares.js'
 import { maxHomes } from '../swarmfile/private.js'
 import { exactly, index, name, peerIdSchema, whole } from './fields.js'
 

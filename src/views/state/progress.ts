@@ -1,6 +1,6 @@
 // The progress of a run towards its stop rule, and what it is waiting for before it begins.
 
-import { passesOf } from '../../protocol/inner/passes.js'
+import { passesOf } from '../../protocol/recipe/epochs.js'
 import type { RecordOf } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { tokensPerStep } from '../../protocol/swarmfile/schedule.js'

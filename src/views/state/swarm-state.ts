@@ -1,6 +1,6 @@
 // The state of a swarm, as shown by every view. It is plain data of bounded size, because browsers get it as JSON.
 
-import type { Pass } from '../../protocol/inner/passes.js'
+import type { Pass } from '../../protocol/recipe/epochs.js'
 import type { RecordOf, RunRecord } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { type Answers, noAnswers } from './answers.js'

@@ -1,7 +1,6 @@
 // Says when a run will end, and again if that changes.
 
-import type { Pass } from '../../protocol/inner/passes.js'
-import { passesOf, stepsOfPasses } from '../../protocol/inner/passes.js'
+import { type Pass, passesOf, stepsOfPasses } from '../../protocol/recipe/epochs.js'
 import type { RecordOf } from '../../protocol/records.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
 import type { StopConfig } from '../../protocol/swarmfile/stop-schema.js'

@@ -1,6 +1,6 @@
 // The passes and weights of homes with texts of different sizes.
 import assert from 'node:assert/strict'
-import { homeWeight, quotasOf } from '../../../src/protocol/outer/home-shares.js'
+import { homeWeight, quotasOf } from '../../../src/protocol/recipe/site-shares.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 
 const run = runSchema.parse({ data: { at: 'home' } })

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { passIn, stopReason } from '../../../src/protocol/core/leading/stop.js'
-import { passesTogether } from '../../../src/protocol/inner/passes.js'
+import { passesTogether } from '../../../src/protocol/recipe/epochs.js'
 import { arrive, founder, leading, other } from './driven.js'
 
 describe('An end in passes', () => {

@@ -12,10 +12,10 @@ import {
   type RowSize,
   usedIn,
 } from '../../../src/protocol/inner/packed-row.js'
-import { passesOf, passOf } from '../../../src/protocol/inner/passes.js'
 import { readingOf } from '../../../src/protocol/inner/reading.js'
 import { withReplay } from '../../../src/protocol/inner/replay.js'
 import { fitRows, type RowPreferences } from '../../../src/protocol/inner/row-size.js'
+import { passesOf, passOf } from '../../../src/protocol/recipe/epochs.js'
 
 const asked = (ids: readonly number[]): number[] => ids.map((id) => -1 - id)
 const streamOf = (all: readonly (readonly number[])[]): Int32Array =>

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { sum } from '../../../src/base/statistics.js'
-import { batchShares, betasFor } from '../../../src/protocol/outer/recipe/global-batch.js'
-import { defaultSteps, tuningFor } from '../../../src/protocol/outer/recipe/tuning.js'
+import { batchShares, betasFor } from '../../../src/protocol/recipe/global-batch.js'
+import { defaultSteps, tuningFor } from '../../../src/protocol/recipe/tuning.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 
 const data = { fixed: 0.2, conversations: 8 }

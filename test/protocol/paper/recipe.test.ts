@@ -12,9 +12,9 @@ import {
   unread,
 } from '../../../src/protocol/inner/round-plan.js'
 import { initialState, optimizerFor, outerOptimizer } from '../../../src/protocol/outer/optimizer.js'
-import { horizonOf } from '../../../src/protocol/outer/recipe/horizon.js'
-import { type RunFacts, ratesBetween, tuningFor } from '../../../src/protocol/outer/recipe/tuning.js'
-import { machinesOf, sharesOf, weightOf } from '../../../src/protocol/outer/recipe/worker-weights.js'
+import { horizonOf } from '../../../src/protocol/recipe/horizon.js'
+import { type RunFacts, ratesBetween, tuningFor } from '../../../src/protocol/recipe/tuning.js'
+import { machinesOf, sharesOf, weightOf } from '../../../src/protocol/recipe/worker-weights.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { outerOptions } from './made.js'
 

@@ -1,7 +1,8 @@
 // `run.recipe` in a swarm file: what counts as set by the user, the inner optimizer, and what is refused.
+
 import assert from 'node:assert/strict'
+import { pacingOf } from '../../../src/protocol/recipe/pacing.js'
 import { parseSwarmFile } from '../../../src/protocol/swarmfile/parse.js'
-import { isTimed } from '../../../src/protocol/swarmfile/recipe.js'
 import { problemsWith, small } from './swarm-files.js'
 
 const runWith = (...set: string[]) => parseSwarmFile(small, 'test.yaml', ['run.recipe=auto', ...set]).run
@@ -32,7 +33,7 @@ describe('A swarm file with a recipe', () => {
     it(`takes ${method} for ${what}`, () => assert.equal(runWith(...set).inner.method, method))
 
   it('ends rounds at a time, unless the user asks for rounds of another kind', () => {
-    assert.deepEqual([runWith(), runWith('run.align=true')].map(isTimed), [true, true])
+    assert.deepEqual([runWith(), runWith('run.align=true')].map(pacingOf), ['timed', 'timed'])
     for (const set of [
       'run.align=false',
       'run.dylu=false',
@@ -40,7 +41,7 @@ describe('A swarm file with a recipe', () => {
       'run.grace=2',
       'run.roundsAhead=1',
     ])
-      assert.equal(isTimed(runWith(set)), false, set)
+      assert.equal(pacingOf(runWith(set)), set === 'run.grace=all' ? 'synchronous' : 'counted', set)
   })
 
   it('needs no shard for each peer', () => {

@@ -2,7 +2,7 @@
 // run, and the number of faults.
 
 import { outerOptimizerNames } from '../../../protocol/outer/optimizer.js'
-import { isTimed } from '../../../protocol/swarmfile/recipe.js'
+import { pacingOf } from '../../../protocol/recipe/pacing.js'
 import { type OuterConfig, type RunConfig, runSchema } from '../../../protocol/swarmfile/run-schema.js'
 import type { NetworkModel } from '../network.js'
 import type { Device } from '../peer.js'
@@ -139,7 +139,7 @@ function withRecipe(run: RunConfig): RunConfig {
   const outer = { ...run.outer, method: 'delayed-nesterov', activation: 0 }
   const timed = dice.chance(0.8) ? ({ dylu: true, grace: 'auto', roundsAhead: 0 } as const) : {}
   const chosen: RunConfig = { ...run, ...timed, outer, recipe: 'auto', given: [...given] }
-  if (!isTimed(chosen) || run.fragments !== undefined || !dice.chance(0.6)) return chosen
+  if (pacingOf(chosen) !== 'timed' || run.fragments !== undefined || !dice.chance(0.6)) return chosen
   // The shorter the schedule, the smaller the shares. With a batch of 2, most workers stand by.
   const sizes = { scheduleSteps: dice.whole(100, 400), batch: dice.pick([2, 8, 8]) }
   return { ...chosen, inner: { ...run.inner, ...sizes, split: dice.chance(0.8), overlap: dice.chance(0.8) } }

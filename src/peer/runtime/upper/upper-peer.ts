@@ -57,7 +57,7 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
   readonly #cluster: string
   #holder: SwarmPeer<Whole> | null = null
   #opened: OpenedStore<Whole> | null = null
-  #standing: Promise<void> | null = null
+  #replicaStarted: Promise<void> | null = null
   #speaker: Speaker | null = null
   #speaksAs: SpeakerClaim | null = null
   #closed = false
@@ -100,7 +100,7 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
   /** Called after every event of the cluster's swarm. */
   follow(before: PeerState, after: PeerState): void {
     const { replica } = after
-    if (replica !== null && isVoter(replica.configuration, this.#self)) void this.stand()
+    if (replica !== null && isVoter(replica.configuration, this.#self)) void this.startReplica()
     if (replica !== null && replica.ledger !== before.replica?.ledger)
       this.#speaker?.updateReplicas(idsOfReplicas(replica.ledger))
     for (const news of speakerActions(before, after)) {
@@ -124,9 +124,9 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
   }
 
   /** Starts holding the outer state. Further calls have no effect. */
-  stand(): Promise<void> {
-    this.#standing ??= this.#stand().catch(this.parts.holder.fail)
-    return this.#standing
+  startReplica(): Promise<void> {
+    this.#replicaStarted ??= this.#startReplica().catch(this.parts.holder.fail)
+    return this.#replicaStarted
   }
 
   /** This peer's user stops it. @param together whether the whole run stops */
@@ -150,7 +150,7 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
 
   /** Resolves once this peer's part there is over; at once if it has none or no end is in sight. */
   async ended(): Promise<PeerState | null> {
-    await this.#standing
+    await this.#replicaStarted
     const driver = this.#holder?.driver
     if (driver === undefined) return null
     if (driver.state.finishing !== null || driver.state.leaving) await driver.ended
@@ -160,7 +160,7 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
   async close(): Promise<void> {
     this.#closed = true
     this.#stopSpeaking()
-    await this.#standing
+    await this.#replicaStarted
     this.#holder?.driver.close()
   }
 
@@ -209,7 +209,7 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
 
   readonly serve: SwarmPeer<Whole>['serve'] = (name) => this.#holder?.serve(name) ?? Promise.resolve(null)
 
-  async #stand(): Promise<void> {
+  async #startReplica(): Promise<void> {
     const opened = await this.parts.open()
     if (opened === null || this.#closed) return
     this.#opened = opened

@@ -262,7 +262,7 @@ export function startNextStep(ctx: StepContext): void {
 export function fetchSnapshot(ctx: StepContext, version: Version, stateDigest: Hash): void {
   const { now } = ctx.state.worker
   change(ctx, { installing: true })
-  if (now.phase === 'fetching') changeWorker(ctx, { now: { ...now, requestedStop: false } })
+  if (now.phase === 'fetching') changeWorker(ctx, { now: { ...now, isBaseRequested: false } })
   const { leader } = ctx.state
   const donors = leader === null ? donorsOf(ctx, null) : [leader]
   const least = ctx.state.replica?.base.index ?? 0

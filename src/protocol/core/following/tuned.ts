@@ -1,9 +1,9 @@
 // How a peer follows the choices of the run's recipe, and tells its user about them.
 
 import { isCutShort } from '../../inner/round-plan.js'
+import { pacingOf } from '../../recipe/pacing.js'
 import { isLoop } from '../../swarmfile/external.js'
-import { isTimed } from '../../swarmfile/recipe.js'
-import { tunesOuter } from '../leading/recipe.js'
+import { tunesOuter } from '../leading/tuning.js'
 import type { EntryOf } from '../ledger/entries.js'
 import type { Tuned } from '../reports.js'
 import type { PeerState } from '../state.js'
@@ -18,7 +18,7 @@ export function tunedOf({ replica, setup: { run } }: PeerState): Tuned | null {
     method: isLoop(run) ? 'loop' : run.inner.method,
     innerRate,
     localSteps,
-    isTimed: isTimed(run),
+    isTimed: pacingOf(run) === 'timed',
     ...(tunesOuter(run) && { outer: { rate, momentum, bufferSize } }),
     validateEvery,
     reason,

@@ -3,7 +3,7 @@
 
 import { type AssignmentId, indexOf, type Version } from '../../../base/ids.js'
 import { maxSteps } from '../../inner/round-plan.js'
-import { leastSteps } from '../../outer/home-shares.js'
+import { leastSteps } from '../../recipe/site-shares.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import {
   endApart,
@@ -115,7 +115,7 @@ function startNextRound(ctx: StepContext): void {
   if (now.phase !== 'idle' || assignment === undefined) return
   if (assignment.after === null && unsettled(ctx.state).length > 0) return
   changeWorker(ctx, {
-    now: { phase: 'fetching', assignment, requestedStop: false },
+    now: { phase: 'fetching', assignment, isBaseRequested: false },
     ahead: rest,
     inCrowd: assignment.inCrowd === true,
   })
@@ -144,7 +144,7 @@ export function startIfHeld(ctx: StepContext): boolean {
  */
 export function getBaseVersion(ctx: StepContext): void {
   const { worker, replica, installing, joined, lead } = ctx.state
-  if (worker.now.phase !== 'fetching' || worker.now.requestedStop || startIfHeld(ctx)) return
+  if (worker.now.phase !== 'fetching' || worker.now.isBaseRequested || startIfHeld(ctx)) return
   const { assignment } = worker.now
   if (!joined && lead === null && assignment.after === null) return
   const isHealing = replica !== null && replica.healing !== null
@@ -157,7 +157,7 @@ export function getBaseVersion(ctx: StepContext): void {
   const donors = donorsOf(ctx, null)
   if (donors.length === 0 && assignment.after === null)
     return onThetaFailed(ctx, version, 'no other peer is available that might hold it')
-  changeWorker(ctx, { now: { ...worker.now, requestedStop: true } })
+  changeWorker(ctx, { now: { ...worker.now, isBaseRequested: true } })
   emit(ctx, {
     type: 'fetch-theta',
     version,

@@ -1,9 +1,17 @@
 // Where the homes of a private run stand by the ledger: who owes steps, who is waited for, and how far the run is.
+
 import type { PeerId } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
-import type { Pass } from '../../inner/passes.js'
-import { levelOf, owes, type Quota, quotasOf, sharesOfLargest, stepsOfHome } from '../../outer/home-shares.js'
-import { hasShares } from '../../swarmfile/private.js'
+import type { Pass } from '../../recipe/epochs.js'
+import { pacingOf } from '../../recipe/pacing.js'
+import {
+  levelOf,
+  owes,
+  type Quota,
+  quotasOf,
+  sharesOfLargest,
+  stepsOfHome,
+} from '../../recipe/site-shares.js'
 import { failuresInARow } from '../deadlines.js'
 import type { HomeState, LedgerState, Member } from '../ledger/ledger.js'
 import type { PeerSetup } from '../state.js'
@@ -37,7 +45,7 @@ export function standingOf(ledger: LedgerState, { run, stop }: PeerSetup): Stand
 }
 
 /** Homes that fell silent before they were through. A run that counts passes does not end without them. */
-export const sleepers = ({ homes, passes }: Standing): Standing['homes'] =>
+export const unreachableSites = ({ homes, passes }: Standing): Standing['homes'] =>
   Number.isFinite(passes) ? homes.filter((home) => !home.present && !home.left && owes(home, passes)) : []
 
 /** A pass of such a length that the run's steps reach its end when the last present home is through. */
@@ -45,7 +53,7 @@ export function passOfHomes(ledger: LedgerState, setup: PeerSetup): Pass | undef
   const { present, auto, passes, level } = standingOf(ledger, setup)
   if (present.length === 0) return undefined
   const steps = sum(present.map(({ size }) => size))
-  if (!Number.isFinite(passes) || !hasShares(setup.run)) return { steps, auto }
+  if (!Number.isFinite(passes) || pacingOf(setup.run) !== 'quotas') return { steps, auto }
   const left = level === null ? 0 : Math.ceil((passes - level) * steps)
   return { steps: (ledger.steps + left - 0.5) / passes, auto }
 }

@@ -1,8 +1,9 @@
 // The leader of a private run tells all members how each home is doing, as workers have no ledger to look it up in.
 
 import { sum } from '../../../base/statistics.js'
-import { neededSteps, usualHomeSteps } from '../../outer/home-shares.js'
-import { hasShares, isPrivate, maxHomes } from '../../swarmfile/private.js'
+import { pacingOf } from '../../recipe/pacing.js'
+import { neededSteps, usualHomeSteps } from '../../recipe/site-shares.js'
+import { isPrivate, maxHomes } from '../../swarmfile/private.js'
 import type { LeaderState } from '../leader-state.js'
 import { presentMembers } from '../ledger/ledger.js'
 import type { HomesTable } from '../messages.js'
@@ -10,7 +11,7 @@ import type { PeerSetup } from '../state.js'
 import { changeLead, report, type StepContext, send } from '../step-context.js'
 import { latestLossOf } from './losses.js'
 import { onHomesTable } from './own-loss.js'
-import { sleepers, standingOf } from './standing.js'
+import { standingOf, unreachableSites } from './standing.js'
 
 function tableOf(lead: LeaderState, setup: PeerSetup): Pick<HomesTable, 'homes' | 'awaited'> {
   const { head } = lead
@@ -29,9 +30,9 @@ function tableOf(lead: LeaderState, setup: PeerSetup): Pick<HomesTable, 'homes' 
       loss: latest?.loss ?? home.loss ?? null,
     }
   })
-  const isThrough = hasShares(setup.run) && level === null && head.finished === null
+  const isThrough = pacingOf(setup.run) === 'quotas' && level === null && head.finished === null
   const missing = head.window === 0 ? setup.run.startPeers - present.length : 0
-  const names = isThrough ? sleepers(standing).map(({ name }) => name) : []
+  const names = isThrough ? unreachableSites(standing).map(({ name }) => name) : []
   return { homes: rows, awaited: missing > 0 ? missing : names.length > 0 ? names.slice(0, maxHomes) : null }
 }
 
@@ -51,7 +52,8 @@ export function tellHomes(ctx: StepContext): void {
 
 /** A home is gone, and nobody else can train on its text. */
 export function warnOfAbsence(ctx: StepContext, name: string): void {
-  const amends = hasShares(ctx.state.setup.run) ? ' It makes up for its steps when it is back.' : ''
+  const amends =
+    pacingOf(ctx.state.setup.run) === 'quotas' ? ' It makes up for its steps when it is back.' : ''
   const message = `While ${name} is away, the model does not learn its text, and forgets some of it.${amends}`
   report(ctx, { type: 'warning', message })
 }

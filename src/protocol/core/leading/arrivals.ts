@@ -20,9 +20,9 @@ import { fail, onRoundSettled } from './assigning.js'
 import { implausible, movedBy } from './plausible.js'
 import { holdsLease, nameOf, propose, sendEntries } from './proposals.js'
 import { laterTransfersOf } from './quick-join.js'
-import { outerStepFor } from './recipe.js'
 import { revokeIfBroken } from './revoking.js'
 import { stopIfDue } from './stop.js'
+import { outerStepFor } from './tuning.js'
 import { findingOn, isProbing } from './watching.js'
 
 /** Most contributions kept without a verdict. Usually there is one per worker. */

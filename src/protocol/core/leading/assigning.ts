@@ -6,9 +6,9 @@ import { entriesOf } from '../../../base/records.js'
 import { sum } from '../../../base/statistics.js'
 import { fragmentCount } from '../../outer/fragments.js'
 import { draw, probabilities } from '../../outer/shard-sampling.js'
+import { pacingOf, waitsForAll } from '../../recipe/pacing.js'
 import { isExternal } from '../../swarmfile/external.js'
 import { isPrivate } from '../../swarmfile/private.js'
-import { isSynchronous } from '../../swarmfile/recipe.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import { giveTurnIfDue } from '../apart/merge-turns.js'
 import {
@@ -45,10 +45,10 @@ import {
   windowMs,
 } from './planning.js'
 import { holdsLease, propose } from './proposals.js'
-import { tuneIfDue } from './recipe.js'
 import { expectedEnd, overheadsOf, speedOf, speedsMeasured } from './round-times.js'
 import { awaitsLoneRound, splitIfDue } from './splitting.js'
 import { isWindingUp, stopIfDue } from './stop.js'
+import { tuneIfDue } from './tuning.js'
 import { keepBaseIfSuspect } from './watching.js'
 
 /** Failures in a row to allow while an absent worker may return. With their pauses, about ten minutes. */
@@ -77,7 +77,7 @@ export function addIdleWorker(ctx: StepContext, worker: PeerId): void {
   if (member?.present !== true || member.role === 'holder' || openAssignmentsOf(lead.head, worker).length > 0)
     return
   if (standsBy(member)) return
-  const isAtOnce = lead.window === null && !isSynchronous(ctx.state.setup.run)
+  const isAtOnce = lead.window === null && !waitsForAll(pacingOf(ctx.state.setup.run))
   changeLead(ctx, { idle: [...lead.idle, worker], closing: lead.closing || isAtOnce })
   assignIfDue(ctx)
 }

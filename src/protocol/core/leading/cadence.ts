@@ -4,10 +4,10 @@
 import type { PeerId } from '../../../base/ids.js'
 import { lateShare, stepsIn } from '../../inner/round-plan.js'
 import { shareOfAlignedRound } from '../../outer/grace.js'
-import { leastBusy } from '../../outer/recipe/worker-weights.js'
+import { leastBusy } from '../../recipe/worker-weights.js'
 import type { Cadence, LeaderState } from '../leader-state.js'
-import { overheadOf } from './recipe.js'
 import { fastestOf, speedOf } from './round-times.js'
+import { overheadOf } from './tuning.js'
 
 /** Whether a round of the current window is still out. */
 export const isAnyDue = ({ head }: LeaderState): boolean =>

@@ -1,11 +1,11 @@
 // What a round is to be: how many steps, on which data and, in a run with a recipe, at which rates and until when.
 
 import type { PeerId } from '../../../base/ids.js'
-import { leastSteps } from '../../outer/home-shares.js'
-import { betasFor } from '../../outer/recipe/global-batch.js'
+import { isChosen } from '../../recipe/choices.js'
+import { betasFor } from '../../recipe/global-batch.js'
+import { hasWindows, pacingOf } from '../../recipe/pacing.js'
+import { leastSteps } from '../../recipe/site-shares.js'
 import { isLoop } from '../../swarmfile/external.js'
-import { hasShares } from '../../swarmfile/private.js'
-import { hasWindows, isChosen, isTimed } from '../../swarmfile/recipe.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import { askForLoss } from '../homes/losses.js'
 import { stepsOfHomes } from '../homes/standing.js'
@@ -21,9 +21,9 @@ import {
 } from '../ledger/ledger.js'
 import { changeLead, type StepContext } from '../step-context.js'
 import { isAnyDue, roundUntil, runningCadence, waitMs } from './cadence.js'
-import { beatMs, type Outlook, outlookOf, progressFor, ratesFor, stepsNow } from './recipe.js'
 import { fastestOf, graceOf, type Pace, paceOf, stepsFor } from './round-times.js'
 import { timeLimitOf } from './stop.js'
+import { beatMs, progressFor, ratesFor, type ScheduleState, scheduleState, stepsNow } from './tuning.js'
 
 /** What rounds that start together have in common. */
 export interface Conditions extends Pace {
@@ -33,53 +33,58 @@ export interface Conditions extends Pace {
   /** The steps of each home, if the texts decide them. One without any rests. */
   readonly ofHomes?: ReadonlyMap<PeerId, number>
   /** Null without a recipe. */
-  readonly outlook: Outlook | null
+  readonly schedule: ScheduleState | null
 }
 
 /** The run with the recipe's choices in place of the defaults. */
-function effectiveGenesis(run: RunConfig, { head: { tuned } }: LeaderState): RunConfig {
+function tunedConfig(run: RunConfig, { head: { tuned } }: LeaderState): RunConfig {
   if (tuned === undefined) return run
   return { ...run, localSteps: tuned.tuning.localSteps, align: isChosen(run, 'align') || run.align }
 }
 
 /** How long the window that opens now stays open. */
 export const windowMs = (lead: LeaderState, run: RunConfig, at: number): number =>
-  hasShares(run)
+  pacingOf(run) === 'quotas'
     ? Number.POSITIVE_INFINITY
     : lead.cadence === null
-      ? graceOf(lead, effectiveGenesis(run, lead))
+      ? graceOf(lead, tunedConfig(run, lead))
       : waitMs(lead.cadence, at, run.inner.overlap)
 
 /** Whether rounds of the current window are still out; null if a window does not wait for its own rounds. */
 export const isWindowAwaited = (lead: LeaderState, run: RunConfig): boolean | null =>
-  hasWindows(run) ? isAnyDue(lead) : null
+  hasWindows(pacingOf(run)) ? isAnyDue(lead) : null
 
 /** The conditions for the rounds that these workers start now. If they are the first of a window, it sets the beat. */
 export function beginRounds(ctx: StepContext, lead: LeaderState, workers: readonly PeerId[]): Conditions {
   const { run } = ctx.state.setup
   const { head } = lead
   const fastest = fastestOf(head)
-  const outlook = outlookOf(ctx, lead)
+  const schedule = scheduleState(ctx, lead)
   const running = runningCadence(lead, ctx.at)
   if (running !== null)
-    return { fastest, ends: null, outlook, window: head.window, localSteps: running.steps }
+    return { fastest, ends: null, schedule, window: head.window, localSteps: running.steps }
   const localSteps = head.tuned === undefined ? run.localSteps : stepsNow(ctx, lead, head.tuned.tuning)
-  if (hasShares(run)) {
+  if (pacingOf(run) === 'quotas') {
     const ofHomes = stepsOfHomes(head, ctx.state.setup, localSteps)
-    return { fastest, ends: null, outlook, window: head.window + 1, localSteps, ofHomes }
+    return { fastest, ends: null, schedule, window: head.window + 1, localSteps, ofHomes }
   }
-  if (isTimed(run) && fastest !== null) {
+  if (pacingOf(run) === 'timed' && fastest !== null) {
     const everyMs = beatMs(lead, run, (1000 * localSteps) / fastest)
     changeLead(ctx, { cadence: { dueAt: ctx.at + everyMs, everyMs, steps: localSteps } })
   }
-  const pace = paceOf(lead, { ...effectiveGenesis(run, lead), localSteps }, workers, ctx.at)
-  return { ...pace, outlook, window: head.window + 1, localSteps }
+  const pace = paceOf(lead, { ...tunedConfig(run, lead), localSteps }, workers, ctx.at)
+  return { ...pace, schedule, window: head.window + 1, localSteps }
 }
 
 /** The conditions for rounds that are assigned in advance. */
 export const conditionsAhead = (ctx: StepContext, lead: LeaderState): Conditions => ({
-  ...{ fastest: fastestOf(lead.head), ends: null, outlook: outlookOf(ctx, lead), window: lead.head.window },
-  localSteps: effectiveGenesis(ctx.state.setup.run, lead).localSteps,
+  ...{
+    fastest: fastestOf(lead.head),
+    ends: null,
+    schedule: scheduleState(ctx, lead),
+    window: lead.head.window,
+  },
+  localSteps: tunedConfig(ctx.state.setup.run, lead).localSteps,
 })
 
 /** A round that ends at a time gets data for this many times its expected steps. */
@@ -94,7 +99,7 @@ export function planRound(
 ): Pick<Assignment, 'position' | 'steps' | 'plan'> {
   const { run } = ctx.state.setup
   const { head, cadence } = lead
-  const { localSteps, window, outlook } = conditions
+  const { localSteps, window, schedule } = conditions
   const member = head.members[worker]
   const text = member.home?.text
   const shard = shardOf(head, { worker, shard: shardIndex })
@@ -102,15 +107,15 @@ export function planRound(
     conditions.ofHomes?.get(worker) ??
     Math.max(
       text === undefined ? 0 : leastSteps(text, run),
-      stepsFor(lead, { ...effectiveGenesis(run, lead), localSteps }, worker, conditions),
+      stepsFor(lead, { ...tunedConfig(run, lead), localSteps }, worker, conditions),
     )
-  if (outlook === null) return nextInterval(shard, counted)
+  if (schedule === null) return nextInterval(shard, counted)
   // A lone worker counts its steps, so that a seed gives the same model whatever the clock says.
   const isAlone = presentWorkers(head).length === 1 && timeLimitOf(ctx) === null
   const timed =
     cadence === null || isAlone ? null : roundUntil(cadence, lead, worker, ctx.at, member.ahead !== undefined)
   const limit = isChosen(run, 'localSteps') ? Number.POSITIVE_INFINITY : localSteps
-  const expected = timed?.steps ?? (isTimed(run) ? localSteps : counted)
+  const expected = timed?.steps ?? (pacingOf(run) === 'timed' ? localSteps : counted)
   const most = timed === null ? expected : Math.min(limit, Math.ceil(reserve * expected))
   const steps = Math.min(expected, most)
   const ahead = run.inner.overlap && timed !== null && presentWorkers(head).length > 1 ? most - 1 : 0
@@ -122,7 +127,7 @@ export function planRound(
     : []
   const batchShare = member.batch?.share ?? 1
   const intervals = nextIntervals(shard, most + ahead, batchShare, { own: begunBy(member), others })
-  const { split } = outlook.tuning
+  const { split } = schedule.tuning
   const before = openAssignmentsOf(head, worker).length
   const span = timed?.span ?? localSteps
   return {
@@ -130,14 +135,14 @@ export function planRound(
     steps,
     plan: {
       intervals,
-      rates: ratesFor(ctx.state.setup, head, outlook, span, before, text),
-      ...(isLoop(run) && progressFor(outlook, span, before)),
+      rates: ratesFor(ctx.state.setup, head, schedule, span, before, text),
+      ...(isLoop(run) && progressFor(schedule, span, before)),
       share: steps / localSteps,
       ...(batchShare < 1 && { batch: member.batch }),
       ...(split && { adamw: { ...betasFor(run, batchShare), weightDecay: split.weightDecay } }),
       ...(ahead > 0 && { ahead }),
       ...(timed !== null && { forMs: timed.forMs }),
-      ...(hasWindows(run) && (timed?.isDue ?? true) && { window }),
+      ...(hasWindows(pacingOf(run)) && (timed?.isDue ?? true) && { window }),
       ...(text !== undefined && askForLoss(ctx, worker, head.version) && { validates: true }),
     },
   }

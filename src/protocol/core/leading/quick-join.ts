@@ -4,8 +4,8 @@ import { downlinkOf } from '../../swarmfile/downlink.js'
 import type { LeaderState } from '../leader-state.js'
 import { type Member, mostSteps, standsBy } from '../ledger/ledger.js'
 import type { PeerSetup } from '../state.js'
-import { overheadOf, pauseOf } from './recipe.js'
 import { fastestOf, speedOf } from './round-times.js'
+import { overheadOf, pauseOf } from './tuning.js'
 
 /** The snapshot of a smaller model arrives within ten seconds at 10 Mbit/s. */
 const leastParameters = 1e6

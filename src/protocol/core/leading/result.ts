@@ -2,8 +2,8 @@
 // the end.
 
 import type { PeerId } from '../../../base/ids.js'
+import { isFineTune } from '../../recipe/choices.js'
 import { isPrivate } from '../../swarmfile/private.js'
-import { isFineTune } from '../../swarmfile/recipe.js'
 import { isSavingResult } from '../following/saving-best.js'
 import { meanLoss } from '../homes/losses.js'
 import { type Best, isOverfitting, minExamples, patience } from '../ledger/best.js'

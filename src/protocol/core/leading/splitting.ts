@@ -2,13 +2,13 @@
 
 import { median } from '../../../base/statistics.js'
 import { isCutShort } from '../../inner/round-plan.js'
-import { batchShares, soonestTeam } from '../../outer/recipe/global-batch.js'
-import { transferShare } from '../../outer/recipe/tuning.js'
+import { batchShares, soonestTeam } from '../../recipe/global-batch.js'
+import { transferShare } from '../../recipe/tuning.js'
 import { keepsFailing, type Member, openAssignmentsOf, presentMembers, standsBy } from '../ledger/ledger.js'
 import { changeLead, type StepContext } from '../step-context.js'
 import { propose } from './proposals.js'
-import { batchesInRun, pauseOf } from './recipe.js'
 import { wholeSpeedOf } from './round-times.js'
+import { batchesInRun, pauseOf } from './tuning.js'
 
 /** Speeds waver. Shares follow only changes by this factor, and a worker keeps its place against one this much faster. */
 const tolerance = 1.25

@@ -2,14 +2,13 @@
 // ledger, so that every leader applies the same ones.
 
 import type { PeerId } from '../../../base/ids.js'
-import type { Pass } from '../../inner/passes.js'
-import { passesOf, passesTogether, stepsOfPasses } from '../../inner/passes.js'
+import { type Pass, passesOf, passesTogether, stepsOfPasses } from '../../recipe/epochs.js'
+import { pacingOf, waitsForAll } from '../../recipe/pacing.js'
 import { canonicalJson } from '../../swarmfile/canonical-json.js'
-import { hasShares, isPrivate } from '../../swarmfile/private.js'
-import { isSynchronous } from '../../swarmfile/recipe.js'
+import { isPrivate } from '../../swarmfile/private.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import { awaitsMerges } from '../apart/merge-turns.js'
-import { passOfHomes, sleepers, standingOf, tokensPerHomeStep } from '../homes/standing.js'
+import { passOfHomes, standingOf, tokensPerHomeStep, unreachableSites } from '../homes/standing.js'
 import { type LedgerState, mostSteps, presentWorkers } from '../ledger/ledger.js'
 import type { AskLimit } from '../messages.js'
 import type { PeerState } from '../state.js'
@@ -24,7 +23,7 @@ export function stopIfDue(ctx: StepContext): void {
   // An earlier leader had ended the run, but was lost before it had summed it up.
   const { finishing } = ctx.state
   if (finishing !== null) return propose(ctx, { kind: 'finish', reason: finishing.reason, ok: finishing.ok })
-  if (isSynchronous(setup.run) && isHalfApplied(lead.head)) return
+  if (waitsForAll(pacingOf(setup.run)) && isHalfApplied(lead.head)) return
   const reason = limitReached(ctx)
   if (reason === null || awaitsMerges(ctx)) return
   const elected = { ...ctx, at: lead.since, date: ctx.date - (ctx.at - lead.since) }
@@ -41,7 +40,8 @@ export const isWindingUp = (ctx: StepContext): boolean => limitReached(ctx) !== 
 function limitReached(ctx: StepContext): string | null {
   const { lead, setup, beganAt } = ctx.state
   if (lead === null) return null
-  const awaitsHome = hasShares(setup.run) && sleepers(standingOf(lead.head, setup)).length > 0
+  const awaitsHome =
+    pacingOf(setup.run) === 'quotas' && unreachableSites(standingOf(lead.head, setup)).length > 0
   const reached = stopReason(ruleOf(ctx), {
     ledger: lead.head,
     tokensPerStep: tokensPerStepIn(ctx.state),

@@ -1,6 +1,6 @@
 // What the entries of a private run change about its homes.
 import type { PeerId } from '../../../base/ids.js'
-import type { HomeText } from '../../outer/home-shares.js'
+import type { HomeText } from '../../recipe/site-shares.js'
 import type { ApplyEntry, HomeLoss } from './entries.js'
 import type { HomeState, LedgerState } from './ledger.js'
 import { stepsBeyond } from './stints.js'

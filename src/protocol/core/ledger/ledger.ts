@@ -4,7 +4,7 @@
 import type { AssignmentId, Epoch, Index, PeerId, Term, Version } from '../../../base/ids.js'
 import { memoized } from '../../../base/memoized.js'
 import { type BatchShare, firstSteps, type Interval, outside } from '../../inner/round-plan.js'
-import type { Home } from '../../outer/home-shares.js'
+import type { Home } from '../../recipe/site-shares.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import type { Best } from './best.js'
 import type { Assignment, HomeLoss, InvitationUsed, Role, TuneEntry, UpperRound, Verdict } from './entries.js'

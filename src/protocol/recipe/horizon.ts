@@ -1,8 +1,8 @@
 // How far a run is and how much of it is left, by whichever limit will end it first.
-import type { Pass } from '../../inner/passes.js'
-import { stepsOfPasses } from '../../inner/passes.js'
-import type { RunConfig } from '../../swarmfile/run-schema.js'
-import type { StopConfig } from '../../swarmfile/stop-schema.js'
+
+import type { RunConfig } from '../swarmfile/run-schema.js'
+import type { StopConfig } from '../swarmfile/stop-schema.js'
+import { type Pass, stepsOfPasses } from './epochs.js'
 
 /** Where a run stands. */
 export interface RunPosition {

@@ -1,7 +1,7 @@
 // Why the recipe chose what it did, in words.
 
-import { isLoop } from '../../swarmfile/external.js'
-import { hasShares } from '../../swarmfile/private.js'
+import { isLoop } from '../swarmfile/external.js'
+import { pacingOf } from './pacing.js'
 import { lengthOf, type RunFacts, type Tuning } from './tuning.js'
 import { machinesOf, sharesOf } from './worker-weights.js'
 
@@ -11,9 +11,8 @@ export function reasonFor({ localSteps, split, epochFactor }: Tuning, facts: Run
   const late = shares.filter((share) => share === 0).length
   const length = Number(lengthOf(horizon, localSteps).toPrecision(2))
   const { given = [] } = run
-  const [many, foremost, one] = hasShares(run)
-    ? ['texts', 'largest', 'text']
-    : ['workers', 'fastest', 'machine']
+  const [many, foremost, one] =
+    pacingOf(run) === 'quotas' ? ['texts', 'largest', 'text'] : ['workers', 'fastest', 'machine']
   const start = isWarm ? 'from a model with nothing to forget' : 'from scratch'
   return [
     workers.length <= 1

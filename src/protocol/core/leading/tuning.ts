@@ -5,10 +5,12 @@ import type { PeerId } from '../../../base/ids.js'
 import { memoized } from '../../../base/memoized.js'
 import { median, sum } from '../../../base/statistics.js'
 import { isCutShort, type Rates, type RoundPlan } from '../../inner/round-plan.js'
-import { type HomeText, homeWeight, sharesOfLargest } from '../../outer/home-shares.js'
-import { type Horizon, horizonOf, roundsLeft } from '../../outer/recipe/horizon.js'
-import { reasonFor } from '../../outer/recipe/reasons.js'
-import { contributingMs, outerStepMs } from '../../outer/recipe/round-costs.js'
+import { isChosen } from '../../recipe/choices.js'
+import { type Horizon, horizonOf, roundsLeft } from '../../recipe/horizon.js'
+import { hasWindows, pacingOf } from '../../recipe/pacing.js'
+import { reasonFor } from '../../recipe/reasons.js'
+import { contributingMs, outerStepMs } from '../../recipe/round-costs.js'
+import { type HomeText, homeWeight, sharesOfLargest } from '../../recipe/site-shares.js'
 import {
   defaultSteps,
   differ,
@@ -18,16 +20,8 @@ import {
   type Tuning,
   transferShare,
   tuningFor,
-} from '../../outer/recipe/tuning.js'
-import {
-  batchesOf,
-  type Measured,
-  sharesOf,
-  weightByTokens,
-  weightOf,
-} from '../../outer/recipe/worker-weights.js'
-import { hasShares } from '../../swarmfile/private.js'
-import { hasWindows, isChosen, isTimed } from '../../swarmfile/recipe.js'
+} from '../../recipe/tuning.js'
+import { batchesOf, type Measured, sharesOf, weightByTokens, weightOf } from '../../recipe/worker-weights.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import { standingOf } from '../homes/standing.js'
 import type { LeaderState } from '../leader-state.js'
@@ -44,7 +38,7 @@ export function tuneIfDue(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   if (lead === null || setup.run.recipe === undefined) return
   const { realParameters = setup.parameters } = setup
-  const speed = pacemaker(lead, setup)
+  const speed = limitingSpeed(lead, setup)
   const workers = measured(lead, setup)
   const facts = {
     ...setup,
@@ -75,25 +69,25 @@ function isDue({ tuned, window }: LedgerState, tuning: Tuning): boolean {
 /** Only rounds that end at a time lose steps to a line. */
 function measured(lead: LeaderState, setup: PeerSetup, workers = presentWorkers(lead.head)): Measured[] {
   const { run } = setup
-  if (hasShares(run))
+  if (pacingOf(run) === 'quotas')
     return sharesOfLargest(standingOf(lead.head, setup).present).map((speed) => ({ speed, overhead: 0 }))
   const fastest = fastestOf(lead.head)
   const pauseMs = pauseOf(lead)
   // Counted rounds have H steps at most.
-  const most = isTimed(run) && isChosen(run, 'localSteps') ? Number.POSITIVE_INFINITY : 1
+  const most = pacingOf(run) === 'timed' && isChosen(run, 'localSteps') ? Number.POSITIVE_INFINITY : 1
   // The others have taken over the part of a split batch that does not arrive.
   const delivering = run.inner.split ? workers.filter((member) => !keepsFailing(member)) : workers
   return (delivering.length > 0 ? delivering : workers).map((member) => ({
     speed: run.dylu ? Math.min(most, speedShare(member, fastest)) : 1,
-    overhead: isTimed(run) ? inSteps(overheadOf(lead, member.id) - pauseMs, fastest) : 0,
+    overhead: pacingOf(run) === 'timed' ? inSteps(overheadOf(lead, member.id) - pauseMs, fastest) : 0,
     overlaps: run.inner.overlap,
     batch: member.batch?.share,
   }))
 }
 
 /** Steps per second at which a round of H steps passes: those of the fastest worker, unless all wait for a home. */
-function pacemaker({ head }: LeaderState, setup: PeerSetup): number | null {
-  if (!hasShares(setup.run)) return fastestOf(head)
+function limitingSpeed({ head }: LeaderState, setup: PeerSetup): number | null {
+  if (pacingOf(setup.run) !== 'quotas') return fastestOf(head)
   const { present } = standingOf(head, setup)
   const paces = sharesOfLargest(present).map((share, i) => (speedOf(present[i]) ?? Infinity) / share)
   return paces.some(Number.isFinite) ? Math.min(...paces) : null
@@ -135,7 +129,7 @@ export function batchesInRun(ctx: StepContext, lead: LeaderState): number {
 function horizonAt(ctx: StepContext, lead: LeaderState, steps: number): Horizon | null {
   const { setup } = ctx.state
   const workers = measured(lead, setup)
-  const fastest = pacemaker(lead, setup)
+  const fastest = limitingSpeed(lead, setup)
   return horizonOf(
     setup.run,
     ruleOf(ctx),
@@ -164,7 +158,7 @@ export function stepsNow(ctx: StepContext, lead: LeaderState, { localSteps }: Tu
   if (horizon === null || horizon.by === 'versions' || run.inner.scheduleSteps !== undefined)
     return localSteps
   const left = roundsLeft(horizon)
-  const pause = inSteps(pauseOf(lead), pacemaker(lead, ctx.state.setup))
+  const pause = inSteps(pauseOf(lead), limitingSpeed(lead, ctx.state.setup))
   const steps =
     horizon.by === 'time'
       ? Math.floor(left * (1 - margin) * (localSteps + pause) - pause)
@@ -173,12 +167,12 @@ export function stepsNow(ctx: StepContext, lead: LeaderState, { localSteps }: Tu
 }
 
 /** Where the run stands when rounds begin. It takes a look at every worker, so those that begin together share it. */
-export interface Outlook {
+export interface ScheduleState {
   readonly tuning: Tuning
   readonly horizon: Horizon | null
 }
 
-export function outlookOf(ctx: StepContext, lead: LeaderState): Outlook | null {
+export function scheduleState(ctx: StepContext, lead: LeaderState): ScheduleState | null {
   const tuning = lead.head.tuned?.tuning
   return tuning === undefined ? null : { tuning, horizon: horizonAt(ctx, lead, tuning.localSteps) }
 }
@@ -193,7 +187,7 @@ export function outlookOf(ctx: StepContext, lead: LeaderState): Outlook | null {
 export function ratesFor(
   setup: PeerSetup,
   head: LedgerState,
-  { tuning, horizon }: Outlook,
+  { tuning, horizon }: ScheduleState,
   span: number,
   before: number,
   text?: HomeText,
@@ -209,7 +203,7 @@ export function ratesFor(
 
 /** How far the run is during a round, for a loop's own schedule; empty if no end is in sight. See `ratesFor`. */
 export function progressFor(
-  { tuning, horizon }: Outlook,
+  { tuning, horizon }: ScheduleState,
   span: number,
   before: number,
 ): Pick<RoundPlan, 'progress'> {
@@ -259,10 +253,11 @@ export function outerStepFor(
     : weightOf(plan.share, shares)
   // Those who cannot keep the beat are not among the weights of a round, so together they count as one worker.
   const offBeat = plan.window === undefined ? shares.filter((share) => share === 0).length : 0
-  const weight = hasShares(setup.run)
-    ? weightOfHome(lead, setup, worker)
-    : inRound / Math.max(1, offBeat) / (1 + roundsLate)
-  if (!hasWindows(setup.run)) return { weight, tuned: byCount }
+  const weight =
+    pacingOf(setup.run) === 'quotas'
+      ? weightOfHome(lead, setup, worker)
+      : inRound / Math.max(1, offBeat) / (1 + roundsLate)
+  if (!hasWindows(pacingOf(setup.run))) return { weight, tuned: byCount }
   // A suspect's contribution may never count, so the step of momentum does not wait for it.
   const isAwaited = (other: Assignment) =>
     other.id !== id && other.plan?.window === plan.window && !lead.watch.suspects.includes(other.worker)

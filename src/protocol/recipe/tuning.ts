@@ -1,15 +1,16 @@
 // The recipe: the settings that a person would tune, from what the leader knows. docs/limits.md says how its
 // constants were found.
 
-import { sum } from '../../../base/statistics.js'
-import { sizesOf } from '../../inner/muon-work.js'
-import { isExternal } from '../../swarmfile/external.js'
-import { hasShares, isPrivate } from '../../swarmfile/private.js'
-import { isChosen } from '../../swarmfile/recipe.js'
-import type { RunConfig } from '../../swarmfile/run-schema.js'
-import type { HomeText } from '../home-shares.js'
+import { sum } from '../../base/statistics.js'
+import { sizesOf } from '../inner/muon-work.js'
+import { isExternal } from '../swarmfile/external.js'
+import { isPrivate } from '../swarmfile/private.js'
+import type { RunConfig } from '../swarmfile/run-schema.js'
+import { isChosen } from './choices.js'
 import { epochFactorFor, fewestSteps, leastRounds } from './global-batch.js'
 import type { Horizon } from './horizon.js'
+import { pacingOf } from './pacing.js'
+import type { HomeText } from './site-shares.js'
 import { batchesOf, type Measured, machinesOf, sharesOf } from './worker-weights.js'
 
 /** The settings in force. Those that the user gave are repeated here. */
@@ -153,7 +154,9 @@ function roundSteps(facts: RunFacts): number {
   const isAlone = workers.length <= 1
   const usualFewest = isAlone ? defaultSteps : minSteps
   const ofPasses =
-    hasShares(run) && !isAlone ? Math.min(minSteps, Math.ceil(length / minOfHomes)) : roundOfPasses(length)
+    pacingOf(run) === 'quotas' && !isAlone
+      ? Math.min(minSteps, Math.ceil(length / minOfHomes))
+      : roundOfPasses(length)
   const fewest = horizon?.by === 'passes' ? ofPasses : usualFewest
   const shortest = isCounted ? defaultSteps : Math.round(within(length / enoughRounds, fewest, maxSteps))
   if (run.inner.overlap && !isAlone && !isCounted) return overlappedSteps(facts, length, shortest)

@@ -1,9 +1,9 @@
 // `run.recipe` in a swarm file: which keys the recipe chooses, and which of them the user has set instead.
 import { sizesOf, stepCost, supportsMuon } from '../inner/muon-work.js'
-import { hasShares, isPrivate } from './private.js'
-import { type RecipeKey, recipeKeys } from './recipe-keys.js'
-import type { RunConfig } from './run-schema.js'
-import { group } from './unvalidated.js'
+import { isPrivate } from '../swarmfile/private.js'
+import type { RunConfig } from '../swarmfile/run-schema.js'
+import { group } from '../swarmfile/unvalidated.js'
+import { type RecipeKey, recipeKeys } from './keys.js'
 
 /** Whether the recipe chooses this value. */
 export const isChosen = ({ recipe, given = [] }: RunConfig, key: RecipeKey): boolean =>
@@ -58,18 +58,3 @@ function doesMuonWin({ model, inner, data, warmStart, adapter }: RunConfig): boo
     maxCost
   )
 }
-
-/** Whether rounds end at a time rather than after a count. They do unless the user asks for rounds of another kind. */
-export const isTimed = (run: RunConfig): boolean =>
-  (isChosen(run, 'align') || (run.recipe !== undefined && run.align)) &&
-  !isPrivate(run) &&
-  run.dylu &&
-  run.grace === 'auto' &&
-  run.roundsAhead === 0 &&
-  run.inner.method !== 'gradient'
-
-/** Whether every round waits for all workers. */
-export const isSynchronous = (run: RunConfig): boolean => run.grace === 'all' || hasShares(run)
-
-/** Whether rounds that begin together form a window, which waits for them and ends with a step of momentum. */
-export const hasWindows = (run: RunConfig): boolean => isTimed(run) || hasShares(run)

@@ -1,10 +1,10 @@
 // The global batch of workers that split it, and each one's share. Sizes are in batches of a machine that trains alone.
 
-import { sum } from '../../../base/statistics.js'
-import { type BatchShare, shareUnit } from '../../inner/round-plan.js'
-import type { Packing } from '../../swarmfile/genesis.js'
-import { innerSchema } from '../../swarmfile/inner-schema.js'
-import type { RunConfig } from '../../swarmfile/run-schema.js'
+import { sum } from '../../base/statistics.js'
+import { type BatchShare, shareUnit } from '../inner/round-plan.js'
+import type { Packing } from '../swarmfile/genesis.js'
+import { innerSchema } from '../swarmfile/inner-schema.js'
+import type { RunConfig } from '../swarmfile/run-schema.js'
 
 /** What the data says about smaller batches. */
 export interface Splitting {

@@ -1,10 +1,12 @@
 // How homes share the steps of a private run. Under DyLU the text on the fastest machine would rule, and a small one
 // would be learned by heart. So each home has a quota, and all work through theirs at the same pace.
+
 import { sum } from '../../base/statistics.js'
-import { passesOf, passOf } from '../inner/passes.js'
-import { hasShares, leastTokensOf } from '../swarmfile/private.js'
+import { leastTokensOf } from '../swarmfile/private.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
+import { passesOf, passOf } from './epochs.js'
+import { pacingOf } from './pacing.js'
 
 /** All that a home tells the others about its text. */
 export interface HomeText {
@@ -84,7 +86,7 @@ export function quotasOf(homes: readonly Home[], run: RunConfig, stop: StopConfi
   const autos = homes.map(({ text }) => passOf(whole, text.answerTokens, run.adapter !== undefined).auto)
   const most = Math.max(1, ...autos)
   const ofLargest = Math.max(...homes.map(({ text }, i) => text.passSteps * autos[i]))
-  const wanted = hasShares(run) ? (run.data.homeSteps ?? 0) : 0
+  const wanted = pacingOf(run) === 'quotas' ? (run.data.homeSteps ?? 0) : 0
   const quotas = homes.map(({ text, steps }, i) => {
     const size =
       run.data.shares === 'equal'

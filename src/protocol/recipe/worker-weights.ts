@@ -1,5 +1,5 @@
 // What unequal workers are worth together, and how much each counts in an outer step.
-import { sum } from '../../../base/statistics.js'
+import { sum } from '../../base/statistics.js'
 
 /** What the leader has measured of a worker. */
 export interface Measured {
