@@ -1,7 +1,7 @@
-# What does it cost if a line fails for a while, and how should the two sides be merged? Two homes train for 60 rounds.
+# What does it cost if a link fails for a while, and how should the two sides be merged? Two sites train for 60 rounds.
 # The second is cut off from the first, where the leader is.
 #   skein lab peers/apart.yaml           # about 25 minutes on 2 free cores; --quick: two
-# Its peers wait for a leader, or train on as a branch (run.apart) that is merged by one of four rules (run.merge).
+# Its peers wait for a leader, or keep training as a branch (run.apart) that is merged by one of four rules (run.merge).
 name: apart
 run:
   model: { preset: nano, width: 32, context: 32 }   # 35k parameters
@@ -9,7 +9,7 @@ run:
   inner: { batch: 4 }
   outer: { bufferSize: 4, momentum: 0.5 }
   localSteps: 20                                    # a round takes a minute
-  align: true                                       # or peers that return stay out of step
+  align: true                                       # otherwise peers that return stay out of step
   startPeers: 4
   replicas: 1                                       # the founder always leads
   validation: { everyVersions: 24, batches: 32 }
@@ -31,7 +31,7 @@ sweep:
     devices.secondsPerStep: [3]
   except:
     - { parted: never, meanwhile: [auto, better, average, sum] }
-    - { parted: 1 round, meanwhile: [better, average, sum] }      # too short to finish a round apart
+    - { parted: 1 round, meanwhile: [better, average, sum] }      # too short to finish a round without a leader
   baseline: { parted: never, meanwhile: waits }
   quick:
     sweep.vary.swarm: null

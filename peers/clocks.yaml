@@ -1,4 +1,4 @@
-# What do real clocks cost? Four devices with speeds of 1 to 10 take the same steps, on exact clocks and on noisy ones.
+# What does jitter in step times cost? Four devices with speeds of 1 to 10 take the same steps, on exact clocks and on noisy ones.
 #   skein lab peers/clocks.yaml --corpus tinyshakespeare.txt     # about 3 minutes on 2 free cores
 name: clocks
 run:

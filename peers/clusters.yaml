@@ -1,4 +1,4 @@
-# Do clusters do better as swarms of their own when the lines between them are slow? (HALoS, arXiv 2506.04531)
+# Do clusters do better as swarms of their own when the links between them are slow? (HALoS, arXiv 2506.04531)
 #   skein lab peers/clusters.yaml           # about 50 minutes on 2 free cores; --quick: a few
 # All rows run for the same time, not for the same number of steps.
 name: clusters
@@ -60,7 +60,7 @@ sweep:
         run.hierarchy.contributions: { tune: [4, 16] }
         run.hierarchy.outer: { bufferSize: 4, momentum: 0.5 }
         run.hierarchy.carry: false
-      aligned:                                      # flat, with fewer steps for peers on slow lines
+      aligned:                                      # flat, with fewer steps for peers on slow links
         run.align: true
         run.outer.learningRate: { tune: [0.7, 0.5, 1] }
       sync-short:                                   # control: synchronous rounds as short as those of flat

@@ -1,4 +1,4 @@
-# Can small devices on slow lines train together? 16 of them, at home and on the move (arXiv 2409.13198, edge computing).
+# Can small devices on slow links train together? 16 of them, at home and on the move (arXiv 2409.13198, edge computing).
 #   skein lab peers/edge.yaml               # about 10 minutes on 2 free cores; --quick: a few
 # Training needs 20 bytes of memory per parameter (AdamW, and the parameters at the start of the round), plus the activations
 # of two sequences. The event `engine` has the engine's full memory plan.
@@ -43,7 +43,7 @@ sweep:
         run.outer.learningRate: { tune: [0.7, 0.5, 1] }
       dn-dylu:
         run.outer.learningRate: { tune: [0.7, 0.5, 1] }
-      aligned:                                      # dn-dylu, with rounds that end together in spite of slow lines
+      aligned:                                      # dn-dylu, with rounds that end together in spite of slow links
         run.align: true
         run.outer.learningRate: { tune: [0.7, 0.5, 1] }
       sync-short:                                   # control: synchronous rounds as short as those of dn-dylu

@@ -9,10 +9,10 @@ run:
   checkpoints: { everyVersions: 1000 }
   stop: { minutes: 5 }
 clusters: [{ name: home }]
-devices: { count: 1, secondsPerStep: [0.5] }        # for a step of AdamW; Muon's longer step is charged
+devices: { count: 1, secondsPerStep: [0.5] }        # for a step of AdamW; the extra time of Muon is added
 sweep:
   seeds: [1, 2, 3]
-  # Other shards, so that the rows do not read the text in the same order again.
+  # Other shards, so that the rows do not read the dataset in the same order again.
   warmStart: { run.stop: { steps: 1200 }, run.data.shards: 5 }
   tune: { seeds: [11] }
   sooner: { axis: time, than: { AdamW: { machines: one with AdamW }, one machine: { machines: one } } }
@@ -60,7 +60,7 @@ sweep:
       three: { devices.count: 3, run.startPeers: 3 }
       eight: { devices.count: 8, run.startPeers: 8 }
       sixteen: { devices.count: 16, run.startPeers: 16 }
-      # Data-parallel training computes what one machine does with all their rows. Muon costs less beside a larger
+      # Data-parallel training is equivalent to one machine with the global batch. Muon costs relatively less with a larger
       # batch, so these times give the rows as many steps as the others have.
       three in parallel: { run.inner.batch: 24, run.compression: null, devices.secondsPerStep: [0.579] }
       eight in parallel: { run.inner.batch: 64, run.compression: null, devices.secondsPerStep: [0.615] }

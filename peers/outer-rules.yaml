@@ -1,4 +1,4 @@
-# Which outer rule? Four unequal devices take the same steps, from scratch and from a trained model.
+# Which outer optimizer works best? Four unequal devices take the same steps, from scratch and from a trained model.
 #   skein lab peers/outer-rules.yaml --corpus tinyshakespeare.txt     # about 12 minutes on 2 free cores
 name: outer-rules
 run:
@@ -11,7 +11,7 @@ clusters: [{ name: home }]
 devices: { count: 4, secondsPerStep: [1, 1.3, 1.8, 2.5] }
 sweep:
   seeds: [1, 2, 3]
-  # By one machine with AdamW. Other shards, so that the rows do not read the text in the same order again.
+  # By one machine with AdamW. Other shards, so that the rows do not read the dataset in the same order again.
   warmStart:
     run.stop: { steps: 1500 }
     run.outer: { method: sgd, learningRate: 1 }

@@ -1,6 +1,6 @@
 # Do pulls towards the start of a round allow longer rounds? PALSGD, DiLoCo and DDP, H 25, 100 and 400 (arXiv 2504.18454).
 #   skein lab peers/palsgd.yaml             # about 30 minutes on 2 free cores; --quick: a few
-# "To its loss" is the time to reach DDP's final loss, on lines of 100 Mbit/s with steps of one second.
+# "To its loss" is the time to reach DDP's final loss, on links of 100 Mbit/s with steps of one second.
 name: palsgd
 run:
   model: { preset: nano, width: 32, context: 64 }   # 36k parameters

@@ -5,7 +5,7 @@ name: scaling
 run:
   model: { preset: nano, context: 64 }
   data: { shards: 4 }
-  inner: { warmupSteps: 60 }                        # with 20, rates that work on one seed are too high on another
+  inner: { warmupSteps: 60 }                        # with 20, learning rates that work on one seed are too high on another
   outer: { bufferSize: 4 }
   grace: all
   dylu: false

@@ -1,4 +1,4 @@
-# How much sooner do more machines finish a fine-tune, and is the model as good? Each row takes as long as one run.
+# What speedup do more machines give a fine-tune, and is the model as good? Each row takes as long as one run.
 #   skein lab peers/speedup.yaml --from hf://HuggingFaceTB/SmolLM2-135M-Instruct --corpus chats.jsonl
 name: speedup
 run:                                                # as in finetune.yaml

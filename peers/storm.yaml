@@ -1,6 +1,6 @@
 # Five peers in two clusters are killed, stopped and cut off from each other on purpose, and the run continues.
 #   skein up peers/storm.yaml
-# At the end the command says which promises it checked. The exit code is 1 if one was broken.
+# At the end the command says which invariants it checked. The exit code is 1 if one was violated.
 name: storm
 
 run:

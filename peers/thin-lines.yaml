@@ -1,4 +1,4 @@
-# How few bytes do eight workers need, up and down together, to end like data-parallel training on as many tokens?
+# How little traffic, uplink and downlink, do eight workers need to match the loss of data-parallel training on as many tokens?
 #   skein lab peers/thin-lines.yaml --corpus tinyshakespeare.txt     # about 20 minutes on 2 free cores; --quick: one
 name: thin-lines
 run:
@@ -18,7 +18,7 @@ sweep:
   quick: { run.stop.steps: 2400, sweep.vary.exchange.data-parallel: null, sweep.baseline: null }
   vary:
     exchange:
-      # It computes what one machine does with the rows of all eight. Validation has the same number of rows.
+      # Equivalent to one machine with eight times the batch size. The validation set keeps its size.
       data-parallel:
         devices.count: 1
         run.startPeers: 1

@@ -15,7 +15,7 @@ clusters:
   - name: island
 
 links:
-  # A line of 20 Mbit/s with 40 ms each way. Peers in the same cluster communicate at full speed.
+  # A link of 20 Mbit/s with 40 ms each way. Peers in the same cluster communicate at full speed.
   - between: [harbour, island]
     bytesPerSecond: 2500000
     latencyMs: 40

@@ -16,7 +16,7 @@ export MASTER_ADDR=$SLURMD_NODENAME MASTER_PORT=${MASTER_PORT:-29500}
 node='exec torchrun --nnodes "$SLURM_NNODES" --node-rank "$SLURM_NODEID" --nproc-per-node "$SLURM_GPUS_ON_NODE" \
   --master-addr "$MASTER_ADDR" --master-port "$MASTER_PORT" train_group.py --fsdp "$@"'
 
-# Every exchange passes through the run folder, so it belongs on the node's own disk, not in a home on the network.
+# Every exchange passes through the run folder, so it belongs on the node's own disk, not in a home directory on the network.
 out=${SLURM_TMPDIR:-${TMPDIR:-/tmp}}/skein-$SLURM_JOB_ID
 
 # The peer leaves before Slurm's time is up, so that the script can still save the model.

@@ -31,7 +31,7 @@ export async function exportTransformers(
   if (isGguf)
     throw new UserError(
       'usage',
-      `--gguf: skein lacks the architecture of ${what}, and exports it for transformers only`,
+      `--gguf: skein does not implement the architecture of ${what}, and exports it for transformers only`,
       "leave out --gguf, and convert the folder with llama.cpp's convert_hf_to_gguf.py",
     )
   if (base?.tensors === undefined || part === 'base')

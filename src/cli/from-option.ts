@@ -17,7 +17,7 @@ export interface FromOption {
 export const fromOption = (): Option =>
   new Option(
     '--from <folder>',
-    'starts from a trained model, with its sizes and tokenizer: a run folder, a folder written by `skein export`, a model saved by transformers (Llama, Qwen2, Qwen3, GPT-2, GPT-Neo), adapters for one saved by PEFT, or hf://OWNER/NAME from Hugging Face; example: --from runs/trio/export',
+    'starts from a trained model, with its sizes and tokenizer: a run folder, a folder written by `skein export`, a language model saved by transformers, adapters saved by PEFT, or hf://OWNER/NAME from Hugging Face; example: --from runs/trio/export',
   )
 
 /** The values of `--set` that it stands for. A model from Hugging Face is downloaded. */

@@ -23,7 +23,7 @@ export const withModelProgress = <Result>(
     work({
       warn: warningOn(io),
       fetching: (what, bytes, total) => progress(bytes / total, `fetching ${what}, ${size(total)}`),
-      rounding: (share) => progress(share, 'rounding the base model'),
+      rounding: (share) => progress(share, 'quantizing the base model'),
     }),
   )
 

@@ -24,7 +24,7 @@ export function checkRevocable(who: PeerId, founder: PeerId | null, peers: reado
   if (who === founder)
     throw new UserError(
       'refused',
-      'the founder of a run cannot be shut out, because the certificates of all members depend on it',
+      'the founder of a run cannot be revoked, because the certificates of all members depend on it',
       'start a new run without the founder, from the newest checkpoint of this run (run.warmStart)',
     )
   for (const peer of peers) {

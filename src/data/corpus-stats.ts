@@ -145,7 +145,7 @@ export class CorpusStats {
       ...(special === null
         ? []
         : [
-            `Messages contain a special token, such as ${special.token}, in ${special.count} of the conversations. The model takes it for the mark, not for text, and may stop there. Remove it from the messages; the chat template adds the marks.`,
+            `Messages contain a special token, such as ${special.token}, in ${special.count} of the conversations. The model takes it for a control token, not for text, and may stop there. Remove it from the messages; the chat template adds these tokens.`,
           ]),
       ...(this.asked.speaker === undefined ||
       [...this.#files.values()].some(({ form }) => form === 'WhatsApp')
@@ -156,7 +156,7 @@ export class CorpusStats {
       ...this.grown.map((path) => `${path} grew while it was being read; the added text is left out.`),
       ...(column === undefined || hasColumns
         ? []
-        : [`The column \`${column}\` was requested, but the text has no columns: all of it is read.`]),
+        : [`The column \`${column}\` was requested, but the dataset has no columns: all of it is read.`]),
     ]
   }
 

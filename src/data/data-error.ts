@@ -52,13 +52,13 @@ export function unreadableError(path: string, cause: unknown): UserError {
     case 'EPERM':
       return dataError(
         `the corpus ${path} cannot be read: permission denied (${code})`,
-        'change its permissions, or choose another text',
+        'change its permissions, or choose another dataset',
         cause,
       )
     default:
       return dataError(
         `the corpus ${path} cannot be read: ${message}`,
-        'check the disk and the path, or choose another text',
+        'check the disk and the path, or choose another dataset',
         cause,
       )
   }

@@ -63,7 +63,7 @@ export function manifestDifference(
   run: DataManifest,
   runCorpus: string,
 ): string | null {
-  const named = isHubReference(runCorpus) ? runCorpus : "its founder's own text"
+  const named = isHubReference(runCorpus) ? runCorpus : "its founder's own dataset"
   const theirs = runCorpus === builtinName ? 'the built-in corpus' : named
   const what = differingFacts(mine, run)
   return what === null ? null : `this peer's corpus is ${source}, but the run trains on ${theirs}: ${what}`

@@ -140,12 +140,12 @@ function textWarnings(text: Text): readonly string[] {
   const sample = text.subarray(0, sampledBytes)
   const spaces = sample.reduce((count, byte) => count + Number(byte <= 0x20), 0)
   if (spaces > tolerated.space * sample.length)
-    return ['The text is almost entirely spaces and blank lines; check its files.']
+    return ['The dataset is almost entirely spaces and blank lines; check its files.']
   // The window spans the whole sample, so that even repeated chapters are found.
   const params = { [constants.BROTLI_PARAM_QUALITY]: 3, [constants.BROTLI_PARAM_LGWIN]: 22 }
   const packed = brotliCompressSync(sample, { params }).length
   return sample.length > tolerated.packing * packed && sample.length > 10_000
-    ? ['The text is almost entirely repetition: a model will memorise it, and its loss will mean nothing.']
+    ? ['The dataset is almost entirely repetition: a model will memorise it, and its loss will mean nothing.']
     : []
 }
 
@@ -153,5 +153,5 @@ const unknownTokenWarnings = (unknown: number): readonly string[] =>
   unknown <= tolerated.unknown
     ? []
     : [
-        `${(100 * unknown).toFixed(0)} % of the tokens are unknown: the tokenizer lacks some characters of this text. Train one that has them with \`skein tokenizer train\`, or set run.data.tokenizer to byte, which covers every text.`,
+        `${(100 * unknown).toFixed(0)} % of the tokens are unknown: the tokenizer lacks some characters of this dataset. Train one that has them with \`skein tokenizer train\`, or set run.data.tokenizer to byte, which covers every text.`,
       ]

@@ -59,7 +59,7 @@ export function memoryWarning(
     return "Training and holding the run's state may need more memory than is available. Free some, or don't hold the state: --role worker."
   const remedy =
     microBatch > 1
-      ? 'Free some, or process fewer sequences at once with --micro-batch.'
+      ? 'Free some, or use gradient accumulation with a smaller --micro-batch.'
       : 'Free some, or allow more with --max-memory.'
-  return `If this peer loses its leader and trains on, it needs another ${Math.ceil(apart / 1e6)} MB of memory, but only ${Math.floor((available - total) / 1e6)} MB is left. ${remedy}`
+  return `If this peer loses its leader and keeps training, it needs another ${Math.ceil(apart / 1e6)} MB of memory, but only ${Math.floor((available - total) / 1e6)} MB is left. ${remedy}`
 }

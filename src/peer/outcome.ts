@@ -25,7 +25,7 @@ export function outcomeOf({ outcome, reason }: Ending, failure: Error | null): P
       throw new UserError(
         'refused',
         `the run does not accept this peer: ${reason}`,
-        'fix that and join again; a peer that was shut out needs a new ticket from a member and a new folder (--out)',
+        'fix that and join again; a revoked peer needs a new ticket from a member and a new folder (--out)',
       )
   }
 }

@@ -265,7 +265,7 @@ export class PeerNode {
     // The peers of a swarm file share a terminal, so only the first one says it.
     if (!hasHeldOut(config) && (options.swarm?.peers[0].name ?? options.name) === options.name)
       reporter.warn(
-        'Nothing is held out (run.data.heldOut is 0), so there is no validation, best version or early stop. Suspect contributions are not tested, and work without a leader is merged by a plain average.',
+        'Nothing is held out (run.data.heldOut is 0), so there is no validation, best version or early stopping. Suspect contributions are not tested, and work without a leader is merged by a plain average.',
       )
     if (options.resume && trains) await this.#apart.restore()
     const speed = trains ? await calibrate(this.parts, trainer, stop) : null

@@ -24,7 +24,9 @@ export async function prepareReplay(
       given,
     )
     const conversations = replayed.length
-    const off = conversations === 0 && { off: 'the base wrote no question that the dataset lacks' }
+    const off = conversations === 0 && {
+      off: 'the base model generated no prompt that is not already in the dataset',
+    }
     reporter.report({ type: 'replay', weight, conversations, ...off })
     return replayed
   }

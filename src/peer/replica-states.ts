@@ -96,7 +96,7 @@ export class ReplicaStates {
   async #firstParameters(trainer: Trainer): Promise<Float32Array> {
     const from = this.#warmStart()
     const { reporter, entered } = this.parts
-    if (from === undefined) return withNotices(reporter, 'drawing the initial parameters', trainer.initial())
+    if (from === undefined) return withNotices(reporter, 'initializing the parameters', trainer.initial())
     const { effectiveGenesis, dataset } = entered
     if (effectiveGenesis.frozen !== undefined) return initialParameters(from, this.figures.model, trainer)
     const { vocabulary, sample } = dataset.tokens

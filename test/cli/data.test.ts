@@ -15,7 +15,7 @@ describe('skein data', () => {
       const { code, stdout, stderr } = await answer(['data', folder, '--column', 'geschichte'])
       assert.equal(code, 0, stderr)
       assert.match(stdout, /^read +CSV by `Geschichte` in windows-1252\n/)
-      assert.match(stdout, /texts +40; 1\.\d+ kB\n/)
+      assert.match(stdout, /documents +40; 1\.\d+ kB\n/)
       assert.match(stdout, /tokens +\d+ to train on, \d+ held out \(\d+ %\)\n/)
       assert.match(
         stdout,
@@ -95,7 +95,7 @@ describe('skein data', () => {
           (await answer(['data', join(folder, name), ...options])).stdout
         assert.match(
           await told('blank.txt', '--column', 'story'),
-          /warning: The column `story` was requested, but the text has no columns/,
+          /warning: The column `story` was requested, but the dataset has no columns/,
         )
         assert.match(await told('blank.txt'), /warning: .*almost entirely spaces and blank lines/)
         assert.match(await told('same.txt'), /warning: .*almost entirely repetition:/)

@@ -242,7 +242,7 @@ describe('A fine-tune with adapters', () => {
     assert.match(resumed.stdout, /version 2 of 2/, resumed.stderr)
     assert.match(
       (await own('export', 'small')).stderr,
-      /trained on a base in 4 bits\. They are merged into those rounded weights/,
+      /trained on a base model quantized to 4 bits\. They are merged into those quantized weights/,
     )
     rmSync(at('small', 'checkpoints', 'base.bin'))
     assert.match((await own('sample', 'small', 'a')).stderr, /has only adapters.*copy base\.bin there/s)

@@ -40,7 +40,7 @@ describe('skein lab', () => {
     assert.equal(first.code, 0, first.stderr)
     assert.match(
       first.stderr,
-      /^(tokenizing the text \.\.\.\n)?3 runs to do\n1 of 3: method (a?sync), seed 1: \d\.\d+ nats/,
+      /^(tokenizing the dataset \.\.\.\n)?3 runs to do\n1 of 3: method (a?sync), seed 1: \d\.\d+ nats/,
     )
     assert.match(
       first.stdout,

@@ -88,7 +88,7 @@ describe('skein up with faults', () => {
     assert.ok(killed !== undefined, stdout)
     const starts = stdout.split('\n').filter((line) => line.includes(`${killed}   warning: arguments`))
     assert.match(starts.at(-1) ?? '', /"--resume"/)
-    assert.match(stdout, /^faults made +1: kill 1$/m)
+    assert.match(stdout, /^faults injected +1: kill 1$/m)
     assert.match(stdout, /^kept +at most one leader per term$/m)
     const fault = eventsOf(stdout).find(({ type }) => type === 'fault')
     assert.deepEqual([fault?.what, fault?.peers, fault?.forSeconds], ['kill', [killed], 0.1])
@@ -144,6 +144,6 @@ describe('skein up with faults', () => {
     process.emit('SIGINT')
     const { code, stdout } = await running.ended
     assert.equal(code, 130)
-    assert.match(stdout, /^faults made +0 of 1$/m)
+    assert.match(stdout, /^faults injected +0 of 1$/m)
   })
 })

@@ -13,7 +13,7 @@ describe('skein storm', () => {
     assert.deepEqual([code, stderr], [0, '2 storms from seed 3\n'])
     assert.match(stdout, /^entry: admit \d+, apply \d+, assign \d+, /m)
     assert.match(stdout, /^2 storms, \d+ events, .* of virtual time, in .* events\/s$/m)
-    assert.match(stdout, /^no promise was broken$/m)
+    assert.match(stdout, /^no invariant was violated$/m)
   })
 
   it('prints a JSON document for scripts, which is the same for the same seeds', async () => {

@@ -169,7 +169,7 @@ describe('The advice in an error message about a text', () => {
       const user = process.geteuid?.()
       if (user === 0) process.seteuid?.(65_534)
       try {
-        assert.match((await refusalOf(path)).remedy, /^change its permissions, or choose another text$/)
+        assert.match((await refusalOf(path)).remedy, /^change its permissions, or choose another dataset$/)
       } finally {
         if (user === 0) process.seteuid?.(0)
       }
@@ -242,7 +242,7 @@ describe('The advice in an error message about a text', () => {
     return withFiles(
       { 'a.arrow': Buffer.from(damaged), 'a.parquet': parquetOf({ text }) },
       async (folder) => {
-        assert.match((await refusalOf(join(folder, 'a.arrow'))).remedy, /^save the data set as Parquet/)
+        assert.match((await refusalOf(join(folder, 'a.arrow'))).remedy, /^save the dataset as Parquet/)
         assert.equal(await textOf(join(folder, 'a.parquet')), 'geese fly\n\n')
       },
     )

@@ -150,7 +150,7 @@ describe('A data manifest', () => {
       run,
       'file',
     )
-    assert.match(sameLength!, /its founder's own text: same length, but different text/)
+    assert.match(sameLength!, /its founder's own dataset: same length, but different text/)
     assert.match(manifestDifference(await of(lines(1000), 0.1), 'a.txt', run, 'file')!, /are held out here/)
     assert.match(
       manifestDifference({ ...run, vocabulary: 512 }, 'a', run, 'b')!,

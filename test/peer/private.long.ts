@@ -133,7 +133,7 @@ describe('A private run', () => {
   it('tells a joiner without a text, or with too little, what it needs', async () => {
     const anser = found(swarmOf({ at: 'home' }))
     await assert.rejects((await joined(anser, 'branta', { corpus: null })).ended, {
-      message: /a text of its own, and this one has none/,
+      message: /its own dataset, and this one has none/,
       remedy: /--corpus PATH.*--role holder/,
     })
     const corpus = await nest.write('little.txt', 'A goose. '.repeat(110))

@@ -15,7 +15,7 @@ const parted = names.map((name) =>
   at(90, name, { type: 'apart', since: 41, ran: 0, steps: 50, rounds: 1, loss: 2, peers: 2, of: 5 }),
 )
 const back = names.map((name) => at(99, name, { type: 'rejoined', since: 41, steps: 900, measured }))
-const sentence = 'training apart since version 41, with 2 of 5 peers; will be merged'
+const sentence = 'training without a leader since version 41, with 2 of 5 peers; will be merged'
 
 describe('A branch', () => {
   it('has one line in the live view until it is merged', () => {
@@ -25,7 +25,7 @@ describe('A branch', () => {
         [],
         { columns: 80, rows: 24 },
         pc.createColors(false),
-      ).filter((line) => line.includes('training apart'))
+      ).filter((line) => line.includes('training without a leader'))
     assert.deepEqual([shown(...parted), shown(...parted, ...back)], [[sentence], []])
   })
 
@@ -37,7 +37,7 @@ describe('A branch', () => {
     applyRecord(history, back[0])
     assert.equal(
       history.events.at(-1)?.text,
-      "branta: merged 900 steps trained apart, added to the run's model: held-out loss 2.500 -> 2.250",
+      "branta: merged 900 steps trained without a leader, added to the run's model: validation loss 2.500 -> 2.250",
     )
   })
 

@@ -26,7 +26,7 @@ describe('The homes of a private run', () => {
     assert.deepEqual(
       homeLines([anser, branta], 100).map((line) => line.trim().split(/ {2,}/)),
       [
-        ['home', 'tokens', 'share', 'passes', 'loss before', 'loss now'],
+        ['site', 'tokens', 'share', 'epochs', 'loss before', 'loss now'],
         ['anser', '5400', '75 %', '2.0', '2.500', '0.500'],
         ['branta', '5400', '25 %', '2.0', '2.500', '3.000', 'away, worse off'],
       ],
@@ -38,7 +38,7 @@ describe('The homes of a private run', () => {
     const later = { ...anser, passes: 3 }
     show(new PlainView(paper), [told(1, [anser]), told(2, [later]), told(3, [later], ['branta'])])
     assert.equal(paper.lines.length, 2)
-    assert.match(paper.lines[0], /homes: anser 2.500 -> 0.500, 75 % of the steps, 2.0 passes$/)
+    assert.match(paper.lines[0], /sites: anser 2.500 -> 0.500, 75 % of the steps, 2.0 epochs$/)
     assert.match(paper.lines[1], /the run waits for branta to return/)
   })
 

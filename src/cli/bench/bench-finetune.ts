@@ -29,7 +29,7 @@ export function addBenchFinetune(
     .command('finetune')
     .summary('compares a fine-tune with the same one in TRL')
     .description(
-      'Runs `skein up finetune` on the processor, and then TRL with PEFT for the same passes, at the same rate and rank. Measures time and memory of each from start to end. TRL learns only the last answer of a conversation.',
+      'Runs `skein up finetune` on the CPU, and then TRL with PEFT, with the same epochs, learning rate and rank. Measures time and memory of each from start to end. TRL learns only the last answer of a conversation.',
     )
     .requiredOption(
       '--corpus <file>',
@@ -42,7 +42,7 @@ export function addBenchFinetune(
     )
     .option(
       '--test <path>',
-      'text to measure the loss of both results on; may be repeated; example: --test test.jsonl',
+      'dataset to measure the loss of both results on; may be repeated; example: --test test.jsonl',
       collect,
       [],
     )
@@ -87,7 +87,7 @@ function linesOf({ machine, rows }: BenchResult<FinetuneRow>, tests: readonly st
   })
   const columns = [
     { ...column('trainer', ({ trainer }) => trainer), align: 'left' as const },
-    column('passes', ({ passes }) => String(passes)),
+    column('epochs', ({ passes }) => String(passes)),
     column('rate', ({ rate }) => String(rate)),
     column('seconds', ({ seconds }) => seconds.toFixed(0)),
     column('memory', ({ peakBytes }) => (peakBytes === null ? '' : bytes(peakBytes))),

@@ -47,7 +47,7 @@ export function addBenchPeers(bench: Command, context: CommandContext, exit: (co
     .command('peers')
     .summary('compares skein with PyTorch, hivemind and DiLoCo on the same job')
     .description(
-      "Trains the model of the first run to a given held-out loss, on three workers of different speeds: with skein, PyTorch's DistributedDataParallel, hivemind and a synchronous DiLoCo, one after another, and with skein on the fastest worker alone. As root on Linux, each worker has a network namespace and a line of its own. Measures the time and the bytes sent. On the slowest line it also measures the time until the next step after killing a worker, and after killing the coordinator, through which the workers found each other. A turn that other programs disturb is repeated. A round takes about 25 minutes.",
+      "Trains the model of the first run to a given validation loss, on three workers of different speeds: with skein, PyTorch's DistributedDataParallel, hivemind and a synchronous DiLoCo, one after another, and with skein on the fastest worker alone. As root on Linux, each worker has a network namespace and a link of its own. Measures the time and the bytes sent. On the slowest link it also measures the time until the next step after killing a worker, and after killing the coordinator, through which the workers found each other. A turn that other programs disturb is repeated. A round takes about 25 minutes.",
     )
     .option(
       '--only <names>',
@@ -57,22 +57,22 @@ export function addBenchPeers(bench: Command, context: CommandContext, exit: (co
     )
     .option(
       '--lines <names>',
-      'lines between the workers, from unlimited, fast (100 Mbit/s) and slow (10 Mbit/s, round trips of 40 ms); example: --lines slow (default: all that can be made here)',
+      'links between the workers, from unlimited, fast (100 Mbit/s) and slow (10 Mbit/s, round trips of 40 ms); example: --lines slow (default: all that can be made here)',
       namesFrom(lineNames),
     )
     .option(
       '--corpus <path>',
-      'text to train on; example: --corpus tinyshakespeare.txt (default: the built-in stories)',
+      'dataset to train on; example: --corpus tinyshakespeare.txt (default: the built-in stories)',
     )
     .option(
       '--rounds <n>',
-      'number of rounds; each measures every contestant once on every line; 0 only shows what --into has; example: --rounds 1',
+      'number of rounds; each measures every contestant once on every link; 0 only shows what --into has; example: --rounds 1',
       wholeNumber(0),
       3,
     )
     .option(
       '--loss <nats>',
-      `held-out loss to reach, in nats per byte; example: --loss 1.2 (default: ${DEFAULT_LOSS.stories}, with --corpus ${DEFAULT_LOSS.corpus})`,
+      `validation loss to reach, in nats per byte; example: --loss 1.2 (default: ${DEFAULT_LOSS.stories}, with --corpus ${DEFAULT_LOSS.corpus})`,
       parsePositive,
     )
     .option(

@@ -54,7 +54,7 @@ export function peersTable(result: PeersResult, width: number): string[] {
   const { machine, rows, loss, job, patienceSeconds, settings, leftOut } = result
   const columns: readonly Column<Rounds>[] = [
     {
-      title: 'line',
+      title: 'link',
       align: 'left',
       spare: 0,
       text: ([{ contestant, line }]) => (contestant === 'alone' ? '' : lines[line].title),
@@ -80,7 +80,7 @@ export function peersTable(result: PeersResult, width: number): string[] {
     `medians of ${rounds} round${rounds === 1 ? '' : 's'}, with ranges in brackets; after a kill, the time until the others take the next step (never: not within ${patienceSeconds} s)`,
     ...(job === undefined
       ? []
-      : [`text: ${clean(job)}; the settings were chosen for tinyshakespeare and a loss of 1.9`]),
+      : [`dataset: ${clean(job)}; the settings were chosen for tinyshakespeare and a loss of 1.9`]),
     ...Object.entries(settings).map(([name, description]) => `${name}: ${description}`),
     ...Object.entries(leftOut).map(([name, reason]) => `${name} is left out: ${clean(reason)}`),
     ...rows.filter((row) => row.failure !== null || isDisturbed(row)).map(rowText),

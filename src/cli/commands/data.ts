@@ -32,11 +32,11 @@ export function addData(program: Command, { io }: CommandContext): void {
   addLayoutOptions(program.command('data'))
     .argument(
       '<corpus>',
-      'text to look at: a file, a folder, a glob pattern or hf://OWNER/NAME, as for `skein up`',
+      'dataset to inspect: a file, a folder, a glob pattern or hf://OWNER/NAME, as for `skein up`',
     )
-    .summary('shows how a text is read, before you train on it')
+    .summary('shows how a dataset is read, before you train on it')
     .description(
-      'Reads a text the way a run would. Shows which files are read and how, the number of tokens, what is held out for validation, what is left out and why, and the beginning as the model sees it.',
+      'Reads a dataset the way a run would. Shows which files are read and how, the number of tokens, what is held out for validation, what is left out and why, and the beginning as the model sees it.',
     )
     .option(
       '--tokenizer <name>',

@@ -39,13 +39,13 @@ interface EvalOptions extends EngineOptions, CheckpointOption, DataLayout {
 export function addEval(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   addLayoutOptions(addEngineOptions(program.command('eval')))
     .argument('<run-folder>', MODEL_ARGUMENT_HELP)
-    .summary('measures how well the model of a run predicts a text or classifies samples')
+    .summary('evaluates the model of a run on a dataset')
     .description(
-      'Measures how well the model of a run predicts a text: loss in nats per token, perplexity, bits per byte. For conversations it also gives the exact match: the share of answers that the model, at temperature 0, writes exactly as in the data. A classifier is measured by loss and accuracy on the test set in a folder, or on the whole folder if it has no test set. Results on text that the run trained on look better than they are; the validation loss of a run comes from a part that no worker saw.',
+      'Evaluates the model of a run on a dataset: loss in nats per token, perplexity, bits per byte. For conversations it also gives the exact match: the share of answers that the model, at temperature 0, writes exactly as in the data. A classifier is measured by loss and accuracy on the test set in a folder, or on the whole folder if it has no test set. Results on data that the run trained on look better than they are; the validation loss of a run comes from a part that no worker saw.',
     )
     .requiredOption(
       '--corpus <path>',
-      'text to predict: a file, a folder or a glob pattern, as for `skein up`, or builtin; for a resnet, a folder with CIFAR-10 or MNIST; example: --corpus book.txt',
+      'dataset to evaluate on: a file, a folder or a glob pattern, as for `skein up`, or builtin; for a resnet, a folder with CIFAR-10 or MNIST; example: --corpus book.txt',
     )
     .option(
       '--batches <n>',
@@ -147,7 +147,7 @@ async function openText(
     throw new UserError(
       'data',
       `${source} has only ${tokens.length} tokens; a single sequence takes ${context + 1}`,
-      'use a longer text',
+      'use a larger dataset',
     )
   return { source, tokens, isText: true, bytesPerToken: text.length / tokens.length }
 }

@@ -65,7 +65,7 @@ export function addExport(program: Command, context: CommandContext, exit: (code
     .addOption(
       new Option(
         '--base',
-        'writes only the frozen model under the adapters; example: --base --gguf',
+        'writes only the frozen base model of the adapters; example: --base --gguf',
       ).conflicts('adapter'),
     )
     .addOption(checkpointOption())
@@ -161,13 +161,13 @@ const writers: Readonly<Record<Part, (job: Job) => Promise<Written>>> = {
     writeModel(
       job,
       mergedTensors(job.stored),
-      'They are merged into those rounded weights, so this model answers as it did in the run, but is less precise than the original, and loses more if it is quantized again.',
+      'They are merged into those quantized weights, so this model answers as it did in the run, but is less precise than the original, and loses more if it is quantized again.',
     ),
   base: (job) =>
     writeModel(
       { ...job, what: `the base of ${job.place}` },
       job.stored.tensors,
-      'These are those rounded weights, which are less precise than the original.',
+      'These are those quantized weights, which are less precise than the original.',
     ),
   adapter: writeAdapters,
 }
@@ -218,7 +218,7 @@ async function writeAdapters({
 const ofRoundedBase = ({ adapter }: DescribedModel, consequence: string): readonly string[] =>
   adapter === undefined || adapter.baseBits === 16
     ? []
-    : [`The adapters were trained on a base in ${adapter.baseBits} bits. ${consequence}`]
+    : [`The adapters were trained on a base model quantized to ${adapter.baseBits} bits. ${consequence}`]
 
 /** The user's own files may have the same names as the exported ones. */
 async function checkIsEmpty(folder: string): Promise<void> {

@@ -63,7 +63,7 @@ export function addJoin(program: Command, context: CommandContext, exit: (code: 
     'after',
     `
 Here, --set only accepts the keys of the peer itself: slowdown, microBatch and listen. The run decides the seed, and also
-the columns, unless it is private and --corpus is your own data.
+the columns, unless it is federated and --corpus is your own data.
 
 Examples:
   skein join /ip4/192.168.0.7/tcp/4001 --name attic
@@ -90,7 +90,7 @@ async function join(
     throw new UserError(
       'usage',
       `${layoutArguments(options)[0]} says how to read your own data, but there is no --corpus`,
-      'in a private run, add --corpus PATH; otherwise leave it out, as the founder has chosen how the data is read',
+      'in a federated run, add --corpus PATH; otherwise leave it out, as the founder has chosen how the data is read',
     )
   if (options.seed !== undefined)
     throw new UserError(

@@ -68,7 +68,10 @@ export function addLab(program: Command, context: CommandContext, exit: (code: E
       'folder for runs, rows.json and table.md; example: --out runs/first (default: runs/NAME)',
     )
     .addOption(fromOption())
-    .option('--corpus <path>', 'text to train on, instead of the one in the file; example: --corpus ~/books')
+    .option(
+      '--corpus <path>',
+      'dataset to train on, instead of the one in the file; example: --corpus ~/books',
+    )
     .option(
       '--set <key=value>',
       'sets any key of the swarm file; may be repeated; example: --set sweep.seeds=[1,2,3,4,5] --set sweep.vary.devices=null',

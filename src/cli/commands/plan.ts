@@ -30,7 +30,7 @@ export function addPlan(program: Command, context: CommandContext, exit: (code: 
     .argument('<file>', 'swarm file that describes `devices` and `links`')
     .summary('predicts how long a run would take on given devices and links, without training')
     .description(
-      'Predicts the time, utilisation, staleness and traffic of a run from the devices and links in its swarm file, without training. Also suggests the round length, codec and layout that keep those devices busy. If the run counts epochs, says how much sooner 2, 4 and 8 machines would finish.',
+      'Predicts the time, utilisation, staleness and traffic of a run from the devices and links in its swarm file, without training. Also suggests the round length, codec and layout that keep those devices busy. If the run counts epochs, it also predicts the speedup with 2, 4 and 8 machines.',
     )
     .addOption(fromOption())
     .option(
@@ -45,7 +45,7 @@ export function addPlan(program: Command, context: CommandContext, exit: (code: 
     )
     .option(
       '--on-paper',
-      `calculates what leaders have to carry instead of simulating, which takes minutes from 100 peers on; always so above ${maxMembers} peers; example: --on-paper --set devices.count=500`,
+      `calculates the load on leaders instead of simulating the run, which takes minutes for 100 peers or more; always on above ${maxMembers} peers; example: --on-paper --set devices.count=500`,
       false,
     )
     .option('--json', 'prints one JSON document and nothing else; example: --json > plan.json', false)
@@ -81,7 +81,7 @@ export function addPlan(program: Command, context: CommandContext, exit: (code: 
 
 const assumptions = [
   'devices are as fast as the file says, and slow down or fail only as described there',
-  'the rate of a link is shared by everyone who uses it; without a link in the file, transfers take no time',
+  'the bandwidth of a link is shared by everyone who uses it; without a link in the file, transfers take no time',
   'peers join in the order of the file; the first ones hold the outer state (run.replicas), most of them near the founder',
   'later rounds take as long as the first ones',
   "devices train together if none waits longer for the others' updates than it trains in between",

@@ -74,9 +74,9 @@ function planLines(plan: RecoveryPlan): string[] {
 const subjectOf = { run: 'the run', cluster: 'its cluster', above: 'the upper swarm' } as const
 
 const lossNotes = {
-  run: 'their text will be trained on again',
+  run: 'their data will be trained on again',
   cluster:
-    'their text will be trained on again; progress that the cluster has not reported is dropped too, as some of it may already count in the upper swarm',
+    'their data will be trained on again; progress that the cluster has not reported is dropped too, as some of it may already count in the upper swarm',
   above:
     'a cluster whose report was among them sends it again, unless it was told that the report was applied',
 } as const

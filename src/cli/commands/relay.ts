@@ -57,7 +57,7 @@ export function addRelay(program: Command, context: CommandContext, exit: (code:
     `
 Give its address to peers with --relay, or as \`relays\` in their swarm file. To help peers connect directly, it also
 answers on the UDP port with the same number as its first TCP port. For networks that only allow web traffic, let it
-listen on /ip4/0.0.0.0/tcp/443/tls/ws as well. Browsers in other homes connect to UDP port 4002.
+listen on /ip4/0.0.0.0/tcp/443/tls/ws as well. Browsers on other networks connect to UDP port 4002.
 
 Example:
   skein relay --announce /dns4/relay.example.org/tcp/4001`,

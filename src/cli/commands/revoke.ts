@@ -27,9 +27,9 @@ export function addRevoke(program: Command, context: CommandContext, exit: (code
       'folder of a run, as in runs/trio; one of its voters must be running on this machine',
     )
     .argument('<who>', 'name or id of a peer; or a ticket, or the id that `skein ticket` printed for one')
-    .summary('permanently shuts out a peer, or everyone who joined with a ticket')
+    .summary('permanently removes a peer from a run, or everyone who joined with a ticket')
     .description(
-      'Permanently shuts a peer out of a run: every other peer disconnects from it, and the tickets it issued and the certificates it signed become void. Given a ticket or its id, nobody can join with that ticket any more, and everyone who did is shut out. A voter running on this machine requests it; if the leader is to be shut out, it hands over first. The founder and the only voter cannot be shut out. In a hierarchical run, a voter of the upper swarm shuts the peer out of all clusters, any other voter only out of its own.',
+      "Permanently revokes a peer's membership of a run: every other peer disconnects from it, and the tickets it issued and the certificates it signed become void. Given a ticket or its id, nobody can join with that ticket any more, and everyone who did is revoked. A voter running on this machine requests it; if the leader is to be revoked, it hands over first. The founder and the only voter cannot be revoked. In a hierarchical run, a voter of the upper swarm removes the peer from all clusters, any other voter only from its own.",
     )
     .option(
       '--reason <text>',
@@ -56,7 +56,7 @@ export function addRevoke(program: Command, context: CommandContext, exit: (code
       writeRevokeRequest(peerPaths(folder, voter.name).orders, { shutOut: who, reason })
       await withProgress(context.io, 'revoking', () => waitUntilRevoked(folder, who, voter))
       const name = text.length > 60 ? who : text
-      context.io.stdout.write(`${name} is shut out${scopeNote(voter)}: ${reason}\n`)
+      context.io.stdout.write(`${name} is revoked${scopeNote(voter)}: ${reason}\n`)
       exit(0)
     })
 }
@@ -64,7 +64,7 @@ export function addRevoke(program: Command, context: CommandContext, exit: (code
 const noVoter = (folder: string) =>
   new UserError(
     'refused',
-    `no voter of the run is running from ${folder}, and only voters can shut others out`,
+    `no voter of the run is running from ${folder}, and only voters can revoke others`,
     'run the command on the machine of a voter; `skein status RUN-FOLDER` shows who votes',
   )
 
@@ -75,7 +75,7 @@ function noOtherVoter(self: PeerStatus): UserError {
   const others = voters?.flatMap((voter) => (voter.id === id ? [] : [voter.name])) ?? []
   return new UserError(
     'refused',
-    `${name} is the only voter running here, and cannot shut itself out`,
+    `${name} is the only voter running here, and cannot revoke itself`,
     `run the command on the machine of another voter: ${others.join(', ')}`,
   )
 }
@@ -84,7 +84,7 @@ function scopeNote(status: PeerStatus): string {
   if (status.above === null || isUpperVoter(status)) return ''
   const voters = status.above.voters?.map(({ name }) => name).join(', ') ?? ''
   const whom = voters === '' ? 'a voter of the upper swarm' : `one of ${voters}`
-  return ` of cluster ${status.cluster} only (for the whole run, use the machine of ${whom})`
+  return ` in cluster ${status.cluster} only (for the whole run, use the machine of ${whom})`
 }
 
 /** @throws UserError if it is neither the name of a member, nor an id or a ticket */

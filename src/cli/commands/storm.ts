@@ -30,7 +30,7 @@ export function addStorm(program: Command, { io }: CommandContext, exit: (code: 
     .command('storm')
     .summary('tests the protocol in simulated swarms under faults')
     .description(
-      'Simulates whole swarms of 5 to 9 peers in virtual time, with the production code, under crashes, lost disks, partitions, pauses, lying peers and flipped bits, all drawn from the seed. Checks the promises of the protocol after every event; once the faults stop, the run has to finish. Exits with 1 if a promise was broken. Ctrl-C stops early and prints the results so far.',
+      'Simulates whole swarms of 5 to 9 peers in virtual time, with the production code, under crashes, lost disks, partitions, pauses, lying peers and flipped bits, all drawn from the seed. Checks the invariants of the protocol after every event; once the faults stop, the run has to finish. Exits with 1 if an invariant was violated. Ctrl-C stops early and prints the results so far.',
     )
     .option(
       '--seeds <n>',
@@ -89,8 +89,8 @@ function summary({ seeds, events, virtualSeconds, coverage, broken }: StormsResu
     `${seeds} storms, ${size}, in ${duration(ms)}: ${speed} events/s`,
     ...broken.map(({ seed, what }) => `seed ${seed}: ${clean(what.split('\n')[0])}`),
     broken.length === 0
-      ? 'no promise was broken'
-      : `promises were broken in ${broken.length} of ${seeds} storms`,
+      ? 'no invariant was violated'
+      : `invariants were violated in ${broken.length} of ${seeds} storms`,
   ].join('\n')
 }
 

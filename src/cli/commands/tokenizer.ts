@@ -30,17 +30,17 @@ const MOST = 2 ** 16
 export function addTokenizer(program: Command, { io }: CommandContext): void {
   const tokenizer = program
     .command('tokenizer')
-    .summary('trains a tokenizer on a text')
+    .summary('trains a tokenizer on a dataset')
     .description('Creates tokenizers for runs. A run uses the one in its key run.data.tokenizer.')
     .addHelpText('after', '\nExample:\n  skein tokenizer train ~/books --vocabulary 8192')
   addLayoutOptions(tokenizer.command('train'))
     .argument(
       '<corpus>',
-      'text to train on: a file, a folder or a glob pattern, as for `skein up`, or builtin',
+      'dataset to train on: a file, a folder or a glob pattern, as for `skein up`, or builtin',
     )
     .summary('trains a byte-level BPE tokenizer and writes its tokenizer.json')
     .description(
-      "Trains a byte-level BPE tokenizer on a text: frequent sequences become single tokens. Hugging Face's libraries can read the file, too.",
+      "Trains a byte-level BPE tokenizer on a dataset: frequent sequences become single tokens. Hugging Face's libraries can read the file, too.",
     )
     .option(
       '--vocabulary <n>',

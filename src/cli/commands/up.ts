@@ -63,7 +63,7 @@ export function addUp(program: Command, context: CommandContext, exit: (code: Ex
     .addOption(fromOption())
     .option(
       '--private',
-      'keeps texts at home: each machine trains on its own --corpus, which is not sent to the others, and the run begins once two are there; members can still learn parts of a text from the model; for a private network, see --psk; example: --corpus my-chats.jsonl --private',
+      'starts a federated run on private data: each site trains on its own --corpus, which is not sent to the others, and training begins once two sites have joined; members can still infer parts of the data from the model; for a private network, see --psk; example: --corpus my-chats.jsonl --private',
     )
     .action(async (file: string | undefined) => exit(await start(context, command, file)))
   addNetworkOptions(
@@ -92,7 +92,7 @@ Each peer listens on a port of its own. The first peer uses the ports given with
 count up from there: with --listen 0.0.0.0:4001, three peers listen on ports 4001, 4002 and 4003.
 
 If the file has a \`faults\` section, peers are killed, paused and cut off on purpose during the run. At the end, the
-command reports which promises were kept, and exits with 1 if any was broken.`,
+command reports which invariants held, and exits with 1 if any was violated.`,
   )
 }
 

@@ -9,7 +9,7 @@ export const crowdAssumptions = [
   'every peer has the slowest link in the file; without one, transfers take no time',
   `workers pass the new model on to each other, and the last one has it after ${hops} transfers`,
   `an outer step takes ${outerNanoseconds} ns per parameter; \`skein bench outer\` measures yours`,
-  'nothing is known of what rounds this long, or this many workers, do to the loss',
+  'the effect of rounds this long, or of this many workers, on the loss has not been measured',
 ] as const
 
 export function crowdPlanLines(name: string, plan: CrowdPlan, columns: number): string[] {
@@ -47,7 +47,7 @@ const columnsOf: readonly Column<CrowdChoice>[] = [
   column('members', 0, ({ members }) => String(members)),
   column('codec', 0, ({ codec }) => codec),
   column('receives', 1, ({ bytesIn }) => bytes(bytesIn)),
-  column('on its line', 2, ({ lineSeconds }) => time(lineSeconds)),
+  column('on its link', 2, ({ lineSeconds }) => time(lineSeconds)),
   column('outer steps', 2, ({ outerSeconds }) => time(outerSeconds)),
   column('round', 0, ({ isAllowed, roundSeconds }) => (isAllowed ? time(roundSeconds) : '')),
   column('H', 0, ({ isAllowed, localSteps }) => (isAllowed ? String(localSteps) : 'refused')),

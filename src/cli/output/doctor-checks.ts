@@ -200,7 +200,7 @@ function trainedModelCheck({ place, parameters, baseBits }: FactAbout<'trained-m
 
 function memoryCheck({ plan }: FactAbout<'memory'>): Check {
   const { total, available, rows, microBatch } = plan
-  const needs = `training and holding the run's state need ${bytes(Math.round(total))}, with ${microBatch} of ${rows} sequences at once${plan.recomputes ? ' and activations computed twice' : ''}`
+  const needs = `training and holding the run's state need ${bytes(Math.round(total))}, with ${microBatch} of ${rows} sequences at once${plan.recomputes ? ' and activation checkpointing' : ''}`
   if (available === null) return pass('memory', `${needs}; the device does not report how much it has`)
   const what = `${needs}; ${bytes(Math.round(available))} available`
   return total <= available

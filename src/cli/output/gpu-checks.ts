@@ -12,7 +12,7 @@ const WORKSPACE = 100e6
 export const machineChecks = ({ system, hasGpu, nvidia }: FactAbout<'gpu-machine'>): readonly Check[] => [
   pass('system', system),
   hasGpu
-    ? pass('gpu', nvidia ?? 'nvidia-smi lists none; one of another make may be there')
+    ? pass('gpu', nvidia ?? 'nvidia-smi lists none; there may be one from another vendor')
     : fail('gpu', 'the system shows no GPU', "install the GPU's driver; in a container, pass the GPU to it"),
 ]
 
@@ -25,7 +25,7 @@ export function gpuEngineCheck({ engine, trial }: FactAbout<'gpu-engine'>): Chec
   const [own, cpu] = stepMs
   const what = [
     ...(description === '' ? [] : [description]),
-    `right for ${checks.map((check) => check.what).join(', ')}`,
+    `correct for ${checks.map((check) => check.what).join(', ')}`,
     ...(memory === null || isOnCpu
       ? []
       : [

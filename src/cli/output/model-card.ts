@@ -42,8 +42,8 @@ export function modelCard(
     'held out':
       data !== undefined &&
       (data.heldOutTokens === 0 ? 'nothing' : sized(data.heldOutTokens, data.packing?.heldOut)),
-    'held-out loss before': measured(losses.first),
-    'held-out loss after': measured(losses.own),
+    'validation loss before': measured(losses.first),
+    'validation loss after': measured(losses.own),
   }).flatMap(([fact, value]) => (value === false ? [] : [`| ${fact} | ${value} |`]))
   return [`---\n${frontMatter}---`, '', ...introduction(origin), '', '| | |', '|---|---|', ...rows, ''].join(
     '\n',

@@ -27,7 +27,7 @@ export function statusLines(overview: Overview, width: number): string[] {
       'doubted',
       `${clean(who)}, refused ${refusals === 1 ? 'once' : `${refusals} times in a row`}: ${clean(reason)}`,
     ]),
-    ...revoked.map(({ who, reason }) => ['shut out', `${clean(who)}: ${clean(reason)}`]),
+    ...revoked.map(({ who, reason }) => ['revoked', `${clean(who)}: ${clean(reason)}`]),
     ...(refused.length === 0 ? [] : [['refused', refused.join(', ')]]),
   ]
   return [
@@ -50,8 +50,8 @@ function recipeFacts({ recipe }: Overview): string[][] {
 }
 
 function apartFacts({ name, up, own }: KnownPeer): string[][] {
-  if (up && own?.apart !== undefined) return [['apart', `${clean(name)}: ${apartText(own.apart)}`]]
-  return own?.rejoined === undefined ? [] : [['was apart', `${clean(name)}: ${rejoinedText(own.rejoined)}`]]
+  if (up && own?.apart !== undefined) return [['leaderless', `${clean(name)}: ${apartText(own.apart)}`]]
+  return own?.rejoined === undefined ? [] : [['rejoined', `${clean(name)}: ${rejoinedText(own.rejoined)}`]]
 }
 
 const factLine = ([label, value]: string[]): string => `  ${label.padEnd(12)}${value}`
@@ -161,7 +161,7 @@ const columnsWithUpper = columns.toSpliced(3, 0, {
 function activity({ up, own }: KnownPeer): string {
   if (!up) return own === null ? 'gone' : 'not running'
   if (own === null) return 'online'
-  return own.apart === undefined ? clean(own.phase) : `${own.apart.steps} steps apart`
+  return own.apart === undefined ? clean(own.phase) : `${own.apart.steps} steps without a leader`
 }
 
 const milliseconds = (ms: number | null | undefined): string => (ms == null ? '' : `${ms} ms`)

@@ -115,6 +115,6 @@ export function unexpectedEnd(
   return new UserError(
     'training',
     `${who} ended unexpectedly (${how}); ${words}`,
-    `if the machine ran out of memory, use a smaller model or batch; otherwise ${again} and report what it prints`,
+    `if the machine ran out of memory, use a smaller model or batch size; otherwise ${again} and report what it prints`,
   )
 }

@@ -117,7 +117,7 @@ function verdictLines(verdict: Verdict, planned: number): string[] {
   const kinds = Object.entries(faults).map(([kind, count]) => `${kind} ${count}`)
   const of = made < planned ? ` of ${planned}` : ''
   return [
-    `faults made     ${made}${of}${kinds.length === 0 ? '' : `: ${kinds.join(', ')}`}`,
+    `faults injected ${made}${of}${kinds.length === 0 ? '' : `: ${kinds.join(', ')}`}`,
     `result          ${versions} versions from ${contributions} contributions, with ${leaders} leaders`,
     ...checked.flatMap(({ promise, broken }) => [
       `${broken.length === 0 ? 'kept  ' : 'BROKEN'}          ${promise}`,

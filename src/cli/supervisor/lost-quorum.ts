@@ -12,7 +12,7 @@ export function lostQuorumText(
   const names = missing.map(clean).join(', ')
   const recover = commandLine(['recover', folder, '--name', peer, '--force'])
   return [
-    `Cannot reach ${names}. Without them, nobody can lead ${swarm === undefined ? 'the run' : `cluster ${clean(swarm)}`}. ${apart === true ? 'Until they are back, the peers train apart; their work is merged then' : 'It continues automatically once they are back'}.`,
+    `Cannot reach ${names}. Without them, nobody can lead ${swarm === undefined ? 'the run' : `cluster ${clean(swarm)}`}. ${apart === true ? 'Until they are back, the peers train without a leader; their work is merged then' : 'It continues automatically once they are back'}.`,
     'If they are gone for good, press Ctrl-C and continue without them:',
     `  ${recover}`,
     `  ${toResume}`,

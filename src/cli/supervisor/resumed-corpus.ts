@@ -58,7 +58,7 @@ export async function findResumedCorpus(
   const tokens = genesis.data.trainTokens + genesis.data.heldOutTokens
   const message =
     path === null
-      ? `the run trains on a text of ${tokens} tokens, and its folder does not say where that is`
+      ? `the run trains on a dataset of ${tokens} tokens, and its folder does not say where that is`
       : `the run trains on ${basename(path)}, which is no longer at ${path}`
   const remedy = remedyFor(path, folder, command)
   if (!canAsk && !(await knowsOthers(resuming))) throw new UserError('data', message, remedy)

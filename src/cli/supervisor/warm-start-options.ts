@@ -68,7 +68,7 @@ export function checkBeforeDownload(
   const type = foreignTypeIn(config, from)
   if (type !== null || wantsTransformers({ file, set }))
     return requireTransformers(
-      `${from} is to be trained by transformers${type === null ? '' : `, as skein lacks the architecture ${type}`}`,
+      `${from} is to be trained by transformers${type === null ? '' : `, as skein does not implement the architecture ${type}`}`,
     )
   const { choice, vocabulary } = sizesIn(config, from)
   const { run } = new SwarmDocument(readSwarmText(file), file, set).value as Written

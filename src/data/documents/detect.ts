@@ -53,5 +53,5 @@ function isMail(name: string, head: string): boolean {
 /** Images that are stored as text. */
 export const drawingOf = (name: string, head: string): Refusal | null =>
   /\.(svgz?|drawio|excalidraw|xpm)$/i.test(name) || head.startsWith('%!PS-Adobe')
-    ? { what: 'an image', remedy: 'choose a text, or add --noise keep to train on its source code' }
+    ? { what: 'an image', remedy: 'choose a text file, or add --noise keep to train on its source code' }
     : null

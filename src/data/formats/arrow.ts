@@ -83,7 +83,7 @@ function orReadError<T>({ name }: DataFile, read: () => T): T {
   } catch (cause) {
     throw dataError(
       `the Arrow file ${name} cannot be read: ${(cause as Error).message}`,
-      'save the data set as Parquet with to_parquet(PATH), and use that file',
+      'save the dataset as Parquet with to_parquet(PATH), and use that file',
       cause,
     )
   }

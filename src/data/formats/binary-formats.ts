@@ -11,7 +11,7 @@ export interface Refusal {
 const asText = 'open it in its own program, save it as plain text, and use that file'
 const asCsv = 'save the sheet as CSV, and use that file'
 const unpacked = 'unpack it into a folder, and use that folder'
-const noText = 'leave it out, and choose a text'
+const noText = 'leave it out, and choose a text file'
 
 /** The bytes that identify a format, as Latin-1 characters, and their position. */
 type Magic = readonly [bytes: string, what: string, remedy: string, at?: number]

@@ -210,13 +210,13 @@ export function withoutText(source: string, { files, blank, dropped, skipped, ac
   if (account.noise !== undefined)
     return dataError(
       `${source} has only noise: ${account.noise.map(({ what }) => `${what}s`).join(', ')}`,
-      'choose another text; --noise keep trains on base64, SVG and pasted headers as they are',
+      'choose another dataset; --noise keep trains on base64, SVG and pasted headers as they are',
     )
   if (column === undefined) return emptyCorpusError(source)
   return dataError(
     blank > 0
       ? `the corpus ${source} has no text in \`${column}\`: all of its ${blank} rows are blank there`
       : `the corpus ${source} is empty: it has no rows`,
-    'say which column has the text, with --column or run.data.column, or choose another text',
+    'say which column has the text, with --column or run.data.column, or choose another dataset',
   )
 }

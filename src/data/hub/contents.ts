@@ -51,7 +51,7 @@ export async function contentsOf(
     ? await cachedContents(repository, repository.revision, place)
     : null
   if (kept !== null) return kept
-  checkOnline(`the ${words[repository.type]} ${repository.name}`, place)
+  checkOnline(`the ${repository.type} ${repository.name}`, place)
   const commit = await asked(repository, place, needed)
   await writeToCache(listingOf(repository, commit.revision, place), JSON.stringify(commit.contents))
   return commit
@@ -117,26 +117,25 @@ async function listed({ type, name, revision }: Repository, place: HubEndpoint):
   return files
 }
 
-const words = { dataset: 'data set', model: 'model' } as const
 /** The pages for browsing them. */
 const shelves = { dataset: '/datasets', model: '/models' } as const
 
 const noRevision = (repository: Repository, place: HubEndpoint): UserError =>
   dataError(
-    `the ${words[repository.type]} ${repository.name} has no revision ${repository.revision}`,
+    `the ${repository.type} ${repository.name} has no revision ${repository.revision}`,
     `see ${pageOf(repository, place)}/commits for those it has, or leave out @${repository.revision}`,
   )
 
 const unlisted = ({ type, name }: Repository, { endpoint }: HubEndpoint, cause: HubApiError): UserError =>
   dataError(
-    `${endpoint} knows the ${words[type]} ${name}, but does not list its files (${cause.statusCode})`,
+    `${endpoint} knows the ${type} ${name}, but does not list its files (${cause.statusCode})`,
     'set HF_ENDPOINT to another server, or download the files another way and give their folder',
     cause,
   )
 
 function unavailable(repository: Repository, place: HubEndpoint, cause: unknown): UserError {
   const { endpoint, token } = place
-  const what = `${words[repository.type]} ${repository.name}`
+  const what = `${repository.type} ${repository.name}`
   if (!isRefusal(cause))
     return new HubUnreachable(
       `${endpoint} gave no answer`,

@@ -70,7 +70,7 @@ export function accessTo({ endpoint, token, fetch }: HubEndpoint) {
   if (token.startsWith('hf_')) return { hubUrl: endpoint, fetch, accessToken: token }
   throw dataError(
     'HF_TOKEN is not a Hugging Face access token',
-    'create one in your account settings there (it begins with hf_), or unset HF_TOKEN for public data sets',
+    'create one in your account settings there (it begins with hf_), or unset HF_TOKEN for public datasets',
   )
 }
 

@@ -32,7 +32,7 @@ export function hubReference(corpus: string): HubReference {
   const found = format.exec(corpus)
   if (found === null)
     throw dataError(
-      `${corpus} is not the address of a Hugging Face data set`,
+      `${corpus} is not the address of a Hugging Face dataset`,
       'write hf://OWNER/NAME, hf://OWNER/NAME/CONFIGURATION or hf://OWNER/NAME@REVISION, as in hf://roneneldan/TinyStories',
     )
   const [, dataset, part = null, revision = null] = found

@@ -136,6 +136,6 @@ function noTextIn(
   const parts = configurations.length > 0 ? namesOf(configurations) : listed(folders)
   return dataError(
     `${dataset} has no text, JSON or Parquet${part === null ? '' : ` in ${part}`}`,
-    parts === '' ? 'choose another data set' : `name one of its parts, as in hf://${dataset}/PART: ${parts}`,
+    parts === '' ? 'choose another dataset' : `name one of its parts, as in hf://${dataset}/PART: ${parts}`,
   )
 }

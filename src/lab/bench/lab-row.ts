@@ -14,7 +14,7 @@ export const labRowSchema = z.strictObject({
   startSeconds: z
     .number()
     .nonnegative()
-    .describe('Processor time before the first round, for program, text and engine; 0 for the toy.'),
+    .describe('Processor time before the first round, for program, dataset and engine; 0 for the toy.'),
   gradientSeconds: z
     .number()
     .nonnegative()

@@ -21,8 +21,8 @@ export async function checkRuns(
   const listener: CorpusListener = {
     warn,
     fetching: (what, bytes, total) => progress(bytes / total, `fetching ${what}`),
-    reading: (share) => progress(share, 'reading the text'),
-    tokenizing: (share) => progress(share, 'tokenizing the text'),
+    reading: (share) => progress(share, 'reading the dataset'),
+    tokenizing: (share) => progress(share, 'tokenizing the dataset'),
   }
   const seen = new Set<string>()
   for (const setting of sweep.settings)

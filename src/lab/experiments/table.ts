@@ -45,12 +45,12 @@ export function legend(rows: readonly Row[]): string {
     `losses in nats, at the end${rows.length > 1 ? ', and after equal numbers of local updates, tokens, seconds or bytes of contributions' : ''}`,
     ...(hasBaseline(rows)
       ? [
-          `"vs. baseline" is the difference from ${settingLabel(rows[0].baseline ?? {})} with the same seed, "time to match" the time until its final loss was reached, "speedup" how many times sooner than by the baseline itself`,
+          `"vs. baseline" is the difference from ${settingLabel(rows[0].baseline ?? {})} with the same seed, "time to match" the time until its final loss was reached, "speedup" the baseline's own time divided by that`,
         ]
       : []),
     ...(soonerNames(rows).length > 0
       ? [
-          '"sooner than" is how many times sooner a run can be told to end and still reach the final loss of that row, interpolated between the runs that end sooner',
+          '"speedup over" is the factor by which a run can be shortened and still reach the final loss of that row, interpolated between the shortened runs',
         ]
       : []),
     '"staleness" is the number of versions that a contribution missed; every contribution creates a version, even within a synchronous round',
@@ -96,10 +96,10 @@ function columnsOf(rows: readonly Row[]): readonly Column<Row>[] {
       : []),
     ...(hasBaseline(rows) ? againstBaseline : []),
     ...soonerNames(rows).map((name) =>
-      column(`sooner than ${name}`, 1, ({ sooner }) => soonerText(sooner?.[name])),
+      column(`speedup over ${name}`, 1, ({ sooner }) => soonerText(sooner?.[name])),
     ),
     ...(rows.some(({ passes }) => passes != null)
-      ? [column('passes', 3, (row) => cell(row.passes ?? null, (passes) => passes.toFixed(1)))]
+      ? [column('epochs', 3, (row) => cell(row.passes ?? null, (passes) => passes.toFixed(1)))]
       : []),
     column('seconds', 1, (row) => cell(row.seconds, seconds)),
     column('steps/s', 4, (row) => cell(row.stepsPerSecond, (steps) => steps.toFixed(2))),

@@ -40,7 +40,7 @@ export function speedupChart(points: readonly SpeedupPoint[]): Chart {
   } as const
   return {
     name: 'speedup',
-    title: 'Speedup in time to the end of training',
+    title: 'Speedup in training time',
     spec: {
       width: 380,
       height: 280,

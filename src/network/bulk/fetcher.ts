@@ -174,7 +174,7 @@ function describe(name: BulkName): string {
     case 'shard':
       return `shard ${name.shard} of the corpus`
     case 'held-out':
-      return 'the held-out part of the corpus'
+      return 'the validation set'
     case 'tokenizer':
       return 'the tokenizer'
     case 'tensors':

@@ -53,7 +53,7 @@ export class ApartCheckpointer implements ApartRecords {
       if (trained !== undefined && metadata?.run === this.run.id) this.#latest = { position: theta, trained }
       else this.warn(`${this.#path} belongs to a different run, so this run will not use it.`)
     } catch (error) {
-      this.warn(`Could not restore what this peer had trained by itself: ${reasonOf(error)}`)
+      this.warn(`Could not restore what this peer had trained without a leader: ${reasonOf(error)}`)
     }
   }
 
@@ -64,7 +64,7 @@ export class ApartCheckpointer implements ApartRecords {
   }
 
   async position(): Promise<Float32Array> {
-    if (this.#latest === null) throw new Error('this peer has not trained by itself')
+    if (this.#latest === null) throw new Error('this peer has not trained without a leader')
     return this.#latest.position
   }
 
@@ -82,7 +82,7 @@ export class ApartCheckpointer implements ApartRecords {
   leftOut(): string | null {
     if (this.#latest === null) return null
     const { steps } = this.#latest.trained
-    return `The run ended before it could include the ${steps} steps that this peer trained by itself; the resulting model is in ${this.#path}.`
+    return `The run ended before it could include the ${steps} steps that this peer trained without a leader; the resulting model is in ${this.#path}.`
   }
 
   async #write(): Promise<void> {
@@ -94,7 +94,7 @@ export class ApartCheckpointer implements ApartRecords {
       await writeApart(this.run, this.peer, position, trained)
     } catch (error) {
       this.warn(
-        `Could not save what this peer is training by itself, so it is only in memory: ${reasonOf(error)}`,
+        `Could not save what this peer is training without a leader, so it is only in memory: ${reasonOf(error)}`,
       )
     }
     const endedMs = this.now()

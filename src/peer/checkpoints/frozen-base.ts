@@ -66,7 +66,7 @@ export async function checkpointBase(
   if (path !== null) return path
   throw new UserError(
     'storage',
-    `${checkpoint} has only adapters, and the model under them is missing or damaged: ${baseIn(dirname(checkpoint))}`,
+    `${checkpoint} has only adapters, and their base model is missing or damaged: ${baseIn(dirname(checkpoint))}`,
     'copy base.bin there from the checkpoints of a peer that trained in the run',
   )
 }

@@ -195,7 +195,7 @@ async function datasetOfShards(
   if (data.heldOut === 0)
     throw new UserError(
       'config',
-      `run.data.heldOut is 0, but ${corpus} is read in parts, and peers recognise it by the held-out one`,
+      `run.data.heldOut is 0, but ${corpus} is read in parts, and peers recognise it by its validation set`,
       `leave out run.data.heldOut; the run trains on ${wanted} tokens either way`,
     )
   if (data.tokens === undefined)

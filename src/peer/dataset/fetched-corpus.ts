@@ -67,7 +67,7 @@ export async function corpusFileFromMembers(wanted: CorpusFetch): Promise<TokenS
   try {
     if (!(await isContentAt(path, content, bytes))) {
       reporter.warn(
-        `This machine has no copy of the run's text: fetching its ${trainTokens + heldOutTokens} tokens from members. To use a local copy instead, pass its path with --corpus.`,
+        `This machine has no copy of the run's dataset: fetching its ${trainTokens + heldOutTokens} tokens from members. To use a local copy instead, pass its path with --corpus.`,
       )
       const name = { kind: 'corpus' } as const
       await askMembers(wanted, name, undefined, (donors) =>
@@ -100,7 +100,7 @@ export async function storedOrFetched(
   const kept = await bytesNamed(content, paths.corpus)
   if (kept !== null) return kept
   reporter.warn(
-    `This machine has no copy of the run's text: fetching ${what.kind === 'corpus' ? `its ${tokens} tokens` : 'the tokens it needs'} from members. To use a local copy instead, pass its path with --corpus.`,
+    `This machine has no copy of the run's dataset: fetching ${what.kind === 'corpus' ? `its ${tokens} tokens` : 'the tokens it needs'} from members. To use a local copy instead, pass its path with --corpus.`,
   )
   const atMost = tokens * bytesOfToken(isWideIn(manifest))
   const bytes = await fetchFromMembers(wanted, what, hash(content), { atMost })
@@ -182,7 +182,7 @@ export async function askMembers<T>(
   throw new UserError(
     'data',
     `no member of the run provided its ${what.kind}: ${failure}`,
-    `check that a peer that has it is running, or ${byHand[what.kind] ?? 'pass a copy of the text with --corpus'}`,
+    `check that a peer that has it is running, or ${byHand[what.kind] ?? 'pass a copy of the dataset with --corpus'}`,
   )
 }
 

@@ -20,7 +20,7 @@ import { canGrow } from './packed-text.js'
 export const noOwnText = (): UserError =>
   new UserError(
     'usage',
-    'every peer of a private run trains on a text of its own, and this one has none',
+    'every site of a federated run trains on its own dataset, and this one has none',
     'name yours with --corpus PATH; it stays on this machine. A peer that joins can also just hold the model, with --role holder',
   )
 
@@ -43,8 +43,8 @@ export async function loadOwnText(
   const [tokens, least] = [dataset.tokens.train.length, leastTokensOf(written)]
   if (tokens < least)
     throw dataError(
-      `${corpus} has ${tokens} tokens to train on, but a round of this private run needs ${least} (run.data.leastTokens), as an update from fewer is easy to read`,
-      'use a larger text',
+      `${corpus} has ${tokens} tokens to train on, but a round of this federated run needs ${least} (run.data.leastTokens), because smaller updates reveal more of the data`,
+      'use a larger dataset',
     )
   return { dataset, run: fittedRun(whole, dataset) }
 }

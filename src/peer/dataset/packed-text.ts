@@ -59,12 +59,12 @@ export function packingToMeasure(
   })
   const problem = tooLongText(fit, 'conversations')
   if (fit.packing.heldOut === 0) throw dataError(`in ${source}, ${problem}; no answer is left`, shorten)
-  if (fit.tooLong.cut + fit.tooLong.lost > 0) warn(`${problem}. What lies beyond it is not measured.`)
+  if (fit.tooLong.cut + fit.tooLong.lost > 0) warn(`${problem}. The tokens beyond it are not evaluated.`)
   return fit.packing
 }
 
 const measuredAtOnce = 8
-const shorten = 'shorten them, or use a model that sees more at once'
+const shorten = 'shorten them, or use a model with a longer context'
 
 const tooLongText = (
   { packing, tooLong: { of, cut, lost, longest } }: Omit<Fit, 'batch'>,

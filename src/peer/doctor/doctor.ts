@@ -94,7 +94,7 @@ async function examineTrained(
     const config = await configOf(place)
     const type = foreignTypeIn(config, place)
     if (type === null) return sizesIn(config, place)
-    requireTransformers(`skein lacks the architecture ${type}, so transformers has to train it`)
+    requireTransformers(`skein does not implement the architecture ${type}, so transformers has to train it`)
     return tellExternal(tell)
   }).catch((error) =>
     tell({ about: 'unreadable', name: 'model', problem: problemOf(error, 'check the name') }),

@@ -65,7 +65,7 @@ export async function examineTraining(
   const space = await spaceIn(folder)
   const stored = [
     ...storedBy(run, parameters ?? 0),
-    { what: 'the tokens of the text', bytes: 2 * tokens },
+    { what: 'the tokens of the dataset', bytes: 2 * tokens },
     { what: 'the base in the cache', bytes: base },
   ]
   const neededBytes = sum(stored.map(({ bytes }) => bytes))
@@ -98,7 +98,7 @@ export async function examineCorpus(
     tell({
       about: 'skipped',
       names: ['corpus'],
-      why: 'no text was given; name one with --corpus or in a swarm file',
+      why: 'no dataset was given; name one with --corpus or in a swarm file',
     })
     return { tokens: 0, data: genesis?.data ?? null }
   }
@@ -125,7 +125,7 @@ export async function examineCorpus(
       look = one
     }
     const rules = genesis === null ? currentReaderVersion : readerVersionOf(genesis.data)
-    const dataset = await watch('reading the text', () =>
+    const dataset = await watch('reading the dataset', () =>
       loadDataset(
         run,
         text.path,
@@ -151,7 +151,7 @@ export async function examineCorpus(
     })
     return { tokens: 0, data: dataset.tokens }
   } catch (error) {
-    const problem = problemOf(error, 'choose another text with --corpus')
+    const problem = problemOf(error, 'choose another dataset with --corpus')
     tell({ about: 'corpus', state: { kind: 'wrong', problem } })
     return { tokens: 0, data: genesis?.data ?? null }
   }
@@ -167,12 +167,12 @@ async function examineHub(
   const data = genesis?.data ?? null
   try {
     const open = () => hubDataset(corpus, silentListener)
-    const { train, heldOut } = await watch('looking up the data set', open)
+    const { train, heldOut } = await watch('looking up the dataset', open)
     const megabytes = [...train, ...heldOut].reduce((sum, { bytes }) => sum + bytes, 0) / 1e6
     const why = `${corpus} exists; its ${megabytes.toFixed(1)} MB will be fetched when the peer starts`
     tell({ about: 'skipped', names: ['corpus'], why })
   } catch (error) {
-    const problem = problemOf(error, 'choose another text with --corpus')
+    const problem = problemOf(error, 'choose another dataset with --corpus')
     tell({ about: 'corpus', state: { kind: 'wrong', problem } })
   }
   return { tokens: 0, data }
@@ -227,7 +227,7 @@ async function estimatedSpeed(setup: TrainerSetup, { name, memory }: EngineInfo)
 }
 
 async function measuredSpeed(trainer: Trainer): Promise<number | Problem> {
-  const remedy = 'choose a smaller model or batch, or another engine with --engine'
+  const remedy = 'choose a smaller model or batch size, or another engine with --engine'
   let timer: NodeJS.Timeout | undefined
   const timeout = new Promise<Problem>((resolve) => {
     const what = `the engine took no step within ${CALIBRATION_MS / 1000} s`

@@ -26,7 +26,7 @@ export async function completeExport(
   await writeEnds(base, folder, speech)
   const warnings = [
     lost.length > 0 &&
-      `The export has only the language model, as transformers loads no more to train it on text. The base's weights and processor for ${lost.join(' and ')} are left out, so it reads only text, and has another architecture.`,
+      `The export has only the language model, the only part that transformers loads for training on text. The base's weights and processor for ${lost.join(' and ')} are left out, so it reads only text, and has another architecture.`,
     after.length > 0 &&
       processors.length === 0 &&
       `The export has no processor for ${after.join(' and ')}, as there is none in ${base}. Load the original model's with AutoProcessor.`,

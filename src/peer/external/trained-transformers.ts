@@ -29,7 +29,8 @@ export async function loadTransformersCheckpoint(
   const base = await baseOfCheckpoints(dirname(path), listener)
   const tensors = tensorsSchema.parse(await readJson(join(dirname(path), 'tensors.json')))
   const theta = await thetaIn(path)
-  if (theta === null) throw new UserError('storage', `${path} is no checkpoint`, 'use another one of the run')
+  if (theta === null)
+    throw new UserError('storage', `${path} is not a checkpoint`, 'use another one of the run')
   return { theta: await wholeOf(theta), transformers: { ...base, tensors } }
 }
 

@@ -29,6 +29,6 @@ export function homeNetworkProblem(addresses: readonly string[], isTicket: boole
       }
     : {
         what: `no peer answers at ${places}, which is on a home network`,
-        remedy: `check that the other machine is up; if it is in another home, ask for a ticket from a peer started with ${ways}`,
+        remedy: `check that the other machine is up; if it is on another network, ask for a ticket from a peer started with ${ways}`,
       }
 }

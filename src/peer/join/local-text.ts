@@ -75,7 +75,7 @@ function checkLayout({ data }: RunConfig, options: PeerOptions): void {
   throw new UserError(
     'usage',
     `${layoutArguments({ [other]: options[other] }).join(' ')}: all peers of this run read the same data, in the way that its founder chose`,
-    'leave it out; only in a private run does each peer choose for itself',
+    'leave it out; only in a federated run does each peer choose for itself',
   )
 }
 

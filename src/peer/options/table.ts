@@ -64,7 +64,7 @@ export const commonOptions = {
   corpus: {
     ...file,
     argument: 'path',
-    help: "text to train on instead of the file's, or in a private run this machine's own: a file or folder with text, documents, tables, JSON or Parquet, optionally compressed as .gz or .zst, a glob pattern for such files, or a Hugging Face data set; `skein data` shows how it is read; example: --corpus hf://roneneldan/TinyStories",
+    help: "dataset to train on instead of the file's, or in a federated run this machine's own: a file or folder with text, documents, tables, JSON or Parquet, optionally compressed as .gz or .zst, a glob pattern for such files, or a Hugging Face dataset; `skein data` shows how it is read; example: --corpus hf://roneneldan/TinyStories",
   },
   column: {
     ...named,
@@ -98,7 +98,7 @@ export const commonOptions = {
   microBatch: {
     argument: 'n',
     parse: whole(1),
-    help: 'most sequences processed at once; the result is the same; example: --micro-batch 2 (default: as many as fit in memory)',
+    help: 'micro-batch size for gradient accumulation; it does not change the result; example: --micro-batch 2 (default: the largest that fits in memory)',
   },
   maxMemory: {
     argument: 'gigabytes',
@@ -108,7 +108,7 @@ export const commonOptions = {
       throw new RangeError('Expected a number of gigabytes, such as 4 or 1.5.')
     },
     convert: (gigabytes: number) => gigabytes * 1e9,
-    help: 'memory that each peer plans with, in GB; on a GPU, the memory of the GPU; example: --max-memory 4 (default: all that is free)',
+    help: 'memory budget of each peer, in GB; on a GPU, the memory of the GPU; example: --max-memory 4 (default: all that is free)',
   },
   cluster: {
     argument: 'name',

@@ -38,7 +38,7 @@ function ofAddress(place: string): Refusal | null {
   const address = `hf://${name}${revision === 'main' ? '' : `@${revision}`}`
   if (dataset !== undefined)
     return {
-      message: `${place} is the page of a data set, not a model`,
+      message: `${place} is the page of a dataset, not a model`,
       remedy: `to train on it, use --corpus ${address}`,
     }
   // Ollama puts the quantization after a colon.

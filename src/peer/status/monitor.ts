@@ -187,7 +187,7 @@ export class Monitor {
     this.#ticksLone = lone === null ? 0 : this.#ticksLone + 1
     if (lone === null || this.#ticksLone !== headlessTicks) return
     const who = lone === state.setup.self.name ? 'This peer' : lone
-    const message = `${who} is the run's only voter, because there are no three replicas that keep up with the run and can reach one another. While it is away, ${trainsApart(state) ? 'the others train apart' : 'the run stands still'}.`
+    const message = `${who} is the run's only voter, because fewer than three replicas keep up with the run and can reach one another. While it is away, ${trainsApart(state) ? 'the others train without a leader' : 'the run pauses'}.`
     this.watched.report({ type: 'warning', message })
   }
 

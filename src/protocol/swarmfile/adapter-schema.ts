@@ -9,8 +9,8 @@ export const linearLayers = [
 ] as const
 
 export const adapterSchema = z.strictObject({
-  rank: count.max(1024).default(16).describe('r: the rank of the change to each weight matrix.'),
-  alpha: positive.default(32).describe('The change is multiplied by alpha / r.'),
+  rank: count.max(1024).default(16).describe('LoRA rank r.'),
+  alpha: positive.default(32).describe('LoRA alpha: the update is scaled by `alpha / r`.'),
   targets: z
     .array(z.enum(linearLayers))
     .min(1)
@@ -20,7 +20,7 @@ export const adapterSchema = z.strictObject({
     .literal([16, 8, 4])
     .default(16)
     .describe(
-      'Bits for each weight in the linear layers of the frozen model. Fewer need less memory, but change it.',
+      'Bits per weight in the linear layers of the frozen base model. Quantizing to fewer bits saves memory but loses precision.',
     ),
 })
 

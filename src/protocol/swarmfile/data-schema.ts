@@ -10,7 +10,7 @@ const id = z.number().int().nonnegative()
 export const specialTokensSchema = z.strictObject({
   bos: id
     .optional()
-    .describe('Id of the token that begins a text. Texts get it if the `tokenizer.json` adds it.'),
+    .describe('Id of the BOS token. Documents start with it if the `tokenizer.json` adds it.'),
   configBos: id
     .optional()
     .describe('`bos_token_id` for the `config.json` of an export, if it differs from `bos`.'),
@@ -20,9 +20,9 @@ export const specialTokensSchema = z.strictObject({
     .max(MAX_END_TOKENS)
     .optional()
     .describe(
-      'Ids of the tokens at which generating stops. The first one ends each plain text; by default `<|endoftext|>` or `</s>` does.',
+      'Ids of the EOS tokens, at which generation stops. The first one ends each plain-text document; by default `<|endoftext|>` or `</s>` does.',
     ),
-  pad: id.optional().describe('Id of the token with which other programs fill up rows.'),
+  pad: id.optional().describe('Id of the padding token, for other programs.'),
   unk: id.optional().describe('Id of the token for unknown characters.'),
 })
 
@@ -33,19 +33,19 @@ export const dataSchema = z.strictObject({
     .string()
     .default('builtin')
     .describe(
-      '`builtin`; a path or pattern for text, documents, tables, JSON or Parquet files, optionally compressed with gzip or zstd; `hf://OWNER/NAME` for a Hugging Face data set; for a resnet, a folder with CIFAR-10 or MNIST.',
+      'The dataset: `builtin`; a path or pattern for text, documents, tables, JSON or Parquet files, optionally compressed with gzip or zstd; `hf://OWNER/NAME` for a Hugging Face dataset; for a resnet, a folder with CIFAR-10 or MNIST.',
     ),
   at: z
     .literal('home')
     .optional()
     .describe(
-      'Set to `home` for a private run: each peer trains on a text of its own, which is not sent to the others. By default all train on the same text, and any member can get it.',
+      'Set to `home` for a federated run: each site trains on its own private dataset, which is not sent to the others. By default all peers train on the same dataset, and any member can download it.',
     ),
   shares: z
     .enum(['size', 'equal', 'speed'])
     .optional()
     .describe(
-      'How the homes of a private run share the steps: by the `size` of their texts, the default; in `equal` parts; or by the `speed` of their machines, so that none waits.',
+      'How the sites of a federated run share the steps: by the `size` of their datasets, the default; in `equal` parts; or by the `speed` of their machines, so that none waits.',
     ),
   homeSteps: z
     .number()
@@ -53,12 +53,12 @@ export const dataSchema = z.strictObject({
     .nonnegative()
     .optional()
     .describe(
-      'Steps that a home with few, short answers is brought up to, if a private run chooses its passes and shares by `size`. A new fine-tune sets 150; 0 keeps the shares strictly by size.',
+      'Minimum number of steps for a site with few, short answers, if a federated run chooses its own number of epochs and shares steps by `size`. A new fine-tune sets 150; 0 shares strictly by size.',
     ),
   leastTokens: count
     .optional()
     .describe(
-      'Fewest tokens in a round of a private run, as an update from few tokens is easier to read; 1,024 by default.',
+      'Minimum number of tokens in a round of a federated run, because smaller updates reveal more of the data; 1,024 by default.',
     ),
   column: z
     .string()
@@ -103,14 +103,12 @@ export const dataSchema = z.strictObject({
     ),
   specialTokens: specialTokensSchema
     .optional()
-    .describe(
-      "The tokens that have a role. `--from` takes them from the model's files, and exports keep them.",
-    ),
+    .describe("Special tokens. `--from` takes them from the model's files, and exports keep them."),
   tokens: count
     .max(2 ** 32)
     .optional()
     .describe(
-      'Number of corpus tokens to train on, the same from each shard; each peer then reads only the shards that it trains on. Defaults to 100,000,000 for a corpus of more than 1 GiB.',
+      'Number of tokens to train on, the same from each shard; each peer then reads only the shards that it trains on. Defaults to 100,000,000 for a dataset of more than 1 GiB.',
     ),
   heldOut: z
     .number()
@@ -118,12 +116,12 @@ export const dataSchema = z.strictObject({
     .max(0.5)
     .default(0.05)
     .describe(
-      'Fraction of the corpus that is kept for validation and never trained on, unless the corpus has its own test set. With 0, all examples are trained on and nothing is validated.',
+      'Fraction of the dataset that is held out as the validation set, unless the dataset has its own test set. With 0, all examples are used for training and there is no validation.',
     ),
   shards: count
     .default(8)
     .describe(
-      'Number of parts that the corpus is split into. It is fixed for the run. Without `run.recipe` it must be at least the number of workers expected.',
+      'Number of shards that the dataset is split into. It is fixed for the run. Without `run.recipe` it must be at least the number of workers expected.',
     ),
   sampling: z
     .enum(['behind', 'size'])

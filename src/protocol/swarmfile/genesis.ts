@@ -18,12 +18,12 @@ const contentSchema = z.string().regex(/^[0-9a-f]{64}$/)
 const count = z.number().int().positive()
 
 const packingSchema = z.strictObject({
-  context: count.describe('Most tokens of a conversation that are read.'),
+  context: count.describe('Maximum length of a conversation, in tokens.'),
   conversations: count.describe('Conversations to train on.'),
   heldOut: z.number().int().nonnegative().describe('Conversations that are held out.'),
   answerTokens: count.describe('Targets in a conversation, on average.'),
   labels: z.literal(true).optional().describe('Set if the answers are labels from a small set.'),
-  rows: count.describe('Rows that one pass over the conversations fills.'),
+  rows: count.describe('Number of packed rows in one epoch.'),
   row: z
     .strictObject({ slots: count, targets: count })
     .optional()
@@ -49,7 +49,7 @@ const dataManifestSchema = z.strictObject({
     .string()
     .regex(/^[0-9a-f]{40}$/)
     .optional()
-    .describe('Commit of the data set, if the corpus comes from Hugging Face.'),
+    .describe('Commit of the dataset, if the corpus comes from Hugging Face.'),
   byShards: z
     .strictObject({
       heldOut: contentSchema.describe('Hash of the held-out token ids, the only ones that every peer has.'),
@@ -74,7 +74,7 @@ const dataManifestSchema = z.strictObject({
     .literal('answers')
     .optional()
     .describe('Which part of conversations is learned; everything by default.'),
-  packing: packingSchema.optional().describe('Set if conversations are kept apart.'),
+  packing: packingSchema.optional().describe('Set if conversations do not attend to each other.'),
   trainTokens: z.number().int().positive(),
   heldOutTokens: z.number().int().nonnegative(),
   sample: z

@@ -32,7 +32,7 @@ export const innerSchema = z.strictObject({
     .describe(
       '`adamw` is the inner optimizer, whose state stays on the worker. `muon` updates the matrices in the blocks of a `gpt` or `llama` with Muon, and the rest with AdamW at the same learning rate; its steps take longer and learn more. With `gradient`, each round sends the clipped gradient of one batch, and the only optimizer is the outer one, `adamw` (data-parallel training).',
     ),
-  batch: count.default(8).describe('Sequences per local step.'),
+  batch: count.default(8).describe('Batch size: sequences per local step.'),
   split: z
     .boolean()
     .optional()
@@ -43,7 +43,7 @@ export const innerSchema = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      "Whether a worker trains on while its contribution travels, and adds the others' progress when it arrives. It needs the recipe's timed rounds, and memory for up to four more copies of the parameters. The recipe turns it on for adapters.",
+      "Whether to overlap communication with training: a worker keeps training while its contribution is in transit, and adds the others' progress when it arrives. It needs the recipe's timed rounds, and memory for up to four more copies of the parameters. The recipe turns it on for adapters.",
     ),
   learningRate: positive.default(3e-3).describe('Peak learning rate of the schedule (Eq. 3).'),
   minLearningRate: z
@@ -75,17 +75,17 @@ export const innerSchema = z.strictObject({
     .max(100)
     .optional()
     .describe(
-      `Weight of replay against forgetting: of the KL divergence from the base, on conversations that the base writes itself. 0 turns it off. It needs adapters on one of skein's own architectures; the recipe then sets it to ${replayWeight}, unless the answers are labels.`,
+      `Weight of the replay loss, which limits forgetting: the KL divergence from the base model, on conversations that the base model generates. 0 turns it off. It needs adapters on one of skein's own architectures; the recipe then sets it to ${replayWeight}, unless the answers are labels.`,
     ),
   promptDropout: decay
     .optional()
     .describe(
-      'Probability that training leaves out a token of a prompt in a conversation, against overfitting. Tokens that all conversations have are kept. For adapters on labels, the recipe sets 0.03 for each epoch after the first, up to 0.15.',
+      'Probability of dropping each prompt token during training, to reduce overfitting. Tokens that all conversations have are kept. For adapters on labels, the recipe sets 0.03 for each epoch after the first, up to 0.15.',
     ),
   beta1: decay.default(0.9).describe('Decay rate of the first moment, which is also the momentum of Muon.'),
   beta2: decay.default(0.95).describe('Decay rate of the second moment.'),
   epsilon: positive.default(1e-8).describe('Added to the denominator to avoid division by zero.'),
-  clip: positive.default(1).describe('Gradients with a larger global norm are scaled down to it.'),
+  clip: positive.default(1).describe('Gradient clipping: the maximum global norm.'),
   pull: pullSchema
     .optional()
     .describe(

@@ -20,7 +20,7 @@ export const modelSchema = z.strictObject({
     .enum(['gpt', 'llama', 'own', 'resnet', 'mlp', 'quadratic', 'transformers', 'loop'])
     .default('gpt')
     .describe(
-      'What is trained: `gpt`, `llama` and `own` (a model that you define) continue text, `resnet` classifies images, `mlp` classifies points from a mixture of Gaussians, and `quadratic` is a test function with a known optimum. `transformers` is any language model of that library, which `--from` chooses if skein lacks the architecture; `loop` is the model of your own program, which `--` chooses.',
+      'What is trained: `gpt`, `llama` and `own` (a model that you define) continue text, `resnet` classifies images, `mlp` classifies points from a mixture of Gaussians, and `quadratic` is a test function with a known optimum. `transformers` is any language model of that library, which `--from` chooses if skein does not implement the architecture; `loop` is the model of your own program, which `--` chooses.',
     ),
   preset: z
     .enum([...presetNames.gpt, ...presetNames.mlp, 'smol-135m'])
@@ -50,7 +50,9 @@ export const modelSchema = z.strictObject({
     ),
   rope: z
     .strictObject({
-      theta: positive.optional().describe('Base of the wavelengths; taken from the preset by default.'),
+      theta: positive
+        .optional()
+        .describe('Base of the wavelengths (`rope_theta`); taken from the preset by default.'),
       scaling: z
         .strictObject({
           factor: positive.describe('Factor by which low frequencies are reduced.'),
@@ -67,7 +69,7 @@ export const modelSchema = z.strictObject({
       positions: count
         .optional()
         .describe(
-          'Longest text that the model supports, if that is more than the context it is trained with.',
+          'Longest sequence that the model supports, if that is more than the context it is trained with.',
         ),
     })
     .optional()

@@ -50,7 +50,7 @@ export const outerSchema = z.strictObject({
     .nonnegative()
     .default(0)
     .describe(
-      'lambda in delay compensation: g + lambda g g (theta - theta at the start of the round). Replicas then keep every theta that an unfinished round started from.',
+      'lambda in delay compensation: `g + lambda * g * g * (theta - theta_start)`. Replicas then keep every theta that an unfinished round started from.',
     ),
 })
 
@@ -76,7 +76,7 @@ export const hierarchySchema = z.strictObject({
   codec: z
     .enum(codecNames)
     .default('fp32')
-    .describe('Compression of reports. With `carry`, what it loses is included in the next report.'),
+    .describe('Compression of reports. With `carry`, the compression error is included in the next report.'),
   replicas: count
     .default(3)
     .describe('Number of peers that hold the outer state of the upper swarm and vote in it.'),
@@ -90,7 +90,7 @@ const validationSchema = z.strictObject({
   everyVersions: count
     .default(6)
     .describe('Validate at versions divisible by this number, and at the first and last.'),
-  batches: count.default(16).describe('Number of held-out batches; always the same ones.'),
+  batches: count.default(16).describe('Number of validation batches; always the same ones.'),
 })
 
 const checkpointSchema = z.strictObject({
@@ -111,7 +111,7 @@ export const compressionSchema = z.strictObject({
     .enum([...codecNames, 'auto'])
     .optional()
     .describe(
-      'Compression of the changes of the model that workers download if they are not replicas. With `auto`, the default under a recipe, it follows their contributions, down to `int4`. Otherwise they get the model exactly (`fp32`).',
+      'Downlink compression: the codec for the model updates that workers download if they are not replicas. With `auto`, the default under a recipe, it matches the codec of their contributions, down to `int4`. Otherwise they get the exact model (`fp32`).',
     ),
   density: z
     .number()
@@ -125,7 +125,7 @@ export const compressionSchema = z.strictObject({
     .max(1)
     .optional()
     .describe(
-      'beta of SparseLoCo: the share of what compression has lost so far that is kept in each round. All of it by default.',
+      'Decay of error feedback (beta in SparseLoCo): the fraction of the accumulated compression error that is kept in each round. All of it by default.',
     ),
 })
 
@@ -158,7 +158,7 @@ export const runSchema = z.strictObject({
     .string()
     .optional()
     .describe(
-      'Model to start from: a run folder, a safetensors file, a folder in which transformers saved a Llama, Qwen2, Qwen3, GPT-2 or GPT-Neo, one in which PEFT saved adapters for such a model, or hf://OWNER/NAME for a Hugging Face model.',
+      'Model to start from: a run folder, a safetensors file, a folder in which transformers saved a Llama, Qwen2, Qwen3, GPT-2 or GPT-Neo, one in which PEFT saved adapters for such a model, or hf://OWNER/NAME for a Hugging Face model. Other architectures need `model.kind: transformers`, which `--from` sets.',
     ),
   adapter: adapterSchema
     .optional()
@@ -169,7 +169,7 @@ export const runSchema = z.strictObject({
     .literal('auto')
     .optional()
     .describe(
-      'Lets the leader choose the inner optimizer, the learning rates, the length of rounds and the outer step, and follow who trains. Any of these that the file sets is kept. By default the values and defaults of this page apply.',
+      'Lets the leader choose the inner optimizer, the learning rates, the length of rounds and the outer step, and adapt them as workers join and leave. Any of these that the file sets is kept. By default the values and defaults of this page apply.',
     ),
   given: z
     .array(z.enum(recipeKeys))
@@ -226,7 +226,7 @@ export const runSchema = z.strictObject({
     .enum(['auto', 'better', 'average', 'sum'])
     .optional()
     .describe(
-      'How the run takes in a model that was trained apart: the `better` of the two, their `average` by steps, or the `sum` of their movements. `auto`, the default, chooses by their losses on held-out data.',
+      'How the run merges a model that was trained without a leader: the `better` of the two, their `average` weighted by steps, or the `sum` of their updates. `auto`, the default, chooses by validation loss.',
     ),
   membership: z
     .enum(['ticket', 'open'])
@@ -237,7 +237,7 @@ export const runSchema = z.strictObject({
   startPeers: count
     .default(1)
     .describe(
-      'Number of workers to wait for before training starts: 30 s, or up to 10 minutes for those that are connected and getting ready. A private run waits without limit.',
+      'Number of workers to wait for before training starts: 30 s, or up to 10 minutes for those that are connected and getting ready. A federated run waits without limit.',
     ),
   replicas: count
     .default(3)

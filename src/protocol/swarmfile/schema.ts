@@ -124,11 +124,11 @@ const peerSchema = z.strictObject({
     .describe('Makes every local step take this many times as long, to emulate a slower device.'),
   microBatch: count
     .optional()
-    .describe('Maximum number of sequences to process at once, if a whole batch does not fit in memory.'),
+    .describe('Micro-batch size for gradient accumulation, if a whole batch does not fit in memory.'),
   corpus: z
     .string()
     .optional()
-    .describe('Its own text, in a private run; `run.data.corpus` by default. `--corpus` replaces it.'),
+    .describe('Its own dataset, in a federated run; `run.data.corpus` by default. `--corpus` replaces it.'),
   listen: z.array(z.string()).default(['/ip4/127.0.0.1/tcp/0']).describe('Multiaddrs to listen on.'),
   local: z.boolean().default(true).describe('Whether `skein up` starts the peer on this machine.'),
 })
@@ -227,14 +227,14 @@ export const sweepSchema = z.strictObject({
     ),
   sooner: z
     .strictObject({
-      axis: z.string().describe('The axis whose values make a run end sooner.'),
+      axis: z.string().describe('The axis whose values shorten a run.'),
       than: z
         .record(z.string(), settingSchema)
         .describe('The rows to compare with, all other axes being equal, each under the name of its column.'),
     })
     .optional()
     .describe(
-      'Adds columns that say how many times sooner a row reaches the final loss of another, if it is told to end sooner.',
+      "Adds speedup columns: the factor by which a row's run can be shortened and still reach the final loss of another row.",
     ),
   quick: changesSchema
     .default({})

@@ -7,10 +7,10 @@ export const stopSchema = z.strictObject({
   steps: count.optional().describe('Stop after this many local steps by all workers together.'),
   tokens: count.optional().describe('Stop after this many training tokens.'),
   epochs: z
-    .union([positive, z.literal('auto')], { error: 'write a number of passes, or auto' })
+    .union([positive, z.literal('auto')], { error: 'write a number of epochs, or auto' })
     .optional()
     .describe(
-      'Stop after this many passes over the training data. With `auto`, less data gets more passes, and a rising validation loss ends the run early.',
+      'Stop after this many epochs. With `auto`, smaller datasets get more epochs, and the run stops early if the validation loss rises.',
     ),
   loss: positive
     .optional()

@@ -66,6 +66,6 @@ const asError = (thrown: unknown): Error => (thrown instanceof Error ? thrown : 
 
 function failedTwice(message: string, cause: Error): UserError {
   const remedy =
-    'choose another engine with --engine, or a smaller model or batch; if it happens again, please report it'
+    'choose another engine with --engine, or a smaller model or batch size; if it happens again, please report it'
   return new UserError('engine', message, remedy, { cause })
 }

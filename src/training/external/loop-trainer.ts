@@ -276,7 +276,7 @@ export class LoopTrainer implements Trainer {
     // It may still be saving what it has trained.
     if (reply.ended) await this.program.ended().catch(() => {})
     this.#fail(new UserError('usage', reply.mistake.what, reply.mistake.remedy))
-    throw new RoundAborted('the loop has a mistake')
+    throw new RoundAborted('the training loop has an error')
   }
 
   async #stopAhead(): Promise<readonly TimedStep[]> {

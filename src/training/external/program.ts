@@ -98,7 +98,7 @@ export class TrainerProgram {
     const difference = tensorDifference((await this.#connect()).tensors, this.hello.tensors)
     if (difference === null) return
     await this.close()
-    const message = `${this.launch.name} has another model since it was started again: ${difference}`
+    const message = `${this.launch.name} has a different model after its restart: ${difference}`
     throw new UserError('refused', message, 'undo the change to the program, and continue with --resume')
   }
 
@@ -231,7 +231,7 @@ export class TrainerProgram {
     return new UserError(
       'training',
       `${name} failed (${failure})${quote}`,
-      lacksPackage ? `run ${packageInstallation(command)}` : `mend that and start again${where}`,
+      lacksPackage ? `run ${packageInstallation(command)}` : `fix that and start again${where}`,
     )
   }
 }

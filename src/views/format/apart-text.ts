@@ -11,7 +11,7 @@ interface Parted {
 
 export function apartText({ since, peers = 1, of }: Parted): string {
   const company = peers === 1 ? 'alone' : `with ${peers}${of === undefined ? '' : ` of ${of}`} peers`
-  return `training apart since version ${since}, ${company}; will be merged`
+  return `training without a leader since version ${since}, ${company}; will be merged`
 }
 
 const ways: Readonly<Record<Exclude<MergeChoice, 'run'>, string>> = {
@@ -21,15 +21,15 @@ const ways: Readonly<Record<Exclude<MergeChoice, 'run'>, string>> = {
 }
 
 export const lossChange = (before: number, after: number): string =>
-  `held-out loss ${loss(before)} -> ${loss(after)}`
+  `validation loss ${loss(before)} -> ${loss(after)}`
 
 export function rejoinedText({ steps, measured }: Rejoined): string {
-  const work = `${count(steps)} steps trained apart`
+  const work = `${count(steps)} steps trained without a leader`
   if (measured === null) return `back in the run, which already has the ${work}`
   const { choice, before, after } = measured
   if (before === undefined || after === undefined)
     return choice === 'run' ? `back in the run, without the ${work}` : `merged ${work}, ${ways[choice]}`
   if (choice === 'run')
-    return `back in the run; the ${work} would not improve its held-out loss of ${loss(before)}`
+    return `back in the run; the ${work} would not improve its validation loss of ${loss(before)}`
   return `merged ${work}, ${ways[choice]}: ${lossChange(before, after)}`
 }

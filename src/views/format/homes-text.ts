@@ -4,8 +4,8 @@ import { count, loss, percent, several } from './numbers.js'
 
 /** Said before a home's first step. */
 export const whatLeaves = [
-  'stays on this machine: your text, its tokens and the names of its files',
-  'leaves this machine: its size, its losses and updates of the model, from which members can learn parts of it',
+  'stays on this machine: your dataset, its tokens and the names of its files',
+  'leaves this machine: its size, its losses and updates of the model, from which members can infer parts of it',
 ] as const
 
 const lossText = (nats: number | null): string => (nats === null ? '' : loss(nats))
@@ -13,7 +13,7 @@ const lossText = (nats: number | null): string => (nats === null ? '' : loss(nat
 export const homeColumns: Readonly<Record<string, (home: HomeRow) => string>> = {
   tokens: ({ tokens }) => count(tokens),
   share: ({ share }) => percent(share),
-  passes: ({ passes }) => passes.toFixed(1),
+  epochs: ({ passes }) => passes.toFixed(1),
   'loss before': ({ before }) => lossText(before),
   'loss now': (home) => lossText(home.loss),
 }
@@ -27,10 +27,10 @@ export function remarkOn({ isPresent, before, loss: now }: HomeRow): string {
 export function awaitedText({ awaited }: Pick<HomesTable, 'awaited'>): string | null {
   if (awaited === null) return null
   if (typeof awaited === 'number')
-    return `waits for ${several(awaited, 'more home')} before it begins (run.startPeers)`
-  return `waits for ${awaited.join(', ')} to return and finish its passes; Ctrl-C stops with the model as it is`
+    return `waits for ${several(awaited, 'more site')} before it begins (run.startPeers)`
+  return `waits for ${awaited.join(', ')} to return and finish its epochs; Ctrl-C stops with the model as it is`
 }
 
-/** `wren 2.310 -> 0.412, 50 % of the steps, 2.4 passes`. */
+/** `wren 2.310 -> 0.412, 50 % of the steps, 2.4 epochs`. */
 export const homeText = ({ name, before, loss: now, share, passes }: HomeRow): string =>
-  `${name} ${lossText(before)} -> ${lossText(now)}, ${percent(share)} of the steps, ${passes.toFixed(1)} passes`
+  `${name} ${lossText(before)} -> ${lossText(now)}, ${percent(share)} of the steps, ${passes.toFixed(1)} epochs`

@@ -80,7 +80,7 @@ export function progressText({ done, target, unit }: StopProgress): string {
     case 'tokens':
       return `${count(done)} of ${count(target)} tokens`
     case 'passes':
-      return `pass ${Math.min(done, target).toFixed(1)} of ${target}`
+      return `epoch ${Math.min(done, target).toFixed(1)} of ${target}`
     case 'minutes':
       return `minute ${done.toFixed(1)} of ${Number(target.toFixed(1))}`
     case 'nats':

@@ -10,7 +10,7 @@ const shownOfText = 100
 export function textLines(look: CorpusSummary & { readonly isPrivate?: true }): readonly string[] {
   const { source, documents, trainTokens, heldOutTokens, warnings, isPart, learned } = look
   // The first rules for reading count neither texts nor formats.
-  const texts = isPart || documents === 0 ? '' : `${several(documents, 'text')}; `
+  const texts = isPart || documents === 0 ? '' : `${several(documents, 'document')}; `
   const formats = look.files.length === 0 ? '' : ` (${formatsOf(look)})`
   return [
     `reads ${clean(source)}${formats}: ${texts}${count(trainTokens)} tokens to train on, ${count(heldOutTokens)} held out`,
@@ -25,14 +25,14 @@ export function textLines(look: CorpusSummary & { readonly isPrivate?: true }): 
 /** All facts as names and values, for a table. */
 export function textFacts(look: CorpusSummary): readonly (readonly [name: string, value: string])[] {
   const { documents, trainTokens, heldOutTokens, heldOutFiles, unknown, isPart, learned } = look
-  const [first = isPart ? 'nothing of the held-out part' : 'nothing', ...others] = leftOutLines(look)
+  const [first = isPart ? 'nothing of the validation set' : 'nothing', ...others] = leftOutLines(look)
   const share = heldOutTokens / (trainTokens + heldOutTokens)
   return [
     ['read', formatsOf(look)],
     ...kindFacts(look),
     [
-      'texts',
-      `${count(documents)}${isPart ? ' in the held-out part' : ''}; ${bytes(look.bytes)}${isPart ? ' in total' : ''}`,
+      'documents',
+      `${count(documents)}${isPart ? ' in the validation set' : ''}; ${bytes(look.bytes)}${isPart ? ' in total' : ''}`,
     ],
     [
       'tokens',
@@ -75,7 +75,7 @@ export function leftOutLines(
 ): readonly string[] {
   const { leftOut, blank, dropped = [], unused = [], noise = [], isPart } = look
   const rows = (many: number, what: string) =>
-    `${several(many, what)}${isPart ? ' of the held-out part' : ''}`
+    `${several(many, what)}${isPart ? ' of the validation set' : ''}`
   const unusedWords = (alike: readonly UnusedPart[]) => {
     const counts = alike.map((part) => part.count)
     const most = Math.max(...counts)

@@ -25,7 +25,7 @@ export class EndNotices {
     if (told?.rule === rule && Math.abs(endMs - told.endMs) < leastMs) return null
     this.#told = { rule, endMs }
     if (leftMs === null)
-      return `the run ends ${describeStopRule(stop, nowMs, pass)}; when that will be cannot be known`
+      return `the run ends ${describeStopRule(stop, nowMs, pass)}; the time cannot be estimated`
     const sooner = stop.loss === undefined ? '' : `, or sooner at a validation loss of ${stop.loss}`
     const passes = stop.epochs === undefined ? '' : `, ${afterPasses(stop, pass)}`
     return `the run will ${told === null ? '' : 'now '}end ${when(endMs, nowMs, isEstimate)}${passes}${sooner}`
@@ -35,8 +35,8 @@ export class EndNotices {
 function afterPasses(stop: StopConfig, pass: Pass | undefined): string {
   const passes = passesOf(stop, pass)
   const steps = stepsOfPasses(stop, pass)
-  const many = passes === undefined ? 'a few passes' : `${passes} ${passes === 1 ? 'pass' : 'passes'}`
-  return `after ${many} over the data${steps === undefined ? '' : ` (${several(steps, 'step')})`}`
+  const many = passes === undefined ? 'a few epochs' : `${passes} ${passes === 1 ? 'epoch' : 'epochs'}`
+  return `after ${many}${steps === undefined ? '' : ` (${several(steps, 'step')})`}`
 }
 
 /** Describes when a run ends. */

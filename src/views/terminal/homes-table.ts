@@ -5,7 +5,7 @@ import { homeColumns, remarkOn } from '../format/homes-text.js'
 import { type Column, tableLines } from './table.js'
 
 const columns: readonly Column<HomeRow>[] = [
-  { title: 'home', align: 'left', spare: 0, text: ({ name }) => cut(clean(name), 14) },
+  { title: 'site', align: 'left', spare: 0, text: ({ name }) => cut(clean(name), 14) },
   ...Object.entries(homeColumns).map(
     ([title, text]) => ({ title, align: 'right', spare: title === 'tokens' ? 2 : 0, text }) as const,
   ),

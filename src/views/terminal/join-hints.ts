@@ -46,7 +46,7 @@ function filesFor({
   const needed: readonly [boolean | undefined, string, string][] = [
     [needsKey, '--psk KEY', 'the key file of this network'],
     [needsModel, '--model FILE', 'the model file of this run'],
-    [needsText, '--corpus PATH', "that machine's own text"],
+    [needsText, '--corpus PATH', "that machine's own dataset"],
     [needsBase, '--model FOLDER', 'a copy of the model that the run starts from'],
     [needsProgram, '-- COMMAND', 'the command of your program on that machine'],
   ]

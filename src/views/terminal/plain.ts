@@ -101,7 +101,7 @@ export class PlainView implements View {
         return `trains on ${record.engine} with ${record.threads} ${record.threads === 1 ? 'thread' : 'threads'}, ${speed(record.stepsPerSecond)} steps/s (${record.reason})`
       case 'replay':
         return record.off === undefined
-          ? `replays ${record.conversations} samples that the base wrote, against forgetting (weight ${record.weight})`
+          ? `replays ${record.conversations} samples from the base model to limit forgetting (weight ${record.weight})`
           : this.#once(record.off, () => `replay against forgetting is off: ${record.off}`)
       case 'joined':
         return this.#once(
@@ -211,7 +211,7 @@ export class PlainView implements View {
     if (news === this.#shownHomes) return null
     this.#shownHomes = news
     if (awaited !== null) return `the run ${awaited}`
-    return measured.length === 0 ? null : `homes: ${measured.map(homeText).join('; ')}`
+    return measured.length === 0 ? null : `sites: ${measured.map(homeText).join('; ')}`
   }
 
   #validationLine(at: LossPoint): string | null {
@@ -285,8 +285,9 @@ function memoryLine(memory: MemoryReport): string {
   const listed = parts
     .flatMap(([name, size]) => (size === undefined ? [] : `${name} ${bytes(Math.round(size))}`))
     .join(', ')
-  const cut = microBatch < rows ? `, ${microBatch} of ${rows} sequences at once` : ''
-  const twice = memory.recomputes ? ', with activations computed twice' : ''
+  const cut =
+    microBatch < rows ? `, gradient accumulation with ${microBatch} of ${rows} sequences at once` : ''
+  const twice = memory.recomputes ? ', with activation checkpointing' : ''
   const of = available === null ? 'of memory' : `of the ${bytes(available)} of memory available`
   return `needs ${bytes(Math.round(total))} ${of}${cut}${twice}: ${listed}`
 }
@@ -299,7 +300,7 @@ function appliedLine(state: SwarmState, record: Extract<RunRecord, { type: 'appl
       ? progressText({ ...progress, done: record.version })
       : `version ${record.version}${progress?.unit === 'passes' ? `, ${progressText(progress)}` : ''}`
   if (record.lossBefore !== undefined)
-    return `${place}: ${count(record.steps)} steps trained apart, from ${record.worker}, ${lossChange(record.lossBefore, record.loss)}`
+    return `${place}: ${count(record.steps)} steps trained without a leader, from ${record.worker}, ${lossChange(record.lossBefore, record.loss)}`
   const part = record.fragment === undefined ? '' : `, fragment ${record.fragment}`
   const returned =
     record.apart === undefined ? '' : `; includes ${count(record.apart)} steps taken without a leader`
@@ -309,7 +310,7 @@ function appliedLine(state: SwarmState, record: Extract<RunRecord, { type: 'appl
 /** The first line explains the situation; later ones show the progress. */
 function apartLine(record: Extract<RunRecord, { type: 'apart' }>): string {
   return record.loss === null
-    ? `cannot find a leader: trains on from version ${record.since} with the peers that it can reach`
+    ? `cannot find a leader: keeps training from version ${record.since} with the peers that it can reach`
     : `${count(record.steps)} steps, loss ${loss(record.loss)}: ${apartText(record)}`
 }
 

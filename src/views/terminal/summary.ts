@@ -146,9 +146,7 @@ function runFacts(state: SwarmState): string[][] {
   const tokens = end === null || state.config?.model.kind === 'loop' ? '' : `, ${count(end.tokens)} ${read}`
   const steps = end?.steps ?? Math.floor(state.steps)
   const passes =
-    state.pass === undefined
-      ? ''
-      : `, ${Number((steps / state.pass.steps).toPrecision(2))} passes over the data`
+    state.pass === undefined ? '' : `, ${Number((steps / state.pass.steps).toPrecision(2))} epochs`
   if (end === null && applied === 0) {
     // This is a worker's view: only the leader knows what became of its contributions.
     const known = state.peers.some(({ account }) => account !== null)
@@ -172,7 +170,7 @@ function leaderFacts({ led, faults }: SwarmState): string[][] {
   const latest = names.length > MAX_LEADERS ? ['...', ...names.slice(-MAX_LEADERS)] : names
   return [
     ...(led.length < 2 ? [] : [['leaders', `${led.length}: ${latest.join(', ')}`]]),
-    ...(faults === 0 ? [] : [['faults made', String(faults)]]),
+    ...(faults === 0 ? [] : [['faults injected', String(faults)]]),
   ]
 }
 

@@ -36,7 +36,7 @@ export function metricsOf(state: () => SwarmState): Metrics {
   )
   ofRun(
     'skein_validation_loss_nats',
-    'Latest held-out loss, per token.',
+    'Latest validation loss, per token.',
     ({ validation }) => validation.at(-1)?.loss,
   )
 

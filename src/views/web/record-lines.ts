@@ -36,7 +36,8 @@ export function addLines(history: History, record: PageRecord, ms: number): void
     case 'applied': {
       const unit = isClusterRecord(history.state, record) ? 'contributions' : 'steps'
       const change = record.lossBefore === undefined ? '' : `; ${lossChange(record.lossBefore, record.loss)}`
-      const returned = record.apart === undefined ? '' : ` (${record.apart} trained apart${change})`
+      const returned =
+        record.apart === undefined ? '' : ` (${record.apart} trained without a leader${change})`
       return entry(
         `${record.index}: version ${record.version} by ${record.worker}, ${record.steps} ${unit}${returned}, staleness ${record.staleness}`,
       )
@@ -44,7 +45,7 @@ export function addLines(history: History, record: PageRecord, ms: number): void
     case 'apart':
       // Later records of this kind only update the peer's row.
       if (record.loss !== null) return
-      return event(`${record.peer} hears from no leader and trains apart from version ${record.since}`)
+      return event(`${record.peer} cannot reach a leader and keeps training from version ${record.since}`)
     case 'rejoined':
       return event(`${record.peer}: ${rejoinedText(record)}`)
     case 'expired':

@@ -64,7 +64,7 @@ describe('skein bench peers', () => {
     const text = peersTable(report(rows, { leftOut }), 120).join('\n')
     assert.match(
       text,
-      /^line +contestant +time to a loss of 1 +bytes sent +worker killed +coordinator killed$/m,
+      /^link +contestant +time to a loss of 1 +bytes sent +worker killed +coordinator killed$/m,
     )
     assert.match(text, /^no limit +skein +60 s \(50 to 70\) +20\.0 MB +2\.0 s +3\.0 s$/m)
     assert.match(text, /^no limit +ddp +60 s +2\.0 s +never$/m)

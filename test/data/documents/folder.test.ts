@@ -27,7 +27,7 @@ describe('A folder of notes', () => {
       const { stdout, stderr } = await answer(['data', folder])
       for (const line of [
         /\.md +2 files +4\.\d+ kB {2}älter\.md, note\.md\n.*skipped.*\.svg +5 files +135 B/s,
-        /texts +5; 2\d\d B/,
+        /documents +5; 2\d\d B/,
         /test\.pdf \(it is a PDF without text, probably a scan\): make a copy/,
         /budget\.xlsx \(it has no column/,
         /letter\.pdf \(the \.txt file of the same name is read instead/,
@@ -42,7 +42,7 @@ describe('A folder of notes', () => {
   it('keeps its drawings and base64 if asked to', () =>
     withFiles(notes, async (folder) => {
       const { stdout } = await answer(['data', folder, '--noise', 'keep'])
-      assert.match(stdout, /texts +10; 4\.\d+ kB.*--noise keep\n$/s)
+      assert.match(stdout, /documents +10; 4\.\d+ kB.*--noise keep\n$/s)
     }))
 
   it('gives a stored run the tokens that it began with, also a private one', () =>

@@ -1,4 +1,4 @@
-// Hugging Face data sets, from a server that answers like the hub.
+// Hugging Face datasets, from a server that answers like the hub.
 import assert from 'node:assert/strict'
 import { gzipSync } from 'node:zlib'
 import { UserError } from '../../../src/base/user-error.js'
@@ -23,7 +23,7 @@ const made: MadeDataset = {
   },
 }
 
-/** Opens data sets of a server, keeping what they give in a folder of the test's own. */
+/** Opens datasets of a server, keeping what they give in a folder of the test's own. */
 async function withHub(
   dataset: MadeDataset,
   use: (
@@ -61,7 +61,7 @@ const refusal =
     message.test(error.message) &&
     remedy.test(error.remedy)
 
-describe('A reference to a data set', () => {
+describe('A reference to a dataset', () => {
   it('may include a part and a revision', () => {
     const dataset = 'allenai/c4'
     assert.deepEqual(hubReference('hf://allenai/c4'), { dataset, part: null, revision: null })
@@ -73,15 +73,11 @@ describe('A reference to a data set', () => {
 
   it('is refused if the owner or name is missing', () => {
     for (const wrong of ['hf://', 'hf://c4', 'hf://allenai/', 'hf://allenai/c4@'])
-      assert.throws(
-        () => hubReference(wrong),
-        refusal(/is not the address of a Hugging Face data set/),
-        wrong,
-      )
+      assert.throws(() => hubReference(wrong), refusal(/is not the address of a Hugging Face dataset/), wrong)
   })
 })
 
-describe('A data set of the hub', () => {
+describe('A dataset of the hub', () => {
   it('takes all files from one commit, and holds out its own validation part', () =>
     withHub(made, async (open) => {
       const { revision, train, heldOut } = await open('hf://geese/stories/en')
@@ -142,7 +138,7 @@ describe('A data set of the hub', () => {
 
   it('is refused if it, its revision or its part does not exist, and opens as the message advises', () =>
     withHub(made, async (open) => {
-      await assert.rejects(open('hf://geese/poems'), refusal(/no data set geese\/poems/, /HF_TOKEN/))
+      await assert.rejects(open('hf://geese/poems'), refusal(/no dataset geese\/poems/, /HF_TOKEN/))
       await assert.rejects(
         open('hf://geese/stories/en@v9'),
         refusal(/stories has no revision v9/, /commits for those it has, or leave out @v9$/),
@@ -159,7 +155,7 @@ describe('A data set of the hub', () => {
     withHub({ ...made, token: 'hf_secret' }, async (open) => {
       await assert.rejects(
         open('hf://geese/stories/en'),
-        refusal(/no data set .* that you can access/, /HF_TOKEN/),
+        refusal(/no dataset .* that you can access/, /HF_TOKEN/),
       )
       await assert.rejects(
         open('hf://geese/stories/en', 'secret'),
@@ -178,7 +174,7 @@ describe('A data set of the hub', () => {
     }))
 })
 
-describe('The files of a data set', () => {
+describe('The files of a dataset', () => {
   const files = (...paths: string[]) => paths.map((path) => ({ path }))
   const splits = (paths: string[], part: string | null = null, card: unknown = {}) => {
     const { train, heldOut } = splitsOf('geese/stories', files(...paths), card, part)

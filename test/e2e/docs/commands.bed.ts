@@ -43,7 +43,7 @@ const rules: readonly (readonly [RegExp, Rule])[] = [
   [/^skein relay/, { until: relayAddress }],
   // These peers take no step: a holder never, a founder not before the others have come.
   [/--role holder|^skein peer (?!.*--ticket)/, { until: /enters run/ }],
-  [/^skein up .*--private/, { until: /waits for 1 more home/ }],
+  [/^skein up .*--private/, { until: /waits for 1 more site/ }],
   // A report needs a finished round.
   [/^skein up .*--web/, { until: /version \d+.* steps of / }],
   [/^skein (join|peer)|^skein up .*--(for|listen|resume)\b/, { until: /step \d+ of \d+/ }],

@@ -146,7 +146,7 @@ class Checkpoints(unittest.TestCase):
     def test_a_damaged_or_missing_one_is_refused(self) -> None:
         for content in self.file.read_bytes()[:-4], b"geese and ganders", b"":
             self.file.write_bytes(content)
-            self.assertRaisesRegex(ValueError, "no complete checkpoint", skein.load, self.model, self.file)
+            self.assertRaisesRegex(ValueError, "not a complete", skein.load, self.model, self.file)
         self.assertRaisesRegex(FileNotFoundError, "has no checkpoint", skein.load, self.model, Path(__file__).parent)
 
 

@@ -17,8 +17,8 @@ describe('The preflight check of a sweep', () => {
     const told = new Map<string, number>()
     const sweep = parseSweep(four, 'x.yaml', [], false)
     await checkRuns(sweep, 'x.yaml', (share, doing) => told.set(doing, share))
-    assert.deepEqual([...told.keys()], ['reading the text', 'tokenizing the text'])
-    assert.equal(told.get('reading the text'), 1)
+    assert.deepEqual([...told.keys()], ['reading the dataset', 'tokenizing the dataset'])
+    assert.equal(told.get('reading the dataset'), 1)
   })
 
   for (const [what, vary, expected] of [

@@ -42,14 +42,14 @@ describe('A keeper of what a peer trains by itself', () => {
     assert.deepEqual(await again.position(), Float32Array.of(3, 4))
     assert.match(
       again.leftOut() ?? '',
-      /the 90 steps that this peer trained by itself.* is in .*apart-bob\.safetensors\.$/,
+      /the 90 steps that this peer trained without a leader.* is in .*apart-bob\.safetensors\.$/,
     )
     await again.forget()
     assert.equal(again.leftOut(), null)
     const after = keeperOf()
     await after.restore()
     assert.equal(after.trained, null)
-    await assert.rejects(after.position(), /has not trained by itself/)
+    await assert.rejects(after.position(), /has not trained without a leader/)
     assert.deepEqual(warnings, [])
   })
 

@@ -1,4 +1,4 @@
-// A run on a data set from Hugging Face: founded on a fixed commit, and joined with and without the hub.
+// A run on a dataset from Hugging Face: founded on a fixed commit, and joined with and without the hub.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { examineCorpus } from '../../../src/peer/doctor/training.js'
@@ -14,7 +14,7 @@ const lines = (bird: string) =>
     JSON.stringify({ text: `${bird} ${i % 7} follows ${bird} ${i % 5}.` }),
   ).join('\n')
 
-describe('A run on a data set from Hugging Face', () => {
+describe('A run on a dataset from Hugging Face', () => {
   const files = { 'train.jsonl': lines('goose'), 'validation.jsonl': lines('heron') }
   const server = new HubServer({ name: 'geese/stories', revisions: { main: commit }, files })
   const nest = new Nest(8)
@@ -39,10 +39,10 @@ describe('A run on a data set from Hugging Face', () => {
     process.env.XDG_CACHE_HOME = nest.folder('elsewhere')
     const branta = nest.start({ name: 'branta', bootstrap, corpus: null })
     await branta.next('corpus')
-    assert.match(branta.of('warning')[0].message, /gave no information about the data set geese\/stories/)
+    assert.match(branta.of('warning')[0].message, /gave no information about the dataset geese\/stories/)
   })
 
-  it('continues with its own commit if the data set is given again, without needing the hub', async () => {
+  it('continues with its own commit if the dataset is given again, without needing the hub', async () => {
     const near = new HubServer({ name: 'geese/stories', revisions: { main: commit }, files })
     process.env = { ...given, HF_ENDPOINT: await near.open(), XDG_CACHE_HOME: nest.folder('cache') }
     const corpus = 'hf://geese/stories'
@@ -106,7 +106,7 @@ describe('A run on a data set from Hugging Face', () => {
         await toldOf('hf://geese/stories'),
         /exists; its 0\.0 MB will be fetched when the peer starts/,
       )
-      assert.match(await toldOf('hf://geese/poems'), /no data set geese\/poems that you can access/)
+      assert.match(await toldOf('hf://geese/poems'), /no dataset geese\/poems that you can access/)
       assert.deepEqual(near.ranges, [])
     } finally {
       await near.close()

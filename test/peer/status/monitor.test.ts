@@ -68,7 +68,7 @@ describe('A watch over the voters', () => {
       report.type === 'warning' ? [report.message] : [],
     )
     assert.deepEqual(messages, [
-      "founder is the run's only voter, because there are no three replicas that keep up with the run and can reach one another. While it is away, the run stands still.",
+      "founder is the run's only voter, because fewer than three replicas keep up with the run and can reach one another. While it is away, the run pauses.",
     ])
     assert.deepEqual(toldBy(voter(other, [founder, third, other]), 60), [])
   })

@@ -176,7 +176,7 @@ describe('An engine on a GPU that runs out of memory', () => {
     assert.ok((await new LocalTrainer(inUse, model, setup).calibrate()) > 0)
     assert.match(
       warnings.join('|'),
-      /^[^|]*size is now 2[^|]*\|[^|]*now 1[^|]*\|[^|]*computed twice[^|]*\|THE GPU IS NOT USED.*\n/,
+      /^[^|]*size is now 2[^|]*\|[^|]*now 1[^|]*\|[^|]*activation checkpointing[^|]*\|THE GPU IS NOT USED.*\n/,
     )
   })
 })

@@ -28,7 +28,7 @@ describe('The examination of a GPU', () => {
     assert.equal(ok, 'pass')
     assert.match(
       what,
-      /right for adapters, a Llama, .*writing; .* planned, .*; a step takes [\d.]+ ms, and [\d.]+ ms on onnx-cpu$/,
+      /correct for adapters, a Llama, .*writing; .* planned, .*; a step takes [\d.]+ ms, and [\d.]+ ms on onnx-cpu$/,
     )
   })
 

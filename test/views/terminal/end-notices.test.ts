@@ -32,7 +32,7 @@ describe('The end of a run', () => {
       null,
       'the run will now end at about 19:32, in 30 min',
       'the run will now end at 03:03 tomorrow, in 8 h, or sooner at a validation loss of 2',
-      'the run ends at a validation loss of 2; when that will be cannot be known',
+      'the run ends at a validation loss of 2; the time cannot be estimated',
       null,
     ])
   })

@@ -85,7 +85,7 @@ describe('A fail-over', () => {
     const { state } = seen(story)
     const text = summaryLines(state, { columns: 100, colors, folder: 'runs/trio', next: [] }).join('\n')
     assert.match(text, /leaders +2: anser \(term 1\), branta \(term 3\)/)
-    assert.match(text, /faults made +1$/m)
+    assert.match(text, /faults injected +1$/m)
   })
 
   it('is not mentioned if there was none', () => {

@@ -21,7 +21,7 @@ describe('The plain view', () => {
     assert.match(text, /0:00 {2}anser +enters run trio \(3f2a91c0\), 0\.37M parameters/)
     assert.match(
       text,
-      /anser +needs 266 MB of the 21\.3 GB of memory available, 4 of 8 sequences at once: parameters 4\.00 MB, .*, runtime 100 MB/,
+      /anser +needs 266 MB of the 21\.3 GB of memory available, gradient accumulation with 4 of 8 sequences at once: parameters 4\.00 MB, .*, runtime 100 MB/,
     )
     assert.match(text, /anser +anser leads term 1 \(founded the run\)/)
     assert.match(text, /cygnus +joined cluster south as a worker/)
@@ -76,7 +76,7 @@ describe('The plain view', () => {
       seconds.map((second) => prepares(second, 'anser', second / 25, 1000 * (25 - second))),
     )
     assert.equal(paper.lines.length, 3)
-    assert.match(paper.lines[1], /0:10 {2}anser +is tokenizing its text: 40 %, about 0:15 left/)
+    assert.match(paper.lines[1], /0:10 {2}anser +is tokenizing its dataset: 40 %, about 0:15 left/)
   })
 
   it('shows a fact once, even if several peers report it', () => {
@@ -141,7 +141,7 @@ describe('The plain view', () => {
     const paper = new Paper()
     const listening = { id: peerId('p'), addresses: ['/ip4/10.0.0.7/tcp/1'], ticket: 'skein1abc' }
     show(new PlainView(paper), [at(1, 'anser', { type: 'listening', ...listening, needsText: true })])
-    assert.match(paper.text, /skein join skein1abc --corpus PATH, using that machine's own text/)
+    assert.match(paper.text, /skein join skein1abc --corpus PATH, using that machine's own dataset/)
   })
 
   it('removes control characters', () => {

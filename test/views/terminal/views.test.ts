@@ -55,9 +55,9 @@ describe('The live frame', () => {
     const lines = (records: readonly EventRecord[]) =>
       frameLines(stateAfter(records), [], { columns: 100, rows: 40 }, plainColors).join('\n')
     const preparing = [prepares(2, 'anser', 0.3, 14_000), prepares(3, 'branta', 0.5, 3_000)]
-    assert.match(lines(preparing), /^█{6}░{14} anser is tokenizing its text, about 0:14 left$/m)
+    assert.match(lines(preparing), /^█{6}░{14} anser is tokenizing its dataset, about 0:14 left$/m)
     assert.match(lines(preparing), /^branta .* tokenizing 50 %/m)
-    assert.doesNotMatch(lines([...preparing, ...runRecords(8)]), /its text/)
+    assert.doesNotMatch(lines([...preparing, ...runRecords(8)]), /its dataset/)
   })
 
   it('has something to show before anything is known', () => {

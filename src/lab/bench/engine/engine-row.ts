@@ -13,7 +13,7 @@ export const engineRowSchema = z.strictObject({
   threads: z.number().int().positive(),
   msPerStep: measured.describe('Median.'),
   tokensPerSecond: measured,
-  gflops: measured.describe("GFLOP/s of the step's matrix products, including masked attention."),
+  gflops: measured.describe("GFLOP/s of the step's matrix multiplications, including masked attention."),
   sgemmShare: measured.describe('gflops / sgemmGflops.'),
   peakBytes: measured.describe(
     'Peak resident memory of the process; null on a GPU, and if another process does the work.',

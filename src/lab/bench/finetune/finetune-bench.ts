@@ -54,7 +54,7 @@ export async function measureFinetune(
         file: process.execPath,
         arguments: [job.script, ...args],
         environment: {},
-        remedy: 'mend that, and run the bench again',
+        remedy: 'fix that, and run the bench again',
       },
       stop,
     )

@@ -67,7 +67,7 @@ export async function openLine(line: Line, python: string, signal: AbortSignal):
   if (namespaces === null)
     throw new UserError(
       'usage',
-      `cannot make a line of ${line.title}: ${NAMESPACES_NEED}`,
+      `cannot emulate a link of ${line.title}: ${NAMESPACES_NEED}`,
       'run the bench as root, or add --lines unlimited',
     )
   let delay: Process | null = null
@@ -79,7 +79,7 @@ export async function openLine(line: Line, python: string, signal: AbortSignal):
     if (line.roundTripMs > 0) {
       const command = runIn(namespaces.router, {
         ...pythonCommand(python, [delayScript, DELAY_DEVICE, String(line.roundTripMs / 2)]),
-        label: `the delay of the line, in ${python},`,
+        label: `the delay of the link, in ${python},`,
         remedy:
           'name any Python with --python, on a machine with /dev/net/tun; or add --lines unlimited,fast',
       })

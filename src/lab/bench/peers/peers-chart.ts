@@ -37,7 +37,7 @@ export function peersChart({ rows, loss: target }: PeersResult): Chart {
       encoding: {
         x: { field: 'seconds', type: 'quantitative', axis: { tickCount: 5 } },
         y: {
-          ...{ field: 'loss', type: 'quantitative', title: 'held-out loss, nats per byte' },
+          ...{ field: 'loss', type: 'quantitative', title: 'validation loss, nats per byte' },
           scale: { domain: [target, target + SHOWN_NATS], nice: false },
           axis: { tickCount: 5 },
         },

@@ -23,7 +23,7 @@ export const peersRowSchema = z.strictObject({
   afterWorker: seconds
     .optional()
     .describe(
-      'Time from killing a worker to the next step of the others; null for never. Only on the slowest line.',
+      'Time from killing a worker to the next step of the others; null for never. Only on the slowest link.',
     ),
   afterCoordinator: seconds
     .optional()
@@ -39,7 +39,7 @@ export type PeersRow = z.infer<typeof peersRowSchema>
 
 export const peersResultSchema = resultSchema('peers', peersRowSchema).extend({
   loss: z.number().positive().describe('Target loss in nats per byte.'),
-  job: z.string().optional().describe('The text, and how long the runs were told to be.'),
+  job: z.string().optional().describe('The dataset, and the configured length of the runs.'),
   patienceSeconds: z
     .number()
     .positive()

@@ -185,7 +185,7 @@ function Training({ visit, stop, take }: Pick<AppProps, 'visit' | 'stop' | 'take
         <>
           <p role="status">
             {download === null
-              ? 'Preparing the text and the engine…'
+              ? 'Preparing the dataset and the engine…'
               : `Downloading ${download.what}: ${bytes(download.bytes)} of ${bytes(download.total)}…`}
           </p>
           {download === null ? (

@@ -52,7 +52,7 @@ export async function textFor(source: Source, isShared: boolean): Promise<TabTex
   }
   if (genesis.data.byShards !== undefined)
     throw new Error(
-      'The text of this run is too large for a page loaded over http: ask for a link that begins with https (--link-at).',
+      'The dataset of this run is too large for a page loaded over http: ask for a link that begins with https (--link-at).',
     )
   return { tokens: await wholeText(source), ensureShard: async () => {} }
 }

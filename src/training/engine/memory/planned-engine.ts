@@ -70,7 +70,7 @@ function shrinking(
   if (microBatch === 1 && (recomputes || !canRecompute)) return engine
   const half = Math.ceil(microBatch / 2)
   const smaller: Parts = { microBatch: half, recomputes: microBatch === 1 || recomputes }
-  const what = `ran out of memory; ${microBatch === 1 ? 'activations are now computed twice' : `the micro-batch size is now ${half}`}`
+  const what = `ran out of memory; ${microBatch === 1 ? 'activation checkpointing is now on' : `the micro-batch size is now ${half}`}`
   return {
     ...engine,
     recover: async (error) =>

@@ -206,7 +206,7 @@ function died(why: string, cause?: Error, exitCode?: number): UserError {
   return new UserError(
     'engine',
     `the training thread died: ${exitCode === undefined ? why : `exit code ${exitCode}`}`,
-    'start the peer again with --resume; if it ran out of memory, choose a smaller model or batch',
+    'start the peer again with --resume; if it ran out of memory, choose a smaller model or batch size',
     { cause },
   )
 }

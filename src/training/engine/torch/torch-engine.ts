@@ -31,7 +31,7 @@ function wantsBf16({ SKEIN_TORCH_PRECISION: given = '' }: NodeJS.ProcessEnv): bo
   const why = `SKEIN_TORCH_PRECISION is ${given}`
   throw new UnusableEngine(
     why,
-    `${why}, which is no precision that PyTorch trains in here`,
+    `${why}, which is not a supported precision`,
     'set it to bf16 or fp32, or unset it',
   )
 }

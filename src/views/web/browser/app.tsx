@@ -31,7 +31,7 @@ export function App({ feed }: { readonly feed: Feed }) {
           <Losses history={history} />
         </Part>
         {writes && (
-          <Part title="What it writes" width="third">
+          <Part title="Samples" width="third">
             {compared(answers).length > 0 ? (
               <Answers answers={answers} config={config} />
             ) : (
@@ -41,7 +41,7 @@ export function App({ feed }: { readonly feed: Feed }) {
           </Part>
         )}
         {state.homes !== null && (
-          <Part title="Homes">
+          <Part title="Sites">
             <Homes table={state.homes} />
           </Part>
         )}

@@ -22,7 +22,7 @@ export function Head({ history: { state, invitation, nowMs }, progress, link }: 
     .filter((peer) => peer.phase !== 'ended')
     .reduce((sum, peer) => sum + (peer.speed ?? 0), 0)
   const facts: readonly (readonly [string, string])[] = [
-    ...(latest === undefined ? [] : [['held-out loss', loss(latest.loss)] as const, quality(latest)]),
+    ...(latest === undefined ? [] : [['validation loss', loss(latest.loss)] as const, quality(latest)]),
     ...(best?.isResult ? [[`best loss, version ${best.version}`, loss(best.loss)] as const] : []),
     ['version', String(version)],
     ['local steps', count(steps)],

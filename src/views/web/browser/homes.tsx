@@ -6,11 +6,11 @@ import { Scroll } from './scroll.js'
 export const Homes = ({ table }: { readonly table: NonNullable<SwarmState['homes']> }) => (
   <>
     {table.awaited !== null && <p>The run {awaitedText(table)}.</p>}
-    <Scroll label="homes">
+    <Scroll label="sites">
       <table>
         <thead>
           <tr>
-            {['home', ...Object.keys(homeColumns), 'remark'].map((title) => (
+            {['site', ...Object.keys(homeColumns), 'remark'].map((title) => (
               <th key={title} scope="col" class={title === 'remark' ? 'words' : ''}>
                 {title}
               </th>

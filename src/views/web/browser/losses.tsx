@@ -71,11 +71,11 @@ function Curves({ history: { plots, state } }: { readonly history: History }) {
         ref={box}
         class="plot"
         role="img"
-        aria-label={`loss over ${axis}: held out ${heldOut}, training ${trained}`}
+        aria-label={`loss over ${axis}: validation ${heldOut}, training ${trained}`}
       />
       <p class="key">
         <span>
-          <i class="held-out" /> held out <b>{heldOut}</b>
+          <i class="held-out" /> validation <b>{heldOut}</b>
         </span>
         <span>
           <i class="training" /> training <b>{trained}</b>

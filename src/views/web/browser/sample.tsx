@@ -10,10 +10,10 @@ export const Sample = ({
   sample === null ? (
     <p class="none">
       {isUnvalidated(config)
-        ? 'Nothing is held out, so the run is not validated and writes no text before its end.'
+        ? 'Nothing is held out, so the run is not validated and generates no samples before its end.'
         : isLedElsewhere
-          ? 'Texts appear on the machine that validates the model. To write one here, run skein sample with the run folder.'
-          : 'The first text appears with the first validation after the start.'}
+          ? 'Samples appear on the machine that validates the model. To generate one here, run skein sample with the run folder.'
+          : 'The first sample appears with the first validation after the start.'}
     </p>
   ) : (
     <>

@@ -145,7 +145,7 @@ function wordsOf({ round }: Bar, { nowMs, state }: History): readonly string[] {
   const unit = state.isHierarchical && swarm === null ? 'contributions' : 'steps'
   return [
     `${worker}: ${steps} ${unit} from version ${version}`,
-    ...(shard === null || unit !== 'steps' ? [] : [`on shard ${shard} of the text`]),
+    ...(shard === null || unit !== 'steps' ? [] : [`on shard ${shard} of the dataset`]),
     `${duration(beganMs)} to ${endedMs === null ? 'now' : duration(endedMs)}, ${Math.round(((endedMs ?? nowMs) - beganMs) / 1_000)} s`,
     outcomeOf(round, state.isLedElsewhere),
   ]

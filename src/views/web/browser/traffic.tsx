@@ -8,7 +8,7 @@ import { Scroll } from './scroll.js'
 const purposeHints: Readonly<Record<string, string>> = {
   control: 'messages, heartbeats and the ledger',
   gossip: 'pseudo-gradients, passed on by the peers of a cluster',
-  bulk: 'parameters, snapshots and texts, requested by a peer',
+  bulk: 'parameters, snapshots and datasets, requested by a peer',
 }
 
 export function Traffic({ state }: { readonly state: SwarmState }) {

@@ -71,7 +71,7 @@ def read(path: Path) -> dict[str, Tensor]:
             flat = torch.frombuffer(content, dtype=torch.float32, count=count, offset=at) if count else torch.empty(0)
             tensors[name] = flat.view(one["shape"])
     except ValueError as error:
-        raise ValueError(f"{path} is no complete checkpoint of skein ({error}): give the run's folder") from error
+        raise ValueError(f"{path} is not a complete skein checkpoint ({error}): give the run's folder") from error
     return tensors
 
 

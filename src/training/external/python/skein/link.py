@@ -60,7 +60,7 @@ class Link:
             raise RuntimeError("a program can join a run only once: put all of its training in one block")
         if int(os.environ.get("WORLD_SIZE", "1")) > ranks():
             raise RuntimeError(
-                "the ranks are no group yet: call torch.distributed.init_process_group before skein.join"
+                "the process group is not initialized: call torch.distributed.init_process_group before skein.join"
             )
         Link._was_made = True
         self._socket: socket.socket | None = None
