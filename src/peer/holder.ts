@@ -1,6 +1,8 @@
 // Support for peers that hold the model for others but don't train, such as on a small always-on machine.
+
 import { UserError } from '../base/user-error.js'
 import type { Trainer } from '../protocol/ports/trainer.js'
+import { obstacleTo, remedyFor } from '../protocol/swarmfile/combinations.js'
 import type { DataManifest } from '../protocol/swarmfile/genesis.js'
 import type { RunConfig } from '../protocol/swarmfile/run-schema.js'
 import { isOfLanguage } from '../training/model/config.js'
@@ -49,10 +51,7 @@ export function checkRole({ role }: Pick<PeerOptions, 'role'>, run: RunConfig, f
       '--role holder: this peer founds the run, so there is no model to hold yet',
       'found it with a peer that trains, then let this one join',
     )
-  if (run.hierarchy !== undefined)
-    throw new UserError(
-      'usage',
-      '--role holder: in this run each cluster has its own model (run.hierarchy)',
-      'leave out --role, so that this peer trains as well',
-    )
+  const obstacle = obstacleTo(run, 'holders')
+  if (obstacle !== undefined)
+    throw new UserError('usage', `--role holder: in this run ${obstacle.reason}`, remedyFor('holders'))
 }

@@ -6,6 +6,7 @@ import type { HeldState } from '../protocol/core/state.js'
 import { isLarge } from '../protocol/outer/memory.js'
 import type { Trainer } from '../protocol/ports/trainer.js'
 import type { HomeText } from '../protocol/recipe/site-shares.js'
+import { notices } from '../protocol/swarmfile/combinations.js'
 import { hasHeldOut } from '../protocol/swarmfile/data-schema.js'
 import { textLengthOf } from '../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../protocol/swarmfile/private.js'
@@ -262,11 +263,10 @@ export class PeerNode {
       resumed: options.resume,
       program: programVersion(),
     })
+    const workerTicket = this.parts.membership?.invitationOf(mesh.self)?.limits?.role === 'worker'
     // The peers of a swarm file share a terminal, so only the first one says it.
-    if (!hasHeldOut(config) && (options.swarm?.peers[0].name ?? options.name) === options.name)
-      reporter.warn(
-        'Nothing is held out (run.data.heldOut is 0), so there is no validation, best version or early stopping. Suspect contributions are not tested, and work without a leader is merged by a plain average.',
-      )
+    if ((options.swarm?.peers[0].name ?? options.name) === options.name || !trains)
+      notices(config, { tabs: options.link, holders: !trains, workerTicket }).forEach(warn)
     if (options.resume && trains) await this.#apart.restore()
     const speed = trains ? await calibrate(this.parts, trainer, stop) : null
     if (trains) {

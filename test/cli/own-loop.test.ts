@@ -28,6 +28,7 @@ describe("A run of users' own loops", () => {
       /trains with your program \(abacus\); its output is in one.peers.wren.trainer.output\.log/,
     )
     assert.match(stdout, /recipe: your program's optimizer, rounds of/)
+    assert.match(stdout, /With your own loop, training without a leader and keeping the best version are off/)
     assert.match(stdout, /validation at version 0: 0\.250/)
     assert.match(stdout, /finished: 40 local steps taken/)
     assert.doesNotMatch(stdout, /tokens|next:/)
@@ -133,7 +134,7 @@ describe("A run of users' own loops", () => {
       [['--from', 'model', '--', 'x'], /--from: your program loads its own model/],
       [['--private', '--', 'x'], /never sends its data anyway/],
       [['--engine', 'wasm', '--', 'x'], /--engine wasm: this run trains in PyTorch/],
-      [['--set', 'run.stop.epochs=2', '--', 'x'], /set run\.stop\.steps instead/],
+      [['--set', 'run.stop.epochs=2', '--', 'x'], /only the steps of your program \(run\.stop\.steps\)/],
       [['--device', '0,1', '--engine', 'onnx-cuda'], /onnx-cuda cannot train on several GPUs/],
       [['--device', '1,1'], /Expected each GPU once/],
     ]

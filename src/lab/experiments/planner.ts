@@ -3,6 +3,7 @@
 
 import type { CodecName } from '../../base/codec-names.js'
 import { isChosen } from '../../protocol/recipe/choices.js'
+import { allows } from '../../protocol/swarmfile/combinations.js'
 import { secondsPerStep } from '../../protocol/swarmfile/devices.js'
 import { hierarchySchema } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
@@ -163,8 +164,7 @@ function needsOf(
 function layoutsOf({ clusters, peers, run }: SwarmFile): readonly Layout[] {
   const canNest =
     clusters.length > 1 &&
-    run.fragments === undefined &&
-    run.recipe === undefined &&
+    allows({ ...run, stop: {} }, 'hierarchy') &&
     run.data.shards >= clusters.length &&
     clusters.every(({ name }) => peers.some(({ cluster }) => cluster === name))
   return canNest ? ['flat', 'hierarchical'] : ['flat']

@@ -5,6 +5,7 @@ import { sha256 } from '../../base/node/sha256.js'
 import { UserError } from '../../base/user-error.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
 import { isExternal, isLoop } from '../../protocol/swarmfile/external.js'
+import { withValues } from '../../protocol/swarmfile/fitted.js'
 import { type Genesis, runIdOf } from '../../protocol/swarmfile/genesis.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
@@ -81,7 +82,7 @@ export async function foundNewRun(
       ? loadOwnText(written, corpusReports(reporter.privately, stop), texts)
       : loadCommonText(written, listener, texts)
   const { dataset, run } = isLoop(swarm.run)
-    ? { dataset: unknownData, run: swarm.run }
+    ? { dataset: unknownData, run: withValues(swarm.run, { 'inner.split': null, 'inner.overlap': null }) }
     : await withWritableEnd(swarm.run, load, listener)
   const external = isExternal(run) ? await foundExternal(run, options, { reporter, stop }) : undefined
   const start = external?.start ?? (await warmStartOf(run, dataset, listener))

@@ -5,9 +5,8 @@ import { sha256 } from '../../base/node/sha256.js'
 import { linkAddresses, ticketAddresses } from '../../network/reach/ticket-addresses.js'
 import type { Limits } from '../../protocol/core/ledger/entries.js'
 import type { Report } from '../../protocol/core/reports.js'
-import { isExternal } from '../../protocol/swarmfile/external.js'
+import { obstacleTo } from '../../protocol/swarmfile/combinations.js'
 import { type Genesis, runIdOf } from '../../protocol/swarmfile/genesis.js'
-import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { limitsOf } from '../../protocol/wire/certificates.js'
 import { writeTicket } from '../../protocol/wire/ticket.js'
 import { BASE_COPIES, PAGE_BYTES } from '../tab/engine/page-memory.js'
@@ -56,9 +55,8 @@ export async function linkFor(
 
 /** Why browsers cannot take part in a run; null if they can. */
 export function whyNoBrowser({ run, frozen }: Pick<Genesis, 'run' | 'frozen'>): string | null {
-  if (isPrivate(run)) return 'each of its peers trains on a text of its own, and a tab has none'
-  if (isExternal(run)) return 'its model is trained in PyTorch'
-  if (run.model.kind === 'own') return 'its model is a program'
+  const obstacle = obstacleTo(run, 'tabs')
+  if (obstacle !== undefined) return obstacle.reason
   if (frozen !== undefined && BASE_COPIES * frozen.bytes > PAGE_BYTES)
     return `its base model takes ${gigabytes(BASE_COPIES * frozen.bytes)} in a page, which gets at most ${gigabytes(PAGE_BYTES)}; join with the installed program, or start a run with a smaller base (run.adapter.baseBits)`
   return null

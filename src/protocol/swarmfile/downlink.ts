@@ -1,11 +1,10 @@
-// `run.compression.downlink`: whether workers that are no replicas get the model exactly, or as coded changes.
+// `run.compression.downlink`: whether workers that are not replicas get the exact model or compressed updates.
+
 import type { CodecName } from '../../base/codec-names.js'
+import { allows } from './combinations.js'
 import type { RunConfig } from './run-schema.js'
 
-/** What rules out a coded downlink. Their workers start from other versions than the newest, or from parts of it. */
-export const needExactDownlink = ['fragments', 'hierarchy', 'roundsAhead'] as const
-
 export function downlinkOf(run: RunConfig): CodecName | 'auto' {
-  if (needExactDownlink.some((key) => run[key])) return 'fp32'
-  return run.compression.downlink ?? (run.recipe === undefined ? 'fp32' : 'auto')
+  const wanted = run.compression.downlink ?? (run.recipe === undefined ? 'fp32' : 'auto')
+  return wanted === 'fp32' || allows(run, 'downlink') ? wanted : 'fp32'
 }

@@ -8,6 +8,7 @@ import { commandNames } from '../../../src/cli/program.js'
 import { optionTable } from '../../../src/peer/options/table.js'
 import { unseenSwarm } from '../../../src/views/state/swarm-state.js'
 import { metricsOf } from '../../../src/views/web/metrics.js'
+import { combinationsPage } from './combinations-page.js'
 import { keysPage } from './keys-page.js'
 import { operationsPage } from './operations-page.js'
 import { quotedIn, rowsIn, textOf } from './pages.js'
@@ -42,6 +43,11 @@ describe('Tables in the docs', () => {
       keysPage(),
       'the page differs from the schema: run `npm run keys`',
     )
+  })
+
+  it('have every combination of features', () => {
+    const told = textOf('docs/reference/combinations.md')
+    assert.equal(told, combinationsPage(), 'the page differs from the table: run `npm run keys`')
   })
 
   it('have every compiled operation', () => {

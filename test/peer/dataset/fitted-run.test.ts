@@ -211,7 +211,7 @@ describe('Replay', () => {
       await noticeOf(chats(20), ...adapters, 'run.model.kind=transformers', 'run.model.context=128'),
       /transformers/,
     )
-    await assert.rejects(founded(chats(20), 'run.inner.replay=1'), /needs adapters/)
+    await assert.rejects(founded(chats(20), 'run.inner.replay=1'), /needs run\.adapter/)
   })
 
   it("is the founder's choice at every site, and stays off in a run that was founded before it existed", async () => {

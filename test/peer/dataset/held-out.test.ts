@@ -70,7 +70,7 @@ describe('Held-out data', () => {
 
   it('is required by settings that depend on it', async () => {
     for (const setting of ['run.stop.loss=1', 'run.validation.by=anser', 'run.merge=better'])
-      assert.throws(() => runWith(none, setting), /needs a validation loss; remove one of them/)
+      assert.throws(() => runWith(none, setting), /because there is no validation loss/)
     await assert.rejects(read('chats.jsonl', none, 'run.data.tokens=2000'), /is read in parts/)
     assert.match((await place.run('lab', 'solo', '--set', none)).stderr, /compares validation losses/)
   })
@@ -90,7 +90,7 @@ describe('Held-out data', () => {
       none,
     )
     assert.equal(code, 0, stderr)
-    assert.match(stdout + stderr, /no validation, best version or early stop/)
+    assert.match(stdout + stderr, /heldOut: 0, keeping the best version is off/)
     assert.match(stdout, /validation +off, as nothing is held out.*training questions.*Bird 0\?/s)
     assert.doesNotMatch(stdout + stderr, /Could not|NaN/)
     assert.ok(JSON.parse((await place.run('eval', 'run', ...data, '--json')).stdout).loss > 0)

@@ -53,15 +53,15 @@ describe("A home's text", () => {
 
 describe('What a private run does not support', () => {
   const cases = {
-    'run.hierarchy={}': /gives each cluster a fixed part of one text/,
-    'run.recipe=null': /set run\.recipe: auto/,
-    'run.roundsAhead=1': /before a home's share is known/,
-    'run.fragments={count: 2}': /homes rest/,
-    'run.inner.method=gradient': /its text can be read/,
-    'run.validation.by=anser': /no peer can validate for the others/,
-    'run.merge=better': /cannot judge a merge/,
-    'run.data.tokens=100000': /every text to the same size/,
-    'run.model={kind: mlp}': /does not learn from text/,
+    'run.hierarchy={}': /divides one dataset among its clusters/,
+    'run.recipe=null': /set run\.recipe=auto/,
+    'run.roundsAhead=1': /before a site's share is known/,
+    'run.fragments={count: 2}': /sites may skip rounds/,
+    'run.inner.method=gradient': /can be recovered from its gradient/,
+    'run.validation.by=anser': /no site can validate for the others/,
+    'run.merge=better': /merge: better .* no site can validate/,
+    'run.data.tokens=100000': /every dataset to the same size/,
+    'run.model={kind: mlp}': /only train language models/,
   }
   for (const [setting, reason] of Object.entries(cases))
     it(`is refused with its reason: ${setting}`, () => assert.throws(() => runWith(setting), reason))

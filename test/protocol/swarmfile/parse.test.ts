@@ -65,17 +65,17 @@ describe('A swarm file', () => {
     [
       'a coded downlink with rounds in advance',
       'run: { compression: { downlink: int4 }, roundsAhead: 1 }',
-      /run\.compression\.downlink is int4, but with run\.roundsAhead workers need the exact model/,
+      /run\.compression\.downlink: int4 cannot be combined with run\.roundsAhead: 1/,
     ],
     [
       'fragments in a hierarchical run',
       'run: { fragments: { count: 2 }, hierarchy: {} }',
-      /run\.fragments cannot be combined with run\.hierarchy; remove one of them/,
+      /run\.fragments cannot be combined with run\.hierarchy, because .*; remove it with --set run\.fragments=null/,
     ],
     [
       'Muon for a model without blocks',
       'run: { model: { kind: mlp }, inner: { method: muon } }',
-      /run\.inner\.method: muon .* gpt or llama, but run\.model\.kind is mlp; set run\.inner\.method: adamw/,
+      /run\.inner\.method: muon .* run\.model\.kind: mlp, because .* gpt or llama/,
     ],
     [
       'several local steps for workers that send gradients',
@@ -90,12 +90,12 @@ describe('A swarm file', () => {
     [
       'pulls for workers that send gradients',
       'run: { localSteps: 1, inner: { method: gradient, pull: {} } }',
-      /line 8.*run\.inner\.pull only applies to workers that take local steps/,
+      /line 8.*run\.inner\.pull .* workers take no local steps/,
     ],
     [
       'rounds ahead for workers that send gradients',
       'run: { localSteps: 1, roundsAhead: 2, inner: { method: gradient } }',
-      /run\.roundsAhead is 2, but .* from which no worker can continue on its own/,
+      /run\.roundsAhead: 2 .* workers take no local steps/,
     ],
     [
       'zero fragments',
@@ -174,17 +174,17 @@ describe('A swarm file', () => {
     [
       'peers that train apart in a hierarchical run',
       'run: { apart: train, hierarchy: {} }',
-      /run\.apart: train cannot be combined with run\.hierarchy, whose clusters always wait; .* or set run\.apart: wait/,
+      /run\.apart: train cannot be combined with run\.hierarchy, because clusters always wait .* --set run\.apart=null/,
     ],
     [
       'delay compensation combined with fragments',
       'run: { outer: { compensation: 1 }, fragments: { count: 2 } }',
-      /run\.outer\.compensation is 1, but with run\.fragments rounds do not start from a complete version/,
+      /run\.outer\.compensation: 1 cannot be combined with run\.fragments, because rounds do not start from/,
     ],
     [
       'rounds ahead in a synchronous run',
       'run: { grace: all, roundsAhead: 1 }',
-      /run\.roundsAhead is 1, but with run\.grace: all every worker waits for the others/,
+      /run\.roundsAhead: 1 cannot be combined with run\.grace: all, because every worker waits for the others/,
     ],
     ['a key without a value', 'run:', /run has no value; give a group of keys or remove the key/],
     [
@@ -271,7 +271,7 @@ describe('A swarm file', () => {
     [
       'a hierarchical run with a limit in local steps',
       'run: { hierarchy: {}, stop: { steps: 100 } }',
-      /run\.stop\.steps cannot be combined with run\.hierarchy: .* use versions, loss or minutes/,
+      /run\.stop\.steps: 100 cannot be combined with run\.hierarchy, .* another limit/,
     ],
   ]
   for (const [what, line, expected] of mistakes)

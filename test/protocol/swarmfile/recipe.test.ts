@@ -67,7 +67,7 @@ describe('A swarm file without a recipe', () => {
     for (const other of ['run.roundsAhead=1', 'run.apart=train', 'run.fragments.count=2'])
       assert.match(
         problemsWith(small, ['run.compression.feedback=0.95', other]),
-        /feedback is 0.95, but with run\./,
+        /feedback: 0.95 cannot be combined with run\./,
       )
   })
 })

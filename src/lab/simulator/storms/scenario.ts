@@ -2,7 +2,7 @@
 // run, and the number of faults.
 
 import { outerOptimizerNames } from '../../../protocol/outer/optimizer.js'
-import { pacingOf } from '../../../protocol/recipe/pacing.js'
+import { allows } from '../../../protocol/swarmfile/combinations.js'
 import { type OuterConfig, type RunConfig, runSchema } from '../../../protocol/swarmfile/run-schema.js'
 import type { NetworkModel } from '../network.js'
 import type { Device } from '../peer.js'
@@ -104,7 +104,7 @@ function runOf(dice: Dice, seed: number): RunConfig {
   return withRecipe(withApart({ ...run, outer: { ...run.outer, ...stalenessOf(seed, run) } }))
 }
 
-/** A quarter of the runs with a recipe are private, and their texts differ in size by up to thirty times. */
+/** A quarter of the runs with a recipe are private, and their datasets differ in size by up to thirty times. */
 function withHomes(drawn: RunConfig, devices: readonly Device[]): Pick<Scenario, 'run' | 'devices'> {
   const dice = new Dice(drawn.seed, purposes.homes)
   if (drawn.recipe === undefined || !dice.chance(0.25)) return { run: drawn, devices }
@@ -139,18 +139,16 @@ function withRecipe(run: RunConfig): RunConfig {
   const outer = { ...run.outer, method: 'delayed-nesterov', activation: 0 }
   const timed = dice.chance(0.8) ? ({ dylu: true, grace: 'auto', roundsAhead: 0 } as const) : {}
   const chosen: RunConfig = { ...run, ...timed, outer, recipe: 'auto', given: [...given] }
-  if (pacingOf(chosen) !== 'timed' || run.fragments !== undefined || !dice.chance(0.6)) return chosen
+  if (!allows(chosen, 'overlap') || !dice.chance(0.6)) return chosen
   // The shorter the schedule, the smaller the shares. With a batch of 2, most workers stand by.
   const sizes = { scheduleSteps: dice.whole(100, 400), batch: dice.pick([2, 8, 8]) }
   return { ...chosen, inner: { ...run.inner, ...sizes, split: dice.chance(0.8), overlap: dice.chance(0.8) } }
 }
 
-/** In half of the runs that allow it, peers without a leader train apart. */
+/** In half of the runs that allow it, peers go on training without a leader. */
 function withApart(run: RunConfig): RunConfig {
-  const { seed, fragments, outer } = run
-  const may = fragments === undefined && outer.compensation === 0
-  const dice = new Dice(seed, purposes.apart)
-  if (!may || !dice.chance(0.5)) return run
+  const dice = new Dice(run.seed, purposes.apart)
+  if (!allows(run, 'apart') || !dice.chance(0.5)) return run
   // An average is always sent, whereas the best model is often the run's own.
   return { ...run, apart: 'train', merge: dice.chance(0.5) ? 'average' : 'auto' }
 }
@@ -160,12 +158,11 @@ function synchronousOf(seed: number): Partial<RunConfig> {
   return new Dice(seed, purposes.synchronous).chance(0.15) ? { grace: 'all', roundsAhead: 0 } : {}
 }
 
-/** Settings for stale contributions. Delay compensation is not possible with rounds ahead or fragments. */
-function stalenessOf(seed: number, { roundsAhead, fragments }: RunConfig): Partial<OuterConfig> {
+/** Settings for stale contributions. */
+function stalenessOf(seed: number, run: RunConfig): Partial<OuterConfig> {
   const dice = new Dice(seed, purposes.staleness)
   const staleness = dice.pick(['none', 'poly', 'polythres'] as const)
-  const mayCompensate = roundsAhead === 0 && fragments === undefined
-  return { staleness, compensation: mayCompensate ? dice.pick([0, 0.1]) : 0 }
+  return { staleness, compensation: allows(run, 'compensation') ? dice.pick([0, 0.1]) : 0 }
 }
 
 function compressionOf(seed: number) {

@@ -3,26 +3,7 @@
 
 import type { Problem } from '../issues.js'
 import { group, isText, list, names, type Unvalidated } from '../unvalidated.js'
-import { externalRun } from './external-checks.js'
-import { privateRun } from './private-checks.js'
-import {
-  adapter,
-  apart,
-  compression,
-  defaults,
-  downlink,
-  feedback,
-  fragments,
-  gradients,
-  heldOut,
-  model,
-  muon,
-  outer,
-  replay,
-  stopRule,
-  synchronous,
-} from './run-checks.js'
-import { unevenHeads } from './uneven-heads.js'
+import { defaults, runChecks } from './run-checks.js'
 
 /** All inconsistencies between keys of the file. */
 export function crossChecks(raw: unknown): readonly Problem[] {
@@ -34,25 +15,9 @@ export function crossChecks(raw: unknown): readonly Problem[] {
     ...links(file),
     ...devices(file),
     ...sizes(file),
-    ...model(file),
-    ...unevenHeads(group(file.run).model),
+    ...runChecks(file),
     ...validator(file),
-    ...heldOut(file),
-    ...outer(file),
-    ...compression(file),
-    ...downlink(file),
-    ...feedback(file),
     ...hierarchy(file),
-    ...fragments(file),
-    ...apart(file),
-    ...synchronous(file),
-    ...gradients(file),
-    ...muon(file),
-    ...adapter(file),
-    ...replay(file),
-    ...privateRun(file),
-    ...externalRun(file),
-    ...stopRule(file),
     ...faults(file),
   ]
 }
@@ -163,11 +128,6 @@ function hierarchy(file: Unvalidated): readonly Problem[] {
   const path = ['run', 'hierarchy']
   const clusters = names(file.clusters).filter(isText)
   const problems: Problem[] = []
-  if (run.recipe !== undefined)
-    problems.push({
-      path: ['run', 'recipe'],
-      text: 'run.recipe cannot be combined with run.hierarchy: it needs one leader that sees every worker and the end of the run; remove one of them, for example with --set run.recipe=null',
-    })
   if (clusters.length === 1)
     problems.push({
       path,
@@ -185,12 +145,6 @@ function hierarchy(file: Unvalidated): readonly Problem[] {
       path: ['run', 'data', 'shards'],
       text: `run.data.shards is ${shards}, but there are ${clusters.length} clusters; each needs a shard of its own`,
     })
-  for (const rule of ['steps', 'tokens', 'epochs'])
-    if (group(run.stop)[rule] !== undefined && group(run.stop)[rule] !== null)
-      problems.push({
-        path: ['run', 'stop', rule],
-        text: `run.stop.${rule} cannot be combined with run.hierarchy: the upper swarm counts contributions from clusters, not their local steps; use versions, loss or minutes`,
-      })
   return problems
 }
 

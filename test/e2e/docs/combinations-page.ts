@@ -1,0 +1,82 @@
+// Generates docs/reference/combinations.md from the table of features.
+import { type Rule, rules } from '../../../src/protocol/swarmfile/combinations.js'
+import { type FeatureId, features } from '../../../src/protocol/swarmfile/features.js'
+import { named, verdictOn } from '../../protocol/swarmfile/pairs.js'
+
+const marks = { works: '✓', reduced: '~', off: 'off', refused: '✗' }
+/** Where the key alone does not say how a feature is turned on. */
+const spelled: Partial<Record<FeatureId, string>> = {
+  private: '`--private`',
+  loop: '`-- PROGRAM`',
+  tabs: '`--link`',
+  holders: '`--role holder`',
+  fixedGrace: '`run.grace` in seconds',
+  unaligned: '`run.align: false`',
+  feedback: '`run.compression.feedback` below 1',
+}
+
+function settingOf(id: FeatureId): string {
+  const { key, when } = features[id]
+  const values = Array.isArray(when) ? `: ${when.join('` or `')}` : ''
+  return spelled[id] ?? (key === undefined ? 'default' : `\`run.${key}${values}\``)
+}
+
+const nameOf = (id: FeatureId): string => features[id].name ?? features[id].label ?? settingOf(id)
+
+const table = (head: readonly string[], rows: readonly (readonly string[])[]): string =>
+  [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n')
+
+/** Rules with the same cause and reason share a row. */
+function rowsOf(...kinds: Rule['kind'][]): string[][] {
+  const rows = new Map<string, Rule[]>()
+  for (const rule of rules.filter(({ kind }) => kinds.includes(kind)))
+    rows.set(rule.by + rule.reason, [...(rows.get(rule.by + rule.reason) ?? []), rule])
+  return [...rows.values()].map((same) => [
+    nameOf(same[0].by),
+    same.map(({ of }) => nameOf(of)).join(', '),
+    same[0].reason.replace(/run(\.\w+)+/g, '`$&`'),
+  ])
+}
+
+const matrix = table(
+  ['feature', 'turned on by', ...named.slice(0, -1).map((_, at) => `${at + 1}`)],
+  named.map((one, row) => [
+    `${row + 1}. ${nameOf(one)}`,
+    settingOf(one),
+    ...named.slice(0, -1).map((other, column) => (column < row ? marks[verdictOn([one, other])] : '')),
+  ]),
+)
+
+export const combinationsPage = (): string => `# Which features combine
+
+This page is generated from the table that skein checks every run against.
+
+Two features either work together (✓), or one of them is [reduced](#reduced) (~) or [off](#off), or the pair is
+[refused](#refused) (✗). When a run starts, it prints what is off or reduced.
+
+${matrix}
+
+## Refused
+
+The error names the setting to remove, as in \`--set run.fragments=null\`. The recipe turns on downlink compression by
+itself, and for adapters also batch splitting, overlap and replay. Unless you set their keys, a conflict only turns
+these off. Likewise, \`-- PROGRAM\` turns off the \`run.apart\` of a swarm file.
+
+${table(['with', 'you cannot use', 'because'], rowsOf('refuses'))}
+
+A run has one kind of model. A feature is also refused if the run lacks what it needs:
+
+${table(['feature', 'needs', 'because'], rowsOf('needs'))}
+
+## Off
+
+${table(['with', 'this is off', 'because'], rowsOf('disables'))}
+
+## Reduced
+
+${table(['with', 'this is reduced', 'how'], rowsOf('reduces'))}
+
+These apply to the default runs, and are not printed:
+
+${table(['with', 'this is reduced', 'how'], rowsOf('affects'))}
+`
