@@ -128,8 +128,7 @@ describe('The commands of', () => {
       for (const block of blocksIn(page, 'sh').map(typedIn))
         for (const [index, line] of block.entries()) {
           const rule = rules.find(([pattern]) => pattern.test(line))?.[1]
-          if (rule?.needs !== undefined) it(`${line} (needs ${rule.needs})`)
-          else
+          if (rule?.needs === undefined)
             it(line, async () => {
               // A run goes on for the blocks that look at it, until a block starts one of its own.
               if (index === 0 && block.some((one) => /^skein (up|peer) /.test(one))) await pressCtrlC()

@@ -116,15 +116,24 @@ async function load(name: Exclude<EngineName, 'auto'>): Promise<Loaded> {
   }
 }
 
+/** An optional engine counts as skipped only on a machine that was set up for it. */
+const isExpected: Partial<Record<EngineName, boolean>> = {
+  torch: process.env.SKEIN_PYTHON !== undefined,
+  tensorflow: process.env.SKEIN_TENSORFLOW !== undefined,
+  'onnx-cuda': false,
+  'onnx-webgpu': false,
+}
+
 for (const name of engineNames) {
   if (name === 'auto' || name === 'cpu') continue
   const loaded = await load(name)
-  if ('missing' in loaded)
-    describe.skip(`The engine ${name}, which is not here (${loaded.missing}),`, () => suite(null))
-  else describe(`The engine ${name}`, () => suite(loaded.make))
-  if (/^(onnx|torch)/.test(name) && 'make' in loaded)
-    describe(`The engine ${name} with replay`, () => replaying(loaded.make))
-  if (name === 'torch' && 'make' in loaded) describe('The engine torch in bf16', inBf16)
+  if ('missing' in loaded) {
+    if (isExpected[name] ?? true) it.skip(`The engine ${name} is not here: ${loaded.missing}`)
+    continue
+  }
+  describe(`The engine ${name}`, () => suite(loaded.make))
+  if (/^(onnx|torch)/.test(name)) describe(`The engine ${name} with replay`, () => replaying(loaded.make))
+  if (name === 'torch') describe('The engine torch in bf16', inBf16)
 }
 
 function replaying(load: () => Promise<MakeEngine>): void {
@@ -155,9 +164,9 @@ function inBf16(): void {
   })
 }
 
-function suite(load: (() => Promise<MakeEngine>) | null): void {
+function suite(load: () => Promise<MakeEngine>): void {
   const open = async (model: ModelConfig = config, microBatch?: number): Promise<Engine> => {
-    const make = await load!()
+    const make = await load()
     return make(gpt(model), options, microBatch)
   }
 
@@ -196,7 +205,7 @@ function suite(load: (() => Promise<MakeEngine>) | null): void {
   })
 
   it('takes the betas and weight decay from a step, where the batch is split', async () => {
-    const make = await load!()
+    const make = await load()
     const adamw = { beta1: 0.3, beta2: 0.5, weightDecay: 20 }
     const after = async (changes: object, given?: typeof adamw) =>
       inSession(await make(gpt(config), { ...options, ...changes }), async (session) => {
@@ -219,7 +228,7 @@ function suite(load: (() => Promise<MakeEngine>) | null): void {
   })
 
   it('computes for packed conversations what it does for each alone, and passes its self-check with them', async () => {
-    const make = await load!()
+    const make = await load()
     const sizes = resolveLlama({ preset: 'nano', context: 16 }, 64)
     await assertAsAlone(make, (packed) => llama(sizes, packed), 4)
     await assertAsAlone(make, (packed) => gpt(config, packed), 4, 1)
@@ -230,7 +239,7 @@ function suite(load: (() => Promise<MakeEngine>) | null): void {
   })
 
   it('takes the steps of Muon, also from micro-batches, and leaks no tensors', async () => {
-    const make = await load!()
+    const make = await load()
     const { numTensors } = tf.memory()
     for (const [i, model] of muonModels.entries()) {
       const distance = await distanceFromMuon(await make(model, muonOptions, i === 0 ? 2 : undefined), model)
@@ -259,7 +268,7 @@ function suite(load: (() => Promise<MakeEngine>) | null): void {
   it('repeats an aborted round as if it had not been aborted', async () => {
     const setup = tinySetup()
     const model = gpt(resolveModel(setup.model, setup.tokens.vocabulary))
-    const make = await load!()
+    const make = await load()
     const fail = (error: Error | string): never => assert.fail(error)
     const trainer = async () => {
       const engine = await make(model, setup.inner)
