@@ -6,7 +6,9 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { packageRoot } from '../../../src/base/node/package-root.js'
 
-const folder = fileURLToPath(new URL('.python/', packageRoot))
+/** A virtual environment that has the requirements already. Tests may add packages to it. */
+const ready = process.env.SKEIN_REFERENCE_VENV
+const folder = ready ?? fileURLToPath(new URL('.python/', packageRoot))
 export const python =
   process.platform === 'win32' ? join(folder, 'Scripts', 'python.exe') : join(folder, 'bin', 'python')
 const fileOf = (name: string) => fileURLToPath(new URL(`test/e2e/reference/${name}`, packageRoot))
@@ -18,7 +20,7 @@ const fileOf = (name: string) => fileURLToPath(new URL(`test/e2e/reference/${nam
 export function whyNoPython(): string | null {
   const requirements = fileOf('requirements.txt')
   const wanted = readFileSync(requirements, 'utf8')
-  if (isInstalled('requirements', wanted)) return null
+  if (ready !== undefined || isInstalled('requirements', wanted)) return null
   if (!existsSync(python)) {
     const found = ['python3', 'python'].find((name) => spawnSync(name, ['--version']).status === 0)
     if (found === undefined) return 'there is no Python 3'

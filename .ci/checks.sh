@@ -1,0 +1,72 @@
+# How .ci/run counts checks, installations, test suites and skips.
+passed=0
+failed=0
+declare -A started
+rm -f .ci/*.log
+touch .ci/skipped.log .ci/failures.log
+
+fail() { # fail NAME [DETAILS]: the summary repeats both
+  failed=$((failed + 1))
+  printf '%s\n' "FAILED: $1" "${@:2}" | tee -a .ci/failures.log
+}
+
+check() { # check NAME COMMAND...
+  if "${@:2}"; then
+    passed=$((passed + 1))
+    echo "ok: $1"
+  else
+    fail "$1"
+  fi
+}
+
+start_installing() { # start_installing NAME: runs install_NAME in the background, up to its first error
+  (set -e; "install_$1") >".ci/install-$1.log" 2>&1 &
+  started[$1]=$!
+}
+
+finish_installing() { # finish_installing NAME
+  wait "${started[$1]}" && return
+  fail "installing $1" "$(tail -n 60 ".ci/install-$1.log")"
+  return 1
+}
+
+run_logged() { # run_logged NAME COMMAND...: the command has to pass further options to mocha
+  local began=$SECONDS
+  "${@:2}" --reporter ./.ci/reporter.cjs --no-color 2>&1 | tee ".ci/test-$1.log"
+  local status=${PIPESTATUS[0]}
+  echo "$1 took $((SECONDS - began)) s"
+  return "$status"
+}
+
+sum_of() { # sum_of WORD LOG: the number that mocha prints before this word
+  awk -v word="$1" '$2 == word && $1 ~ /^[0-9]+$/ && NF <= 3 { sum += $1 } END { print sum + 0 }' "$2"
+}
+
+count_tests() { # count_tests NAME STATUS: adds what mocha has counted, and a failure that it has not
+  local log=.ci/test-$1.log passing failing
+  passing=$(sum_of passing "$log")
+  failing=$(sum_of failing "$log")
+  passed=$((passed + passing))
+  failed=$((failed + failing))
+  if [ "$failing" -gt 0 ]; then
+    sed -nE '/^ *[0-9]+ failing/,$p' "$log" | head -n 80 >>.ci/failures.log
+  elif [ "$2" -ne 0 ] || [ "$passing" -eq 0 ]; then
+    fail "$1 ended with status $2 after $passing tests" "$(tail -n 40 "$log")"
+  fi
+}
+
+run_suite() { # run_suite SUITE OPTION...
+  run_logged "$1" npm run --silent test:suite -- "$@"
+  count_tests "$1" $?
+}
+
+summarize() { # repeats every failure, for whoever reads only the last lines
+  local unexpected
+  sed 's/^/skipped: /' .ci/skipped.log
+  cat .ci/failures.log
+  unexpected=$(grep -vFf <(grep '^[^#]' .ci/allowed-skips) .ci/skipped.log)
+  [ -z "$unexpected" ] || fail "these tests were skipped, but are not in .ci/allowed-skips" "$unexpected"
+  echo "$(wc -l <.ci/skipped.log) skipped, after $SECONDS s"
+  echo "$passed passed, $failed failed"
+  [ "$failed" -eq 0 ]
+}
