@@ -57,7 +57,7 @@ export async function writePeft(
     lora_dropout: 0,
     bias: 'none',
     target_modules: [...new Set(weights.map(layerOf))],
-    fan_in_fan_out: !weights[0].turned,
+    fan_in_fan_out: !weights[0].transposed,
     inference_mode: true,
   })
   return warnings

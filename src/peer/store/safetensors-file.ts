@@ -43,11 +43,14 @@ async function* encoded(
   for (const { data } of ordered) yield* piecesOf(data, pieceBytes)
 }
 
-/** The bytes of a tensor, in order, in pieces of at most `most` bytes. */
-export async function* piecesOf(data: StorableTensor['data'], most: number): AsyncGenerator<Uint8Array> {
+/** The bytes of a tensor, in order, in pieces of at most `pieceBytes` bytes. */
+export async function* piecesOf(
+  data: StorableTensor['data'],
+  pieceBytes: number,
+): AsyncGenerator<Uint8Array> {
   const bytes = 'read' in data ? null : bytesUnder(data)
-  for (let start = 0; start < bytesIn(data); start += most) {
-    const end = Math.min(start + most, bytesIn(data))
+  for (let start = 0; start < bytesIn(data); start += pieceBytes) {
+    const end = Math.min(start + pieceBytes, bytesIn(data))
     yield 'read' in data ? await data.read(start, end) : bytes!.subarray(start, end)
   }
 }

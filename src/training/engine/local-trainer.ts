@@ -338,7 +338,7 @@ function requireFinite(metrics: StepMetrics, round: Round, step: number): void {
   )
 }
 
-/** Scales a gradient down in place if its norm is above `most`. */
-function clip(gradient: Float32Array, norm: number, most: number): void {
-  if (norm > most) for (let i = 0; i < gradient.length; i++) gradient[i] *= most / norm
+/** Scales a gradient down in place if its norm is above `maxNorm`. */
+function clip(gradient: Float32Array, norm: number, maxNorm: number): void {
+  if (norm > maxNorm) for (let i = 0; i < gradient.length; i++) gradient[i] *= maxNorm / norm
 }

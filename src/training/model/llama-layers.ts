@@ -37,11 +37,11 @@ export function inputsOf(
   const [q, k, v] = products.map((x_NA, part) =>
     biases ? (tf.add(x_NA, biases[part]) as tf.Tensor2D) : x_NA,
   )
-  const turned = (x_NA: tf.Tensor2D, gain: string): tf.Tensor2D => {
+  const rotated = (x_NA: tf.Tensor2D, gain: string): tf.Tensor2D => {
     const own = variant === 'qwen3' ? ofEachHead(p, `${name}.${gain}`, x_NA, config) : x_NA
     return tf.reshape(rotate(tf.reshape(own, [T, -1, headSize]), angles), x_NA.shape)
   }
-  return [turned(q, 'query'), turned(k, 'key'), v]
+  return [rotated(q, 'query'), rotated(k, 'key'), v]
 }
 
 /** Multiplies N rows by each of several matrices that are stored as one. Splits whichever is smaller: it or the product. */

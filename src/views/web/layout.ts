@@ -58,7 +58,7 @@ export function layoutOf(places: readonly PeerNode[], width: number): Layout {
     width: boxWidth,
     height: boxHeight,
   }))
-  const spots = boxes.flatMap(({ cluster, x, y }, turned) =>
+  const spots = boxes.flatMap(({ cluster, x, y }, boxIndex) =>
     (inCluster.get(cluster) ?? []).map((place, at, { length }): PlacedNode => {
       if (!hasNames)
         return {
@@ -67,7 +67,7 @@ export function layoutOf(places: readonly PeerNode[], width: number): Layout {
           y: y + labelHeight + pitch * (0.5 + Math.floor(at / inRow)),
         }
       // Each ring is rotated a little more. Otherwise lines would run through peers that they do not connect.
-      const angle = (2 * Math.PI * at) / length - Math.PI / 2 + turned / 3
+      const angle = (2 * Math.PI * at) / length - Math.PI / 2 + boxIndex / 3
       const reach = length === 1 ? 0 : radius
       return {
         ...place,

@@ -79,7 +79,7 @@ describe('A model with adapters', () => {
         const [A, B] = [placed.get(a)!, placed.get(b)!]
         const [inputs, outputs] = [A.shape[1], B.shape[0]]
         const { data } = ofWeights.find((tensor) => tensor.name.endsWith(weight.name))!
-        const dW = weight.turned ? data : transposed(data, outputs)
+        const dW = weight.transposed ? data : transposed(data, outputs)
         assertClose(viewOf(own.gradient, A), product(transposed(viewOf(theta, B), 3), dW, outputs, 5 / 3), a)
         assertClose(
           viewOf(own.gradient, B),

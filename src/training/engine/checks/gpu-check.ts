@@ -71,7 +71,7 @@ export async function tryEngine(
         .then((made) => made.slice())
         .finally(() => session.dispose())
     }
-    const most = tolerances[make.rounding === undefined ? 'exact' : 'bf16']
+    const tolerance = tolerances[make.rounding === undefined ? 'exact' : 'bf16']
     const expected = await gradient(cpu)
     const trials: Record<string, () => Promise<void>> = {
       // First, as engines keep the memory of their earlier work.
@@ -81,7 +81,7 @@ export async function tryEngine(
           compare(
             await gradient(make, undefined, withAdapters),
             await gradient(cpu, undefined, withAdapters),
-            most,
+            tolerance,
           )
         },
       }),
@@ -89,9 +89,9 @@ export async function tryEngine(
       'a GPT': () => selfCheck(choice.engine, make, 'gpt'),
       Muon: () => selfCheck(choice.engine, make, 'llama', 'muon'),
       conversations: () => selfCheck(choice.engine, make, 'llama', 'adamw', true),
-      'a large gradient': async () => compare(await gradient(make), expected, most),
-      'micro-batches': async () => compare(await gradient(make, 3), expected, most),
-      writing: async () => compare(await logits(make), await logits(cpu), most),
+      'a large gradient': async () => compare(await gradient(make), expected, tolerance),
+      'micro-batches': async () => compare(await gradient(make, 3), expected, tolerance),
+      writing: async () => compare(await logits(make), await logits(cpu), tolerance),
     }
     const checks: EngineTrial['checks'][number][] = []
     for (const [what, run] of Object.entries(trials))
@@ -137,13 +137,13 @@ async function memoryOfStep(
   }
 }
 
-function compare(values: Float32Array, expected: Float32Array, most: number): void {
+function compare(values: Float32Array, expected: Float32Array, tolerance: number): void {
   let [apart, whole] = [0, 0]
   for (const [i, value] of expected.entries()) {
     apart += (values[i] - value) ** 2
     whole += value ** 2
   }
   const distance = Math.sqrt(apart / whole)
-  if (!(distance <= most))
-    throw new Error(`it differs from the CPU's by ${distance.toPrecision(2)}, more than ${most}`)
+  if (!(distance <= tolerance))
+    throw new Error(`it differs from the CPU's by ${distance.toPrecision(2)}, more than ${tolerance}`)
 }

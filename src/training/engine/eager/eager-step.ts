@@ -57,10 +57,10 @@ function updatedMean(
   next: LossAndGradients,
   { weight }: MicroBatch,
 ): LossAndGradients {
-  const draw = <T extends tf.Tensor>(from: T, to: T): T => tf.add(from, tf.mul(tf.sub(to, from), weight))
+  const lerp = <T extends tf.Tensor>(from: T, to: T): T => tf.add(from, tf.mul(tf.sub(to, from), weight))
   return {
-    loss: draw(mean.loss, next.loss),
-    gradients: mean.gradients.map((gradient, i) => draw(gradient, next.gradients[i])),
+    loss: lerp(mean.loss, next.loss),
+    gradients: mean.gradients.map((gradient, i) => lerp(gradient, next.gradients[i])),
   }
 }
 

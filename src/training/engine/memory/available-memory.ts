@@ -46,14 +46,14 @@ const files: Record<ControlGroup['version'], GroupFiles> = {
 }
 
 function groupAvailable(read: ReadText, group: string, { limit, used, cache }: GroupFiles): number {
-  const most = Number.parseInt(read(`${group}/${limit}`) ?? '', 10)
+  const limitBytes = Number.parseInt(read(`${group}/${limit}`) ?? '', 10)
   const taken = Number.parseInt(read(`${group}/${used}`) ?? '', 10)
   // `max`, or no such file: no limit.
-  if (Number.isNaN(most) || Number.isNaN(taken)) return Number.POSITIVE_INFINITY
+  if (Number.isNaN(limitBytes) || Number.isNaN(taken)) return Number.POSITIVE_INFINITY
   const givenUp = sum(
     [...(read(`${group}/memory.stat`) ?? '').matchAll(cache)].map(([, bytes]) => Number(bytes)),
   )
-  return Math.max(0, most - taken + givenUp)
+  return Math.max(0, limitBytes - taken + givenUp)
 }
 
 export interface MachineMemory {

@@ -108,7 +108,7 @@ async function fittingPlan(
 ): Promise<MemoryPlan | null> {
   // Batches are split evenly, so some limits give the same parts as a smaller limit.
   const limits = Array.from({ length: microBatch - 1 }, (_, i) => i + 1)
-  const sizes = limits.filter((most) => microBatchSizes(rows, most)[0] === most)
+  const sizes = limits.filter((size) => microBatchSizes(rows, size)[0] === size)
   let fitting: MemoryPlan | null = null
   let [low, high] = [0, sizes.length - 1]
   while (low <= high) {

@@ -19,11 +19,11 @@ export interface MicroBatch extends Rows {
 }
 
 /**
- * The smallest number of parts with at most `most` rows, as even as possible. The last part may be smaller.
+ * The smallest number of parts with at most `microBatchSize` rows, as even as possible. The last part may be smaller.
  * @param rows rows of the whole batch
  */
-function evenParts(rows: number, most: number): Rows[] {
-  const parts = Math.ceil(rows / Math.min(rows, most))
+function evenParts(rows: number, microBatchSize: number): Rows[] {
+  const parts = Math.ceil(rows / Math.min(rows, microBatchSize))
   const size = Math.ceil(rows / parts)
   return Array.from({ length: Math.ceil(rows / size) }, (_, i) => {
     const first = i * size
@@ -32,10 +32,10 @@ function evenParts(rows: number, most: number): Rows[] {
 }
 
 /** @param tokens rows, flat */
-export function microBatches(tokens: Int32Array, shape: RowShape, most: number): MicroBatch[] {
+export function microBatches(tokens: Int32Array, shape: RowShape, microBatchSize: number): MicroBatch[] {
   const length = shape.rowLength
   let before = 0
-  return evenParts(tokens.length / length, most).map(({ first, rows }) => {
+  return evenParts(tokens.length / length, microBatchSize).map(({ first, rows }) => {
     const own = tokens.subarray(first * length, (first + rows) * length)
     const predicted = predictedOf(own, shape)
     before += predicted
@@ -55,8 +55,8 @@ export function predictedOf(tokens: Int32Array, { rowLength, predictions }: RowS
  * The distinct sizes of a batch's parts, the larger one
  * first. Compiled engines need a separate program for each.
  */
-export function microBatchSizes(rows: number, most: number): number[] {
-  return [...new Set(evenParts(rows, most).map((part) => part.rows))]
+export function microBatchSizes(rows: number, microBatchSize: number): number[] {
+  return [...new Set(evenParts(rows, microBatchSize).map((part) => part.rows))]
 }
 
 /**
@@ -81,13 +81,13 @@ export const meansWith = (means: Measures, { loss, accuracy }: Measures, weight:
 export async function meanOverParts(
   tokens: Int32Array,
   shape: RowShape,
-  most: number,
+  microBatchSize: number,
   measure: (tokens: Int32Array, rows: number) => Promise<Measures>,
 ): Promise<Measures> {
   let means: Measures = { loss: 0 }
   const { rowLength, predictions } = shape
   const likeliest: number[][] = []
-  for (const part of microBatches(tokens, shape, most)) {
+  for (const part of microBatches(tokens, shape, microBatchSize)) {
     const measured = await measure(part.tokens, part.rows)
     means = meansWith(means, measured, part.weight)
     const targetAt = (i: number) =>

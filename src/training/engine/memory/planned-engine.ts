@@ -23,9 +23,9 @@ export async function planned(
   needs: Needs,
   machine: MachineMemory = thisMachine,
 ): Promise<Engine> {
-  const { batch: rows, microBatch: most = rows, maxMemory: allowed = Number.POSITIVE_INFINITY } = needs
-  const first = await make({ microBatch: most })
-  const microBatch = Math.min(most, Math.ceil(rows / (first.ranks ?? 1)))
+  const { batch: rows, microBatch: maxRows = rows, maxMemory: allowed = Number.POSITIVE_INFINITY } = needs
+  const first = await make({ microBatch: maxRows })
+  const microBatch = Math.min(maxRows, Math.ceil(rows / (first.ranks ?? 1)))
   if (needs.onlyReads || first.footprints === undefined) return shrinking(first, make, { microBatch }, false)
   const footprints = await first.footprints()
   const [{ base = 0, isBaseLoaded }] = footprints

@@ -107,17 +107,17 @@ export class FlatBuffers {
   }
 }
 
-/** The offsets at which memories begin and end. @param most parameters in one */
-function bordersOf({ tensors, size: all }: Layout, most: number): number[] {
+/** The offsets at which memories begin and end. @param capacity parameters in one */
+function bordersOf({ tensors, size: all }: Layout, capacity: number): number[] {
   const borders = [0]
   for (const { name, offset, size } of tensors) {
-    if (size > most)
+    if (size > capacity)
       throw new UserError(
         'engine',
-        `the engine onnx-cpu trains tensors of at most ${most} values, but ${name} has ${size}`,
+        `the engine onnx-cpu trains tensors of at most ${capacity} values, but ${name} has ${size}`,
         'use another engine with --engine, or choose a smaller run.model',
       )
-    if (offset + size - borders[borders.length - 1] > most) borders.push(offset)
+    if (offset + size - borders[borders.length - 1] > capacity) borders.push(offset)
   }
   return [...borders, all]
 }

@@ -7,7 +7,7 @@ export interface FlatKernels {
   /** The sum of squares, in float64. */
   squares(x: number, count: number): number
   /** Replaces x with x + weight (y - x). */
-  draw(x: number, y: number, count: number, weight: number): void
+  lerp(x: number, y: number, count: number, weight: number): void
   /** Replaces x with ofX x + ofY y. */
   mix(x: number, y: number, count: number, ofX: number, ofY: number): void
   /** One AdamW update in place, with the same result as adamw in src/training/model/adamw.ts. */
@@ -76,7 +76,7 @@ const text = `
     (local.set $sum (f64x2.add (local.get $sum) (f64x2.mul (local.get $high) (local.get $high))))`)}
     (f64.add (f64x2.extract_lane 0 (local.get $sum)) (f64x2.extract_lane 1 (local.get $sum))))
 
-  (func (export "draw") (param $x i32) (param $y i32) (param $count i32) (param $weight f32)
+  (func (export "lerp") (param $x i32) (param $y i32) (param $count i32) (param $weight f32)
     (local $i i32) (local $end i32)
     ${forEachVector(`
     (v128.store ${at('x')} (f32x4.add ${load('x')}

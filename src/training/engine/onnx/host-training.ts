@@ -82,7 +82,7 @@ export class HostTraining implements TrainingSession {
       const loss = await this.#differentiatePart(part.tokens, part.rows, into)
       mean = runningMean(mean, loss, part.weight)
       // GRADIENT is a running mean too: each micro-batch moves it towards its own gradient, by its weight.
-      if (into === PARTIAL) this.#draw(GRADIENT, PARTIAL, part.weight)
+      if (into === PARTIAL) this.#lerp(GRADIENT, PARTIAL, part.weight)
     }
     return mean
   }
@@ -127,9 +127,9 @@ export class HostTraining implements TrainingSession {
   }
 
   /** Moves one buffer towards another, by this fraction of the distance. */
-  #draw(moved: number, towards: number, share: number): void {
+  #lerp(moved: number, towards: number, share: number): void {
     for (const { kernels, pointers, length } of this.buffers.parts)
-      kernels.draw(pointers[moved], pointers[towards], length, share)
+      kernels.lerp(pointers[moved], pointers[towards], length, share)
   }
 
   async #update(norm: number, learningRate: number, options: InnerOptions): Promise<void> {
@@ -181,7 +181,7 @@ export class HostTraining implements TrainingSession {
   async pull(anchor: Float32Array, share: number): Promise<void> {
     // The gradient is not needed between steps, so its buffer can hold the anchor.
     this.buffers.write(GRADIENT, anchor)
-    this.#draw(THETA, GRADIENT, share)
+    this.#lerp(THETA, GRADIENT, share)
   }
 
   async read(): Promise<{ theta: Float32Array; inner: InnerState }> {

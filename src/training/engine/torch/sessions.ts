@@ -94,7 +94,7 @@ abstract class Session {
     const { architecture, microBatch } = this.model
     return {
       tokens: encoded(tokens),
-      most: microBatchSizes(tokens.length / architecture.rowLength, microBatch)[0],
+      micro_batch_size: microBatchSizes(tokens.length / architecture.rowLength, microBatch)[0],
     }
   }
 }

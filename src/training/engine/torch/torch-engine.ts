@@ -123,13 +123,13 @@ export function describeModel(model: Model, options: InnerOptions, bf16 = false)
 const describeBase = ({ path, bytes, tensors }: Base): object => ({
   path,
   size: bytes,
-  tensors: tensors.map(({ name, ours, shape, bits, offset, turned }) => ({
+  tensors: tensors.map(({ name, ours, shape, bits, offset, transposed }) => ({
     name: ours.name,
     part: name,
     shape,
     bits,
     offset,
-    turned,
+    transposed,
   })),
 })
 

@@ -62,9 +62,9 @@ export const scalesOf = (tensor: StoredTensor): number =>
   tensor.scalesAt ?? tensor.offset + valueBytes(tensor)
 
 /** A matrix as ranges of rows with at most about so many values, and of equal size as far as possible. */
-export function rowParts(tensor: StoredTensor, most: number): readonly StoredTensor[] {
+export function rowParts(tensor: StoredTensor, maxValues: number): readonly StoredTensor[] {
   const [rows, width] = tensor.shape
-  return rowRanges(tensor, Math.ceil(rows / Math.ceil((rows * width) / most)))
+  return rowRanges(tensor, Math.ceil(rows / Math.ceil((rows * width) / maxValues)))
 }
 
 /** A matrix as ranges of so many rows, and the rest. */

@@ -44,8 +44,8 @@ export function targetsOf(decoder: Decoder, { targets }: AdapterConfig): readonl
 }
 
 export function loraLayout(decoder: Decoder, adapter: AdapterConfig): Layout {
-  const specs = targetsOf(decoder, adapter).flatMap(({ weight: { shape, turned }, a, b }) => {
-    const [outputs, inputs] = turned ? shape : shape.toReversed()
+  const specs = targetsOf(decoder, adapter).flatMap(({ weight: { shape, transposed }, a, b }) => {
+    const [outputs, inputs] = transposed ? shape : shape.toReversed()
     return [
       { name: a, shape: [adapter.rank, inputs], decayed: true },
       { name: b, shape: [outputs, adapter.rank], decayed: true },
@@ -93,7 +93,7 @@ export function merged(
       const [a, b] = [values.get(target.a)!, values.get(target.b)!]
       const inputs = a.length / adapter.rank
       const aT = transposed(a, inputs)
-      const [left, right] = target.weight.turned ? [b, aT] : [aT, b]
+      const [left, right] = target.weight.transposed ? [b, aT] : [aT, b]
       addProducts(sum, begin, left, right, adapter)
       return sum
     }

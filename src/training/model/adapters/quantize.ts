@@ -13,11 +13,11 @@ export function quantize(values: Float32Array, bits: Bits): Uint8Array {
   const scales = widenHalf(halves)
   const length = (values.length * bits) / 8
   const bytes = new Uint8Array(length + halves.byteLength)
-  const most = 2 ** (bits - 1) - 1
+  const maxLevel = 2 ** (bits - 1) - 1
   for (let block = 0; block < scales.length; block++) {
     const inverse = scales[block] === 0 ? 0 : 1 / scales[block]
     for (let i = block * BLOCK; i < (block + 1) * BLOCK; i++) {
-      const level = Math.max(-most - 1, Math.min(most, Math.floor(values[i] * inverse + 0.5)))
+      const level = Math.max(-maxLevel - 1, Math.min(maxLevel, Math.floor(values[i] * inverse + 0.5)))
       if (bits === 8) bytes[i] = level
       else bytes[i >> 1] |= (level & 15) << (4 * (i & 1))
     }

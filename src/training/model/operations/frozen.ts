@@ -18,8 +18,8 @@ export function stored(path: string, tensor: StoredTensor, ids?: tf.Tensor1D): t
 }
 
 export interface FrozenLayer {
-  /** [out, in] if it is turned, otherwise [in, out]. */
-  readonly weight: StoredTensor & { readonly turned: boolean }
+  /** [out, in] if it is transposed, otherwise [in, out]. */
+  readonly weight: StoredTensor & { readonly transposed: boolean }
   readonly adapter?: { readonly a: tf.Tensor2D; readonly b: tf.Tensor2D; readonly scale: number }
 }
 
@@ -42,10 +42,10 @@ export class FrozenMatrix {
   /** The output of each layer. */
   products(x: tf.Tensor2D): tf.Tensor2D[] {
     return this.layers.map(({ weight, adapter }) => {
-      const product = (y: tf.Tensor2D, isTurned: boolean): tf.Tensor2D =>
-        this.#product(y, this.layerParts(weight), isTurned)
-      const forward = () => ({ value: product(x, weight.turned), saved: [] })
-      const frozen = withGradient([x], forward, (dy) => [product(dy, !weight.turned)])
+      const product = (y: tf.Tensor2D, isTransposed: boolean): tf.Tensor2D =>
+        this.#product(y, this.layerParts(weight), isTransposed)
+      const forward = () => ({ value: product(x, weight.transposed), saved: [] })
+      const frozen = withGradient([x], forward, (dy) => [product(dy, !weight.transposed)])
       if (adapter === undefined) return frozen
       const low = tf.mul(tf.matMul(x, adapter.a, false, true), adapter.scale)
       return tf.add(frozen, tf.matMul(low, adapter.b, false, true))
@@ -77,11 +77,11 @@ export class FrozenMatrix {
   }
 
   /** x W or x W^T, for the matrix W that these rows make up. */
-  #product(x: tf.Tensor2D, parts: readonly StoredTensor[], isTurned: boolean): tf.Tensor2D {
+  #product(x: tf.Tensor2D, parts: readonly StoredTensor[], isTransposed: boolean): tf.Tensor2D {
     const times = (y: tf.Tensor2D, part: StoredTensor): tf.Tensor2D =>
-      tf.matMul(y, stored(this.path, part), false, isTurned)
+      tf.matMul(y, stored(this.path, part), false, isTransposed)
     if (parts.length === 1) return times(x, parts[0])
-    if (isTurned)
+    if (isTransposed)
       return tf.concat(
         parts.map((part) => times(x, part)),
         1,

@@ -16,7 +16,7 @@ export interface Counterpart {
   readonly ours: PlacedTensor
   readonly firstColumn: number
   /** Most layers store their weights as [out, in]; those of GPT-2 as [in, out], as here. */
-  readonly turned: boolean
+  readonly transposed: boolean
 }
 
 export interface Names {
@@ -38,13 +38,13 @@ export const HEAD = 'lm_head.weight'
 export function sideBySide(
   ours: PlacedTensor,
   parts: readonly { readonly name: string; readonly columns: number }[],
-  turned: boolean,
+  transposed: boolean,
 ): Counterpart[] {
   let firstColumn = 0
   return parts.map(({ name, columns }) => {
     const rows = ours.shape.slice(0, -1)
-    const shape = turned ? [columns, ...rows] : [...rows, columns]
-    const counterpart = { name, shape, ours, firstColumn, turned }
+    const shape = transposed ? [columns, ...rows] : [...rows, columns]
+    const counterpart = { name, shape, ours, firstColumn, transposed }
     firstColumn += columns
     return counterpart
   })

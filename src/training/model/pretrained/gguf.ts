@@ -102,12 +102,12 @@ function ofGpt(named: readonly LazyTensor[], config: ConfigOf<'gpt'>): GgufModel
     floats: { 'attention.layer_norm_epsilon': NORM_EPSILON },
     // In transformers, the matrices of its layers are [in, out].
     tensors: named.map((tensor) =>
-      /^blk\..*\.weight$/.test(tensor.name) ? turned(tensor) : unchanged(tensor),
+      /^blk\..*\.weight$/.test(tensor.name) ? transposedTensor(tensor) : unchanged(tensor),
     ),
   }
 }
 
-function turned(tensor: LazyTensor): GgufTensor {
+function transposedTensor(tensor: LazyTensor): GgufTensor {
   if (tensor.shape.length !== 2) return unchanged(tensor)
   const [rows, columns] = tensor.shape
   async function* slices() {

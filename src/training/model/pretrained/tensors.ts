@@ -57,13 +57,13 @@ export const fullName = ({ name }: Counterpart, { prefix }: Names): string =>
 export function toPretrained(theta: Float32Array, decoder: Decoder): NamedTensor[] {
   const names = namesOf(decoder)
   return names.counterparts.map((counterpart) => {
-    const { shape, ours, firstColumn, turned } = counterpart
+    const { shape, ours, firstColumn, transposed } = counterpart
     const name = fullName(counterpart, names)
     const values = viewOf(theta, ours)
     const size = elements(shape)
-    if (!turned) return { name, shape, data: values.subarray(firstColumn, firstColumn + size) }
+    if (!transposed) return { name, shape, data: values.subarray(firstColumn, firstColumn + size) }
     const data = new Float32Array(size)
-    eachTurned(counterpart, (theirs, own) => {
+    eachTransposed(counterpart, (theirs, own) => {
       data[theirs] = values[own]
     })
     return { name, shape, data }
@@ -121,12 +121,12 @@ export async function fromPretrained(
   const given = byBareName(tensors, names)
   const theta = new Float32Array(names.layout.size)
   for (const counterpart of names.counterparts) {
-    const { name, shape, ours, firstColumn, turned } = counterpart
+    const { name, shape, ours, firstColumn, transposed } = counterpart
     const tensor = { ...given.get(name)!, shape }
     const values = viewOf(theta, ours)
-    if (turned) {
+    if (transposed) {
       const data = await whole(tensor)
-      eachTurned(counterpart, (theirs, own) => {
+      eachTransposed(counterpart, (theirs, own) => {
         values[own] = data[theirs]
       })
     } else
@@ -145,7 +145,7 @@ const byBareName = (tensors: readonly LazyTensor[], { prefix }: Names): Map<stri
   )
 
 /** Calls back with every index of theirs, [column, row], and the matching one of ours, [row, column]. */
-function eachTurned(
+function eachTransposed(
   { shape: [columns, rows], ours, firstColumn }: Counterpart,
   visit: (theirs: number, own: number) => void,
 ): void {

@@ -93,12 +93,12 @@ describe('A kernel over flat buffers', () => {
 
   /** Results of the kernels for four consecutive buffers that start at the given byte. */
   function resultsAt(start: number) {
-    const { squares, draw, adamw } = kernels
+    const { squares, lerp, adamw } = kernels
     const pointers = [0, 1, 2, 3].map((buffer) => start + buffer * BYTES)
     const views = pointers.map((pointer) => new Float32Array(memory.buffer, pointer, COUNT))
     for (const [seed, view] of views.entries()) view.set(made(COUNT, seed).map(Math.abs))
     const [theta, m, v, gradient] = pointers
-    draw(gradient, theta, COUNT, 0.25)
+    lerp(gradient, theta, COUNT, 0.25)
     adamw(theta, m, v, gradient, COUNT, 0.5, 0.9, 0.95, 20, 1e-8, 0.1, 0.99)
     return { values: views.map((view) => view.slice()), squares: squares(gradient, COUNT) }
   }

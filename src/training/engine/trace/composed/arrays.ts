@@ -10,9 +10,9 @@ export const composedArrays: Readonly<Record<string, Composed>> = {
   },
   Reverse: ({ x }, attrs) => {
     const axes = tf.util.parseAxisParam((attrs as unknown as tf.ReverseAttrs).dims, x.shape)
-    return axes.reduce((turned, axis) => {
+    return axes.reduce((reversed, axis) => {
       const last = x.shape[axis] - 1
-      return taken(turned, { first: last, step: -1, count: last + 1 }, axis)
+      return taken(reversed, { first: last, step: -1, count: last + 1 }, axis)
     }, tf.clone(x))
   },
   StridedSlice: ({ x }, attrs) => {

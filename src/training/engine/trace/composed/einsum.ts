@@ -46,7 +46,7 @@ function product(a: Named, b: Named, wanted: readonly number[]): Named {
     [a, b].flatMap(({ tensor, axes }) => axes.map((axis, i) => [axis, tensor.shape[i]])),
   )
   const axes = [...batches, ...rows, ...columns]
-  const result = tf.matMul(left.tensor, right.tensor, left.isTurned, !right.isTurned)
+  const result = tf.matMul(left.tensor, right.tensor, left.isTransposed, !right.isTransposed)
   return {
     tensor: tf.reshape(
       result,
@@ -65,14 +65,14 @@ function matrices(
   batches: readonly number[],
   outer: readonly number[],
   inner: readonly number[],
-): { tensor: tf.Tensor; isTurned: boolean } {
-  const isTurned = String(named.axes) === String([...batches, ...inner, ...outer]) && inner.length > 0
-  const groups = isTurned ? [inner, outer] : [outer, inner]
+): { tensor: tf.Tensor; isTransposed: boolean } {
+  const isTransposed = String(named.axes) === String([...batches, ...inner, ...outer]) && inner.length > 0
+  const groups = isTransposed ? [inner, outer] : [outer, inner]
   const ordered = inOrder(named, [...batches, ...groups.flat()])
   const sizeOf = (axes: readonly number[]) =>
     axes.reduce((size, axis) => size * named.tensor.shape[named.axes.indexOf(axis)], 1)
   const batch = batches.length > 0 ? [sizeOf(batches)] : []
-  return { tensor: tf.reshape(ordered, [...batch, ...groups.map(sizeOf)]), isTurned }
+  return { tensor: tf.reshape(ordered, [...batch, ...groups.map(sizeOf)]), isTransposed }
 }
 
 function inOrder({ tensor, axes }: Named, wanted: readonly number[]): tf.Tensor {

@@ -27,16 +27,16 @@ class FrozenProduct(torch.autograd.Function):
     """Widens the matrix again for the gradient, instead of keeping it."""
 
     @staticmethod
-    def forward(ctx: Any, x: Tensor, values: Tensor, scales: Tensor | None, turned: bool) -> Tensor:
-        ctx.matrix = values, scales, turned
+    def forward(ctx: Any, x: Tensor, values: Tensor, scales: Tensor | None, transposed: bool) -> Tensor:
+        ctx.matrix = values, scales, transposed
         weight = widened(values, scales, x.dtype)
-        return x @ (weight.T if turned else weight)
+        return x @ (weight.T if transposed else weight)
 
     @staticmethod
     def backward(ctx: Any, dy: Tensor) -> tuple[Tensor, None, None, None]:
-        values, scales, turned = ctx.matrix
+        values, scales, transposed = ctx.matrix
         weight = widened(values, scales, dy.dtype)
-        return dy @ (weight if turned else weight.T), None, None, None
+        return dy @ (weight if transposed else weight.T), None, None, None
 
 
 class Base:
@@ -63,7 +63,7 @@ class Base:
     def product(self, name: str, x: Tensor, adapters: Message, parameters: Parameters) -> Tensor:
         parts = []
         for layer in self.matrices[name]:
-            y = FrozenProduct.apply(x, layer["values"], layer["scales"], layer["turned"])
+            y = FrozenProduct.apply(x, layer["values"], layer["scales"], layer["transposed"])
             if adapter := adapters.get(layer["part"]):
                 a, b = (parameters[adapter[factor]].to(x.dtype) for factor in "ab")
                 y = y + F.linear(F.linear(x, a) * adapter["scale"], b)

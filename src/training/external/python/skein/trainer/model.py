@@ -51,8 +51,8 @@ class Model:
         """The rows of each rank."""
         return tokens.view(-1, self.sizes["rowLength"]).long().tensor_split(ranks())
 
-    def micro_batches(self, tokens: Tensor, most: int) -> list[Tensor]:
-        return [rows for rows in self.shares(tokens)[rank()].split(most) if len(rows) > 0]
+    def micro_batches(self, tokens: Tensor, micro_batch_size: int) -> list[Tensor]:
+        return [rows for rows in self.shares(tokens)[rank()].split(micro_batch_size) if len(rows) > 0]
 
 
 def inputs_of(rows: Tensor) -> Tensor:

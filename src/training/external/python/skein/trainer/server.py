@@ -98,23 +98,23 @@ class Server:
     def write(self, file: str, session: int | None = None, vector: str = "theta") -> None:
         store(self.pretrained.initial.values() if session is None else [getattr(self.sessions[session], vector)], file)
 
-    def step(self, session: int, tokens: str, most: int, settings: Message) -> Any:
-        return self.sessions[session].step(decoded(tokens), most, settings)
+    def step(self, session: int, tokens: str, micro_batch_size: int, settings: Message) -> Any:
+        return self.sessions[session].step(decoded(tokens), micro_batch_size, settings)
 
-    def gradient(self, session: int, tokens: str, most: int) -> Any:
-        return self.sessions[session].differentiate(decoded(tokens), most)
+    def gradient(self, session: int, tokens: str, micro_batch_size: int) -> Any:
+        return self.sessions[session].differentiate(decoded(tokens), micro_batch_size)
 
     def pull(self, session: int, share: float, file: str) -> None:
         own = self.sessions[session]
         own.theta.lerp_(own.gradient.copy_(mapped(file)), share)
 
-    def evaluate(self, session: int, tokens: str, most: int) -> Message:
+    def evaluate(self, session: int, tokens: str, micro_batch_size: int) -> Message:
         own, batch = self.sessions[session], decoded(tokens)
         counts = [own.model.targets(rows) for rows in own.model.shares(batch)]
         with together(self.device):
             total = torch.zeros((), device=self.device)
             likeliest, at = torch.zeros(sum(counts), dtype=torch.long, device=self.device), sum(counts[: rank()])
-            for rows in own.model.micro_batches(batch, most):
+            for rows in own.model.micro_batches(batch, micro_batch_size):
                 loss, found = own.network.predict(rows)
                 total += loss
                 likeliest[at : at + len(found)] = found

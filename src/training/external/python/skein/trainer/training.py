@@ -33,18 +33,18 @@ class Training:
             leaves[name].grad = view
         self.network = model.network(leaves)
 
-    def differentiate(self, tokens: Tensor, most: int) -> dict[str, float]:
+    def differentiate(self, tokens: Tensor, micro_batch_size: int) -> dict[str, float]:
         """Returns the mean loss and the norm of its gradient, which it stores in `gradient`."""
         weight = 1 / max(1, self.model.targets(tokens))
         with together(self.model.device), torch.enable_grad():
             total = self.gradient.zero_().new_zeros(())
-            for rows in self.model.micro_batches(tokens, most):
+            for rows in self.model.micro_batches(tokens, micro_batch_size):
                 total += self.network.backward(rows, weight)
         return {"loss": summed(total).item() * weight, "norm": torch.linalg.vector_norm(summed(self.gradient)).item()}
 
-    def step(self, tokens: Tensor, most: int, settings: Message) -> dict[str, float]:
+    def step(self, tokens: Tensor, micro_batch_size: int, settings: Message) -> dict[str, float]:
         """Takes a step as in src/training/model/step.ts. If loss or gradient is not finite, nothing changes."""
-        metrics = self.differentiate(tokens, most)
+        metrics = self.differentiate(tokens, micro_batch_size)
         if not all(map(math.isfinite, metrics.values())):
             return metrics
         o = self.model.options | settings
