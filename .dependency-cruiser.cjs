@@ -123,7 +123,7 @@ module.exports = {
     rule(
       'commands-only-start-things',
       'A command neither speaks on the network nor computes a model, and only `skein storm` simulates by itself.',
-      { path: '^src/cli/', pathNot: '^src/cli/(commands/storm|output/storm-progress)\\.ts$' },
+      { path: '^src/cli/', pathNot: '^src/cli/commands/storm\\.ts$' },
       {
         path: '^src/(network|training/model|lab/simulator)/',
         pathNot: '^src/training/model/(config|kinds)\\.ts$',

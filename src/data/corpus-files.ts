@@ -1,14 +1,13 @@
 // Finds the local files of a corpus: a single file, everything below a folder, or the matches of a pattern.
-
 import { existsSync } from 'node:fs'
 import { readdir, realpath, stat } from 'node:fs/promises'
-import { dirname, join, relative } from 'node:path'
+import { basename, dirname, extname, join, relative } from 'node:path'
 import { escapePath, globSync, isDynamicPattern } from 'tinyglobby'
+import { contentName } from '../base/node/content-name.js'
 import type { UserError } from '../base/user-error.js'
 import type { LeftOut } from '../protocol/ports/corpus-summary.js'
-import { copiesAmong } from './copies.js'
 import { dataError, noTextIn, skippedFor, unreadableError, whereNamed } from './data-error.js'
-import { type DataFile, localFile } from './data-file.js'
+import { type DataFile, type FileFormat, localFile } from './data-file.js'
 import { filesIn, isDocument } from './documents/read.js'
 import { detectFormat, formatOf, type Known } from './formats/detect-format.js'
 import { dividedByName, isDescription } from './parts.js'
@@ -208,4 +207,36 @@ export async function filesBelow(folder: string, above: readonly string[] = []):
 function reasonFor({ code, message }: NodeJS.ErrnoException): string {
   if (code === 'ENOENT') return 'it is a broken link'
   return code === 'EACCES' || code === 'EPERM' ? 'you have no permission to read it' : message
+}
+
+/** The endings of the files that are read instead of a document with the same name. */
+const conversions: Partial<Record<FileFormat['kind'], readonly string[]>> = {
+  pdf: ['.txt', '.docx', '.epub', '.rtf'],
+  docx: ['.txt'],
+  epub: ['.txt'],
+  rtf: ['.txt', '.docx'],
+  xlsx: ['.csv', '.tsv'],
+}
+
+/** Duplicate files, each with the reason to skip it. They would leak validation data into training. */
+async function copiesAmong(files: readonly DataFile[]): Promise<ReadonlyMap<DataFile, string>> {
+  const names = new Set(files.map(({ name }) => name))
+  const copies = new Map<DataFile, string>()
+  for (const file of files) {
+    const { name, form = { kind: 'text' } } = file
+    const stem = name.slice(0, name.length - extname(name).length)
+    const other = conversions[form.kind]?.find((ending) => stem + ending !== name && names.has(stem + ending))
+    if (other !== undefined) copies.set(file, `the ${other} file of the same name is read instead`)
+  }
+  const keyOf = ({ name, bytes }: DataFile) => `${basename(name)} ${bytes}`
+  const packed = files.filter(({ isPacked }) => isPacked)
+  const keys = new Set(packed.map(keyOf))
+  const seen = new Set<string>()
+  const loose = files.filter((file) => !file.isPacked && keys.has(keyOf(file)))
+  for (const file of [...loose, ...packed]) {
+    const content = keyOf(file) + contentName(await file.read(0, file.bytes))
+    if (file.isPacked && seen.has(content)) copies.set(file, 'it is a copy of another file in the folder')
+    seen.add(content)
+  }
+  return copies
 }

@@ -3,15 +3,18 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { availableCores } from '../../base/node/cores.js'
 import { exitCodes, UserError } from '../../base/user-error.js'
-import type { EngineRow } from '../../lab/bench/engine/engine-row.js'
+import type { Watcher } from '../../lab/bench/engine/engine-bench.js'
+import type { EngineRow, Subject } from '../../lab/bench/engine/engine-row.js'
 import { parseSize, type Size, sizeNames } from '../../lab/bench/engine/sizes.js'
 import type { BenchResult } from '../../lab/bench/result.js'
 import { writeFileAtomically } from '../../peer/store/atomic.js'
 import { checkDevice, type EngineName, engineNames, parseEngineName } from '../../training/engine/names.js'
+import { clean } from '../../views/format/format.js'
+import type { Screen } from '../../views/terminal/screen.js'
 import type { CommandContext, ExitCode } from '../context.js'
+import { ProgressLine } from '../output/progress-line.js'
 import { wholeNumber } from '../run-options.js'
 import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
-import { BenchProgress } from './bench-progress.js'
 import { engineTable } from './bench-table.js'
 import { checkFolder } from './output-file.js'
 
@@ -151,4 +154,33 @@ const listOf =
 function parseCommand(text: string): string {
   if (text.trim() === '') throw new InvalidArgumentError('Expected a command.')
   return text
+}
+
+/** Shows the progress of a bench: a status line on a terminal, otherwise one line for each row. */
+class BenchProgress implements Watcher {
+  readonly #line: ProgressLine
+  #row = ''
+
+  /** @param screen null to print nothing */
+  constructor(screen: Screen | null) {
+    this.#line = new ProgressLine(screen)
+    this.#line.draw('looking for engines')
+  }
+
+  readonly found = (engine: string, reason: string): void => {
+    this.#line.print(`${engine}: ${clean(reason)}`)
+  }
+
+  readonly began = ({ engine, size, threads }: Subject, row: number, rows: number): void => {
+    const withThreads = `${threads} thread${threads === 1 ? '' : 's'}`
+    this.#row = `${row} of ${rows}: ${engine}, size ${size.name}, ${withThreads}`
+    if (this.#line.isLive) this.#line.draw(`${this.#row}  warming up`)
+    else this.#line.print(this.#row)
+  }
+
+  readonly progressed = (share: number, leftMs: number): void => this.#line.bar(this.#row, share, leftMs)
+
+  close(): void {
+    this.#line.clear()
+  }
 }

@@ -1,16 +1,15 @@
 // `skein bench`: the commands that measure performance.
 import type { Command } from 'commander'
 import type { CommandContext, ExitCode } from '../context.js'
-import { addBenchCodec } from './bench-codec.js'
 import { addBenchEngine } from './bench-engine.js'
 import { addBenchFailover } from './bench-failover.js'
 import { addBenchFinetune } from './bench-finetune.js'
 import { addBenchIdle } from './bench-idle.js'
 import { addBenchLab } from './bench-lab.js'
 import { addBenchNetwork } from './bench-network.js'
-import { addBenchOuter } from './bench-outer.js'
 import { addBenchPeers } from './bench-peers.js'
 import { addBenchPlan } from './bench-plan.js'
+import { addBenchCodec, addBenchOuter } from './vector-bench.js'
 
 /** Adds the command, with a subcommand for each bench. */
 export function addBench(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {

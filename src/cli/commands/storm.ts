@@ -3,11 +3,13 @@ import type { Command } from 'commander'
 import { availableCores } from '../../base/node/cores.js'
 import type { Coverage } from '../../lab/simulator/storms/coverage.js'
 import type { Replay } from '../../lab/simulator/storms/replay.js'
+import type { StormResult } from '../../lab/simulator/storms/storm.js'
 import type { StormsResult } from '../../lab/simulator/storms/storm-pool.js'
 import { clean, cleanLines, count, duration } from '../../views/format/format.js'
+import type { Screen } from '../../views/terminal/screen.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import type { Io } from '../io.js'
-import { StormProgress } from '../output/storm-progress.js'
+import { ProgressLine } from '../output/progress-line.js'
 import { wholeNumber } from '../run-options.js'
 import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
 
@@ -114,4 +116,36 @@ async function brokenStorm(seed: number, everything: boolean): Promise<string> {
 async function replayOf(seed: number): Promise<Replay> {
   const { replay } = await import('../../lab/simulator/storms/replay.js')
   return replay(seed)
+}
+
+/** Shows the progress of `skein storm`: a bar with the time left on a terminal, otherwise a line at the beginning. */
+class StormProgress {
+  readonly #line: ProgressLine
+  readonly #began = performance.now()
+  #done = 0
+  #broken = 0
+
+  /** @param screen null to print nothing */
+  constructor(
+    screen: Screen | null,
+    first: number,
+    private readonly seeds: number,
+  ) {
+    this.#line = new ProgressLine(screen)
+    if (this.#line.isLive) this.#line.draw(`0 of ${seeds} storms`)
+    else screen?.write(`${seeds} storms from seed ${first}\n`)
+  }
+
+  readonly over = ({ broken }: StormResult): void => {
+    this.#done++
+    if (broken !== null) this.#broken++
+    const share = this.#done / this.seeds
+    const bad = this.#broken === 0 ? '' : `, ${this.#broken} broken`
+    const leftMs = ((performance.now() - this.#began) / share) * (1 - share)
+    this.#line.bar(`${this.#done} of ${this.seeds} storms${bad}`, share, leftMs)
+  }
+
+  close(): void {
+    this.#line.clear()
+  }
 }

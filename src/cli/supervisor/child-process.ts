@@ -3,9 +3,9 @@
 import { fork } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import os from 'node:os'
-import { UserError } from '../../base/user-error.js'
+import * as z from 'zod'
+import { type ErrorKind, exitCodes, UserError } from '../../base/user-error.js'
 import { type ChildMessage, interruptMessage } from './child-channel.js'
-import { readChildMessage } from './child-messages.js'
 
 /** Stop gracefully, kill, pause, and continue. */
 export type ChildSignal = 'SIGINT' | 'SIGKILL' | 'SIGSTOP' | 'SIGCONT'
@@ -117,4 +117,38 @@ export function unexpectedEnd(
     `${who} ended unexpectedly (${how}); ${words}`,
     `if the machine ran out of memory, use a smaller model or batch size; otherwise ${again} and report what it prints`,
   )
+}
+
+const errorKinds = Object.keys(exitCodes) as [ErrorKind, ...ErrorKind[]]
+
+// Of a record only the common fields are checked, because the child runs the same program.
+const childMessageSchema = z.discriminatedUnion('kind', [
+  z.object({
+    kind: z.literal('record'),
+    record: z.looseObject({ type: z.string(), time: z.string(), peer: z.string() }),
+  }),
+  z.object({
+    kind: z.literal('outcome'),
+    outcome: z.discriminatedUnion('kind', [
+      z.object({ kind: z.literal('finished'), reason: z.string() }),
+      z.object({ kind: z.literal('stopped') }),
+    ]),
+  }),
+  z.object({ kind: z.literal('tried') }),
+  z.object({
+    kind: z.literal('line'),
+    id: z.number(),
+    from: z.string(),
+    to: z.object({ name: z.string(), cluster: z.string() }),
+    bytes: z.number(),
+  }),
+  z.object({
+    kind: z.literal('failed'),
+    error: z.object({ kind: z.enum(errorKinds), message: z.string(), remedy: z.string() }),
+  }),
+])
+
+/** Parsed here, so that the peer need not load the schemas. Null for messages that libraries send on the channel. */
+export function readChildMessage(message: unknown): ChildMessage | null {
+  return (childMessageSchema.safeParse(message).data as ChildMessage | undefined) ?? null
 }

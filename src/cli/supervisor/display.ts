@@ -1,6 +1,6 @@
 // Chooses how to display a run, and displays it.
-
-import { existsSync } from 'node:fs'
+import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs'
+import { StringDecoder } from 'node:string_decoder'
 import { peerPaths } from '../../peer/store/run-paths.js'
 import type { RunRecord } from '../../protocol/records.js'
 import type { DataLayout } from '../../protocol/swarmfile/data-layout.js'
@@ -15,7 +15,6 @@ import { type SummaryOptions, summaryLines } from '../../views/terminal/summary.
 import type { View } from '../../views/view.js'
 import { commandLine } from '../command-line.js'
 import type { Io } from '../io.js'
-import { FollowedOutput } from './followed-output.js'
 
 const FOLLOW_MS = 200
 
@@ -169,4 +168,38 @@ async function chooseView(
   // Loaded on demand, because it takes longer than all other views.
   const { LiveView } = await import('../../views/terminal/live.js')
   return new LiveView(io.stdout, colorsFor(io.stdout, io.env), commandLine(['ticket', folder]))
+}
+
+const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0
+
+/** A progress bar redraws its line, of which a terminal would show the last state. */
+const lastState = (line: string): string => line.slice(line.trimEnd().lastIndexOf('\r') + 1)
+
+/** Reads the lines that a peer's program adds to its log, for --follow. */
+class FollowedOutput {
+  readonly #decoder = new StringDecoder()
+  #position: number
+  #unfinished = ''
+
+  /** Skips what is there already. The file need not exist yet. */
+  constructor(private readonly path: string) {
+    this.#position = sizeOf(path)
+  }
+
+  /** @param isLast also gives a line that has no end yet */
+  newLines(isLast = false): string[] {
+    const lines = (this.#unfinished + this.#added()).split('\n').map(lastState)
+    this.#unfinished = isLast ? '' : lines.pop()!
+    return lines.map((line) => line.trimEnd()).filter(Boolean)
+  }
+
+  #added(): string {
+    const added = Buffer.alloc(Math.max(0, sizeOf(this.path) - this.#position))
+    if (added.length === 0) return ''
+    const file = openSync(this.path, 'r')
+    const read = readSync(file, added, 0, added.length, this.#position)
+    closeSync(file)
+    this.#position += read
+    return this.#decoder.write(added.subarray(0, read))
+  }
 }

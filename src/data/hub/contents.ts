@@ -1,12 +1,15 @@
 // Lists the contents of a commit of a data set or model, and caches the list.
+
+import { createHash } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
-import { datasetInfo, type HubApiError, listFiles, modelInfo } from '@huggingface/hub'
+import { datasetInfo, HubApiError, listFiles, modelInfo } from '@huggingface/hub'
 import * as z from 'zod'
 import type { UserError } from '../../base/user-error.js'
 import { dataError } from '../data-error.js'
 import { writeToCache } from './cache.js'
 import {
   accessTo,
+  addressOf,
   checkOnline,
   gated,
   type HubEndpoint,
@@ -17,7 +20,6 @@ import {
   pageOf,
   reasonOf,
 } from './endpoint.js'
-import { requestEach } from './head-requests.js'
 import { listingOf } from './last-known.js'
 import { fileSchema, type ListedFile } from './listed-file.js'
 import { isCommit, type Repository } from './reference.js'
@@ -148,4 +150,48 @@ function unavailable(repository: Repository, place: HubEndpoint, cause: unknown)
       ? `look for it at ${endpoint}${shelves[repository.type]}; if it is private or gated, ${LOG_IN}`
       : `look for it at ${pageOf(repository, place)}, and accept its conditions there if it has any; if your token has expired, ${LOG_IN}`
   return dataError(`there is no ${what} that you can access (${cause.statusCode})`, remedy, cause)
+}
+
+/**
+ * Requests the details of each file separately, because mirrors of the hub do not list files.
+ *
+ * @param repository must name a commit as its revision
+ * @throws UserError if the server gives no details for a file
+ */
+async function requestEach(
+  repository: Repository,
+  paths: readonly string[],
+  place: HubEndpoint,
+): Promise<ListedFile[]> {
+  const files: ListedFile[] = []
+  for (const path of paths) files.push(await requestDetails(repository, path, place))
+  return files
+}
+
+async function requestDetails(repository: Repository, path: string, place: HubEndpoint): Promise<ListedFile> {
+  const { accessToken } = { accessToken: undefined, ...accessTo(place) }
+  const answer = await place.fetch(addressOf(repository, path, place), {
+    method: 'HEAD',
+    headers: {
+      // Otherwise the length may be that of the compressed response.
+      'accept-encoding': 'identity',
+      ...(accessToken !== undefined && { authorization: `Bearer ${accessToken}` }),
+    },
+  })
+  const { headers, status, url } = answer
+  if (!answer.ok) throw new HubApiError(url, status, undefined, `no answer for ${path} (${status})`)
+  // For large files, the hub sends them in separate headers.
+  const [id, bytes] = [
+    ['x-linked-etag', 'etag'],
+    ['x-linked-size', 'content-length'],
+  ].map(([own, usual]) => headers.get(own) ?? headers.get(usual) ?? '')
+  const name = id.replace(/^W\/|"/g, '')
+  if (name === '' || !/^\d+$/.test(bytes))
+    throw dataError(
+      `${place.endpoint} lists neither the files of ${repository.name} nor the size of ${path}`,
+      'set HF_ENDPOINT to another server, or download the model another way and give its folder',
+    )
+  const isHash = /^[0-9a-f]{64}$/.test(name)
+  const own = isHash ? name : createHash('sha256').update(name).digest('hex')
+  return { path, bytes: Number(bytes), id: own, ...(!isHash && { isUnhashed: true }) }
 }

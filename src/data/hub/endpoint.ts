@@ -1,10 +1,10 @@
 // The address of the Hugging Face hub, access to it, and the meaning of its errors.
 import { join } from 'node:path'
 import { HubApiError } from '@huggingface/hub'
+import type { EnvHttpProxyAgent } from 'undici'
 import { UserError } from '../../base/user-error.js'
 import { dataError } from '../data-error.js'
 import { huggingFaceCache, isEnabled, loginToken, userCache } from './huggingface-home.js'
-import { fetchOf } from './proxy.js'
 import { type Waiting, withRetries } from './rate-limit.js'
 import type { Repository } from './reference.js'
 
@@ -131,4 +131,45 @@ export function reasonOf(error: unknown): string {
   while (cause.cause instanceof Error) cause = cause.cause
   const { message } = error as Error
   return cause === error ? message : `${message} (${cause.message || cause.name})`
+}
+
+/**
+ * A fetch that uses the proxy in the environment, which Node's own ignores.
+ *
+ * @throws UserError for an invalid proxy
+ */
+export async function fetchOf(env: NodeJS.ProcessEnv): Promise<typeof fetch> {
+  const [httpsProxy, httpProxy, noProxy] = ['https_proxy', 'http_proxy', 'no_proxy'].map(
+    (name) => env[name] ?? env[name.toUpperCase()] ?? '',
+  )
+  if (httpsProxy === '' && httpProxy === '') return fetch
+  // Loaded only when needed. Once bundled, the package has only a default export.
+  const { default: undici } = await import('undici')
+  // Few proxies allow tunnels to unencrypted addresses.
+  const options = {
+    httpsProxy: proxyAddress(httpsProxy),
+    httpProxy: proxyAddress(httpProxy),
+    noProxy,
+    proxyTunnel: false,
+  }
+  const dispatcher = checked(() => new undici.EnvHttpProxyAgent(options))
+  const ask = (input: string, init?: object) => undici.fetch(input, { ...init, dispatcher })
+  // undici's fetch is Node's, except that its types belong to another version.
+  return ask as unknown as typeof fetch
+}
+
+/** Many people omit the scheme. */
+const proxyAddress = (proxy: string): string =>
+  proxy === '' || proxy.includes('://') ? proxy : `http://${proxy}`
+
+function checked(agent: () => EnvHttpProxyAgent): EnvHttpProxyAgent {
+  try {
+    return agent()
+  } catch (cause) {
+    throw dataError(
+      `HTTPS_PROXY or HTTP_PROXY is not the address of a proxy: ${(cause as Error).message}`,
+      'write it like http://proxy.example:3128, or unset it',
+      cause,
+    )
+  }
 }

@@ -1,8 +1,7 @@
 // Predicts the time and traffic of a run without training, by running the production core in virtual time
 // with short vectors in place of the real parameters.
-
 import { hash32 } from '../../base/random.js'
-import { mean, sum } from '../../base/statistics.js'
+import { mean, median, sum } from '../../base/statistics.js'
 import type { RunFigures } from '../../peer/setup.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { shardScheduleSteps } from '../../protocol/inner/learning-rate.js'
@@ -10,7 +9,7 @@ import { shareUnit } from '../../protocol/inner/round-plan.js'
 import type { Round } from '../../protocol/ports/trainer.js'
 import { isChosen } from '../../protocol/recipe/choices.js'
 import { type Pass, passesTogether, stepsOfPasses } from '../../protocol/recipe/epochs.js'
-import { recordsOf } from '../../protocol/records.js'
+import { recordsOf, timeOf } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { scheduledSteps, tokensPerStep } from '../../protocol/swarmfile/schedule.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
@@ -20,8 +19,8 @@ import { architectureOf, type DataShape } from '../../training/model/kinds.js'
 import { faultsOf } from '../faults/schedule.js'
 import { VirtualClock } from '../simulator/clock.js'
 import type { SimulatedTask, SwarmFigures, TrainedRound } from '../simulator/task.js'
-import { exchangeOf } from './exchange.js'
-import { type Measures, measuresOf } from './measures.js'
+import { firstOf, isOfRun, type Measures, measuresOf } from './measures.js'
+import { maximum } from './statistics.js'
 import { noise } from './virtual/noise.js'
 import { VirtualFaults } from './virtual/virtual-faults.js'
 import { reportFinalAccounts, startAll, virtualSwarm } from './virtual/virtual-swarm.js'
@@ -191,3 +190,40 @@ class StandInTask implements SimulatedTask {
     return { loss: 1 }
   }
 }
+
+/**
+ * Time in transit, of parameters to a worker and of its contribution back, relative to the training time in
+ * between. Returns the value of the slowest worker. In hierarchical runs the workers are the clusters.
+ *
+ * @returns null if nothing from some worker was applied
+ */
+function exchangeOf(records: readonly EventRecord[], file: SwarmFile): number | null {
+  const assigned = firstOf(recordsOf(records, 'assigned').filter(isOfRun), ({ assignment }) => assignment)
+  const givenAt = new Map(assigned.map((record) => [record.assignment, timeOf(record)]))
+  const applied = firstOf(recordsOf(records, 'applied').filter(isOfRun), ({ version }) => version)
+  const { workers, roundsAhead } = workersOf(file)
+  const exchanges = workers.map((name) => {
+    const rounds = applied.filter(({ worker }) => worker === name)
+    if (rounds.length === 0) return isInFirstRound(records, name) ? 0 : Number.POSITIVE_INFINITY
+    const times = rounds.map((record) => {
+      const seconds = (timeOf(record) - (givenAt.get(record.assignment) ?? 0)) / 1000
+      return (seconds * record.speed) / record.steps
+    })
+    // With rounds ahead, a worker keeps training in the meantime. The median ignores the few
+    // rounds that met a fault.
+    return Math.max(0, median(times) - 1 - roundsAhead)
+  })
+  const longest = maximum(exchanges)
+  return Number.isFinite(longest) ? longest : null
+}
+
+/** Whether a device is so slow that it is still in its first round and has nothing to send yet. */
+function isInFirstRound(records: readonly EventRecord[], name: string): boolean {
+  const [account] = recordsOf(records, 'peer-finished').filter(({ peer }) => peer === name)
+  return account?.utilisation > 0 && !recordsOf(records, 'contributed').some(({ peer }) => peer === name)
+}
+
+const workersOf = ({ run, peers }: SwarmFile) =>
+  run.hierarchy === undefined
+    ? { workers: peers.map(({ name }) => name), roundsAhead: run.roundsAhead }
+    : { workers: [...new Set(peers.map(({ cluster }) => cluster))], roundsAhead: 0 }

@@ -1,11 +1,13 @@
 // The libp2p transports and services for reaching peers on other networks, and being reached from there.
 import type { CircuitRelayService } from '@libp2p/circuit-relay-v2'
 import type { Libp2pEvents, TypedEventTarget } from '@libp2p/interface'
-import type { AddressManager, TransportManager } from '@libp2p/interface-internal'
+import type { AddressManager, NodeAddress, TransportManager } from '@libp2p/interface-internal'
 import { type KadDHT, kadDHT, passthroughMapper } from '@libp2p/kad-dht'
 import { type Ping, ping } from '@libp2p/ping'
+import type { uPnPNAT } from '@libp2p/upnp-nat'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { Libp2pOptions } from 'libp2p'
+import { isByWebRtc } from '../../protocol/ports/paths.js'
 import {
   type Certificate,
   type CertificateFiles,
@@ -17,7 +19,6 @@ import { relayServer, type Throttle } from './relays/relay.js'
 import { RelayBudget } from './relays/relay-budget.js'
 import { relayTransport } from './relays/relay-transport.js'
 import { RECORDS_MS } from './run-discovery.js'
-import { loadUpnp } from './upnp.js'
 import { loadWebRtc, responderAt } from './webrtc.js'
 import { webSocketTransport } from './websocket.js'
 
@@ -140,4 +141,40 @@ async function certificateFor(
 ): Promise<Certificate | undefined> {
   if (certificate !== null) return readCertificate(certificate, Date.now())
   return listen.some(isSecure) ? makeCertificate(Date.now()) : undefined
+}
+
+type Service = ReturnType<typeof uPnPNAT>
+type Components = Parameters<Service>[0]
+
+/** libp2p's port forwarding is loaded on demand: few peers need it, and it consists of a hundred modules. */
+async function loadUpnp(): Promise<NonNullable<Libp2pOptions['services']>> {
+  const { uPnPNAT } = await import('@libp2p/upnp-nat')
+  const upnp = uPnPNAT({
+    portMappingDescription: 'skein',
+    // Otherwise libp2p advertises the address only after four peers have confirmed it, and small swarms do
+    // not have that many.
+    autoConfirmAddress: true,
+  })
+  return {
+    upnp: (components: Components) =>
+      upnp(Object.create(components, { addressManager: { value: withUdpPorts(components.addressManager) } })),
+  }
+}
+
+/**
+ * The service forwards UDP ports for QUIC but not for WebRTC, so WebRTC addresses are presented to it as
+ * QUIC.
+ */
+function withUdpPorts(addresses: AddressManager): Partial<AddressManager> {
+  const asQuic = (address: NodeAddress): NodeAddress => {
+    const text = String(address.multiaddr)
+    if (!isByWebRtc(text)) return address
+    return { ...address, multiaddr: multiaddr(text.replace(/\/webrtc-direct.*$/, '/quic-v1')) }
+  }
+  return {
+    getAddressesWithMetadata: () => addresses.getAddressesWithMetadata().map(asQuic),
+    addPublicAddressMapping: (...mapping) => addresses.addPublicAddressMapping(...mapping),
+    removePublicAddressMapping: (...mapping) => addresses.removePublicAddressMapping(...mapping),
+    confirmObservedAddr: (...confirmed) => addresses.confirmObservedAddr(...confirmed),
+  }
 }

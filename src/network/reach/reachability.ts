@@ -1,5 +1,7 @@
 // Keeps this peer reachable from other networks: holds relay reservations, finds members through the DHT, and
 // replaces relayed connections with direct ones.
+
+import { networkInterfaces } from 'node:os'
 import type { Connection, PeerInfo } from '@libp2p/interface'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import type { Libp2p } from 'libp2p'
@@ -11,7 +13,6 @@ import type { Links } from '../flow/links.js'
 import type { Attempts } from './attempts.js'
 import { type Certificate, CertificateWatch } from './certificate.js'
 import { dialExactly } from './exact-dialer.js'
-import { NetworkChanges } from './network-changes.js'
 import type { PathThroughput } from './path-throughput.js'
 import { pathKind, portOf } from './paths.js'
 import type { Reach } from './reach.js'
@@ -227,3 +228,46 @@ function timeout(ms: number): Promise<void> {
     setTimeout(resolve, ms).unref()
   })
 }
+
+const CHECK_MS = 1_000
+
+/** Detects that this machine has moved to another network, such as a different Wi-Fi, or has a new address. */
+class NetworkChanges {
+  #addresses = ownIps()
+  #timer: NodeJS.Timeout | undefined
+
+  constructor(
+    /** Called when an address is gone. */
+    private readonly addressRemoved: () => void,
+    /** Called when there is a new address. */
+    private readonly addressAdded: () => void,
+  ) {}
+
+  start(): void {
+    this.#timer = setInterval(() => this.#check(), CHECK_MS)
+  }
+
+  close(): void {
+    clearInterval(this.#timer)
+  }
+
+  #check(): void {
+    const before = this.#addresses
+    const now = ownIps()
+    // Ignore an unplugged cable: if it is plugged in again soon, TCP connections survive.
+    if (now.length === 0) return
+    this.#addresses = now
+    if (before.some((ip) => !now.includes(ip))) this.addressRemoved()
+    if (now.some((ip) => !before.includes(ip))) this.addressAdded()
+  }
+}
+
+/**
+ * The machine's addresses on its networks. Leaves out link-local ones, which interfaces assign to themselves
+ * before they are connected.
+ */
+const ownIps = (): readonly string[] =>
+  Object.values(networkInterfaces())
+    .flatMap((all) => all ?? [])
+    .filter(({ address, internal }) => !internal && !/^(fe80:|169\.254\.)/.test(address))
+    .map(({ address }) => address)

@@ -1,15 +1,19 @@
 // Finds the base of a run with adapters on this machine, or makes it again from the model that it came from.
 import { existsSync } from 'node:fs'
+import { readdir, readFile, realpath, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { sha256 } from '../../base/node/sha256.js'
 import { UserError } from '../../base/user-error.js'
 import { copyToCache } from '../../data/hub/cache.js'
 import type { HubListener } from '../../data/hub/hub.js'
+import { userCache } from '../../data/hub/huggingface-home.js'
 import type { BaseBits } from '../../protocol/swarmfile/adapter-schema.js'
-import type { FrozenBase } from '../../protocol/swarmfile/base-model.js'
+import { type FrozenBase, frozenBaseSchema } from '../../protocol/swarmfile/base-model.js'
 import { cachedBase, findBase, writeBase } from '../pretrained/base-file.js'
 import { ensureLocalModel } from '../pretrained/hub-model.js'
 import { decoderOf, openPretrained, type WholeModel } from '../pretrained/pretrained.js'
-import { rememberedBase } from '../pretrained/remembered-base.js'
+import { writeFileAtomically } from '../store/atomic.js'
+import { ensureFolder } from '../store/versioned-files.js'
 
 export interface BaseListener extends HubListener {
   /** Receives the progress of rounding a model, from 0 to 1. */
@@ -75,4 +79,32 @@ export async function checkpointBase(
 export async function keepBase(frozen: FrozenBase, checkpoints: string): Promise<void> {
   const [kept, cached] = [baseIn(checkpoints), cachedBase(frozen)]
   if (frozen.from === undefined && !existsSync(kept) && existsSync(cached)) await copyToCache(kept, cached)
+}
+
+/** @param write makes the base, if it is not known or no longer intact */
+async function rememberedBase(
+  folder: string,
+  bits: BaseBits,
+  write: () => Promise<FrozenBase>,
+): Promise<FrozenBase> {
+  const notes = join(userCache(process.env), 'skein', 'rounded')
+  const note = join(notes, `${sha256(Buffer.from(`${bits} ${await stampOf(folder)}`))}.json`)
+  const known = await readFile(note, 'utf8')
+    .then((text) => frozenBaseSchema.parse(JSON.parse(text)))
+    .catch(() => null)
+  if (known !== null && (await findBase(known)) !== null) return known
+  const made = await write()
+  await ensureFolder(notes)
+  await writeFileAtomically(note, [Buffer.from(JSON.stringify(made))])
+  return made
+}
+
+/** Changes with every write to the model's files, even one that restores their dates. */
+async function stampOf(folder: string): Promise<string> {
+  const names = (await readdir(folder)).filter((name) => /^config\.json$|\.safetensors/.test(name)).sort()
+  const stamps = names.map(async (name) => {
+    const file = await stat(join(folder, name), { bigint: true }).catch(() => null)
+    return [name, file?.ino, file?.size, file?.mtimeNs, file?.ctimeNs]
+  })
+  return [await realpath(folder), await Promise.all(stamps)].join()
 }

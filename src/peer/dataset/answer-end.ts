@@ -1,5 +1,7 @@
 // Makes sure that a fine-tune can learn to end its answers. A base model often has a chat template whose marks it never
 // saw, and adapters leave their rows frozen.
+
+import { median } from '../../base/statistics.js'
 import { UserError } from '../../base/user-error.js'
 import { chatmlFor } from '../../data/chat/chatml.js'
 import { templateOf } from '../../data/chat/template.js'
@@ -13,7 +15,6 @@ import type { LazyTensor } from '../../protocol/vectors/layout.js'
 import { openStoredModel } from '../checkpoints/stored-model.js'
 import { ensureLocalModel } from '../pretrained/hub-model.js'
 import { isPretrained, readWeights } from '../pretrained/pretrained.js'
-import { distinctness, headAmong } from '../pretrained/untrained-tokens.js'
 import { StoreError } from '../store/store-error.js'
 import type { FittedText } from './fitted-run.js'
 
@@ -89,3 +90,33 @@ async function mendedTemplate(
     'start from an instruction-tuned model, or train all weights with --set run.adapter=null',
   )
 }
+
+/** Reserved tokens have neighbouring ids, so the rest of a large matrix need not be read. */
+const nearby = 128
+
+/** The matrix with a row for each token that gives the logits; undefined if it has an unusual name. */
+const headAmong = (tensors: readonly LazyTensor[]): LazyTensor | undefined =>
+  [/\b(lm_head|embed_out)\.weight$/, /\b(embed_tokens|wte|word_embeddings|embeddings)\.weight$/]
+    .map((pattern) => tensors.find(({ name, shape }) => pattern.test(name) && shape.length === 2))
+    .find((tensor) => tensor !== undefined)
+
+/** How far a token's row is from the closest other one, where 1 is usual between ordinary tokens. */
+async function distinctness(head: LazyTensor, token: number): Promise<number> {
+  const ordinary = await rowsAround(head, head.shape[0] >> 1)
+  const usual = median(ordinary.slice(1).map((row, i) => distance(row, ordinary[i])))
+  const others = await rowsAround(head, token)
+  const [own] = others.splice(Math.min(token, nearby), 1)
+  return own === undefined ? 0 : Math.min(...others.map((row) => distance(own, row))) / usual
+}
+
+async function rowsAround(
+  { shape: [rows, width], read }: LazyTensor,
+  token: number,
+): Promise<Float32Array[]> {
+  const [from, to] = [Math.max(0, token - nearby), token + nearby].map((row) => Math.min(rows, row))
+  const values = await read(from * width, to * width)
+  return Array.from({ length: to - from }, (_, row) => values.subarray(row * width, (row + 1) * width))
+}
+
+const distance = (one: Float32Array, other: Float32Array): number =>
+  Math.sqrt(one.reduce((sum, value, i) => sum + (value - other[i]) ** 2, 0))

@@ -1,6 +1,19 @@
 // The complete examination: the machine, the swarm if one is given, and whether training would work.
 
+import { readFileSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
+import { arch, cpus, release } from 'node:os'
 import type { RunId } from '../../base/ids.js'
+import { packageRoot } from '../../base/node/package-root.js'
+import { packageVersion } from '../../base/node/program-version.js'
+import {
+  hearOwnMulticast,
+  whyNoDatagrams,
+  whyNotListen,
+  whyNoWebRtc,
+} from '../../network/reach/machine-probe.js'
+import { isPrivateIp } from '../../network/reach/paths.js'
+import { findForwardingRouter } from '../../network/reach/router-probe.js'
 import { adapterSchema } from '../../protocol/swarmfile/adapter-schema.js'
 import type { DataLayout } from '../../protocol/swarmfile/data-layout.js'
 import { isExternal } from '../../protocol/swarmfile/external.js'
@@ -9,18 +22,21 @@ import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { type RunConfig, runSchema } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import type { Invitation } from '../../protocol/wire/certificates.js'
+import { trialModel, tryEngine } from '../../training/engine/checks/gpu-check.js'
+import { listGpus } from '../../training/engine/gpus.js'
+import { providerForGpu } from '../../training/engine/onnx/providers.js'
+import { type EngineChoice, type LoadEngine, loaders } from '../../training/engine/open-engine.js'
 import { requireTransformers } from '../../training/external/launches.js'
 import { architectureOf } from '../../training/model/kinds.js'
+import { lazy, toPretrained } from '../../training/model/pretrained/tensors.js'
 import { customModelAmong } from '../checkpoints/custom-model.js'
 import { fittingBits, usableMemory } from '../least-memory.js'
+import { cachedBase, writeBase } from '../pretrained/base-file.js'
 import { configOf } from '../pretrained/hub-model.js'
 import { decoderOf, foreignTypeIn, sizesIn } from '../pretrained/pretrained.js'
 import { type OnFact, problemOf, type WithProgress } from './facts.js'
-import { examineMachine, type MachineRequest } from './machine.js'
 import { examineSwarm } from './swarm.js'
 import { examineTraining } from './training.js'
-
-export { examineGpu } from './gpu.js'
 
 export interface DoctorRequest extends MachineRequest {
   readonly swarm: SwarmFile | null
@@ -141,4 +157,66 @@ export async function examineModel(
     })
     return null
   }
+}
+
+/** TensorFlow comes last, as it never frees the GPU's memory. */
+const engines = ['torch', 'onnx-cuda', 'onnx-webgpu', 'tensorflow'] as const
+
+/** Without a visible GPU, only an engine that is asked for by name is tried. */
+export async function examineGpu(
+  { engine: asked, device, threads }: EngineChoice,
+  tell: OnFact,
+  watch: WithProgress,
+) {
+  const hasGpu = providerForGpu() !== null
+  const system = `skein ${packageVersion()}, Node ${process.versions.node}, ${process.platform} ${release()} on ${arch()}, ${cpus()[0]?.model.trim()}`
+  tell({ about: 'gpu-machine', system, hasGpu, nvidia: listGpus() })
+  for (const engine of engines.filter((name) => name === asked || (asked === 'auto' && hasGpu))) {
+    const trial = await watch(`trying ${engine}`, () =>
+      tryWithBase(loaders[engine], { engine, device, threads }),
+    ).catch((error) => problemOf(error, 'send this report'))
+    tell({ about: 'gpu-engine', engine, trial })
+  }
+}
+
+export async function tryWithBase(load: LoadEngine, choice: EngineChoice, model = trialModel()) {
+  const adapter = adapterSchema.parse({})
+  const tensors = toPretrained(model.initial(1), model.decoder).map(lazy)
+  const base = cachedBase(await writeBase(tensors, model.decoder, adapter.baseBits))
+  // Windows keeps a file that an engine has mapped. The next examination writes the same one.
+  return tryEngine(load, choice, model, { adapter, base }).finally(() => rm(base).catch(() => {}))
+}
+
+interface MachineRequest {
+  /** The multiaddrs that a peer would listen on. */
+  readonly listen: readonly string[]
+  /** Whether to ask the router if it forwards ports. */
+  readonly upnp: boolean
+  /** Whether to leave the network alone, because neither the input nor the listen addresses involve it. */
+  readonly staysHere: boolean
+}
+
+/** Examines what a peer would use on this machine: Node, clock, WebRTC, ports and multicast. */
+async function examineMachine(
+  { listen, upnp, staysHere }: MachineRequest,
+  tell: OnFact,
+  watch: WithProgress,
+): Promise<void> {
+  tell({ about: 'node', version: process.versions.node, least: minimumNode() })
+  tell({ about: 'clock', nowMs: Date.now() })
+  tell({ about: 'webrtc', reason: await watch('loading WebRTC', whyNoWebRtc) })
+  for (const address of listen) tell({ about: 'listen', address, reason: await whyNotListen(address) })
+  tell({ about: 'datagrams', reason: await whyNoDatagrams() })
+  const heard = await watch('listening for multicast', () => hearOwnMulticast(staysHere))
+  tell({ about: 'mdns', heard, staysHere })
+  if (upnp) {
+    const found = await watch('asking the router', findForwardingRouter)
+    tell({ about: 'upnp', found, isPrivate: 'outside' in found && isPrivateIp(found.outside) })
+  }
+}
+
+/** The oldest Node version that the package supports. */
+function minimumNode(): string {
+  const text = readFileSync(new URL('package.json', packageRoot), 'utf8')
+  return (JSON.parse(text) as { engines: { node: string } }).engines.node.replace(/^>=/, '')
 }

@@ -1,29 +1,32 @@
 // Checks whether this machine could train: the text, the engine, its memory needs and speed, and the disk.
-import { stat } from 'node:fs/promises'
+import { rm, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { sum } from '../../base/statistics.js'
 import { tokensFrom } from '../../base/tokens.js'
 import { builtinName } from '../../data/corpus.js'
 import { currentReaderVersion, hubDataset, silentListener } from '../../data/corpus-source.js'
+import { writeToCache } from '../../data/hub/cache.js'
 import { isHubReference } from '../../data/hub/reference.js'
 import { openTokenizer } from '../../data/open-tokenizer.js'
 import { needsWide } from '../../data/tokenizer.js'
 import { allocateRecords } from '../../protocol/inner/sample-records.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
-import type { EngineInfo, Trainer, TrainerSetup } from '../../protocol/ports/trainer.js'
+import type { Adapted, EngineInfo, Trainer, TrainerSetup } from '../../protocol/ports/trainer.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { openTrainer } from '../../training/engine/threads/thread-trainer.js'
+import { baseBytes, baseLayout } from '../../training/model/adapters/base-layout.js'
 import { isOfLanguage, predictionsOf } from '../../training/model/config.js'
 import { architectureOf, type DataShape } from '../../training/model/kinds.js'
 import { checkDataset, loadDataset, readerVersionOf } from '../dataset/dataset.js'
 import { noOwnText } from '../dataset/home-text.js'
 import { isMissingHere } from '../join/local-text.js'
+import { basesFolder } from '../pretrained/base-file.js'
 import { decoderOf } from '../pretrained/pretrained.js'
 import { besideTrainer, rowsAtOnce } from '../setup.js'
+import { temporaryPath } from '../store/atomic.js'
 import { textsBeside } from '../store/run-paths.js'
-import { withBlankBase } from './blank-base.js'
 import { spaceIn, storedBy } from './disk.js'
 import { isProblem, type OnFact, type Problem, problemOf, type WithProgress } from './facts.js'
 
@@ -271,5 +274,23 @@ function calibrationSetup(
     ...(microBatch !== null && { microBatch }),
     maxMemory: maxMemory ?? undefined,
     beside: besideTrainer(model, run),
+  }
+}
+
+/** Speed and memory do not depend on the weights, so the base is a file of zeros, which most disks do not store. */
+export async function withBlankBase<Result>(
+  { model, adapter }: RunConfig,
+  vocabulary: number,
+  use: (adapted?: Adapted) => Promise<Result>,
+): Promise<Result> {
+  if (adapter === undefined) return use()
+  // The temporary folder may be a tmpfs, which allocates the holes that are read through a mapping.
+  const base = temporaryPath(join(basesFolder(), 'blank'))
+  await writeToCache(base, '')
+  try {
+    await truncate(base, baseBytes(baseLayout(decoderOf(model, vocabulary), adapter.baseBits)))
+    return await use({ adapter, base })
+  } finally {
+    await rm(base, { force: true })
   }
 }

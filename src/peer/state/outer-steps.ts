@@ -1,15 +1,21 @@
 // Operations of the outer thread on the state that it holds: outer steps, merges and cluster reports.
-
 import type { Hash, Version } from '../../base/ids.js'
 import { contentName } from '../../base/node/content-name.js'
-import { type Bases, baseIn, isBaseSlot, withBases } from '../../protocol/outer/delay-compensation.js'
+import {
+  type Bases,
+  baseIn,
+  compensated,
+  isBaseSlot,
+  withBases,
+} from '../../protocol/outer/delay-compensation.js'
 import { fragmentCount, withPhase } from '../../protocol/outer/fragments.js'
 import { statesKept } from '../../protocol/outer/memory.js'
 import { mergedSlot } from '../../protocol/outer/merge.js'
 import { type OuterOptimizer, optimizerFor, outerOptimizer } from '../../protocol/outer/optimizer.js'
 import { checkFinite, type OuterRules, optionsAt, type StateDigests } from '../../protocol/outer/snapshot.js'
+import { checkLength } from '../../protocol/vectors/blocks.js'
 import { type Codec, type CodecName, codecNamed } from '../../protocol/vectors/codec.js'
-import { fragmentAt } from '../../protocol/vectors/fragments.js'
+import { type Fragment, fragmentAt, lengthOf } from '../../protocol/vectors/fragments.js'
 import { bytesUnder } from '../../protocol/vectors/vector.js'
 import type { CodedReport } from '../runtime/replica-duties.js'
 import type { VectorFiles } from '../store/vector-files.js'
@@ -37,8 +43,7 @@ import {
   type TransferableVector,
 } from './outer-calls.js'
 import type { KernelCompiler } from './outer-kernels.js'
-import { OuterVectors, type VectorIndex, type Vectors } from './outer-vectors.js'
-import { adjusted, decoded, slicesAt } from './pseudo-gradient.js'
+import { OuterVectors, type Slices, type VectorIndex, type Vectors } from './outer-vectors.js'
 
 export class OuterSteps {
   readonly #optimizer: OuterOptimizer
@@ -295,3 +300,27 @@ const placesOf = (vectors: Readonly<Record<string, Vector>>): Readonly<Record<st
 
 /** Like digestVector in src/protocol/vectors/digest.ts, but without copying, since fp32 is sent in memory order. */
 const digestOf = (values: Float32Array): Hash => contentName(bytesUnder(values))
+
+/**
+ * Slices have to start a whole number of the codec's blocks into the fragment.
+ *
+ * @throws Error if the payload has the wrong length
+ */
+function decoded(codec: Codec, bytes: Uint8Array, fragment: Fragment): Slices {
+  const length = lengthOf(fragment)
+  checkLength(codec.name, bytes, length, codec.encodedBytes(length))
+  const offset = (at: number) => codec.encodedBytes(at - fragment.start)
+  return (from, to) => codec.decode(bytes.subarray(offset(from), offset(to)), to - from)
+}
+
+/** Copies of a vector's values. */
+const slicesAt =
+  (vectors: Vectors, place: VectorIndex): Slices =>
+  (from, to) =>
+    vectors.read(place, new Float32Array(to - from), from)
+
+/** Adjusts a pseudo-gradient from its base to the newest theta, using the plain implementation. */
+const adjusted =
+  (g: Slices, theta: Slices, base: Slices, lambda: number): Slices =>
+  (from, to) =>
+    compensated(g(from, to), theta(from, to), base(from, to), lambda)

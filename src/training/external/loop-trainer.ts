@@ -1,5 +1,4 @@
 // A user's own training loop as a trainer. Model, data, optimizer and learning rates are the loop's.
-
 import { setTimeout as pause } from 'node:timers/promises'
 import { hash32, stream } from '../../base/random.js'
 import { SerialQueue } from '../../base/serial-queue.js'
@@ -8,7 +7,7 @@ import { StepsAhead } from '../../base/steps-ahead.js'
 import { UserError } from '../../base/user-error.js'
 import { copyOf, type Vector, whileKept } from '../../base/vectors.js'
 import { failuresInARow } from '../../protocol/core/deadlines.js'
-import { maxSteps, shouldContinue } from '../../protocol/inner/round-plan.js'
+import { maxSteps, type Planned, shouldContinue, stepsIn } from '../../protocol/inner/round-plan.js'
 import {
   type EngineInfo,
   type InnerState,
@@ -21,7 +20,6 @@ import {
 } from '../../protocol/ports/trainer.js'
 import { Pace } from '../engine/pace.js'
 import { sizesOfTensors } from '../model/external.js'
-import { stepsToGrant } from './grants.js'
 import { logOf, type TrainerProgram } from './program.js'
 import type { Reply, Request } from './protocol.js'
 
@@ -293,3 +291,14 @@ export class LoopTrainer implements Trainer {
 }
 
 const unavailable = (): Promise<never> => Promise.reject(new Error("only the user's loop has data"))
+
+/** An aborted round goes on for about this long. */
+const GRANT_MS = 2_000
+
+/** After `taken` steps of a round in `ms`. The first ones may be untypical, so a grant at most doubles them. */
+export function stepsToGrant(round: Planned, taken: number, ms: number): number {
+  if (taken === 0) return 1
+  const forMs = round.plan?.forMs
+  const inTime = forMs === undefined ? taken : (stepsIn(forMs, ms / taken) - taken) / 2
+  return Math.max(1, Math.floor(Math.min(taken, maxSteps(round) - taken, inTime, (GRANT_MS * taken) / ms)))
+}

@@ -1,5 +1,4 @@
 // The summary printed at the end of a run.
-
 import { driftText, exactMatchText } from '../format/answers-text.js'
 import {
   bytes,
@@ -18,7 +17,6 @@ import { type Compared, compared, driftExample } from '../state/answers.js'
 import { isUnvalidated } from '../state/held-out.js'
 import { activityOf, type PeerState, totalBytes } from '../state/peer-state.js'
 import type { SwarmState } from '../state/swarm-state.js'
-import { heldOutFacts } from './held-out-facts.js'
 import { homeLines } from './homes-table.js'
 import type { Colors } from './screen.js'
 import { type Column, tableLines } from './table.js'
@@ -306,4 +304,17 @@ function wrapped(line: string, columns: number): string[] {
   for (let at = 0; at < Math.max(characters.length, 1); at += columns)
     pieces.push(characters.slice(at, at + columns).join(''))
   return pieces
+}
+
+/** The summary's rows about held-out data: what was never trained on, or that nothing was validated. */
+export function heldOutFacts({ config, neverTrained }: SwarmState): string[][] {
+  if (isUnvalidated(config))
+    return [['validation', 'off, as nothing is held out; the result is the last version']]
+  const parts = Object.entries(neverTrained).map(([home, { heldOut, all, unit }], at) => [
+    at === 0 ? 'never trained on' : '',
+    `${count(heldOut)} of the ${count(all)} ${unit}${home && ` of ${clean(home)}`}, held out for validation`,
+  ])
+  return parts.length === 0
+    ? []
+    : [...parts, ['', 'to include them, start a new run with --set run.data.heldOut=0']]
 }

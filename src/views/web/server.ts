@@ -1,10 +1,13 @@
 // Serves the live page of a run and its metrics. It is another view of the records that the terminal shows.
-import { randomBytes } from 'node:crypto'
+import { createHash, randomBytes } from 'node:crypto'
+import { existsSync, readFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
-import type { AddressInfo } from 'node:net'
-import { isIPv6 } from 'node:net'
-import type { NetworkInterfaceInfo } from 'node:os'
-import { networkInterfaces } from 'node:os'
+import { type AddressInfo, isIPv6 } from 'node:net'
+import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { gzipSync } from 'node:zlib'
+import { packageRoot } from '../../base/node/package-root.js'
 import { UserError } from '../../base/user-error.js'
 import type { RunRecord } from '../../protocol/records.js'
 import { beforeResuming } from '../state/fold.js'
@@ -14,7 +17,6 @@ import type { View } from '../view.js'
 import { isAllowed, isLoopback, rememberToken } from './access.js'
 import { applyRecord } from './apply-record.js'
 import { connectionsOf, type LocalPeer } from './connections.js'
-import { type PageFile, pageFile } from './files.js'
 import { emptyHistory } from './history.js'
 import { Listeners } from './listeners.js'
 import { type Metrics, metricsOf } from './metrics.js'
@@ -212,3 +214,41 @@ export function hostsOf(
 }
 
 const inAddress = (host: string): string => (isIPv6(host) ? `[${host}]` : host)
+
+interface PageFile {
+  readonly compressed: Uint8Array
+  /** Value of the header content-security-policy: what the browser may run and load. */
+  readonly policy: string
+}
+
+const html = (style: string, script: string): string => `<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta name="color-scheme" content="light dark">
+<link rel="icon" href="data:,">
+<title>skein</title>
+<style>${style}</style>
+<body><noscript>This page needs JavaScript. In a terminal, skein status shows the same.</noscript>
+<script type="module">${script}</script>
+</html>
+`
+
+/** @throws UserError if the page was not built */
+function pageFile(folder = fileURLToPath(new URL('dist/page', packageRoot))): PageFile {
+  const built = (name: string): string => {
+    const path = join(folder, name)
+    if (existsSync(path)) return readFileSync(path, 'utf8')
+    throw new UserError(
+      'storage',
+      `the live page is not built: ${path} is missing`,
+      'run npm run build, then start again',
+    )
+  }
+  const script = built('page.js')
+  const hash = createHash('sha256').update(script).digest('base64')
+  return {
+    compressed: gzipSync(html(built('page.css'), script)),
+    policy: `default-src 'self'; img-src data:; style-src 'unsafe-inline'; script-src 'sha256-${hash}'`,
+  }
+}

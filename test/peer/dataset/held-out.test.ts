@@ -10,7 +10,7 @@ import type { CorpusSummary } from '../../../src/protocol/ports/corpus-summary.j
 import { parseSwarmFile } from '../../../src/protocol/swarmfile/parse.js'
 import { afterRecord } from '../../../src/views/state/fold.js'
 import { unseenSwarm } from '../../../src/views/state/swarm-state.js'
-import { heldOutFacts } from '../../../src/views/terminal/held-out-facts.js'
+import { heldOutFacts } from '../../../src/views/terminal/summary.js'
 import { Workplace } from '../../cli/processes.js'
 import { assistant, jsonLines, user } from '../../data/chat/marked.js'
 import { withOwnCache } from '../../support/own-cache.js'

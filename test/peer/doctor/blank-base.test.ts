@@ -1,7 +1,7 @@
 // The base on which the doctor tries adapters.
 import assert from 'node:assert/strict'
 import { existsSync, statSync } from 'node:fs'
-import { withBlankBase } from '../../../src/peer/doctor/blank-base.js'
+import { withBlankBase } from '../../../src/peer/doctor/training.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { withOwnCache } from '../../support/own-cache.js'
 

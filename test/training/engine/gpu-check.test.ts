@@ -1,8 +1,8 @@
 // What skein does for a real GPU, as far as that can be checked without one.
 
 import assert from 'node:assert/strict'
-import { gpuEngineCheck } from '../../../src/cli/output/gpu-checks.js'
-import { tryWithBase } from '../../../src/peer/doctor/gpu.js'
+import { gpuEngineCheck } from '../../../src/cli/output/doctor-checks.js'
+import { tryWithBase } from '../../../src/peer/doctor/doctor.js'
 import { trialModel, trialSizes } from '../../../src/training/engine/checks/gpu-check.js'
 import { listGpus } from '../../../src/training/engine/gpus.js'
 import { hostEngine } from '../../../src/training/engine/onnx/host-engine.js'

@@ -1,7 +1,7 @@
 // Generated text ends with a sequence of tokens that is not part of the output.
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
-import { StopSequences } from '../../../src/training/engine/generation/stop-sequences.js'
+import { StopSequences } from '../../../src/training/engine/generation/continuation.js'
 
 /** The output for a text that is generated token by token. */
 function told(text: readonly number[], endings: readonly (readonly number[])[]): readonly number[] {

@@ -6,14 +6,15 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { packageRoot } from '../../../base/node/package-root.js'
+import { sum } from '../../../base/statistics.js'
 import { UserError } from '../../../base/user-error.js'
 import { passesOf } from '../../../protocol/recipe/epochs.js'
 import { type RunRecord, recordsOf } from '../../../protocol/records.js'
 import { runSchema } from '../../../protocol/swarmfile/run-schema.js'
 import { pythonCommand } from '../engine/commands.js'
 import type { Command } from '../engine/contestant.js'
+import { procFile, treeOf } from '../process-tree.js'
 import { type BenchResult, packageVersion, thisMachine } from '../result.js'
-import { watchMemory } from './tree-memory.js'
 
 export interface FinetuneJob {
   /** The folder of a model saved by transformers. */
@@ -139,4 +140,26 @@ async function measured({ label, file, arguments: args, remedy }: Command, stop:
   const figures = { output, seconds: (performance.now() - beganMs) / 1000, peakBytes: peak() }
   if (code === 0) return figures
   throw new UserError('engine', `${label} failed: ${errors.trim().split('\n').slice(-2).join(' ')}`, remedy)
+}
+
+const SAMPLE_MS = 500
+
+const bytesOf = (pid: number): number =>
+  Number(/^Pss:\s+(\d+) kB/m.exec(procFile(`${pid}/smaps_rollup`))?.[1] ?? 0) * 1024
+
+/**
+ * Watches the memory of a process and its descendants. Shared pages, such as those of a base model, count once.
+ *
+ * @returns ends the watch, and gives the peak in bytes; null except on Linux
+ */
+export function watchMemory(pid: number): () => number | null {
+  if (process.platform !== 'linux') return () => null
+  let peak = 0
+  const timer = setInterval(() => {
+    peak = Math.max(peak, sum(treeOf(pid).map(bytesOf)))
+  }, SAMPLE_MS)
+  return () => {
+    clearInterval(timer)
+    return peak
+  }
 }

@@ -36,7 +36,7 @@ LAST_CALL_SECONDS = 5
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("method", choices=("look", "ddp", "diloco", "hivemind"))
-    parser.add_argument("--job", help="folder written by job.ts")
+    parser.add_argument("--job", help="folder written by peers-bench.ts")
     parser.add_argument("--out", help="folder that the machines share")
     parser.add_argument("--host", default="127.0.0.1", help="address of this machine")
     parser.add_argument("--device", default="lo", help="network device with that address")

@@ -1,4 +1,6 @@
 // Where the machines of a contestant run: in namespaces with a line between them, or together on the loopback device.
+
+import { execFileSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import * as z from 'zod'
 import { packageRoot } from '../../../base/node/package-root.js'
@@ -6,8 +8,8 @@ import { UserError } from '../../../base/user-error.js'
 import { pythonCommand } from '../engine/commands.js'
 import { type Command, Contestant as Process } from '../engine/contestant.js'
 import { openNamespaces } from '../network/namespaces.js'
+import { statOf } from '../process-tree.js'
 import type { Line } from './names.js'
-import { SentBytes } from './sockets.js'
 
 export const MACHINES = 3
 
@@ -96,3 +98,35 @@ export async function openLine(line: Line, python: string, signal: AbortSignal):
   }
   return { places: namespaces.peers.map((peer) => ({ ...peer, device: 'eth0' })), counter, close }
 }
+
+/** Counts the bytes sent over TCP. It remembers each socket's last counter, so that closed sockets still count. */
+class SentBytes {
+  readonly #bySocket = new Map<string, number>()
+
+  /** @param groups process groups whose sockets count @returns null if the system provides no counters */
+  total(groups: ReadonlySet<number>): number | null {
+    try {
+      // Prints one line for each socket, with its process and counters, and no header.
+      const lines = execFileSync('ss', ['-tinpOH'], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] })
+      for (const { socket, pid, sent } of socketsIn(lines))
+        if (groups.has(groupOf(pid))) this.#bySocket.set(socket, sent)
+    } catch {
+      return null
+    }
+    return [...this.#bySocket.values()].reduce((sum, sent) => sum + sent, 0)
+  }
+}
+
+/** Parses the output of `ss`. */
+export function socketsIn(lines: string): { socket: string; pid: number; sent: number }[] {
+  return lines.split('\n').flatMap((line) => {
+    const [, , , from, to] = line.trim().split(/\s+/)
+    const pid = /pid=(\d+)/.exec(line)?.[1]
+    // Excludes retransmissions. The field is absent if nothing was sent.
+    const sent = /\bbytes_acked:(\d+)/.exec(line)?.[1] ?? 0
+    return pid === undefined ? [] : [{ socket: `${from} ${to}`, pid: Number(pid), sent: Number(sent) }]
+  })
+}
+
+/** The group of a process; NaN if it has exited. */
+const groupOf = (pid: number): number => statOf(pid)[2] ?? Number.NaN

@@ -1,15 +1,19 @@
 // The compiled CPU engine. Its state is in this process's memory, where programs and kernels update it.
 
+import { viewOf } from '../../../protocol/vectors/layout.js'
 import type { Model } from '../../model/model.js'
 import { type InnerOptions, muonPart } from '../../model/muon.js'
-import type { Engine } from '../engine.js'
+import type { Engine, InferenceSession, Measures } from '../engine.js'
+import type { TextReader } from '../generation/text-reader.js'
+import { meanOverParts } from '../memory/micro-batches.js'
+import type { Graph } from '../trace/graph.js'
 import { FlatBuffers } from './flat-buffers.js'
 import { compileFlatKernels } from './flat-kernels.js'
-import { HostInference } from './host-inference.js'
-import { HostPrograms } from './host-programs.js'
+import { HostPrograms, type Tensors } from './host-programs.js'
 import { buffersFor, HostTraining } from './host-training.js'
-import { baseReader } from './reading.js'
-import { loadRuntime } from './runtime.js'
+import { fetchesOf, measuresOf } from './measures.js'
+import { baseReader, textReader } from './reading.js'
+import { loadRuntime, tensorFor } from './runtime.js'
 
 /**
  * @param microBatch maximum number of rows processed at once
@@ -39,5 +43,45 @@ export async function hostEngine(
     stateOf: (session) => (session as HostTraining).state,
     infer: (theta) => new HostInference(programs, theta),
     readBase: (lanes, slots) => baseReader(programs, lanes, slots),
+  }
+}
+
+/** Compiled evaluation and generation on the CPU. */
+class HostInference implements InferenceSession {
+  readonly #theta: Float32Array
+  #reader: TextReader | null = null
+
+  constructor(
+    private readonly programs: HostPrograms,
+    theta: Float32Array,
+  ) {
+    // ONNX Runtime does not accept shared memory.
+    this.#theta = theta.buffer instanceof SharedArrayBuffer ? Float32Array.from(theta) : theta
+  }
+
+  evaluate(tokens: Int32Array): Promise<Measures> {
+    const { runtime, model, microBatch } = this.programs
+    return meanOverParts(tokens, model, microBatch, async (part, rows) => {
+      const program = await this.programs.evaluation(rows)
+      const ids = tensorFor(runtime, program.graph, 'tokens', part)
+      const feeds = { ...this.#leaves(program.graph), tokens: ids }
+      return measuresOf(await program.run(feeds, fetchesOf(model)))
+    })
+  }
+
+  nextLogits(tokens: readonly number[]): Promise<Float32Array> {
+    this.#reader ??= textReader(this.programs, async (rows) => {
+      const program = await this.programs.reading(rows)
+      return { program, leaves: this.#leaves(program.graph) }
+    })
+    return this.#reader.nextLogits(tokens)
+  }
+
+  // Nothing to free: the garbage collector handles the parameters.
+  dispose(): void {}
+
+  #leaves(graph: Graph): Tensors {
+    const { tensors } = this.programs.model.layout
+    return this.programs.leaves(graph, (index) => viewOf(this.#theta, tensors[index]))
   }
 }

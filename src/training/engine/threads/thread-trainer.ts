@@ -1,11 +1,12 @@
 // The main thread's side of the trainer, which forwards every call to the training thread.
 
+import { copiedVector, copyInSlices, sliceBytes } from '../../../base/node/copying.js'
 import { vectorIn } from '../../../base/node/file-vector.js'
 import { ServiceThread } from '../../../base/node/thread-calls.js'
 import { deserializeError, type SerializedError } from '../../../base/serialized-error.js'
 import type { TokenArray } from '../../../base/tokens.js'
 import { UserError } from '../../../base/user-error.js'
-import { isHandle, type Vector, whileKept } from '../../../base/vectors.js'
+import { copyOf, isHandle, type Vector, whileKept } from '../../../base/vectors.js'
 import type { Replayed } from '../../../protocol/inner/packed-row.js'
 import {
   type EngineInfo,
@@ -23,13 +24,13 @@ import {
   CLOSING,
   type InnerOf,
   type KeptName,
+  type Passed,
   type Replacement,
   type Returned,
   type ThreadSetup,
   type TrainingProgress,
   type TrainingService,
 } from './calls.js'
-import { passed, SharedMemory, transferable } from './shared.js'
 
 /** The thread's program. */
 const program = new URL('./thread.js', import.meta.url)
@@ -223,4 +224,42 @@ function deserialize(serialized: SerializedError): Error {
     'try another engine with --engine; if it happens again, report it with the stack trace',
     { cause: stack },
   )
+}
+
+/**
+ * Copies values for a message that transfers them. They must not change before the promise resolves.
+ *
+ * @param transfer receives the buffer to transfer; small arrays are simply copied with the message
+ */
+async function transferable(values: Float32Array, transfer: ArrayBuffer[]): Promise<Float32Array> {
+  if (values.byteLength <= sliceBytes) return values
+  const copy = await copiedVector(values)
+  transfer.push(copy.buffer)
+  return copy
+}
+
+/** Like `transferable`, but the other thread reads a vector in a file by itself. */
+async function passed(vector: Vector, transfer: ArrayBuffer[]): Promise<Passed> {
+  if (!isHandle(vector)) return transferable(vector, transfer)
+  if (vector.place !== undefined) return vector.place
+  const copy = await copyOf(vector)
+  transfer.push(copy.buffer)
+  return copy
+}
+
+/** Memory shared by both threads and reused by successive calls. */
+class SharedMemory {
+  #memory: Float32Array = new Float32Array()
+
+  /**
+   * Copies values to the shared memory; small arrays are left
+   * for the message to copy. They must not change meanwhile.
+   */
+  async of(values: Float32Array): Promise<Float32Array> {
+    if (values.byteLength <= sliceBytes || values.buffer instanceof SharedArrayBuffer) return values
+    if (this.#memory.length !== values.length)
+      this.#memory = new Float32Array(new SharedArrayBuffer(values.byteLength))
+    await copyInSlices(values, this.#memory)
+    return this.#memory
+  }
 }

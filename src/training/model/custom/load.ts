@@ -1,21 +1,21 @@
 // Loads a custom language model: a JavaScript file that defines its parameters and computes logits from
 // tokens. It is never downloaded from other peers: everyone who joins needs the same file.
-
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { type Hash, hash } from '../../../base/ids.js'
 import { digestOfPath } from '../../../base/node/path-digest.js'
 import { fillNormal } from '../../../base/random-stream.js'
+import { isObject } from '../../../base/records.js'
 import { shipped } from '../../../base/shipped-files.js'
 import { UserError } from '../../../base/user-error.js'
 import type { ModelChoice } from '../../../protocol/swarmfile/model-schema.js'
+import { nearest } from '../../../protocol/swarmfile/nearest.js'
 import { layOut, viewOf } from '../../../protocol/vectors/layout.js'
 import type { Architecture } from '../architecture.js'
 import type { ModelConfig } from '../config.js'
-import { reasonOf, wrongFile } from './errors.js'
+import { reasonOf, runExport, wrongFile } from './errors.js'
 import type { CustomModule, CustomParameter } from './exports.js'
 import { programName } from './names.js'
-import { parametersOf } from './parameters.js'
 
 /** In a configuration from another machine, the hash of the file stands in place of its path. */
 const content = /^[0-9a-f]{64}$/
@@ -102,3 +102,52 @@ export function customArchitecture(config: ModelConfig, module: CustomModule): A
 /** Replaces the path of a model's file with its hash, which is the same on every machine. */
 export const portableModel = (model: ModelChoice): ModelChoice =>
   model.module === undefined ? model : { ...model, module: contentOfModule(model.module) }
+
+const keys = ['shape', 'deviation', 'value'] satisfies (keyof CustomParameter)[]
+
+const REMEDY =
+  'give every parameter a `shape`, and either the `deviation` of its normal initial values or a single `value`'
+
+/** @throws UserError that names the invalid parameter */
+function parametersOf(
+  config: ModelConfig,
+  { file, parameters }: CustomModule,
+): Readonly<Record<string, CustomParameter>> {
+  const given: unknown = runExport(file, 'parameters', () => parameters(config))
+  if (!isObject(given) || Object.keys(given).length === 0)
+    throw wrongFile(file, 'defines no parameters', REMEDY)
+  for (const [name, parameter] of Object.entries(given)) {
+    const problem = problemOf(parameter)
+    if (problem !== null) {
+      throw new UserError('config', `the parameter ${name} in ${file} ${problem}`, REMEDY)
+    }
+  }
+  return given as Record<string, CustomParameter>
+}
+
+function problemOf(parameter: unknown): string | null {
+  if (!isObject(parameter)) return `is ${told(parameter)}, not an object`
+  const unknown = Object.keys(parameter).find((key) => !keys.some((known) => known === key))
+  if (unknown !== undefined) {
+    const meant = nearest(unknown, keys)
+    return `has the unknown key \`${unknown}\`${meant === null ? '' : `; did you mean \`${meant}\`?`}`
+  }
+  const { shape, deviation, value } = parameter
+  if (shape === undefined) return 'has no shape'
+  if (!Array.isArray(shape) || !shape.every((extent) => Number.isSafeInteger(extent) && extent > 0)) {
+    return `has the shape ${told(shape)}, which is not a list of positive integers`
+  }
+  if (deviation !== undefined && value !== undefined) return 'has both a `deviation` and a `value`'
+  if (deviation !== undefined && !(isNumber(deviation) && deviation >= 0)) {
+    return `has the deviation ${told(deviation)}, which is not a number of at least 0`
+  }
+  return value === undefined || isNumber(value) ? null : `has the value ${told(value)}, which is not a number`
+}
+
+const isNumber = (value: unknown): value is number => Number.isFinite(value)
+
+/** Formats a value for a message, including NaN, which JSON cannot represent. */
+function told(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(told).join(', ')}]`
+  return typeof value === 'number' ? String(value) : (JSON.stringify(value) ?? String(value))
+}
