@@ -1,4 +1,4 @@
-// Decides whether a peer can be shut out, and which local peer should request it, from the status of the local peers.
+// Decides whether a peer can be revoked, and which local peer should request it, from the status of the local peers.
 
 import type { PeerId } from '../base/ids.js'
 import { UserError } from '../base/user-error.js'

@@ -146,7 +146,11 @@ async function ofCheckpoint(path: string): Promise<DescribedModel> {
     )
   const { model, data, tokenizer, specialTokens, adapted } = contentOf(metadata, path)
   return {
-    ...{ place: path, path, data, adapter: adapted?.adapter, name: `version ${metadata?.version}` },
+    place: path,
+    path,
+    data,
+    adapter: adapted?.adapter,
+    name: `version ${metadata?.version}`,
     model: await checkpointModel(path, model),
     tokenizer: withSpecialTokens(await checkpointTokenizer(path, tokenizer), specialTokens),
     template: metadata?.template ?? null,
@@ -159,7 +163,10 @@ async function ofCheckpoint(path: string): Promise<DescribedModel> {
 export async function ofTransformers(place: string): Promise<DescribedModel> {
   const found = await describeTransformers(place)
   return {
-    ...{ ...found, place, data: { vocabulary: found.tokenizer.vocabulary }, name: 'the model' },
+    ...found,
+    place,
+    data: { vocabulary: found.tokenizer.vocabulary },
+    name: 'the model',
     template: await pretrainedTemplate(place),
     losses: { own: null, first: null },
   }
@@ -175,7 +182,13 @@ async function ofFolder(place: string): Promise<DescribedModel> {
       'save the tokenizer there too, with transformers: tokenizer.save_pretrained(FOLDER)',
     )
   return {
-    ...{ place, path, model, adapter: adapters?.adapter, data: { vocabulary }, name: 'the model', tokenizer },
+    place,
+    path,
+    model,
+    adapter: adapters?.adapter,
+    data: { vocabulary },
+    name: 'the model',
+    tokenizer,
     template: (await pretrainedTemplate(place)) ?? (await pretrainedTemplate(baseFolder)),
     losses: { own: null, first: null },
   }

@@ -16,7 +16,7 @@ import { legacyDocuments, legacyFiles, withLegacyForm } from './legacy-reader.js
 import type { Tokenizer } from './tokenizer.js'
 
 export interface CorpusSource extends Splits<DataFile> {
-  /** Commit of a Hugging Face data set; null for any other corpus. */
+  /** Commit of a Hugging Face dataset; null for any other corpus. */
   readonly revision: string | null
   readonly leftOut: readonly LeftOut[]
   readonly rules: ReaderVersion
@@ -80,7 +80,10 @@ export async function corpusSource(
         template: reading.template ?? usual,
         rules,
         tokenizer,
-        ...{ pair, speaker, noise, isForTokenizer },
+        pair,
+        speaker,
+        noise,
+        isForTokenizer,
       }),
   }
 }
@@ -95,7 +98,7 @@ async function legacySource(corpus: string, listener: HubListener): Promise<Corp
   return { train: own, heldOut: test, revision, leftOut: [], rules: 1, documents: legacyDocuments }
 }
 
-/** Looks up a Hugging Face data set. Its files are fetched as they are read. @throws UserError */
+/** Looks up a Hugging Face dataset. Its files are fetched as they are read. @throws UserError */
 export async function hubDataset(
   corpus: string,
   listener: HubListener,

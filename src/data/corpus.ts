@@ -26,18 +26,18 @@ export const builtinName = 'builtin'
 const newline = Uint8Array.of(0x0a)
 
 export interface Corpus extends CollectedText {
-  /** The corpus's own held-out text; null if it has none. */
+  /** The corpus's own validation set; null if it has none. */
   readonly heldOut: CollectedText | null
   /** Its path, or `the built-in corpus`; used in messages. */
   readonly source: string
-  /** Commit of a Hugging Face data set; null for any other corpus. */
+  /** Commit of a Hugging Face dataset; null for any other corpus. */
   readonly revision: string | null
   /** What was found in its files, and how they were read. */
   readonly found: CorpusStats
 }
 
 type Named = NamedCorpus & Pick<DataConfig, 'template'>
-/** `heldOut` limits how much of the corpus's own held-out text is read, as a share of all text. */
+/** `heldOut` limits how much of the corpus's own validation set is read, as a share of all text. */
 type CorpusRequest = Named & Pick<DataConfig, 'heldOut'>
 
 /**
@@ -74,7 +74,7 @@ export async function readCorpus(
 }
 
 /**
- * The text for evaluating a trained model: the held-out part if there is one.
+ * The text for evaluating a trained model: the validation set if there is one.
  *
  * @throws UserError as `openCorpus`
  */

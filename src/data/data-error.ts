@@ -16,7 +16,9 @@ export class MissingColumn extends UserError {
 
 /** The entry for a file that is skipped. It leaves the path out of the reason, so that equal reasons are listed together. */
 export const skippedFor = ({ message, remedy }: UserError, path: string, bytes?: number): LeftOut => ({
-  ...{ path, bytes, remedy },
+  path,
+  bytes,
+  remedy,
   why: message.startsWith(`${path} `) ? `it${message.slice(path.length)}` : message,
 })
 

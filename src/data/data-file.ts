@@ -66,7 +66,9 @@ export async function localFile(path: string): Promise<DataFile> {
   try {
     const { size, mtimeMs } = await stat(path)
     return {
-      ...{ name: path, bytes: size, changed: mtimeMs },
+      name: path,
+      bytes: size,
+      changed: mtimeMs,
       read: (start, end) => readLocal(path, start, end),
       since: () => sinceThen(path, size, mtimeMs),
     }

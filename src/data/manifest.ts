@@ -55,7 +55,7 @@ export function nameOfTokens(parts: readonly Tokens[]): string {
  * Describes how this peer's data differs from the run's; null if it does not.
  *
  * @param source this peer's corpus: its path, or `the built-in corpus`
- * @param runCorpus the `corpus` in the run's configuration: `builtin`, a data set on the hub, or another word
+ * @param runCorpus the `corpus` in the run's configuration: `builtin`, a dataset on the hub, or another word
  */
 export function manifestDifference(
   mine: DataManifest,

@@ -20,7 +20,7 @@ export interface ShardedCorpus {
   readonly tokens: SplitInMemory
   /** Identifies the corpus without reading all of it. */
   readonly content: string
-  /** How the files of the held-out part were read. */
+  /** How the files of the validation set were read. */
   readonly found: CorpusStats
   /** Reads a shard, unless that has been done. @throws UserError */
   readonly ensureShard: (shard: number) => Promise<void>
@@ -36,7 +36,7 @@ export interface ShardedOptions extends Pick<DataConfig, 'heldOut' | 'shards'> {
   readonly tokenizing?: (share: number) => void
 }
 
-/** @throws UserError if the held-out part cannot be read */
+/** @throws UserError if the validation set cannot be read */
 export async function openSharded(
   source: CorpusSource,
   tokenizer: Tokenizer,
@@ -75,7 +75,9 @@ export async function openSharded(
       warn(`Shard ${shard} has only ${has} of the ${each} tokens it needs, so they are repeated.`)
   }
   const split = {
-    ...{ train: room, heldOut: held.subarray(0, distinct), vocabulary: tokenizer.vocabulary },
+    train: room,
+    heldOut: held.subarray(0, distinct),
+    vocabulary: tokenizer.vocabulary,
     ...(first.value.isMarked && { isOfAnswers: true }),
   }
   return { tokens: split, content: await contentOf(source), found, ensureShard: oncePerShard(read) }

@@ -1,4 +1,4 @@
-// Cuts the held-out part out of a corpus: several blocks spread over it, ending where documents or lines end.
+// Cuts the validation set out of a corpus: several blocks spread over it, ending where documents or lines end.
 import type { TokenArray } from '../base/tokens.js'
 import { shardSizes } from '../protocol/inner/batches.js'
 import type { SplitInMemory, TokenSplit } from '../protocol/ports/trainer.js'
@@ -70,7 +70,9 @@ export async function splitInto<Kept extends { readonly length: number }>(
   const held = await keep(tokensOf(own ?? corpus, heldOut, tokenizer, heldOutProgress, isWide))
   if (!isApart) checkLengths(corpus, train.length, held.length, options)
   return {
-    ...{ train, heldOut: held, vocabulary: tokenizer.vocabulary },
+    train,
+    heldOut: held,
+    vocabulary: tokenizer.vocabulary,
     ...(corpus.isMarked && { isOfAnswers: true }),
   }
 }

@@ -62,7 +62,7 @@ export function summarize(corpus: Corpus, tokenizer: Tokenizer, split: Split, fi
   }
 }
 
-/** Summarises a corpus that is read by shards, judging by its held-out part. */
+/** Summarises a corpus that is read by shards, judging by its validation set. */
 export function summarizePart(
   { source, found, bytes }: { readonly source: string; readonly found: CorpusStats; readonly bytes: number },
   tokenizer: Tokenizer,

@@ -10,7 +10,7 @@ import type { Reporter } from './reporter.js'
 
 type Run = Pick<Genesis, 'run' | 'written' | 'warmStart' | 'nothingToForget'>
 
-/** @param given the conversations of another peer, which spare this one the writing */
+/** @param given the conversations of another peer, so that this one need not generate them */
 export async function prepareReplay(
   genesis: Run,
   trainer: Pick<Trainer, 'prepareReplay'>,

@@ -14,7 +14,7 @@ export class Reporter {
     return (report) => this.#write(report, { swarm })
   }
 
-  /** For anything that may quote or name the text of a private run. */
+  /** For anything that may quote or name the data of a federated run. */
   readonly privately: Pick<Reporter, 'report' | 'warn'> = {
     report: (report) => this.#write(report, { isPrivate: true }),
     warn: (message) => this.privately.report({ type: 'warning', message }),

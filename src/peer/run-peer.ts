@@ -234,7 +234,7 @@ async function introduce(
 ): Promise<void> {
   membership?.enter(genesis, known)
   mesh.enter(run, cluster)
-  // A home has fitted the run's settings to its own text.
+  // A site has fitted the run's settings to its own dataset.
   const inUse = isPrivate(genesis.run)
     ? { ...genesis.run, stop: effectiveGenesis.run.stop }
     : effectiveGenesis.run

@@ -147,7 +147,7 @@ export class SwarmMemberships {
     this.driver.dispatch({ type: 'stop-requested', together, reason })
   }
 
-  /** This peer's user shuts out another peer. */
+  /** This peer's user revokes another peer. */
   requestShutOut(who: PeerId, reason: string): void {
     // The upper swarm passes this on to the cluster, whose report then tells the user about both.
     if (this.upper?.requestShutOut(who, reason) === true) return

@@ -19,7 +19,7 @@ export function readSwarmFile(path: string, assignments: readonly string[], more
   try {
     const changes = [...shippedModule(text, path), ...assignments]
     const swarm = parseSwarmFile(text, path, changes, more)
-    // The end of a ready-made file suits a small model from scratch.
+    // The stop rule of a ready-made file is meant for training a small model from scratch.
     const hasOwnEnd = !isFineTune(swarm.run) || !hasReadyMadeEnd(text, path)
     return hasOwnEnd ? swarm : parseSwarmFile(text, path, ['run.stop=null', ...changes], more)
   } catch (error) {

@@ -34,7 +34,6 @@ interface BenchEngineOptions {
 /** One thread, and also two if there are at least two cores. */
 const defaultThreads = [1, 2].filter((threads) => threads <= availableCores())
 
-/** Adds the command. */
 export function addBenchEngine(
   bench: Command,
   context: CommandContext,

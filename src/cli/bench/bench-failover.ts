@@ -43,7 +43,6 @@ export const failoverSwarm = fiveVoters(
 /** A swarm that takes longer to start, or to recover from a kill, counts as failed. */
 const recoveryTimeoutMs = 120_000
 
-/** Adds the command. */
 export function addBenchFailover(
   bench: Command,
   context: CommandContext,

@@ -19,7 +19,6 @@ interface BenchFinetuneOptions {
   readonly json: boolean
 }
 
-/** Adds the command. */
 export function addBenchFinetune(
   bench: Command,
   context: CommandContext,

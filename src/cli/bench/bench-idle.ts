@@ -22,7 +22,6 @@ interface IdleResult extends BenchResult<IdleRow> {
 /** Every peer sleeps through a round that takes hours. It trains almost nothing and sends no contribution. */
 export const idleSwarm = fiveVoters({ localSteps: 10_000 }, 1_000)
 
-/** Adds the command. */
 export function addBenchIdle(bench: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   bench
     .command('idle')

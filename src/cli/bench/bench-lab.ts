@@ -10,7 +10,6 @@ import { trialFlags } from '../lab-run.js'
 import { INTERRUPTED } from '../supervisor/interrupts.js'
 import { machineLines } from './bench-table.js'
 
-/** Adds the command. */
 export function addBenchLab(bench: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   const { io, script } = context
   bench

@@ -25,7 +25,6 @@ interface BenchNetworkOptions {
   readonly json: boolean
 }
 
-/** Adds the command. */
 export function addBenchNetwork(bench: Command, { io, script }: CommandContext): void {
   bench
     .command('network')

@@ -41,7 +41,6 @@ interface BenchPeersOptions {
   readonly json: boolean
 }
 
-/** Adds the command. */
 export function addBenchPeers(bench: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   bench
     .command('peers')

@@ -19,7 +19,6 @@ import { LabProgress } from '../output/lab-progress.js'
 import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
 import { machineLines } from './bench-table.js'
 
-/** Adds the command. */
 export function addBenchPlan(bench: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   bench
     .command('plan')

@@ -27,7 +27,6 @@ interface DataOptions extends DataLayout {
   readonly json: boolean
 }
 
-/** Adds the command. */
 export function addData(program: Command, { io }: CommandContext): void {
   addLayoutOptions(program.command('data'))
     .argument(

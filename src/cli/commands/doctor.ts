@@ -49,7 +49,6 @@ interface DoctorOptions
 /** Where peers listen by default. */
 const LISTENS: readonly string[] = ['/ip4/0.0.0.0/tcp/0', '/ip4/0.0.0.0/tcp/0/ws']
 
-/** Adds the command. */
 export function addDoctor(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   const command = addLayoutOptions(program.command('doctor'))
     .argument(

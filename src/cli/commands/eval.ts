@@ -35,7 +35,6 @@ interface EvalOptions extends EngineOptions, CheckpointOption, DataLayout {
   readonly json: boolean
 }
 
-/** Adds the command. */
 export function addEval(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   addLayoutOptions(addEngineOptions(program.command('eval')))
     .argument('<run-folder>', MODEL_ARGUMENT_HELP)
@@ -187,7 +186,10 @@ const figuresOf = (
   { source, isText, bytesPerToken }: Subject,
   { loss, tokens, accuracy, answers }: Evaluation,
 ) => ({
-  ...{ model: name, corpus: source, loss, accuracy },
+  model: name,
+  corpus: source,
+  loss,
+  accuracy,
   ...(isText ? { tokens, perplexity: Math.exp(loss) } : { samples: tokens }),
   ...(answers !== undefined && { answers: answers.count, exactMatch: rightOf(answers) / answers.count }),
   ...(bytesPerToken !== undefined && { bitsPerByte: bitsPerByte(loss, bytesPerToken) }),

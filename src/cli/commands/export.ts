@@ -37,7 +37,6 @@ interface ExportOptions extends CheckpointOption {
 
 const precisions: readonly GgufPrecision[] = ['f16', 'q8_0']
 
-/** Adds the command. */
 export function addExport(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   program
     .command('export')

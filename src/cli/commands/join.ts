@@ -31,7 +31,6 @@ interface JoinOptions extends RunOptions, RoleOptions {
   readonly bootstrap: readonly string[]
 }
 
-/** Adds the command. */
 export function addJoin(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   const command = program
     .command('join')
@@ -158,7 +157,10 @@ async function optionsOf({ io }: CommandContext, command: Command, target?: stri
   checkCommandIsTyped(options, given, again)
   if (typed.corpus !== undefined) return options
   const resuming = {
-    ...{ folder: out, given, ofFile: null, peers: [known] },
+    folder: out,
+    given,
+    ofFile: null,
+    peers: [known],
     canAsk: target !== undefined || options.bootstrap.length > 0,
     command: again,
   }

@@ -44,7 +44,6 @@ interface LabOptions extends DataLayout, EngineOptions, FromOption {
   readonly verbose: boolean
 }
 
-/** Adds the command. */
 export function addLab(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   const command = addLayoutOptions(program.command('lab'))
     .argument('<file>', 'swarm file, as in peers/heterogeneity.yaml')

@@ -51,7 +51,6 @@ interface PeerCommandOptions extends RunOptions, RoleOptions, FromOption {
   readonly typedStop: readonly string[]
 }
 
-/** Adds the command. */
 export function addPeer(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   const command = program
     .command('peer')

@@ -24,7 +24,6 @@ interface PlanOptions extends FromOption, DataLayout {
   readonly json: boolean
 }
 
-/** Adds the command. */
 export function addPlan(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   addLayoutOptions(program.command('plan'))
     .argument('<file>', 'swarm file that describes `devices` and `links`')

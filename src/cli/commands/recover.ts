@@ -11,7 +11,6 @@ interface RecoverOptions {
   readonly force: boolean
 }
 
-/** Adds the command. */
 export function addRecover(program: Command, { io }: CommandContext, exit: (code: ExitCode) => void): void {
   program
     .command('recover')

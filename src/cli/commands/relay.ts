@@ -32,7 +32,6 @@ const LISTENS: readonly string[] = [
 /** Holds the relay's key, which is part of its address. */
 const FOLDER = 'runs/relay'
 
-/** Adds the command. */
 export function addRelay(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   const command = program
     .command('relay')

@@ -7,7 +7,6 @@ interface ReportOptions {
   readonly out?: string
 }
 
-/** Adds the command. */
 export function addReport(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   program
     .command('report')

@@ -1,4 +1,4 @@
-// `skein revoke RUN-FOLDER WHO`: permanently shuts out a peer, or everyone who joined with a ticket.
+// `skein revoke RUN-FOLDER WHO`: permanently revokes a peer, or everyone who joined with a ticket.
 import type { Command } from 'commander'
 import { type PeerId, peerId } from '../../base/ids.js'
 import { UserError } from '../../base/user-error.js'
@@ -18,7 +18,6 @@ interface RevokeOptions {
 const PATIENCE_MS = 20_000
 const LOOK_MS = 200
 
-/** Adds the command. */
 export function addRevoke(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   program
     .command('revoke')

@@ -29,7 +29,6 @@ const USUAL_LENGTH = 200
 /** Higher than for plain text, because an answer normally ends by itself. */
 const LONGEST_ANSWER = 1_000
 
-/** Adds the command. */
 export function addSample(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   addEngineOptions(program.command('sample'))
     .argument('<run-folder>', MODEL_ARGUMENT_HELP)

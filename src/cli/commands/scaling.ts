@@ -20,7 +20,6 @@ interface ScalingOptions {
   readonly json: boolean
 }
 
-/** Adds the command. */
 export function addScaling(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   program
     .command('scaling')

@@ -17,7 +17,6 @@ interface StatusOptions {
   readonly psk?: string
 }
 
-/** Adds the command. */
 export function addStatus(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   program
     .command('status')

@@ -26,7 +26,6 @@ const usualSeeds = 200
 /** Number of broken storms shown in full; of the others only the seed is listed. */
 const maxTold = 3
 
-/** Adds the command. */
 export function addStorm(program: Command, { io }: CommandContext, exit: (code: ExitCode) => void): void {
   program
     .command('storm')

@@ -24,7 +24,6 @@ interface TicketOptions {
   readonly json: boolean
 }
 
-/** Adds the command. */
 export function addTicket(program: Command, { io }: CommandContext, exit: (code: ExitCode) => void): void {
   program
     .command('ticket')

@@ -26,7 +26,6 @@ const LEAST = 258
 /** Token ids have to fit 16 bits while pairs are counted. */
 const MOST = 2 ** 16
 
-/** Adds the command. */
 export function addTokenizer(program: Command, { io }: CommandContext): void {
   const tokenizer = program
     .command('tokenizer')

@@ -48,7 +48,6 @@ import { Supervisor, type SwarmEnd } from '../supervisor/supervisor.js'
 import { type UpOptions, upOptions } from '../supervisor/up-options.js'
 import { readTarget } from '../targets.js'
 
-/** Adds the command. */
 export function addUp(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   const command = program
     .command('up')

@@ -36,7 +36,9 @@ const column = (
   spare: number,
   text: (choice: CrowdChoice) => string,
 ): Column<CrowdChoice> => ({
-  ...{ title, spare, text },
+  title,
+  spare,
+  text,
   align: 'right',
 })
 

@@ -82,7 +82,7 @@ export interface Overview extends SwarmOverview {
   readonly recipe: Tuned | null
   /** Empty in a flat run. */
   readonly clusters: readonly ClusterOverview[]
-  /** Peers that were shut out, by name if known, otherwise by id. */
+  /** Peers that were revoked, by name if known, otherwise by id. */
   readonly revoked: readonly { readonly who: string; readonly reason: string }[]
   /** Peers whose latest contributions were refused. */
   readonly doubted: readonly { readonly who: string; readonly reason: string; readonly refusals: number }[]

@@ -40,7 +40,8 @@ export function peerArguments(
     out: folder,
     threads: threadsFor(options.threads, local.length),
     resume,
-    ...{ set: assignmentsOf(options), seed: undefined },
+    set: assignmentsOf(options),
+    seed: undefined,
     // The ticket is passed along with the addresses to dial, and this process displays the run.
     ...{
       ticket: undefined,

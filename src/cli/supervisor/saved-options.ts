@@ -109,6 +109,6 @@ export function saveOptions(path: string, options: object, file?: SavedSwarmFile
   replaceFile(path, JSON.stringify(given, null, 2))
 }
 
-/** Makes paths absolute; `builtin` and URLs of data sets stay as they are. */
+/** Makes paths absolute; `builtin` and URLs of datasets stay as they are. */
 const fromAnywhere = (value: unknown): unknown =>
   typeof value !== 'string' || value === 'builtin' || /^\w+:\/\//.test(value) ? value : resolve(value)

@@ -43,7 +43,7 @@ async function begun(
 
 const atHome = 'run.data.at=home'
 
-/** Alone, the first home might finish before its friends have their tickets. */
+/** Without waiting, the first site might finish before the others have their tickets. */
 function privateAssignments(file: string): readonly string[] {
   const { run } = new SwarmDocument(readSwarmText(file), file, []).value
   return [atHome, ...(group(run).startPeers === undefined ? ['run.startPeers=2'] : [])]

@@ -175,7 +175,8 @@ class RecordReader {
       if (!isRepeated) this.#unused.push(...unusedField(name))
     }
     return {
-      ...{ messages, column },
+      messages,
+      column,
       ...(tools.length > 0 && { tools }),
       ...(this.#unused.length > 0 && { unused: this.#unused }),
     }

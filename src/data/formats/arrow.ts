@@ -1,4 +1,4 @@
-// Reads Arrow, the format in which the `datasets` library saves data sets: each row of one column is a
+// Reads Arrow, the format in which the `datasets` library saves datasets: each row of one column is a
 // document.
 import { dataError } from '../data-error.js'
 import type { DataFile } from '../data-file.js'

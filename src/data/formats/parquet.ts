@@ -1,4 +1,4 @@
-// Reads Parquet, the format of most Hugging Face data sets: each row of one column is a document.
+// Reads Parquet, the format of most Hugging Face datasets: each row of one column is a document.
 import {
   type AsyncBuffer,
   type FileMetaData,

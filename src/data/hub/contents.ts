@@ -1,4 +1,4 @@
-// Lists the contents of a commit of a data set or model, and caches the list.
+// Lists the contents of a commit of a dataset or model, and caches the list.
 
 import { createHash } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
@@ -42,7 +42,7 @@ export type Needed = <File extends { readonly path: string }>(files: readonly Fi
  *
  * @param needed selects the files to request one by one if a server lists none; null if there may be
  * thousands of them
- * @throws UserError that says what is unavailable: the data set or model, its revision, or the hub itself
+ * @throws UserError that says what is unavailable: the dataset or model, its revision, or the hub itself
  */
 export async function contentsOf(
   repository: Repository,

@@ -1,4 +1,4 @@
-// Opens a Hugging Face data set, whose files are fetched as they are read.
+// Opens a Hugging Face dataset, whose files are fetched as they are read.
 import { join } from 'node:path'
 import type { DataFile } from '../data-file.js'
 import { cachedFile } from './cached-file.js'
@@ -26,7 +26,7 @@ export interface HubListener extends Waiting {
   readonly accept?: (config: string) => void
 }
 
-/** @throws UserError that says what is unavailable: the data set, its revision, the part, or the hub itself */
+/** @throws UserError that says what is unavailable: the dataset, its revision, the part, or the hub itself */
 export async function openHubDataset(
   reference: HubReference,
   place: HubEndpoint,

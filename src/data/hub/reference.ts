@@ -1,9 +1,9 @@
-// Parses the address of a Hugging Face data set or model: hf://owner/name, optionally with a part and a
+// Parses the address of a Hugging Face dataset or model: hf://owner/name, optionally with a part and a
 // revision.
 import { dataError } from '../data-error.js'
 import { asGguf } from '../model-formats.js'
 
-/** A data set or model on the hub. */
+/** A dataset or model on the hub. */
 export interface Repository {
   readonly type: 'dataset' | 'model'
   /** `owner/name`. */
@@ -57,6 +57,6 @@ export function hubModel(place: string): Repository {
 export const formatReference = ({ dataset, part, revision }: HubReference): string =>
   [scheme, dataset, part === null ? '' : `/${part}`, revision === null ? '' : `@${revision}`].join('')
 
-/** Removes the revision from the address of a data set; other corpora are returned unchanged. */
+/** Removes the revision from the address of a dataset; other corpora are returned unchanged. */
 export const withoutRevision = (corpus: string): string =>
   isHubReference(corpus) ? formatReference({ ...hubReference(corpus), revision: null }) : corpus

@@ -1,4 +1,4 @@
-// Decides which files of a data set are for training and which are held out, by its card or else by their
+// Decides which files of a dataset are for training and which are held out, by its card or else by their
 // names.
 import { posix } from 'node:path'
 import picomatch from 'picomatch'
@@ -9,7 +9,7 @@ import { isDescription, type Part, partNamedIn } from '../parts.js'
 
 export interface Splits<File> {
   readonly train: readonly File[]
-  /** Empty if the data set has no held-out part of its own. */
+  /** Empty if the dataset has no validation set of its own. */
   readonly heldOut: readonly File[]
 }
 
@@ -38,7 +38,7 @@ const cardSchema = z.object({
 type Configuration = z.infer<typeof cardSchema>['configs'][number]
 
 /**
- * @param card metadata of the data set's card, not validated yet
+ * @param card metadata of the dataset's card, not validated yet
  * @param part a configuration of the card, a folder or a file; null for the default
  * @param withTables whether to accept CSV, which the legacy rules do not read
  * @throws UserError that lists the available parts
@@ -92,10 +92,10 @@ const isBelow = (path: string, place: string | null): boolean =>
 /** Readable formats, in order of preference if several have the same number of files. */
 const tables = /\.(csv|tsv)$/i
 const formats = [/\.parquet$/i, /\.(jsonl|ndjson|json)$/i, tables, /\.txt$/i] as const
-/** How libraries number the files of a data set. */
+/** How libraries number the files of a dataset. */
 const sharded = /\d{5}-of-\d{5}/
 
-/** The files of a single format, because many data sets contain the same data in two. */
+/** The files of a single format, because many datasets contain the same data in two. */
 function dataFiles<File extends { readonly path: string }>(
   files: readonly File[],
   withTables: boolean,

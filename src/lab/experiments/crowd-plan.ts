@@ -19,7 +19,7 @@ import { busy, codecs, type Memory, memoryOf } from './requirements.js'
 
 /** Decoding, outer step and digests, per parameter: `skein bench outer` gives 372 ms for 31M on 2 cores. */
 export const outerNanoseconds = 12
-/** Assumed for the way down, on which workers pass the model on to each other. */
+/** Assumed for the downlink, on which workers pass the model on to each other. */
 export const hops = 4
 
 export interface CrowdChoice {
@@ -83,7 +83,9 @@ export function planCrowd(file: SwarmFile, data: DataShape): CrowdPlan {
         isAllowed: members <= maxMembers,
         bytesIn: members * bytesIn(codec),
       },
-      ...{ ...parts, roundSeconds, localSteps: Math.ceil(busy * roundSeconds * stepsPerSecond) },
+      ...parts,
+      roundSeconds,
+      localSteps: Math.ceil(busy * roundSeconds * stepsPerSecond),
       upperSeconds:
         count === 1 ? 0 : exchange(count, codec, 'fp32', between.length > 0 ? between : links).seconds,
     }

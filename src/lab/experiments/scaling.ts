@@ -32,7 +32,7 @@ export interface Law {
 export interface ClusterBenefit extends Point {
   /** Fraction of the tokens that a single cluster needs for the same loss. */
   readonly efficiency: number
-  /** Equivalent number of clusters if training apart had no cost. */
+  /** Equivalent number of clusters if local training had no cost. */
   readonly worth: number
   /**
    * Maximum duration of an exchange, in local steps, for additional clusters to pay off: (worth - 1) H. They

@@ -1,5 +1,5 @@
-// How many times sooner a row reaches the final loss of another, if it is told to end sooner. The curve of a longer
-// run cannot tell, because its learning rate has not come down yet on the way.
+// The speedup of a row to the final loss of another, measured with shortened runs. The loss curve of a longer
+// run would understate it, because its learning rate has not decayed yet at that point.
 import type { SweepConfig } from '../../protocol/swarmfile/schema.js'
 import { hasAll, type Setting } from '../../protocol/swarmfile/sweep.js'
 import type { Stat } from './statistics.js'

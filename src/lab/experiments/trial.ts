@@ -110,7 +110,7 @@ export async function runTrial(written: SwarmFile, options: TrialOptions): Promi
 interface Trial {
   readonly file: SwarmFile
   readonly options: TrialOptions
-  /** One for all peers, or in a private run one for each. */
+  /** One for all peers, or in a federated run one for each. */
   readonly texts: readonly { readonly setup: TrainerSetup; readonly text?: HomeText }[]
   readonly run: Pick<VirtualRun, 'id' | 'genesis' | 'figures' | 'tokenizer'>
   /** Everything that gradients depend on besides the configuration and rounds of the run. */

@@ -26,7 +26,11 @@ export function metadataOf(
   const template = templateOfRun({ run, data }, tokenizer)
   const { specialTokens } = run.data
   return {
-    ...{ run: id, version, model: sizes, tokenizer: tokenizer?.name ?? run.data.tokenizer, loss },
+    run: id,
+    version,
+    model: sizes,
+    tokenizer: tokenizer?.name ?? run.data.tokenizer,
+    loss,
     ...(firstLoss !== null && { firstLoss }),
     ...(template !== undefined && { template }),
     ...(specialTokens !== undefined && { specialTokens }),

@@ -27,7 +27,7 @@ interface Model {
   readonly version: Version
   /** Undefined if it is no longer held. */
   readonly theta: () => Promise<Vector | undefined>
-  /** Set for a broadcast. It is better than no model, but never replaces a file, and the version itself replaces it. */
+  /** Set for a broadcast, which is approximate: it never overwrites a checkpoint, and the exact version replaces it. */
   readonly isApproximate?: boolean
 }
 

@@ -20,7 +20,7 @@ import { answerTo, type Question } from './questions.js'
 /** Long enough to judge the model, short enough not to hold anything up. */
 const PROMPT_TOKENS = 24
 const sample = { most: 160, least: 24, temperature: 0.8 } as const
-/** A model with more weights writes less, or the end of a run would wait for minutes. */
+/** Larger models generate shorter samples, which would otherwise delay the end of a run by minutes. */
 const SLOW_WEIGHTS = 2e8
 /** The share of time that samples may take before the run ends, because the cores are needed for training. */
 const sampleShare = 0.04
@@ -28,7 +28,7 @@ const sampleShare = 0.04
 /** In tokens. Longer answers hardly ever match to the letter, however good they are. */
 const SHORT_ANSWER = 32
 
-/** How much of the held-out part to search for a question. */
+/** How much of the validation set to search for a question. */
 const SEARCHED_TOKENS = 4_096
 
 /** The first words of a text or, in conversations whose starts are not marked, the whole first question. */
@@ -53,7 +53,7 @@ export class Evaluation {
 
   /**
    * @param beside the name of the training engine
-   * @param findQuestions those to show answers to; without any, a sample continues the held-out text
+   * @param findQuestions those to show answers to; without any, a sample continues the validation set
    */
   constructor(
     private readonly run: Pick<RunConfig, 'validation' | 'data'>,
@@ -90,7 +90,7 @@ export class Evaluation {
     return this.open({ ...this.setup, ...own, slowdown: 1, onlyReads: true }, warn)
   }
 
-  /** Writes a sample once per version: how it continues the held-out text, or answers held-out questions. */
+  /** Writes a sample once per version: how it continues the validation set, or answers held-out questions. */
   writeSample(version: Version, theta: Vector, seed: number): Promise<void> {
     if (this.#latest?.version !== version)
       this.#latest = { version, written: whileKept(theta, () => this.#write(version, theta, seed)) }

@@ -22,7 +22,7 @@ export interface BaseListener extends HubListener {
 
 export const baseIn = (checkpoints: string): string => join(checkpoints, 'base.bin')
 
-/** Puts a model's base into the cache. One from a folder is rounded only once, as that can take minutes. */
+/** Puts a model's base into the cache. A model in a folder is quantized only once, as that can take minutes. */
 export function baseOf(
   { model, vocabulary, tensors, baseFolder }: WholeModel & { readonly baseFolder?: string },
   bits: BaseBits,
@@ -81,7 +81,7 @@ export async function keepBase(frozen: FrozenBase, checkpoints: string): Promise
   if (frozen.from === undefined && !existsSync(kept) && existsSync(cached)) await copyToCache(kept, cached)
 }
 
-/** @param write makes the base, if it is not known or no longer intact */
+/** Caches the base of a model's folder until its files change. `write` makes it if it is unknown or damaged. */
 async function rememberedBase(
   folder: string,
   bits: BaseBits,

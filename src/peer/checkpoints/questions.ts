@@ -12,9 +12,9 @@ import { askedIn, frameOf } from '../pretrained/chat-frame.js'
 import { type MetadataSource, templateOfRun } from './checkpoint-metadata.js'
 
 const QUESTIONS = 3
-/** How much of the held-out part to search for them. */
+/** How much of the validation set to search for them. */
 const SEARCHED_TOKENS = 2 ** 16
-/** Every token takes the cores from training, so an answer may be only a little longer than the expected one. */
+/** Generating competes with training for the cores, so an answer may be only a little longer than the expected one. */
 const answerTokens = { spare: 8, most: 48 }
 const QUESTION_CHARACTERS = 240
 
@@ -82,7 +82,7 @@ export function withoutEnding(answer: readonly number[], endings: Question['endi
   return answer.slice(0, answer.length - (ending?.length ?? 0))
 }
 
-/** A long question often follows its context, so both ends stay. */
+/** A long question often follows its context, so truncation keeps both ends. */
 function shortened(question: string): string {
   const characters = [...question]
   if (characters.length <= QUESTION_CHARACTERS) return question

@@ -58,7 +58,7 @@ export class Results {
   }
 
   /**
-   * Writes a sample from the run's result, on the peer that leads at the end or on every home.
+   * Writes a sample from the run's result, on the peer that leads at the end or on every site.
    *
    * @param start gives the model that the run began with, to which a fine-tune is compared
    */

@@ -37,7 +37,7 @@ export async function withWritableEnd(
   const text = await load(written)
   const { tokens, tokenizer } = text.dataset
   const { warmStart, adapter, data } = written
-  // Other homes may have conversations.
+  // Other sites may have conversations.
   const mayAnswer = tokens.isOfAnswers || isPrivate(written)
   if (!mayAnswer || warmStart === undefined || adapter === undefined || tokenizer === null) return text
   const head = await headOf(await ensureLocalModel(warmStart, listener), written, listener)
@@ -100,7 +100,10 @@ const headAmong = (tensors: readonly LazyTensor[]): LazyTensor | undefined =>
     .map((pattern) => tensors.find(({ name, shape }) => pattern.test(name) && shape.length === 2))
     .find((tensor) => tensor !== undefined)
 
-/** How far a token's row is from the closest other one, where 1 is usual between ordinary tokens. */
+/**
+ * How far a token's row is from the closest other one, where 1 is usual between ordinary tokens. Pretraining pushes
+ * the output rows of all unseen tokens the same way, so they end up almost equal and the model cannot single one out.
+ */
 async function distinctness(head: LazyTensor, token: number): Promise<number> {
   const ordinary = await rowsAround(head, head.shape[0] >> 1)
   const usual = median(ordinary.slice(1).map((row, i) => distance(row, ordinary[i])))

@@ -81,7 +81,12 @@ function keyOf(
   const { column = null, template, heldOut: share } = data
   const text = canonicalJson({
     files: [facts(train), facts(heldOut)],
-    ...{ revision, rules, column, share, context, tokenizer: tokenizer.name },
+    revision,
+    rules,
+    column,
+    share,
+    context,
+    tokenizer: tokenizer.name,
     ...layoutOf(data),
     ...(template !== undefined && { template }),
     ...(tokenizer.special !== undefined && { endOfText: tokenizer.endOfText }),
@@ -149,7 +154,10 @@ async function make(
     const path = fileOf(folder, content)
     await rename(part, path)
     const known: Noted = {
-      ...{ content, look, trainTokens: train.length, heldOutTokens: heldOut.length },
+      content,
+      look,
+      trainTokens: train.length,
+      heldOutTokens: heldOut.length,
       ...(hasWideTokens(train) && { isWide: true }),
       ...(split.isOfAnswers && { isOfAnswers: true }),
     }

@@ -71,7 +71,7 @@ export interface LoadOptions {
  * Reads, tokenizes and splits a corpus according to the run's configuration. For a classifier, loads labelled
  * samples instead.
  *
- * @param corpus `builtin`, a path or pattern on this machine, or a data set on Hugging Face
+ * @param corpus `builtin`, a path or pattern on this machine, or a dataset on Hugging Face
  * @param listener told what is read or left out, and about the progress of fetching, reading and tokenizing
  * @throws UserError of kind `data`
  */
@@ -152,7 +152,7 @@ async function readDataset(
   return { tokens, tokenizer, manifest, source }
 }
 
-/** A test set is not trained on even so, as `skein eval` measures on it. */
+/** A test set is still excluded from training, because `skein eval` uses it. */
 const withoutTestSet = (files: CorpusSource): CorpusSource => ({
   ...files,
   heldOut: [],
@@ -164,7 +164,7 @@ const withoutTestSet = (files: CorpusSource): CorpusSource => ({
 
 const readBy = (rules: ReaderVersion): Pick<DataManifest, 'rules'> => (rules === 1 ? {} : { rules })
 
-/** The version of the rules for reading a run's text; a run that records none reads by the legacy rules. */
+/** The version of the rules for reading a run's dataset; a run that records none reads by the legacy rules. */
 export const readerVersionOf = ({ rules }: DataManifest): ReaderVersion => rules ?? 1
 
 /**

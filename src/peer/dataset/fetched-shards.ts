@@ -16,12 +16,12 @@ import {
 } from './fetched-corpus.js'
 
 /**
- * Fetches the held-out part first, which the genesis identifies by its hash. Shards have no known hash, so
+ * Fetches the validation set first, which the genesis identifies by its hash. Shards have no known hash, so
  * they are requested from replicas, which are trusted, and checked against the hashes that these provide.
  *
- * @param heldOut the hash of the held-out part
+ * @param heldOut the hash of the validation set
  * @param shards the run's number of shards
- * @throws UserError if no member provides the held-out part
+ * @throws UserError if no member provides the validation set
  */
 export async function shardsFromMembers(
   wanted: CorpusFetch,

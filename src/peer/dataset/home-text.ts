@@ -1,4 +1,4 @@
-// The text that a peer of a private run trains on, and the little that others learn of it.
+// The dataset that a site of a federated run trains on, and the little that others learn of it.
 
 import { createHmac } from 'node:crypto'
 import { UserError } from '../../base/user-error.js'
@@ -77,7 +77,7 @@ export function declared({ dataset, run }: FittedText, figures: RunFigures, secr
   }
 }
 
-/** What a home may serve: the tokenizer, and no tokens. */
+/** What a site may serve: the tokenizer, and no tokens. */
 export const withoutText = ({ tokenizer, tokens: { vocabulary } }: Dataset) => ({
   tokenizer,
   tokens: { train: new Uint16Array(), heldOut: new Uint16Array(), vocabulary },

@@ -27,7 +27,7 @@ const maxContext = ({ model, warmStart }: Omit<Run, 'inner'>): number =>
     ? Math.max(predictionsOf(model), model.rope?.positions ?? Number.POSITIVE_INFINITY)
     : predictionsOf(model)
 
-/** @param isRead false if only the held-out part is there yet */
+/** @param isRead false if only the validation set is there yet */
 export function fitConversations(
   run: Run,
   { train, heldOut }: Pick<TokenSplit, 'train' | 'heldOut'>,
@@ -36,13 +36,13 @@ export function fitConversations(
   const { model, inner } = run
   const least = predictionsOf(model)
   const most = model.context ?? Math.max(least, Math.min(maxUnasked, maxContext(run)))
-  // A private site fits its rows again whenever it starts, so they have to stay as they are.
+  // A site recomputes its row size at every start, so the result must stay the same.
   const trims = run.adapter !== undefined && run.data?.at !== 'home'
   const wishes = { contexts: [least, most], batch: inner.batch, packs: packs(model), trims } as const
   return fitRows(isRead ? openTokens(train) : { unread: train.length }, openTokens(heldOut), wishes)
 }
 
-/** Rows for measuring a trained model. @throws UserError if no answer is within its reach */
+/** Rows for measuring a trained model. @throws UserError if no answer fits in its context */
 export function packingToMeasure(
   model: ModelChoice,
   tokens: TokenSplit['heldOut'],

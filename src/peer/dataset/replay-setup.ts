@@ -1,4 +1,4 @@
-// What this peer's base is asked to write for replay, and the room that it gets in a row.
+// Decides which replay conversations this peer's base model generates, and how much of each row they take.
 import { openTokens } from '../../base/node/token-file.js'
 import { hash32, stream } from '../../base/random.js'
 import { sum } from '../../base/statistics.js'
@@ -21,7 +21,7 @@ import { askedIn, frameOf } from '../pretrained/chat-frame.js'
 
 /** Forgetting shows in the first words of an answer, and many short conversations cover more than a few long ones. */
 const lengths = { question: 14, withAnswer: 26 }
-/** Replay gets this share of a long row, within the limits of one conversation and of the most slots. */
+/** Replay gets this share of a long row, but at least one conversation and at most `most` slots. */
 const room = { share: 1 / 8, most: 128 }
 /** Conversations for each row of the run, and their limits. Writing one costs about as much as replaying it once. */
 const pool = { perRow: 0.6, least: 2 * LANES, most: MAX_REPLAYED }
@@ -46,7 +46,7 @@ export function replaySetup(
   const wanted = LANES * Math.ceil((pool.perRow * sum(scheduleSteps) * run.inner.batch) / LANES)
   const all = Math.min(pool.most, Math.max(pool.least, wanted))
   const count = LANES * Math.max(1, Math.floor(all / peers / LANES))
-  // The sites of a private run differ in their data, and so write different conversations.
+  // The sites of a federated run differ in their data, and so write different conversations.
   const seed = hash32(run.seed, stream.replay, train.length, ...new TextEncoder().encode(name))
 
   const { slots, targets } = packing?.row ?? { slots: context, targets: context }

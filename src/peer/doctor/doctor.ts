@@ -98,7 +98,7 @@ export async function examine(request: DoctorRequest, tell: OnFact, watch: WithP
   await examineTraining({ ...request, run, genesis, text }, tell, watch)
 }
 
-/** Needs only the model's configuration. Its base gets the most bits that leave room for the rest. */
+/** Needs only the model's configuration. The base model gets the highest precision that fits in memory. */
 async function examineTrained(
   request: DoctorRequest,
   place: string,

@@ -160,7 +160,7 @@ export async function examineCorpus(
   }
 }
 
-/** Looks up a data set without fetching it. */
+/** Looks up a dataset without fetching it. */
 async function examineHub(
   corpus: string,
   genesis: Genesis | null,

@@ -216,7 +216,7 @@ export function portableRun(run: RunConfig): RunConfig {
   const { warmStart: _, ...rest } = run
   const { corpus: given } = run.data
   const corpus = isOwnCorpus(given) || isPrivate(run) ? ownFile : withoutRevision(given)
-  // Each home's text has its own layout.
+  // Each site's dataset has its own layout.
   const data = isPrivate(run) ? withoutLayout(run.data) : run.data
   const tokenizer = isBuiltinTokenizer(run.data.tokenizer) ? run.data.tokenizer : ownFile
   return { ...rest, model: portableModel(run.model), data: { ...data, corpus, tokenizer } }

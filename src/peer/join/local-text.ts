@@ -123,7 +123,7 @@ async function commonText(
   }
 }
 
-/** If the newest revision of the run's own data set is asked for, uses the run's revision instead. */
+/** If the newest revision of the run's own dataset is asked for, uses the run's revision instead. */
 const pinRevision = (asked: string | null, ofRun: string | null): string | null =>
   asked !== null && ofRun !== null && asked === withoutRevision(ofRun) ? ofRun : asked
 

@@ -47,7 +47,8 @@ const said = (role: string, n = 1): Message => ({ role, content: `${PROBE}${role
 const [system, question, answer, next] = [said('system'), said('user'), said('assistant'), said('user', 2)]
 const results = [1, 2].map((n) => ({ ...said('tool', n), tool_call_id: `${PROBE}id0${n}` }))
 const calls = results.map(({ tool_call_id: id }, n) => ({
-  ...{ id, type: 'function' },
+  id,
+  type: 'function',
   function: { name: `${PROBE}call${n}`, arguments: { a: `${PROBE}value${n}`, b: 1 } },
 }))
 const tools = calls.map(({ function: { name } }) => ({

@@ -71,7 +71,10 @@ export async function writePretrained(
   await writeSafetensors(join(folder, WEIGHTS), stored, { format: 'pt' })
   const warnings = await writeTokenizer(folder, decoder, speech)
   await writeJson(join(folder, 'generation_config.json'), {
-    ...{ do_sample: true, temperature: 0.8, ...ids, pad_token_id: fillerOf(speech) ?? null },
+    do_sample: true,
+    temperature: 0.8,
+    ...ids,
+    pad_token_id: fillerOf(speech) ?? null,
     ...(eos.length > 1 && { eos_token_id: eos }),
     ...(most <= SHORT && { max_length: most }),
   })
@@ -85,7 +88,7 @@ function storable({ name, shape, read }: LazyTensor, bits: 16 | 32): StorableTen
   return { name, shape, data: { dtype: `F${bits}`, bytes: elements(shape) * each, read: bytesAt } }
 }
 
-/** Batches need one. config.json has only the model's own, because transformers does not train its embedding. */
+/** Batching needs a pad token. config.json has only the original one, as transformers does not train its embedding. */
 function fillerOf(speech: TokenConventions): number | undefined {
   const { pad, eos } = exportedTokens(speech)
   return pad ?? speech.tokenizer.endOfText ?? eos?.at(0)

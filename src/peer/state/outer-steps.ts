@@ -302,6 +302,7 @@ const placesOf = (vectors: Readonly<Record<string, Vector>>): Readonly<Record<st
 const digestOf = (values: Float32Array): Hash => contentName(bytesUnder(values))
 
 /**
+ * Decodes slice by slice, so that the whole pseudo-gradient is never in memory.
  * Slices have to start a whole number of the codec's blocks into the fragment.
  *
  * @throws Error if the payload has the wrong length

@@ -9,7 +9,7 @@ import type { PeerState } from '../../protocol/core/state.js'
 import { stepsOfPasses } from '../../protocol/recipe/epochs.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 
-/** Short rounds mostly wait, which no speed shows. In this time, several of them would have to arrive. */
+/** Short rounds are mostly waiting time, which step speeds omit. In this time, several of them would have to arrive. */
 const firstLookMs = 3_000
 
 /** A century. A run can be given limits that lie beyond any date. */

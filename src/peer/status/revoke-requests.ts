@@ -5,7 +5,7 @@ import type { PeerId } from '../../base/ids.js'
 import { peerIdSchema, text } from '../../protocol/wire/fields.js'
 import { replaceFile } from './replace-file.js'
 
-/** The only kind of order: to shut out a peer, or everyone who joined with an invitation. */
+/** The only kind of order: to revoke a peer, or everyone who joined with an invitation. */
 export interface RevokeRequest {
   readonly shutOut: PeerId
   readonly reason: string

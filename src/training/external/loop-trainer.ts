@@ -39,11 +39,11 @@ export class LoopTrainer implements Trainer {
   onValidated: (loss: number) => void = () => {}
   /** Whether the run has other peers. */
   hasCompany: () => boolean = () => false
-  /** A shorter wait for a round is not worth the copy of the parameters that steps ahead need. */
+  /** Training ahead needs a copy of the parameters, which does not pay off for shorter waits than this. */
   patienceMs = 1_000
   #end: () => void = () => {}
   #fail: (error: unknown) => void = () => {}
-  /** The program has one model, so all work with it takes turns. */
+  /** The program has one model, so calls that use it are serialized. */
   readonly #turns = new SerialQueue()
   readonly #pace: Pace
   #round = new AbortController()
@@ -295,7 +295,10 @@ const unavailable = (): Promise<never> => Promise.reject(new Error("only the use
 /** An aborted round goes on for about this long. */
 const GRANT_MS = 2_000
 
-/** After `taken` steps of a round in `ms`. The first ones may be untypical, so a grant at most doubles them. */
+/**
+ * How many steps a loop may take before it reports, which makes all its ranks wait for the GPU and the peer. The
+ * `taken` steps so far, in `ms`, may be untypical, so a grant at most doubles them.
+ */
 export function stepsToGrant(round: Planned, taken: number, ms: number): number {
   if (taken === 0) return 1
   const forMs = round.plan?.forMs

@@ -1,8 +1,8 @@
-// The homes of a private run in words, for every view.
+// The sites of a federated run in words, for every view.
 import type { HomeRow, HomesTable } from '../../protocol/core/messages.js'
 import { count, loss, percent, several } from './numbers.js'
 
-/** Said before a home's first step. */
+/** Said before a site's first step. */
 export const whatLeaves = [
   'stays on this machine: your dataset, its tokens and the names of its files',
   'leaves this machine: its size, its losses and updates of the model, from which members can infer parts of it',

@@ -11,7 +11,7 @@ export interface Answers {
 export const noAnswers: Answers = { before: null, after: null, drift: null }
 
 export function withAnswers(known: Answers, record: RecordOf<'answers'>): Answers {
-  // Each site of a private run has its own questions, so only the first to report is shown.
+  // Each site of a federated run has its own questions, so only the first to report is shown.
   const { peer } = known.after ?? known.before ?? record
   if (record.isPrivate && peer !== record.peer) return known
   return record.version === 0 ? { ...known, before: record } : { ...known, after: record }

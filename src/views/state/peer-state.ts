@@ -120,7 +120,7 @@ export function changeOfPeer(peer: PeerState, record: RunRecord): Partial<PeerSt
         heardMs: Date.parse(record.time),
         version: record.version,
         step: record.step,
-        // Between rounds, the latest one is shown. A peer that trains apart is assigned nothing.
+        // Between rounds, the latest one is shown. A peer that trains without a leader is assigned nothing.
         assigned: record.phase === 'apart' ? null : record.steps || peer.assigned,
         ...measured(record.speed),
         bytesSent: record.bytesSent,

@@ -77,7 +77,7 @@ export interface SwarmState {
   readonly checkpoint: string | null
   /** The best version on this machine's disk. */
   readonly best: RecordOf<'best'> | null
-  /** By the name of each home on this machine, or by '' for a common dataset. */
+  /** By the name of each site on this machine, or by '' for a common dataset. */
   readonly neverTrained: Readonly<Record<string, NeverTrained>>
   readonly answers: Answers
   readonly sample: RecordOf<'sample'> | null

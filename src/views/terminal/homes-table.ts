@@ -1,4 +1,4 @@
-// The homes of a private run as a table.
+// The sites of a federated run as a table.
 import type { HomeRow } from '../../protocol/core/messages.js'
 import { clean, cut } from '../format/format.js'
 import { homeColumns, remarkOn } from '../format/homes-text.js'
@@ -12,6 +12,6 @@ const columns: readonly Column<HomeRow>[] = [
   { title: '', align: 'left', spare: 1, text: remarkOn },
 ]
 
-/** Begins with the header; empty if there are no homes. */
+/** Begins with the header; empty if there are no sites. */
 export const homeLines = (homes: readonly HomeRow[], width: number): string[] =>
   homes.length === 0 ? [] : tableLines(homes, columns, width)

@@ -234,7 +234,11 @@ const html = (style: string, script: string): string => `<!doctype html>
 </html>
 `
 
-/** @throws UserError if the page was not built */
+/**
+ * The live page as one compressed response, with styles and script.
+ *
+ * @throws UserError if the page was not built
+ */
 function pageFile(folder = fileURLToPath(new URL('dist/page', packageRoot))): PageFile {
   const built = (name: string): string => {
     const path = join(folder, name)

@@ -5,7 +5,7 @@ import { bytesPerSecond, withPeers } from './network-peers.js'
 import { type NetworkRow, networkRow } from './network-row.js'
 
 /**
- * A slow line, and one on which a single chunk takes a second. The latter is measured for at most a minute.
+ * A slow link, and one on which a single chunk takes a second. The latter is measured for at most a minute.
  */
 const lines = [
   { megabits: 10, mostMinutes: Number.POSITIVE_INFINITY },

@@ -12,7 +12,8 @@ export function peersChart({ rows, loss: target }: PeersResult): Chart {
   const values = linesOf(rows).flatMap((line) =>
     names.flatMap((name) =>
       curveOf(roundsOf(rows, name, line), target).map(([seconds, loss]) => ({
-        ...{ seconds, loss },
+        seconds,
+        loss,
         panel: lines[line].title,
         contestant: contestantTitles[name],
       })),
@@ -37,7 +38,9 @@ export function peersChart({ rows, loss: target }: PeersResult): Chart {
       encoding: {
         x: { field: 'seconds', type: 'quantitative', axis: { tickCount: 5 } },
         y: {
-          ...{ field: 'loss', type: 'quantitative', title: 'validation loss, nats per byte' },
+          field: 'loss',
+          type: 'quantitative',
+          title: 'validation loss, nats per byte',
           scale: { domain: [target, target + SHOWN_NATS], nice: false },
           axis: { tickCount: 5 },
         },

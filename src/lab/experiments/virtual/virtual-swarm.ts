@@ -27,7 +27,7 @@ import { recordOf, timeAt } from './virtual-records.js'
 export interface VirtualSwarm {
   readonly figures: SwarmFigures & Pick<RunFigures, 'model' | 'heldOutBatches'>
   readonly task: SimulatedTask
-  /** In a private run, one for each peer of the file. */
+  /** In a federated run, one for each peer of the file. */
   readonly homes?: readonly Device['home'][]
   readonly record: (record: EventRecord) => void
   readonly clock: VirtualClock

@@ -46,7 +46,7 @@ export async function textFor(source: Source, isShared: boolean): Promise<TabTex
   const { genesis } = source
   if (isByShards(genesis, isShared)) {
     const text = textByShards(source)
-    // The speed is measured on the first shard. Zeros do for plain text, but they are no conversations.
+    // The speed is measured on the first shard. Zeros can stand in for plain text, but not for conversations.
     if (genesis.data.packing !== undefined) await text.ensureShard(0, [])
     return text
   }
@@ -93,7 +93,7 @@ function textByShards({ mesh, member, genesis }: Source): TabText {
     const bytes = await mesh.fetch({ kind: 'corpus' }, donors, hash(content), { atMost: all * each, only })
     train.set(tokensIn(isWide, bytes.slice(from, only.to).buffer), start)
   }
-  // A tab never validates, so it needs no held-out text.
+  // A tab never validates, so it needs no validation set.
   const heldOut = tokensFrom(isWide, [])
   return { tokens: { train, heldOut, vocabulary, packing }, ensureShard: oncePerShard(ensureShard) }
 }

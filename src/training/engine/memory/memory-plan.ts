@@ -41,7 +41,7 @@ export async function planMemory(
 }
 
 /**
- * The fastest plan that fits, or else the smallest. Micro-batches cost little time, and computing activations twice
+ * The fastest plan that fits, or else the smallest. Micro-batches cost little time, and activation checkpointing
  * about a third more.
  *
  * @param footprints of the ways to train, the fastest first
@@ -63,7 +63,7 @@ export async function bestPlan(
   return tooLarge.reduce((least, plan) => (plan.total < least.total ? plan : least))
 }
 
-/** All that is left to a peer which has joined a run, and cannot get more memory. */
+/** The only remedy for a peer that has joined a run and cannot get more memory. */
 export const OTHER_MACHINE = 'join from a machine with more memory'
 
 /** @param limit the user's, and what the peer needs of it beside training; unset if the free memory is what is short */

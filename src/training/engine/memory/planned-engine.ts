@@ -1,4 +1,4 @@
-// Makes an engine train within the memory that there is, and with less if that runs out all the same.
+// Fits an engine's training into the available memory, and falls back to a smaller plan if it still runs out.
 import { sum } from '../../../base/statistics.js'
 import type { Beside, MemoryPlan, TrainerSetup } from '../../../protocol/ports/trainer.js'
 import type { Architecture } from '../../model/architecture.js'
@@ -32,7 +32,7 @@ export async function planned(
   const { free, budget, isShared } = roomFor(first, needs.device, isBaseLoaded ? base : 0, machine)
   const beside = isShared ? { ...needs.beside } : {}
   const reserved = sum(Object.values(beside))
-  // Computing activations twice is too slow to choose on a guess.
+  // Activation checkpointing is too slow to turn on when the available memory is only a guess.
   const isGuessed = free === null && needs.maxMemory === undefined
   const plan = await bestPlan(
     isGuessed ? footprints.slice(0, 1) : footprints,
@@ -55,7 +55,7 @@ export async function planned(
 
 const outOfMemory = [
   /out.?of.?(device.?|host.?)?memory|failed to allocate|alloc_failed|bad.alloc|\bOOM\b/i,
-  // WebGPU reports only the consequences of a buffer that it could not have.
+  // WebGPU does not report a failed allocation, only the errors that follow from it.
   /\[Invalid Buffer|\[Device\] is lost|Too many storage buffers|Failed to create GPU buffer/,
 ]
 

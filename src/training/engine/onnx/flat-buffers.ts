@@ -107,7 +107,7 @@ export class FlatBuffers {
   }
 }
 
-/** The offsets at which memories begin and end. @param capacity parameters in one */
+/** The offsets at which memories begin and end. @param capacity parameters per memory */
 function bordersOf({ tensors, size: all }: Layout, capacity: number): number[] {
   const borders = [0]
   for (const { name, offset, size } of tensors) {

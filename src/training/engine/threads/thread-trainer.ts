@@ -247,7 +247,7 @@ async function passed(vector: Vector, transfer: ArrayBuffer[]): Promise<Passed> 
   return copy
 }
 
-/** Memory shared by both threads and reused by successive calls. */
+/** Memory shared by both threads. Successive calls reuse it, because the garbage collector would free it late. */
 class SharedMemory {
   #memory: Float32Array = new Float32Array()
 

@@ -46,7 +46,7 @@ export function baseLayout(decoder: Decoder, baseBits: BaseBits): readonly BaseT
     })
 }
 
-/** Embeddings and head suffer most from rounding, and vectors take no room. */
+/** Embeddings and head suffer most from quantization, and vectors are too small to matter. */
 function bitsOf(counterpart: Counterpart, baseBits: BaseBits): StoredTensor['bits'] {
   const { shape } = counterpart
   if (shape.length === 1) return 32
@@ -61,7 +61,7 @@ export function baseBytes(layout: readonly StoredTensor[]): number {
 export const scalesOf = (tensor: StoredTensor): number =>
   tensor.scalesAt ?? tensor.offset + valueBytes(tensor)
 
-/** A matrix as ranges of rows with at most about so many values, and of equal size as far as possible. */
+/** A matrix as ranges of rows with at most about `maxValues` values, and of equal size as far as possible. */
 export function rowParts(tensor: StoredTensor, maxValues: number): readonly StoredTensor[] {
   const [rows, width] = tensor.shape
   return rowRanges(tensor, Math.ceil(rows / Math.ceil((rows * width) / maxValues)))

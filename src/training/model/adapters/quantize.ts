@@ -1,4 +1,4 @@
-// Rounds values to the bits of a base, and reads them back. The same values give the same bytes on every machine.
+// Quantizes and dequantizes the weights of a base model. The same values give the same bytes on every machine.
 import { narrowToHalf, widenHalf } from '../../../protocol/vectors/half.js'
 import { bytesUnder } from '../../../protocol/vectors/vector.js'
 import { BLOCK, type StoredTensor } from './base-layout.js'

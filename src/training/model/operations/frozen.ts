@@ -1,4 +1,4 @@
-// Matrices of a base. They stay in their file and in their own bits, and are widened anew for every product.
+// Matrices of a base model. They stay quantized in their file, and are converted to float32 for each multiplication.
 // Shapes: N rows, D width, V vocabulary.
 import { rowParts, type StoredTensor, scalesOf } from '../adapters/base-layout.js'
 import { tf } from '../tensorflow.js'

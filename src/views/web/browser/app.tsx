@@ -21,7 +21,7 @@ export function App({ feed }: { readonly feed: Feed }) {
   const { history, standings } = feed
   const { state, leaders, ledger, events, digests } = history
   const { config, answers, sample, isLedElsewhere, voters, clusters } = state
-  // What a model writes would quote the texts of a private run.
+  // What a model writes would quote the data of a federated run.
   const writes = config?.data.at !== 'home' && !kindsWithoutText.includes(config?.model.kind ?? 'gpt')
   return (
     <>

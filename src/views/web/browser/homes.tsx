@@ -1,4 +1,4 @@
-// The homes of a private run: how much of the training each has had, and what the model has gained for it.
+// The sites of a federated run: how much of the training each has had, and what the model has gained for it.
 import { awaitedText, homeColumns, remarkOn } from '../../format/homes-text.js'
 import type { SwarmState } from '../../state/swarm-state.js'
 import { Scroll } from './scroll.js'

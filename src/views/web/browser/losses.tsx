@@ -1,4 +1,4 @@
-// Plots training and held-out loss, over time or over local steps.
+// Plots training and validation loss, over time or over local steps.
 import { useEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
 import { count, duration, loss, lossUnit } from '../../format/numbers.js'
