@@ -39,6 +39,7 @@ const FEW_STREAMS = { maxInboundStreams: 8, runOnLimitedConnection: true } as co
 const FLUSH_MS = 500
 /** How long libp2p may take to stop. Anything still open is closed when the process exits. */
 const STOP_MS = 600
+const TICK_MS = 10
 
 const NO_CAPS: Caps = { uploadBytesPerSecond: null, downloadBytesPerSecond: null }
 
@@ -299,12 +300,15 @@ export class Network {
   }
 }
 
-/** Waits for a promise, up to a time limit. */
+/** Waits for a promise, up to a time limit. It counts ticks, so that a stall of this process does not use up the limit. */
 async function within(ms: number, done: Promise<unknown>): Promise<void> {
   let timer: NodeJS.Timeout | undefined
   const timeout = new Promise<void>((resolve) => {
-    timer = setTimeout(resolve, ms)
+    let ticks = ms / TICK_MS
+    timer = setInterval(() => {
+      if (--ticks <= 0) resolve()
+    }, TICK_MS)
   })
   await Promise.race([done.catch(() => {}), timeout])
-  clearTimeout(timer)
+  clearInterval(timer)
 }

@@ -22,15 +22,20 @@ describe('Closing a peer', () => {
   })
   afterEach(closeAll)
 
-  it('sends queued messages first', async () => {
-    const [a, b] = await Promise.all([startPeer(), startPeer()])
-    await join(a, b)
-    for (let from = 0; from < 200; from++) a.mesh.send(b.mesh.self, numbered(from))
-    a.mesh.send(b.mesh.self, { type: 'leave', reason: 'done' })
-    await a.mesh.close()
-    await b.heard('message', ({ message }) => message.type === 'leave')
-    await b.heard('disconnected')
-  })
+  for (const stallMs of [0, 700])
+    it(`sends queued messages first, with its process stalled for ${stallMs} ms`, async () => {
+      const [a, b] = await Promise.all([startPeer(), startPeer()])
+      await join(a, b)
+      for (let from = 0; from < 200; from++) a.mesh.send(b.mesh.self, numbered(from))
+      a.mesh.send(b.mesh.self, { type: 'leave', reason: 'done' })
+      const closing = a.mesh.close()
+      // Blocks the event loop, as a busy machine does.
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, stallMs)
+      await closing
+      await b.heard('message', ({ message }) => message.type === 'leave')
+      await b.heard('disconnected')
+      assert.equal(b.told.filter(({ what }) => what === 'message').length, 201)
+    })
 
   it('causes no uncaught errors during transfers and gossip in both directions, whichever peer closes first', async () => {
     for (const closer of [0, 1]) {
