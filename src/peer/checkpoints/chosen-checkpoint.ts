@@ -1,4 +1,5 @@
 // Which of a run's checkpoints a command uses.
+import { basename } from 'node:path'
 import { UserError } from '../../base/user-error.js'
 import { listVersions } from '../store/versioned-files.js'
 import { type BestCheckpoint, markedBest } from './best-checkpoint.js'
@@ -24,7 +25,9 @@ export async function chooseCheckpoint(
 ): Promise<ChosenCheckpoint | null> {
   const latest = await latestCheckpoint(folder)
   if (latest === null) return null
-  if (choice === 'last') return { path: latest, note: null }
+  const isVersion = !basename(latest).startsWith('apart-')
+  const last = { path: latest, note: isVersion ? null : `Using ${latest}, which ${unvalidated}.` }
+  if (choice === 'last') return last
   const files = await listVersions(folder)
   const best = typeof choice === 'number' ? null : await markedBest(folder)
   const file = files.find(({ version }) => version === (best?.version ?? choice))
@@ -39,13 +42,17 @@ export async function chooseCheckpoint(
       `give --checkpoint one of: ${others}`,
     )
   }
-  // What a peer has trained without a leader was never validated, and goes beyond every version.
-  const isApart = !files.some(({ path }) => path === latest)
-  if (choice === undefined && (best?.isResult !== true || isApart)) return { path: latest, note: null }
-  if (file !== undefined) return { path: file.path, note: best && noteOn(best, files[0].version) }
-  const note = `Using version ${files[0].version}, the newest: this machine does not have version ${best?.version}, the best.`
-  return { path: latest, note }
+  const newest = files.at(0)
+  if (newest === undefined || (choice === undefined && best?.isResult !== true)) return last
+  if (best === null) return { path: (file ?? newest).path, note: null }
+  const why = file
+    ? noteOn(best, newest.version)
+    : `Using version ${newest.version}, the newest: this machine does not have version ${best.version}, the best.`
+  const more = isVersion ? '' : ` A newer checkpoint ${unvalidated}: ${latest}`
+  return { path: (file ?? newest).path, note: why + more }
 }
+
+const unvalidated = 'was trained without a leader and has not been validated'
 
 function noteOn({ version, loss, firstLoss }: BestCheckpoint, newest: number): string {
   const other = version === newest ? '' : `; the newest is version ${newest}`

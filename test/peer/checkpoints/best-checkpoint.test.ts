@@ -1,6 +1,8 @@
 // The best version on disk: kept through pruning and restarts, written once, and chosen by commands.
+
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { copyOf } from '../../../src/base/vectors.js'
@@ -148,10 +150,33 @@ describe('The checkpoint of the best version', () => {
     assert.equal((await chooseCheckpoint(folder, 'best'))?.path, versionPath(folder, 2))
   })
 
-  it('does not hide what a peer has trained without a leader since', async () => {
-    await risen()
-    await saveApart(folder, 'wren', thetaOf(0), layout, { ...described, version: 9, loss: null })
-    assert.match((await chooseCheckpoint(folder))?.path ?? '', /apart-wren/)
+  describe('beside a newer checkpoint that was trained without a leader', () => {
+    async function chosen(choice?: 'last') {
+      await saveApart(folder, 'wren', thetaOf(0), layout, { ...described, version: 9, loss: null })
+      const { path, note } = (await chooseCheckpoint(folder, choice)) ?? assert.fail()
+      assert.match(note ?? '', /without a leader and has not been validated/)
+      assert.match(note ?? '', /apart-wren/)
+      return path
+    }
+
+    it('is still what a fine-tune uses, unless the last one is asked for', async () => {
+      await risen()
+      assert.equal(await chosen(), versionPath(folder, 2))
+      assert.match(await chosen('last'), /apart-wren/)
+    })
+
+    it('gives way to the newest version if it is missing, and to that checkpoint only if there is none', async () => {
+      await risen()
+      await rm(versionPath(folder, 2))
+      assert.equal(await chosen(), versionPath(folder, 9))
+      await rm(versionPath(folder, 9))
+      assert.match(await chosen(), /apart-wren/)
+    })
+
+    it('is not what other runs use', async () => {
+      await risen(false)
+      assert.match(await chosen(), /apart-wren/)
+    })
   })
 
   it('is said to be no gain if the initial model was as good', async () => {
