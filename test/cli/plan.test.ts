@@ -1,7 +1,9 @@
 // `skein plan` with small swarm files.
+
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { parseSwarmFile } from '../../src/protocol/swarmfile/parse.js'
 import { answer } from './answers.js'
 import { Workplace } from './processes.js'
 
@@ -74,6 +76,24 @@ describe('skein plan', () => {
     assert.ok(Number(chosen) > 30 && Math.abs(Number(taken) / Number(chosen) - 1) < 0.2, stdout)
     assert.doesNotMatch(stdout, /hierarchical|run\.localSteps/)
   })
+
+  const cases: [what: string, set: string[], shown: RegExp][] = [
+    [
+      'single gradients',
+      ['run.inner.method=gradient', 'run.localSteps=1', 'devices.secondsPerStep=[10]'],
+      /localSteps=1 .*With single gradients, probing for faulty workers is off/s,
+    ],
+    ['training without a leader', ['run.apart=train'], /^(?!.*hierarchical)/s],
+    ['a limit in steps', ['devices.count=4', 'links.0.latencyMs=100'], /run\.stop=\{minutes: \d+\}/],
+  ]
+  for (const [what, own, shown] of cases)
+    it(`recommends settings that combine with ${what}`, async () => {
+      const set = ['run.recipe=null', ...own]
+      const { stdout } = await answer(['plan', 'recipe.yaml', ...set.flatMap((one) => ['--set', one])], place)
+      assert.match(stdout, shown)
+      const [, best] = /\nbest: --set (.*)/.exec(stdout) ?? assert.fail(stdout)
+      parseSwarmFile(recipe, 'recipe.yaml', [...set, ...best.replace(/['"]/g, '').split(' --set ')])
+    })
 
   it('recommends nothing if the links are too slow, and says what rate would be enough', async () => {
     const { code, stdout } = await answer(['plan', 'slow.yaml'], place)

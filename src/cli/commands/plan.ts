@@ -8,6 +8,7 @@ import { readSwarmFile } from '../../peer/swarm-source.js'
 import { maxMembers } from '../../protocol/core/ledger/crowd.js'
 import { isChosen } from '../../protocol/recipe/choices.js'
 import { virtualChecks } from '../../protocol/swarmfile/checks/virtual-checks.js'
+import { allows, notices } from '../../protocol/swarmfile/combinations.js'
 import { type DataLayout, layoutAssignments } from '../../protocol/swarmfile/data-layout.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { bytes, count, duration, percent, several } from '../../views/format/format.js'
@@ -104,15 +105,16 @@ function planLines(
     `shortest rounds (H local steps) that keep the devices busy; the file has ${rounds}, ${compression.codec}, ${hierarchy === undefined ? 'flat' : 'hierarchical'}:`,
     ...tableLines(choices, columnsOf, columns),
     '',
-    ...(best === null ? tooSlowLines(needs, own) : bestLines(best, isOfRecipe)),
+    ...(best === null ? tooSlowLines(needs, own) : bestLines(best, file, isOfRecipe)),
+    ...notices(file.run),
     '',
     'assumed:',
     ...assumptions.map((assumption) => `- ${assumption}`),
   ]
 }
 
-const bestLines = (best: Choice, isOfRecipe: boolean): readonly string[] => [
-  `best: ${settingsOf(best, isOfRecipe).join(' ')}`,
+const bestLines = (best: Choice, file: SwarmFile, isOfRecipe: boolean): readonly string[] => [
+  `best: ${settingsOf(best, file, isOfRecipe).join(' ')}`,
   ...(isOfRecipe ? ['leave H to the recipe, which also weighs what longer rounds cost in loss'] : []),
   ...(best.isBusy ? [] : [idleNote(best)]),
 ]
@@ -187,12 +189,16 @@ const columnsOf: readonly Column<Choice>[] = [
 ]
 
 /** Arguments for `--set`. */
-function settingsOf({ layout, codec, localSteps }: Choice, isOfRecipe: boolean): readonly string[] {
+function settingsOf(best: Choice, { run }: SwarmFile, isOfRecipe: boolean): readonly string[] {
+  const { layout, codec, localSteps, forecast } = best
   const nested = layout === 'flat' ? 'null' : `{codec: ${codec}}`
   const settings = [
     ...(isOfRecipe ? [] : [`run.localSteps=${localSteps}`]),
     `run.compression.codec=${codec}`,
     `run.hierarchy=${nested}`,
   ]
+  // A hierarchy cannot count steps, tokens or epochs.
+  if (layout !== 'flat' && !allows(run, 'hierarchy'))
+    settings.push(`run.stop={minutes: ${Math.ceil(forecast.seconds / 60)}}`)
   return settings.map((setting) => `--set ${quoted(setting)}`)
 }

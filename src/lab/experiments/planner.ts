@@ -3,7 +3,7 @@
 
 import type { CodecName } from '../../base/codec-names.js'
 import { isChosen } from '../../protocol/recipe/choices.js'
-import { allows } from '../../protocol/swarmfile/combinations.js'
+import { allows, isSet } from '../../protocol/swarmfile/combinations.js'
 import { secondsPerStep } from '../../protocol/swarmfile/devices.js'
 import { hierarchySchema } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
@@ -86,7 +86,8 @@ export async function planRun(
   let looked = 0
   const find = async (variant: Variant, longest: number) => {
     const rateOf = (steps: number) => forecastLater(changed(file, variant, steps))
-    const choice = await shortestRounds(rateOf, own.tokens, variant, longest)
+    const range: [number, number] = isSet(file.run, 'gradient') ? [1, 1] : [leastSteps, longest]
+    const choice = await shortestRounds(rateOf, own.tokens, variant, range)
     progress(++looked / (layouts.length * codecs.length))
     return choice
   }
@@ -177,10 +178,10 @@ async function shortestRounds(
   rateOf: (localSteps: number) => Promise<Forecast>,
   tokens: number,
   variant: Variant,
-  longest: number,
+  [shortest, longest]: readonly [number, number],
 ): Promise<Choice> {
   let shorter: Choice | null = null
-  for (let localSteps = leastSteps; localSteps <= longest; ) {
+  for (let localSteps = shortest; localSteps <= longest; ) {
     const rate = await rateOf(localSteps)
     const isBusy = rate.utilisation >= busy
     const isTogether = rate.exchange !== null && rate.exchange <= 1
