@@ -8,6 +8,7 @@ import type { Trainer } from '../protocol/ports/trainer.js'
 import type { HomeText } from '../protocol/recipe/site-shares.js'
 import { notices } from '../protocol/swarmfile/combinations.js'
 import { hasHeldOut } from '../protocol/swarmfile/data-schema.js'
+import { withValues } from '../protocol/swarmfile/fitted.js'
 import { textLengthOf } from '../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../protocol/swarmfile/private.js'
 import { validatesBetweenRounds } from '../training/engine/names.js'
@@ -264,9 +265,10 @@ export class PeerNode {
       program: programVersion(),
     })
     const workerTicket = this.parts.membership?.invitationOf(mesh.self)?.limits?.role === 'worker'
+    const asked = withValues(config, effectiveGenesis.written)
     // The peers of a swarm file share a terminal, so only the first one says it.
     if ((options.swarm?.peers[0].name ?? options.name) === options.name || !trains)
-      notices(config, { tabs: options.link, holders: !trains, workerTicket }).forEach(warn)
+      notices(asked, { tabs: options.link, holders: !trains, workerTicket }).forEach(warn)
     if (options.resume && trains) await this.#apart.restore()
     const speed = trains ? await calibrate(this.parts, trainer, stop) : null
     if (trains) {

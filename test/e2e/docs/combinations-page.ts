@@ -72,6 +72,8 @@ ${table(['feature', 'needs', 'because'], rowsOf('needs'))}
 
 ${table(['with', 'this is off', 'because'], rowsOf('disables'))}
 
+\`skein lab\` keeps no best version in virtual time either.
+
 ## Reduced
 
 ${table(['with', 'this is reduced', 'how'], rowsOf('reduces'))}

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { keysOf } from '../../../src/base/records.js'
+import { scenarioOf } from '../../../src/lab/simulator/storms/scenario.js'
 import { readSwarmFile } from '../../../src/peer/swarm-source.js'
 import { isSet, notices, refusals } from '../../../src/protocol/swarmfile/combinations.js'
 import { SwarmDocument } from '../../../src/protocol/swarmfile/document.js'
@@ -40,6 +41,11 @@ describe('The table of features', () => {
         const set = [one, other].map(setting)
         assert.deepEqual(remediesFor([...set, ...remediesFor(set)]), [], set.join(' '))
       }
+  })
+
+  it('is obeyed by storms, whose toy task stands in for adapters', () => {
+    for (let seed = 1; seed <= 1_000; seed++)
+      assert.deepEqual(refusals({ ...scenarioOf(seed).run, adapter: {} }), [], `seed ${seed}`)
   })
 
   it('reads a file whose values have the wrong types', () => {

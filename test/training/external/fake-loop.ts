@@ -8,6 +8,8 @@ export interface Behaviour {
   readonly shape?: readonly number[]
   readonly protocol?: number
   readonly steps?: number
+  /** Each step moves its parameters by up to this much instead, so that it never converges. */
+  readonly drift?: number
   /** Its loop ends after so many steps. */
   readonly endsAfter?: number
   /** It dies in this step, unless the file `once` exists, which it creates then. */
@@ -59,6 +61,8 @@ function step(share: number): object {
     process.exit(1)
   }
   const loss = 2 - theta[0]
-  theta = theta.map((value) => (value + 1) / 2)
+  theta = theta.map((value, i) =>
+    own.drift === undefined ? (value + 1) / 2 : value + own.drift * Math.sin(i),
+  )
   return own.isSilent ? {} : { loss, ...(progress.length === 3 && { validationLoss: 0.25 }) }
 }

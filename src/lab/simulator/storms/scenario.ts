@@ -52,9 +52,12 @@ export function scenarioOf(seed: number): Scenario {
   const count = dice.whole(5, 9)
   const devices = Array.from({ length: count }, (_, i) => deviceOf(dice, i, clusters))
   const joinsAt = new Map(devices.map(({ name }, i) => [name, i === 0 ? 0 : arrivalMs(dice)]))
+  const { run, ...sites } = withHomes(runOf(dice, seed), devices)
+  if (!allows(run, 'downlink')) delete run.compression.downlink
   return {
     seed,
-    ...withHomes(runOf(dice, seed), devices),
+    run,
+    ...sites,
     joinsAt,
     network: networkOf(dice),
     faults: dice.whole(5, 9),
