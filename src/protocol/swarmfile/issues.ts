@@ -9,6 +9,12 @@ export interface Problem {
   readonly text: string
 }
 
+/** A problem whose message begins with its key, such as `peers.0.name`. */
+export const about = (key: string, rest: string): Problem => ({
+  path: key.split('.').map((part) => (/^\d+$/.test(part) ? Number(part) : part)),
+  text: `${key} ${rest}`,
+})
+
 /** One problem for each wrong key or value in an issue. */
 export function problemsOf(issue: z.core.$ZodIssue): readonly Problem[] {
   const path = issue.path.map((key) => (typeof key === 'symbol' ? String(key) : key))

@@ -3,7 +3,7 @@
 import { outerOptimizer, outerOptimizerNames } from '../../outer/optimizer.js'
 import { refusals } from '../combinations.js'
 import { gptPresets } from '../gpt-presets.js'
-import type { Problem } from '../issues.js'
+import { about, type Problem } from '../issues.js'
 import { unfittingHeads } from '../llama-presets.js'
 import { type ModelChoice, modelSchema, presetNames } from '../model-schema.js'
 import { nearest } from '../nearest.js'
@@ -14,36 +14,28 @@ import { group, isText, list, type Unvalidated } from '../unvalidated.js'
 /** The settings of a run whose file sets none. */
 export const defaults = runSchema.parse({})
 
-export const runChecks = (file: Unvalidated): readonly Problem[] => [
-  ...refusals(group(file.run)),
-  ...[model, unevenHeads, outer, compression, gradients, onlyIfPrivate, stopRule].flatMap((check) =>
-    check(file),
-  ),
-]
+const combinations = (file: Unvalidated) => refusals(group(file.run))
+export const runChecks = [combinations, model, unevenHeads, outer, compression, gradients, sites, stopRule]
 
 /** Each kind of model has its own presets and sizes. */
-function model(file: Unvalidated): readonly Problem[] {
+function* model(file: Unvalidated): Iterable<Problem> {
   const choice = group(group(file.run).model)
   const { kind = defaults.model.kind, preset = defaults.model.preset } = choice
-  if (!isText(kind) || !isKind(kind)) return []
+  if (!isText(kind) || !isKind(kind)) return
   const ownPresets: readonly string[] = presetNames[kind]
-  const isOfOtherKind = isText(preset) && !ownPresets.includes(preset) && allPresets.includes(preset)
-  const inapplicable = Object.keys(choice).filter((key) => kindsWith[key]?.includes(kind) === false)
-  const problems: Problem[] = inapplicable.map((key) => ({
-    path: ['run', 'model', key],
-    text: `run.model.${key} does not apply to run.model.kind: ${kind}; remove it`,
-  }))
-  if (isOfOtherKind)
-    problems.unshift({
-      path: ['run', 'model', 'preset'],
-      text: `run.model.preset ${preset} is not available for run.model.kind: ${kind}; choose one of ${ownPresets.join(', ')}`,
-    })
   if (kind === 'own' && choice.module === undefined)
-    problems.unshift({
+    yield {
       path: ['run', 'model'],
       text: 'run.model.kind: own also needs run.model.module, the JavaScript file that defines the model',
-    })
-  return problems
+    }
+  if (isText(preset) && !ownPresets.includes(preset) && allPresets.includes(preset))
+    yield about(
+      'run.model.preset',
+      `${preset} is not available for run.model.kind: ${kind}; choose one of ${ownPresets.join(', ')}`,
+    )
+  for (const key of Object.keys(choice))
+    if (Object.hasOwn(kindsWith, key) && !kindsWith[key].includes(kind))
+      yield about(`run.model.${key}`, `does not apply to run.model.kind: ${kind}; remove it`)
 }
 
 const isKind = (kind: string): kind is keyof typeof presetNames => Object.hasOwn(presetNames, kind)
@@ -127,38 +119,29 @@ function compression(file: Unvalidated): readonly Problem[] {
   return [{ path: ['run', 'compression', 'density'], text }]
 }
 
-function onlyIfPrivate(file: Unvalidated): readonly Problem[] {
+function* sites(file: Unvalidated): Iterable<Problem> {
   const data = group(group(file.run).data)
-  if (data.at === 'home') return []
-  return [
-    ...['shares', 'homeSteps', 'leastTokens'].filter((key) => key in data).map((key) => ['run', 'data', key]),
-    ...list(file.peers).flatMap((peer, at) => ('corpus' in group(peer) ? [['peers', at, 'corpus']] : [])),
-  ].map((path) => ({
-    path,
-    text: `${dotted(path)} only applies to a private run; add --private, or remove it`,
-  }))
+  if (data.at === 'home') return
+  const unused = 'only applies to a private run; add --private, or remove it'
+  for (const key of ['shares', 'homeSteps', 'leastTokens'])
+    if (data[key] !== undefined) yield about(`run.data.${key}`, unused)
+  for (const [at, peer] of list(file.peers).entries())
+    if (group(peer).corpus !== undefined) yield about(`peers.${at}.corpus`, unused)
 }
 
 /** Workers that send gradients do not update parameters themselves. */
-function gradients(file: Unvalidated): readonly Problem[] {
-  const run = group(file.run)
-  const inner = group(run.inner)
-  if (inner.method !== 'gradient') return []
-  const { localSteps = defaults.localSteps } = run
+function* gradients(file: Unvalidated): Iterable<Problem> {
+  const { inner, outer, localSteps = defaults.localSteps } = group(file.run)
+  if (group(inner).method !== 'gradient') return
   const because = 'run.inner.method: gradient sends the gradient of one batch'
-  const problems: Problem[] = []
-  const { learningRate } = group(run.outer)
+  const { learningRate } = group(outer)
   if (typeof learningRate === 'number')
-    problems.push({
-      path: ['run', 'outer', 'learningRate'],
-      text: `run.outer.learningRate is ${learningRate}, but ${because}, which the outer optimizer applies at the learning rate of run.inner; remove it`,
-    })
+    yield about(
+      'run.outer.learningRate',
+      `is ${learningRate}, but ${because}, which the outer optimizer applies at the learning rate of run.inner; remove it`,
+    )
   if (typeof localSteps === 'number' && localSteps !== 1)
-    problems.push({
-      path: ['run', 'localSteps'],
-      text: `run.localSteps is ${localSteps}, but ${because}; set it to 1`,
-    })
-  return problems
+    yield about('run.localSteps', `is ${localSteps}, but ${because}; set it to 1`)
 }
 
 function stopRule(file: Unvalidated): readonly Problem[] {
