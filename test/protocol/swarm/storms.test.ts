@@ -1,11 +1,7 @@
-// Swarms under faults, each drawn from its seed.
+// Single swarms under faults, each drawn from its seed. `storms.long.ts` runs thousands.
 import assert from 'node:assert/strict'
 import { replay } from '../../../src/lab/simulator/storms/replay.js'
 import { storm } from '../../../src/lab/simulator/storms/storm.js'
-import { describeStorms } from './many-storms.js'
-
-// One storm in several hundred contains these. Those of `storms.long.ts` have to contain them.
-describeStorms(1, 300, 1, ['deposed by a newer term', 'deposed as it votes no more'])
 
 describe('A storm', () => {
   it('is the same every time, to the last event', async () => {
