@@ -107,8 +107,11 @@ def train(model, optimizers, rates):
         for optimizer in optimizers:
             for group in optimizer.param_groups:
                 group["lr"] = rate
-            # Muon has no option for float32.
-            with mock.patch.object(torch, "bfloat16", torch.float32):
+            # Muon has no option for float32, and versions of PyTorch differ in how they convert.
+            with (
+                mock.patch.object(torch, "bfloat16", torch.float32),
+                mock.patch.object(torch.Tensor, "bfloat16", torch.Tensor.clone),
+            ):
                 optimizer.step()
         losses.append(loss.item())
     return losses
