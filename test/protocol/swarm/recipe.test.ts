@@ -26,6 +26,20 @@ describe('A run with a recipe', () => {
     )
   })
 
+  it('applies plain gradients at the scheduled inner learning rate', async () => {
+    const { swarm, entries } = withRecipe({
+      given: ['inner.learningRate', 'inner.method', 'localSteps'],
+      inner: { method: 'gradient', learningRate: 0.05, warmupSteps: 2 },
+      localSteps: 1,
+      stop: { versions: 30 },
+    })
+    await swarm.startAll().run()
+    const applied = entries('apply')
+    assert.equal(Math.max(...applied.map(({ learningRate = Infinity }) => learningRate)), 0.05)
+    assert.ok(applied.every(({ tuned, weight }) => tuned === undefined && weight === 1))
+    assert.equal(swarm.of('tuned')[0].outer, undefined)
+  })
+
   it('follows speeds that waver less and less often', async () => {
     const devices = equals(2).map((device, seed) => ({ ...device, jitter: { spread: 1, seed } }))
     const { swarm, entries } = withRecipe({ startPeers: 2, stop: { minutes: 2 } }, { devices })

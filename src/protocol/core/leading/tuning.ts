@@ -212,9 +212,10 @@ export function progressFor(
   return { progress: [after(before), after(before + span / tuning.localSteps)] }
 }
 
-/** The recipe knows delayed Nesterov on all parameters. Any other outer step is the user's. */
-export const tunesOuter = ({ recipe, outer, fragments }: RunConfig): boolean =>
+/** The recipe only tunes delayed Nesterov on whole pseudo-gradients. Plain gradients take the inner schedule's rate. */
+export const tunesOuter = ({ recipe, inner, outer, fragments }: RunConfig): boolean =>
   recipe !== undefined &&
+  inner.method !== 'gradient' &&
   outer.method === 'delayed-nesterov' &&
   outer.activation === 0 &&
   fragments === undefined
