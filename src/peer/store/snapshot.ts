@@ -3,7 +3,7 @@
 import { open } from 'node:fs/promises'
 import { hash } from '../../base/ids.js'
 import type { Vector } from '../../base/vectors.js'
-import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
+import { ledgerFromJson, ledgerToJson } from '../../protocol/core/ledger/stored.js'
 import type { Snapshot } from '../../protocol/outer/snapshot.js'
 import type { Fetched } from '../../protocol/ports/mesh.js'
 import { sweepTemporary } from './atomic.js'
@@ -131,7 +131,7 @@ function tensorsOf<Data extends Float32Array | Content>({
 
 function metadataOf({ ledger, outer, digest, stateDigest }: StorableSnapshot): Record<string, string> {
   return {
-    ledger: JSON.stringify(ledger),
+    ledger: ledgerToJson(ledger),
     version: String(ledger.version),
     index: String(ledger.index),
     phase: outer.phases.join(' '),
@@ -159,7 +159,7 @@ function snapshotFrom<Values extends Vector>({
   }
   const slots = [...tensors.keys()].filter((name) => name.startsWith(slotPrefix))
   return {
-    ledger: JSON.parse(text('ledger')) as LedgerState,
+    ledger: ledgerFromJson(text('ledger')),
     outer: {
       theta: vector(thetaName),
       slots: Object.fromEntries(slots.map((name) => [name.slice(slotPrefix.length), vector(name)])),

@@ -199,7 +199,7 @@ export const mutants: readonly Mutant[] = [
     rule: 'steps taken apart move the schedule on',
     seed: 2,
     file: 'ledger/apply-entry.js',
-    code: 'Math.floor((apart.steps * shard.size) / size)',
+    code: 'Math.floor((apart.steps * sizes[i]) / size)',
     instead: '0',
   },
   {
@@ -219,8 +219,8 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'what a home has not trained waits for that home',
     seed: 56,
-    file: 'ledger/apply-entry.js',
-    code: 'state.members[worker]?.home !== undefined',
+    file: 'ledger/ledger.js',
+    code: 'own.length > 0',
     instead: 'false',
   },
   {
@@ -241,7 +241,7 @@ export const mutants: readonly Mutant[] = [
     rule: 'a home that returns goes on where it was in its text',
     seed: 56,
     file: 'ledger/apply-entry.js',
-    code: 'admittedHome(entry.home, known?.home)',
-    instead: 'admittedHome(entry.home, undefined)',
+    code: '...known, size: home.tokens',
+    instead: 'size: home.tokens',
   },
 ]

@@ -91,9 +91,10 @@ export class WorkInvariants {
    * Every step of a shard up to the last assigned one has been trained (maybe apart), is being trained, or
    * waits to be assigned again.
    */
-  checkIntervals({ shards, members }: LedgerState): void {
-    const owned = Object.values(members).flatMap(({ id, home }) => (home ? [[id, home.shard] as const] : []))
-    for (const [shard, { reserved, returned }] of [...shards.entries(), ...owned]) {
+  checkIntervals({ shards }: LedgerState): void {
+    const common = shards.filter(({ owner }) => owner === undefined)
+    for (const [index, { owner, reserved, returned }] of shards.entries()) {
+      const shard = owner ?? index
       const steps = this.#stepsOf(shard)
       const waiting = new Set(this.#positionsIn(returned))
       let unassigned = 0
@@ -102,7 +103,7 @@ export class WorkInvariants {
           violated(`step ${step} of shard ${shard} is assigned and waiting at once`)
         if (!steps.has(step) && !waiting.has(step)) unassigned += this.unit
       }
-      const lost = unassigned - (typeof shard === 'number' ? this.#merges.stepsOn(shard, shards) : 0)
+      const lost = unassigned - (typeof shard === 'number' ? this.#merges.stepsOn(shard, common) : 0)
       if (lost !== 0) violated(`${lost} steps of shard ${shard} are lost`)
       for (const step of steps.keys())
         if (step >= reserved) violated(`step ${step} of shard ${shard} is not reserved`)

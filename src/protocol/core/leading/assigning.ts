@@ -30,6 +30,8 @@ import {
   openAssignmentsOf,
   presentMembers,
   presentWorkers,
+  type Shard,
+  shardsFor,
   standsBy,
 } from '../ledger/ledger.js'
 import type { Moved } from '../ledger/manifest.js'
@@ -263,7 +265,7 @@ function assign(
   const index = head.index + 1
   const { ahead, contributions } = head.members[worker]
   const begun = contributions % roundsInShard === 0 ? undefined : ahead?.shard
-  const shard = isPrivate(run) ? 0 : (begun ?? drawShard(head, run))
+  const shard = begun ?? drawShard(shardsFor(head, worker), run)
   const { window, fastest } = conditions
   const round = planRound(ctx, lead, worker, shard, conditions)
   const { failures } = head.members[worker]
@@ -322,7 +324,7 @@ function fragmentOf(
  * The random draw depends on the steps assigned so far and not on time, so that a single peer draws the same
  * shards for the same seed.
  */
-function drawShard({ shards }: LedgerState, { seed, data }: RunConfig): number {
+function drawShard(shards: readonly Shard[], { seed, data }: RunConfig): number {
   const sizes = shards.map(({ size }) => size)
   const consumed = shards.map((shard) => (data.sampling === 'size' ? 0 : consumedSteps(shard)))
   const reserved = sum(shards.map((shard) => shard.reserved))

@@ -17,7 +17,7 @@ import {
   nextIntervals,
   openAssignmentsOf,
   presentWorkers,
-  shardOf,
+  shardsFor,
 } from '../ledger/ledger.js'
 import { changeLead, type StepContext } from '../step-context.js'
 import { isAnyDue, roundUntil, runningCadence, waitMs } from './cadence.js'
@@ -102,7 +102,7 @@ export function planRound(
   const { localSteps, window, schedule } = conditions
   const member = head.members[worker]
   const text = member.home?.text
-  const shard = shardOf(head, { worker, shard: shardIndex })
+  const shard = shardsFor(head, worker)[shardIndex]
   const counted =
     conditions.ofHomes?.get(worker) ??
     Math.max(
@@ -143,7 +143,7 @@ export function planRound(
       ...(ahead > 0 && { ahead }),
       ...(timed !== null && { forMs: timed.forMs }),
       ...(hasWindows(pacingOf(run)) && (timed?.isDue ?? true) && { window }),
-      ...(text !== undefined && askForLoss(ctx, worker, head.version) && { validates: true }),
+      ...(askForLoss(ctx, worker, head.version) && { validates: true }),
     },
   }
 }

@@ -1,21 +1,31 @@
 // Applies ledger entries, one after the other, to the part of the outer state that is not a vector.
 
+import type { PeerId } from '../../../base/ids.js'
 import { without } from '../../../base/records.js'
 import { sum } from '../../../base/statistics.js'
 import { type Interval, intervalsOf, outside, unread } from '../../inner/round-plan.js'
+import type { HomeText } from '../../recipe/site-shares.js'
 import { bestAfter } from './best.js'
-import { type Assignment, changesTheta, type Entry, type EntryOf, type ValidateEntry } from './entries.js'
-import { admittedHome, areComparable, withHome, withHomeLosses, withHomeSteps } from './home-entries.js'
+import {
+  type ApplyEntry,
+  type Assignment,
+  changesTheta,
+  type Entry,
+  type EntryOf,
+  type HomeLoss,
+  type ValidateEntry,
+} from './entries.js'
 import {
   freeIntervals,
+  type HomeState,
   type LedgerState,
   type Member,
   type Settlement,
   type Shard,
-  shardOf,
+  shardsFor,
   type UpperPosition,
 } from './ledger.js'
-import { unionOfStints } from './stints.js'
+import { stepsBeyond, unionOfStints } from './stints.js'
 
 /** If calibrations differ by more than this factor, the engine or device has changed. Load has less effect. */
 const maxSpeedRatio = 2
@@ -129,7 +139,7 @@ function admit(state: LedgerState, entry: EntryOf<'admit'>): LedgerState {
   const changesReplicas = entry.replica || known?.replica === true
   const replicasAt = changesReplicas ? entry.index : state.replicasAt
   return withMember(
-    { ...state, replicasAt },
+    { ...withOwnShard(state, entry), replicasAt },
     {
       id: entry.peer,
       name: entry.name,
@@ -153,6 +163,14 @@ function admit(state: LedgerState, entry: EntryOf<'admit'>): LedgerState {
   )
 }
 
+/** A site's positions go on even if its dataset has changed, as a round may still be open. */
+function withOwnShard(state: LedgerState, { peer: owner, home }: EntryOf<'admit'>): LedgerState {
+  if (home === undefined) return state
+  const known = state.shards.find((shard) => shard.owner === owner)
+  const shard = { owner, reserved: 0, returned: [], ...known, size: home.tokens }
+  return known ? withShard(state, known, shard) : { ...state, shards: [...state.shards, shard] }
+}
+
 /** Whether a returning member's calibration differs so much that its measured speeds no longer apply. */
 function isOtherDevice({ rehearsed }: Member, speed: number | null): boolean {
   if (rehearsed === null || speed === null) return false
@@ -161,9 +179,9 @@ function isOtherDevice({ rehearsed }: Member, speed: number | null): boolean {
 
 function reserve(state: LedgerState, assignment: Assignment): LedgerState {
   if (assignment.steps === 0) return state
-  const shard = shardOf(state, assignment)
+  const shard = shardsFor(state, assignment.worker)[assignment.shard]
   const free = outside(freeIntervals(shard), intervalsOf(assignment))
-  return withShard(withoutAhead(state, assignment), assignment, {
+  return withShard(withoutAhead(state, assignment), shard, {
     ...shard,
     reserved: free[free.length - 1].position,
     returned: free.slice(0, -1),
@@ -234,13 +252,14 @@ function withMoved(state: LedgerState, { worker, moved }: EntryOf<'apply' | 'ref
     : { ...state, moved: [...(state.moved ?? []), { worker, ...moved }].slice(-movedKept) }
 }
 
-/** Steps taken apart move every shard along its schedule, or the learning rate would go back to where they began. */
+/** Steps taken without a leader move each common shard along its schedule, or the learning rate would go back to where they began. */
 function withMerged(state: LedgerState, { apart }: EntryOf<'apply'>): LedgerState {
   if (apart?.stints === undefined) return state
-  const size = sum(state.shards.map((shard) => shard.size))
-  const shards = state.shards.map((shard) => ({
+  const sizes = state.shards.map(({ size, owner }) => (owner === undefined ? size : 0))
+  const size = sum(sizes)
+  const shards = state.shards.map((shard, i) => ({
     ...shard,
-    reserved: shard.reserved + Math.floor((apart.steps * shard.size) / size),
+    reserved: shard.reserved + Math.floor((apart.steps * sizes[i]) / size),
   }))
   return { ...state, shards, merged: unionOfStints(state.merged ?? [], apart.stints) }
 }
@@ -294,8 +313,8 @@ function settle(
 function giveBack(state: LedgerState, assignment: Assignment, taken: number): LedgerState {
   const left = unread(assignment, taken)
   if (left.length === 0) return state
-  const shard = shardOf(state, assignment)
-  return withShard(state, assignment, mergeAdjacent({ ...shard, returned: [...shard.returned, ...left] }))
+  const shard = shardsFor(state, assignment.worker)[assignment.shard]
+  return withShard(state, shard, mergeAdjacent({ ...shard, returned: [...shard.returned, ...left] }))
 }
 
 /**
@@ -319,7 +338,45 @@ function withMember(state: LedgerState, member: Member): LedgerState {
   return { ...state, members: { ...state.members, [member.id]: member } }
 }
 
-function withShard(state: LedgerState, { worker, shard: index }: Assignment, shard: Shard): LedgerState {
-  if (state.members[worker]?.home !== undefined) return withHome(state, worker, () => ({ shard }))
-  return { ...state, shards: state.shards.map((old, i) => (i === index ? shard : old)) }
+function withShard(state: LedgerState, before: Shard, after: Shard): LedgerState {
+  return { ...state, shards: state.shards.map((shard) => (shard === before ? after : shard)) }
+}
+
+/** The epochs of a changed dataset count from zero again. */
+const admittedHome = (text: HomeText, known: HomeState | undefined): HomeState =>
+  known?.text.revision === text.revision ? { ...known, text } : { text, steps: 0 }
+
+function withHome(
+  state: LedgerState,
+  peer: PeerId,
+  change: (home: HomeState) => Partial<HomeState>,
+): LedgerState {
+  const member = state.members[peer]
+  if (member?.home === undefined) return state
+  return withMember(state, { ...member, home: { ...member.home, ...change(member.home) } })
+}
+
+/** A merge brings steps of every home in its branch. */
+function withHomeSteps(state: LedgerState, { worker, steps, apart }: ApplyEntry): LedgerState {
+  const merged = (apart?.stints ?? []).map((stint) => ({
+    ...stint,
+    steps: stepsBeyond([stint], state.merged),
+  }))
+  return [{ peer: worker, steps }, ...merged].reduce(
+    (before, added) => withHome(before, added.peer, (home) => ({ steps: home.steps + added.steps })),
+    state,
+  )
+}
+
+const withHomeLosses = (state: LedgerState, losses: readonly HomeLoss[] = []): LedgerState =>
+  losses.reduce(
+    (before, { peer, loss, first }) =>
+      withHome(before, peer, ({ firstLoss = first }) => ({ firstLoss, loss })),
+    state,
+  )
+
+/** Whether two means are over the same texts, and so can be compared. */
+function areComparable(one: readonly HomeLoss[] = [], other: readonly HomeLoss[] = []): boolean {
+  const textsOf = (losses: readonly HomeLoss[]) => losses.map(({ peer, revision }) => [peer, revision]).sort()
+  return String(textsOf(one)) === String(textsOf(other))
 }

@@ -28,7 +28,7 @@ export interface Assignment {
   readonly broadcast?: Broadcast
   /** Set if such workers are to get the version from each other, as there are too many for the leader's line. */
   readonly inCrowd?: true
-  /** In a private run always 0, the worker's own text. */
+  /** Its index among the shards that the worker trains on. */
   readonly shard: number
   /** Local steps reserved on this shard before this round, which give the position in data and schedule. */
   readonly position: number

@@ -46,8 +46,6 @@ export interface Member {
 }
 
 export interface HomeState extends Home {
-  /** The text, as a shard that only its owner trains on. Lost intervals wait for it. */
-  readonly shard: Shard
   /** The first and the latest held-out loss on it. */
   readonly firstLoss?: number
   readonly loss?: number
@@ -61,6 +59,8 @@ export interface Settlement {
 }
 
 export interface Shard {
+  /** Set for a private dataset. Only this member trains on it, so its lost intervals wait for that member. */
+  readonly owner?: PeerId
   /** Number of sequences, |D_i| of Eq. 2. */
   readonly size: number
   /** Local steps assigned from the shard's start. n_i is this minus returned steps, times the batch size. */
@@ -206,9 +206,11 @@ const mostStepsOf = memoized((members: LedgerState['members']) =>
   Object.values(members).reduce((most, { steps }) => Math.max(most, steps), 0),
 )
 
-/** The data of a round. */
-export const shardOf = (state: LedgerState, { worker, shard }: Pick<Assignment, 'worker' | 'shard'>): Shard =>
-  state.members[worker]?.home?.shard ?? state.shards[shard]
+/** The shards that a worker trains on: its own if it has any, or else the common ones. Assignments count among these. */
+export function shardsFor({ shards }: LedgerState, worker: PeerId): readonly Shard[] {
+  const own = shards.filter(({ owner }) => owner === worker)
+  return own.length > 0 ? own : shards.filter(({ owner }) => owner === undefined)
+}
 
 /** The next interval of a shard. Intervals returned by lost workers come before new ones. */
 export function nextInterval(shard: Shard, steps: number): Interval {
