@@ -10,7 +10,7 @@ import { onEntries, onEntriesAppended, onHeartbeat, onRedirect, onWelcome } from
 import { isUnsettled, publish } from './following/offering.js'
 import { onBestNamed } from './following/saving-best.js'
 import { onSettled } from './following/worker.js'
-import { onHomesTable } from './homes/own-loss.js'
+import { onHomesTable } from './homes/table.js'
 import { onJoin } from './leading/admission.js'
 import { onGiveUp, onOffer } from './leading/arrivals.js'
 import {
@@ -25,9 +25,9 @@ import { advance, onLeave, onPulse } from './leading/leader.js'
 import { onAppended } from './leading/replication.js'
 import { onRevokeRequest } from './leading/revoking.js'
 import { onAskLimit } from './leading/stop.js'
-import { onRemoteValidation } from './leading/validator.js'
 import type { LeaderMessage, MemberMessage, Message } from './messages.js'
 import { change, emit, type StepContext } from './step-context.js'
+import { onRemoteValidation } from './validation/collecting.js'
 
 export function onMessage(ctx: StepContext, from: PeerId, message: Message): void {
   switch (message.type) {

@@ -2,10 +2,10 @@
 import type { PeerId, Version } from '../../base/ids.js'
 import { openBases } from '../outer/delay-compensation.js'
 import { isPrivate } from '../swarmfile/private.js'
-import { isDue } from './leading/validator.js'
 import { allVoters } from './ledger/configuration.js'
 import { presentReplicas } from './ledger/ledger.js'
 import type { PeerState, Replica } from './state.js'
+import { isDue } from './validation/measuring.js'
 
 export interface NeededVersions {
   theta(version: Version): boolean

@@ -46,7 +46,6 @@ import {
   onTrainingFailed,
   startIfHeld,
 } from './following/worker.js'
-import { validateFinal } from './homes/own-loss.js'
 import { onContribution, onOffer, onPullFailed, orderArrived } from './leading/arrivals.js'
 import { assignIfDue, onGatherOver, onGraceOver } from './leading/assigning.js'
 import { onBroadcastMade } from './leading/broadcasting.js'
@@ -62,7 +61,6 @@ import { advance, announceVersion, broadcastEntries } from './leading/leader.js'
 import { noteDurable } from './leading/replication.js'
 import { onRevokeRequested } from './leading/revoking.js'
 import { stopIfDue } from './leading/stop.js'
-import { onValidated, onValidationFailed, reportLatestLoss, validateIfDue } from './leading/validator.js'
 import { onProbed } from './leading/watching.js'
 import type { PeerSetup, PeerState } from './state.js'
 import { change, changeWorker, emit, report, type StepContext } from './step-context.js'
@@ -73,6 +71,7 @@ import {
   onUpperFinished,
   onUpperRound,
 } from './upper/rounds.js'
+import { onValidated, onValidationFailed, reportLatestLoss, validateIfDue } from './validation/measuring.js'
 
 export function createPeer(setup: PeerSetup): PeerState {
   const { held } = setup
@@ -289,7 +288,7 @@ function handle(ctx: StepContext, event: PeerEvent): void {
 
 /** The newest version has arrived, or cannot be fetched. */
 function finishIfReady(ctx: StepContext): void {
-  validateFinal(ctx)
+  validateIfDue(ctx)
   concludeIfReady(ctx)
   leaveIfFree(ctx)
 }

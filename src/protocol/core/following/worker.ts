@@ -14,13 +14,13 @@ import {
   turnRequest,
 } from '../apart/returning.js'
 import { pauseApart } from '../apart/training.js'
-import { validateIfAsked } from '../homes/own-loss.js'
 import type { Assignment, Entry, Verdict } from '../ledger/entries.js'
 import type { LedgerState } from '../ledger/ledger.js'
 import type { Measured } from '../ledger/manifest.js'
 import type { Manifest, Settled } from '../messages.js'
 import type { PeerState } from '../state.js'
 import { change, changeWorker, emit, refuse, report, type StepContext, toLeader } from '../step-context.js'
+import { validateIfDue } from '../validation/measuring.js'
 import { codecFor, measureTransfer } from './compressing.js'
 import { donorsOf, neighboursFor } from './donors.js'
 import {
@@ -216,7 +216,7 @@ function startRound(ctx: StepContext, assignment: Assignment, base: Version): vo
   if (self.home !== undefined && isTooShort(assignment, leastSteps(self.home, run)))
     return giveUp(ctx, assignment.id, 'the round has fewer tokens than run.data.leastTokens')
   emit(ctx, { type: 'train', assignment, base, without, codec: codecFor(ctx, assignment) })
-  validateIfAsked(ctx, assignment)
+  if (assignment.plan?.validates) validateIfDue(ctx, assignment.base)
 }
 
 function isTooShort(round: Assignment, least: number): boolean {

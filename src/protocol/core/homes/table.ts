@@ -5,12 +5,12 @@ import { pacingOf } from '../../recipe/pacing.js'
 import { neededSteps, usualHomeSteps } from '../../recipe/site-shares.js'
 import { isPrivate, maxHomes } from '../../swarmfile/private.js'
 import type { LeaderState } from '../leader-state.js'
+import { marginOf } from '../ledger/best.js'
 import { presentMembers } from '../ledger/ledger.js'
 import type { HomesTable } from '../messages.js'
 import type { PeerSetup } from '../state.js'
-import { changeLead, report, type StepContext, send } from '../step-context.js'
-import { latestLossOf } from './losses.js'
-import { onHomesTable } from './own-loss.js'
+import { change, changeLead, report, type StepContext, send } from '../step-context.js'
+import { latestLossOf } from '../validation/collecting.js'
 import { standingOf, unreachableSites } from './standing.js'
 
 function tableOf(lead: LeaderState, setup: PeerSetup): Pick<HomesTable, 'homes' | 'awaited'> {
@@ -69,4 +69,17 @@ export function warnOfSmallHomes(ctx: StepContext): void {
     const message = `${name} took only ${home.steps} steps, against ${most} of another home, so the model may not have learned its answers. A new fine-tune gives it more if you leave its end and its shares to skein; --set run.data.shares=equal does so at the cost of the larger homes.`
     report(ctx, { type: 'warning', message })
   }
+}
+
+export function onHomesTable(ctx: StepContext, { homes, awaited }: HomesTable): void {
+  const { setup, validation } = ctx.state
+  report(ctx, { type: 'homes', homes, awaited })
+  const { name, home } = setup.self
+  const { loss = null, before = null } = homes.findLast((row) => row.name === name) ?? {}
+  if (home === undefined || loss === null || before === null) return
+  const isWorse = loss > before + marginOf(before, home.examples)
+  change(ctx, { validation: { ...validation, isWorse } })
+  if (!isWorse || validation.isWorse === true) return
+  const message = `The common model is now worse on this home's held-out text than the one that it began with: a loss of ${loss.toFixed(3)} against ${before.toFixed(3)}. If that lasts, the other texts outweigh this one or contradict it, or it is being learned by heart. More text helps, or a run with --set run.data.shares=equal.`
+  report(ctx, { type: 'warning', message })
 }

@@ -8,7 +8,6 @@ import { announceFinalModel, awaitsFinalModel, hasNewestModel, isCluster } from 
 import { isJudging } from '../following/pulse.js'
 import { isSavingResult, saveResult } from '../following/saving-best.js'
 import { stopWork } from '../following/worker.js'
-import { finalToValidate } from '../homes/own-loss.js'
 import { tellHomes, warnOfSmallHomes } from '../homes/table.js'
 import type { LeaderState } from '../leader-state.js'
 import { presentMembers } from '../ledger/ledger.js'
@@ -24,10 +23,11 @@ import {
   type StepContext,
   send,
 } from '../step-context.js'
+import { enterMeanLoss, finalValidations } from '../validation/collecting.js'
+import { isValidator, latestLoss, validateIfDue, versionToValidate } from '../validation/measuring.js'
 import { propose } from './proposals.js'
 import { nameResult, warnOfRise } from './result.js'
 import { stopIfDue, tokensPerStepIn } from './stop.js'
-import { finalValidations, isValidator, latestLoss, validateHomes, validateIfDue } from './validator.js'
 
 type Ending = Pick<NonNullable<PeerState['finishing']>, 'reason' | 'ok'>
 
@@ -52,7 +52,7 @@ export function concludeIfReady(ctx: StepContext): void {
   const peers = remainingPeers(state.lead)
   // A validator sends its totals last, so by then the final loss has arrived, or it never will.
   const haveAll = peers.every((id) => finalStats[id] !== undefined)
-  validateHomes(ctx)
+  enterMeanLoss(ctx)
   if (haveAll || latestLoss(ctx.state)?.version === state.replica?.applied) chooseResult(ctx)
   if (!haveAll || isSavingResult(ctx.state)) return
   const best = ctx.state.lead?.named?.best.version
@@ -131,7 +131,7 @@ export function onFinishTimeout(ctx: StepContext): void {
   if (ctx.state.finishing === null || ctx.state.ended) return
   if (isComputingResult(ctx.state))
     return emit(ctx, { type: 'set-timer', name: 'farewell', afterMs: finalStatsMs })
-  validateHomes(ctx, true)
+  enterMeanLoss(ctx, true)
   if (ctx.state.lead !== null) chooseResult(ctx)
   if (awaitsResult(ctx)) return emit(ctx, { type: 'set-timer', name: 'farewell', afterMs: heartbeatMs })
   sendFinalStats(ctx)
@@ -187,15 +187,12 @@ function isSettled({ state }: StepContext): boolean {
   const { replica, validation, installing } = state
   if (validation.running !== null || installing || !hasNewestModel(state) || awaitsFinalModel(state))
     return false
-  if (isSavingResult(state) || finalToValidate(state) !== null) return false
+  if (isSavingResult(state)) return false
+  if (replica?.broken != null) return true
+  if (versionToValidate(state) !== null) return false
   if (replica === null) return true
-  if (replica.broken !== null) return true
   if (replica.ledger.finished === null || replica.applied < replica.ledger.version) return false
-  return (
-    !isValidator(state) ||
-    latestLoss(state)?.version === replica.applied ||
-    validation.failed === replica.applied
-  )
+  return !isValidator(state) || [latestLoss(state)?.version, validation.failed].includes(replica.applied)
 }
 
 function sendFinalStats(ctx: StepContext): void {

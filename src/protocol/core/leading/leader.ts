@@ -18,6 +18,8 @@ import type { Pulse } from '../messages.js'
 import type { Campaign, Replica } from '../state.js'
 import { change, changeLead, changeReplica, emit, type StepContext } from '../step-context.js'
 import { advanceUpperRound } from '../upper/rounds.js'
+import { onRemoteValidation } from '../validation/collecting.js'
+import { reportLatestLoss } from '../validation/measuring.js'
 import { noteHeardFrom, resendAssignment, sendFinish, welcome } from './admission.js'
 import { orderArrived } from './arrivals.js'
 import { addIdleWorker, assignAhead, assignIfDue } from './assigning.js'
@@ -41,7 +43,6 @@ import {
 } from './replication.js'
 import { nameResult, warnOfRise } from './result.js'
 import { changeRuleIfAsked, setTimeLimit, stopIfDue } from './stop.js'
-import { onRemoteValidation, reportLatestLoss } from './validator.js'
 import { noWatch } from './watching.js'
 
 /** Starts to lead. Committing the first entry, a no-op, also commits everything left from earlier terms. */

@@ -5,11 +5,11 @@ import type { PeerId } from '../../../base/ids.js'
 import { isFineTune } from '../../recipe/choices.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import { isSavingResult } from '../following/saving-best.js'
-import { meanLoss } from '../homes/losses.js'
 import { type Best, isOverfitting, minExamples, patience } from '../ledger/best.js'
 import type { LedgerState } from '../ledger/ledger.js'
 import type { PeerSetup, PeerState } from '../state.js'
 import { report, type StepContext, send } from '../step-context.js'
+import { meanLoss } from '../validation/collecting.js'
 
 type Validations = LedgerState['validation']
 

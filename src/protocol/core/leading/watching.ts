@@ -17,8 +17,6 @@ import {
   probeShare,
   suspectShare,
 } from '../../outer/harm.js'
-import { hasHeldOut } from '../../swarmfile/data-schema.js'
-import { isLoop } from '../../swarmfile/external.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import { cosine } from '../../vectors/sketch.js'
 import type { NewEvent } from '../events.js'
@@ -26,6 +24,7 @@ import type { Finding, LeaderState, Sketched, Watch } from '../leader-state.js'
 import type { Manifest } from '../messages.js'
 import type { Arrival, PeerSetup } from '../state.js'
 import { changeLead, emit, report, type StepContext } from '../step-context.js'
+import { validationSetOf } from '../validation/measuring.js'
 import { nameOf } from './proposals.js'
 
 export const noWatch: Watch = {
@@ -72,9 +71,9 @@ const copyOf = (ctx: StepContext, { worker, version }: Sketched): Finding => ({
   isCopy: true,
 })
 
-/** Homes rightly disagree, and each has only its own held-out text. Loops and holders have none. */
+/** A probe needs an engine, and a validation set that is fair to all workers. */
 const canProbe = ({ run, self }: PeerSetup): boolean =>
-  !isPrivate(run) && !isLoop(run) && hasHeldOut(run) && self.role !== 'holder'
+  validationSetOf(self, run) === 'common' && self.role !== 'holder'
 
 /** Once for each worker. */
 function warnOnly(ctx: StepContext, worker: PeerId, agreement: Agreement | null): Finding {

@@ -1,0 +1,156 @@
+// The leader's part in validation: it asks for losses, collects them, and enters the loss of the run in the ledger.
+// If sites have validation sets of their own, that is the mean of their losses, weighted by their shares.
+
+import type { PeerId, Version } from '../../../base/ids.js'
+import { sum } from '../../../base/statistics.js'
+import { isPrivate } from '../../swarmfile/private.js'
+import { announcedOf } from '../following/replica.js'
+import { standingOf } from '../homes/standing.js'
+import type { LeaderState } from '../leader-state.js'
+import { holdsLease, nameOf, propose } from '../leading/proposals.js'
+import { withValidation } from '../ledger/apply-entry.js'
+import type { HomeLoss, ValidateEntry } from '../ledger/entries.js'
+import type { LedgerState } from '../ledger/ledger.js'
+import type { Validated } from '../messages.js'
+import type { PeerSetup, PeerState } from '../state.js'
+import { changeLead, refuse, report, type StepContext } from '../step-context.js'
+import { latestLoss, rememberLoss, validationSetOf } from './measuring.js'
+
+/**
+ * Whether a home is to validate the version that its round starts from. Homes that begin together agree, whenever each
+ * last did.
+ */
+export function askForLoss(ctx: StepContext, home: PeerId, version: Version): boolean {
+  const { lead, setup } = ctx.state
+  if (lead === null || validationSetOf(lead.head.members[home], setup.run) !== 'own') return false
+  const every = lead.head.tuned?.tuning.validateEvery ?? setup.run.validation.everyVersions
+  const before = lead.asked[home]
+  if (before !== undefined && Math.floor(version / every) <= Math.floor(before / every)) return false
+  changeLead(ctx, { asked: { ...lead.asked, [home]: version } })
+  return true
+}
+
+function noteLoss(ctx: StepContext, peer: PeerId, version: Version, loss: number): void {
+  const { lead } = ctx.state
+  const revision = lead?.head.members[peer]?.home?.text.revision
+  if (lead === null || revision === undefined || version > lead.head.version) return
+  if (version <= (lead.losses[peer]?.version ?? -1)) return
+  const first = latestLossOf(lead, peer)?.first ?? loss
+  changeLead(ctx, { losses: { ...lead.losses, [peer]: { peer, revision, version, loss, first } } })
+}
+
+/** The latest loss of a home on its present text, if there is one. A home that rests keeps an older one. */
+export function latestLossOf({ losses, head }: LeaderState, peer: PeerId): HomeLoss | undefined {
+  const revision = head.members[peer]?.home?.text.revision
+  return [losses[peer], head.validation.homes?.find((one) => one.peer === peer)]
+    .filter((one) => one?.revision === revision)
+    .sort((a, b) => b!.version - a!.version)[0]
+}
+
+interface MeanLoss {
+  /** The newest that any home has measured. */
+  readonly version: Version
+  readonly loss: number
+  readonly examples: number
+  readonly homes: readonly HomeLoss[]
+}
+
+/** Over the present homes; null if none has a loss. */
+export function meanLoss(lead: LeaderState, setup: PeerSetup): MeanLoss | null {
+  if (!isPrivate(setup.run)) return null
+  const known = standingOf(lead.head, setup).present.flatMap(({ id, size, home }) => {
+    const own = latestLossOf(lead, id)
+    return own === undefined ? [] : [{ own, size, examples: home.text.examples }]
+  })
+  if (known.length === 0) return null
+  return {
+    version: Math.max(...known.map(({ own }) => own.version)),
+    loss: sum(known.map(({ own, size }) => size * own.loss)) / sum(known.map(({ size }) => size)),
+    examples: sum(known.map(({ examples }) => examples)),
+    homes: known.map(({ own }) => own),
+  }
+}
+
+/** Whether a present home that was asked for the loss of this version has not answered yet. */
+function awaitsLoss(lead: LeaderState, setup: PeerSetup, version: Version): boolean {
+  const isOver = lead.head.finished !== null
+  return standingOf(lead.head, setup).present.some(({ id }) => {
+    const isAsked = isOver ? lead.finalStats[id] === undefined : lead.asked[id] === version
+    return isAsked && latestLossOf(lead, id)?.version !== version
+  })
+}
+
+/**
+ * A member has measured a loss. On the common set, only that of the configured validator counts. Without one, any
+ * replica may report, as it may have been the leader when it measured.
+ */
+export function onRemoteValidation(ctx: StepContext, from: PeerId, { version, loss }: Loss): void {
+  const { lead, setup } = ctx.state
+  if (lead === null) return
+  if (isPrivate(setup.run)) {
+    // A site that is slow to validate is awaited only until a newer version is judged.
+    if (version > (meanLoss(lead, setup)?.version ?? version)) enterMeanLoss(ctx, true)
+    noteLoss(ctx, from, version, loss)
+    return enterMeanLoss(ctx)
+  }
+  if (!lead.ready || !holdsLease(ctx)) return
+  const member = lead.head.members[from]
+  const { by } = setup.run.validation
+  const no = (reason: string) => refuse(ctx, 'validation', nameOf(ctx, from), reason)
+  if (by === undefined ? member?.replica !== true : member?.name !== by)
+    return no(`${by ?? 'a replica'} is the validator of this run`)
+  if (version > lead.head.version) return no(`version ${version} does not exist yet`)
+  enterLoss(ctx, lead, { version, loss })
+}
+
+/**
+ * Enters the mean over the sites, once those have answered that were asked for the newest version.
+ *
+ * @param isLate whether to do without the others
+ */
+export function enterMeanLoss(ctx: StepContext, isLate = false): void {
+  const { lead, setup } = ctx.state
+  const mean = lead && meanLoss(lead, setup)
+  if (lead === null || mean === null || mean.version <= (latestLoss(ctx.state)?.version ?? -1)) return
+  const { version, loss } = mean
+  if (lead.head.finished === null && (!lead.ready || !holdsLease(ctx))) return
+  if (!isLate && awaitsLoss(lead, setup, version)) return
+  report(ctx, { type: 'validated', version, loss, perplexity: Math.exp(loss) })
+  enterLoss(ctx, lead, mean)
+}
+
+/** At the end of a run, its voters leave, so the final loss is in the summary but not in the ledger. */
+function enterLoss(ctx: StepContext, { head }: LeaderState, measured: Loss): void {
+  rememberLoss(ctx, measured.version, measured.loss)
+  if (head.finished === null && measured.version > (head.validation.last?.version ?? -1))
+    propose(ctx, validateEntry(ctx.state, measured))
+}
+
+type Loss = Omit<Validated, 'type'>
+
+/** The entry for a loss. Without a digest, nobody could fetch the version, so it cannot be the best. */
+function validateEntry(state: PeerState, { version, loss }: Loss): ValidateEntry {
+  const { lead, replica, setup } = state
+  const mean = lead && meanLoss(lead, setup)
+  const { examples } = mean ?? setup
+  const digest = replica?.applied === version ? replica.digest : announcedOf(state, version)?.digest
+  const isCandidate = examples !== undefined && digest !== undefined
+  return {
+    kind: 'validate',
+    version,
+    loss,
+    ...(isCandidate && { candidate: { digest, examples } }),
+    ...(mean && { homes: mean.homes }),
+  }
+}
+
+/** The ledger's validations with the final one, which comes too late for an entry. */
+export function finalValidations(state: PeerState): LedgerState['validation'] | null {
+  const { replica } = state
+  if (replica === null) return null
+  const { validation } = replica.ledger
+  const latest = latestLoss(state)
+  return latest?.version === replica.applied
+    ? withValidation(validation, validateEntry(state, latest))
+    : validation
+}
