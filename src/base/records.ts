@@ -11,13 +11,6 @@ export const entriesOf = <Key extends string, Value>(record: ByKey<Key, Value>):
 export const keysOf = <Key extends string, Value>(record: ByKey<Key, Value>): Key[] =>
   Object.keys(record) as Key[]
 
-/** Returns the record with every value transformed. */
-export const mapValues = <Key extends string, Value>(
-  record: ByKey<Key, Value>,
-  change: (value: Value) => Value,
-): ByKey<Key, Value> =>
-  Object.fromEntries(entriesOf(record).map(([key, value]) => [key, change(value)])) as Record<Key, Value>
-
 /** Returns the part of the record whose keys pass the test. */
 export function filterKeys<Key extends string, Value>(
   record: ByKey<Key, Value>,
@@ -25,11 +18,4 @@ export function filterKeys<Key extends string, Value>(
 ): ByKey<Key, Value> {
   if (keysOf(record).every((key) => keep(key))) return record
   return Object.fromEntries(entriesOf(record).filter(([key]) => keep(key))) as Record<Key, Value>
-}
-
-/** Returns the record without one of its keys. With many keys, a rest pattern takes several times as long. */
-export function without<Key extends string, Value>(record: ByKey<Key, Value>, key: Key): ByKey<Key, Value> {
-  const rest = {} as Record<Key, Value>
-  for (const other of keysOf(record)) if (other !== key) rest[other] = record[other]
-  return rest
 }

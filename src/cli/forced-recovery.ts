@@ -1,4 +1,5 @@
 // Recovers a swarm that has permanently lost the majority of its voters: one remaining replica becomes the only voter.
+
 import { appendFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Epoch, Index, PeerId, Term, Version } from '../base/ids.js'
@@ -13,7 +14,7 @@ import { loadSnapshot } from '../peer/store/snapshot.js'
 import type { HardState } from '../protocol/core/events.js'
 import { isMajority, toleranceOf } from '../protocol/core/ledger/configuration.js'
 import type { ConfigureEntry, Entry } from '../protocol/core/ledger/entries.js'
-import type { LedgerState } from '../protocol/core/ledger/ledger.js'
+import { type LedgerState, memberOf } from '../protocol/core/ledger/ledger.js'
 import { configurationOf, type Log, lastPoint, termAt } from '../protocol/core/ledger/log.js'
 import type { PeerStatus, SwarmStatus } from '../protocol/ports/status.js'
 import type { RecoveredRecord } from '../protocol/records.js'
@@ -153,9 +154,9 @@ async function carryOut(
 }
 
 /** The cluster of a replica according to its ledger. */
-function clusterOf(self: PeerId, { members }: LedgerState, entries: readonly Entry[]): string {
+function clusterOf(self: PeerId, ledger: LedgerState, entries: readonly Entry[]): string {
   const admitted = entries.findLast((entry) => entry.kind === 'admit' && entry.peer === self)
-  return admitted?.kind === 'admit' ? admitted.cluster : members[self].cluster
+  return admitted?.kind === 'admit' ? admitted.cluster : memberOf(ledger, self).cluster
 }
 
 /** The last status that the peer wrote is from the old epoch, so it is corrected until the peer runs again. */
@@ -174,4 +175,4 @@ function correctStatus(
   replaceFile(path, JSON.stringify(corrected))
 }
 
-const nameOf = ({ members }: LedgerState, id: PeerId): string => members[id]?.name ?? id
+const nameOf = ({ members }: LedgerState, id: PeerId): string => members.get(id)?.name ?? id

@@ -187,7 +187,8 @@ export class PeerNode {
     const { leader = null, replica, replicas } = this.#swarms?.state ?? {}
     if (leader === null) return { leader, leaderAddresses: [] }
     const told = replicas?.find(({ peer }) => peer === leader)?.addresses
-    const addresses = leader === mesh.self ? ownAddresses(mesh) : replica?.ledger.members[leader]?.addresses
+    const addresses =
+      leader === mesh.self ? ownAddresses(mesh) : replica?.ledger.members.get(leader)?.addresses
     return { leader, leaderAddresses: addresses ?? told ?? [] }
   }
 

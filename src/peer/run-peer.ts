@@ -20,8 +20,7 @@ import { alarmAt } from './alarm.js'
 import { Inbox } from './inbox.js'
 import { loadContacts } from './join/contacts.js'
 import { answerHello, checkHoldsRun, type KnownLeader, loadGenesis } from './join/founding.js'
-import type { Identity } from './join/identity.js'
-import { resolveIdentity } from './join/identity.js'
+import { type Identity, resolveIdentity } from './join/identity.js'
 import { continueRun, foundNewRun, type JoinContext, type JoinedRun, joinRun } from './join/join-run.js'
 import { Membership } from './join/membership.js'
 import { saveAddresses, withPreviousPorts } from './join/previous-ports.js'
@@ -271,8 +270,7 @@ async function introduce(
  * last status; null if it has neither.
  */
 function lastCluster({ paths }: PeerDisk, { key, snapshot }: Identity): string | null {
-  const members = snapshot?.snapshot.ledger.members ?? {}
-  return members[identityOf(key)]?.cluster ?? clusterInStatus(paths.status)
+  return snapshot?.snapshot.ledger.members.get(identityOf(key))?.cluster ?? clusterInStatus(paths.status)
 }
 
 function clusterInStatus(path: string): string | null {

@@ -22,7 +22,7 @@ import { Workplace } from './processes.js'
 const idOf = (name: string) => peerId(`12D3KooW${name.repeat(44).slice(0, 44)}`.replace(/l/g, 'x'))
 const voters = ['alice', 'bob', 'carol'].map((name) => ({ name, id: idOf(name) }))
 const unnamed = ledgerOf(voters.map(({ id }) => id))
-const members = voters.map(({ id, name }) => [id, { ...unnamed.members[id], name }])
+const members = voters.map(({ id, name }) => [id, { ...unnamed.members.get(id), name }])
 const ledger: LedgerState = { ...unnamed, members: Object.fromEntries(members) }
 const standing: SwarmStatus = { ...unknownSwarmStatus, term: 1, leader: voters[0], voters }
 

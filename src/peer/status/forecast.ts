@@ -66,7 +66,7 @@ export class Forecast {
     const workers = presentWorkers(ledger)
     const team = [term, ...workers.map(({ id }) => id)].join()
     if (this.#since?.team !== team) {
-      if (Object.keys(open).length === 0) return null
+      if (open.size === 0) return null
       this.#since = { team, at, version, steps }
       this.#latest = this.#since
     }
@@ -83,7 +83,7 @@ export class Forecast {
 
 /** The pace that the speeds of the workers promise, if nobody ever waited; null while one is unknown. */
 function plannedPace(ledger: LedgerState, localSteps: number): Work | null {
-  const rounds = Object.values(ledger.open).filter(({ steps }) => steps > 0)
+  const rounds = [...ledger.open.values()].filter(({ steps }) => steps > 0)
   const paces: Work[] = []
   for (const worker of presentWorkers(ledger)) {
     const speed = speedOf(worker)

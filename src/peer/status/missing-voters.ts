@@ -8,5 +8,7 @@ export function missingVoters({ replica, connected, finishing, setup }: PeerStat
   const { configuration, ledger } = replica
   const here = [...connected, setup.self.id]
   if (isMajority(configuration, here)) return null
-  return allVoters(configuration).flatMap((id) => (here.includes(id) ? [] : (ledger.members[id]?.name ?? id)))
+  return allVoters(configuration).flatMap((id) =>
+    here.includes(id) ? [] : (ledger.members.get(id)?.name ?? id),
+  )
 }

@@ -214,7 +214,7 @@ function loneVoter({ replica, setup }: PeerState): string | null {
   if (replica === null || setup.run.replicas < 2) return null
   const { voters, next } = replica.configuration
   if (voters.length !== 1 || next !== null || presentMembers(replica.ledger).length < 2) return null
-  return replica.ledger.members[voters[0]]?.name ?? null
+  return replica.ledger.members.get(voters[0])?.name ?? null
 }
 
 /** The addresses at which a returning peer can find the run. */

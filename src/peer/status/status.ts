@@ -119,8 +119,8 @@ export function upperStatusOf(
   }
   // Only committed entries count, because others may still be discarded.
   const ledger = state.replica?.ledger
-  const open = Object.values(ledger?.open ?? {})
-  const clusters = Object.values(ledger?.members ?? {}).flatMap(
+  const open = [...(ledger?.open?.values() ?? [])]
+  const clusters = [...(ledger?.members.values() ?? [])].flatMap(
     ({ id, present, contributions: reports, steps, settled }) => {
       const cluster = clusterOfPeer(id)
       if (cluster === null) return []
@@ -191,7 +191,7 @@ function doubtedOf({ replica }: PeerState): Pick<PeerStatus, 'doubted'> {
   const inARow = new Map<PeerId, NonNullable<PeerStatus['doubted']>[number]>()
   for (const entry of replica?.log ?? []) {
     if (entry.kind === 'apply') inARow.delete(entry.worker)
-    if (entry.kind !== 'refuse' || !replica?.ledger.members[entry.worker]?.present) continue
+    if (entry.kind !== 'refuse' || !replica?.ledger.members.get(entry.worker)?.present) continue
     const { worker: who, reason } = entry
     const refusals = 1 + (inARow.get(who)?.refusals ?? 0)
     inARow.set(who, { who, refusals, reason: reason.slice(0, reasonCharacters) })
@@ -214,10 +214,8 @@ function leadsByLog({ replica, term }: PeerState): string | null {
 }
 
 function membersOf({ lead, replica }: PeerState): PeerStatus['members'] {
-  const members = Object.values(lead?.head.members ?? replica?.ledger.members ?? {})
-  const listed = [...members]
-    .sort((a, b) => Number(b.present) - Number(a.present))
-    .slice(0, MAX_STATUS_MEMBERS)
+  const members = [...((lead?.head ?? replica?.ledger)?.members.values() ?? [])]
+  const listed = members.sort((a, b) => Number(b.present) - Number(a.present)).slice(0, MAX_STATUS_MEMBERS)
   return listed.map(({ name, id, cluster, replica, present, addresses }) => {
     return { name, id, cluster, replica, present, reach: reachabilityOf(addresses) }
   })
@@ -225,5 +223,5 @@ function membersOf({ lead, replica }: PeerState): PeerStatus['members'] {
 
 function nameOf({ setup: { self }, lead, replica }: PeerState, peer: PeerId): string {
   const members = lead?.head.members ?? replica?.ledger.members
-  return members?.[peer]?.name ?? (peer === self.id ? self.name : peer)
+  return members?.get(peer)?.name ?? (peer === self.id ? self.name : peer)
 }

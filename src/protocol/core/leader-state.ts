@@ -1,11 +1,12 @@
 // The state that only a leader keeps.
 
 import type { AssignmentId, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
+import type { Table } from '../../base/table.js'
 import type { Comparison } from '../outer/harm.js'
 import type { Model, UpperOffer } from './events.js'
 import type { Link } from './ledger/broadcast.js'
 import type { HomeLoss } from './ledger/entries.js'
-import type { LedgerState } from './ledger/ledger.js'
+import type { LedgerState, Member } from './ledger/ledger.js'
 import type { BestNamed, FinalStats, Manifest } from './messages.js'
 
 /** What a leader tracks about each replica. */
@@ -48,7 +49,7 @@ export interface Broadcasting {
   /** The latest broadcasts, oldest first. */
   readonly chain: readonly Link[]
   /** The one that each worker was last assigned. */
-  readonly given: Readonly<Record<PeerId, Hash>>
+  readonly given: Table<PeerId, Hash>
 }
 
 /** A contribution that was applied, and the version that it produced. */
@@ -65,7 +66,7 @@ export type Finding = 'sound' | 'undecided' | { readonly reason: string; readonl
 /** What the leader knows about workers that may harm the run. */
 export interface Watch {
   readonly recent: readonly Sketched[]
-  readonly comparisons: Readonly<Record<PeerId, readonly Comparison[]>>
+  readonly comparisons: Table<PeerId, readonly Comparison[]>
   /** Workers whose latest contribution is waiting for a probe, has failed it or was a copy. */
   readonly suspects: readonly PeerId[]
   /** Those whose latest contribution was the same as an earlier one. */
@@ -82,6 +83,14 @@ export interface Watch {
   } | null
   /** Time taken by probes that were passed. */
   readonly spentMs: number
+}
+
+/** A member's steps per second, and the ms that it usually loses in a round; null until they are measured. */
+export interface Timing {
+  readonly member: Member
+  readonly trains: boolean
+  readonly speed: number | null
+  readonly overheadMs: number | null
 }
 
 /** State that only a leader keeps. A new leader rebuilds it from the ledger. */
@@ -115,26 +124,24 @@ export interface LeaderState {
   readonly milestone: number | null
   /** Null unless rounds end at a time, and until this leader has assigned one. */
   readonly cadence: Cadence | null
-  /**
-   * For each member, the send time of the latest heartbeat it answered. `heard` lists the members heard since
-   * the newest heartbeat.
-   */
-  readonly heardAt: Readonly<Record<PeerId, number>>
-  readonly heard: readonly PeerId[]
+  /** For each member, the send time of the latest heartbeat it answered. */
+  readonly heardAt: Table<PeerId, number>
   /** When this leader made each open assignment. Those of earlier leaders are not included. */
-  readonly assignedAt: Readonly<Record<AssignmentId, number>>
+  readonly assignedAt: Table<AssignmentId, number>
   /** Workers whose latest rounds failed, and the time until which they get no new one. */
   readonly resting: Readonly<Record<PeerId, number>>
   /** ms of recent rounds spent on neither training nor waiting, that is, on transfers and checks. */
   readonly overheads: readonly number[]
   /** The overheads of recent rounds in ms, for each worker. */
-  readonly ownOverheads: Readonly<Record<PeerId, readonly number[]>>
+  readonly ownOverheads: Table<PeerId, readonly number[]>
+  /** Those of all members when they were last needed. Most are still valid. */
+  readonly timings: readonly Timing[]
   /** Assignments whose payload is being pulled from the worker. */
   readonly pulling: readonly AssignmentId[]
-  readonly finalStats: Readonly<Record<PeerId, FinalStats>>
+  readonly finalStats: Table<PeerId, FinalStats>
   /** The best version of a run that has ended, once it is certain, and the one that each peer has dealt with. */
   readonly named: Pick<BestNamed, 'best' | 'firstLoss'> | null
-  readonly kept: Readonly<Record<PeerId, Version>>
+  readonly kept: Table<PeerId, Version>
   /** The other replicas that each replica is connected to. Peers of earlier versions do not report this. */
   readonly reaches: Readonly<Record<PeerId, readonly PeerId[]>>
   /** Peers that joined after the run ended, to fetch the model. */

@@ -2,6 +2,7 @@
 
 import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
+import type { Table } from '../../base/table.js'
 import type { Transfer } from '../outer/compression.js'
 import type { Pass } from '../recipe/epochs.js'
 import type { Splitting } from '../recipe/global-batch.js'
@@ -107,7 +108,7 @@ export interface Replica extends Log {
   /** Payloads that are durable on this peer. */
   readonly payloads: readonly Hash[]
   /** Contributions without a verdict. Every replica keeps them, in case it becomes the leader. */
-  readonly arrived: Readonly<Record<AssignmentId, Arrival>>
+  readonly arrived: Table<AssignmentId, Arrival>
   /** The version whose vectors are held, followed by its digests. */
   readonly applied: Version
   readonly digest: Hash

@@ -46,7 +46,7 @@ export function mayLead({ state }: StepContext, from: PeerId): boolean {
  * before a restart get the benefit of the doubt: the disk does not say which of them were committed.
  */
 function isPromoted({ lead, setup: { held } }: PeerState, { ledger }: Replica, peer: PeerId): boolean {
-  if (ledger.members[peer]?.replica === true) return true
+  if (ledger.members.get(peer)?.replica === true) return true
   if (lead !== null || held === null) return false
   return held.log.some(
     (entry) => entry.index > ledger.index && entry.kind === 'admit' && entry.peer === peer && entry.replica,
@@ -60,7 +60,7 @@ function isPromoted({ lead, setup: { held } }: PeerState, { ledger }: Replica, p
 function isReplica(replica: Replica, peer: PeerId): boolean {
   const newest = entriesFrom(replica, replica.ledger.index + 1).findLast((entry) => isAbout(entry, peer))
   if (newest !== undefined) return newest.kind === 'admit' && newest.replica
-  const member = replica.ledger.members[peer]
+  const member = replica.ledger.members.get(peer)
   return member?.replica === true && member.present
 }
 

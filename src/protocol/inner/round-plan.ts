@@ -137,7 +137,9 @@ export function firstSteps(intervals: readonly Interval[], steps: number): Inter
 export const outside = (intervals: readonly Interval[], removed: readonly Interval[]): readonly Interval[] =>
   removed.reduce(
     (left, gap) =>
-      left.flatMap(({ position, steps }) => {
+      left.flatMap((interval) => {
+        const { position, steps } = interval
+        if (position >= gap.position + gap.steps || position + steps <= gap.position) return interval
         const after = Math.max(position, gap.position + gap.steps)
         return [
           { position, steps: Math.min(steps, gap.position - position) },

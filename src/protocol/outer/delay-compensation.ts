@@ -24,7 +24,7 @@ export const basesOf = ({ version, staleness }: ApplyEntry, ledger: LedgerState)
 
 /** Base versions of the open rounds. */
 export const openBases = ({ open }: LedgerState): readonly Version[] => [
-  ...new Set(Object.values(open).map(({ base }) => base)),
+  ...new Set([...open.values()].map(({ base }) => base)),
 ]
 
 const prefix = 'theta of version '

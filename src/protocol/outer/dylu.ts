@@ -44,7 +44,7 @@ const crowdPercentile = 0.9
 /** max v of Eq. 6: the highest speed, or a high percentile with 8 or more workers; null if there are none. */
 export function fastestSpeed(speeds: readonly number[]): number | null {
   if (speeds.length === 0) return null
-  const sorted = [...speeds].sort((a, b) => a - b)
+  const sorted = new Float64Array(speeds).sort()
   const last = sorted.length - 1
   return sorted[sorted.length < crowd ? last : Math.floor(crowdPercentile * last)]
 }

@@ -84,7 +84,7 @@ describe('A contribution', () => {
       'it is 11 versions behind, but run.outer.staleness: polythres allows at most 10',
     )
     assert.equal(driven.lead.head.version, 11)
-    const { failures, refusals } = driven.lead.head.members[other]
+    const { failures, refusals } = driven.lead.head.members.get(other)!
     assert.deepEqual([failures, refusals], [0, 0])
     assert.equal(driven.openOf(other)?.base, 11, 'it continues at once')
   })

@@ -53,6 +53,6 @@ describe('The leader of a crowd', () => {
     )
     driven.from(members[0], { type: 'leave', reason: 'stopped' })
     join(driven, late)
-    assert.equal(driven.state.lead?.head.members[late].present, true)
+    assert.equal(driven.state.lead?.head.members.get(late)?.present, true)
   })
 })

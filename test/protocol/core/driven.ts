@@ -203,7 +203,7 @@ export class Driven {
   }
 
   openOf(worker: PeerId): Assignment | undefined {
-    return Object.values(this.lead.head.open).find((assignment) => assignment.worker === worker)
+    return this.lead.head.open.find((assignment) => assignment.worker === worker)
   }
 
   #answer(effect: Effect): void {

@@ -52,8 +52,8 @@ describe('A leader', () => {
     const driven = leading({}, [other, third])
     driven.from(other, { type: 'leave', reason: '' }).from(third, { type: 'leave', reason: '' })
     driven.pass(1_000)
-    assert.deepEqual(Object.keys(driven.lead.heardAt), [founder])
-    assert.deepEqual(Object.keys(driven.lead.assignedAt), Object.keys(driven.lead.head.open))
+    assert.deepEqual([...driven.lead.heardAt.keys()], [founder])
+    assert.deepEqual([...driven.lead.assignedAt.keys()], [...driven.lead.head.open.keys()])
   })
 
   it('assigns no round and applies no contribution until its own no-op is committed (section 8)', () => {

@@ -210,7 +210,7 @@ describe('A leader told that a member is leaving', () => {
     })
     const admit = driven.entries().find(({ kind }) => kind === 'admit')
     assert.deepEqual(admit, { ...admission(third), index: admit?.index, term: 2 })
-    assert.equal(driven.lead.head.members[third].left, false)
+    assert.equal(driven.lead.head.members.get(third)?.left, false)
     driven.from(third, pulse(driven, third))
   })
 })

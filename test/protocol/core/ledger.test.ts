@@ -1,4 +1,5 @@
 // How each ledger entry changes the state.
+
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { type AssignmentId, assignmentId, hash, peerId } from '../../../src/base/ids.js'
@@ -8,6 +9,7 @@ import {
   consumedSteps,
   emptyLedger,
   type LedgerState,
+  memberOf,
   nextInterval,
 } from '../../../src/protocol/core/ledger/ledger.js'
 
@@ -87,16 +89,16 @@ describe('The ledger', () => {
   it('counts consecutive failed rounds, expired or refused, until one is applied', () => {
     let state = settle(assign(admitted, 10), 'expire', assignmentId(2))
     state = settle(assign(state, 10), 'refuse', assignmentId(4))
-    assert.equal(state.members[bob].failures, 2)
-    assert.equal(apply(assign(state, 10), assignmentId(6)).members[bob].failures, 0)
+    assert.equal(state.members.get(bob)?.failures, 2)
+    assert.equal(apply(assign(state, 10), assignmentId(6)).members.get(bob)?.failures, 0)
   })
 
   it("keeps a member's totals when it leaves and comes back", () => {
     let state = apply(assign(admitted, 10), assignmentId(2))
     state = add(state, { kind: 'evict', peer: bob, left: false, reason: 'silent' })
-    assert.equal(state.members[bob].present, false)
+    assert.equal(state.members.get(bob)?.present, false)
     state = add(state, admission(null))
-    const { present, contributions, steps, speeds, rehearsed } = state.members[bob]
+    const { present, contributions, steps, speeds, rehearsed } = state.members.get(bob)!
     assert.deepEqual([present, contributions, steps, speeds, rehearsed], [true, 1, 10, [4], 5])
   })
 
@@ -104,7 +106,7 @@ describe('The ledger', () => {
     const back = (speed: number) => {
       const known = apply(assign(admitted, 10), assignmentId(2))
       const state = add(known, admission(speed))
-      return [state.members[bob].rehearsed, state.members[bob].speeds]
+      return [state.members.get(bob)?.rehearsed, state.members.get(bob)?.speeds]
     }
     assert.deepEqual(back(6), [6, [4]])
     assert.deepEqual(back(1), [1, []])
@@ -142,25 +144,25 @@ describe('The voters according to the ledger', () => {
 describe('A member', () => {
   it('that announced its departure is distinguished from one that fell silent, until it is back', () => {
     const gone = (left: boolean) => add(admitted, { kind: 'evict', peer: bob, left, reason: '' })
-    assert.deepEqual([gone(true).members[bob].left, gone(false).members[bob].left], [true, false])
-    assert.equal(add(gone(true), admission(5)).members[bob].left, false)
+    assert.deepEqual([gone(true).members.get(bob)?.left, gone(false).members.get(bob)?.left], [true, false])
+    assert.equal(add(gone(true), admission(5)).members.get(bob)?.left, false)
   })
 
   it('that is revoked stays so, with the reason', () => {
     const out = add(admitted, { kind: 'revoke', who: bob, reason: 'it lied' })
-    assert.deepEqual([out.members[bob].present, out.revoked[bob]], [false, 'it lied'])
+    assert.deepEqual([out.members.get(bob)?.present, out.revoked[bob]], [false, 'it lied'])
     assert.equal(add(out, admission(5)).revoked[bob], 'it lied')
   })
 
   it('is not the only kind of peer that can be revoked', () => {
     const stranger = peerId('id-stranger')
     const out = add(admitted, { kind: 'revoke', who: stranger, reason: 'it lied' })
-    assert.deepEqual([out.members[stranger], out.revoked[stranger]], [undefined, 'it lied'])
+    assert.deepEqual([out.members.get(stranger), out.revoked[stranger]], [undefined, 'it lied'])
   })
 
   it('has the outcomes of its latest rounds on record', () => {
     const over = settle(assign(admitted, 10), 'refuse', assignmentId(2))
-    const settled = apply(assign(over, 10), assignmentId(4)).members[bob].settled
+    const { settled } = memberOf(apply(assign(over, 10), assignmentId(4)), bob)
     assert.deepEqual(
       settled.map(({ assignment, outcome, version }) => [assignment, outcome, version]),
       [
@@ -209,14 +211,14 @@ describe('A shard', () => {
         const trained: { position: number; steps: number }[] = []
         for (const { wanted, verdict, which } of actions) {
           state = assign(state, wanted)
-          const open = Object.values(state.open)
+          const open = [...state.open.values()]
           const one = open[which % open.length]
           if (verdict === 'apply') trained.push(one)
           if (verdict === 'apply') state = apply(state, one.id, one.steps)
           if (verdict === 'expire') state = settle(state, 'expire', one.id)
         }
         const { reserved, returned } = state.shards[0]
-        const places = [...trained, ...Object.values(state.open), ...returned]
+        const places = [...trained, ...[...state.open.values()], ...returned]
           .flatMap(({ position, steps }) => Array.from({ length: steps }, (_, i) => position + i))
           .sort((a, b) => a - b)
         assert.deepEqual(

@@ -1,8 +1,10 @@
 // A member's decisions: staying in the run, working and ending.
+
 import assert from 'node:assert/strict'
 import { assignmentId } from '../../../src/base/ids.js'
 import { applyEntry } from '../../../src/protocol/core/ledger/apply-entry.js'
 import type { Assignment, Entry } from '../../../src/protocol/core/ledger/entries.js'
+import { memberOf } from '../../../src/protocol/core/ledger/ledger.js'
 import { Driven, digestOf, founder, heldAfter, manifestOf, other, setupOf, third } from './driven.js'
 import {
   append,
@@ -24,7 +26,7 @@ describe('A member', () => {
   it('asks to rejoin if a snapshot shows that it was evicted', () => {
     const driven = new Driven(setupOf(other)).start(founder, third)
     driven.from(founder, welcome(asReplica)).clear()
-    const members = { ...ledger.members, [other]: { ...ledger.members[other], present: false } }
+    const members = ledger.members.set(other, { ...memberOf(ledger, other), present: false })
     driven.event({ ...installed, ledger: { ...ledger, members } }).timer('rejoin')
     assert.equal(driven.sent(founder, 'join').length, 1)
   })

@@ -128,7 +128,7 @@ describe('A member', () => {
     driven.state = { ...driven.state, replica: { ...replica, base, log: replica.log.slice(1) } }
     driven.clear()
     for (let i = 0; i < 2; i++) join(driven, third, { log: { index: 5, term: 1 } })
-    assert.equal(driven.replica.ledger.members[third].present, false)
+    assert.equal(driven.replica.ledger.members.get(third)?.present, false)
     assert.deepEqual(driven.sent(third, 'welcome').at(-1)?.snapshot, { version: 0, stateDigest: digestOf(0) })
   })
 
@@ -189,7 +189,7 @@ describe('A member', () => {
       }
       return driven
     }
-    const holds = (driven: Driven, peer: PeerId) => driven.lead.head.members[peer].replica
+    const holds = (driven: Driven, peer: PeerId) => driven.lead.head.members.get(peer)?.replica
     const near = came()
     join(near, late, { cluster: 'lake' })
     assert.deepEqual(

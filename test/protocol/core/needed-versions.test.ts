@@ -1,6 +1,9 @@
 // Which earlier versions a replica keeps.
+
 import assert from 'node:assert/strict'
-import { assignmentId, type PeerId } from '../../../src/base/ids.js'
+import { type AssignmentId, assignmentId, type PeerId } from '../../../src/base/ids.js'
+import { entriesOf } from '../../../src/base/records.js'
+import { tableOf } from '../../../src/base/table.js'
 import type { Assignment } from '../../../src/protocol/core/ledger/entries.js'
 import type { LedgerState } from '../../../src/protocol/core/ledger/ledger.js'
 import { neededVersions } from '../../../src/protocol/core/needed-versions.js'
@@ -32,13 +35,16 @@ describe('The versions that a replica needs', () => {
 
   it('include the bases of open rounds', () => {
     const open = { [assignmentId(7)]: { base: 5 } as Assignment }
-    assert.deepEqual(thetas(at([founder, other], { open })), [5, 9, 10])
+    assert.deepEqual(
+      thetas(at([founder, other], { open: tableOf(entriesOf<AssignmentId, Assignment>(open)) })),
+      [5, 9, 10],
+    )
   })
 
   it('include all thetas once there has been a mere worker, which fetches one even as it leaves', () => {
     const { members } = ledgerOf([founder, other])
-    const left = { ...members[other], replica: false, present: false, left: true }
-    assert.deepEqual(thetas(at([founder], { members: { ...members, [other]: left } })), versions)
+    const left = { ...members.get(other)!, replica: false, present: false, left: true }
+    assert.deepEqual(thetas(at([founder], { members: members.set(other, left) })), versions)
   })
 
   it('include those that it validates, until their loss is in the ledger', () => {

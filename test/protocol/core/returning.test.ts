@@ -1,6 +1,8 @@
 // The weight of what a worker trained without a leader, and when it is refused.
+
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
+import { tableOf } from '../../../src/base/table.js'
 import { mergeProblem, turnProblem } from '../../../src/protocol/core/apart/merge-turns.js'
 import { noBranch } from '../../../src/protocol/core/apart/state.js'
 import { movedBy } from '../../../src/protocol/core/leading/plausible.js'
@@ -15,7 +17,7 @@ import { assign, entries, member, round, start } from './joined.js'
 const returning = (ran: number, apart: number, norm = 0.1) =>
   ({ steps: 0, norm, apart: { since: 1, ran, steps: apart } }) as Manifest
 const ledger = (steps: number, rest: Partial<LedgerState> = {}) =>
-  ({ steps, members: {}, ...rest }) as LedgerState
+  ({ steps, members: tableOf(), ...rest }) as LedgerState
 const setup = {
   run: runConfig({ apart: 'train' }),
   scheduleSteps: [1_000],

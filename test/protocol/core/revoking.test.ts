@@ -1,9 +1,9 @@
 // Revocation: who may request it, what it adds to the ledger, and who is told.
+
 import assert from 'node:assert/strict'
-import type { PeerId } from '../../../src/base/ids.js'
-import { peerId } from '../../../src/base/ids.js'
+import { type PeerId, peerId } from '../../../src/base/ids.js'
 import type { Entry } from '../../../src/protocol/core/ledger/entries.js'
-import { openAssignmentsOf } from '../../../src/protocol/core/ledger/ledger.js'
+import { memberOf, openAssignmentsOf } from '../../../src/protocol/core/ledger/ledger.js'
 import { lastPoint } from '../../../src/protocol/core/ledger/log.js'
 import {
   acknowledge,
@@ -59,8 +59,8 @@ describe('A leader', () => {
         { kind: 'assignments', cluster: 'meadow' },
       ],
     )
-    assert.equal(driven.lead.head.members[late].present, false)
-    assert.equal(driven.lead.head.members[later].present, true)
+    assert.equal(driven.lead.head.members.get(late)?.present, false)
+    assert.equal(driven.lead.head.members.get(later)?.present, true)
     driven.clear()
     join(driven, late)
     assert.match(driven.sent(late, 'turned-away')[0].reason, /shut out of this run: its key was stolen/)
@@ -127,7 +127,7 @@ describe('A leader', () => {
   it('does not revoke a voter that the others need for a majority', () => {
     const { driven, voter, self } = led()
     driven.pass(11_000, [voter])
-    assert.equal(driven.lead.head.members[voter === other ? third : other].present, false)
+    assert.equal(driven.lead.head.members.get(voter === other ? third : other)?.present, false)
     for (const who of [voter, self]) driven.clear().from(voter, shutOut(who))
     assert.ok(!driven.kinds().includes('revoke'))
     assert.notEqual(driven.state.lead, null)
@@ -136,7 +136,7 @@ describe('A leader', () => {
   it('does not count on a voter that has stopped answering, even before it is evicted', () => {
     const { driven } = led()
     driven.pass(4_000, [other]).from(other, shutOut(other))
-    assert.equal(driven.lead.head.members[third].present, true)
+    assert.equal(driven.lead.head.members.get(third)?.present, true)
     assert.ok(!driven.kinds().includes('revoke'))
     assert.ok(driven.pass(500, [other, third]).from(other, shutOut(other)).kinds().includes('revoke'))
   })
@@ -215,7 +215,7 @@ describe('A peer whose contributions are always refused', () => {
     const { driven, voters } = led(self, { localSteps: 10_000 })
     const answering = voters.filter((one) => !silent.includes(one))
     for (const one of voters) join(driven, one, { log: lastPoint(driven.replica) })
-    while (driven.lead.head.members[peer].refusals < 8) {
+    while (memberOf(driven.lead.head, peer).refusals < 8) {
       assert.ok(driven.at < 600_000, 'it gets no more rounds')
       acknowledge(driven, ...answering)
       driven.pass(500, [...answering, late, later])

@@ -19,7 +19,7 @@ describe('A message from a leader', () => {
     const late = peerId('id-late')
     const driven = elected([founder, other, third], { changes: { replicas: 5 } })
     join(driven, late)
-    assert.equal(driven.lead.head.members[late].replica, true)
+    assert.equal(driven.lead.head.members.get(late)?.replica, true)
     driven.clear().from(late, heartbeat({ term: 1000 }))
     assert.deepEqual(driven.refused(), [{ what: 'heartbeat', reason: 'it is not a voter' }])
     assert.notEqual(driven.state.lead, null)

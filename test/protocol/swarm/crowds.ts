@@ -130,7 +130,7 @@ export function describeGrowth(few: number, many: number, rounds: number): void 
     it('trains with everyone under one leader, and ends for everyone', () => {
       const { members, term } = large.swarm.invariants.ledger
       assert.equal(term, 1)
-      assert.equal(Object.values(members).filter(({ contributions }) => contributions > 0).length, many)
+      assert.equal([...members.values()].filter(({ contributions }) => contributions > 0).length, many)
       for (const { name, outcome } of large.swarm.peers.values()) assert.equal(outcome, 'finished', name)
     })
 

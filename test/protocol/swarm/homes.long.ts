@@ -140,7 +140,7 @@ describe('A home that is away', () => {
     const { device } = swarm.peer('cygnus')
     for (let revision = 1; revision <= 4; revision++) {
       await swarm.runUntil(
-        () => (swarm.invariants.ledger.members[swarm.peer('cygnus').id]?.home?.steps ?? 0) > 100,
+        () => (swarm.invariants.ledger.members.get(swarm.peer('cygnus').id)?.home?.steps ?? 0) > 100,
       )
       Object.assign(device, { home: { ...device.home, text: { ...device.home?.text, revision } } })
       swarm.start('cygnus')
@@ -253,7 +253,7 @@ describe('A private run with faults', () => {
     swarm.mend('cygnus')
     await swarm.runUntil(() => swarm.of('rejoined').length > 0)
     assert.equal(swarm.of('rejoined')[0].measured?.choice, 'average')
-    assert.ok((swarm.invariants.ledger.members[swarm.peer('cygnus').id].home?.steps ?? 0) > 60)
+    assert.ok((swarm.invariants.ledger.members.get(swarm.peer('cygnus').id)?.home?.steps ?? 0) > 60)
     assert.deepEqual(outcomes(await swarm.run()), finished)
   })
 

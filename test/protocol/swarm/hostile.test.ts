@@ -47,7 +47,9 @@ async function under(from: string, to: string, make: (swarm: ReturnType<typeof s
 }
 
 const openOf = (swarm: ReturnType<typeof simulate>, worker: string) =>
-  Object.values(swarm.state('alice').lead?.head.open ?? {}).find((assignment) => assignment.worker === worker)
+  [...(swarm.state('alice').lead?.head.open?.values() ?? [])].find(
+    (assignment) => assignment.worker === worker,
+  )
 
 describe('A message that only a leader may send', () => {
   const fenced = { epoch: 0, term: 9 }
@@ -247,8 +249,8 @@ describe('A worker', () => {
     })
     await stranger.run(600)
     const lead = stranger.state('alice').lead
-    assert.deepEqual(Object.keys(lead?.heardAt ?? {}), ['id-alice'])
-    assert.deepEqual(lead?.finalStats, {})
+    assert.deepEqual([...(lead?.heardAt?.keys() ?? [])], ['id-alice'])
+    assert.equal(lead?.finalStats.size, 0)
   })
 
   it('loses nothing by joining again and again, or by answering for an earlier term', async () => {

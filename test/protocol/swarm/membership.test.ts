@@ -102,7 +102,7 @@ describe('A peer that may not join', () => {
     await swarm.run(swarm.clock.now + 5_000)
     const { version } = swarm.invariants.ledger
     assert.ok(swarm.of('digest').some((digest) => digest.peer === 'carol' && digest.version === version))
-    assert.equal(swarm.invariants.ledger.members[swarm.peer('carol').id], undefined)
+    assert.equal(swarm.invariants.ledger.members.get(swarm.peer('carol').id), undefined)
     await swarm.run(60_000)
     assert.equal(swarm.peers.get('carol')?.outcome, 'finished')
   })
@@ -121,7 +121,7 @@ describe('A member that is cut off as the run ends', () => {
       await swarm.run(swarm.clock.now + 9_500)
       swarm.stopAt({ versions: swarm.invariants.ledger.version + 1 })
       await swarm.runUntil(() => swarm.invariants.ledger.finished !== null)
-      assert.equal(swarm.invariants.ledger.members[swarm.peer(worker).id].present, true)
+      assert.equal(swarm.invariants.ledger.members.get(swarm.peer(worker).id)?.present, true)
       await swarm.run(swarm.clock.now + forMs)
       swarm.mend(worker)
       await swarm.run(swarm.clock.now + 5_000)

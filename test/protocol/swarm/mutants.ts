@@ -129,15 +129,15 @@ export const mutants: readonly Mutant[] = [
     rule: 'an assignment is settled once',
     seed: 1,
     file: 'ledger/apply-entry.js',
-    code: 'without(state.open, id)',
+    code: 'state.open.delete(id)',
     instead: 'state.open',
   },
   {
     rule: 'only its own worker can give up a round',
     seed: 29,
     file: 'leading/arrivals.js',
-    code: 'if (lead.head.open[id]?.worker !== from)',
-    instead: 'if (lead.head.open[id] === undefined)',
+    code: 'if (lead.head.open.get(id)?.worker !== from)',
+    instead: 'if (lead.head.open.get(id) === undefined)',
   },
   {
     rule: 'a payload is kept while an entry names it',

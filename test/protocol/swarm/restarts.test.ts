@@ -255,7 +255,8 @@ const recordOf = (swarm: SimulatedSwarm, name: string) =>
   [...(swarm.peers.get(name)?.disk.contributions.keys() ?? [])].at(-1)
 
 const openOf = (swarm: SimulatedSwarm, name: string) =>
-  Object.values(swarm.state('alice').lead?.head.open ?? {}).find(({ worker }) => worker === `id-${name}`)?.id
+  [...(swarm.state('alice').lead?.head.open?.values() ?? [])].find(({ worker }) => worker === `id-${name}`)
+    ?.id
 
 const committedVersions = (swarm: SimulatedSwarm) =>
   swarm.invariants.committed.filter(({ kind }) => kind === 'apply').length

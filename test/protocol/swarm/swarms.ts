@@ -5,6 +5,7 @@ import type { SimulationOptions, TraceLine } from '../../../src/lab/simulator/op
 import { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import { QuadraticTask } from '../../../src/lab/simulator/toy-trainer.js'
 import type { Entry, EntryOf } from '../../../src/protocol/core/ledger/entries.js'
+import { memberOf } from '../../../src/protocol/core/ledger/ledger.js'
 import type { Message } from '../../../src/protocol/core/messages.js'
 import { type RunConfig, runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 
@@ -66,7 +67,7 @@ export function toyOf({ task }: SimulatedSwarm): QuadraticTask {
 
 /** Names of the voters according to the committed ledger. */
 export function votersOf({ invariants: { ledger } }: SimulatedSwarm): readonly string[] {
-  return ledger.configuration.voters.map((id) => ledger.members[id].name)
+  return ledger.configuration.voters.map((id) => memberOf(ledger, id).name)
 }
 
 /** A trace that records every message of one type as seen by its receiver. */

@@ -19,7 +19,7 @@ describe(`A crowd of ${maxMembers} in ten clusters`, () => {
     assertWholeRun(run, changes.stop.versions)
     for (const [name, { invariants }] of run.clusters) {
       const { members, term } = invariants.ledger
-      const trained = Object.values(members).filter(({ contributions }) => contributions > 0)
+      const trained = [...members.values()].filter(({ contributions }) => contributions > 0)
       assert.deepEqual([term, trained.length], [1, maxMembers / 10], name)
     }
   })

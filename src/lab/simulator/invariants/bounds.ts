@@ -20,9 +20,9 @@ export function checkPeerBounds(name: string, { connected, announced }: PeerStat
 export function checkReplicaBounds(name: string, replica: Replica, before: Replica | null): void {
   const { queue, arrived, log, payloads } = replica
   if (queue.length > queueBound) violated(`${name} queues ${queue.length} outer steps`)
-  if (arrived !== before?.arrived && size(arrived) > queueBound + 1)
+  if (arrived !== before?.arrived && arrived.size > queueBound + 1)
     violated(`${name} keeps too many contributions`)
-  const [held, named] = [payloads.length, log.length + queue.length + size(arrived)]
+  const [held, named] = [payloads.length, log.length + queue.length + arrived.size]
   if (held > named + spare) violated(`${name} keeps ${held} payloads, but at most ${named} are referred to`)
   if (payloads === before?.payloads || held <= spare) return
   const orphans = orphansOf(replica)
@@ -34,24 +34,22 @@ function orphansOf({ queue, arrived, log, waiting, payloads }: Replica): number 
   const orphans = new Set(payloads)
   for (const entry of [...log, ...queue.map((step) => step.entry), ...(waiting?.entries ?? [])])
     for (const payload of payloadsOf(entry)) orphans.delete(payload)
-  for (const { manifest } of Object.values(arrived)) orphans.delete(manifest.payload)
+  for (const { manifest } of arrived.values()) orphans.delete(manifest.payload)
   return orphans.size
 }
 
 export function checkLeadBounds(name: string, lead: LeaderState): void {
-  const peers = size(lead.head.members)
+  const peers = lead.head.members.size
   const bounds: [string, number, number][] = [
     ['idle workers', lead.idle.length, peers],
-    ['pulls', lead.pulling.length, peers + size(lead.head.open)],
+    ['pulls', lead.pulling.length, peers + lead.head.open.size],
     ['overheads', lead.overheads.length, queueBound],
-    ['workers with overheads', size(lead.ownOverheads), peers + slack],
-    ['times of contact', size(lead.heardAt), peers + slack],
-    ['assignment times', size(lead.assignedAt), size(lead.head.open) + slack],
-    ['resting workers', size(lead.resting), peers],
-    ['farewells', size(lead.finalStats), peers],
+    ['workers with overheads', lead.ownOverheads.size, peers + slack],
+    ['times of contact', lead.heardAt.size, peers + slack],
+    ['assignment times', lead.assignedAt.size, lead.head.open.size + slack],
+    ['resting workers', Object.keys(lead.resting).length, peers],
+    ['farewells', lead.finalStats.size, peers],
   ]
   for (const [what, count, bound] of bounds)
     if (count > bound) violated(`${name} keeps ${count} ${what}, more than ${bound}`)
 }
-
-const size = (record: object): number => Object.keys(record).length

@@ -44,7 +44,7 @@ export class LeaderInvariants {
     // a worker, which may lie.
     const trusted = (peer: PeerId): boolean =>
       before !== undefined && mayLead({ state: before, effects: [], at: 0, date: 0 }, peer)
-    const isMisled = Object.values(members).some((member) => !member.replica && trusted(member.id))
+    const isMisled = members.some((member) => !member.replica && trusted(member.id))
     if (state.vote === id || (state.replica !== null && isMisled)) this.#newestTerm = state.term
     else if (state.replica !== null)
       violated(`${name} is in term ${state.term}, in which no voter was a candidate`)
@@ -66,7 +66,7 @@ export class LeaderInvariants {
   checkFollowed(name: string, { leader, term }: PeerState, { members }: LedgerState): void {
     const elected = this.#leaderOf.get(term)
     if (leader === null || elected === undefined || leader === elected) return
-    const note = members[leader]?.replica === false ? ` (${formerReplica})` : ''
+    const note = members.get(leader)?.replica === false ? ` (${formerReplica})` : ''
     violated(`${name} follows ${leader} in term ${term}, but its leader is ${elected}${note}`)
   }
 

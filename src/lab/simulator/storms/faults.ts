@@ -152,7 +152,7 @@ export const isPlainWorker = (swarm: SimulatedSwarm, { id, memory }: SimulatedPe
   memory !== null &&
   memory.driver.state.replica === null &&
   memory.driver.state.joined &&
-  swarm.invariants.ledger.members[id]?.replica === false &&
+  swarm.invariants.ledger.members.get(id)?.replica === false &&
   !running(swarm).some((leader) => isAboutToPromote(leader, id))
 
 function isAboutToPromote({ memory }: SimulatedPeer, peer: PeerId): boolean {

@@ -172,7 +172,7 @@ const lastOf = ({ ledger: { index, term } }: Knowledge): LogPoint => ({ index, t
 
 const nextOf = ({ ledger: { index, term } }: Knowledge): LogPoint => ({ index: index + 1, term })
 
-const openOf = (dice: Dice, { open }: LedgerState): Assignment | undefined => dice.pick(Object.values(open))
+const openOf = (dice: Dice, { open }: LedgerState): Assignment | undefined => dice.pick([...open.values()])
 
 const anyHash = (dice: Dice): Hash =>
   hash(

@@ -238,7 +238,9 @@ class Storm {
   #stopAt(stop: StopConfig): () => void {
     const swarm = this.#swarm
     const { members } = swarm.invariants.ledger
-    const replicas = [...swarm.peers.values()].filter(({ id }) => members[id]?.present && members[id].replica)
+    const replicas = [...swarm.peers.values()].filter(
+      ({ id }) => members.get(id)?.present && members.get(id)?.replica,
+    )
     const one = this.#state.dice.chance(0.5) ? this.#state.dice.pick(replicas) : undefined
     if (one === undefined) swarm.stopAt(stop)
     else swarm.ask(one.name, stop)
@@ -283,12 +285,12 @@ class Storm {
     // Connections return a while after a partition. A run that ended before could not tell this peer.
     if (leader === null || (leader !== id && !connected.includes(leader))) return false
     const isHealthy = replica === null || (replica.healing === null && replica.queue.length < 2)
-    return isHealthy && !installing && this.#swarm.invariants.ledger.members[id]?.present === true
+    return isHealthy && !installing && this.#swarm.invariants.ledger.members.get(id)?.present === true
   }
 
   /** The founder is never revoked, however often it fails. */
   #isSpared({ id, memory }: SimulatedPeer): boolean {
-    const refusals = this.#swarm.invariants.ledger.members[id]?.refusals ?? 0
+    const refusals = this.#swarm.invariants.ledger.members.get(id)?.refusals ?? 0
     return id === memory?.driver.state.setup.founder && refusals >= maxRefusals
   }
 

@@ -113,7 +113,7 @@ export class Speakers {
   /** Null for a cluster that has never been admitted. */
   #replicasOf(cluster: string): readonly PeerId[] | null {
     const ledger = this.parts.ledger()
-    const named = ledger?.members[clusterPeer(cluster)]?.addresses
+    const named = ledger?.members.get(clusterPeer(cluster))?.addresses
     if (ledger === null || named === undefined) return null
     const peers = named.map((address) => peerId(address.slice(address.lastIndexOf(at) + at.length)))
     return peers.filter((peer) => ledger.revoked[peer] === undefined)

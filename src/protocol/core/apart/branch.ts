@@ -1,9 +1,11 @@
 // Peers without a leader that can reach each other form a branch. They elect nobody: each averages its model with
 // that of one companion after another, and trains on meanwhile. So branches split and meet without any agreement.
+
 import type { Hash, PeerId } from '../../../base/ids.js'
 import { filterKeys, keysOf } from '../../../base/records.js'
 import { doubtMs, silenceMs } from '../deadlines.js'
 import type { EffectOf } from '../events.js'
+import { memberList } from '../ledger/ledger.js'
 import { shareOf, stepsBeyond, stintsOf, unionOfStints } from '../ledger/stints.js'
 import type { Branching } from '../messages.js'
 import type { PeerState } from '../state.js'
@@ -19,7 +21,7 @@ function changeBranch(ctx: StepContext, changes: Partial<Branch>): void {
 export function branchSize({ worker, replica }: PeerState): { peers: number; of?: number } {
   const peers = 1 + keysOf(worker.apart?.branch.companions ?? {}).length
   if (replica === null) return { peers }
-  const members = Object.values(replica.ledger.members).filter(({ left, role }) => !left && role !== 'holder')
+  const members = memberList(replica.ledger.members).filter(({ left, role }) => !left && role !== 'holder')
   return { peers, of: Math.max(peers, members.length) }
 }
 

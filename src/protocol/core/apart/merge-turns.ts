@@ -10,8 +10,7 @@ import { implausible } from '../leading/plausible.js'
 import { propose } from '../leading/proposals.js'
 import { overheadsOf, speedsMeasured } from '../leading/round-times.js'
 import type { ApplyEntry, Assignment } from '../ledger/entries.js'
-import type { LedgerState } from '../ledger/ledger.js'
-import { openAssignmentsOf } from '../ledger/ledger.js'
+import { type LedgerState, memberOf, openAssignmentsOf } from '../ledger/ledger.js'
 import type { Manifest } from '../ledger/manifest.js'
 import { stepsBeyond, stintsOf } from '../ledger/stints.js'
 import type { PeerSetup } from '../state.js'
@@ -20,7 +19,7 @@ import { changeLead, type StepContext } from '../step-context.js'
 /** A worker without a leader decides alone what it trains, and the result may replace the run's model. */
 export function turnProblem(worker: PeerId, { members }: LedgerState, { run }: PeerSetup): string | null {
   if (run.apart !== 'train') return 'peers of this run may not train without a leader (run.apart)'
-  if (members[worker]?.through?.limits?.role !== 'worker') return null
+  if (members.get(worker)?.through?.limits?.role !== 'worker') return null
   return 'its ticket is for workers, whose training without a leader is not trusted'
 }
 
@@ -36,15 +35,14 @@ export function endTurn(ctx: StepContext, worker: PeerId): void {
   changeLead(ctx, { returning: ctx.state.lead?.returning.filter((other) => other !== worker) ?? [] })
 }
 
-const isTurnOpen = ({ open }: LedgerState): boolean =>
-  Object.values(open).some(({ merge }) => merge !== undefined)
+const isTurnOpen = ({ open }: LedgerState): boolean => open.some(({ merge }) => merge !== undefined)
 
 /** Whether the run must not end yet. If one peer has just returned, others are likely to be on their way. */
 export function awaitsMerges({ state: { lead }, at }: StepContext): boolean {
   if (lead === null) return false
   const { head, returning, returnedAt } = lead
   if (returnedAt !== null && at - returnedAt < steadyMs) return true
-  return isTurnOpen(head) || returning.some((worker) => head.members[worker]?.present)
+  return isTurnOpen(head) || returning.some((worker) => head.members.get(worker)?.present)
 }
 
 /** The caller makes sure that this leader may assign. */
@@ -54,13 +52,13 @@ export function giveTurnIfDue(ctx: StepContext): void {
   const { head } = lead
   if (isTurnOpen(head) || replica.applied < head.version) return
   const worker = lead.returning.find(
-    (id) => head.members[id]?.present && openAssignmentsOf(head, id).length === 0,
+    (id) => head.members.get(id)?.present && openAssignmentsOf(head, id).length === 0,
   )
   if (worker === undefined) return
   const expected = {
     // No batch takes longer to validate than to train on.
     steps: mergeChoices.length * mergeBatches(setup.run),
-    speeds: speedsMeasured(head.members[worker]),
+    speeds: speedsMeasured(memberOf(head, worker)),
     overheads: overheadsOf(lead, worker),
     transferMs: silenceMs + 2 * slowestTransferMs(setup.parameters),
     failures: 0,
@@ -72,7 +70,7 @@ export function giveTurnIfDue(ctx: StepContext): void {
     merge: { ran: head.steps, merged: head.merged ?? [] },
   }
   propose(ctx, { kind: 'assign', assignment, speed: null, fastest: null, window: head.window })
-  changeLead(ctx, { assignedAt: { ...lead.assignedAt, [id]: ctx.at } })
+  changeLead(ctx, { assignedAt: lead.assignedAt.set(id, ctx.at) })
 }
 
 /** Returns why a merge must be refused, or null to apply it. */

@@ -50,7 +50,7 @@ export function compareWithMember(ctx: StepContext, from: PeerId, { held }: Puls
   const reason = `its version ${held.version} has digest ${short(held.stateDigest)} instead of ${short(mine)}`
   refuse(ctx, 'outer state', nameOf(ctx, from), reason)
   const votes = voters(ctx).includes(from)
-  if (!votes && lead.head.members[from]?.replica !== true) return
+  if (!votes && lead.head.members.get(from)?.replica !== true) return
   if (!votes && lead.confirmed !== null && held.version <= lead.confirmed)
     return send(ctx, from, { type: 'heal', epoch, term, version: held.version, stateDigest: mine })
   if (votes && lead.inquiry?.version === held.version) return noteAnswer(ctx, from, held.stateDigest)

@@ -26,7 +26,7 @@ export function dialReplicas(ctx: StepContext, replicas: readonly Address[]): vo
 
 /** Dials every replica named by the ledger, including entries that may not be committed. */
 export function dialKnownReplicas(ctx: StepContext, { ledger, log }: Replica): void {
-  for (const member of Object.values(ledger.members)) dialIfReplica(ctx, member)
+  for (const member of ledger.members.values()) dialIfReplica(ctx, member)
   for (const entry of log)
     if (entry.kind === 'admit' && entry.index > ledger.index) dialIfReplica(ctx, admittedPeer(entry))
 }

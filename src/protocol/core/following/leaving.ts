@@ -41,7 +41,7 @@ export function fetchModelBeforeLeaving(ctx: StepContext, message: VersionReady 
 export function leaveIfFree(ctx: StepContext): void {
   const { leaving, replica, setup } = ctx.state
   if (!leaving || !hasNewestModel(ctx.state)) return
-  const isMember = replica?.ledger.members[setup.self.id]?.present === true
+  const isMember = replica?.ledger.members.get(setup.self.id)?.present === true
   if (!isMember) leave(ctx)
 }
 

@@ -169,7 +169,9 @@ function isVouchedFor({ state, at }: StepContext, claimant: PeerId, witness: Pee
     applyEntry,
     replica.ledger,
   )
-  return [claimant, witness].every((id) => id in members && members[id].role !== 'worker' && !(id in revoked))
+  return [claimant, witness].every(
+    (id) => members.has(id) && members.get(id)?.role !== 'worker' && !(id in revoked),
+  )
 }
 
 /**

@@ -61,7 +61,7 @@ export function announceCurrentModel(ctx: StepContext, to: PeerId): void {
   const { lead, replica, epoch } = ctx.state
   if (lead === null || replica === null) return
   if (isInCluster(ctx.state)) return sendModel(ctx, to, lead.over?.model ?? lastMerged(replica))
-  if (lead.head.members[to]?.replica === true) return
+  if (lead.head.members.get(to)?.replica === true) return
   const { applied: version, digest, stateDigest } = replica
   send(ctx, to, { type: 'version', epoch, term: lead.term, version, digest, stateDigest })
 }

@@ -26,7 +26,7 @@ function payloadsNamed({ log, queue, waiting, arrived, ledger }: Replica): Reado
   return new Set([
     ...entries.flatMap(payloadsOf),
     ...(waiting?.entries.flatMap(payloadsOf).slice(0, maxPayloadsAhead) ?? []),
-    ...Object.values(arrived).map(({ manifest }) => manifest.payload),
+    ...[...arrived.values()].map(({ manifest }) => manifest.payload),
     ...(report === null ? [] : [report.payload]),
   ])
 }
@@ -51,9 +51,6 @@ export function dropReplacedPayloads(ctx: StepContext, durable: LogPoint): void 
   const { index, term } = lastPoint(replica)
   if (durable.index !== index || durable.term !== term) return
   // This runs after every write, and counting is cheaper than comparing.
-  const named = replica.log.reduce(
-    (count, entry) => count + payloadsOf(entry).length,
-    Object.keys(replica.arrived).length,
-  )
+  const named = replica.log.reduce((count, entry) => count + payloadsOf(entry).length, replica.arrived.size)
   if (replica.payloads.length > named) dropStrayPayloads(ctx, replica.payloads)
 }

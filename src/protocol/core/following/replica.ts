@@ -1,9 +1,9 @@
 // A replica processes committed entries in order, and takes the outer steps they require one at a time.
 
 import { type AssignmentId, type Hash, indexOf, type Version } from '../../../base/ids.js'
-import { filterKeys, without } from '../../../base/records.js'
+import { tableOf } from '../../../base/table.js'
 import { applyEntry } from '../ledger/apply-entry.js'
-import { changesTheta, type Entry, isVerdict, payloadsOf } from '../ledger/entries.js'
+import { changesTheta, type Entry, isVerdict, payloadsOf, type Verdict } from '../ledger/entries.js'
 import { type LedgerState, presentMembers } from '../ledger/ledger.js'
 import { compacted, configurationOf, entriesFrom, lastPoint, termAt } from '../ledger/log.js'
 import type { LogPoint } from '../messages.js'
@@ -54,7 +54,7 @@ export function replicaOf({ ledger, digest, stateDigest, base, log, payloads }: 
     matched: ledger.index,
     waiting: null,
     payloads,
-    arrived: {},
+    arrived: tableOf(),
     applied: ledger.version,
     digest,
     stateDigest,
@@ -98,11 +98,11 @@ export function reportRule(ctx: StepContext, { stop }: LedgerState): void {
 }
 
 /** The verdict on a contribution is committed. Its payload can be deleted unless the entry names it. */
-function settleArrival(ctx: StepContext, entry: Entry & { assignment: keyof Replica['arrived'] }): void {
+function settleArrival(ctx: StepContext, entry: Verdict): void {
   const { replica } = ctx.state
-  const arrival = replica?.arrived[entry.assignment]
+  const arrival = replica?.arrived.get(entry.assignment)
   if (replica === null || arrival === undefined) return
-  changeReplica(ctx, { arrived: without(replica.arrived, entry.assignment) })
+  changeReplica(ctx, { arrived: replica.arrived.delete(entry.assignment) })
   if (payloadsOf(entry).includes(arrival.manifest.payload)) return
   dropPayloads(ctx, [arrival.manifest.payload])
 }
@@ -111,13 +111,13 @@ function settleArrival(ctx: StepContext, entry: Entry & { assignment: keyof Repl
 function forgetSettled(ctx: StepContext): void {
   const { replica } = ctx.state
   if (replica === null) return
-  changeReplica(ctx, { arrived: filterKeys(replica.arrived, (id) => !isSettled(replica, id)) })
+  changeReplica(ctx, { arrived: replica.arrived.filter((_, id) => !isSettled(replica, id)) })
   dropPayloads(ctx, replica.payloads)
 }
 
 /** Whether a replica that does not lead knows that a round is settled. */
 export function isSettled({ ledger, log }: Replica, assignment: AssignmentId): boolean {
-  if (ledger.open[assignment] !== undefined) return false
+  if (ledger.open.get(assignment) !== undefined) return false
   // Rounds not in the ledger yet were just assigned, and their entries are on the way.
   return (
     log.some((entry) => isVerdict(entry) && entry.assignment === assignment) ||
@@ -210,7 +210,7 @@ export function installSnapshot(
   const held = { hard: unknownHardState, ledger, digest, stateDigest, base: point, log: [], payloads: [] }
   change(ctx, { installing: false })
   if (!continues) {
-    const { payloads = [], arrived = {} } = replica ?? {}
+    const { payloads, arrived } = replica ?? replicaOf(held)
     change(ctx, { replica: { ...replicaOf(held), payloads, arrived } })
     // Ordered after pending writes for the log that this one replaces.
     emit(ctx, { type: 'compact', base: point })

@@ -311,7 +311,7 @@ export function onSettled(ctx: StepContext, { assignment, outcome, version }: Se
 
 /** A snapshot may show that this peer was evicted while it was away, for which it never received an entry. */
 export function rejoinIfEvicted(ctx: StepContext, { members }: LedgerState): void {
-  const own = members[ctx.state.setup.self.id]
+  const own = members.get(ctx.state.setup.self.id)
   if (own?.present === false && isStaying(ctx)) rejoin(ctx, 'while it was away')
 }
 

@@ -13,14 +13,14 @@ import {
   stepsOfHome,
 } from '../../recipe/site-shares.js'
 import { failuresInARow } from '../deadlines.js'
-import type { HomeState, LedgerState, Member } from '../ledger/ledger.js'
+import { type HomeState, type LedgerState, type Member, memberList } from '../ledger/ledger.js'
 import type { PeerSetup } from '../state.js'
 
 export type HomeMember = Member & { readonly home: HomeState }
 
 /** Those that are away too, but not those that were shut out. */
 export const homesIn = ({ members, revoked }: LedgerState): readonly HomeMember[] =>
-  Object.values(members).filter(
+  memberList(members).filter(
     (member): member is HomeMember => member.home !== undefined && !(member.id in revoked),
   )
 

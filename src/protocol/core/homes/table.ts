@@ -13,7 +13,7 @@ import { change, changeLead, report, type StepContext, send } from '../step-cont
 import { latestLossOf } from '../validation/collecting.js'
 import { standingOf, unreachableSites } from './standing.js'
 
-function tableOf(lead: LeaderState, setup: PeerSetup): Pick<HomesTable, 'homes' | 'awaited'> {
+function sitesTable(lead: LeaderState, setup: PeerSetup): Pick<HomesTable, 'homes' | 'awaited'> {
   const { head } = lead
   const standing = standingOf(head, setup)
   const { homes, present, level } = standing
@@ -40,7 +40,7 @@ function tableOf(lead: LeaderState, setup: PeerSetup): Pick<HomesTable, 'homes' 
 export function tellHomes(ctx: StepContext): void {
   const { lead, setup, epoch } = ctx.state
   if (lead === null || !isPrivate(setup.run)) return
-  const table = tableOf(lead, setup)
+  const table = sitesTable(lead, setup)
   const others = presentMembers(lead.head).flatMap(({ id }) => (id === setup.self.id ? [] : [id]))
   const told = JSON.stringify([table, others])
   if (told === lead.toldHomes || table.homes.length === 0) return

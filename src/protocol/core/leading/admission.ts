@@ -42,7 +42,7 @@ export function onJoin(ctx: StepContext, from: PeerId, asked: Join): void {
   const join = { ...asked, role: asked.through?.limits?.role ?? asked.role }
   // This needs no lease: at the end of a run, the voters leave first.
   if (lead.head.finished !== null)
-    return lead.head.members[from] === undefined ? admitGuest(ctx, from, join) : sendFinish(ctx, from)
+    return lead.head.members.get(from) === undefined ? admitGuest(ctx, from, join) : sendFinish(ctx, from)
   // The leader's own worker is admitted right after the no-op entry, so that it can start training first.
   if (from !== ctx.state.setup.self.id && (!lead.ready || !holdsLease(ctx))) return
   if (isBeingRevoked(ctx, from, asked)) return
@@ -53,7 +53,7 @@ export function onJoin(ctx: StepContext, from: PeerId, asked: Join): void {
   if (problem !== null) return turnAway(ctx, from, join.name, problem)
   const namesake = namesakeOf(lead.head, from, join.name)
   if (namesake !== undefined) evict(ctx, namesake.id, false, 'another peer took its name')
-  const member = lead.head.members[from]
+  const member = lead.head.members.get(from)
   const asBefore = member?.present === true && isUnchanged(member, join)
   if (join.log === null) forgetProgress(ctx, from)
   if (asBefore) welcome(ctx, from, join.log)
@@ -65,7 +65,7 @@ export function onJoin(ctx: StepContext, from: PeerId, asked: Join): void {
   for (const assignment of open)
     if (!join.holding.includes(assignment.id)) resendAssignment(ctx, from, assignment)
   // Must come before any new round: what the worker keeps of the old round depends on its outcome.
-  for (const id of join.holding) if (lead.head.open[id] === undefined) resendVerdict(ctx, from, id)
+  for (const id of join.holding) if (lead.head.open.get(id) === undefined) resendVerdict(ctx, from, id)
 }
 
 function onReturn(ctx: StepContext, from: PeerId, name: string): void {
@@ -82,11 +82,10 @@ function admissionProblem(
   { cluster, name, role, through, home }: Join,
 ): string | null {
   const { clusters, run } = ctx.state.setup
-  const uses = through?.limits?.uses ?? Number.POSITIVE_INFINITY
-  const others = Object.values(head.members).filter(
-    (member) => member.id !== from && member.through?.invitation === through?.invitation,
-  )
-  if (through !== null && others.length >= uses)
+  const uses = through?.limits?.uses
+  const hasUsedIt = (member: Member) =>
+    member.id !== from && member.through?.invitation === through?.invitation
+  if (uses !== undefined && head.members.count(hasUsedIt) >= uses)
     return `its ticket admits only ${uses} ${uses === 1 ? 'machine' : 'machines'} and has been used up`
   if (role === 'holder' && through?.limits?.role === 'worker')
     return 'its ticket only admits peers that train, but this one would only hold the model (--role holder)'
@@ -115,7 +114,7 @@ function admissionProblem(
 /** A voter is always let back in, as the run may need it. */
 const isFull = (head: LedgerState, peer: PeerId): boolean =>
   head.finished === null &&
-  head.members[peer]?.present !== true &&
+  head.members.get(peer)?.present !== true &&
   presentMembers(head).length >= maxMembers &&
   !allVoters(head.configuration).includes(peer)
 
@@ -157,7 +156,7 @@ function redirect(ctx: StepContext, to: PeerId): void {
 export function replicasOf(ledger: LedgerState): readonly Address[] {
   const { members, configuration } = ledger
   const all = new Set([...allVoters(configuration), ...presentReplicas(ledger).map(({ id }) => id)])
-  return [...all].map((peer) => ({ peer, addresses: members[peer]?.addresses ?? [] }))
+  return [...all].map((peer) => ({ peer, addresses: members.get(peer)?.addresses ?? [] }))
 }
 
 function turnAway(ctx: StepContext, from: PeerId, name: string, reason: string): void {
@@ -207,7 +206,7 @@ function admitGuest(ctx: StepContext, guest: PeerId, join: Join): void {
  */
 export function resendAssignment(ctx: StepContext, worker: PeerId, { id }: Assignment): void {
   const { replica, setup } = ctx.state
-  const assignment = replica?.ledger.open[id]
+  const assignment = replica?.ledger.open.get(id)
   if (replica === null || assignment === undefined) return
   const { term, window } = replica.ledger
   const entry: Entry = {
@@ -234,7 +233,7 @@ function admit(ctx: StepContext, peer: PeerId, join: Join): void {
   const isNeeded = votes || (name === setup.run.validation.by && isTrusted)
   // Holding the outer state is the only job of a holder.
   const onlyHolds = role === 'holder' && !setup.isUpper
-  const trainsFirst = joinsQuickly(setup) && lead.head.members[peer]?.replica !== true
+  const trainsFirst = joinsQuickly(setup) && lead.head.members.get(peer)?.replica !== true
   const replica =
     isNeeded || onlyHolds || (role !== 'worker' && !trainsFirst && hasReplicaSlotFor(ctx, cluster, replicas))
   propose(ctx, {
@@ -265,7 +264,7 @@ export function welcome(
   if (lead === null || replica === null || peer === setup.self.id) return
   // If the admission is not committed yet, the welcome follows once it is. A voter gets it at once, as it is
   // needed for that commit.
-  const member = replica.ledger.members[peer]
+  const member = replica.ledger.members.get(peer)
   const votes = allVoters(replica.configuration).includes(peer)
   if (member === undefined || !(member.present || votes)) return
   const holds = member.replica || votes
@@ -295,11 +294,8 @@ function reportCatchingUp(ctx: StepContext, peer: PeerId, way: CatchingUp): void
   report(ctx, { type: 'catching-up', member: nameOf(ctx, peer), ...way })
 }
 
-/**
- * Notes that a member was heard. The next heartbeat records all of them together, as a swarm may have
- * hundreds of members.
- */
+/** A member that is heard counts as having answered the latest heartbeat. */
 export function noteHeardFrom(ctx: StepContext, peer: PeerId): void {
   const { lead } = ctx.state
-  if (lead !== null && !lead.heard.includes(peer)) changeLead(ctx, { heard: [...lead.heard, peer] })
+  if (lead !== null) changeLead(ctx, { heardAt: lead.heardAt.set(peer, lead.beatAt) })
 }

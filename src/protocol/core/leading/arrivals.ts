@@ -1,7 +1,6 @@
 // Handles arriving contributions. The first verdict on an assignment counts, whatever arrives later.
 
 import type { AssignmentId, PeerId, Version } from '../../../base/ids.js'
-import { entriesOf, filterKeys } from '../../../base/records.js'
 import { rateAt } from '../../inner/learning-rate.js'
 import { maxSteps } from '../../inner/round-plan.js'
 import { clampSpeed } from '../../outer/dylu.js'
@@ -12,9 +11,10 @@ import { onPayloadHeld } from '../following/following.js'
 import { dropPayloads } from '../following/payloads.js'
 import { isSettled } from '../following/replica.js'
 import { type ApplyEntry, type Assignment, type Entry, isVerdict } from '../ledger/entries.js'
+import { memberOf } from '../ledger/ledger.js'
 import type { Moved } from '../ledger/manifest.js'
 import type { GiveUp, Manifest } from '../messages.js'
-import type { Arrival, PeerSetup, Replica } from '../state.js'
+import type { Arrival, PeerSetup } from '../state.js'
 import { changeLead, changeReplica, emit, refuse, type StepContext, send } from '../step-context.js'
 import { fail, onRoundSettled } from './assigning.js'
 import { implausible, movedBy } from './plausible.js'
@@ -46,49 +46,44 @@ export function onContribution(ctx: StepContext, { from, manifest, problem, sket
   if (lead !== null) pulled(ctx, manifest)
   if (lead !== null && !isAwaited(ctx, from, manifest)) return dropPayloads(ctx, [payload])
   if (lead === null && isSettled(replica, assignment)) return dropPayloads(ctx, [payload])
-  const worker = replica.ledger.open[assignment]?.worker ?? replica.arrived[assignment]?.from ?? from
+  const worker = replica.ledger.open.get(assignment)?.worker ?? replica.arrived.get(assignment)?.from ?? from
   if (worker !== from) {
     const reason = `${assignment}: it was assigned to ${nameOf(ctx, worker)}`
     refuse(ctx, 'contribution', nameOf(ctx, from), reason)
     return dropPayloads(ctx, [payload])
   }
   const arrival = { from, manifest, problem, ...(sketch && { sketch }) }
-  const arrived = withinLimits({ ...replica.arrived, [assignment]: arrival }, from, setup)
-  changeReplica(ctx, { arrived })
-  // A second contribution for a round replaces the first, and beyond the limits the newest replaces the oldest.
-  const gone = entriesOf(replica.arrived).filter(([id, one]) => arrived[id] !== one)
-  dropPayloads(
-    ctx,
-    gone.map(([, one]) => one.manifest.payload),
-  )
+  const all = replica.arrived.set(assignment, arrival)
+  const surplus = beyondLimits([...all.values()], from, setup)
+  changeReplica(ctx, { arrived: all.deleteAll(surplus.map((one) => one.manifest.assignment)) })
+  // A second contribution for a round replaces the first.
+  const gone = [replica.arrived.get(assignment), ...surplus].flatMap((one) => one?.manifest.payload ?? [])
+  dropPayloads(ctx, gone)
   // Those that wait for a probe to end need not be judged again with every arrival.
-  orderArrived(ctx, lead !== null && isProbing(lead) ? { [assignment]: arrival } : arrived)
+  orderArrived(ctx, lead !== null && isProbing(lead) ? arrival : undefined)
 }
 
-/** Drops the oldest contributions beyond the limits per worker and in total. Each may be as large as the model. */
-function withinLimits(arrived: Replica['arrived'], from: PeerId, { run }: PeerSetup): Replica['arrived'] {
-  const all = entriesOf(arrived)
-  const own = all.filter(([, one]) => one.from === from)
-  const surplus = new Set(
-    [...all.slice(0, -maxArrived), ...own.slice(0, -(maxPerWorker + run.roundsAhead))].map(([id]) => id),
-  )
-  return surplus.size === 0 ? arrived : filterKeys(arrived, (id) => !surplus.has(id))
+/** The oldest contributions beyond the limits per worker and in total. Each may be as large as the model. */
+function beyondLimits(all: readonly Arrival[], from: PeerId, { run }: PeerSetup): readonly Arrival[] {
+  const own = all.filter((one) => one.from === from)
+  return [...new Set([...all.slice(0, -maxArrived), ...own.slice(0, -(maxPerWorker + run.roundsAhead))])]
 }
 
 /** Orders all contributions on hand, in order of arrival. Those of suspects come last, as they are compared with others. */
-export function orderArrived(ctx: StepContext, arrived = ctx.state.replica?.arrived ?? {}): void {
-  const { lead } = ctx.state
-  if (lead === null || lead.head.finished !== null || !holdsLease(ctx)) return
-  const suspects = new Set(lead.watch.suspects)
-  const isSuspect = ({ from }: Arrival) => Number(suspects.has(from))
-  for (const arrival of Object.values(arrived).sort((a, b) => isSuspect(a) - isSuspect(b)))
-    if (ctx.state.lead?.head.open[arrival.manifest.assignment]?.worker === arrival.from) order(ctx, arrival)
+export function orderArrived(ctx: StepContext, only?: Arrival): void {
+  const { lead, replica } = ctx.state
+  if (lead === null || replica === null || lead.head.finished !== null || !holdsLease(ctx)) return
+  const awaited = (only ? [only] : [...replica.arrived.values()]).filter(
+    ({ from, manifest }) => lead.head.open.get(manifest.assignment)?.worker === from,
+  )
+  const isSuspect = ({ from }: Arrival) => Number(lead.watch.suspects.includes(from))
+  for (const arrival of awaited.sort((a, b) => isSuspect(a) - isSuspect(b))) order(ctx, arrival)
 }
 
 function order(ctx: StepContext, arrival: Arrival): void {
   const { from, manifest, problem } = arrival
   const { lead, setup } = ctx.state
-  const assignment = lead?.head.open[manifest.assignment]
+  const assignment = lead?.head.open.get(manifest.assignment)
   if (lead === null || assignment === undefined || lead.head.finished !== null) return
   const mismatch = mismatchWith(manifest, assignment, lead.head.version, setup) ?? problem
   if (manifest.apart !== undefined || assignment.merge !== undefined)
@@ -160,9 +155,9 @@ function apply(ctx: StepContext, from: PeerId, manifest: Manifest, judged: Judge
   })
   if (overheadMs !== null) {
     const { overheads, ownOverheads } = lead
-    const expectedMs = overheadMs * laterTransfersOf(lead.head.members[from], ctx.state.setup)
+    const expectedMs = overheadMs * laterTransfersOf(memberOf(lead.head, from), ctx.state.setup)
     const withThis = (known: readonly number[] = []) => [...known, expectedMs].slice(-overheadsKept)
-    const own = { ...ownOverheads, [from]: withThis(ownOverheads[from]) }
+    const own = ownOverheads.update(from, withThis)
     changeLead(ctx, { overheads: withThis(overheads), ownOverheads: own })
   }
   // Right away, so that the entry that reaches a limit is the last one applied.
@@ -183,7 +178,7 @@ function scheduled({ run: { inner }, scheduleSteps }: PeerSetup, round: Assignme
  * assigned by an earlier leader took.
  */
 function measure(ctx: StepContext, { assignment, steps, speed: reported, aheadMs = 0 }: Manifest) {
-  const givenAt = ctx.state.lead?.assignedAt[assignment]
+  const givenAt = ctx.state.lead?.assignedAt.get(assignment)
   if (givenAt === undefined || steps === 0) return { speed: reported, overheadMs: null }
   const elapsedMs = ctx.at - givenAt + aheadMs
   // A cluster's report includes contributions collected while the previous report was in transit, so it may
@@ -215,8 +210,8 @@ function pulled(ctx: StepContext, { assignment }: Manifest): void {
 export function onGiveUp(ctx: StepContext, from: PeerId, { assignment: id, reason, apart }: GiveUp): void {
   const { lead } = ctx.state
   if (lead === null || lead.head.finished !== null || !holdsLease(ctx)) return
-  if (lead.head.open[id]?.worker !== from) return
-  if (lead.head.open[id].merge !== undefined && apart === undefined) endTurn(ctx, from)
+  if (lead.head.open.get(id)?.worker !== from) return
+  if (lead.head.open.get(id)?.merge !== undefined && apart === undefined) endTurn(ctx, from)
   fail(ctx, from, 'expire', id, `the worker gave up: ${reason}`)
 }
 
@@ -224,7 +219,7 @@ export function onGiveUp(ctx: StepContext, from: PeerId, { assignment: id, reaso
 function isAwaited(ctx: StepContext, from: PeerId, { assignment }: Manifest): boolean {
   const { lead } = ctx.state
   if (lead === null) return false
-  const open = lead.head.open[assignment]
+  const open = lead.head.open.get(assignment)
   if (open?.worker === from) return true
   if (resendVerdict(ctx, from, assignment)) return false
   const reason =
@@ -247,7 +242,7 @@ export function resendVerdict(ctx: StepContext, worker: PeerId, assignment: Assi
     if (verdict.index <= replica.ledger.index) sendEntries(ctx, worker, [verdict])
     return true
   }
-  const settled = lead.head.members[worker]?.settled.find((one) => one.assignment === assignment)
+  const settled = lead.head.members.get(worker)?.settled.find((one) => one.assignment === assignment)
   if (settled !== undefined) send(ctx, worker, { type: 'settled', epoch, term: lead.term, ...settled })
   return settled !== undefined
 }

@@ -27,6 +27,7 @@ import type { Assignment } from '../ledger/entries.js'
 import {
   consumedSteps,
   type LedgerState,
+  memberOf,
   openAssignmentsOf,
   presentMembers,
   presentWorkers,
@@ -47,7 +48,7 @@ import {
   windowMs,
 } from './planning.js'
 import { holdsLease, propose } from './proposals.js'
-import { expectedEnd, overheadsOf, speedOf, speedsMeasured } from './round-times.js'
+import { expectedEnd, overheadsOf, speedOf, speedsMeasured, timingsOf } from './round-times.js'
 import { awaitsLoneRound, splitIfDue } from './splitting.js'
 import { isWindingUp, stopIfDue } from './stop.js'
 import { tuneIfDue } from './tuning.js'
@@ -60,7 +61,7 @@ const failuresWhileWaiting = 16
 export function onRoundSettled(ctx: StepContext, worker: PeerId): void {
   const { lead } = ctx.state
   if (lead === null || openAssignmentsOf(lead.head, worker).length > 0) return
-  if (standsBy(lead.head.members[worker])) return assignIfDue(ctx)
+  if (standsBy(memberOf(lead.head, worker))) return assignIfDue(ctx)
   const idle = lead.idle.includes(worker) ? lead.idle : [...lead.idle, worker]
   if (lead.window === null) {
     const afterMs = windowMs(lead, ctx.state.setup.run, ctx.at)
@@ -75,7 +76,7 @@ export function onRoundSettled(ctx: StepContext, worker: PeerId): void {
 export function addIdleWorker(ctx: StepContext, worker: PeerId): void {
   const { lead } = ctx.state
   if (lead === null || lead.idle.includes(worker) || lead.resting[worker] !== undefined) return
-  const member = lead.head.members[worker]
+  const member = lead.head.members.get(worker)
   if (member?.present !== true || member.role === 'holder' || openAssignmentsOf(lead.head, worker).length > 0)
     return
   if (standsBy(member)) return
@@ -95,7 +96,7 @@ export function removeIdleWorker(ctx: StepContext, worker: PeerId): void {
 
 /** A worker that fell silent may only be cut off, so the others get more attempts while it is away. */
 function haveAllFailed(head: LedgerState, { roundsAhead }: RunConfig): boolean {
-  const mayReturn = Object.values(head.members).some(
+  const mayReturn = head.members.some(
     ({ id, present, left, role }) => !present && !left && role !== 'holder' && !(id in head.revoked),
   )
   const limit = mayReturn ? failuresWhileWaiting * (1 + roundsAhead) : failuresInARow
@@ -123,7 +124,7 @@ export function fail(
   }
   // If a round fails, the rounds assigned in advance after it fail too. All of them count as one failure.
   const { roundsAhead } = ctx.state.setup.run
-  const forMs = restMs(Math.ceil(lead.head.members[worker].failures / (1 + roundsAhead)))
+  const forMs = restMs(Math.ceil(memberOf(lead.head, worker).failures / (1 + roundsAhead)))
   if (forMs === 0) return addIdleWorker(ctx, worker)
   changeLead(ctx, { resting: { ...lead.resting, [worker]: ctx.at + forMs } })
   assignIfDue(ctx)
@@ -157,7 +158,7 @@ export function onGatherOver(ctx: StepContext): void {
   if (lead === null) return
   // In a hierarchy, connected peers may belong to another swarm.
   const isFlat = setup.run.hierarchy === undefined && !setup.isUpper
-  const isOneComing = isFlat && connected.some((peer) => !(peer in lead.head.members))
+  const isOneComing = isFlat && connected.some((peer) => !lead.head.members.has(peer))
   if (isOneComing && !isGathered(ctx) && ctx.at - lead.since < maxGatherMs)
     return emit(ctx, { type: 'set-timer', name: 'gather', afterMs: gatherMs })
   changeLead(ctx, { gatherOver: true })
@@ -195,6 +196,7 @@ export function assignIfDue(ctx: StepContext): void {
   if (awaitsLoneRound(ctx)) return
   const workers = (ctx.state.lead ?? lead).idle.filter((worker) => !lead.returning.includes(worker))
   if (!readyBroadcast(ctx, workers)) return
+  changeLead(ctx, { timings: timingsOf(lead) })
   tuneIfDue(ctx)
   const conditions = beginRounds(ctx, ctx.state.lead ?? lead, workers)
   const rests = (worker: PeerId) => conditions.ofHomes !== undefined && !conditions.ofHomes.get(worker)
@@ -233,7 +235,7 @@ export function assignAhead(ctx: StepContext): void {
 /** Whether a round in progress is expected back before the window closes. Longer rounds are not waited for. */
 function othersMayArrive(lead: LeaderState, at: number): boolean {
   const { head, window } = lead
-  return Object.values(head.open).some((round) => {
+  return head.open.some((round) => {
     const endsAt = expectedEnd(lead, round, at)
     return endsAt === null || window === null || endsAt <= window.closesAt
   })
@@ -263,18 +265,20 @@ function assign(
   const { head } = lead
   const { run } = setup
   const index = head.index + 1
-  const { ahead, contributions } = head.members[worker]
+  const { ahead, contributions } = memberOf(head, worker)
   const begun = contributions % roundsInShard === 0 ? undefined : ahead?.shard
   const shard = begun ?? drawShard(shardsFor(head, worker), run)
   const { window, fastest } = conditions
   const round = planRound(ctx, lead, worker, shard, conditions)
-  const { failures } = head.members[worker]
+  const { failures } = memberOf(head, worker)
   const expected = {
     steps: round.steps,
-    speeds: speedsMeasured(head.members[worker]),
+    speeds: speedsMeasured(memberOf(head, worker)),
     overheads: overheadsOf(lead, worker),
     transferMs:
-      lead.ownOverheads[worker] === undefined ? firstTransferMs(setup.realParameters ?? setup.parameters) : 0,
+      lead.ownOverheads.get(worker) === undefined
+        ? firstTransferMs(setup.realParameters ?? setup.parameters)
+        : 0,
     failures,
   }
   const mayPause = isExternal(run) || (worker === setup.self.id && setup.validatesBetweenRounds)
@@ -292,9 +296,9 @@ function assign(
     ...fragmentOf(ctx, head, worker, window),
     deadlineMs: (after?.deadlineMs ?? 0) + deadlineMs(expected) + (mayPause ? externalPauseMs : 0),
   }
-  const speed = speedOf(head.members[worker])
+  const speed = speedOf(memberOf(head, worker))
   propose(ctx, { kind: 'assign', assignment, speed, fastest, window })
-  changeLead(ctx, { assignedAt: { ...ctx.state.lead?.assignedAt, [id]: ctx.at } })
+  changeLead(ctx, { assignedAt: ctx.state.lead?.assignedAt.set(id, ctx.at) })
   keepBaseIfSuspect(ctx, worker, assignment.base)
   return assignment
 }
@@ -306,7 +310,7 @@ function assign(
  */
 function fragmentOf(
   ctx: StepContext,
-  { members, open }: LedgerState,
+  head: LedgerState,
   worker: PeerId,
   window: number,
 ): Pick<Assignment, 'fragment'> {
@@ -314,9 +318,9 @@ function fragmentOf(
   const count = fragmentCount(run)
   if (count === 1) return {}
   if (run.grace === 'all') return { fragment: window % count }
-  const offset = Object.keys(members).indexOf(worker)
-  const underWay = Object.values(open).filter((assignment) => assignment.worker === worker).length
-  return { fragment: (offset + members[worker].contributions + underWay) % count }
+  const offset = [...head.members.keys()].indexOf(worker)
+  const begun = memberOf(head, worker).contributions + openAssignmentsOf(head, worker).length
+  return { fragment: (offset + begun) % count }
 }
 
 /**
@@ -346,16 +350,16 @@ const startsFromWrongState = ({ lead, replica }: PeerState, { base, baseDigest }
 export function expireOverdue(ctx: StepContext): void {
   const { lead } = ctx.state
   if (lead === null || lead.head.finished !== null) return
-  for (const assignment of Object.values(lead.head.open)) {
+  for (const assignment of lead.head.open.values()) {
     const { id, worker, base, deadlineMs: granted } = assignment
-    const elapsed = ctx.at - (lead.assignedAt[id] ?? lead.since)
+    const elapsed = ctx.at - (lead.assignedAt.get(id) ?? lead.since)
     const isUnfounded = startsFromWrongState(ctx.state, assignment)
     if (elapsed <= granted && !isUnfounded) continue
     const reason = isUnfounded
       ? `most voters have a different version ${base} from the one it was to start from`
       : `no contribution after ${Math.round(elapsed / 1000)} s`
     propose(ctx, { kind: 'expire', assignment: id, worker, reason })
-    const silentMs = ctx.at - (lead.heardAt[worker] ?? lead.since)
+    const silentMs = ctx.at - (lead.heardAt.get(worker) ?? lead.since)
     if (silentMs < doubtMs || worker === ctx.state.setup.self.id) addIdleWorker(ctx, worker)
   }
 }

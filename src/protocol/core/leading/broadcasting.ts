@@ -3,6 +3,7 @@
 import { type CodecName, codecNames } from '../../../base/codec-names.js'
 import type { PeerId } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
+import { tableOf } from '../../../base/table.js'
 import { downlinkOf } from '../../swarmfile/downlink.js'
 import { codecNamed, codecsOf } from '../../vectors/codec.js'
 import { fp32 } from '../../vectors/fp32.js'
@@ -11,17 +12,18 @@ import type { Broadcasting, LeaderState } from '../leader-state.js'
 import { type Delta, deltasKept } from '../ledger/broadcast.js'
 import { isCrowd } from '../ledger/crowd.js'
 import type { Assignment } from '../ledger/entries.js'
+import { memberOf } from '../ledger/ledger.js'
 import type { PeerSetup, Replica } from '../state.js'
 import { changeLead, emit, report, type StepContext } from '../step-context.js'
 import { runningCadence } from './cadence.js'
 import { joinsQuickly } from './quick-join.js'
 
-export const noBroadcast: Broadcasting = { version: null, isMaking: false, chain: [], given: {} }
+export const noBroadcast: Broadcasting = { version: null, isMaking: false, chain: [], given: tableOf() }
 
 /** Whether these workers can be assigned now. If not, the broadcast is being made. */
 export function readyBroadcast(ctx: StepContext, workers: readonly PeerId[]): boolean {
   const { lead, replica, setup } = ctx.state
-  if (lead === null || replica === null || workers.every((id) => lead.head.members[id].replica)) return true
+  if (lead === null || replica === null || workers.every((id) => memberOf(lead.head, id).replica)) return true
   const { broadcast, term } = lead
   if (broadcast.isMaking) return false
   const { applied: version, digest } = replica
@@ -31,7 +33,8 @@ export function readyBroadcast(ctx: StepContext, workers: readonly PeerId[]): bo
   if (broadcast.version === version || codec === 'fp32') return true
   changeLead(ctx, { broadcast: { ...broadcast, isMaking: true, madeFor: { digest, window } } })
   const isNew = (id: PeerId) =>
-    !lead.head.members[id].replica && !broadcast.chain.some((link) => link.digest === broadcast.given[id])
+    !memberOf(lead.head, id).replica &&
+    !broadcast.chain.some((link) => link.digest === broadcast.given.get(id))
   if (joinsQuickly(setup) && workers.some(isNew)) {
     emit(ctx, { type: 'make-broadcast', term, version, digest, from: 'zeros', codec: 'int8' })
     return false
@@ -64,7 +67,7 @@ function codecFor({ head }: LeaderState, { log }: Replica, { run, isUpper }: Pee
   if (codec !== 'auto') return dense(codec)
   const latest = new Map<PeerId, CodecName>()
   for (const entry of log.slice(-entriesConsidered))
-    if (entry.kind === 'apply' && !head.members[entry.worker].replica) latest.set(entry.worker, entry.codec)
+    if (entry.kind === 'apply' && !memberOf(head, entry.worker).replica) latest.set(entry.worker, entry.codec)
   const used = new Set(latest.values())
   return dense(codecNames.findLast((name) => used.has(name)) ?? 'int8')
 }
@@ -93,14 +96,14 @@ export function broadcastFor(
   window: number,
 ): Partial<Pick<Assignment, 'broadcast' | 'base' | 'baseDigest'>> {
   const { lead, replica, setup } = ctx.state
-  if (lead === null || replica === null || lead.head.members[worker].replica) return {}
+  if (lead === null || replica === null || memberOf(lead.head, worker).replica) return {}
   const { version, madeFor, chain, given } = lead.broadcast
   const isUsable = version === replica.applied || servesLatecomers(lead, setup, window)
   const digest = isUsable ? chain.at(-1)?.digest : undefined
   if (digest === undefined || version === null || madeFor === undefined) return {}
-  changeLead(ctx, { broadcast: { ...lead.broadcast, given: { ...given, [worker]: digest } } })
+  changeLead(ctx, { broadcast: { ...lead.broadcast, given: given.set(worker, digest) } })
   if (version === replica.applied && digest === replica.digest) return {}
-  const held = chain.findLastIndex((link) => link.digest === given[worker])
+  const held = chain.findLastIndex((link) => link.digest === given.get(worker))
   const anew = chain.findLastIndex((link) => link.fromZeros)
   const deltas = chain.slice(Math.max(held + 1, anew)).flatMap(({ delta }) => delta ?? [])
   const isShorter =
@@ -111,7 +114,7 @@ export function broadcastFor(
     ...(version !== replica.applied && { base: version, baseDigest: madeFor.digest }),
     broadcast: {
       digest,
-      ...(isShorter && { since: { digest: anew > held ? null : given[worker], deltas } }),
+      ...(isShorter && { since: { digest: anew > held ? null : chain[held].digest, deltas } }),
     },
   }
 }

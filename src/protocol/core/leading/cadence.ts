@@ -6,12 +6,12 @@ import { lateShare, stepsIn } from '../../inner/round-plan.js'
 import { shareOfAlignedRound } from '../../outer/grace.js'
 import { leastBusy } from '../../recipe/worker-weights.js'
 import type { Cadence, LeaderState } from '../leader-state.js'
-import { fastestOf, speedOf } from './round-times.js'
-import { overheadOf } from './tuning.js'
+import { memberOf } from '../ledger/ledger.js'
+import { fastestOf, overheadOf, speedOf } from './round-times.js'
 
 /** Whether a round of the current window is still out. */
 export const isAnyDue = ({ head }: LeaderState): boolean =>
-  Object.values(head.open).some(({ plan }) => plan?.window === head.window)
+  head.open.some(({ plan }) => plan?.window === head.window)
 
 /** The beat that rounds which begin now have to keep to; null if they begin a new window. */
 export function runningCadence(lead: LeaderState, at: number): Cadence | null {
@@ -36,7 +36,7 @@ export function roundUntil(
   overlaps = false,
 ) {
   const fastest = fastestOf(lead.head) ?? (1000 * steps) / everyMs
-  const stepMs = 1000 / (speedOf(lead.head.members[worker]) ?? fastest)
+  const stepMs = 1000 / (speedOf(memberOf(lead.head, worker)) ?? fastest)
   const firstMs = dueAt - at - overheadOf(lead, worker)
   const leastMs = Math.max(stepMs / (1 + lateShare), (leastBusy * 1000 * steps) / fastest)
   // With overlap, the others train on while they wait for one that is a little late.

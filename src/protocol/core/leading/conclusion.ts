@@ -1,7 +1,6 @@
 // The end of a run: the leader stops it, and every peer completes its work, reports its totals and ends.
 
 import type { PeerId, Version } from '../../../base/ids.js'
-import { entriesOf } from '../../../base/records.js'
 import { mean, sum } from '../../../base/statistics.js'
 import { finalStatsMs, heartbeatMs, leaseMs, slowestTransferMs } from '../deadlines.js'
 import { announceFinalModel, awaitsFinalModel, hasNewestModel, isCluster } from '../following/newest.js'
@@ -51,12 +50,12 @@ export function concludeIfReady(ctx: StepContext): void {
   const { finalStats, kept } = state.lead
   const peers = remainingPeers(state.lead)
   // A validator sends its totals last, so by then the final loss has arrived, or it never will.
-  const haveAll = peers.every((id) => finalStats[id] !== undefined)
+  const haveAll = peers.every((id) => finalStats.get(id) !== undefined)
   enterMeanLoss(ctx)
   if (haveAll || latestLoss(ctx.state)?.version === state.replica?.applied) chooseResult(ctx)
   if (!haveAll || isSavingResult(ctx.state)) return
   const best = ctx.state.lead?.named?.best.version
-  if (peers.every((id) => id === state.setup.self.id || kept[id] === best)) conclude(ctx)
+  if (peers.every((id) => id === state.setup.self.id || kept.get(id) === best)) conclude(ctx)
 }
 
 /** The leader settles on the best version. It saves it first, so that the others can fetch it. */
@@ -91,8 +90,8 @@ export function afterSavingBest(ctx: StepContext): void {
 /** Another peer has. */
 export function onBestSaved(ctx: StepContext, from: PeerId, version: Version): void {
   const { lead } = ctx.state
-  if (lead?.finalStats[from] === undefined || lead.named === null) return
-  changeLead(ctx, { kept: { ...lead.kept, [from]: version } })
+  if (lead?.finalStats.get(from) === undefined || lead.named === null) return
+  changeLead(ctx, { kept: lead.kept.set(from, version) })
   concludeIfReady(ctx)
 }
 
@@ -137,7 +136,7 @@ export function onFinishTimeout(ctx: StepContext): void {
   sendFinalStats(ctx)
   const { lead } = ctx.state
   if (lead === null) return end(ctx)
-  const message = remainingPeers(lead).some((id) => lead.finalStats[id] === undefined)
+  const message = remainingPeers(lead).some((id) => lead.finalStats.get(id) === undefined)
     ? 'Some peers did not report their totals in time, so the summary does not include them.'
     : 'Some peers did not confirm in time that they have the best version.'
   report(ctx, { type: 'warning', message })
@@ -158,8 +157,8 @@ function awaitsResult({ state, at }: StepContext): boolean {
 export function onFinalStats(ctx: StepContext, from: PeerId, stats: FinalStats): void {
   const { lead, finishing } = ctx.state
   if (lead === null || finishing === null) return
-  if (lead.head.members[from] === undefined && !lead.guests.includes(from)) return
-  changeLead(ctx, { finalStats: { ...lead.finalStats, [from]: stats } })
+  if (lead.head.members.get(from) === undefined && !lead.guests.includes(from)) return
+  changeLead(ctx, { finalStats: lead.finalStats.set(from, stats) })
   nameResult(ctx, from)
   concludeIfReady(ctx)
 }
@@ -242,8 +241,8 @@ function summarise(
   const loss = latestLoss(ctx.state)?.loss ?? null
   const { isUpper = false } = setup
   // Peers that hold the upper swarm's outer state are already counted in the totals of their cluster.
-  const finalStats = entriesOf(lead.finalStats).filter(
-    ([id]) => !lead.guests.includes(id) && (!isUpper || ledger.members[id]?.role !== 'holder'),
+  const finalStats = [...lead.finalStats.entries()].filter(
+    ([id]) => !lead.guests.includes(id) && (!isUpper || ledger.members.get(id)?.role !== 'holder'),
   )
   const accounts = finalStats.map(([, stats]) => stats)
   const steps = isUpper ? sum(accounts.map((account) => account.steps ?? 0)) : ledger.steps
@@ -261,7 +260,7 @@ function summarise(
     meanStaleness: ledger.version === 0 ? 0 : ledger.staleness.sum / ledger.version,
     maxStaleness: ledger.staleness.max,
     utilisation: Object.fromEntries(
-      finalStats.map(([id, { utilisation }]) => [ledger.members[id]?.name ?? id, utilisation]),
+      finalStats.map(([id, { utilisation }]) => [ledger.members.get(id)?.name ?? id, utilisation]),
     ),
     bytes: bytesOf(accounts),
     interClusterBytes: sum(accounts.map(({ interClusterBytes }) => interClusterBytes)),
@@ -270,7 +269,7 @@ function summarise(
 
 /** The totals of a whole cluster for the upper swarm, once the cluster's own peers have reported theirs. */
 export function clusterFinalStats({ lead, replica }: PeerState): FinalStats {
-  const accounts = Object.values(lead?.finalStats ?? {})
+  const accounts = [...(lead?.finalStats?.values() ?? [])]
   return {
     type: 'farewell',
     utilisation: mean(accounts.map(({ utilisation }) => utilisation)),

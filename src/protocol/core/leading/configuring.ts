@@ -2,7 +2,7 @@
 
 import { doubtMs, steadyMs } from '../deadlines.js'
 import { betterVoters, type Candidate } from '../ledger/configuration.js'
-import type { Member } from '../ledger/ledger.js'
+import { type Member, memberList } from '../ledger/ledger.js'
 import type { StepContext } from '../step-context.js'
 import { connectedReplicas } from './connectivity.js'
 import { holdsLease, propose } from './proposals.js'
@@ -21,7 +21,7 @@ export function configureIfDue(ctx: StepContext): void {
     const reason = 'both sets of voters have agreed'
     return propose(ctx, { kind: 'configure', voters: next, next: null, epoch, reason })
   }
-  const replicas = Object.values(lead.head.members).filter((member) => member.replica)
+  const replicas = memberList(lead.head.members).filter((member) => member.replica)
   const here = replicas.map((member) => candidate(ctx, member))
   const met = connectedReplicas(
     lead,
@@ -50,7 +50,7 @@ export function transferVote(ctx: StepContext): boolean {
   const isSettled = next === null && index <= replica.ledger.index && lead.inquiry === null
   if (!isSettled || voters.length > 1 || lead.head.finished !== null) return false
   const isOther = ({ id, replica: holds }: Member) => holds && id !== setup.self.id
-  const able = Object.values(lead.head.members).filter((one) => isOther(one) && candidate(ctx, one).proved)
+  const able = memberList(lead.head.members).filter((one) => isOther(one) && candidate(ctx, one).proved)
   const heir = able.find(({ role }) => role === 'holder') ?? able[0]
   if (heir === undefined) return false
   propose(ctx, { kind: 'configure', voters, next: [heir.id], epoch, reason: 'the only voter is leaving' })

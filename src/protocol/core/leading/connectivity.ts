@@ -12,7 +12,7 @@ export function reportConnections(ctx: StepContext): void {
   const { replica, connected, leader, term, toldReach } = ctx.state
   if (replica === null) return
   const { members } = replica.ledger
-  const peers = connected.filter((peer) => members[peer]?.replica === true).sort()
+  const peers = connected.filter((peer) => members.get(peer)?.replica === true).sort()
   const news = [leader, term, ...peers].join()
   if (news === toldReach) return
   change(ctx, { toldReach: news })
@@ -21,7 +21,7 @@ export function reportConnections(ctx: StepContext): void {
 
 export function onReplicaConnections(ctx: StepContext, from: PeerId, peers: readonly PeerId[]): void {
   const { lead } = ctx.state
-  if (lead?.head.members[from]?.replica === true)
+  if (lead?.head.members.get(from)?.replica === true)
     changeLead(ctx, { reaches: { ...lead.reaches, [from]: peers } })
 }
 

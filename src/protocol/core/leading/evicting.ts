@@ -10,7 +10,7 @@ import { holdsLease, propose } from './proposals.js'
 /** @param left whether the member said that it leaves; otherwise it fell silent */
 export function evict(ctx: StepContext, peer: PeerId, left: boolean, reason: string): void {
   const { lead } = ctx.state
-  if (lead === null || lead.head.members[peer]?.present !== true || !holdsLease(ctx)) return
+  if (lead === null || lead.head.members.get(peer)?.present !== true || !holdsLease(ctx)) return
   for (const { id } of openAssignmentsOf(lead.head, peer))
     propose(ctx, { kind: 'expire', assignment: id, worker: peer, reason })
   propose(ctx, { kind: 'evict', peer, left, reason })

@@ -1,13 +1,13 @@
 // What the leader does with every heartbeat: renews its lease, keeps track of members, and looks for what is due.
 
-import { filterKeys, mapValues } from '../../../base/records.js'
+import { filterKeys } from '../../../base/records.js'
 import { awaitsMerges, noteReturning } from '../apart/merge-turns.js'
 import { turnRequest } from '../apart/returning.js'
 import { beatsPerCrowdBeat, electionMs, heartbeatMs, lateBeatMs, silenceMs } from '../deadlines.js'
 import { repeatInquiry } from '../following/agreement.js'
 import { tellHomes } from '../homes/table.js'
 import { isCrowd, turnOf } from '../ledger/crowd.js'
-import { presentMembers } from '../ledger/ledger.js'
+import { memberList, presentMembers } from '../ledger/ledger.js'
 import type { Heartbeat } from '../messages.js'
 import { changeLead, emit, type StepContext, send } from '../step-context.js'
 import { stepDown } from '../terms.js'
@@ -27,7 +27,6 @@ import { stopIfDue } from './stop.js'
 export function onHeartbeatTimer(ctx: StepContext): void {
   if (ctx.state.lead === null) return
   emit(ctx, { type: 'set-timer', name: 'heartbeat', afterMs: heartbeatMs })
-  noteHeard(ctx)
   allowForStall(ctx)
   if (stepDownWithoutMajority(ctx)) return
   sendHeartbeats(ctx)
@@ -96,7 +95,7 @@ function evictSilent(ctx: StepContext): void {
   if (lead === null || lead.head.finished !== null) return
   for (const { id } of presentMembers(lead.head)) {
     if (id === setup.self.id) continue
-    const silentMs = ctx.at - (lead.heardAt[id] ?? lead.since)
+    const silentMs = ctx.at - (lead.heardAt.get(id) ?? lead.since)
     if (silentMs > silenceMs) evict(ctx, id, false, `silent for ${Math.round(silentMs / 1000)} s`)
   }
 }
@@ -110,32 +109,24 @@ function allowForStall(ctx: StepContext): void {
   if (gapMs < lateBeatMs) return
   const later = (at: number) => at + gapMs
   changeLead(ctx, {
-    heardAt: mapValues(lead.heardAt, later),
-    assignedAt: mapValues(lead.assignedAt, later),
+    heardAt: lead.heardAt.map(later),
+    assignedAt: lead.assignedAt.map(later),
   })
 }
 
-/** Members heard since the last heartbeat are counted as having answered it. */
-function noteHeard(ctx: StepContext): void {
-  const { lead } = ctx.state
-  if (lead === null) return
-  const answered = Object.fromEntries(lead.heard.map((id) => [id, lead.beatAt]))
-  changeLead(ctx, { heardAt: { ...lead.heardAt, ...answered }, heard: [] })
-}
-
-/** Deletes times of peers and assignments that are gone, so that they do not accumulate. */
+/** Deletes what is known of peers that are gone, so that it does not accumulate. */
 function forgetDeparted(ctx: StepContext): void {
   const { lead } = ctx.state
   if (lead === null) return
-  const { members, open } = lead.head
+  const { members } = lead.head
+  const absent = memberList(members, 'absent').map(({ id }) => id)
   const following = followers(ctx)
   changeLead(ctx, {
-    heardAt: filterKeys(lead.heardAt, (id) => members[id]?.present === true),
-    assignedAt: filterKeys(lead.assignedAt, (id) => open[id] !== undefined),
-    ownOverheads: filterKeys(lead.ownOverheads, (id) => members[id]?.present === true),
-    asked: filterKeys(lead.asked, (id) => members[id]?.present === true),
-    losses: filterKeys(lead.losses, (id) => members[id]?.present === true),
-    reaches: filterKeys(lead.reaches, (id) => members[id]?.present === true),
+    heardAt: lead.heardAt.deleteAll(absent),
+    ownOverheads: lead.ownOverheads.deleteAll(absent),
+    asked: filterKeys(lead.asked, (id) => members.get(id)?.present === true),
+    losses: filterKeys(lead.losses, (id) => members.get(id)?.present === true),
+    reaches: filterKeys(lead.reaches, (id) => members.get(id)?.present === true),
     progress: filterKeys(lead.progress, (id) => following.includes(id)),
   })
 }

@@ -1,6 +1,7 @@
 // The leader: takes office, replicates entries, acts on committed ones and answers pulses.
 
 import type { AssignmentId, PeerId, Version } from '../../../base/ids.js'
+import { tableOf } from '../../../base/table.js'
 import { noteReturning } from '../apart/merge-turns.js'
 import { gatherMs, heartbeatMs } from '../deadlines.js'
 import { compareWithMember } from '../following/agreement.js'
@@ -70,16 +71,16 @@ export function lead(ctx: StepContext, { askedAt, granted }: Campaign, reason: s
     closing: false,
     gatherOver: false,
     cadence: null,
-    heardAt: Object.fromEntries(presentMembers(head).map(({ id }) => [id, ctx.at])),
-    heard: [],
-    assignedAt: {},
+    heardAt: tableOf(presentMembers(head).map(({ id }) => [id, ctx.at])),
+    assignedAt: tableOf(),
     resting: {},
     overheads: [],
-    ownOverheads: {},
+    ownOverheads: tableOf(),
+    timings: [],
     pulling: [],
-    finalStats: {},
+    finalStats: tableOf(),
     named: null,
-    kept: {},
+    kept: tableOf(),
     reaches: {},
     guests: [],
     returning: [],
@@ -177,7 +178,7 @@ export function onPulse(ctx: StepContext, from: PeerId, pulse: Pulse): void {
     resendLost(ctx, from, pulse)
     if (lapsed && holdsLease(ctx)) resumePending(ctx)
   }
-  if (lead.head.members[from]?.present !== true) return
+  if (lead.head.members.get(from)?.present !== true) return
   noteHeardFrom(ctx, from)
   if (pulse.validated !== undefined) onRemoteValidation(ctx, from, pulse.validated)
   compareWithMember(ctx, from, pulse)
@@ -204,7 +205,7 @@ function resumePending(ctx: StepContext): void {
 }
 
 function givenAt(lead: LeaderState, id: AssignmentId): number {
-  return lead.assignedAt[id] ?? lead.since
+  return lead.assignedAt.get(id) ?? lead.since
 }
 
 /** A member announced that it is leaving. */

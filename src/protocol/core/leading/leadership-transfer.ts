@@ -23,7 +23,7 @@ export function successorOf(ctx: StepContext, except: readonly PeerId[] = []): P
       !except.includes(voter) &&
       (next === null || next.includes(voter)) &&
       connected.includes(voter) &&
-      lead.head.members[voter]?.present === true,
+      lead.head.members.get(voter)?.present === true,
   )
   const complete = (voter: PeerId) => progressOf(ctx, voter).match
   return able.sort((a, b) => complete(b) - complete(a))[0] ?? null

@@ -12,6 +12,7 @@ import type { LeaderState } from '../leader-state.js'
 import type { Assignment } from '../ledger/entries.js'
 import {
   type Member,
+  memberOf,
   nextInterval,
   nextIntervals,
   openAssignmentsOf,
@@ -100,7 +101,7 @@ export function planRound(
   const { run } = ctx.state.setup
   const { head, cadence } = lead
   const { localSteps, window, schedule } = conditions
-  const member = head.members[worker]
+  const member = memberOf(head, worker)
   const text = member.home?.text
   const shard = shardsFor(head, worker)[shardIndex]
   const counted =

@@ -60,7 +60,7 @@ export function promoteIfDue(ctx: StepContext): void {
 function mayHold({ state, at }: StepContext, { id, role, replica }: Member): boolean {
   const { lead, connected } = state
   if (replica || role === 'worker' || !connected.includes(id)) return false
-  return at - (lead?.heardAt[id] ?? Number.NEGATIVE_INFINITY) < doubtMs
+  return at - (lead?.heardAt.get(id) ?? Number.NEGATIVE_INFINITY) < doubtMs
 }
 
 const held = (replicas: readonly Member[], cluster: string): number =>

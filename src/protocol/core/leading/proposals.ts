@@ -4,7 +4,7 @@ import type { PeerId } from '../../../base/ids.js'
 import { leaseMs } from '../deadlines.js'
 import { applyEntry } from '../ledger/apply-entry.js'
 import { majorityHas } from '../ledger/configuration.js'
-import type { Entry, EntryBody } from '../ledger/entries.js'
+import { type Entry, type EntryBody, isVerdict } from '../ledger/entries.js'
 import { configurationOf, lastPoint, withEntries } from '../ledger/log.js'
 import { change, changeLead, changeReplica, emit, type StepContext, send } from '../step-context.js'
 
@@ -27,8 +27,12 @@ export function propose(ctx: StepContext, body: EntryBody): void {
   if (lead === null || replica === null) return
   const entry: Entry = { ...withTime(ctx, body), index: lastPoint(replica).index + 1, term: lead.term }
   const head = applyEntry(lead.head, entry)
-  // A pull may outlast its round, but nobody waits for it then.
-  changeLead(ctx, { head, pulling: lead.pulling.filter((id) => id in head.open) })
+  changeLead(ctx, { head })
+  if (isVerdict(entry)) {
+    // A pull may outlast its round, but nobody waits for it then.
+    const pulling = lead.pulling.filter((id) => id !== entry.assignment)
+    changeLead(ctx, { pulling, assignedAt: lead.assignedAt.delete(entry.assignment) })
+  }
   const longer = withEntries(replica, [entry])
   const configuration =
     entry.kind === 'configure' ? configurationOf(longer, replica.ledger) : replica.configuration
@@ -53,5 +57,5 @@ export function sendEntries(ctx: StepContext, to: PeerId, entries: readonly Entr
 
 export function nameOf({ state }: StepContext, peer: PeerId): string {
   const members = state.lead?.head.members ?? state.replica?.ledger.members
-  return members?.[peer]?.name ?? (peer === state.setup.self.id ? state.setup.self.name : peer)
+  return members?.get(peer)?.name ?? (peer === state.setup.self.id ? state.setup.self.name : peer)
 }

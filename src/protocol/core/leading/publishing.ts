@@ -20,7 +20,7 @@ export function publishEntries(ctx: StepContext, entries: readonly Entry[]): voi
       const worker = workerOf(entry)
       return worker === null
         ? concernsAll(entry)
-        : !isDirect && lead.head.members[worker]?.cluster === cluster
+        : !isDirect && lead.head.members.get(worker)?.cluster === cluster
     })
     for (const some of inMessages(theirs))
       emit(ctx, {

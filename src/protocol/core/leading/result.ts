@@ -18,7 +18,7 @@ export function nameResult(ctx: StepContext, to: PeerId): void {
   const { lead, epoch, setup } = ctx.state
   if (lead?.named == null || to === setup.self.id || isSavingResult(ctx.state)) return
   // Before its totals, a peer may still be computing or fetching that very version.
-  if (lead.finalStats[to] === undefined || lead.kept[to] === lead.named.best.version) return
+  if (lead.finalStats.get(to) === undefined || lead.kept.get(to) === lead.named.best.version) return
   send(ctx, to, { type: 'best', epoch, term: lead.term, ...lead.named })
 }
 

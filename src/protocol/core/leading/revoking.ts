@@ -5,7 +5,7 @@ import type { PeerId } from '../../../base/ids.js'
 import { entriesOf, filterKeys } from '../../../base/records.js'
 import { doubtMs } from '../deadlines.js'
 import { isIndispensable, isVoter } from '../ledger/configuration.js'
-import { type LedgerState, presentMembers } from '../ledger/ledger.js'
+import { type LedgerState, memberList, memberOf, presentMembers } from '../ledger/ledger.js'
 import type { RevokeRequest } from '../messages.js'
 import { change, refuse, report, type StepContext, toLeader } from '../step-context.js'
 import { removeIdleWorker } from './assigning.js'
@@ -64,7 +64,7 @@ export function onRevokeRequest(ctx: StepContext, from: PeerId, { who, reason }:
 export function revokeIfBroken(ctx: StepContext, peer: PeerId, latestReason: string): void {
   const head = ctx.state.lead?.head
   if (head === undefined || head.finished !== null) return
-  const { refusals } = head.members[peer]
+  const { refusals } = memberOf(head, peer)
   if (refusals < maxRefusals || !isExpendable(ctx, peer)) return
   shutOut(ctx, peer, `${refusals} contributions in a row were refused; latest reason: ${latestReason}`)
 }
@@ -76,7 +76,7 @@ export function revokeIfBroken(ctx: StepContext, peer: PeerId, latestReason: str
 function isExpendable(ctx: StepContext, peer: PeerId): boolean {
   const { lead, setup } = ctx.state
   if (lead === null || peer === setup.self.id || peer === setup.founder) return false
-  const hasInvited = Object.values(lead.head.members).some(({ through }) => through?.by === peer)
+  const hasInvited = lead.head.members.some(({ through }) => through?.by === peer)
   return !hasInvited && holdsLease(ctx) && !isNeeded(ctx, peer)
 }
 
@@ -89,7 +89,7 @@ function shutOut(ctx: StepContext, peer: PeerId, reason: string): void {
 
 /** The peers among `who` and everyone who joined by that invitation that can be revoked and are not yet. */
 function notYetRevoked({ members, revoked }: LedgerState, who: PeerId, founder: PeerId): readonly PeerId[] {
-  const cameBy = Object.values(members).filter(({ through }) => through?.invitation === who)
+  const cameBy = memberList(members).filter(({ through }) => through?.invitation === who)
   const all = [who, ...cameBy.map(({ id }) => id)]
   return all.filter((peer) => peer !== founder && revoked[peer] === undefined)
 }

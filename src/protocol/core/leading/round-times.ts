@@ -7,9 +7,16 @@ import { median, spread } from '../../../base/statistics.js'
 import { alignedSteps, type Ends, fastestSpeed, localSteps, robustSpeed } from '../../outer/dylu.js'
 import { graceMs } from '../../outer/grace.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
-import type { LeaderState } from '../leader-state.js'
+import type { LeaderState, Timing } from '../leader-state.js'
 import type { Assignment } from '../ledger/entries.js'
-import { type LedgerState, type Member, presentWorkers } from '../ledger/ledger.js'
+import {
+  type LedgerState,
+  type Member,
+  memberList,
+  memberOf,
+  presentWorkers,
+  trains,
+} from '../ledger/ledger.js'
 
 /** Common settings for rounds that start together. */
 export interface Pace {
@@ -30,7 +37,7 @@ export function paceOf(lead: LeaderState, run: RunConfig, workers: readonly Peer
  * that it ends together with others.
  */
 export function stepsFor(lead: LeaderState, run: RunConfig, worker: PeerId, { fastest, ends }: Pace): number {
-  const speed = speedOf(lead.head.members[worker])
+  const speed = speedOf(memberOf(lead.head, worker))
   const due = stepsDue(run, speed, fastest)
   if (ends === null || speed === null) return due
   return alignedSteps(due, speed, roundMs(lead, worker, due, speed), ends)
@@ -47,7 +54,7 @@ function endsToAlignWith(
   workers: readonly PeerId[],
   at: number,
 ): Ends | null {
-  const underWay = Object.values(lead.head.open).flatMap((round) => {
+  const underWay = [...lead.head.open.values()].flatMap((round) => {
     const endsAt = expectedEnd(lead, round, at)
     const everyMs = usualRoundMs(lead, run, round.worker, fastest)
     return endsAt === null || everyMs === null || endsAt <= at ? [] : [{ firstMs: endsAt - at, everyMs }]
@@ -67,7 +74,7 @@ function usualRoundMs(
   worker: PeerId,
   fastest: number | null,
 ): number | null {
-  const speed = speedOf(lead.head.members[worker])
+  const speed = speedOf(memberOf(lead.head, worker))
   return speed === null ? null : roundMs(lead, worker, stepsDue(run, speed, fastest), speed)
 }
 
@@ -79,8 +86,8 @@ const stepsDue = (
 
 /** When a round should be back; null if its worker's speed is unknown. */
 export function expectedEnd(lead: LeaderState, { id, worker, steps }: Assignment, at: number): number | null {
-  const speed = speedOf(lead.head.members[worker])
-  return speed === null ? null : (lead.assignedAt[id] ?? at) + roundMs(lead, worker, steps, speed)
+  const speed = speedOf(memberOf(lead.head, worker))
+  return speed === null ? null : (lead.assignedAt.get(id) ?? at) + roundMs(lead, worker, steps, speed)
 }
 
 /** Time from assignment to arrival. */
@@ -89,7 +96,7 @@ const roundMs = (lead: LeaderState, worker: PeerId, steps: number, speed: number
 
 /** The worker's own overheads once there are any. A worker on a slow line must not be judged by those nearby. */
 export const overheadsOf = ({ ownOverheads, overheads }: LeaderState, worker: PeerId): readonly number[] =>
-  ownOverheads[worker] ?? overheads
+  ownOverheads.get(worker) ?? overheads
 
 /** Length of the grace window based on measurements so far; 0 before there are any. */
 export function graceOf(lead: LeaderState, run: RunConfig): number {
@@ -131,3 +138,24 @@ const speedsOf = (workers: readonly Member[]): number[] =>
 const fastestAmong = memoized((workers: readonly Member[]) => fastestSpeed(speedsOf(workers)))
 
 export const fastestOf = (ledger: LedgerState): number | null => fastestAmong(presentWorkers(ledger))
+
+export const overheadOf = (lead: LeaderState, worker: PeerId): number => median(overheadsOf(lead, worker))
+
+/** A member's timing changes only together with its record in the ledger. */
+export const timingsOf = (lead: LeaderState): readonly Timing[] =>
+  memberList(lead.head.members).map((member, i) => {
+    if (lead.timings[i]?.member === member) return lead.timings[i]
+    const own = lead.ownOverheads.get(member.id)
+    return {
+      member,
+      trains: trains(member),
+      speed: speedOf(member),
+      overheadMs: own === undefined ? null : median(own),
+    }
+  })
+
+/** The time that even the best-placed worker loses in each round, in ms. Rounds are longer by this much. */
+export function pauseOf(lead: LeaderState, timings = timingsOf(lead).filter((one) => one.trains)): number {
+  const usualMs = median(lead.overheads)
+  return timings.length === 0 ? 0 : Math.min(...timings.map(({ overheadMs }) => overheadMs ?? usualMs))
+}

@@ -4,11 +4,18 @@ import { median } from '../../../base/statistics.js'
 import { isCutShort } from '../../inner/round-plan.js'
 import { batchShares, soonestTeam } from '../../recipe/global-batch.js'
 import { transferShare } from '../../recipe/tuning.js'
-import { keepsFailing, type Member, openAssignmentsOf, presentMembers, standsBy } from '../ledger/ledger.js'
+import {
+  keepsFailing,
+  type Member,
+  memberOf,
+  openAssignmentsOf,
+  presentMembers,
+  standsBy,
+} from '../ledger/ledger.js'
 import { changeLead, type StepContext } from '../step-context.js'
 import { propose } from './proposals.js'
-import { wholeSpeedOf } from './round-times.js'
-import { batchesInRun, pauseOf } from './tuning.js'
+import { pauseOf, wholeSpeedOf } from './round-times.js'
+import { batchesInRun } from './tuning.js'
 
 /** Speeds waver. Shares follow only changes by this factor, and a worker keeps its place against one this much faster. */
 const tolerance = 1.25
@@ -32,7 +39,8 @@ export function splitIfDue(ctx: StepContext): void {
   const pauseMs = pauseOf(lead)
   const machines = workers.map((member) => ({
     speed: speedOf(member),
-    roundSeconds: median(lead.ownOverheads[member.id] ?? [pauseMs]) / 1000 / transferShare / bonusOf(member),
+    roundSeconds:
+      median(lead.ownOverheads.get(member.id) ?? [pauseMs]) / 1000 / transferShare / bonusOf(member),
   }))
   const team = new Set(soonestTeam(machines, batches, setup.splitting))
   const speeds = machines.map((one) => (team.has(one) ? one.speed : 0))
@@ -53,7 +61,7 @@ export function splitIfDue(ctx: StepContext): void {
     (member) => standsBy(member) && openAssignmentsOf(head, member.id).length === 0,
   )
   const idle = new Set([...lead.idle, ...recalled.map(({ id }) => id)])
-  changeLead(ctx, { idle: [...idle].filter((id) => !standsBy(head.members[id])) })
+  changeLead(ctx, { idle: [...idle].filter((id) => !standsBy(memberOf(head, id))) })
 }
 
 /**
@@ -62,7 +70,4 @@ export function splitIfDue(ctx: StepContext): void {
  */
 export const awaitsLoneRound = ({ state: { lead, setup } }: StepContext): boolean =>
   setup.splitting !== undefined &&
-  lead !== null &&
-  Object.values(lead.head.open).some((round) =>
-    isCutShort(round, lead.head.members[round.worker].batch?.share),
-  )
+  !!lead?.head.open.some((round) => isCutShort(round, memberOf(lead.head, round.worker).batch?.share))

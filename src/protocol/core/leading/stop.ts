@@ -122,7 +122,7 @@ export function dropRule(ctx: StepContext): void {
 export function onAskLimit(ctx: StepContext, from: PeerId, { stop }: AskLimit): void {
   const { lead } = ctx.state
   if (lead === null || !lead.ready || lead.head.finished !== null || !holdsLease(ctx)) return
-  if (lead.head.members[from]?.replica !== true)
+  if (lead.head.members.get(from)?.replica !== true)
     return refuse(ctx, 'stop rule', nameOf(ctx, from), 'it is not a replica')
   changeRule(ctx, stop)
 }
@@ -156,8 +156,7 @@ export function timeLimitOf(ctx: StepContext): { elapsedMs: number; leftMs: numb
  * Whether a synchronous round is only partly applied. It counts as a whole: ending the run after its first
  * arrivals would waste the steps of the others.
  */
-const isHalfApplied = ({ open, version }: LedgerState): boolean =>
-  Object.values(open).some(({ base }) => base < version)
+const isHalfApplied = ({ open, version }: LedgerState): boolean => open.some(({ base }) => base < version)
 
 export interface RunProgress {
   readonly ledger: Pick<LedgerState, 'version' | 'steps'>

@@ -2,9 +2,9 @@
 // each contribution its weight.
 
 import type { PeerId } from '../../../base/ids.js'
-import { memoized } from '../../../base/memoized.js'
 import { median, sum } from '../../../base/statistics.js'
 import { isCutShort, type Rates, type RoundPlan } from '../../inner/round-plan.js'
+import { fastestSpeed } from '../../outer/dylu.js'
 import { isChosen } from '../../recipe/choices.js'
 import { type Horizon, horizonOf, roundsLeft } from '../../recipe/horizon.js'
 import { hasWindows, pacingOf } from '../../recipe/pacing.js'
@@ -24,13 +24,13 @@ import {
 import { batchesOf, type Measured, sharesOf, weightByTokens, weightOf } from '../../recipe/worker-weights.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import { standingOf } from '../homes/standing.js'
-import type { LeaderState } from '../leader-state.js'
+import type { LeaderState, Timing } from '../leader-state.js'
 import type { ApplyEntry, Assignment } from '../ledger/entries.js'
-import { keepsFailing, type LedgerState, type Member, mostSteps, presentWorkers } from '../ledger/ledger.js'
+import { keepsFailing, type LedgerState, memberOf, mostSteps } from '../ledger/ledger.js'
 import type { PeerSetup } from '../state.js'
 import { changeLead, type StepContext } from '../step-context.js'
 import { propose } from './proposals.js'
-import { fastestOf, overheadsOf, speedOf } from './round-times.js'
+import { fastestOf, pauseOf, speedOf, timingsOf } from './round-times.js'
 import { passIn, ruleOf, timeLimitOf, tokensPerStepIn } from './stop.js'
 
 /** Adds an entry if the settings in force no longer suit the run. The caller makes sure that this leader may. */
@@ -66,22 +66,26 @@ function isDue({ tuned, window }: LedgerState, tuning: Tuning): boolean {
   )
 }
 
-/** Only rounds that end at a time lose steps to a line. */
-function measured(lead: LeaderState, setup: PeerSetup, workers = presentWorkers(lead.head)): Measured[] {
+/** The workers as the recipe sees them. Only timed rounds lose steps to a slow link. */
+function measured(lead: LeaderState, setup: PeerSetup, except: readonly PeerId[] = []): Measured[] {
   const { run } = setup
-  if (pacingOf(run) === 'quotas')
+  const pacing = pacingOf(run)
+  if (pacing === 'quotas')
     return sharesOfLargest(standingOf(lead.head, setup).present).map((speed) => ({ speed, overhead: 0 }))
-  const fastest = fastestOf(lead.head)
-  const pauseMs = pauseOf(lead)
+  const all = timingsOf(lead).filter(({ trains }) => trains)
+  const excepted = except.map((id) => lead.head.members.get(id))
+  const workers = all.filter(({ member }) => !excepted.includes(member))
+  const fastest = fastestSpeed(all.map(({ speed }) => speed).filter((speed) => speed !== null))
+  const [pauseMs, usualMs] = [pauseOf(lead, all), median(lead.overheads)]
   // Counted rounds have H steps at most.
-  const most = pacingOf(run) === 'timed' && isChosen(run, 'localSteps') ? Number.POSITIVE_INFINITY : 1
+  const most = pacing === 'timed' && isChosen(run, 'localSteps') ? Number.POSITIVE_INFINITY : 1
   // The others have taken over the part of a split batch that does not arrive.
-  const delivering = run.inner.split ? workers.filter((member) => !keepsFailing(member)) : workers
-  return (delivering.length > 0 ? delivering : workers).map((member) => ({
-    speed: run.dylu ? Math.min(most, speedShare(member, fastest)) : 1,
-    overhead: pacingOf(run) === 'timed' ? inSteps(overheadOf(lead, member.id) - pauseMs, fastest) : 0,
+  const delivering = run.inner.split ? workers.filter(({ member }) => !keepsFailing(member)) : workers
+  return (delivering.length > 0 ? delivering : workers).map((timing) => ({
+    speed: run.dylu ? Math.min(most, speedShare(timing, fastest)) : 1,
+    overhead: pacing === 'timed' ? inSteps((timing.overheadMs ?? usualMs) - pauseMs, fastest) : 0,
     overlaps: run.inner.overlap,
-    batch: member.batch?.share,
+    batch: run.inner.split ? timing.member.batch?.share : undefined,
   }))
 }
 
@@ -94,18 +98,9 @@ function limitingSpeed({ head }: LeaderState, setup: PeerSetup): number | null {
 }
 
 /** In a crowd, a few are faster than what counts as the fastest. They are believed once they have contributed. */
-function speedShare(member: Member, fastest: number | null): number {
-  const share = fastest === null ? 1 : (speedOf(member) ?? fastest) / fastest
-  return member.contributions > 0 ? share : Math.min(1, share)
-}
-
-export const overheadOf = (lead: LeaderState, worker: PeerId): number => usualOf(overheadsOf(lead, worker))
-const usualOf = memoized(median)
-
-/** The time that even the best-placed worker loses in each round, in ms. Rounds are longer by this much. */
-export function pauseOf(lead: LeaderState): number {
-  const overheads = presentWorkers(lead.head).map(({ id }) => overheadOf(lead, id))
-  return overheads.length === 0 ? 0 : Math.min(...overheads)
+function speedShare({ member, speed }: Timing, fastest: number | null): number {
+  const share = fastest === null ? 1 : (speed ?? fastest) / fastest
+  return share > 1 && member.contributions === 0 ? 1 : share
 }
 
 const inSteps = (ms: number, fastest: number | null): number => (ms / 1000) * (fastest ?? 0)
@@ -240,14 +235,14 @@ export function outerStepFor(
   const byCount = { learningRate, momentum, isMilestone: (version + 1) % bufferSize === 0 }
   if (!isChosen(setup.run, 'outer.bufferSize')) return { weight: 1 / bufferSize, tuned: byCount }
   // Newcomers have no part in a round that was cut short for them.
-  if (bufferSize === 1 && isCutShort({ plan }, lead.head.members[worker].batch?.share))
+  if (bufferSize === 1 && isCutShort({ plan }, memberOf(lead.head, worker).batch?.share))
     return { weight: 1, tuned: byCount }
-  // Others have gone on for this many rounds without it, so it points the less where the model should go.
+  // A stale update gets less weight.
   const roundsLate = Math.max(0, staleness / bufferSize - 1 - setup.run.roundsAhead)
   // The others make up for a suspect.
-  const suspects = new Set(lead.watch.suspects)
-  const counts = ({ id }: Member) => id === worker || !suspects.has(id)
-  const workers = measured(lead, setup, presentWorkers(lead.head).filter(counts))
+  const suspects = lead.watch.suspects.filter((suspect) => suspect !== worker)
+  changeLead(ctx, { timings: timingsOf(lead) })
+  const workers = measured(ctx.state.lead ?? lead, setup, suspects)
   const shares = sharesOf(workers, localSteps)
   const inRound = tuning.split
     ? weightByTokens(plan.share, plan.batch?.share ?? 1, workers)
@@ -262,8 +257,7 @@ export function outerStepFor(
   // A suspect's contribution may never count, so the step of momentum does not wait for it.
   const isAwaited = (other: Assignment) =>
     other.id !== id && other.plan?.window === plan.window && !lead.watch.suspects.includes(other.worker)
-  const isMilestone =
-    plan.window !== undefined && plan.window !== lead.milestone && !Object.values(open).some(isAwaited)
+  const isMilestone = plan.window !== undefined && plan.window !== lead.milestone && !open.some(isAwaited)
   if (isMilestone) changeLead(ctx, { milestone: plan.window })
   return { weight, tuned: { learningRate, momentum, isMilestone } }
 }

@@ -2,6 +2,7 @@
 // fails. Refusals in a row end in revocation, as for any other reason.
 
 import type { PeerId, Version } from '../../../base/ids.js'
+import { tableOf } from '../../../base/table.js'
 import {
   type Agreement,
   agreementOf,
@@ -21,6 +22,7 @@ import { isPrivate } from '../../swarmfile/private.js'
 import { cosine } from '../../vectors/sketch.js'
 import type { NewEvent } from '../events.js'
 import type { Finding, LeaderState, Sketched, Watch } from '../leader-state.js'
+import { memberOf } from '../ledger/ledger.js'
 import type { Manifest } from '../messages.js'
 import type { Arrival, PeerSetup } from '../state.js'
 import { changeLead, emit, report, type StepContext } from '../step-context.js'
@@ -29,7 +31,7 @@ import { nameOf } from './proposals.js'
 
 export const noWatch: Watch = {
   recent: [],
-  comparisons: {},
+  comparisons: tableOf(),
   suspects: [],
   repeating: [],
   warned: [],
@@ -50,7 +52,7 @@ export function findingOn(ctx: StepContext, { from, manifest, sketch }: Arrival)
     cosine: cosines.get(one) ?? 0,
     steps: one.manifest.steps * manifest.steps,
   }))
-  const own = [...(comparisons[from] ?? []), ...fresh].slice(-comparisonsKept)
+  const own = [...(comparisons.get(from) ?? []), ...fresh].slice(-comparisonsKept)
   const agreement = agreementOf(own, othersThan(lead.watch, from), setup.parameters)
   const original = agreement && recent.find((one) => isCopy(cosines.get(one) ?? 0, agreement))
   const finding = !canProbe(setup)
@@ -99,7 +101,7 @@ function examine(
   const { probe, spentMs, suspects } = lead.watch
   const { assignment, base } = manifest
   if (probe?.assignment === assignment) return probe.finding
-  const { refusals } = lead.head.members[worker]
+  const { refusals } = memberOf(lead.head, worker)
   const spent = refusals > 0 ? 0 : spentMs / Math.max(1, ctx.at - lead.since)
   if (agreement === null || !isWorthProbe(agreement, spent)) return 'sound'
   const control = closestInSteps(concurrent, manifest)
@@ -125,7 +127,7 @@ function closestInSteps(candidates: readonly Sketched[], { steps }: Manifest): S
 }
 
 const mayGetControl = ({ head, watch }: LeaderState, suspect: PeerId): boolean =>
-  Object.values(head.open).some(({ worker }) => worker !== suspect && !watch.suspects.includes(worker))
+  head.open.some(({ worker }) => worker !== suspect && !watch.suspects.includes(worker))
 
 /** A probe that could not be made does not count against the worker. */
 export function onProbed(
@@ -155,9 +157,9 @@ function remember(
   const { lead } = ctx.state
   if (lead === null) return
   const { recent, suspects } = lead.watch
-  const comparisons = { ...lead.watch.comparisons }
+  let { comparisons } = lead.watch
   const add = (to: PeerId, one: Comparison) => {
-    comparisons[to] = [...(comparisons[to] ?? []), one].slice(-comparisonsKept)
+    comparisons = comparisons.update(to, (known = []) => [...known, one].slice(-comparisonsKept))
   }
   for (const one of fresh) {
     add(worker, one)
@@ -174,7 +176,7 @@ function remember(
 /** A probe starts from the version of its round, which the outer state may have dropped by then. */
 export function keepBaseIfSuspect(ctx: StepContext, worker: PeerId, version: Version): void {
   const { lead, setup } = ctx.state
-  const own = lead?.watch.comparisons[worker]
+  const own = lead?.watch.comparisons.get(worker)
   if (lead === null || own === undefined || !canProbe(setup)) return
   const agreement = agreementOf(own, othersThan(lead.watch, worker), setup.parameters)
   if (lead.watch.suspects.includes(worker) || (agreement !== null && agreement.share < suspectShare))
@@ -184,7 +186,7 @@ export function keepBaseIfSuspect(ctx: StepContext, worker: PeerId, version: Ver
 /** How the workers who contributed last compared with each other, but for one. */
 const othersThan = ({ recent, comparisons }: Watch, one: PeerId): Comparison[] =>
   [...new Set(recent.map(({ worker }) => worker))]
-    .flatMap((worker) => (worker === one ? [] : (comparisons[worker] ?? [])))
+    .flatMap((worker) => (worker === one ? [] : (comparisons.get(worker) ?? [])))
     .filter(({ other }) => other !== one)
 
 function changeWatch(ctx: StepContext, changes: Partial<Watch>): void {

@@ -1,7 +1,6 @@
 // Applies ledger entries, one after the other, to the part of the outer state that is not a vector.
 
-import type { PeerId } from '../../../base/ids.js'
-import { without } from '../../../base/records.js'
+import type { AssignmentId, PeerId } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
 import { type Interval, intervalsOf, outside, unread } from '../../inner/round-plan.js'
 import type { HomeText } from '../../recipe/site-shares.js'
@@ -20,10 +19,14 @@ import {
   type HomeState,
   type LedgerState,
   type Member,
+  memberOf,
+  openAssignmentsOf,
   type Settlement,
   type Shard,
   shardsFor,
   type UpperPosition,
+  withMember,
+  withOpen,
 } from './ledger.js'
 import { stepsBeyond, unionOfStints } from './stints.js'
 
@@ -64,26 +67,22 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
     case 'admit':
       return admit(state, entry)
     case 'evict': {
-      const member = state.members[entry.peer]
+      const member = state.members.get(entry.peer)
       if (member === undefined) return state
       return withMember(state, { ...member, present: false, left: entry.left })
     }
     case 'revoke': {
       const revoked = { ...state.revoked, [entry.who]: entry.reason }
-      const member = state.members[entry.who]
+      const member = state.members.get(entry.who)
       if (member === undefined) return { ...state, revoked }
       return withMember({ ...state, revoked }, { ...member, present: false, left: true })
     }
     case 'assign':
-      return {
-        ...reserve(state, entry.assignment),
-        open: { ...state.open, [entry.assignment.id]: entry.assignment },
-        window: entry.window,
-      }
+      return { ...withOpen(reserve(state, entry.assignment), entry.assignment), window: entry.window }
     case 'apply':
       return giveBack(
         credit(withMerged(withHomeSteps(withMoved(state, entry), entry), entry), entry),
-        state.open[entry.assignment],
+        openRound(state, entry.assignment),
         entry.steps,
       )
     case 'refuse':
@@ -109,7 +108,7 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
       return { ...state, tuned: { tuning, reason, window, since } }
     }
     case 'split': {
-      const member = state.members[entry.worker]
+      const member = state.members.get(entry.worker)
       return member === undefined ? state : withMember(state, { ...member, batch: entry.batch })
     }
     case 'finish':
@@ -134,7 +133,7 @@ export function withValidation(
 }
 
 function admit(state: LedgerState, entry: EntryOf<'admit'>): LedgerState {
-  const known = state.members[entry.peer]
+  const known = state.members.get(entry.peer)
   const home = entry.home && admittedHome(entry.home, known?.home)
   const changesReplicas = entry.replica || known?.replica === true
   const replicasAt = changesReplicas ? entry.index : state.replicasAt
@@ -189,8 +188,8 @@ function reserve(state: LedgerState, assignment: Assignment): LedgerState {
 }
 
 function withoutAhead(state: LedgerState, { worker }: Assignment): LedgerState {
-  if (state.members[worker]?.ahead === undefined) return state
-  const { ahead: _, ...member } = state.members[worker]
+  if (state.members.get(worker)?.ahead === undefined) return state
+  const { ahead: _, ...member } = memberOf(state, worker)
   return withMember(state, member)
 }
 
@@ -198,13 +197,13 @@ function credit(state: LedgerState, entry: EntryOf<'apply'>): LedgerState {
   const { version } = entry
   const steps = entry.steps + (entry.apart?.steps ?? 0)
   checkVersion(state, entry)
-  const round: Assignment | undefined = state.open[entry.assignment]
-  const { share, cost } = round?.plan?.batch ?? { share: 1, cost: 1 }
+  const round = openRound(state, entry.assignment)
+  const { share, cost } = round.plan?.batch ?? { share: 1, cost: 1 }
   const batches = (state.stepFraction ?? 0) + steps * share
   const credited = (member: Member): Member => ({
     ...member,
     speeds: entry.steps === 0 ? member.speeds : [...member.speeds, entry.speed * cost].slice(-speedsKept),
-    ...(round?.plan?.ahead !== undefined && {
+    ...(round.plan?.ahead !== undefined && {
       ahead: { shard: round.shard, intervals: unread(round, steps) },
     }),
     steps: member.steps + steps,
@@ -234,7 +233,7 @@ const collected = (parent: UpperPosition, loss: number): UpperPosition => ({
 function writeOff(state: LedgerState, entry: EntryOf<'refuse' | 'expire'>): LedgerState {
   const settlement = { assignment: entry.assignment, outcome: entry.kind, version: null }
   // A turn to merge has no data, and its end says nothing about the worker's rounds.
-  if (state.open[entry.assignment]?.merge !== undefined) return settle(state, settlement)
+  if (state.open.get(entry.assignment)?.merge !== undefined) return settle(state, settlement)
   const isRefused = entry.kind === 'refuse'
   const failed = (member: Member): Member => ({
     ...member,
@@ -242,7 +241,7 @@ function writeOff(state: LedgerState, entry: EntryOf<'refuse' | 'expire'>): Ledg
     refusals: isRefused ? member.refusals + 1 : member.refusals,
   })
   const settled = settle(state, settlement, isRefused && entry.stale ? undefined : failed)
-  return giveBack(settled, state.open[entry.assignment], 0)
+  return giveBack(settled, openRound(state, entry.assignment), 0)
 }
 
 /** Records how far a contribution moved the parameters, if the entry says so. */
@@ -291,6 +290,13 @@ function checkVersion(state: LedgerState, entry: EntryOf<'apply' | 'merge'>): vo
   )
 }
 
+function openRound({ open }: LedgerState, id: AssignmentId): Assignment {
+  const round = open.get(id)
+  if (round === undefined)
+    throw new Error(`Assignment ${id} is already settled; only the first verdict counts.`)
+  return round
+}
+
 /** @param judged further changes that the verdict makes to the worker */
 function settle(
   state: LedgerState,
@@ -298,12 +304,12 @@ function settle(
   judged: (worker: Member) => Member = (worker) => worker,
 ): LedgerState {
   const { assignment: id } = settlement
-  const assignment = state.open[id]
-  if (assignment === undefined) {
-    throw new Error(`Assignment ${id} is already settled; only the first verdict counts.`)
-  }
-  const settled = { ...state, open: without(state.open, id) }
-  const member = state.members[assignment.worker]
+  const { worker } = openRound(state, id)
+  const rest = openAssignmentsOf(state, worker).filter((one) => one.id !== id)
+  const openByWorker =
+    rest.length > 0 ? state.openByWorker.set(worker, rest) : state.openByWorker.delete(worker)
+  const settled = { ...state, open: state.open.delete(id), openByWorker }
+  const member = state.members.get(worker)
   if (member === undefined) return settled
   const latest = [...member.settled, settlement].slice(-settledKept)
   return withMember(settled, { ...judged(member), settled: latest })
@@ -334,10 +340,6 @@ function mergeAdjacent(shard: Shard): Shard {
   return { ...shard, reserved: end.position, returned: returned.slice(0, -1) }
 }
 
-function withMember(state: LedgerState, member: Member): LedgerState {
-  return { ...state, members: { ...state.members, [member.id]: member } }
-}
-
 function withShard(state: LedgerState, before: Shard, after: Shard): LedgerState {
   return { ...state, shards: state.shards.map((shard) => (shard === before ? after : shard)) }
 }
@@ -351,7 +353,7 @@ function withHome(
   peer: PeerId,
   change: (home: HomeState) => Partial<HomeState>,
 ): LedgerState {
-  const member = state.members[peer]
+  const member = state.members.get(peer)
   if (member?.home === undefined) return state
   return withMember(state, { ...member, home: { ...member.home, ...change(member.home) } })
 }

@@ -1,10 +1,11 @@
 // What a leader reports about each entry once it is committed.
+
 import { rateAt } from '../../inner/learning-rate.js'
 import { warnOfAbsence } from '../homes/table.js'
 import { nameOf } from '../leading/proposals.js'
 import { refuse, report, type StepContext } from '../step-context.js'
 import type { Entry } from './entries.js'
-import type { LedgerState } from './ledger.js'
+import { type LedgerState, memberOf } from './ledger.js'
 
 /** `before` is the ledger state without the entry. */
 export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState): void {
@@ -26,7 +27,7 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
       break
     }
     case 'evict': {
-      const { name, cluster, home } = before.members[entry.peer]
+      const { name, cluster, home } = memberOf(before, entry.peer)
       report(ctx, { type: 'left', name, id: entry.peer, cluster, reason: entry.reason })
       if (home !== undefined && home.steps > 0 && entry.peer !== ctx.state.setup.self.id)
         warnOfAbsence(ctx, name)
@@ -68,7 +69,7 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
     case 'apply': {
       const { term, index, assignment, fragment, staleness, steps, loss, speed, apart } = entry
       const worker = nameOf(ctx, entry.worker)
-      const batch = before.open[assignment]?.plan?.batch
+      const batch = before.open.get(assignment)?.plan?.batch
       report(ctx, {
         type: 'applied',
         version: before.version + 1,
@@ -92,7 +93,7 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
       break
     case 'expire':
       // Its worker reports why a turn to merge went unused.
-      if (before.open[entry.assignment]?.merge !== undefined) break
+      if (before.open.get(entry.assignment)?.merge !== undefined) break
       report(ctx, {
         type: 'expired',
         assignment: entry.assignment,

@@ -1,8 +1,8 @@
-// The part of the outer state that is not a vector, computed deterministically from the ledger's entries. It
-// consists of plain data, so that a snapshot can store it as JSON.
+// The part of the outer state that is not a vector, computed deterministically from the ledger's entries.
 
 import type { AssignmentId, Epoch, Index, PeerId, Term, Version } from '../../../base/ids.js'
 import { memoized } from '../../../base/memoized.js'
+import { type Table, tableOf } from '../../../base/table.js'
 import { type BatchShare, firstSteps, type Interval, outside } from '../../inner/round-plan.js'
 import type { Home } from '../../recipe/site-shares.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
@@ -103,12 +103,14 @@ export interface LedgerState {
   /** Index of the newest entry that changed the set of replicas. */
   readonly replicasAt: Index
   readonly version: Version
-  readonly members: Readonly<Record<PeerId, Member>>
+  readonly members: Table<PeerId, Member>
   /** Permanently revoked peers and invitations, with the reason. */
   readonly revoked: Readonly<Record<PeerId, string>>
   readonly shards: readonly Shard[]
   /** Open assignments. Those assigned to one worker in advance continue each other. */
-  readonly open: Readonly<Record<AssignmentId, Assignment>>
+  readonly open: Table<AssignmentId, Assignment>
+  /** The same assignments, by worker. */
+  readonly openByWorker: Table<PeerId, readonly Assignment[]>
   /** Number of the latest grace window that led to assignments. */
   readonly window: number
   /** Local steps applied by all workers together. Those on parts of a batch count by their share. */
@@ -156,10 +158,11 @@ export function emptyLedger(shardSizes: readonly number[], founder: PeerId): Led
     configuration: { voters: [founder], next: null, index: 0, epoch: 0 },
     replicasAt: 0,
     version: 0,
-    members: {},
+    members: tableOf(),
     revoked: {},
     shards: shardSizes.map((size) => ({ size, reserved: 0, returned: [] })),
-    open: {},
+    open: tableOf(),
+    openByWorker: tableOf(),
     window: 0,
     steps: 0,
     staleness: { sum: 0, max: 0 },
@@ -169,41 +172,70 @@ export function emptyLedger(shardSizes: readonly number[], founder: PeerId): Led
   }
 }
 
-// A leader asks the following for every pulse, and they change only with entries.
+/** A peer that an entry or an open round names, and that therefore has been admitted. */
+export function memberOf({ members }: LedgerState, id: PeerId): Member {
+  const member = members.get(id)
+  if (member === undefined) throw new Error(`${id} is not a member of the run.`)
+  return member
+}
 
 /** The worker's open assignments, oldest first. Each one except the first continues the one before it. */
-export const openAssignmentsOf = ({ open }: LedgerState, worker: PeerId): readonly Assignment[] =>
-  byWorker(open).get(worker) ?? []
+export const openAssignmentsOf = ({ openByWorker }: LedgerState, worker: PeerId): readonly Assignment[] =>
+  openByWorker.get(worker) ?? []
 
-const byWorker = memoized((open: LedgerState['open']) => {
-  const all = new Map<PeerId, readonly Assignment[]>()
-  for (const one of Object.values(open)) all.set(one.worker, [...(all.get(one.worker) ?? []), one])
-  return all
+export const withOpen = (state: LedgerState, round: Assignment): LedgerState => ({
+  ...state,
+  open: state.open.set(round.id, round),
+  openByWorker: state.openByWorker.update(round.worker, (before = []) => [...before, round]),
 })
 
 export const keepsFailing = ({ failures }: Member): boolean => failures >= 2
 
 export const standsBy = ({ batch }: Member): boolean => batch?.share === 0
 
-const present = memoized((members: LedgerState['members']) => {
-  const all = Object.values(members).filter((member) => member.present)
-  return {
-    all,
-    workers: all.filter((member) => member.role !== 'holder' && !standsBy(member)),
-    replicas: all.filter(({ replica }) => replica),
-  }
-})
+export const trains = (member: Member): boolean =>
+  member.present && member.role !== 'holder' && !standsBy(member)
 
-export const presentMembers = ({ members }: LedgerState): readonly Member[] => present(members).all
-/** Members that are given rounds. */
-export const presentWorkers = ({ members }: LedgerState): readonly Member[] => present(members).workers
-export const presentReplicas = ({ members }: LedgerState): readonly Member[] => present(members).replicas
+const groups = {
+  all: () => true,
+  present: ({ present }: Member) => present,
+  absent: ({ present }: Member) => !present,
+  workers: trains,
+  replicas: ({ present, replica }: Member) => present && replica,
+}
+type Group = keyof typeof groups
+
+/** A leader needs these lists for every message, and most entries only replace one member in them. */
+const listsOf = memoized((_: LedgerState['members']) => new Map<Group, readonly Member[]>())
+
+export function memberList(members: LedgerState['members'], group: Group = 'all'): readonly Member[] {
+  const lists = listsOf(members)
+  const list =
+    lists.get(group) ?? (group === 'all' ? [...members.values()] : memberList(members).filter(groups[group]))
+  lists.set(group, list)
+  return list
+}
+
+export function withMember(state: LedgerState, member: Member): LedgerState {
+  const [before, members] = [state.members.get(member.id), state.members.set(member.id, member)]
+  for (const [group, list] of listsOf(state.members)) {
+    const isIn = groups[group](member)
+    if (before === undefined) listsOf(members).set(group, isIn ? [...list, member] : list)
+    else if (isIn === groups[group](before))
+      listsOf(members).set(group, isIn ? list.with(list.indexOf(before), member) : list)
+  }
+  return { ...state, members }
+}
+
+export const presentMembers = ({ members }: LedgerState) => memberList(members, 'present')
+export const presentWorkers = ({ members }: LedgerState) => memberList(members, 'workers')
+export const presentReplicas = ({ members }: LedgerState) => memberList(members, 'replicas')
 
 /** The most steps that one member has taken. */
 export const mostSteps = ({ members }: LedgerState): number => mostStepsOf(members)
 
 const mostStepsOf = memoized((members: LedgerState['members']) =>
-  Object.values(members).reduce((most, { steps }) => Math.max(most, steps), 0),
+  memberList(members).reduce((most, { steps }) => Math.max(most, steps), 0),
 )
 
 /** The shards that a worker trains on: its own if it has any, or else the common ones. Assignments count among these. */

@@ -1,12 +1,15 @@
 // The ledger's state as snapshots store it: JSON, with each private shard inside its owner's record.
 
 import type { PeerId } from '../../../base/ids.js'
-import type { LedgerState, Member, Shard } from './ledger.js'
+import { entriesOf } from '../../../base/records.js'
+import { tableOf } from '../../../base/table.js'
+import type { Assignment } from './entries.js'
+import { type LedgerState, type Member, type Shard, withOpen } from './ledger.js'
 
 type StoredMember = Member & { readonly home?: { readonly shard?: Shard } }
 
-export function ledgerToJson(ledger: LedgerState): string {
-  const members: Record<PeerId, StoredMember> = { ...ledger.members }
+export function ledgerToJson({ openByWorker: _, ...ledger }: LedgerState): string {
+  const members: Record<PeerId, StoredMember> = ledger.members.toObject()
   for (const { owner, ...shard } of ledger.shards) {
     const member = owner && members[owner]
     if (member?.home) members[member.id] = { ...member, home: { ...member.home, shard } }
@@ -15,11 +18,12 @@ export function ledgerToJson(ledger: LedgerState): string {
 }
 
 export function ledgerFromJson(json: string): LedgerState {
-  const { members, shards, ...rest } = JSON.parse(json)
+  const { members, open, shards, ...rest } = JSON.parse(json)
   for (const { id, home } of Object.values<StoredMember>(members)) {
     if (home === undefined) continue
     shards.push({ owner: id, ...home.shard })
     delete members[id].home.shard
   }
-  return { ...rest, members, shards }
+  const tables = { members: tableOf(entriesOf(members)), open: tableOf(), openByWorker: tableOf() }
+  return Object.values<Assignment>(open).reduce(withOpen, { ...rest, ...tables, shards })
 }

@@ -10,7 +10,7 @@ import type { LeaderState } from '../leader-state.js'
 import { holdsLease, nameOf, propose } from '../leading/proposals.js'
 import { withValidation } from '../ledger/apply-entry.js'
 import type { HomeLoss, ValidateEntry } from '../ledger/entries.js'
-import type { LedgerState } from '../ledger/ledger.js'
+import { type LedgerState, memberOf } from '../ledger/ledger.js'
 import type { Validated } from '../messages.js'
 import type { PeerSetup, PeerState } from '../state.js'
 import { changeLead, refuse, report, type StepContext } from '../step-context.js'
@@ -22,7 +22,7 @@ import { latestLoss, rememberLoss, validationSetOf } from './measuring.js'
  */
 export function askForLoss(ctx: StepContext, home: PeerId, version: Version): boolean {
   const { lead, setup } = ctx.state
-  if (lead === null || validationSetOf(lead.head.members[home], setup.run) !== 'own') return false
+  if (lead === null || validationSetOf(memberOf(lead.head, home), setup.run) !== 'own') return false
   const every = lead.head.tuned?.tuning.validateEvery ?? setup.run.validation.everyVersions
   const before = lead.asked[home]
   if (before !== undefined && Math.floor(version / every) <= Math.floor(before / every)) return false
@@ -32,7 +32,7 @@ export function askForLoss(ctx: StepContext, home: PeerId, version: Version): bo
 
 function noteLoss(ctx: StepContext, peer: PeerId, version: Version, loss: number): void {
   const { lead } = ctx.state
-  const revision = lead?.head.members[peer]?.home?.text.revision
+  const revision = lead?.head.members.get(peer)?.home?.text.revision
   if (lead === null || revision === undefined || version > lead.head.version) return
   if (version <= (lead.losses[peer]?.version ?? -1)) return
   const first = latestLossOf(lead, peer)?.first ?? loss
@@ -41,7 +41,7 @@ function noteLoss(ctx: StepContext, peer: PeerId, version: Version, loss: number
 
 /** The latest loss of a home on its present text, if there is one. A home that rests keeps an older one. */
 export function latestLossOf({ losses, head }: LeaderState, peer: PeerId): HomeLoss | undefined {
-  const revision = head.members[peer]?.home?.text.revision
+  const revision = head.members.get(peer)?.home?.text.revision
   return [losses[peer], head.validation.homes?.find((one) => one.peer === peer)]
     .filter((one) => one?.revision === revision)
     .sort((a, b) => b!.version - a!.version)[0]
@@ -75,7 +75,7 @@ export function meanLoss(lead: LeaderState, setup: PeerSetup): MeanLoss | null {
 function awaitsLoss(lead: LeaderState, setup: PeerSetup, version: Version): boolean {
   const isOver = lead.head.finished !== null
   return standingOf(lead.head, setup).present.some(({ id }) => {
-    const isAsked = isOver ? lead.finalStats[id] === undefined : lead.asked[id] === version
+    const isAsked = isOver ? lead.finalStats.get(id) === undefined : lead.asked[id] === version
     return isAsked && latestLossOf(lead, id)?.version !== version
   })
 }
@@ -94,7 +94,7 @@ export function onRemoteValidation(ctx: StepContext, from: PeerId, { version, lo
     return enterMeanLoss(ctx)
   }
   if (!lead.ready || !holdsLease(ctx)) return
-  const member = lead.head.members[from]
+  const member = lead.head.members.get(from)
   const { by } = setup.run.validation
   const no = (reason: string) => refuse(ctx, 'validation', nameOf(ctx, from), reason)
   if (by === undefined ? member?.replica !== true : member?.name !== by)

@@ -30,7 +30,7 @@ export function isValidator({ setup, lead, leader, replica }: PeerState): boolea
   if (run.validation.by !== undefined) return run.validation.by === self.name
   if (isUpper || replica === null) return lead !== null
   const { members } = replica.ledger
-  const leads = lead === null ? leader && members[leader]?.role : self.role
+  const leads = lead === null ? leader && members.get(leader)?.role : self.role
   if (leads !== 'holder') return lead !== null
   return presentWorkers(replica.ledger).find((member) => member.replica)?.id === self.id
 }
