@@ -93,8 +93,8 @@ export interface Timing {
   readonly overheadMs: number | null
 }
 
-/** State that only a leader keeps. A new leader rebuilds it from the ledger. */
-export interface LeaderState {
+/** What Raft needs: replication, the lease and the agreement on digests. */
+interface Consensus {
   readonly term: Term
   /** Ledger state after all entries of the leader's log, committed or not. */
   readonly head: LedgerState
@@ -103,6 +103,8 @@ export interface LeaderState {
   /** The leader's own log is durable up to this index. */
   readonly durable: Index
   readonly progress: Readonly<Record<PeerId, ReplicaProgress>>
+  /** The other replicas that each replica is connected to. Peers of earlier versions do not report this. */
+  readonly reaches: Readonly<Record<PeerId, readonly PeerId[]>>
   readonly inquiry: Inquiry | null
   /** The latest version whose state a majority of voters confirmed; null before the first. */
   readonly confirmed: Version | null
@@ -112,47 +114,53 @@ export interface LeaderState {
   readonly beatAt: number
   /** Heartbeats sent in this term. */
   readonly beats: number
+  /** For each member, the send time of the latest heartbeat it answered. */
+  readonly heardAt: Table<PeerId, number>
+}
+
+/** Who waits for a round, and when. */
+export interface RoundsState {
   /** Workers waiting for an assignment, in the order they became idle. */
   readonly idle: readonly PeerId[]
   readonly window: { readonly closesAt: number } | null
   /** The window has closed, and assignments wait only for the outer step. */
   readonly closing: boolean
   readonly gatherOver: boolean
-  readonly broadcast: Broadcasting
-  readonly watch: Watch
   /** The latest window that has had its step of momentum. */
   readonly milestone: number | null
   /** Null unless rounds end at a time, and until this leader has assigned one. */
   readonly cadence: Cadence | null
-  /** For each member, the send time of the latest heartbeat it answered. */
-  readonly heardAt: Table<PeerId, number>
-  /** When this leader made each open assignment. Those of earlier leaders are not included. */
-  readonly assignedAt: Table<AssignmentId, number>
   /** Workers whose latest rounds failed, and the time until which they get no new one. */
   readonly resting: Readonly<Record<PeerId, number>>
+  /** Assignments whose payload is being pulled from the worker. */
+  readonly pulling: readonly AssignmentId[]
+  /** Workers with a model to merge, in the order in which they asked, and when the latest did; null if none has. */
+  readonly returning: readonly PeerId[]
+  readonly returnedAt: number | null
+}
+
+/** How long rounds and transfers take. */
+export interface TimesState {
+  /** When this leader made each open assignment. Those of earlier leaders are not included. */
+  readonly assignedAt: Table<AssignmentId, number>
   /** ms of recent rounds spent on neither training nor waiting, that is, on transfers and checks. */
   readonly overheads: readonly number[]
   /** The overheads of recent rounds in ms, for each worker. */
   readonly ownOverheads: Table<PeerId, readonly number[]>
   /** Those of all members when they were last needed. Most are still valid. */
   readonly timings: readonly Timing[]
-  /** Assignments whose payload is being pulled from the worker. */
-  readonly pulling: readonly AssignmentId[]
-  readonly finalStats: Table<PeerId, FinalStats>
-  /** The best version of a run that has ended, once it is certain, and the one that each peer has dealt with. */
-  readonly named: Pick<BestNamed, 'best' | 'firstLoss'> | null
-  readonly kept: Table<PeerId, Version>
-  /** The other replicas that each replica is connected to. Peers of earlier versions do not report this. */
-  readonly reaches: Readonly<Record<PeerId, readonly PeerId[]>>
-  /** Peers that joined after the run ended, to fetch the model. */
-  readonly guests: readonly PeerId[]
-  /** Workers with a model to merge, in the order in which they asked, and when the latest did; null if none has. */
-  readonly returning: readonly PeerId[]
-  readonly returnedAt: number | null
+}
+
+/** The validation of sites. */
+export interface SitesState {
   /** The version that each home was last asked to validate, its latest answer, and what all were last told. */
   readonly asked: Readonly<Record<PeerId, Version>>
   readonly losses: Readonly<Record<PeerId, HomeLoss>>
   readonly toldHomes: string
+}
+
+/** A cluster's part in the upper swarm. */
+export interface UpperState {
   /** A round offered by the upper swarm, and the round whose report is being made. */
   readonly offer: UpperOffer | null
   readonly reporting: AssignmentId | null
@@ -163,6 +171,27 @@ export interface LeaderState {
   readonly reported: readonly Milestone[]
   /** Why the upper swarm ended and its final model, once it has ended. */
   readonly over: { readonly reason: string; readonly ok: boolean; readonly model: Model | null } | null
+}
+
+/** The end of the run. */
+export interface EndingState {
+  readonly finalStats: Table<PeerId, FinalStats>
+  /** The best version of a run that has ended, once it is certain, and the one that each peer has dealt with. */
+  readonly named: Pick<BestNamed, 'best' | 'firstLoss'> | null
+  readonly kept: Table<PeerId, Version>
+  /** Peers that joined after the run ended, to fetch the model. */
+  readonly guests: readonly PeerId[]
+}
+
+/** Consensus, and one group for each concern of training. A new leader rebuilds it from the ledger. */
+export interface LeaderState extends Consensus {
+  readonly broadcast: Broadcasting
+  readonly watch: Watch
+  readonly rounds: RoundsState
+  readonly times: TimesState
+  readonly sites: SitesState
+  readonly upper: UpperState
+  readonly ending: EndingState
 }
 
 /** When the rounds of the current window are due, and how long they are, in ms and in steps of the fastest worker. */

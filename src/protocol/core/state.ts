@@ -221,8 +221,8 @@ export interface Newest extends Model {
   readonly restsUntil: number
 }
 
-export interface PeerState {
-  readonly setup: PeerSetup
+/** Raft's state, besides the log in `replica`. It knows nothing of training. */
+interface Consensus {
   readonly epoch: Epoch
   readonly term: Term
   /** The candidate that this peer voted for in this term. */
@@ -232,52 +232,69 @@ export interface PeerState {
   /** Null if no leader is known. */
   readonly leader: PeerId | null
   readonly campaign: Campaign | null
-  /** Local setup is complete. Joining earlier would bring work that this peer could not do yet. */
-  readonly ready: boolean
-  readonly connected: readonly PeerId[]
-  /** Whether the leader admitted this peer. Reset when the leader falls silent, so that the peer asks again. */
-  readonly joined: boolean
   readonly heardLeaderAt: number
   /** Intervals in ms between the leader's latest signs of life, oldest first. */
   readonly gaps: readonly number[]
-  /** When the run began, by this peer's clock. Time without a leader counts too. */
-  readonly beganAt: number
-  /** Local steps taken by the run when its leader was last heard, if the run lets peers train without one. */
-  readonly ran: number
   /** The replicas and their addresses as last announced by the leader, and the ledger index of that list. */
   readonly replicas: readonly Address[]
   readonly replicasAt: Index
   /** Claims leadership that this peer cannot verify: either it lies, or this peer was away for long. */
   readonly unverifiedLeader: PeerId | null
-  /** The leader that others have named and this peer has asked since its rejoin timer last ran. */
-  readonly referredTo: PeerId | null
-  /** Contributions that survived a restart, held until a leader has readmitted the worker. */
-  readonly restored: readonly Manifest[]
-  readonly replica: Replica | null
-  /** A snapshot is being fetched. */
-  readonly installing: boolean
-  readonly worker: Worker
-  readonly lead: LeaderState | null
-  /** Versions recently announced by the leader, oldest first. */
-  readonly announced: readonly Announced[]
-  readonly validation: Validation
   /** The connections to other replicas that this replica last reported, to avoid repeating them. */
   readonly toldReach: string
+}
+
+/** This peer's connections and its place in the run. */
+interface Membership {
+  /** Local setup is complete. Joining earlier would bring work that this peer could not do yet. */
+  readonly ready: boolean
+  readonly connected: readonly PeerId[]
+  /** Whether the leader admitted this peer. Reset when the leader falls silent, so that the peer asks again. */
+  readonly joined: boolean
+  /** The leader that others have named and this peer has asked since its rejoin timer last ran. */
+  readonly referredTo: PeerId | null
+  /** Peers and invitations that this voter was asked to revoke, with the reason, until the ledger records it. */
+  readonly pendingRevocations: Readonly<Record<PeerId, string>>
   /** Number of refusals by kind. */
   readonly refusals: Readonly<Record<string, number>>
+  /** Why this peer is stopping, if it is. It hands over what it can first. */
+  readonly leaving: string | false
+}
+
+/** Rounds, versions and their losses. */
+interface Training {
+  readonly worker: Worker
+  /** Contributions that survived a restart, held until a leader has readmitted the worker. */
+  readonly restored: readonly Manifest[]
+  readonly validation: Validation
+  /** Versions recently announced by the leader, oldest first. */
+  readonly announced: readonly Announced[]
+  readonly newest: Newest | null
+  /** When the run began, by this peer's clock. Time without a leader counts too. */
+  readonly beganAt: number
+  /** Local steps taken by the run when its leader was last heard, if the run lets peers train without one. */
+  readonly ran: number
+  /** The stop rule that this peer's user asks for, until the ledger records it. */
+  readonly requestedStop: StopConfig | null
+}
+
+/** The end of the run. */
+interface Ending {
   /** Why and when the run ended; null while it is in progress. */
   readonly finishing: { readonly reason: string; readonly ok: boolean; readonly since: number } | null
   readonly sentFinalStats: boolean
   /** The leader has summed up the run and needs this peer no longer. */
   readonly dismissed: boolean
-  readonly newest: Newest | null
   /** The best version of a run that has ended, and whether this peer is still saving or fetching it. */
   readonly result: { readonly version: Version; readonly isPending: boolean } | null
-  /** Peers and invitations that this voter was asked to revoke, with the reason, until the ledger records it. */
-  readonly pendingRevocations: Readonly<Record<PeerId, string>>
-  /** The stop rule that this peer's user asks for, until the ledger records it. */
-  readonly requestedStop: StopConfig | null
-  /** Why this peer is stopping, if it is. It hands over what it can first. */
-  readonly leaving: string | false
   readonly ended: boolean
+}
+
+/** Every peer is a worker or a holder. It may also be a replica, and a replica may lead. */
+export interface PeerState extends Consensus, Membership, Training, Ending {
+  readonly setup: PeerSetup
+  readonly replica: Replica | null
+  /** A snapshot is being fetched. */
+  readonly installing: boolean
+  readonly lead: LeaderState | null
 }

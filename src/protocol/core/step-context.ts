@@ -25,6 +25,20 @@ export function changeLead(ctx: StepContext, changes: Partial<LeaderState>): voi
   if (ctx.state.lead !== null)
     change(ctx, { lead: Object.assign(copyOfLeaderState(ctx.state.lead), changes) })
 }
+
+const changeOf =
+  <Group extends 'rounds' | 'times' | 'sites' | 'upper' | 'ending' | 'broadcast' | 'watch'>(group: Group) =>
+  (ctx: StepContext, changes: Partial<LeaderState[Group]>): void =>
+    changeLead(ctx, { [group]: { ...ctx.state.lead?.[group], ...changes } })
+
+export const changeRounds = changeOf('rounds')
+export const changeTimes = changeOf('times')
+export const changeSites = changeOf('sites')
+export const changeUpper = changeOf('upper')
+export const changeEnding = changeOf('ending')
+export const changeBroadcast = changeOf('broadcast')
+export const changeWatch = changeOf('watch')
+
 export function changeReplica(ctx: StepContext, changes: Partial<Replica>): void {
   if (ctx.state.replica !== null)
     change(ctx, { replica: Object.assign(copyOfReplica(ctx.state.replica), changes) })

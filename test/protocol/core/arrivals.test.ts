@@ -30,9 +30,9 @@ describe('A contribution', () => {
     const driven = leading({}, [other])
     const manifest = manifestFor(driven, other)
     driven.from(other, { type: 'offer', manifest })
-    assert.deepEqual(driven.lead.pulling, [manifest.assignment])
+    assert.deepEqual(driven.lead.rounds.pulling, [manifest.assignment])
     driven.from(other, { type: 'give-up', assignment: manifest.assignment, reason: 'stopped' })
-    assert.deepEqual(driven.lead.pulling, [])
+    assert.deepEqual(driven.lead.rounds.pulling, [])
   })
 
   it('is not reported as unknown while its verdict is being written', () => {

@@ -53,7 +53,7 @@ describe('The grace window', () => {
     driven.clear()
     arrive(driven, founder)
     assert.deepEqual(driven.kinds(), ['apply', 'assign', 'assign'])
-    assert.equal(driven.lead.window, null)
+    assert.equal(driven.lead.rounds.window, null)
     assert.ok(driven.of('cancel-timer').some(({ name }) => name === 'grace'))
   })
 
@@ -74,7 +74,7 @@ describe('The grace window', () => {
     driven.at = 1_000
     arrive(driven, other)
     driven.from(other, { type: 'leave', reason: 'stopped by its user' })
-    assert.equal(driven.lead.window, null)
+    assert.equal(driven.lead.rounds.window, null)
     driven.timer('grace')
     driven.clear()
     arrive(driven, third)

@@ -53,7 +53,7 @@ describe('A leader', () => {
     driven.from(other, { type: 'leave', reason: '' }).from(third, { type: 'leave', reason: '' })
     driven.pass(1_000)
     assert.deepEqual([...driven.lead.heardAt.keys()], [founder])
-    assert.deepEqual([...driven.lead.assignedAt.keys()], [...driven.lead.head.open.keys()])
+    assert.deepEqual([...driven.lead.times.assignedAt.keys()], [...driven.lead.head.open.keys()])
   })
 
   it('assigns no round and applies no contribution until its own no-op is committed (section 8)', () => {

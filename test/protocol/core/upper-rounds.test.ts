@@ -92,7 +92,7 @@ describe('A cluster that is assigned its next round in the upper swarm', () => {
       [[merge, given, applied, recovered(1)], 1, null],
     ] as const) {
       const driven = leader(log, epoch).timer('heartbeat')
-      assert.equal(driven.lead.reporting, reporting)
+      assert.equal(driven.lead.upper.reporting, reporting)
     }
   })
 })

@@ -250,7 +250,7 @@ describe('A worker', () => {
     await stranger.run(600)
     const lead = stranger.state('alice').lead
     assert.deepEqual([...(lead?.heardAt?.keys() ?? [])], ['id-alice'])
-    assert.equal(lead?.finalStats.size, 0)
+    assert.equal(lead?.ending.finalStats.size, 0)
   })
 
   it('loses nothing by joining again and again, or by answering for an earlier term', async () => {

@@ -26,7 +26,7 @@ describe('A late joiner', () => {
     swarm.start('alice')
     swarm.start('bob')
     // Alice and Bob need 1.0 s and 0.9 s for the round, so Bob has opened the window.
-    await swarm.runUntil(() => swarm.state('alice').lead?.window != null)
+    await swarm.runUntil(() => swarm.state('alice').lead?.rounds.window != null)
     swarm.start('carol')
     await swarm.run(10_000)
     const carol = swarm.of('assigned').find(({ worker }) => worker === 'carol')

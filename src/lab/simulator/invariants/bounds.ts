@@ -41,14 +41,14 @@ function orphansOf({ queue, arrived, log, waiting, payloads }: Replica): number 
 export function checkLeadBounds(name: string, lead: LeaderState): void {
   const peers = lead.head.members.size
   const bounds: [string, number, number][] = [
-    ['idle workers', lead.idle.length, peers],
-    ['pulls', lead.pulling.length, peers + lead.head.open.size],
-    ['overheads', lead.overheads.length, queueBound],
-    ['workers with overheads', lead.ownOverheads.size, peers + slack],
+    ['idle workers', lead.rounds.idle.length, peers],
+    ['pulls', lead.rounds.pulling.length, peers + lead.head.open.size],
+    ['overheads', lead.times.overheads.length, queueBound],
+    ['workers with overheads', lead.times.ownOverheads.size, peers + slack],
     ['times of contact', lead.heardAt.size, peers + slack],
-    ['assignment times', lead.assignedAt.size, lead.head.open.size + slack],
-    ['resting workers', Object.keys(lead.resting).length, peers],
-    ['farewells', lead.finalStats.size, peers],
+    ['assignment times', lead.times.assignedAt.size, lead.head.open.size + slack],
+    ['resting workers', Object.keys(lead.rounds.resting).length, peers],
+    ['farewells', lead.ending.finalStats.size, peers],
   ]
   for (const [what, count, bound] of bounds)
     if (count > bound) violated(`${name} keeps ${count} ${what}, more than ${bound}`)

@@ -14,7 +14,7 @@ import { type LedgerState, memberOf, openAssignmentsOf } from '../ledger/ledger.
 import type { Manifest } from '../ledger/manifest.js'
 import { stepsBeyond, stintsOf } from '../ledger/stints.js'
 import type { PeerSetup } from '../state.js'
-import { changeLead, type StepContext } from '../step-context.js'
+import { changeRounds, changeTimes, type StepContext } from '../step-context.js'
 
 /** A worker without a leader decides alone what it trains, and the result may replace the run's model. */
 export function turnProblem(worker: PeerId, { members }: LedgerState, { run }: PeerSetup): string | null {
@@ -26,13 +26,17 @@ export function turnProblem(worker: PeerId, { members }: LedgerState, { run }: P
 /** A worker asks for a turn. It gets no further rounds until it has had one. */
 export function noteReturning(ctx: StepContext, worker: PeerId): void {
   const { lead, setup } = ctx.state
-  if (lead === null || lead.returning.includes(worker) || turnProblem(worker, lead.head, setup) !== null)
+  if (
+    lead === null ||
+    lead.rounds.returning.includes(worker) ||
+    turnProblem(worker, lead.head, setup) !== null
+  )
     return
-  changeLead(ctx, { returning: [...lead.returning, worker], returnedAt: ctx.at })
+  changeRounds(ctx, { returning: [...lead.rounds.returning, worker], returnedAt: ctx.at })
 }
 
 export function endTurn(ctx: StepContext, worker: PeerId): void {
-  changeLead(ctx, { returning: ctx.state.lead?.returning.filter((other) => other !== worker) ?? [] })
+  changeRounds(ctx, { returning: ctx.state.lead?.rounds.returning.filter((other) => other !== worker) ?? [] })
 }
 
 const isTurnOpen = ({ open }: LedgerState): boolean => open.some(({ merge }) => merge !== undefined)
@@ -40,7 +44,8 @@ const isTurnOpen = ({ open }: LedgerState): boolean => open.some(({ merge }) => 
 /** Whether the run must not end yet. If one peer has just returned, others are likely to be on their way. */
 export function awaitsMerges({ state: { lead }, at }: StepContext): boolean {
   if (lead === null) return false
-  const { head, returning, returnedAt } = lead
+  const { head } = lead
+  const { returning, returnedAt } = lead.rounds
   if (returnedAt !== null && at - returnedAt < steadyMs) return true
   return isTurnOpen(head) || returning.some((worker) => head.members.get(worker)?.present)
 }
@@ -51,7 +56,7 @@ export function giveTurnIfDue(ctx: StepContext): void {
   if (lead === null || replica === null) return
   const { head } = lead
   if (isTurnOpen(head) || replica.applied < head.version) return
-  const worker = lead.returning.find(
+  const worker = lead.rounds.returning.find(
     (id) => head.members.get(id)?.present && openAssignmentsOf(head, id).length === 0,
   )
   if (worker === undefined) return
@@ -70,7 +75,7 @@ export function giveTurnIfDue(ctx: StepContext): void {
     merge: { ran: head.steps, merged: head.merged ?? [] },
   }
   propose(ctx, { kind: 'assign', assignment, speed: null, fastest: null, window: head.window })
-  changeLead(ctx, { assignedAt: lead.assignedAt.set(id, ctx.at) })
+  changeTimes(ctx, { assignedAt: lead.times.assignedAt.set(id, ctx.at) })
 }
 
 /** Returns why a merge must be refused, or null to apply it. */

@@ -37,7 +37,7 @@ export const hasNewestModel = (state: PeerState): boolean =>
 
 /** At the end, a cluster's leader waits for the final version of the upper swarm, to pass it on to the others. */
 export const awaitsFinalModel = (state: PeerState): boolean =>
-  isInCluster(state) && state.lead?.over === null && state.finishing?.ok === true
+  isInCluster(state) && state.lead?.upper.over === null && state.finishing?.ok === true
 
 export const isFetchingModel = ({ newest }: PeerState): boolean => newest?.phase === 'fetching'
 
@@ -60,7 +60,7 @@ export function announceFinalModel(ctx: StepContext, to: PeerId): void {
 export function announceCurrentModel(ctx: StepContext, to: PeerId): void {
   const { lead, replica, epoch } = ctx.state
   if (lead === null || replica === null) return
-  if (isInCluster(ctx.state)) return sendModel(ctx, to, lead.over?.model ?? lastMerged(replica))
+  if (isInCluster(ctx.state)) return sendModel(ctx, to, lead.upper.over?.model ?? lastMerged(replica))
   if (lead.head.members.get(to)?.replica === true) return
   const { applied: version, digest, stateDigest } = replica
   send(ctx, to, { type: 'version', epoch, term: lead.term, version, digest, stateDigest })

@@ -9,7 +9,7 @@ import { marginOf } from '../ledger/best.js'
 import { presentMembers } from '../ledger/ledger.js'
 import type { HomesTable } from '../messages.js'
 import type { PeerSetup } from '../state.js'
-import { change, changeLead, report, type StepContext, send } from '../step-context.js'
+import { change, changeSites, report, type StepContext, send } from '../step-context.js'
 import { latestLossOf } from '../validation/collecting.js'
 import { standingOf, unreachableSites } from './standing.js'
 
@@ -43,8 +43,8 @@ export function tellHomes(ctx: StepContext): void {
   const table = sitesTable(lead, setup)
   const others = presentMembers(lead.head).flatMap(({ id }) => (id === setup.self.id ? [] : [id]))
   const told = JSON.stringify([table, others])
-  if (told === lead.toldHomes || table.homes.length === 0) return
-  changeLead(ctx, { toldHomes: told })
+  if (told === lead.sites.toldHomes || table.homes.length === 0) return
+  changeSites(ctx, { toldHomes: told })
   const message = { type: 'homes', epoch, term: lead.term, ...table } as const
   for (const peer of others) send(ctx, peer, message)
   onHomesTable(ctx, message)

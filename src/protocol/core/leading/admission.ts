@@ -20,7 +20,7 @@ import {
   presentReplicas,
 } from '../ledger/ledger.js'
 import type { Address, Join, LogPoint } from '../messages.js'
-import { changeLead, refuse, report, type StepContext, send } from '../step-context.js'
+import { changeEnding, changeLead, refuse, report, type StepContext, send } from '../step-context.js'
 import { isStillReplica } from '../terms.js'
 import { resendVerdict } from './arrivals.js'
 import { addIdleWorker } from './assigning.js'
@@ -187,15 +187,15 @@ function admitGuest(ctx: StepContext, guest: PeerId, join: Join): void {
   if (lead === null) return
   const problem = admissionProblem(ctx, lead.head, guest, join)
   if (problem !== null) return turnAway(ctx, guest, join.name, problem)
-  if (!lead.guests.includes(guest)) {
-    if (lead.guests.length >= maxGuests)
+  if (!lead.ending.guests.includes(guest)) {
+    if (lead.ending.guests.length >= maxGuests)
       return turnAway(
         ctx,
         guest,
         join.name,
         'the run is over, and too many peers are fetching its model; try again later',
       )
-    changeLead(ctx, { guests: [...lead.guests, guest] })
+    changeEnding(ctx, { guests: [...lead.ending.guests, guest] })
   }
   sendFinish(ctx, guest)
 }

@@ -15,7 +15,15 @@ import { memberOf } from '../ledger/ledger.js'
 import type { Moved } from '../ledger/manifest.js'
 import type { GiveUp, Manifest } from '../messages.js'
 import type { Arrival, PeerSetup } from '../state.js'
-import { changeLead, changeReplica, emit, refuse, type StepContext, send } from '../step-context.js'
+import {
+  changeReplica,
+  changeRounds,
+  changeTimes,
+  emit,
+  refuse,
+  type StepContext,
+  send,
+} from '../step-context.js'
 import { fail, onRoundSettled } from './assigning.js'
 import { implausible, movedBy } from './plausible.js'
 import { holdsLease, nameOf, propose, sendEntries } from './proposals.js'
@@ -154,11 +162,11 @@ function apply(ctx: StepContext, from: PeerId, manifest: Manifest, judged: Judge
     ...{ staleness: version - base, steps, speed, loss, ...judged },
   })
   if (overheadMs !== null) {
-    const { overheads, ownOverheads } = lead
+    const { overheads, ownOverheads } = lead.times
     const expectedMs = overheadMs * laterTransfersOf(memberOf(lead.head, from), ctx.state.setup)
     const withThis = (known: readonly number[] = []) => [...known, expectedMs].slice(-overheadsKept)
     const own = ownOverheads.update(from, withThis)
-    changeLead(ctx, { overheads: withThis(overheads), ownOverheads: own })
+    changeTimes(ctx, { overheads: withThis(overheads), ownOverheads: own })
   }
   // Right away, so that the entry that reaches a limit is the last one applied.
   stopIfDue(ctx)
@@ -178,7 +186,7 @@ function scheduled({ run: { inner }, scheduleSteps }: PeerSetup, round: Assignme
  * assigned by an earlier leader took.
  */
 function measure(ctx: StepContext, { assignment, steps, speed: reported, aheadMs = 0 }: Manifest) {
-  const givenAt = ctx.state.lead?.assignedAt.get(assignment)
+  const givenAt = ctx.state.lead?.times.assignedAt.get(assignment)
   if (givenAt === undefined || steps === 0) return { speed: reported, overheadMs: null }
   const elapsedMs = ctx.at - givenAt + aheadMs
   // A cluster's report includes contributions collected while the previous report was in transit, so it may
@@ -191,8 +199,8 @@ function measure(ctx: StepContext, { assignment, steps, speed: reported, aheadMs
 export function onOffer(ctx: StepContext, from: PeerId, manifest: Manifest): void {
   const { lead } = ctx.state
   if (lead === null || lead.head.finished !== null) return
-  if (!isAwaited(ctx, from, manifest) || lead.pulling.includes(manifest.assignment)) return
-  changeLead(ctx, { pulling: [...lead.pulling, manifest.assignment] })
+  if (!isAwaited(ctx, from, manifest) || lead.rounds.pulling.includes(manifest.assignment)) return
+  changeRounds(ctx, { pulling: [...lead.rounds.pulling, manifest.assignment] })
   emit(ctx, { type: 'pull-contribution', from, manifest })
 }
 
@@ -202,8 +210,8 @@ export function onPullFailed(ctx: StepContext, manifest: Manifest): void {
 }
 
 function pulled(ctx: StepContext, { assignment }: Manifest): void {
-  const pulling = ctx.state.lead?.pulling ?? []
-  changeLead(ctx, { pulling: pulling.filter((id) => id !== assignment) })
+  const pulling = ctx.state.lead?.rounds.pulling ?? []
+  changeRounds(ctx, { pulling: pulling.filter((id) => id !== assignment) })
 }
 
 /** The worker's round failed. Its data interval is returned to the shard, and the worker gets another round. */

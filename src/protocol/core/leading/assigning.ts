@@ -37,7 +37,7 @@ import {
 } from '../ledger/ledger.js'
 import type { Moved } from '../ledger/manifest.js'
 import type { PeerState } from '../state.js'
-import { changeLead, emit, type StepContext } from '../step-context.js'
+import { changeRounds, changeTimes, emit, type StepContext } from '../step-context.js'
 import { broadcastFor, readyBroadcast } from './broadcasting.js'
 import {
   beginRounds,
@@ -62,26 +62,29 @@ export function onRoundSettled(ctx: StepContext, worker: PeerId): void {
   const { lead } = ctx.state
   if (lead === null || openAssignmentsOf(lead.head, worker).length > 0) return
   if (standsBy(memberOf(lead.head, worker))) return assignIfDue(ctx)
-  const idle = lead.idle.includes(worker) ? lead.idle : [...lead.idle, worker]
-  if (lead.window === null) {
+  const idle = lead.rounds.idle.includes(worker) ? lead.rounds.idle : [...lead.rounds.idle, worker]
+  if (lead.rounds.window === null) {
     const afterMs = windowMs(lead, ctx.state.setup.run, ctx.at)
-    changeLead(ctx, { window: { closesAt: ctx.at + afterMs }, closing: lead.closing || afterMs === 0 })
+    changeRounds(ctx, {
+      window: { closesAt: ctx.at + afterMs },
+      closing: lead.rounds.closing || afterMs === 0,
+    })
     if (afterMs > 0 && Number.isFinite(afterMs)) emit(ctx, { type: 'set-timer', name: 'grace', afterMs })
   }
-  changeLead(ctx, { idle })
+  changeRounds(ctx, { idle })
   assignIfDue(ctx)
 }
 
 /** Gives an idle worker a round: at once, or together with others after a grace window or synchronous round. */
 export function addIdleWorker(ctx: StepContext, worker: PeerId): void {
   const { lead } = ctx.state
-  if (lead === null || lead.idle.includes(worker) || lead.resting[worker] !== undefined) return
+  if (lead === null || lead.rounds.idle.includes(worker) || lead.rounds.resting[worker] !== undefined) return
   const member = lead.head.members.get(worker)
   if (member?.present !== true || member.role === 'holder' || openAssignmentsOf(lead.head, worker).length > 0)
     return
   if (standsBy(member)) return
-  const isAtOnce = lead.window === null && !waitsForAll(pacingOf(ctx.state.setup.run))
-  changeLead(ctx, { idle: [...lead.idle, worker], closing: lead.closing || isAtOnce })
+  const isAtOnce = lead.rounds.window === null && !waitsForAll(pacingOf(ctx.state.setup.run))
+  changeRounds(ctx, { idle: [...lead.rounds.idle, worker], closing: lead.rounds.closing || isAtOnce })
   assignIfDue(ctx)
 }
 
@@ -89,8 +92,8 @@ export function addIdleWorker(ctx: StepContext, worker: PeerId): void {
 export function removeIdleWorker(ctx: StepContext, worker: PeerId): void {
   const { lead } = ctx.state
   if (lead === null) return
-  const idle = lead.idle.filter((id) => id !== worker)
-  changeLead(ctx, { idle })
+  const idle = lead.rounds.idle.filter((id) => id !== worker)
+  changeRounds(ctx, { idle })
   if (idle.length === 0) closeWindow(ctx)
 }
 
@@ -126,7 +129,7 @@ export function fail(
   const { roundsAhead } = ctx.state.setup.run
   const forMs = restMs(Math.ceil(memberOf(lead.head, worker).failures / (1 + roundsAhead)))
   if (forMs === 0) return addIdleWorker(ctx, worker)
-  changeLead(ctx, { resting: { ...lead.resting, [worker]: ctx.at + forMs } })
+  changeRounds(ctx, { resting: { ...lead.rounds.resting, [worker]: ctx.at + forMs } })
   assignIfDue(ctx)
 }
 
@@ -137,18 +140,18 @@ export function resumeRested(ctx: StepContext): void {
     splitIfDue(ctx)
     assignIfDue(ctx)
   }
-  for (const [worker, until] of entriesOf(ctx.state.lead?.resting ?? {})) {
+  for (const [worker, until] of entriesOf(ctx.state.lead?.rounds.resting ?? {})) {
     if (until > ctx.at) continue
-    const { [worker]: _, ...resting } = ctx.state.lead?.resting ?? {}
-    changeLead(ctx, { resting })
+    const { [worker]: _, ...resting } = ctx.state.lead?.rounds.resting ?? {}
+    changeRounds(ctx, { resting })
     addIdleWorker(ctx, worker)
   }
 }
 
 /** The grace window has ended. The timer is ignored if its window was already closed for another reason. */
 export function onGraceOver(ctx: StepContext): void {
-  if (ctx.state.lead === null || ctx.state.lead.window === null) return
-  changeLead(ctx, { closing: true })
+  if (ctx.state.lead === null || ctx.state.lead.rounds.window === null) return
+  changeRounds(ctx, { closing: true })
   assignIfDue(ctx)
 }
 
@@ -161,14 +164,15 @@ export function onGatherOver(ctx: StepContext): void {
   const isOneComing = isFlat && connected.some((peer) => !lead.head.members.has(peer))
   if (isOneComing && !isGathered(ctx) && ctx.at - lead.since < maxGatherMs)
     return emit(ctx, { type: 'set-timer', name: 'gather', afterMs: gatherMs })
-  changeLead(ctx, { gatherOver: true })
+  changeRounds(ctx, { gatherOver: true })
   assignIfDue(ctx)
 }
 
 /** Whether enough workers have joined to begin the run, or the wait for them is over. */
 export function isGathered({ state: { lead, setup } }: StepContext): boolean {
   if (lead === null) return false
-  const { gatherOver, head } = lead
+  const { head } = lead
+  const { gatherOver } = lead.rounds
   // Friends may take hours, and nobody else can train on their texts.
   return (
     (gatherOver && !isPrivate(setup.run)) ||
@@ -182,25 +186,27 @@ export function isGathered({ state: { lead, setup } }: StepContext): boolean {
  * else can still arrive in it, and all outer steps so far are done.
  */
 export function assignIfDue(ctx: StepContext): void {
-  if (ctx.state.lead?.returning.length !== 0 && mayAssign(ctx)) giveTurnIfDue(ctx)
+  if (ctx.state.lead?.rounds.returning.length !== 0 && mayAssign(ctx)) giveTurnIfDue(ctx)
   const { lead, replica, setup } = ctx.state
-  if (lead === null || replica === null || lead.idle.length === 0 || !mayAssign(ctx)) return
+  if (lead === null || replica === null || lead.rounds.idle.length === 0 || !mayAssign(ctx)) return
   if (!isGathered(ctx)) return
-  if (!lead.closing && (isWindowAwaited(lead, setup.run) ?? othersMayArrive(lead, ctx.at))) return
-  if (!lead.closing) changeLead(ctx, { closing: true })
+  if (!lead.rounds.closing && (isWindowAwaited(lead, setup.run) ?? othersMayArrive(lead, ctx.at))) return
+  if (!lead.rounds.closing) changeRounds(ctx, { closing: true })
   if (replica.applied < lead.head.version) return
   // A synchronous round may have ended the run without an arrival, because its last worker was lost.
   stopIfDue(ctx)
   if (!mayAssign(ctx) || isWindingUp(ctx)) return
   splitIfDue(ctx)
   if (awaitsLoneRound(ctx)) return
-  const workers = (ctx.state.lead ?? lead).idle.filter((worker) => !lead.returning.includes(worker))
+  const workers = (ctx.state.lead ?? lead).rounds.idle.filter(
+    (worker) => !lead.rounds.returning.includes(worker),
+  )
   if (!readyBroadcast(ctx, workers)) return
-  changeLead(ctx, { timings: timingsOf(lead) })
+  changeTimes(ctx, { timings: timingsOf(lead) })
   tuneIfDue(ctx)
   const conditions = beginRounds(ctx, ctx.state.lead ?? lead, workers)
   const rests = (worker: PeerId) => conditions.ofHomes !== undefined && !conditions.ofHomes.get(worker)
-  changeLead(ctx, { idle: workers.filter(rests) })
+  changeRounds(ctx, { idle: workers.filter(rests) })
   closeWindow(ctx)
   for (const worker of workers) if (!rests(worker)) assign(ctx, worker, null, conditions)
   assignAhead(ctx)
@@ -226,7 +232,7 @@ export function assignAhead(ctx: StepContext): void {
   for (const { id } of presentWorkers(lead.head)) {
     const open = openAssignmentsOf(lead.head, id)
     let last = open.at(-1)
-    if (lead.returning.includes(id) || last?.merge !== undefined) continue
+    if (lead.rounds.returning.includes(id) || last?.merge !== undefined) continue
     for (let count = open.length; last !== undefined && count < 1 + roundsAhead; count++)
       last = assign(ctx, id, last, conditions)
   }
@@ -234,7 +240,8 @@ export function assignAhead(ctx: StepContext): void {
 
 /** Whether a round in progress is expected back before the window closes. Longer rounds are not waited for. */
 function othersMayArrive(lead: LeaderState, at: number): boolean {
-  const { head, window } = lead
+  const { head } = lead
+  const { window } = lead.rounds
   return head.open.some((round) => {
     const endsAt = expectedEnd(lead, round, at)
     return endsAt === null || window === null || endsAt <= window.closesAt
@@ -242,8 +249,8 @@ function othersMayArrive(lead: LeaderState, at: number): boolean {
 }
 
 function closeWindow(ctx: StepContext): void {
-  if (ctx.state.lead?.window != null) emit(ctx, { type: 'cancel-timer', name: 'grace' })
-  changeLead(ctx, { window: null, closing: false })
+  if (ctx.state.lead?.rounds.window != null) emit(ctx, { type: 'cancel-timer', name: 'grace' })
+  changeRounds(ctx, { window: null, closing: false })
 }
 
 /** A worker that trains on between its rounds loses those steps if it changes shards, so it does that less often. */
@@ -276,7 +283,7 @@ function assign(
     speeds: speedsMeasured(memberOf(head, worker)),
     overheads: overheadsOf(lead, worker),
     transferMs:
-      lead.ownOverheads.get(worker) === undefined
+      lead.times.ownOverheads.get(worker) === undefined
         ? firstTransferMs(setup.realParameters ?? setup.parameters)
         : 0,
     failures,
@@ -298,7 +305,7 @@ function assign(
   }
   const speed = speedOf(memberOf(head, worker))
   propose(ctx, { kind: 'assign', assignment, speed, fastest, window })
-  changeLead(ctx, { assignedAt: ctx.state.lead?.assignedAt.set(id, ctx.at) })
+  changeTimes(ctx, { assignedAt: ctx.state.lead?.times.assignedAt.set(id, ctx.at) })
   keepBaseIfSuspect(ctx, worker, assignment.base)
   return assignment
 }
@@ -352,7 +359,7 @@ export function expireOverdue(ctx: StepContext): void {
   if (lead === null || lead.head.finished !== null) return
   for (const assignment of lead.head.open.values()) {
     const { id, worker, base, deadlineMs: granted } = assignment
-    const elapsed = ctx.at - (lead.assignedAt.get(id) ?? lead.since)
+    const elapsed = ctx.at - (lead.times.assignedAt.get(id) ?? lead.since)
     const isUnfounded = startsFromWrongState(ctx.state, assignment)
     if (elapsed <= granted && !isUnfounded) continue
     const reason = isUnfounded

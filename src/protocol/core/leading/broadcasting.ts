@@ -14,7 +14,7 @@ import { isCrowd } from '../ledger/crowd.js'
 import type { Assignment } from '../ledger/entries.js'
 import { memberOf } from '../ledger/ledger.js'
 import type { PeerSetup, Replica } from '../state.js'
-import { changeLead, emit, report, type StepContext } from '../step-context.js'
+import { changeBroadcast, emit, report, type StepContext } from '../step-context.js'
 import { runningCadence } from './cadence.js'
 import { joinsQuickly } from './quick-join.js'
 
@@ -31,7 +31,7 @@ export function readyBroadcast(ctx: StepContext, workers: readonly PeerId[]): bo
   if (servesLatecomers(lead, setup, window)) return true
   const codec = codecFor(lead, replica, setup)
   if (broadcast.version === version || codec === 'fp32') return true
-  changeLead(ctx, { broadcast: { ...broadcast, isMaking: true, madeFor: { digest, window } } })
+  changeBroadcast(ctx, { isMaking: true, madeFor: { digest, window } })
   const isNew = (id: PeerId) =>
     !memberOf(lead.head, id).replica &&
     !broadcast.chain.some((link) => link.digest === broadcast.given.get(id))
@@ -86,7 +86,7 @@ export function onBroadcastMade(
       message: `Could not compress version ${version} for the workers (${made.problem}), so they fetch all of it.`,
     })
   const chain = 'problem' in made ? [] : [...lead.broadcast.chain, made].slice(-1 - deltasKept)
-  changeLead(ctx, { broadcast: { ...lead.broadcast, version, isMaking: false, chain } })
+  changeBroadcast(ctx, { version, isMaking: false, chain })
 }
 
 /** What a round that is assigned now starts from, unless that is theta itself. */
@@ -101,7 +101,7 @@ export function broadcastFor(
   const isUsable = version === replica.applied || servesLatecomers(lead, setup, window)
   const digest = isUsable ? chain.at(-1)?.digest : undefined
   if (digest === undefined || version === null || madeFor === undefined) return {}
-  changeLead(ctx, { broadcast: { ...lead.broadcast, given: given.set(worker, digest) } })
+  changeBroadcast(ctx, { given: given.set(worker, digest) })
   if (version === replica.applied && digest === replica.digest) return {}
   const held = chain.findLastIndex((link) => link.digest === given.get(worker))
   const anew = chain.findLastIndex((link) => link.fromZeros)

@@ -15,7 +15,7 @@ export const isAnyDue = ({ head }: LeaderState): boolean =>
 
 /** The beat that rounds which begin now have to keep to; null if they begin a new window. */
 export function runningCadence(lead: LeaderState, at: number): Cadence | null {
-  const { cadence } = lead
+  const { cadence } = lead.rounds
   if (cadence === null || !isAnyDue(lead)) return null
   return at < cadence.dueAt + (shareOfAlignedRound / 2) * cadence.everyMs ? cadence : null
 }

@@ -14,7 +14,7 @@ import type { FinalStats } from '../messages.js'
 import type { PeerState, Replica } from '../state.js'
 import {
   change,
-  changeLead,
+  changeEnding,
   changeReplica,
   emit,
   refuse,
@@ -47,14 +47,14 @@ export function concludeIfReady(ctx: StepContext): void {
   sendFinalStats(ctx)
   // Another leader may still be needed, so everyone stays until one has summed up the run.
   if (state.lead === null) return isCluster(state.setup) || state.dismissed ? end(ctx) : undefined
-  const { finalStats, kept } = state.lead
+  const { finalStats, kept } = state.lead.ending
   const peers = remainingPeers(state.lead)
   // A validator sends its totals last, so by then the final loss has arrived, or it never will.
   const haveAll = peers.every((id) => finalStats.get(id) !== undefined)
   enterMeanLoss(ctx)
   if (haveAll || latestLoss(ctx.state)?.version === state.replica?.applied) chooseResult(ctx)
   if (!haveAll || isSavingResult(ctx.state)) return
-  const best = ctx.state.lead?.named?.best.version
+  const best = ctx.state.lead?.ending.named?.best.version
   if (peers.every((id) => id === state.setup.self.id || kept.get(id) === best)) conclude(ctx)
 }
 
@@ -62,11 +62,15 @@ export function concludeIfReady(ctx: StepContext): void {
 function chooseResult(ctx: StepContext): void {
   const { lead, replica } = ctx.state
   const final = finalValidations(ctx.state)
-  if (replica === null || final?.best === undefined || lead?.named?.best.version === final.best.version)
+  if (
+    replica === null ||
+    final?.best === undefined ||
+    lead?.ending.named?.best.version === final.best.version
+  )
     return
   const { version, loss, digest } = final.best
   const named = { best: { version, loss, digest }, firstLoss: final.initial ?? null }
-  changeLead(ctx, { named })
+  changeEnding(ctx, { named })
   warnOfRise(ctx, replica.ledger.validation, final)
   saveResult(ctx, named.best, named.firstLoss)
   nameResultToAll(ctx)
@@ -90,8 +94,8 @@ export function afterSavingBest(ctx: StepContext): void {
 /** Another peer has. */
 export function onBestSaved(ctx: StepContext, from: PeerId, version: Version): void {
   const { lead } = ctx.state
-  if (lead?.finalStats.get(from) === undefined || lead.named === null) return
-  changeLead(ctx, { kept: lead.kept.set(from, version) })
+  if (lead?.ending.finalStats.get(from) === undefined || lead.ending.named === null) return
+  changeEnding(ctx, { kept: lead.ending.kept.set(from, version) })
   concludeIfReady(ctx)
 }
 
@@ -136,7 +140,7 @@ export function onFinishTimeout(ctx: StepContext): void {
   sendFinalStats(ctx)
   const { lead } = ctx.state
   if (lead === null) return end(ctx)
-  const message = remainingPeers(lead).some((id) => lead.finalStats.get(id) === undefined)
+  const message = remainingPeers(lead).some((id) => lead.ending.finalStats.get(id) === undefined)
     ? 'Some peers did not report their totals in time, so the summary does not include them.'
     : 'Some peers did not confirm in time that they have the best version.'
   report(ctx, { type: 'warning', message })
@@ -157,8 +161,8 @@ function awaitsResult({ state, at }: StepContext): boolean {
 export function onFinalStats(ctx: StepContext, from: PeerId, stats: FinalStats): void {
   const { lead, finishing } = ctx.state
   if (lead === null || finishing === null) return
-  if (lead.head.members.get(from) === undefined && !lead.guests.includes(from)) return
-  changeLead(ctx, { finalStats: lead.finalStats.set(from, stats) })
+  if (lead.head.members.get(from) === undefined && !lead.ending.guests.includes(from)) return
+  changeEnding(ctx, { finalStats: lead.ending.finalStats.set(from, stats) })
   nameResult(ctx, from)
   concludeIfReady(ctx)
 }
@@ -177,7 +181,7 @@ export function onVersionBroken(ctx: StepContext, version: Version, reason: stri
 }
 
 /** All peers that may leave once the run is summed up. */
-const remainingPeers = ({ head, guests }: LeaderState): readonly PeerId[] => [
+const remainingPeers = ({ head, ending: { guests } }: LeaderState): readonly PeerId[] => [
   ...presentMembers(head).map(({ id }) => id),
   ...guests,
 ]
@@ -241,8 +245,8 @@ function summarise(
   const loss = latestLoss(ctx.state)?.loss ?? null
   const { isUpper = false } = setup
   // Peers that hold the upper swarm's outer state are already counted in the totals of their cluster.
-  const finalStats = [...lead.finalStats.entries()].filter(
-    ([id]) => !lead.guests.includes(id) && (!isUpper || ledger.members.get(id)?.role !== 'holder'),
+  const finalStats = [...lead.ending.finalStats.entries()].filter(
+    ([id]) => !lead.ending.guests.includes(id) && (!isUpper || ledger.members.get(id)?.role !== 'holder'),
   )
   const accounts = finalStats.map(([, stats]) => stats)
   const steps = isUpper ? sum(accounts.map((account) => account.steps ?? 0)) : ledger.steps
@@ -269,7 +273,7 @@ function summarise(
 
 /** The totals of a whole cluster for the upper swarm, once the cluster's own peers have reported theirs. */
 export function clusterFinalStats({ lead, replica }: PeerState): FinalStats {
-  const accounts = [...(lead?.finalStats?.values() ?? [])]
+  const accounts = [...(lead?.ending.finalStats?.values() ?? [])]
   return {
     type: 'farewell',
     utilisation: mean(accounts.map(({ utilisation }) => utilisation)),

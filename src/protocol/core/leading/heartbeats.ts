@@ -1,5 +1,6 @@
 // What the leader does with every heartbeat: renews its lease, keeps track of members, and looks for what is due.
 
+import type { PeerId } from '../../../base/ids.js'
 import { filterKeys } from '../../../base/records.js'
 import { awaitsMerges, noteReturning } from '../apart/merge-turns.js'
 import { turnRequest } from '../apart/returning.js'
@@ -9,7 +10,7 @@ import { tellHomes } from '../homes/table.js'
 import { isCrowd, turnOf } from '../ledger/crowd.js'
 import { memberList, presentMembers } from '../ledger/ledger.js'
 import type { Heartbeat } from '../messages.js'
-import { changeLead, emit, type StepContext, send } from '../step-context.js'
+import { changeLead, changeSites, changeTimes, emit, type StepContext, send } from '../step-context.js'
 import { stepDown } from '../terms.js'
 import { advanceUpperRound } from '../upper/rounds.js'
 import { welcome } from './admission.js'
@@ -108,10 +109,8 @@ function allowForStall(ctx: StepContext): void {
   changeLead(ctx, { beatAt: ctx.at })
   if (gapMs < lateBeatMs) return
   const later = (at: number) => at + gapMs
-  changeLead(ctx, {
-    heardAt: lead.heardAt.map(later),
-    assignedAt: lead.assignedAt.map(later),
-  })
+  changeLead(ctx, { heardAt: lead.heardAt.map(later) })
+  changeTimes(ctx, { assignedAt: lead.times.assignedAt.map(later) })
 }
 
 /** Deletes what is known of peers that are gone, so that it does not accumulate. */
@@ -121,12 +120,14 @@ function forgetDeparted(ctx: StepContext): void {
   const { members } = lead.head
   const absent = memberList(members, 'absent').map(({ id }) => id)
   const following = followers(ctx)
+  const isPresent = (id: PeerId) => members.get(id)?.present === true
   changeLead(ctx, {
     heardAt: lead.heardAt.deleteAll(absent),
-    ownOverheads: lead.ownOverheads.deleteAll(absent),
-    asked: filterKeys(lead.asked, (id) => members.get(id)?.present === true),
-    losses: filterKeys(lead.losses, (id) => members.get(id)?.present === true),
-    reaches: filterKeys(lead.reaches, (id) => members.get(id)?.present === true),
+    reaches: filterKeys(lead.reaches, isPresent),
     progress: filterKeys(lead.progress, (id) => following.includes(id)),
   })
+  if (absent.length === 0) return
+  const { asked, losses } = lead.sites
+  changeSites(ctx, { asked: filterKeys(asked, isPresent), losses: filterKeys(losses, isPresent) })
+  changeTimes(ctx, { ownOverheads: lead.times.ownOverheads.deleteAll(absent) })
 }

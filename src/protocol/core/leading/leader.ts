@@ -66,35 +66,26 @@ export function lead(ctx: StepContext, { askedAt, granted }: Campaign, reason: s
     since: ctx.at,
     beatAt: ctx.at,
     beats: 0,
-    idle: [],
-    window: null,
-    closing: false,
-    gatherOver: false,
-    cadence: null,
     heardAt: tableOf(presentMembers(head).map(({ id }) => [id, ctx.at])),
-    assignedAt: tableOf(),
-    resting: {},
-    overheads: [],
-    ownOverheads: tableOf(),
-    timings: [],
-    pulling: [],
-    finalStats: tableOf(),
-    named: null,
-    kept: tableOf(),
     reaches: {},
-    guests: [],
-    returning: [],
-    returnedAt: null,
-    asked: {},
-    losses: {},
-    toldHomes: '',
+    rounds: {
+      idle: [],
+      window: null,
+      closing: false,
+      gatherOver: false,
+      milestone: null,
+      cadence: null,
+      resting: {},
+      pulling: [],
+      returning: [],
+      returnedAt: null,
+    },
+    times: { assignedAt: tableOf(), overheads: [], ownOverheads: tableOf(), timings: [] },
+    sites: { asked: {}, losses: {}, toldHomes: '' },
+    upper: { offer: null, reporting: null, reported: [], over: null },
+    ending: { finalStats: tableOf(), named: null, kept: tableOf(), guests: [] },
     broadcast: noBroadcast,
     watch: noWatch,
-    milestone: null,
-    offer: null,
-    reporting: null,
-    reported: [],
-    over: null,
   }
   // The leader's own worker joins like any other, and may have been waiting for a round.
   change(ctx, { leader: self, lead: begun, campaign: null, joined: false, beganAt: ctx.at - elapsedMs })
@@ -205,7 +196,7 @@ function resumePending(ctx: StepContext): void {
 }
 
 function givenAt(lead: LeaderState, id: AssignmentId): number {
-  return lead.assignedAt.get(id) ?? lead.since
+  return lead.times.assignedAt.get(id) ?? lead.since
 }
 
 /** A member announced that it is leaving. */

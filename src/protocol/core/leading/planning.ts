@@ -19,7 +19,7 @@ import {
   presentWorkers,
   shardsFor,
 } from '../ledger/ledger.js'
-import { changeLead, type StepContext } from '../step-context.js'
+import { changeRounds, type StepContext } from '../step-context.js'
 import { askForLoss } from '../validation/collecting.js'
 import { isAnyDue, roundUntil, runningCadence, waitMs } from './cadence.js'
 import { fastestOf, graceOf, type Pace, paceOf, stepsFor } from './round-times.js'
@@ -47,9 +47,9 @@ function tunedConfig(run: RunConfig, { head: { tuned } }: LeaderState): RunConfi
 export const windowMs = (lead: LeaderState, run: RunConfig, at: number): number =>
   pacingOf(run) === 'quotas'
     ? Number.POSITIVE_INFINITY
-    : lead.cadence === null
+    : lead.rounds.cadence === null
       ? graceOf(lead, tunedConfig(run, lead))
-      : waitMs(lead.cadence, at, run.inner.overlap)
+      : waitMs(lead.rounds.cadence, at, run.inner.overlap)
 
 /** Whether rounds of the current window are still out; null if a window does not wait for its own rounds. */
 export const isWindowAwaited = (lead: LeaderState, run: RunConfig): boolean | null =>
@@ -71,7 +71,7 @@ export function beginRounds(ctx: StepContext, lead: LeaderState, workers: readon
   }
   if (pacingOf(run) === 'timed' && fastest !== null) {
     const everyMs = beatMs(lead, run, (1000 * localSteps) / fastest)
-    changeLead(ctx, { cadence: { dueAt: ctx.at + everyMs, everyMs, steps: localSteps } })
+    changeRounds(ctx, { cadence: { dueAt: ctx.at + everyMs, everyMs, steps: localSteps } })
   }
   const pace = paceOf(lead, { ...tunedConfig(run, lead), localSteps }, workers, ctx.at)
   return { ...pace, schedule, window: head.window + 1, localSteps }
@@ -99,7 +99,8 @@ export function planRound(
   conditions: Conditions,
 ): Pick<Assignment, 'position' | 'steps' | 'plan'> {
   const { run } = ctx.state.setup
-  const { head, cadence } = lead
+  const { head } = lead
+  const { cadence } = lead.rounds
   const { localSteps, window, schedule } = conditions
   const member = memberOf(head, worker)
   const text = member.home?.text

@@ -6,7 +6,16 @@ import { applyEntry } from '../ledger/apply-entry.js'
 import { majorityHas } from '../ledger/configuration.js'
 import { type Entry, type EntryBody, isVerdict } from '../ledger/entries.js'
 import { configurationOf, lastPoint, withEntries } from '../ledger/log.js'
-import { change, changeLead, changeReplica, emit, type StepContext, send } from '../step-context.js'
+import {
+  change,
+  changeLead,
+  changeReplica,
+  changeRounds,
+  changeTimes,
+  emit,
+  type StepContext,
+  send,
+} from '../step-context.js'
 
 /**
  * Whether this leader may append to the ledger, because a majority answered its recent heartbeats. A leader
@@ -30,8 +39,9 @@ export function propose(ctx: StepContext, body: EntryBody): void {
   changeLead(ctx, { head })
   if (isVerdict(entry)) {
     // A pull may outlast its round, but nobody waits for it then.
-    const pulling = lead.pulling.filter((id) => id !== entry.assignment)
-    changeLead(ctx, { pulling, assignedAt: lead.assignedAt.delete(entry.assignment) })
+    const pulling = lead.rounds.pulling.filter((id) => id !== entry.assignment)
+    changeRounds(ctx, { pulling })
+    changeTimes(ctx, { assignedAt: lead.times.assignedAt.delete(entry.assignment) })
   }
   const longer = withEntries(replica, [entry])
   const configuration =

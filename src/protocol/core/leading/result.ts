@@ -16,10 +16,14 @@ type Validations = LedgerState['validation']
 /** Tells a peer which version to keep, once the leader has it to give and until that peer has answered. */
 export function nameResult(ctx: StepContext, to: PeerId): void {
   const { lead, epoch, setup } = ctx.state
-  if (lead?.named == null || to === setup.self.id || isSavingResult(ctx.state)) return
+  if (lead?.ending.named == null || to === setup.self.id || isSavingResult(ctx.state)) return
   // Before its totals, a peer may still be computing or fetching that very version.
-  if (lead.finalStats.get(to) === undefined || lead.kept.get(to) === lead.named.best.version) return
-  send(ctx, to, { type: 'best', epoch, term: lead.term, ...lead.named })
+  if (
+    lead.ending.finalStats.get(to) === undefined ||
+    lead.ending.kept.get(to) === lead.ending.named.best.version
+  )
+    return
+  send(ctx, to, { type: 'best', epoch, term: lead.term, ...lead.ending.named })
 }
 
 /** Why a run ends before its last pass; null if it goes on. */

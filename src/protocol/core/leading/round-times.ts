@@ -87,7 +87,7 @@ const stepsDue = (
 /** When a round should be back; null if its worker's speed is unknown. */
 export function expectedEnd(lead: LeaderState, { id, worker, steps }: Assignment, at: number): number | null {
   const speed = speedOf(memberOf(lead.head, worker))
-  return speed === null ? null : (lead.assignedAt.get(id) ?? at) + roundMs(lead, worker, steps, speed)
+  return speed === null ? null : (lead.times.assignedAt.get(id) ?? at) + roundMs(lead, worker, steps, speed)
 }
 
 /** Time from assignment to arrival. */
@@ -95,8 +95,10 @@ const roundMs = (lead: LeaderState, worker: PeerId, steps: number, speed: number
   (steps / speed) * 1000 + median(overheadsOf(lead, worker))
 
 /** The worker's own overheads once there are any. A worker on a slow line must not be judged by those nearby. */
-export const overheadsOf = ({ ownOverheads, overheads }: LeaderState, worker: PeerId): readonly number[] =>
-  ownOverheads.get(worker) ?? overheads
+export const overheadsOf = (
+  { times: { ownOverheads, overheads } }: LeaderState,
+  worker: PeerId,
+): readonly number[] => ownOverheads.get(worker) ?? overheads
 
 /** Length of the grace window based on measurements so far; 0 before there are any. */
 export function graceOf(lead: LeaderState, run: RunConfig): number {
@@ -106,8 +108,8 @@ export function graceOf(lead: LeaderState, run: RunConfig): number {
     setting: run.grace,
     aligned: run.align,
     slowestStepMs: 1000 / Math.min(...speeds),
-    transferSpreadMs: spread(lead.overheads),
-    roundMs: (run.localSteps / Math.max(...speeds)) * 1000 + median(lead.overheads),
+    transferSpreadMs: spread(lead.times.overheads),
+    roundMs: (run.localSteps / Math.max(...speeds)) * 1000 + median(lead.times.overheads),
   })
 }
 
@@ -144,8 +146,8 @@ export const overheadOf = (lead: LeaderState, worker: PeerId): number => median(
 /** A member's timing changes only together with its record in the ledger. */
 export const timingsOf = (lead: LeaderState): readonly Timing[] =>
   memberList(lead.head.members).map((member, i) => {
-    if (lead.timings[i]?.member === member) return lead.timings[i]
-    const own = lead.ownOverheads.get(member.id)
+    if (lead.times.timings[i]?.member === member) return lead.times.timings[i]
+    const own = lead.times.ownOverheads.get(member.id)
     return {
       member,
       trains: trains(member),
@@ -156,6 +158,6 @@ export const timingsOf = (lead: LeaderState): readonly Timing[] =>
 
 /** The time that even the best-placed worker loses in each round, in ms. Rounds are longer by this much. */
 export function pauseOf(lead: LeaderState, timings = timingsOf(lead).filter((one) => one.trains)): number {
-  const usualMs = median(lead.overheads)
+  const usualMs = median(lead.times.overheads)
   return timings.length === 0 ? 0 : Math.min(...timings.map(({ overheadMs }) => overheadMs ?? usualMs))
 }

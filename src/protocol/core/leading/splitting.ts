@@ -12,7 +12,7 @@ import {
   presentMembers,
   standsBy,
 } from '../ledger/ledger.js'
-import { changeLead, type StepContext } from '../step-context.js'
+import { changeRounds, type StepContext } from '../step-context.js'
 import { propose } from './proposals.js'
 import { pauseOf, wholeSpeedOf } from './round-times.js'
 import { batchesInRun } from './tuning.js'
@@ -40,7 +40,7 @@ export function splitIfDue(ctx: StepContext): void {
   const machines = workers.map((member) => ({
     speed: speedOf(member),
     roundSeconds:
-      median(lead.ownOverheads.get(member.id) ?? [pauseMs]) / 1000 / transferShare / bonusOf(member),
+      median(lead.times.ownOverheads.get(member.id) ?? [pauseMs]) / 1000 / transferShare / bonusOf(member),
   }))
   const team = new Set(soonestTeam(machines, batches, setup.splitting))
   const speeds = machines.map((one) => (team.has(one) ? one.speed : 0))
@@ -60,8 +60,8 @@ export function splitIfDue(ctx: StepContext): void {
   const recalled = workers.filter(
     (member) => standsBy(member) && openAssignmentsOf(head, member.id).length === 0,
   )
-  const idle = new Set([...lead.idle, ...recalled.map(({ id }) => id)])
-  changeLead(ctx, { idle: [...idle].filter((id) => !standsBy(memberOf(head, id))) })
+  const idle = new Set([...lead.rounds.idle, ...recalled.map(({ id }) => id)])
+  changeRounds(ctx, { idle: [...idle].filter((id) => !standsBy(memberOf(head, id))) })
 }
 
 /**

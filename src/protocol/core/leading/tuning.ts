@@ -28,7 +28,7 @@ import type { LeaderState, Timing } from '../leader-state.js'
 import type { ApplyEntry, Assignment } from '../ledger/entries.js'
 import { keepsFailing, type LedgerState, memberOf, mostSteps } from '../ledger/ledger.js'
 import type { PeerSetup } from '../state.js'
-import { changeLead, type StepContext } from '../step-context.js'
+import { changeRounds, changeTimes, type StepContext } from '../step-context.js'
 import { propose } from './proposals.js'
 import { fastestOf, pauseOf, speedOf, timingsOf } from './round-times.js'
 import { passIn, ruleOf, timeLimitOf, tokensPerStepIn } from './stop.js'
@@ -76,7 +76,7 @@ function measured(lead: LeaderState, setup: PeerSetup, except: readonly PeerId[]
   const excepted = except.map((id) => lead.head.members.get(id))
   const workers = all.filter(({ member }) => !excepted.includes(member))
   const fastest = fastestSpeed(all.map(({ speed }) => speed).filter((speed) => speed !== null))
-  const [pauseMs, usualMs] = [pauseOf(lead, all), median(lead.overheads)]
+  const [pauseMs, usualMs] = [pauseOf(lead, all), median(lead.times.overheads)]
   // Counted rounds have H steps at most.
   const most = pacing === 'timed' && isChosen(run, 'localSteps') ? Number.POSITIVE_INFINITY : 1
   // The others have taken over the part of a split batch that does not arrive.
@@ -241,7 +241,7 @@ export function outerStepFor(
   const roundsLate = Math.max(0, staleness / bufferSize - 1 - setup.run.roundsAhead)
   // The others make up for a suspect.
   const suspects = lead.watch.suspects.filter((suspect) => suspect !== worker)
-  changeLead(ctx, { timings: timingsOf(lead) })
+  changeTimes(ctx, { timings: timingsOf(lead) })
   const workers = measured(ctx.state.lead ?? lead, setup, suspects)
   const shares = sharesOf(workers, localSteps)
   const inRound = tuning.split
@@ -257,7 +257,8 @@ export function outerStepFor(
   // A suspect's contribution may never count, so the step of momentum does not wait for it.
   const isAwaited = (other: Assignment) =>
     other.id !== id && other.plan?.window === plan.window && !lead.watch.suspects.includes(other.worker)
-  const isMilestone = plan.window !== undefined && plan.window !== lead.milestone && !open.some(isAwaited)
-  if (isMilestone) changeLead(ctx, { milestone: plan.window })
+  const isMilestone =
+    plan.window !== undefined && plan.window !== lead.rounds.milestone && !open.some(isAwaited)
+  if (isMilestone) changeRounds(ctx, { milestone: plan.window })
   return { weight, tuned: { learningRate, momentum, isMilestone } }
 }

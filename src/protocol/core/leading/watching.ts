@@ -25,7 +25,7 @@ import type { Finding, LeaderState, Sketched, Watch } from '../leader-state.js'
 import { memberOf } from '../ledger/ledger.js'
 import type { Manifest } from '../messages.js'
 import type { Arrival, PeerSetup } from '../state.js'
-import { changeLead, emit, report, type StepContext } from '../step-context.js'
+import { changeWatch, emit, report, type StepContext } from '../step-context.js'
 import { validationSetOf } from '../validation/measuring.js'
 import { nameOf } from './proposals.js'
 
@@ -188,8 +188,3 @@ const othersThan = ({ recent, comparisons }: Watch, one: PeerId): Comparison[] =
   [...new Set(recent.map(({ worker }) => worker))]
     .flatMap((worker) => (worker === one ? [] : (comparisons.get(worker) ?? [])))
     .filter(({ other }) => other !== one)
-
-function changeWatch(ctx: StepContext, changes: Partial<Watch>): void {
-  const { lead } = ctx.state
-  if (lead !== null) changeLead(ctx, { watch: { ...lead.watch, ...changes } })
-}

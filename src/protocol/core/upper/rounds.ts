@@ -10,23 +10,23 @@ import type { MergeEntry } from '../ledger/entries.js'
 import { type LedgerState, presentMembers } from '../ledger/ledger.js'
 import type { Manifest } from '../messages.js'
 import type { Replica } from '../state.js'
-import { changeLead, emit, refuse, report, type StepContext } from '../step-context.js'
+import { changeUpper, emit, refuse, report, type StepContext } from '../step-context.js'
 
 /** A cluster's speed is measured over a period with this many contributions per member on average. */
 const contributionsPerMember = 4
 
 /** The upper swarm assigned a round to this cluster. Its theta has arrived and is durable under its digest. */
 export function onUpperRound(ctx: StepContext, offer: UpperOffer): void {
-  changeLead(ctx, { offer })
+  changeUpper(ctx, { offer })
   advanceUpperRound(ctx)
 }
 
 /** The upper swarm has ended, so there is nowhere to report to any more. */
 export function onUpperFinished(
   ctx: StepContext,
-  { reason, ok, model }: NonNullable<LeaderState['over']>,
+  { reason, ok, model }: NonNullable<LeaderState['upper']['over']>,
 ): void {
-  changeLead(ctx, { over: { reason, ok, model } })
+  changeUpper(ctx, { over: { reason, ok, model } })
   advanceUpperRound(ctx)
 }
 
@@ -34,7 +34,8 @@ export function onUpperFinished(
 export function advanceUpperRound(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   if (setup.run.hierarchy === undefined || !mayPropose(ctx)) return
-  if (lead?.over != null) return propose(ctx, { kind: 'finish', reason: lead.over.reason, ok: lead.over.ok })
+  if (lead?.upper.over != null)
+    return propose(ctx, { kind: 'finish', reason: lead.upper.over.reason, ok: lead.upper.over.ok })
   startUpperRound(ctx)
   reportIfDue(ctx)
 }
@@ -46,14 +47,14 @@ function mayPropose(ctx: StepContext): boolean {
 
 function startUpperRound(ctx: StepContext): void {
   const { lead, replica } = ctx.state
-  const offer = lead?.offer ?? null
+  const offer = lead?.upper.offer ?? null
   if (lead === null || replica === null || offer === null) return
   const { round, digest, verdict } = offer
   const { parent } = lead.head
   const afresh = lacksEarlierReports(lead.head)
   // A swarm recovered by force may reuse the name of a lost round, so the base version has to match too.
   if (parent?.round?.id === round.id && parent.version === round.base && !afresh)
-    return changeLead(ctx, { offer: null })
+    return changeUpper(ctx, { offer: null })
   const sent = afresh ? null : appliedReport(lead.head, verdict)
   // Every cluster starts from the upper swarm's first theta. A forced recovery can go back to an older one.
   const isNews = round.base !== (parent?.version ?? 0) || sent !== null || afresh
@@ -62,8 +63,8 @@ function startUpperRound(ctx: StepContext): void {
   if (isNews && !holdsAll(ctx, replica, sent === null ? [digest] : [digest, sent.payload])) return
   const version = lead.head.version + (isNews ? 1 : 0)
   propose(ctx, { kind: 'merge', round, payload: isNews ? digest : null, sent, afresh, version })
-  const reported = parent === null ? [{ at: ctx.at, contributions: 0 }] : lead.reported
-  changeLead(ctx, { offer: null, reporting: null, reported })
+  const reported = parent === null ? [{ at: ctx.at, contributions: 0 }] : lead.upper.reported
+  changeUpper(ctx, { offer: null, reporting: null, reported })
   if (!afresh) return
   const message = `After its forced recovery, this cluster restarts from version ${round.base} of the upper swarm. Progress that it had not reported is lost.`
   report(ctx, { type: 'warning', message })
@@ -96,10 +97,10 @@ function reportIfDue(ctx: StepContext): void {
   const parent = lead?.head.parent ?? null
   if (lead === null || replica === null || parent?.round == null) return
   const { round, report, contributions, losses } = parent
-  if (report !== null || contributions < round.steps || lead.reporting === round.id) return
+  if (report !== null || contributions < round.steps || lead.upper.reporting === round.id) return
   if (lacksEarlierReports(lead.head)) return
   if (replica.applied < lead.head.version || replica.busy) return
-  changeLead(ctx, { reporting: round.id })
+  changeUpper(ctx, { reporting: round.id })
   emit(ctx, {
     type: 'make-report',
     round,
@@ -114,13 +115,16 @@ function reportIfDue(ctx: StepContext): void {
  * single report would make a cluster look several times faster than it is, and the others slow in comparison.
  */
 function speedOf(lead: LeaderState, now: number, collected: number): number {
-  const contributions = collected + (lead.reported.at(-1)?.contributions ?? 0)
+  const contributions = collected + (lead.upper.reported.at(-1)?.contributions ?? 0)
   const [since = { at: lead.since, contributions: 0 }] = milestonesOf(lead, contributions)
   return (contributions - since.contributions) / (Math.max(1, now - since.at) / 1000)
 }
 
 /** The milestones since each member has contributed several times, or all of them until that has happened. */
-function milestonesOf({ reported, head }: LeaderState, contributions: number): LeaderState['reported'] {
+function milestonesOf(
+  { head, upper: { reported } }: LeaderState,
+  contributions: number,
+): LeaderState['upper']['reported'] {
   const enough = contributionsPerMember * presentMembers(head).length
   const first = reported.findLastIndex((one) => contributions - one.contributions >= enough)
   return reported.slice(Math.max(0, first))
@@ -130,17 +134,17 @@ function milestonesOf({ reported, head }: LeaderState, contributions: number): L
 export function onReportMade(ctx: StepContext, manifest: Manifest): void {
   const { lead, replica } = ctx.state
   const parent = lead?.head.parent ?? null
-  if (lead === null || replica === null || lead.reporting !== manifest.assignment) return
-  changeLead(ctx, { reporting: null })
+  if (lead === null || replica === null || lead.upper.reporting !== manifest.assignment) return
+  changeUpper(ctx, { reporting: null })
   if (parent?.round?.id !== manifest.assignment || parent.report !== null || !mayPropose(ctx)) return
   propose(ctx, { kind: 'report', manifest })
-  const contributions = parent.contributions + (lead.reported.at(-1)?.contributions ?? 0)
+  const contributions = parent.contributions + (lead.upper.reported.at(-1)?.contributions ?? 0)
   const reported = [...milestonesOf(lead, contributions), { at: ctx.at, contributions }]
-  changeLead(ctx, { reported })
+  changeUpper(ctx, { reported })
 }
 
 /** The next heartbeat tries again. */
 export function onReportFailed(ctx: StepContext, round: AssignmentId, reason: string): void {
   refuse(ctx, 'own report', ctx.state.setup.self.name, `${round}: ${reason}`)
-  if (ctx.state.lead?.reporting === round) changeLead(ctx, { reporting: null })
+  if (ctx.state.lead?.upper.reporting === round) changeUpper(ctx, { reporting: null })
 }

@@ -13,7 +13,7 @@ import type { HomeLoss, ValidateEntry } from '../ledger/entries.js'
 import { type LedgerState, memberOf } from '../ledger/ledger.js'
 import type { Validated } from '../messages.js'
 import type { PeerSetup, PeerState } from '../state.js'
-import { changeLead, refuse, report, type StepContext } from '../step-context.js'
+import { changeSites, refuse, report, type StepContext } from '../step-context.js'
 import { latestLoss, rememberLoss, validationSetOf } from './measuring.js'
 
 /**
@@ -24,9 +24,9 @@ export function askForLoss(ctx: StepContext, home: PeerId, version: Version): bo
   const { lead, setup } = ctx.state
   if (lead === null || validationSetOf(memberOf(lead.head, home), setup.run) !== 'own') return false
   const every = lead.head.tuned?.tuning.validateEvery ?? setup.run.validation.everyVersions
-  const before = lead.asked[home]
+  const before = lead.sites.asked[home]
   if (before !== undefined && Math.floor(version / every) <= Math.floor(before / every)) return false
-  changeLead(ctx, { asked: { ...lead.asked, [home]: version } })
+  changeSites(ctx, { asked: { ...lead.sites.asked, [home]: version } })
   return true
 }
 
@@ -34,13 +34,13 @@ function noteLoss(ctx: StepContext, peer: PeerId, version: Version, loss: number
   const { lead } = ctx.state
   const revision = lead?.head.members.get(peer)?.home?.text.revision
   if (lead === null || revision === undefined || version > lead.head.version) return
-  if (version <= (lead.losses[peer]?.version ?? -1)) return
+  if (version <= (lead.sites.losses[peer]?.version ?? -1)) return
   const first = latestLossOf(lead, peer)?.first ?? loss
-  changeLead(ctx, { losses: { ...lead.losses, [peer]: { peer, revision, version, loss, first } } })
+  changeSites(ctx, { losses: { ...lead.sites.losses, [peer]: { peer, revision, version, loss, first } } })
 }
 
 /** The latest loss of a home on its present text, if there is one. A home that rests keeps an older one. */
-export function latestLossOf({ losses, head }: LeaderState, peer: PeerId): HomeLoss | undefined {
+export function latestLossOf({ head, sites: { losses } }: LeaderState, peer: PeerId): HomeLoss | undefined {
   const revision = head.members.get(peer)?.home?.text.revision
   return [losses[peer], head.validation.homes?.find((one) => one.peer === peer)]
     .filter((one) => one?.revision === revision)
@@ -75,7 +75,7 @@ export function meanLoss(lead: LeaderState, setup: PeerSetup): MeanLoss | null {
 function awaitsLoss(lead: LeaderState, setup: PeerSetup, version: Version): boolean {
   const isOver = lead.head.finished !== null
   return standingOf(lead.head, setup).present.some(({ id }) => {
-    const isAsked = isOver ? lead.finalStats.get(id) === undefined : lead.asked[id] === version
+    const isAsked = isOver ? lead.ending.finalStats.get(id) === undefined : lead.sites.asked[id] === version
     return isAsked && latestLossOf(lead, id)?.version !== version
   })
 }
