@@ -68,7 +68,7 @@ describe('skein revoke', () => {
     assert.throws(() => check('anas', status), /^UserError: anas is the only voter of the run: /)
   })
 
-  it('does not list the peer to be shut out among the missing ones', () => {
+  it('does not list the peer to be revoked among the missing ones', () => {
     const voters = ['anser', 'anas', 'aythya']
     const status = statusOf('anser', { voters, gone: ['anas', 'aythya'] })
     assert.throws(() => check('anas', status), /anas is needed: without it and aythya, the voters/)

@@ -29,7 +29,7 @@ export interface Device extends Pace {
   readonly clockRate?: number
   /** How many times slower its disk is than a fast one. */
   readonly diskSlowness?: number
-  /** In a private run: its text, and the task of training on that. */
+  /** In a private run: its dataset, and the task of training on that. */
   readonly home?: { readonly text: HomeText; readonly task: SimulatedTask }
   /** By default, a validation is short compared to a round. */
   readonly validationMs?: number

@@ -84,7 +84,7 @@ function moveTowards(x: Float32Array, to: Float32Array, share: number): void {
   for (let i = 0; i < x.length; i++) x[i] -= share * (x[i] - to[i])
 }
 
-/** A home whose toy has an optimum of its own. @param passSteps the size of its text */
+/** A site whose toy has an optimum of its own. @param passSteps the size of its dataset */
 export function toyHome(run: RunConfig, at: number, passSteps: number): NonNullable<Device['home']> {
   const rules = { inner: run.inner, scheduleSteps: [toyScheduleSteps], seed: run.seed + at }
   const text = { tokens: passSteps * toyStepTokens, passSteps, examples: 40, revision: 0 }

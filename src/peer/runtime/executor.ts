@@ -43,7 +43,7 @@ export interface ExecutorParts {
   readonly probes: Probes
   readonly best: BestVersion
   readonly checkpoint: (version: Version, theta: Vector, loss: number | null) => Promise<void>
-  /** Evaluates on the held-out text while training goes on. @param batches those of a validation by default */
+  /** Evaluates on the validation set while training goes on. @param batches those of a validation by default */
   readonly evaluate: (theta: Vector, batches?: number) => Promise<Pick<Evaluation, 'loss' | 'accuracy'>>
   /** Reports what this peer did, once all of it is known. */
   readonly conclude: (say: (account: FinalStats) => void) => void

@@ -1,4 +1,4 @@
-// Measures on held-out text what a short step along a contribution does for the model.
+// Measures on validation set what a short step along a contribution does for the model.
 import type { Version } from '../../base/ids.js'
 import { keep, sliceOf, type Vector, whileKept, wholeOf } from '../../base/vectors.js'
 import type { EffectOf } from '../../protocol/core/events.js'
@@ -48,7 +48,9 @@ export class Probes {
     const { warn, dispatch } = this.parts
     void this.#gains(effect)
       .catch((error) => {
-        warn(`Could not try a doubtful contribution on held-out text, so it counts: ${reasonOf(error)}`)
+        warn(
+          `Could not test a suspect contribution on the validation set, so it is accepted: ${reasonOf(error)}`,
+        )
         return null
       })
       .then((gains) => dispatch({ type: 'probed', assignment: effect.assignment, gains }))

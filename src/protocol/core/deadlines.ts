@@ -41,7 +41,7 @@ export const gatherMs = 30_000
 export const maxGatherMs = 10 * 60_000
 /** How long a finished run waits for the final validation and the members' totals. */
 export const finalStatsMs = 20_000
-/** Slowest line over which it is worth waiting for a whole model, in bytes per second: 1 Mbit/s. */
+/** Slowest link over which it is worth waiting for a whole model, in bytes per second: 1 Mbit/s. */
 const slowestLine = 125_000
 /** Deadline of a worker whose speed was never measured. Its first round provides the measurement. */
 const unmeasuredMs = 10 * 60_000
@@ -104,7 +104,7 @@ export function restMs(failures: number): number {
 }
 
 /**
- * Longest time that transferring all parameters of a model may take, over the slowest line that is still
+ * Longest time that transferring all parameters of a model may take, over the slowest link that is still
  * useful for training.
  */
 export const slowestTransferMs = (parameters: number): number =>

@@ -339,7 +339,7 @@ export type Effect =
       /** Null if the contribution was settled but this peer never learned how. */
       readonly outcome: Verdict['kind'] | null
     }
-  /** Measure the held-out loss of version `base`, and after a step along each of two contributions. */
+  /** Measure the validation loss of version `base`, and after a step along each of two contributions. */
   | {
       readonly type: 'probe'
       readonly assignment: AssignmentId

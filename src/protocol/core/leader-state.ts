@@ -153,7 +153,7 @@ export interface TimesState {
 
 /** The validation of sites. */
 export interface SitesState {
-  /** The version that each home was last asked to validate, its latest answer, and what all were last told. */
+  /** The version that each site was last asked to validate, its latest answer, and what all were last told. */
   readonly asked: Readonly<Record<PeerId, Version>>
   readonly losses: Readonly<Record<PeerId, HomeLoss>>
   readonly toldHomes: string

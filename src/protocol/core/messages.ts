@@ -58,7 +58,7 @@ export interface Pulse extends Fenced, TurnRequest {
   /** All open assignments that this member knows to be its own. */
   readonly assignments: readonly AssignmentId[]
   readonly step: number
-  /** A home's latest loss, in case its message was lost or the leader has changed. */
+  /** A site's latest loss, in case its message was lost or the leader has changed. */
   readonly validated?: Omit<Validated, 'type'>
 }
 /** peer -> leader: admit me. A peer that does not lead answers with `redirect`. */
@@ -183,11 +183,11 @@ export interface BestSaved {
   readonly type: 'kept'
   readonly version: Version
 }
-/** leader of a private run -> members: how each home is doing. */
+/** leader of a private run -> members: how each site is doing. */
 export interface HomesTable extends Fenced {
   readonly type: 'homes'
   readonly homes: readonly HomeRow[]
-  /** Why nobody trains: the number of homes that the start lacks, or the names of those that have to return. */
+  /** Why nobody trains: the number of sites that the start lacks, or the names of those that have to return. */
   readonly awaited: number | readonly string[] | null
 }
 export interface HomeRow {
@@ -198,7 +198,7 @@ export interface HomeRow {
   /** Its part of the steps so far, from 0 to 1. */
   readonly share: number
   readonly passes: number
-  /** Its held-out loss before it took part, and the latest; null until measured. */
+  /** Its validation loss before it took part, and the latest; null until measured. */
   readonly before: number | null
   readonly loss: number | null
 }
@@ -234,11 +234,11 @@ export interface GiveUp extends TurnRequest {
   readonly assignment: AssignmentId
   readonly reason: string
 }
-/** validator or home -> leader: the loss of a version. */
+/** validator or site -> leader: the loss of a version. */
 export interface Validated {
   readonly type: 'validated'
   readonly version: Version
-  /** Nats per token on the held-out part. */
+  /** Nats per token on the validation set. */
   readonly loss: number
 }
 /** member -> leader: I am leaving. */

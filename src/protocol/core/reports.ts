@@ -225,7 +225,7 @@ export type Report =
       readonly batchShare?: number
       /** Set for a merge: how many of the steps were taken without a leader. */
       readonly apart?: number
-      /** The held-out loss before a merge. `loss` is then the one after it. */
+      /** The validation loss before a merge. `loss` is then the one after it. */
       readonly lossBefore?: number
     }
   /** A peer that knows of no leader trains apart. Reported at the start and after each of its rounds. */
@@ -281,7 +281,7 @@ export type Report =
       /** Share of held-out samples that were classified correctly, if the data has classes. */
       readonly accuracy?: number
     }
-  /** In a private run, whose `validated` is the mean over its homes. */
+  /** In a private run, whose `validated` is the mean over its sites. */
   | Pick<HomesTable, 'type' | 'homes' | 'awaited'>
   | { readonly type: 'checkpoint'; readonly version: Version; readonly path: string }
   /** This peer has saved the best version so far. */

@@ -27,7 +27,7 @@ export interface PeerSetup {
     readonly role: Role
     /** Multiaddrs where other peers can reach this one. */
     readonly addresses: readonly string[]
-    /** Its own text, in a private run. */
+    /** Its own dataset, in a private run. */
     readonly home?: HomeText
   }
   readonly run: RunConfig
@@ -188,7 +188,7 @@ export interface Validation {
   readonly running: Version | null
   /** The latest version whose validation failed. */
   readonly failed: Version | null
-  /** A home's latest loss on its own text, and whether it is worse off than at first. `measured` is over all homes. */
+  /** A site's latest loss on its own dataset, and whether it is worse off than at first. `measured` is over all sites. */
   readonly own?: { readonly version: Version; readonly loss: number }
   readonly isWorse?: boolean
 }

@@ -131,7 +131,7 @@ export interface Reading {
 /** Requests all batches there are. The last one may have fewer rows. */
 export const allBatches = Number.MAX_SAFE_INTEGER
 
-/** Plans how to take batches with at most this many rows from the held-out part. */
+/** Plans how to take batches with at most this many rows from the validation set. */
 export function heldOutRows(held: number, most: number, batches: number) {
   const rows = Math.min(most, held)
   const whole = Math.floor(held / rows)
@@ -140,13 +140,13 @@ export function heldOutRows(held: number, most: number, batches: number) {
     count: Math.ceil(all / rows),
     /** Number of rows in a batch. */
     rowsIn: (batch: number): number => Math.min(rows, all - batch * rows),
-    /** Position of a row in the held-out part, spread evenly. */
+    /** Position of a row in the validation set, spread evenly. */
     place: (batch: number, row: number): number => Math.floor(((batch * rows + row) * held) / all),
   }
 }
 
 /**
- * Batches of the held-out part, [rows, context + 1] each, spread evenly over it and the same every time. No
+ * Batches of the validation set, [rows, context + 1] each, spread evenly over it and the same every time. No
  * two sequences share a target. If the part is small, there are fewer batches, or a single one with fewer
  * rows.
  *
@@ -157,7 +157,7 @@ export function heldOutBatches(tokens: Tokens, batch: number, context: number, b
   if (windows < 1) {
     throw new UserError(
       'data',
-      `the held-out part has ${tokens.length} tokens, fewer than one sequence of ${context + 1}`,
+      `the validation set has ${tokens.length} tokens, fewer than one sequence of ${context + 1}`,
       'use a larger corpus, a larger held-out share (run.data.heldOut), or a shorter context (run.model.context)',
     )
   }

@@ -30,7 +30,7 @@ const usualSlots = 512
 /** Conversations that are enough to tell how they pack. */
 const sampled = 4_000
 
-/** @param unread for a corpus of which only the held-out part has been read: the number of its training tokens */
+/** @param unread for a corpus of which only the validation set has been read: the number of its training tokens */
 export function fitRows(
   train: Tokens | { readonly unread: number },
   heldOut: Tokens,

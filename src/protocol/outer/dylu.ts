@@ -20,7 +20,7 @@ export interface Ends {
 /**
  * Adjusts the steps of a round so that it ends together with a round of other workers, up to half a round
  * earlier or later than it would. Workers that end together restart from the same version. Without this, a
- * worker that was away or is on a slow line would always end its rounds at different times from the others.
+ * worker that was away or is on a slow link would always end its rounds at different times from the others.
  * This is not in the paper.
  *
  * @param speed steps per second of the worker

@@ -2,7 +2,7 @@
 //
 // Agreement: contributions that were trained at the same time on the same text have a positive cosine. It costs next to
 // nothing, but it is low for slow workers too, so it only raises suspicion.
-// Probe: a short step along the suspect's contribution has to lower the held-out loss, compared with an equally long
+// Probe: a short step along the suspect's contribution has to lower the validation loss, compared with an equally long
 // step along another worker's. Alone, it would fail honest contributions too often, and cost too much.
 import type { PeerId } from '../../base/ids.js'
 import { median } from '../../base/statistics.js'
@@ -76,7 +76,7 @@ export const isWorthWaiting = ({ share }: Agreement, suspects: number): boolean 
 /** The share of its contribution that a probe steps along: about its weight among a few workers. */
 export const probeShare = 0.2
 
-/** The fall of the held-out loss along the suspect's contribution, and along the other worker's. */
+/** The fall of the validation loss along the suspect's contribution, and along the other worker's. */
 export interface Gains {
   readonly own: number
   readonly other: number

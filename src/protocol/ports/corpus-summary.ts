@@ -60,7 +60,7 @@ export interface CorpusSummary {
   /** Files that are held out because of their names, such as a test set. */
   readonly heldOutFiles?: readonly string[]
   /**
-   * Set if documents, unknown tokens and what is left out were counted in the held-out part only; the rest is read
+   * Set if documents, unknown tokens and what is left out were counted in the validation set only; the rest is read
    * when it is needed.
    */
   readonly isPart?: true

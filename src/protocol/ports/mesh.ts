@@ -38,9 +38,9 @@ export type BulkName =
   | { readonly kind: 'snapshot'; readonly version: Version; readonly swarm?: string }
   /** A contribution's payload. */
   | { readonly kind: 'payload'; readonly hash: Hash }
-  /** The run's corpus as 16-bit little-endian token ids, with the held-out part at the end. */
+  /** The run's corpus as 16-bit little-endian token ids, with the validation set at the end. */
   | { readonly kind: 'corpus' }
-  /** One shard or the held-out part of a corpus that peers read by shards, in the same format. */
+  /** One shard or the validation set of a corpus that peers read by shards, in the same format. */
   | { readonly kind: 'shard'; readonly shard: number }
   | { readonly kind: 'held-out' }
   /** The run's `tokenizer.json`, if its tokenizer is not built in. */

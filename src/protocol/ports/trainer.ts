@@ -12,7 +12,7 @@ import type { InnerConfig } from '../swarmfile/inner-schema.js'
 import type { ModelChoice } from '../swarmfile/model-schema.js'
 
 /**
- * The tokens of a corpus, split into training and held-out parts. Arrays use shared memory, so that threads
+ * The tokens of a corpus, split into training and validation sets. Arrays use shared memory, so that threads
  * need no copy; the tokens of a large text are in a file, which `openTokens` reads.
  */
 export interface TokenSplit {

@@ -1,16 +1,16 @@
-// A run's length in passes over its training data (epochs).
+// A run's length in epochs.
 import type { StopConfig } from '../swarmfile/stop-schema.js'
 
 export interface Pass {
   /** Local steps that read all data once. */
   readonly steps: number
-  /** The passes that `epochs: auto` stands for. */
+  /** The epochs that `epochs: auto` stands for. */
   readonly auto: number
 }
 
 /** Data that takes this many steps is read once, a quarter of it twice, and so on. */
 const onePass = 700
-/** Short answers are facts, which have to be seen often. Long ones are learned by heart after two passes. */
+/** Short answers are facts, which have to be seen often. Long ones are memorized after two epochs. */
 const answerOfOnePass = { whole: 400, adapters: 1_200 }
 const [passesOfText, mostPasses] = [2, 8]
 
@@ -38,7 +38,7 @@ export const passOfLabels = (steps: number): Pass => ({
 const stepsOfAdapters = 150
 
 /**
- * The automatic passes of n workers: sqrt(n) times those of one, as their mean keeps only a share of what each has
+ * The automatic epochs of n workers: sqrt(n) times those of one, as their mean keeps only a share of what each has
  * learned. A short run of adapters gets up to n times as many, since steps side by side do not replace those in a row.
  */
 export function passesTogether({ steps, auto }: Pass, workers: number, hasAdapters: boolean): number {
@@ -46,11 +46,11 @@ export function passesTogether({ steps, auto }: Pass, workers: number, hasAdapte
   return Math.round(auto * Math.max(Math.sqrt(workers), inRow))
 }
 
-/** Undefined if the rule does not count passes, or nothing is known about them. */
+/** Undefined if the rule does not count epochs, or nothing is known about them. */
 export const passesOf = ({ epochs }: StopConfig, pass: Pass | undefined): number | undefined =>
   epochs === 'auto' ? pass?.auto : epochs
 
-/** Local steps of all workers until the rule's passes are over. */
+/** Local steps of all workers until the rule's epochs are over. */
 export function stepsOfPasses(stop: StopConfig, pass: Pass | undefined): number | undefined {
   const passes = passesOf(stop, pass)
   return pass === undefined || passes === undefined ? undefined : Math.ceil(passes * pass.steps)

@@ -12,9 +12,9 @@ import { type Pass, passesOf, stepsOfPasses } from './epochs.js'
 import { pacingOf } from './pacing.js'
 import { adapterWeightDecay, type ModelFacts, promptDropoutFor } from './tuning.js'
 
-/** Steps that a pass over plain text should have. */
+/** Steps that an epoch over plain text should have. */
 const minStepsPerPass = 25
-/** The warm-up takes at most this share of a run that counts passes. */
+/** The warm-up takes at most this share of a run that counts epochs. */
 const warmupShare = 0.1
 
 interface DatasetFacts {
@@ -91,7 +91,7 @@ function teamwork(run: RunConfig, packing: Packing | undefined): FittedValues {
   }
 }
 
-/** In large steps, a few passes over a short text would be over before the model has moved. */
+/** In large steps, a few epochs over a short text would be over before the model has moved. */
 function rowsOfText(run: RunConfig, tokens: TokenSplit, context: number): number {
   const { batch } = run.inner
   if (run.stop.epochs === undefined || !isChosen(run, 'inner.batch') || tokens.sample !== undefined)

@@ -12,7 +12,7 @@ export function reasonFor({ localSteps, split, epochFactor }: Tuning, facts: Run
   const length = Number(lengthOf(horizon, localSteps).toPrecision(2))
   const { given = [] } = run
   const [many, foremost, one] =
-    pacingOf(run) === 'quotas' ? ['texts', 'largest', 'text'] : ['workers', 'fastest', 'machine']
+    pacingOf(run) === 'quotas' ? ['datasets', 'largest', 'dataset'] : ['workers', 'fastest', 'machine']
   const start = isWarm ? 'from a model with nothing to forget' : 'from scratch'
   return [
     workers.length <= 1
@@ -20,7 +20,7 @@ export function reasonFor({ localSteps, split, epochFactor }: Tuning, facts: Run
       : split !== undefined
         ? `${workers.length} workers split a batch of ${split.globalBatch} times a single machine's`
         : `${workers.length} ${many} count as ${machinesOf(shares).toFixed(1)} of the ${foremost}`,
-    ...(late > 0 ? [`${late} of them behind a line too slow for these rounds`] : []),
+    ...(late > 0 ? [`${late} of them on a link too slow for these rounds`] : []),
     ...(epochFactor ? [`about ${epochFactor} times the epochs, to make up for long rounds`] : []),
     ...(isLoop(run) ? [] : [newData === undefined ? start : `a fine-tune on ${newData}`]),
     horizon === null

@@ -1,5 +1,5 @@
-// How homes share the steps of a private run. Under DyLU the text on the fastest machine would rule, and a small one
-// would be learned by heart. So each home has a quota, and all work through theirs at the same pace.
+// How sites share the steps of a private run. Under DyLU the dataset on the fastest machine would rule, and a small one
+// would be memorized. So each site has a quota, and all work through theirs at the same pace.
 
 import { sum } from '../../base/statistics.js'
 import { leastTokensOf } from '../swarmfile/private.js'
@@ -8,7 +8,7 @@ import type { StopConfig } from '../swarmfile/stop-schema.js'
 import { passesOf, passOf } from './epochs.js'
 import { pacingOf } from './pacing.js'
 
-/** All that a home tells the others about its text. */
+/** All that a site tells the others about its dataset. */
 export interface HomeText {
   /** Those to train on. */
   readonly tokens: number
@@ -18,15 +18,15 @@ export interface HomeText {
   readonly answerTokens?: number
   /** Held-out examples that a validation measures. */
   readonly examples: number
-  /** How often the text was changed. */
+  /** A keyed hash, which changes when the dataset does. */
   readonly revision: number
-  /** The held-out loss of the model that the run began with, if the home can measure it by itself. */
+  /** The validation loss of the model that the run began with, if the site can measure it by itself. */
   readonly baseLoss?: number
 }
 
 export interface Home {
   readonly text: HomeText
-  /** Local steps on this text that the run has. */
+  /** Local steps on this dataset that the run has. */
   readonly steps: number
 }
 
@@ -34,9 +34,9 @@ export const leastSteps = ({ tokens, passSteps }: HomeText, run: Pick<RunConfig,
   Math.ceil((leastTokensOf(run) * passSteps) / tokens)
 
 export interface Quota {
-  /** Its steps in one pass of the run. */
+  /** Its steps in one epoch of the run. */
   readonly size: number
-  /** Passes of the run that it has done. */
+  /** Epochs of the run that it has done. */
   readonly done: number
   readonly leastSteps: number
 }
@@ -44,28 +44,28 @@ export interface Quota {
 export interface Quotas {
   readonly quotas: readonly Quota[]
   /**
-   * What `epochs: auto` stands for. Only one home knows each fact, and its contributions count in part, so the largest
-   * takes as many steps as one machine would on all texts.
+   * What `epochs: auto` stands for. Only one site knows each fact, and its contributions count in part, so the largest
+   * takes as many steps as one machine would on all datasets.
    */
   readonly auto: number
-  /** Passes after which the run ends; infinite if something else ends it. */
+  /** Epochs after which the run ends; infinite if something else ends it. */
   readonly passes: number
 }
 
-/** The run takes at most this many times the passes of one machine, and with equal shares a text those of all on average. */
+/** The run takes at most this many times the epochs of one machine, and with equal shares a dataset those of all on average. */
 const maxRepeats = 4
 
 /** `run.data.homeSteps` of a new fine-tune: about what facts need to be learned. */
 export const usualHomeSteps = 150
-/** The longer the answers, the fewer passes until they are only learned by heart. */
+/** The longer the answers, the fewer epochs until they are only memorized. */
 const smallHome = { ofLargest: 0.5, passes: 32, passesTimesAnswer: 600 }
 
 /**
- * The steps that a small text needs. On one machine, its examples stand in the same batches as those that they must be
- * told apart from. A home by itself learns to give its answers to every question, which the next round of the others
+ * The steps that a small dataset needs. On one machine, its examples stand in the same batches as those that they must be
+ * told apart from. A site by itself learns to give its answers to every question, which the next round of the others
  * undoes. Only many such exchanges tie an answer to its question, and a share by size has too few.
  *
- * @param ofLargest the steps of the largest text
+ * @param ofLargest the steps of the largest dataset
  */
 export const neededSteps = (
   { passSteps, answerTokens }: HomeText,
@@ -82,7 +82,7 @@ export const neededSteps = (
 
 export function quotasOf(homes: readonly Home[], run: RunConfig, stop: StopConfig): Quotas {
   const whole = sum(homes.map(({ text }) => text.passSteps))
-  // Short answers need more passes than plain text.
+  // Short answers need more epochs than plain text.
   const autos = homes.map(({ text }) => passOf(whole, text.answerTokens, run.adapter !== undefined).auto)
   const most = Math.max(1, ...autos)
   const ofLargest = Math.max(...homes.map(({ text }, i) => text.passSteps * autos[i]))
@@ -105,26 +105,26 @@ export function sharesOfLargest(quotas: readonly Quota[]): number[] {
   return quotas.map(({ size }) => size / largest)
 }
 
-/** Whether a home lacks enough steps for another round. */
+/** Whether a site lacks enough steps for another round. */
 export const owes = ({ size, done, leastSteps }: Quota, passes: number): boolean =>
   (passes - done) * size >= Math.max(1, leastSteps / 2) || done === 0
 
-/** The passes of the home that is furthest behind; null if none owes any. */
+/** The epochs of the site that is furthest behind; null if none owes any. */
 export function levelOf(quotas: readonly Quota[], passes: number): number | null {
   const owing = quotas.filter((quota) => owes(quota, passes))
   return owing.length === 0 ? null : Math.min(...owing.map(({ done }) => done))
 }
 
-/** While one home catches up, the others go on at this pace, or the model would forget their texts. */
+/** While one site catches up, the others go on at this pace, or the model would forget their datasets. */
 const paceAhead = 0.5
-/** But never beyond this many times the run's passes. */
+/** But never beyond this many times the run's epochs. */
 const maxPasses = 2
 
 /**
- * The steps of a home's next round; 0 if it rests.
+ * The steps of a site's next round; 0 if it rests.
  *
  * @param level from `levelOf`
- * @param stride passes that a round adds
+ * @param stride epochs that a round adds
  * @param round its number
  */
 export function stepsOfHome(
@@ -135,19 +135,19 @@ export function stepsOfHome(
   const steps = Math.max(leastSteps, Math.round(due))
   if (done <= level) return steps
   if (done + steps / size > maxPasses * passes) return 0
-  // A small text takes part in only some rounds, as none may be shorter.
+  // A small dataset takes part in only some rounds, as none may be shorter.
   return due >= leastSteps || round % Math.ceil(leastSteps / due) === 0 ? steps : 0
 }
 
-/** Most that the weights of a round may add up to: what all texts teach alike would overshoot. */
+/** Most that the weights of a round may add up to: what all datasets teach alike would overshoot. */
 const maxWeight = 1.5
 
-/** From scratch, a text with a share s of the largest counts s to this power times as much, up to a weight of `most`. */
+/** From scratch, a dataset with a share s of the largest counts s to this power times as much, up to a weight of `most`. */
 const smallTexts = { power: -0.45, most: 2 }
 
 /**
- * The weight of a home's contribution. The steps already follow the shares, so a round as a whole goes as far as the
- * largest text alone. But in one place, the optimizer scales up the rare gradients of a small text, which a model that
+ * The weight of a site's contribution. The steps already follow the shares, so a round as a whole goes as far as the
+ * largest dataset alone. But in one place, the optimizer scales up the rare gradients of a small dataset, which a model that
  * knows nothing yet depends on.
  *
  * @param own its place among the quotas

@@ -66,7 +66,7 @@ const enoughRounds = 200
 const minRounds = 8
 /** A fine-tune on little data still needs a few versions, to choose the best of them. */
 const minOfPasses = 5
-/** Each home's round undoes some of what the others taught, so their models have to meet often. */
+/** Each site's round undoes some of what the others taught, so their models have to meet often. */
 const minOfHomes = 24
 /** A run that ends after a number of versions takes longer with each doubling of its rounds. */
 const countedDoublings = 3
@@ -146,7 +146,7 @@ export const lengthOf = (horizon: Horizon | null, localSteps: number): number =>
 
 const roundOfPasses = (length: number): number => Math.min(defaultSteps, Math.ceil(length / minOfPasses))
 
-/** As short as is worth it, and doubled while slow lines lose more than longer rounds do. */
+/** As short as is worth it, and doubled while slow links lose more than longer rounds do. */
 function roundSteps(facts: RunFacts): number {
   const { run, workers, pause, horizon } = facts
   const length = lengthOf(horizon, defaultSteps)
@@ -231,7 +231,7 @@ export function innerRate(subject: ModelFacts, length: number, machines = 1): nu
   const size = Math.max(1, parameters / fitted.parameters)
   const byLength = Math.max(1, length / fitted.length) ** powers.length
   if (newData !== undefined) {
-    // Machines that share a few passes take fewer steps each, so those have to go further.
+    // Machines that share a few epochs take fewer steps each, so those have to go further.
     const together = within(
       fineTune.length / length,
       machines ** powers.tokens,
@@ -257,7 +257,7 @@ export function innerRate(subject: ModelFacts, length: number, machines = 1): nu
 const widthOf = ({ model }: RunConfig): number =>
   model.kind === 'transformers' ? (model.width ?? adapters.width) : sizesOf(model).width
 
-/** The factor on the run's rate for a home, whose text may be of another kind than the founder's. */
+/** The factor on the run's rate for a site, whose dataset may be of another kind than the founder's. */
 export function rateFactorOf(text: HomeText | undefined, { run, newData }: ModelFacts): number {
   const usual = newData ?? (run.adapter && 'text')
   if (text === undefined || usual === undefined || !isChosen(run, 'inner.learningRate')) return 1
@@ -267,7 +267,7 @@ export function rateFactorOf(text: HomeText | undefined, { run, newData }: Model
 
 /** Rate times decay, summed over a run; and the steps of a run below which it is less. */
 const adapterDecay = { sum: 1.2, withReplay: 0.36, steps: 100 }
-/** The decay of every home acts on what all have taught, and none knows the others when it starts. */
+/** The decay of every site acts on what all have taught, and none knows the others when it starts. */
 const assumedHomes = 3
 
 /**

@@ -16,7 +16,7 @@ export interface Measured {
 /** A worker that could train for less than this share of a round takes several rounds' time for one of its own. */
 export const leastBusy = 0.25
 
-/** The steps that each worker takes in a round of `steps`, as a share of those; 0 if its line cannot keep up. */
+/** The steps that each worker takes in a round of `steps`, as a share of those; 0 if its link cannot keep up. */
 export const sharesOf = (workers: readonly Measured[], steps: number): number[] =>
   workers.map(({ speed, overhead, overlaps }) => {
     const busy = 1 - overhead / steps

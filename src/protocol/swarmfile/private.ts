@@ -1,12 +1,12 @@
-// A private run: each peer, a home, trains on a text of its own, which it gives to nobody.
+// A private run: each peer, a site, trains on a dataset of its own, which it gives to nobody.
 import type { RunConfig } from './run-schema.js'
 
 type Run = Pick<RunConfig, 'data'>
 
 export const isPrivate = ({ data }: Run): boolean => data.at === 'home'
 
-/** An update from one small batch gives its text away. One from more tokens than the model is wide is harder to read. */
+/** An update from one small batch gives its dataset away. One from more tokens than the model is wide is harder to read. */
 export const leastTokensOf = ({ data }: Run): number => data.leastTokens ?? 1_024
 
-/** The table of all homes has to fit in a message. */
+/** The table of all sites has to fit in a message. */
 export const maxHomes = 64

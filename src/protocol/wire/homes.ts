@@ -1,4 +1,4 @@
-// Schemas of what the homes of a private run tell each other.
+// Schemas of what the sites of a private run tell each other.
 import * as z from 'zod'
 import type { HomeLoss } from '../core/ledger/entries.js'
 import type { HomesTable } from '../core/messages.js'

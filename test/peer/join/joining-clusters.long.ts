@@ -64,14 +64,14 @@ describe('A peer that joins a hierarchical run without a file', () => {
       reason: 'its key was stolen',
     })
     const { reason } = await branta.next('left', ({ name }) => name === 'tadorna')
-    assert.equal(reason, 'it was shut out of the upper swarm')
-    await assert.rejects(tadorna.ended, /shut out/)
+    assert.equal(reason, 'it was revoked in the upper swarm')
+    await assert.rejects(tadorna.ended, /revoked/)
     // The voter's own cluster is also told by the upper swarm, and that is when the voter's user hears of it.
     await anser.next(
       'refused',
       ({ swarm: of, what, from }) => of === 'north' && what === 'peer' && from === id,
     )
     const again = nest.start({ name: 'tadorna', bootstrap: [southern], resume: true })
-    await assert.rejects(again.ended, /shut out/)
+    await assert.rejects(again.ended, /revoked/)
   })
 })

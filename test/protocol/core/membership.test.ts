@@ -103,7 +103,7 @@ describe('A member', () => {
     assert.ok(driven.kinds().includes('revoke'))
     driven.clear()
     join(driven, other)
-    assert.match(driven.sent(other, 'turned-away')[0].reason, /it was shut out of this run: 8 contributions/)
+    assert.match(driven.sent(other, 'turned-away')[0].reason, /it was revoked: 8 contributions/)
   })
 
   it("whose log ends before the leader's begins gets a snapshot", () => {

@@ -16,11 +16,11 @@ describe('An end in passes', () => {
       )
     assert.deepEqual(
       [149, 150].map((steps) => reason('auto', steps)),
-      [null, '5 passes over the data'],
+      [null, '5 epochs completed'],
     )
     assert.deepEqual(
       [29, 30].map((steps) => reason(1, steps)),
-      [null, '1 pass over the data'],
+      [null, '1 epoch completed'],
     )
   })
 

@@ -63,7 +63,7 @@ describe('A leader', () => {
     assert.equal(driven.lead.head.members.get(later)?.present, true)
     driven.clear()
     join(driven, late)
-    assert.match(driven.sent(late, 'turned-away')[0].reason, /shut out of this run: its key was stolen/)
+    assert.match(driven.sent(late, 'turned-away')[0].reason, /revoked: its key was stolen/)
   })
 
   it('revokes an invitation together with everyone who joined by it, or tries to later', () => {
@@ -107,7 +107,7 @@ describe('A leader', () => {
     assert.equal(driven.sent(founder, 'take-over').length, 1)
     const deposed = driven.of('report').find(({ report }) => report.type === 'deposed')?.report
     assert.ok(deposed?.type === 'deposed')
-    assert.equal(deposed.reason, 'it is being shut out: its key was stolen; handing over to founder')
+    assert.equal(deposed.reason, 'it is being revoked: its key was stolen; handing over to founder')
   })
 
   it('keeps leading if its own revocation was never committed, as no one else may be able to', () => {
@@ -189,7 +189,7 @@ describe('A member', () => {
     assert.ok(warning.type === 'warning')
     assert.match(
       warning.message,
-      /^other will be shut out once a majority of the voters is available without it/,
+      /^other will be revoked once a majority of the voters is available without it/,
     )
     driven.pass(1_000)
     assert.deepEqual(driven.kinds(), [])

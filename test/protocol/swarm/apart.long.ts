@@ -126,7 +126,7 @@ describe('What a peer trained without a leader', () => {
     await under(swarm, 400)
     swarm.crash('alice')
     await passed(swarm, 1_000_000)
-    assert.match(swarm.of('warning').at(-1)?.message ?? '', /on its own: 7 passes over the data/)
+    assert.match(swarm.of('warning').at(-1)?.message ?? '', /on its own: 7 epochs completed/)
   })
 
   it('is refused from a worker whose ticket does not trust it', async () => {

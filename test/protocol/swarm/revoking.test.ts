@@ -40,7 +40,7 @@ describe('A leader that is to be revoked', () => {
     assert.ok(isOut(swarm, leader))
     assert.match(
       swarm.of('deposed').at(-1)?.reason ?? '',
-      /^it is being shut out: its key was stolen; handing over/,
+      /^it is being revoked: its key was stolen; handing over/,
     )
     await swarm.run(before + 10_000)
     assert.equal(swarm.peer(leader).outcome, 'turned-away')
@@ -93,7 +93,7 @@ describe('A peer that a voter of the upper swarm has revoked', () => {
     const who = south.peer(leader).id
     run.upper.handle(run.upper.peer('north-1'), { type: 'shut-out-requested', who, reason })
     await run.runUntil(() => south.invariants.ledger.revoked[who] !== undefined, run.clock.now + 8_000)
-    assert.equal(south.invariants.ledger.revoked[who], 'it was shut out of the upper swarm')
+    assert.equal(south.invariants.ledger.revoked[who], 'it was revoked in the upper swarm')
     assert.notEqual(run.speaker('south'), leader)
     const { length } = accounts(run, 'south').counted
     await run.runUntil(() => accounts(run, 'south').counted.length > length + 1, run.clock.now + 30_000)

@@ -10,7 +10,7 @@ export function checkFeasible(peer: SimulatedPeer, { self, isUpper }: PeerSetup,
   const onlyHolds = self.role === 'holder' && !isUpper
   if (onlyHolds && (effect.type === 'train' || effect.type === 'validate'))
     violated(`${name} is asked to ${effect.type}, but has no engine`)
-  // A home validates the version that it trains from, which like that round may fail.
+  // A site validates the version that it trains from, which like that round may fail.
   if (effect.type === 'validate' && self.home !== undefined) return
   switch (effect.type) {
     case 'validate':

@@ -15,7 +15,7 @@ export class WorkInvariants {
   readonly #merges = new MergeInvariants()
   /** The round of each local step, by the index of a shard or by its owner. Steps of failed rounds are removed. */
   readonly #steps = new Map<number | PeerId, Map<number, AssignmentId>>()
-  /** The fewest steps in a round of each home. */
+  /** The fewest steps in a round of each site. */
   readonly #owners = new Map<PeerId, number>()
 
   /** @param unit the least part of a batch that can be assigned */

@@ -33,7 +33,7 @@ const roles = {
   'deposed by a newer term': /^term \d+ has begun/,
   'deposed without its voters': /^no answer from a majority of the voters/,
   'deposed by its user': /stopped by its user/,
-  'deposed to be shut out': /^it is being shut out/,
+  'deposed to be revoked': /^it is being revoked/,
   'deposed as it votes no more': /^it is no longer a voter/,
   'deposed by the majority’s state': /differs from that of the majority/,
   'voters grew': /replicas have proved reliable/,

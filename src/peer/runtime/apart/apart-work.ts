@@ -107,7 +107,7 @@ export class ApartWork {
     await rounds.trainerIsFree()
     if (mix !== null && !attempt.aborted)
       position = await this.#copies.mixed(position, mix, (model) =>
-        // A home's own text would always favour its own model, so all sound ones count as equally good.
+        // A site's own dataset would always favour its own model, so all sound ones count as equally good.
         isPrivate(setup.run) ? this.#soundness(model) : this.#loss(attempt, model, mixBatches(setup.run)),
       )
     if (attempt.aborted) return
@@ -155,7 +155,7 @@ export class ApartWork {
       sum: origin === null ? Number.POSITIVE_INFINITY : await lossOf('sum'),
     }
     const choice = mergeChoice(mergeRuleOf(setup.run), losses, effect.isEnding)
-    if (!Number.isFinite(losses.run + losses[choice])) throw new Error('the held-out loss is not finite')
+    if (!Number.isFinite(losses.run + losses[choice])) throw new Error('the validation loss is not finite')
     const measured = { choice, ...(hasHeldOut(setup.run) && { before: losses.run, after: losses[choice] }) }
     if (attempt.aborted) return
     if (choice === 'run') return dispatch({ type: 'merge-declined', assignment, measured })

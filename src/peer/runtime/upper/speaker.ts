@@ -83,7 +83,7 @@ export class Speaker {
 
   /** Upper voters are trusted like the cluster's own, so it shuts out peers of any cluster for them. */
   shutOut(who: PeerId): void {
-    const reason = 'it was shut out of the upper swarm'
+    const reason = 'it was revoked in the upper swarm'
     this.parts.cluster.dispatch({ type: 'shut-out-requested', who, reason })
   }
 

@@ -126,7 +126,7 @@ function reachedBy({ run }: PeerSetup, { since, ran, steps, rounds, others = [] 
   return { version: since + rounds + Math.floor(more / run.localSteps), steps: ran + steps + more }
 }
 
-/** Passes that a home takes without a leader. More would outweigh the homes that are not in its branch. */
+/** Passes that a site takes without a leader. More would outweigh the sites that are not in its branch. */
 const passesOfHome = 2
 
 /** The run's stop rule also applies to a branch. */
@@ -135,7 +135,7 @@ function reasonToStop(ctx: StepContext, trained: TrainedApart): string | null {
   const { home } = setup.self
   if (home !== undefined && worker.base === 0 && trained.ran === 0) return 'the run has not begun'
   if (home !== undefined && trained.steps >= passesOfHome * home.passSteps)
-    return `${passesOfHome} passes over its text are all that a home takes without the others`
+    return `a site trains for at most ${passesOfHome} epochs without the others`
   return stopReason(ruleOf(ctx), {
     ledger: reachedBy(setup, trained),
     tokensPerStep: setup.tokensPerStep,

@@ -81,7 +81,7 @@ function holdBack(ctx: StepContext, entries: readonly Entry[]): void {
   changeReplica(ctx, { waiting: { entries: entries.slice(0, maxWaiting), payload } })
   const worker = first.kind === 'apply' ? first.worker : null
   if (asked) return
-  // One that is rounds late comes over a thin line. Waiting for its copy would hold up everyone's next round.
+  // One that is rounds late comes over a slow link. Waiting for its copy would hold up everyone's next round.
   const isLate =
     first.kind === 'apply' && first.staleness > (replica.ledger.tuned?.tuning.bufferSize ?? Infinity)
   emit(ctx, {

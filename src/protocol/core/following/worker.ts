@@ -211,7 +211,7 @@ function startRound(ctx: StepContext, assignment: Assignment, base: Version): vo
     if (!startMerge(ctx, assignment, assignment.merge)) giveUp(ctx, assignment.id, 'it has nothing to add')
     return
   }
-  // A home does not rely on the leader for this.
+  // A site does not rely on the leader for this.
   const { self, run } = ctx.state.setup
   if (self.home !== undefined && isTooShort(assignment, leastSteps(self.home, run)))
     return giveUp(ctx, assignment.id, 'the round has fewer tokens than run.data.leastTokens')

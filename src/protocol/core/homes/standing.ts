@@ -1,4 +1,4 @@
-// Where the homes of a private run stand by the ledger: who owes steps, who is waited for, and how far the run is.
+// Where the sites of a private run stand by the ledger: who owes steps, who is waited for, and how far the run is.
 
 import type { PeerId } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
@@ -18,7 +18,7 @@ import type { PeerSetup } from '../state.js'
 
 export type HomeMember = Member & { readonly home: HomeState }
 
-/** Those that are away too, but not those that were shut out. */
+/** Those that are away too, but not those that were revoked. */
 export const homesIn = ({ members, revoked }: LedgerState): readonly HomeMember[] =>
   memberList(members).filter(
     (member): member is HomeMember => member.home !== undefined && !(member.id in revoked),
@@ -29,7 +29,7 @@ export interface Standing {
   readonly present: Standing['homes']
   readonly auto: number
   readonly passes: number
-  /** The passes of the present home that is furthest behind; null if all are through. */
+  /** The epochs of the present site that is furthest behind; null if all are through. */
   readonly level: number | null
 }
 
@@ -44,11 +44,11 @@ export function standingOf(ledger: LedgerState, { run, stop }: PeerSetup): Stand
   return { homes, present, auto, passes, level: levelOf(working.length > 0 ? working : present, passes) }
 }
 
-/** Homes that fell silent before they were through. A run that counts passes does not end without them. */
+/** Sites that fell silent before they were through. A run that counts epochs does not end without them. */
 export const unreachableSites = ({ homes, passes }: Standing): Standing['homes'] =>
   Number.isFinite(passes) ? homes.filter((home) => !home.present && !home.left && owes(home, passes)) : []
 
-/** A pass of such a length that the run's steps reach its end when the last present home is through. */
+/** An epoch of such a length that the run's steps reach its end when the last present site is through. */
 export function passOfHomes(ledger: LedgerState, setup: PeerSetup): Pass | undefined {
   const { present, auto, passes, level } = standingOf(ledger, setup)
   if (present.length === 0) return undefined
@@ -59,9 +59,9 @@ export function passOfHomes(ledger: LedgerState, setup: PeerSetup): Pass | undef
 }
 
 /**
- * The steps of each present home in the next round; 0 for one that rests.
+ * The steps of each present site in the next round; 0 for one that rests.
  *
- * @param localSteps those of the largest text
+ * @param localSteps those of the largest dataset
  */
 export function stepsOfHomes(
   ledger: LedgerState,
@@ -76,7 +76,7 @@ export function stepsOfHomes(
   return new Map(present.map((home) => [home.id, stepsOfHome(home, round)]))
 }
 
-/** Tokens in a step, on average over the steps so far; undefined without homes. */
+/** Tokens in a step, on average over the steps so far; undefined without sites. */
 export function tokensPerHomeStep(ledger: LedgerState): number | undefined {
   const homes = homesIn(ledger)
   if (homes.length === 0) return undefined

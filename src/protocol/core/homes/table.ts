@@ -1,4 +1,4 @@
-// The leader of a private run tells all members how each home is doing, as workers have no ledger to look it up in.
+// The leader of a private run tells all members how each site is doing, as workers have no ledger to look it up in.
 
 import { sum } from '../../../base/statistics.js'
 import { pacingOf } from '../../recipe/pacing.js'
@@ -50,15 +50,15 @@ export function tellHomes(ctx: StepContext): void {
   onHomesTable(ctx, message)
 }
 
-/** A home is gone, and nobody else can train on its text. */
+/** A site is gone, and nobody else can train on its dataset. */
 export function warnOfAbsence(ctx: StepContext, name: string): void {
   const amends =
     pacingOf(ctx.state.setup.run) === 'quotas' ? ' It makes up for its steps when it is back.' : ''
-  const message = `While ${name} is away, the model does not learn its text, and forgets some of it.${amends}`
+  const message = `While ${name} is away, the model does not train on its data, and forgets some of it.${amends}`
   report(ctx, { type: 'warning', message })
 }
 
-/** At the end of a fine-tune. A home's loss does not show this, as it falls with the mere form of the answers. */
+/** At the end of a fine-tune. A site's loss does not show this, as it falls with the mere form of the answers. */
 export function warnOfSmallHomes(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   if (lead === null || !setup.isWarm || !isPrivate(setup.run) || setup.run.data.shares === 'equal') return
@@ -66,7 +66,7 @@ export function warnOfSmallHomes(ctx: StepContext): void {
   const most = Math.max(...present.map(({ home }) => home.steps))
   for (const { name, home } of present) {
     if (home.steps >= neededSteps(home.text, most, usualHomeSteps) / 2) continue
-    const message = `${name} took only ${home.steps} steps, against ${most} of another home, so the model may not have learned its answers. A new fine-tune gives it more if you leave its end and its shares to skein; --set run.data.shares=equal does so at the cost of the larger homes.`
+    const message = `${name} took only ${home.steps} steps, against ${most} of another site, so the model may not have learned its answers. A new fine-tune gives it more if you leave its end and its shares to skein; --set run.data.shares=equal does so at the cost of the larger sites.`
     report(ctx, { type: 'warning', message })
   }
 }
@@ -80,6 +80,6 @@ export function onHomesTable(ctx: StepContext, { homes, awaited }: HomesTable): 
   const isWorse = loss > before + marginOf(before, home.examples)
   change(ctx, { validation: { ...validation, isWorse } })
   if (!isWorse || validation.isWorse === true) return
-  const message = `The common model is now worse on this home's held-out text than the one that it began with: a loss of ${loss.toFixed(3)} against ${before.toFixed(3)}. If that lasts, the other texts outweigh this one or contradict it, or it is being learned by heart. More text helps, or a run with --set run.data.shares=equal.`
+  const message = `The shared model is now worse on this site's validation set than the initial model: a loss of ${loss.toFixed(3)} against ${before.toFixed(3)}. If that lasts, the other datasets outweigh this one or contradict it, or the model is overfitting. More data helps, or a run with --set run.data.shares=equal.`
   report(ctx, { type: 'warning', message })
 }

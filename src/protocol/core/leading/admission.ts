@@ -90,18 +90,18 @@ function admissionProblem(
   if (role === 'holder' && through?.limits?.role === 'worker')
     return 'its ticket only admits peers that train, but this one would only hold the model (--role holder)'
   const revoked = revocationOf(head, from, through)
-  if (revoked !== undefined) return `it was shut out of this run: ${revoked}`
+  if (revoked !== undefined) return `it was revoked: ${revoked}`
   if (!clusters.includes(cluster))
     return `this run has no cluster '${cluster}'; choose one of: ${clusters.join(', ')}`
   if (head.finished === null && (home !== undefined) !== (isPrivate(run) && role !== 'holder'))
     return home === undefined
-      ? 'every peer of this run trains on a text of its own, and this one has none'
-      : 'it brings a text of its own, which this run has no use for'
+      ? 'every site of this run trains on its own dataset, and this one has none'
+      : 'it brings its own dataset, which this run has no use for'
   if (
     home !== undefined &&
     homesIn(head).filter(({ id, present }) => present && id !== from).length >= maxHomes
   )
-    return `a private run has at most ${maxHomes} homes at a time`
+    return `a federated run has at most ${maxHomes} sites at a time`
   if (isFull(head, from))
     return `it is full, with ${maxMembers} peers under one leader; try again when some have left`
   const namesake = namesakeOf(head, from, name)

@@ -57,7 +57,7 @@ function servesLatecomers({ head, broadcast }: LeaderState, setup: PeerSetup, wi
 /** Entries that show which codecs the workers use now. */
 const entriesConsidered = 256
 
-/** With `auto`, the way down is coded like the way up of the worker with the thinnest line. */
+/** With `auto`, the downlink is compressed like the uplink of the worker with the slowest link. */
 function codecFor({ head }: LeaderState, { log }: Replica, { run, isUpper }: PeerSetup): CodecName {
   const given = isUpper ? 'fp32' : downlinkOf(run)
   if (given !== 'auto') return given

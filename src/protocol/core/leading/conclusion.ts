@@ -121,7 +121,7 @@ export function restartConclusion(ctx: StepContext): void {
   concludeIfReady(ctx)
 }
 
-/** A member is still fetching the final version. The leader waits as long as a slow line needs, within limits. */
+/** A member is still fetching the final version. The leader waits as long as a slow link needs, within limits. */
 export function extendFinish(ctx: StepContext): void {
   const { finishing, setup } = ctx.state
   if (finishing === null || ctx.at - finishing.since > finalStatsMs + slowestTransferMs(setup.parameters))

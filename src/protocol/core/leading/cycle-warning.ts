@@ -25,7 +25,9 @@ export function warnOfCycle(ctx: StepContext, before: LedgerState, after: Ledger
   const effect =
     length < N ? 'the model learns more slowly than it could' : 'the model moves too far in each round'
   const orRecipe =
-    isUpper || run.hierarchy ? '' : ', or remove it and set run.recipe: auto, which follows who trains'
+    isUpper || run.hierarchy
+      ? ''
+      : ', or remove it and set run.recipe: auto, which adapts to the number of workers'
   const who = length === 1 ? '1 worker trains' : `${length} workers train`
   const message = `${key} is ${N}, but ${who}, so ${effect}. In a new run, set it to the number of workers${orRecipe}.`
   report(ctx, { type: 'warning', message })

@@ -31,7 +31,7 @@ export interface Conditions extends Pace {
   readonly window: number
   /** H, for these rounds. */
   readonly localSteps: number
-  /** The steps of each home, if the texts decide them. One without any rests. */
+  /** The steps of each site, if the datasets decide them. One without any rests. */
   readonly ofHomes?: ReadonlyMap<PeerId, number>
   /** Null without a recipe. */
   readonly schedule: ScheduleState | null

@@ -13,7 +13,7 @@ import type { PeerSetup } from '../state.js'
 /** Largest accepted factor over the usual or possible distance. */
 const MAX_FACTOR = 10
 /**
- * A home with an unusual text may go much farther than the others, but no optimizer's step moves the parameters by this
+ * A site with an unusual dataset may go much farther than the others, but no optimizer's step moves the parameters by this
  * many times its learning rate on average.
  */
 const HONEST_FACTOR = 4

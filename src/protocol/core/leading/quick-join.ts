@@ -1,4 +1,4 @@
-// A snapshot takes 12 bytes a parameter, which is minutes on a home line. So a joiner first trains as a plain worker, from
+// A snapshot takes 12 bytes a parameter, which is minutes on a home connection. So a joiner first trains as a plain worker, from
 // a broadcast in 8 bits, and becomes a replica once its work has paid for the download.
 
 import { downlinkOf } from '../../swarmfile/downlink.js'
@@ -15,7 +15,7 @@ export const joinsQuickly = ({ run, parameters, realParameters = parameters }: P
 
 /** A snapshot takes as long as the transfers of about 12 rounds in 4 bits, and may cost a fifth of the time trained. */
 const transfersToPay = 5 * 12
-/** However slow its line, the run should not depend on one machine for longer. */
+/** However slow its link, the run should not depend on one machine for longer. */
 const longestMs = 10 * 60_000
 
 export function mayFetchSnapshot(lead: LeaderState, member: Member, setup: PeerSetup): boolean {

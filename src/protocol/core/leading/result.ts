@@ -26,7 +26,7 @@ export function nameResult(ctx: StepContext, to: PeerId): void {
   send(ctx, to, { type: 'best', epoch, term: lead.term, ...lead.ending.named })
 }
 
-/** Why a run ends before its last pass; null if it goes on. */
+/** Why a run ends before its last epoch; null if it goes on. */
 export function overfitReason(state: PeerState): string | null {
   const { lead, setup } = state
   const best = lead?.head.validation.best
@@ -48,7 +48,7 @@ export function warnOfRise(ctx: StepContext, before: Validations, { best, last }
   if (setup.learnsLabels || best?.rises !== rises || before.best?.rises === rises || last === null) return
   const message = [
     `The validation loss has risen from ${best.loss.toFixed(3)} at version ${best.version} to ${last.loss.toFixed(3)} at version ${last.version}.`,
-    'If that lasts, the model is learning its data by heart and gets worse at everything else; more data or fewer passes help.',
+    'If that lasts, the model is overfitting; use more data or fewer epochs.',
     outlook(ctx.state, best),
   ].join(' ')
   report(ctx, { type: 'warning', message })
@@ -61,6 +61,6 @@ function outlook(state: PeerState, { version }: Best): string {
   if (!mayEndEarly(setup, lead?.head))
     return `${kept}, and the run goes on to the end that was set; Ctrl-C stops it sooner.`
   if (examplesOf(state) < minExamples)
-    return `${kept}, and the run goes on: too little is held out to tell a rise from noise.`
+    return `${kept}, and the run goes on: the validation set is too small to tell a rise from noise.`
   return `${kept}, and the run ends if the loss rises ${patience - 1} more times before it recovers.`
 }

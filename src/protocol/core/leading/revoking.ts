@@ -26,7 +26,7 @@ export function onRevokeRequested(ctx: StepContext, who: PeerId, reason: string)
     return no('this peer is not a voter')
   if (who === setup.founder) return no('the certificates of all members depend on the founder')
   if (isNeeded(ctx, who)) {
-    const message = `${nameOf(ctx, who)} will be shut out once a majority of the voters is available without it. Until then, the ledger could not be written.`
+    const message = `${nameOf(ctx, who)} will be revoked once a majority of the voters is available without it. Until then, the ledger could not be written.`
     report(ctx, { type: 'warning', message })
   }
   change(ctx, { pendingRevocations: { ...pendingRevocations, [who]: reason } })
@@ -55,7 +55,7 @@ export function onRevokeRequest(ctx: StepContext, from: PeerId, { who, reason }:
   const all = notYetRevoked(lead.head, who, setup.founder)
   const successor = all.includes(setup.self.id) ? successorOf(ctx, all) : null
   if (successor !== null && !isNeeded(ctx, setup.self.id))
-    return transferLeadership(ctx, successor, `it is being shut out: ${reason}`)
+    return transferLeadership(ctx, successor, `it is being revoked: ${reason}`)
   for (const peer of all) if (peer !== setup.self.id) shutOut(ctx, peer, reason)
   configureIfDue(ctx)
 }

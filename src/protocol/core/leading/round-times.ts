@@ -94,7 +94,7 @@ export function expectedEnd(lead: LeaderState, { id, worker, steps }: Assignment
 const roundMs = (lead: LeaderState, worker: PeerId, steps: number, speed: number): number =>
   (steps / speed) * 1000 + median(overheadsOf(lead, worker))
 
-/** The worker's own overheads once there are any. A worker on a slow line must not be judged by those nearby. */
+/** The worker's own overheads once there are any. A worker on a slow link must not be judged by those nearby. */
 export const overheadsOf = (
   { times: { ownOverheads, overheads } }: LeaderState,
   worker: PeerId,

@@ -32,7 +32,7 @@ export function stopIfDue(ctx: StepContext): void {
 }
 
 const timeWasUp =
-  "The run's time is already up, so it ends without training further. To train on, resume it with a new end, such as --for 2h or --until 07:00."
+  "The run's time is already up, so it ends without training further. To keep training, resume it with a new end, such as --for 2h or --until 07:00."
 
 /** Whether the run only goes on to merge what peers have trained apart. */
 export const isWindingUp = (ctx: StepContext): boolean => limitReached(ctx) !== null && awaitsMerges(ctx)
@@ -57,7 +57,7 @@ function limitReached(ctx: StepContext): string | null {
 const assumedSteps = 30
 
 /**
- * With workers side by side, `epochs: auto` stands for more passes, unless they split a batch. A peer without a ledger
+ * With workers side by side, `epochs: auto` stands for more epochs, unless they split a batch. A peer without a ledger
  * cannot tell, and counts one worker.
  */
 export function passIn({ setup, lead, replica }: PeerState): Pass | undefined {
@@ -72,7 +72,7 @@ export function passIn({ setup, lead, replica }: PeerState): Pass | undefined {
   return { ...pass, auto: passesTogether(pass, Math.max(1, workers), run.adapter !== undefined) }
 }
 
-/** Each home has steps of its own size. */
+/** Each site has steps of its own size. */
 export function tokensPerStepIn({ setup, lead }: PeerState): number {
   return (
     (lead !== null && isPrivate(setup.run) ? tokensPerHomeStep(lead.head) : undefined) ?? setup.tokensPerStep
@@ -179,7 +179,7 @@ export function stopReason(
   if (stop.tokens !== undefined && tokens >= stop.tokens) return `${tokens} tokens trained on`
   if (ledger.steps >= (stepsOfPasses(stop, pass) ?? Number.POSITIVE_INFINITY)) {
     const passes = passesOf(stop, pass)
-    return `${passes} ${passes === 1 ? 'pass' : 'passes'} over the data`
+    return `${passes} ${passes === 1 ? 'epoch' : 'epochs'} completed`
   }
   if (stop.loss !== undefined && loss !== null && loss <= stop.loss) {
     return `validation loss ${loss.toFixed(3)} reached ${stop.loss}`

@@ -89,7 +89,7 @@ function measured(lead: LeaderState, setup: PeerSetup, except: readonly PeerId[]
   }))
 }
 
-/** Steps per second at which a round of H steps passes: those of the fastest worker, unless all wait for a home. */
+/** Steps per second at which a round of H steps passes: those of the fastest worker, unless all wait for a site. */
 function limitingSpeed({ head }: LeaderState, setup: PeerSetup): number | null {
   if (pacingOf(setup.run) !== 'quotas') return fastestOf(head)
   const { present } = standingOf(head, setup)

@@ -82,8 +82,10 @@ function warnOnly(ctx: StepContext, worker: PeerId, agreement: Agreement | null)
   const warned = ctx.state.lead?.watch.warned ?? []
   if (agreement === null || agreement.share >= glaringShare || warned.includes(worker)) return 'sound'
   const name = nameOf(ctx, worker)
-  const cause = isPrivate(ctx.state.setup.run) ? 'Its text may just be very different' : 'Its data may differ'
-  const message = `The contributions of ${name} point ${agreement.share < -glaringShare ? 'against' : 'elsewhere than'} those of the others, who agree among themselves. ${cause}, or its machine may be faulty. This leader has no common held-out text to tell, so they still count. To shut it out: skein revoke RUN-FOLDER ${name}`
+  const cause = isPrivate(ctx.state.setup.run)
+    ? 'Its dataset may just be very different'
+    : 'Its data may differ'
+  const message = `The contributions of ${name} point ${agreement.share < -glaringShare ? 'against' : 'elsewhere than'} those of the others, who agree among themselves. ${cause}, or its machine may be faulty. This leader has no shared validation set to test them on, so they still count. To remove it: skein revoke RUN-FOLDER ${name}`
   report(ctx, { type: 'warning', message })
   changeWatch(ctx, { warned: [...warned, worker] })
   return 'sound'
@@ -143,7 +145,7 @@ export function onProbed(
 
 function reasonOf(ctx: StepContext, { own, other }: Gains, control: PeerId): string {
   const change = (gain: number) => `${gain > 0 ? '' : '+'}${Number((-gain).toPrecision(2))}`
-  return `it disagrees with the others and does not help the held-out loss (a short step along it: ${change(own)}; along ${nameOf(ctx, control)}'s: ${change(other)})`
+  return `it disagrees with the others and does not help the validation loss (a short step along it: ${change(own)}; along ${nameOf(ctx, control)}'s: ${change(other)})`
 }
 
 /** Only what is applied is compared with later, so that a suspect does not make the others look worse. */

@@ -122,7 +122,7 @@ export function withValidation(
 ): LedgerState['validation'] {
   const { first, last } = before
   if (last !== null && version <= last.version) return before
-  // The best version for other homes may know nothing of these.
+  // The best version for other sites may know nothing of these.
   const { best: _, ...withoutBest } = before
   const kept: typeof before = areComparable(before.homes, homes) ? before : withoutBest
   const after = { ...kept, first: first ?? loss, last: { version, loss }, ...(homes && { homes }) }
@@ -358,7 +358,7 @@ function withHome(
   return withMember(state, { ...member, home: { ...member.home, ...change(member.home) } })
 }
 
-/** A merge brings steps of every home in its branch. */
+/** A merge brings steps of every site in its branch. */
 function withHomeSteps(state: LedgerState, { worker, steps, apart }: ApplyEntry): LedgerState {
   const merged = (apart?.stints ?? []).map((stint) => ({
     ...stint,

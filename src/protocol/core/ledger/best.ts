@@ -3,7 +3,7 @@ import type { Hash, Version } from '../../../base/ids.js'
 
 export interface Candidate {
   readonly version: Version
-  /** Nats per token on the held-out part. */
+  /** Nats per token on the validation set. */
   readonly loss: number
   /** Digest of its theta. */
   readonly digest: Hash

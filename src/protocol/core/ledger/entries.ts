@@ -26,7 +26,7 @@ export interface Assignment {
   readonly baseDigest: Hash
   /** Set if a worker without the outer state is to start from an approximation of that theta. */
   readonly broadcast?: Broadcast
-  /** Set if such workers are to get the version from each other, as there are too many for the leader's line. */
+  /** Set if such workers are to get the version from each other, as there are too many for the leader's link. */
   readonly inCrowd?: true
   /** Its index among the shards that the worker trains on. */
   readonly shard: number
@@ -49,7 +49,7 @@ export interface Plan extends RoundPlan {
   readonly share: number
   /** The window that waits for it; absent if it takes longer than that, or rounds do not end at a time. */
   readonly window?: number
-  /** Set if the home is to validate the version that it starts from. */
+  /** Set if the site is to validate the version that it starts from. */
   readonly validates?: true
 }
 
@@ -196,7 +196,7 @@ export interface ExpireEntry {
   readonly worker: PeerId
   readonly reason: string
 }
-/** The loss of a version on the held-out part, as measured by the validator. */
+/** The loss of a version on the validation set, as measured by the validator. */
 export interface ValidateEntry {
   readonly kind: 'validate'
   readonly version: Version
@@ -207,7 +207,7 @@ export interface ValidateEntry {
   /** In a private run: the losses that `loss` is the mean of. */
   readonly homes?: readonly HomeLoss[]
 }
-/** The loss of a version on a home's held-out text. */
+/** The loss of a version on a site's validation set. */
 export interface HomeLoss {
   readonly peer: PeerId
   /** Of the text. */

@@ -41,12 +41,12 @@ export interface Member {
   readonly refusals: number
   /** Outcomes of the worker's latest assignments, oldest first. */
   readonly settled: readonly Settlement[]
-  /** Set in a private run, if the member has a text. */
+  /** Set in a private run, if the member has a dataset. */
   readonly home?: HomeState
 }
 
 export interface HomeState extends Home {
-  /** The first and the latest held-out loss on it. */
+  /** The first and the latest validation loss on it. */
   readonly firstLoss?: number
   readonly loss?: number
 }

@@ -30,7 +30,7 @@ export interface Manifest {
   readonly apart?: Apart & { readonly measured?: Measured }
 }
 
-/** What a merge chose, and the held-out loss of the run's model before and after it, if anything is held out. */
+/** What a merge chose, and the validation loss of the run's model before and after it, if anything is held out. */
 export interface Measured {
   readonly choice: MergeChoice
   readonly before?: number

@@ -17,7 +17,7 @@ import { changeSites, refuse, report, type StepContext } from '../step-context.j
 import { latestLoss, rememberLoss, validationSetOf } from './measuring.js'
 
 /**
- * Whether a home is to validate the version that its round starts from. Homes that begin together agree, whenever each
+ * Whether a site is to validate the version that its round starts from. Sites that begin together agree, whenever each
  * last did.
  */
 export function askForLoss(ctx: StepContext, home: PeerId, version: Version): boolean {
@@ -39,7 +39,7 @@ function noteLoss(ctx: StepContext, peer: PeerId, version: Version, loss: number
   changeSites(ctx, { losses: { ...lead.sites.losses, [peer]: { peer, revision, version, loss, first } } })
 }
 
-/** The latest loss of a home on its present text, if there is one. A home that rests keeps an older one. */
+/** The latest loss of a site on its present dataset, if there is one. A site that rests keeps an older one. */
 export function latestLossOf({ head, sites: { losses } }: LeaderState, peer: PeerId): HomeLoss | undefined {
   const revision = head.members.get(peer)?.home?.text.revision
   return [losses[peer], head.validation.homes?.find((one) => one.peer === peer)]
@@ -48,14 +48,14 @@ export function latestLossOf({ head, sites: { losses } }: LeaderState, peer: Pee
 }
 
 interface MeanLoss {
-  /** The newest that any home has measured. */
+  /** The newest that any site has measured. */
   readonly version: Version
   readonly loss: number
   readonly examples: number
   readonly homes: readonly HomeLoss[]
 }
 
-/** Over the present homes; null if none has a loss. */
+/** Over the present sites; null if none has a loss. */
 export function meanLoss(lead: LeaderState, setup: PeerSetup): MeanLoss | null {
   if (!isPrivate(setup.run)) return null
   const known = standingOf(lead.head, setup).present.flatMap(({ id, size, home }) => {
@@ -71,7 +71,7 @@ export function meanLoss(lead: LeaderState, setup: PeerSetup): MeanLoss | null {
   }
 }
 
-/** Whether a present home that was asked for the loss of this version has not answered yet. */
+/** Whether a present site that was asked for the loss of this version has not answered yet. */
 function awaitsLoss(lead: LeaderState, setup: PeerSetup, version: Version): boolean {
   const isOver = lead.head.finished !== null
   return standingOf(lead.head, setup).present.some(({ id }) => {
