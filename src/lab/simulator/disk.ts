@@ -199,15 +199,6 @@ export class VirtualDisk implements DurablePayloads, DurableEntries, DurableSnap
       }),
   }
 
-  /** Resets the disk to that of a new machine which has only these contributions. */
-  beginWith(rounds: readonly FinishedRound[]): void {
-    this.wipe()
-    this.#content.rounds = rounds.map((round, at) => ({
-      ...{ sequence: at + 1, assignment: round.contribution.manifest.assignment, round },
-      ...{ outcome: null, settledAt: null },
-    }))
-  }
-
   /**
    * Simulates a crash of the process. Writes that were not durable are lost, except for some of the oldest.
    */

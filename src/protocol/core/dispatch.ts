@@ -9,7 +9,7 @@ import { fetchModelBeforeLeaving, leaveIfFree } from './following/leaving.js'
 import { onEntries, onEntriesAppended, onHeartbeat, onRedirect, onWelcome } from './following/member.js'
 import { isUnsettled, publish } from './following/offering.js'
 import { onBestNamed } from './following/saving-best.js'
-import { onSettled } from './following/worker.js'
+import { onVerdict } from './following/worker.js'
 import { onHomesTable } from './homes/table.js'
 import { onJoin } from './leading/admission.js'
 import { onGiveUp, onOffer } from './leading/arrivals.js'
@@ -79,7 +79,7 @@ function onLeaderMessage(ctx: StepContext, from: PeerId, message: LeaderMessage)
     case 'entries':
       return onEntries(ctx, message)
     case 'settled':
-      return onSettled(ctx, message)
+      return onVerdict(ctx, message.assignment, message.outcome, message.version)
     case 'version':
       onVersionAnnounced(ctx, message)
       // In a hierarchical run, a cluster's own versions are not the run's model.

@@ -46,7 +46,7 @@ import {
   onTrainingFailed,
   startIfHeld,
 } from './following/worker.js'
-import { onContribution, onOffer, onPullFailed, orderArrived } from './leading/arrivals.js'
+import { onContribution, onOffer, onPullEnded, orderArrived } from './leading/arrivals.js'
 import { assignIfDue, onGatherOver, onGraceOver } from './leading/assigning.js'
 import { onBroadcastMade } from './leading/broadcasting.js'
 import {
@@ -78,9 +78,7 @@ export function createPeer(setup: PeerSetup): PeerState {
   const hard = held?.hard ?? { term: 0, vote: null, epoch: 0 }
   return {
     setup,
-    epoch: hard.epoch,
-    term: hard.term,
-    vote: hard.vote,
+    ...hard,
     hard,
     leader: null,
     campaign: null,
@@ -211,7 +209,7 @@ function handle(ctx: StepContext, event: PeerEvent): void {
     case 'contribution-incomplete':
       return onOffer(ctx, event.from, event.manifest)
     case 'pull-failed':
-      return onPullFailed(ctx, event.manifest)
+      return onPullEnded(ctx, event.manifest)
     case 'outer-applied':
       if (!onOuterApplied(ctx, event.version, event.digest, event.stateDigest)) return
       announceVersion(ctx, event.version)

@@ -57,6 +57,7 @@ export function emit(ctx: StepContext, ...effects: Effect[]): void {
 export function report(ctx: StepContext, record: Report): void {
   ctx.effects.push({ type: 'report', report: record })
 }
+export const warn = (ctx: StepContext, message: string): void => report(ctx, { type: 'warning', message })
 /** Reports that something was refused, and counts it. */
 export function refuse(ctx: StepContext, what: string, from: string | null, reason: string): void {
   const { refusals } = ctx.state

@@ -34,14 +34,3 @@ export class ContributionCheck {
     return null
   }
 }
-
-/** Checks a whole pseudo-gradient `g`, of all parameters or of a fragment. */
-export function checkContribution(
-  g: Float32Array,
-  manifest: Pick<Manifest, 'norm'>,
-  values: number,
-): string | null {
-  const check = new ContributionCheck()
-  check.add(g)
-  return check.problem(manifest, values)
-}

@@ -213,8 +213,8 @@ export const mutants: readonly Mutant[] = [
     rule: 'a home keeps its text when it becomes a replica',
     seed: 56,
     file: 'leading/promoting.js',
-    code: 'home && { home: home.text }',
-    instead: 'false',
+    code: 'next.home?.text',
+    instead: 'undefined',
   },
   {
     rule: 'what a home has not trained waits for that home',

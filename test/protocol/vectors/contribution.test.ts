@@ -1,6 +1,13 @@
 // Whether a pseudo-gradient may be applied.
 import assert from 'node:assert/strict'
-import { checkContribution } from '../../../src/protocol/vectors/contribution.js'
+import { ContributionCheck } from '../../../src/protocol/vectors/contribution.js'
+
+/** Checks a whole pseudo-gradient `g`, of all parameters or of a fragment. */
+function checkContribution(g: Float32Array, manifest: { norm: number }, values: number): string | null {
+  const check = new ContributionCheck()
+  check.add(g)
+  return check.problem(manifest, values)
+}
 
 describe('A pseudo-gradient', () => {
   const g = Float32Array.of(3, -4)

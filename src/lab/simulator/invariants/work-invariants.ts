@@ -1,11 +1,11 @@
 // Invariants of work: every local step belongs to one round, and every round gets one verdict.
 
-import type { AssignmentId, PeerId } from '../../../base/ids.js'
+import type { AssignmentId, PeerId, Version } from '../../../base/ids.js'
+import { sum } from '../../../base/statistics.js'
 import type { Assignment, Verdict } from '../../../protocol/core/ledger/entries.js'
-import type { LedgerState } from '../../../protocol/core/ledger/ledger.js'
+import type { LedgerState, Shard } from '../../../protocol/core/ledger/ledger.js'
 import { batchShareOf, type Interval, intervalsOf } from '../../../protocol/inner/round-plan.js'
 import { violated } from './invariant-violation.js'
-import { MergeInvariants } from './merge-invariants.js'
 
 /** Keeps track of every committed assignment and verdict. */
 export class WorkInvariants {
@@ -115,5 +115,33 @@ export class WorkInvariants {
     return intervals.flatMap(({ position, steps }) =>
       Array.from({ length: steps / unit }, (_, i) => position + i * unit),
     )
+  }
+}
+
+export class MergeInvariants {
+  #latest: Version = 0
+  /** The steps that each merge has added to the run. */
+  readonly #counted: number[] = []
+  /** The most steps that any merge has named, by peer and by the version at which it lost its leader. */
+  readonly #taken = new Map<string, number>()
+
+  settled(entry: Verdict, { id, base }: Assignment): void {
+    if (entry.kind !== 'apply' || entry.apart === undefined) return
+    if (base < this.#latest)
+      violated(`merge ${id} starts from version ${base}, before the merge of version ${this.#latest}`)
+    this.#latest = entry.version
+    if (entry.apart.steps === 0) violated(`merge ${id} brings nothing that the run did not have`)
+    this.#counted.push(entry.apart.steps)
+    for (const { peer, since, steps } of entry.apart.stints ?? [])
+      this.#taken.set(`${peer} ${since}`, Math.max(steps, this.#taken.get(`${peer} ${since}`) ?? 0))
+    const [counted, taken] = [sum(this.#counted), sum([...this.#taken.values()])]
+    if (counted > taken)
+      violated(`with merge ${id} the run counts ${counted} steps apart, but ${taken} were taken`)
+  }
+
+  /** How far merges have moved a shard along its schedule. */
+  stepsOn(shard: number, shards: readonly Shard[]): number {
+    const size = sum(shards.map((one) => one.size))
+    return sum(this.#counted.map((steps) => Math.floor((steps * shards[shard].size) / size)))
   }
 }

@@ -9,7 +9,7 @@ import { memberList } from '../ledger/ledger.js'
 import { shareOf, stepsBeyond, stintsOf, unionOfStints } from '../ledger/stints.js'
 import type { Branching } from '../messages.js'
 import type { PeerState } from '../state.js'
-import { changeApart, emit, report, type StepContext, send } from '../step-context.js'
+import { changeApart, emit, type StepContext, send, warn } from '../step-context.js'
 import type { Branch, Copy, WorkApart } from './state.js'
 
 function changeBranch(ctx: StepContext, changes: Partial<Branch>): void {
@@ -100,7 +100,7 @@ export function onCopyFetched(ctx: StepContext, hash: Hash, problem: string | nu
   changeBranch(ctx, { exchange: problem === null ? { ...exchange, phase: 'fetched' } : { phase: 'done' } })
   if (problem === null) return
   const message = `Could not fetch the model of another peer without a leader: ${problem}. Trying again with its next one.`
-  report(ctx, { type: 'warning', message })
+  warn(ctx, message)
 }
 
 /**

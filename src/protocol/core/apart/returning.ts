@@ -7,7 +7,7 @@ import type { Assignment, MergeTurn, Verdict } from '../ledger/entries.js'
 import type { Manifest, Measured } from '../ledger/manifest.js'
 import { shareOf, stepsBeyond, stintsOf } from '../ledger/stints.js'
 import type { PeerState } from '../state.js'
-import { changeApart, changeWorker, emit, report, type StepContext } from '../step-context.js'
+import { changeApart, changeWorker, emit, report, type StepContext, warn } from '../step-context.js'
 import { pauseApart } from './training.js'
 
 /** Peers of a branch know each other's steps but for a few rounds. Those are not worth sending a whole model. */
@@ -100,5 +100,5 @@ export function onMergeFailed(ctx: StepContext): void {
   if (failures < maxFailures) return changeApart(ctx, { failures })
   changeWorker(ctx, { apart: null })
   const message = `${failures} attempts failed to merge the ${apart.trained.steps} steps that this peer trained without a leader. It continues from the run's model instead; its own is still among the checkpoints.`
-  report(ctx, { type: 'warning', message })
+  warn(ctx, message)
 }

@@ -13,7 +13,7 @@ import type { NewEvent } from '../events.js'
 import { passIn, ruleOf, stopReason, timeLimitOf } from '../leading/stop.js'
 import { type Apart, stepsBeyond } from '../ledger/stints.js'
 import type { PeerSetup, PeerState } from '../state.js'
-import { changeApart, changeWorker, emit, report, type StepContext } from '../step-context.js'
+import { changeApart, changeWorker, emit, report, type StepContext, warn } from '../step-context.js'
 import { branchSize, exchangeOf, offerCopy, tendBranch } from './branch.js'
 import { noBranch, type TrainedApart } from './state.js'
 
@@ -152,7 +152,7 @@ function stopApart(ctx: StepContext, reason: string): void {
     ctx.state.worker.apart?.trained.steps === 0
       ? `This peer does not train on its own, and waits for a leader: ${reason}.`
       : `This peer has stopped training on its own: ${reason}. Its progress will be merged once it reaches the others again.`
-  report(ctx, { type: 'warning', message })
+  warn(ctx, message)
 }
 
 export function onTrainedApart(

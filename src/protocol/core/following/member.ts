@@ -17,7 +17,7 @@ import type { LedgerState } from '../ledger/ledger.js'
 import { entriesFrom, lastPoint } from '../ledger/log.js'
 import type { Address, Append, Entries, Heartbeat, Join, Redirect, Topic, Welcome } from '../messages.js'
 import type { PeerState } from '../state.js'
-import { change, emit, refuse, report, type StepContext, send, toLeader } from '../step-context.js'
+import { change, emit, refuse, type StepContext, send, toLeader, warn } from '../step-context.js'
 import { forgetTerm, mayLead, persistTerm, restartElectionTimer } from '../terms.js'
 import { validateIfDue } from '../validation/measuring.js'
 import { dialReplicas } from './dialing.js'
@@ -93,7 +93,7 @@ export function watchLeader(ctx: StepContext): void {
   // An admitted voter has no leader once it has learned of a later term.
   if ((joined || leader !== null) && ctx.at - heardLeaderAt > silenceMs) {
     const message = `No sign of life from the leader for ${silenceMs / 1000} s; asking other peers who leads now.`
-    if (joined) report(ctx, { type: 'warning', message })
+    if (joined) warn(ctx, message)
     change(ctx, { joined: false, leader: null })
     forgetTerm(ctx)
   }
@@ -118,7 +118,7 @@ function isOutdated({ state, at }: StepContext): boolean {
 /** Starts over like a peer that was never in the run. The data on its disk is kept. */
 function joinFromScratch(ctx: StepContext, stranger: PeerId): void {
   const message = `None of the known leaders of this run can be reached, but ${nameOf(ctx, stranger)} says that it leads now. Joining the run again from scratch.`
-  report(ctx, { type: 'warning', message })
+  warn(ctx, message)
   if (ctx.state.replica !== null)
     refuse(ctx, 'own ledger', null, 'it names no current leader; joining the run again from scratch')
   change(ctx, {
@@ -220,7 +220,7 @@ export function onWelcome(ctx: StepContext, welcome: Welcome): void {
 export function continueAsWorker(ctx: StepContext): void {
   if (ctx.state.replica === null && !ctx.state.installing) return
   const message = 'Other peers have taken over holding the outer state, so this peer continues as a worker.'
-  report(ctx, { type: 'warning', message })
+  warn(ctx, message)
   giveUpReplica(ctx)
 }
 
@@ -299,10 +299,7 @@ function holdReport(ctx: StepContext, { parent }: LedgerState): void {
 }
 
 export function onSnapshotFailed(ctx: StepContext, reason: string): void {
-  report(ctx, {
-    type: 'warning',
-    message: `Could not fetch the leader's snapshot: ${reason}. Trying again.`,
-  })
+  warn(ctx, `Could not fetch the leader's snapshot: ${reason}. Trying again.`)
   change(ctx, { installing: false, joined: false })
   startNextStep(ctx)
   emit(ctx, { type: 'set-timer', name: 'rejoin', afterMs: heartbeatMs })

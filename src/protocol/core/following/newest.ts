@@ -8,7 +8,7 @@ import type { MergeEntry } from '../ledger/entries.js'
 import { presentMembers } from '../ledger/ledger.js'
 import type { ModelReady, VersionReady } from '../messages.js'
 import type { Newest, PeerSetup, PeerState, Replica } from '../state.js'
-import { change, emit, report, type StepContext, send } from '../step-context.js'
+import { change, emit, report, type StepContext, send, warn } from '../step-context.js'
 import { holdersOfModel } from './donors.js'
 
 /**
@@ -120,10 +120,10 @@ export function onModelFetched(ctx: StepContext, version: Version, problem: stri
   if (problem === null && !isInCluster(ctx.state) && !isCluster(setup))
     report(ctx, { type: 'digest', version, digest: newest.digest, stateDigest: null })
   if (problem !== null && newest.isLast)
-    report(ctx, {
-      type: 'warning',
-      message: `Could not fetch version ${version}, the newest one: ${problem}. This peer keeps the version it had before.`,
-    })
+    warn(
+      ctx,
+      `Could not fetch version ${version}, the newest one: ${problem}. This peer keeps the version it had before.`,
+    )
 }
 
 /** Whether a peer that has ended was still catching up. */

@@ -16,6 +16,7 @@ import {
   refuse,
   report,
   type StepContext,
+  warn,
 } from '../step-context.js'
 import { admittedPeer, dialIfReplica, dialKnownReplicas } from './dialing.js'
 import { donorsOf } from './donors.js'
@@ -153,10 +154,7 @@ export function onOuterFailed(ctx: StepContext, version: Version, reason: string
   changeReplica(ctx, { busy: false, failures: replica.failures + 1 })
   if (replica.failures + 1 >= maxFailures && ctx.state.lead === null)
     return recoverFromSnapshot(ctx, `this peer cannot compute version ${version}: ${reason}`)
-  report(ctx, {
-    type: 'warning',
-    message: `Could not compute version ${version} yet: ${reason}. Trying again.`,
-  })
+  warn(ctx, `Could not compute version ${version} yet: ${reason}. Trying again.`)
   emit(ctx, { type: 'set-timer', name: 'retry-apply', afterMs: retryMs })
 }
 

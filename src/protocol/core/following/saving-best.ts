@@ -5,7 +5,7 @@ import type { Version } from '../../../base/ids.js'
 import type { Candidate } from '../ledger/best.js'
 import type { BestNamed } from '../messages.js'
 import type { PeerState } from '../state.js'
-import { change, emit, report, type StepContext, toLeader } from '../step-context.js'
+import { change, emit, type StepContext, toLeader, warn } from '../step-context.js'
 import { donorsOf } from './donors.js'
 
 /** Saves a version that was just validated or computed, if it is the best. It is not worth a transfer yet. */
@@ -35,10 +35,10 @@ export function onBestStored(ctx: StepContext, version: Version, problem: string
   if (ctx.state.result?.version !== version) return
   change(ctx, { result: { version, isPending: false } })
   if (problem !== null)
-    report(ctx, {
-      type: 'warning',
-      message: `Could not get version ${version}, the best one: ${problem}. Another peer of the run may have it among its checkpoints.`,
-    })
+    warn(
+      ctx,
+      `Could not get version ${version}, the best one: ${problem}. Another peer of the run may have it among its checkpoints.`,
+    )
   if (ctx.state.lead === null) toLeader(ctx, { type: 'kept', version })
 }
 

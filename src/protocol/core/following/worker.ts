@@ -17,9 +17,18 @@ import { pauseApart } from '../apart/training.js'
 import type { Assignment, Entry, Verdict } from '../ledger/entries.js'
 import type { LedgerState } from '../ledger/ledger.js'
 import type { Measured } from '../ledger/manifest.js'
-import type { Manifest, Settled } from '../messages.js'
+import type { Manifest } from '../messages.js'
 import type { PeerState } from '../state.js'
-import { change, changeWorker, emit, refuse, report, type StepContext, toLeader } from '../step-context.js'
+import {
+  change,
+  changeWorker,
+  emit,
+  refuse,
+  report,
+  type StepContext,
+  toLeader,
+  warn,
+} from '../step-context.js'
 import { validateIfDue } from '../validation/measuring.js'
 import { codecFor, measureTransfer } from './compressing.js'
 import { donorsOf, neighboursFor } from './donors.js'
@@ -193,7 +202,7 @@ export function onThetaFailed(ctx: StepContext, version: Version, reason: string
   const { now } = worker
   if (installing || now.phase !== 'fetching' || now.assignment.base !== version) return
   const message = `could not fetch version ${version}: ${reason}`
-  report(ctx, { type: 'warning', message })
+  warn(ctx, message)
   giveUp(ctx, now.assignment.id, message)
 }
 
@@ -272,7 +281,7 @@ function giveUp(ctx: StepContext, assignment: AssignmentId, reason: string): voi
 }
 
 /** @param version the version that the contribution produced, if it was applied */
-function onVerdict(
+export function onVerdict(
   ctx: StepContext,
   id: AssignmentId,
   outcome: Verdict['kind'] | null,
@@ -304,11 +313,6 @@ function onVerdict(
   startNextRound(ctx)
 }
 
-/** The outcome of a round whose entry is no longer in the leader's log. */
-export function onSettled(ctx: StepContext, { assignment, outcome, version }: Settled): void {
-  onVerdict(ctx, assignment, outcome, version)
-}
-
 /** A snapshot may show that this peer was evicted while it was away, for which it never received an entry. */
 export function rejoinIfEvicted(ctx: StepContext, { members }: LedgerState): void {
   const own = members.get(ctx.state.setup.self.id)
@@ -316,10 +320,7 @@ export function rejoinIfEvicted(ctx: StepContext, { members }: LedgerState): voi
 }
 
 function rejoin(ctx: StepContext, reason: string): void {
-  report(ctx, {
-    type: 'warning',
-    message: `The leader removed this peer from the run (${reason}). Asking to rejoin.`,
-  })
+  warn(ctx, `The leader removed this peer from the run (${reason}). Asking to rejoin.`)
   askAgain(ctx)
 }
 

@@ -9,7 +9,7 @@ import { marginOf } from '../ledger/best.js'
 import { presentMembers } from '../ledger/ledger.js'
 import type { HomesTable } from '../messages.js'
 import type { PeerSetup } from '../state.js'
-import { change, changeSites, report, type StepContext, send } from '../step-context.js'
+import { change, changeSites, report, type StepContext, send, warn } from '../step-context.js'
 import { latestLossOf } from '../validation/collecting.js'
 import { standingOf, unreachableSites } from './standing.js'
 
@@ -55,7 +55,7 @@ export function warnOfAbsence(ctx: StepContext, name: string): void {
   const amends =
     pacingOf(ctx.state.setup.run) === 'quotas' ? ' It makes up for its steps when it is back.' : ''
   const message = `While ${name} is away, the model does not train on its data, and forgets some of it.${amends}`
-  report(ctx, { type: 'warning', message })
+  warn(ctx, message)
 }
 
 /** At the end of a fine-tune. A site's loss does not show this, as it falls with the mere form of the answers. */
@@ -67,7 +67,7 @@ export function warnOfSmallHomes(ctx: StepContext): void {
   for (const { name, home } of present) {
     if (home.steps >= neededSteps(home.text, most, usualHomeSteps) / 2) continue
     const message = `${name} took only ${home.steps} steps, against ${most} of another site, so the model may not have learned its answers. A new fine-tune gives it more if you leave its end and its shares to skein; --set run.data.shares=equal does so at the cost of the larger sites.`
-    report(ctx, { type: 'warning', message })
+    warn(ctx, message)
   }
 }
 
@@ -81,5 +81,5 @@ export function onHomesTable(ctx: StepContext, { homes, awaited }: HomesTable): 
   change(ctx, { validation: { ...validation, isWorse } })
   if (!isWorse || validation.isWorse === true) return
   const message = `The shared model is now worse on this site's validation set than the initial model: a loss of ${loss.toFixed(3)} against ${before.toFixed(3)}. If that lasts, the other datasets outweigh this one or contradict it, or the model is overfitting. More data helps, or a run with --set run.data.shares=equal.`
-  report(ctx, { type: 'warning', message })
+  warn(ctx, message)
 }

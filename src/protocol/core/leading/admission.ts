@@ -25,8 +25,8 @@ import { isStillReplica } from '../terms.js'
 import { resendVerdict } from './arrivals.js'
 import { addIdleWorker } from './assigning.js'
 import { evict } from './evicting.js'
-import { hasReplicaSlotFor } from './promoting.js'
-import { holdsLease, nameOf, propose, sendEntries } from './proposals.js'
+import { hasReplicaSlotFor, proposeAdmission } from './promoting.js'
+import { holdsLease, nameOf, sendEntries } from './proposals.js'
 import { joinsQuickly } from './quick-join.js'
 import { changeProgress, followers, progressOf, unknownProgress } from './replication.js'
 
@@ -223,7 +223,7 @@ export function resendAssignment(ctx: StepContext, worker: PeerId, { id }: Assig
 }
 
 function admit(ctx: StepContext, peer: PeerId, join: Join): void {
-  const { name, cluster, role, speed, addresses, through, home } = join
+  const { name, cluster, role, through } = join
   const { lead, setup } = ctx.state
   if (lead === null) return
   const replicas = presentReplicas(lead.head).filter(({ id }) => id !== peer)
@@ -236,18 +236,7 @@ function admit(ctx: StepContext, peer: PeerId, join: Join): void {
   const trainsFirst = joinsQuickly(setup) && lead.head.members.get(peer)?.replica !== true
   const replica =
     isNeeded || onlyHolds || (role !== 'worker' && !trainsFirst && hasReplicaSlotFor(ctx, cluster, replicas))
-  propose(ctx, {
-    kind: 'admit',
-    peer,
-    name,
-    cluster,
-    replica,
-    role,
-    speed,
-    addresses,
-    through,
-    ...(home && { home }),
-  })
+  proposeAdmission(ctx, peer, join, replica)
 }
 
 /**

@@ -51,7 +51,7 @@ export function onContribution(ctx: StepContext, { from, manifest, problem, sket
   if (replica === null) return emit(ctx, { type: 'drop-payloads', payloads: [payload] })
   // Entries that name this payload may have arrived first and be waiting for it.
   if (problem === null) onPayloadHeld(ctx, payload)
-  if (lead !== null) pulled(ctx, manifest)
+  if (lead !== null) onPullEnded(ctx, manifest)
   if (lead !== null && !isAwaited(ctx, from, manifest)) return dropPayloads(ctx, [payload])
   if (lead === null && isSettled(replica, assignment)) return dropPayloads(ctx, [payload])
   const worker = replica.ledger.open.get(assignment)?.worker ?? replica.arrived.get(assignment)?.from ?? from
@@ -205,11 +205,7 @@ export function onOffer(ctx: StepContext, from: PeerId, manifest: Manifest): voi
 }
 
 /** After a failed pull, the worker's next offer starts another one. */
-export function onPullFailed(ctx: StepContext, manifest: Manifest): void {
-  pulled(ctx, manifest)
-}
-
-function pulled(ctx: StepContext, { assignment }: Manifest): void {
+export function onPullEnded(ctx: StepContext, { assignment }: Manifest): void {
   const pulling = ctx.state.lead?.rounds.pulling ?? []
   changeRounds(ctx, { pulling: pulling.filter((id) => id !== assignment) })
 }

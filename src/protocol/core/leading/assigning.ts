@@ -47,7 +47,7 @@ import {
   planRound,
   windowMs,
 } from './planning.js'
-import { holdsLease, propose } from './proposals.js'
+import { mayPropose, propose } from './proposals.js'
 import { expectedEnd, overheadsOf, speedOf, speedsMeasured, timingsOf } from './round-times.js'
 import { awaitsLoneRound, splitIfDue } from './splitting.js'
 import { isWindingUp, stopIfDue } from './stop.js'
@@ -213,11 +213,7 @@ export function assignIfDue(ctx: StepContext): void {
 }
 
 /** Nothing is assigned while this leader may already be replaced, or voters disagree about the outer state. */
-function mayAssign(ctx: StepContext): boolean {
-  const { lead } = ctx.state
-  if (lead === null || lead.head.finished !== null) return false
-  return lead.ready && lead.inquiry === null && holdsLease(ctx)
-}
+const mayAssign = (ctx: StepContext): boolean => mayPropose(ctx) && ctx.state.lead?.inquiry === null
 
 /**
  * Gives every busy worker as many rounds in advance as the run allows. It continues with them while its

@@ -14,7 +14,7 @@ import { isCrowd } from '../ledger/crowd.js'
 import type { Assignment } from '../ledger/entries.js'
 import { memberOf } from '../ledger/ledger.js'
 import type { PeerSetup, Replica } from '../state.js'
-import { changeBroadcast, emit, report, type StepContext } from '../step-context.js'
+import { changeBroadcast, emit, type StepContext, warn } from '../step-context.js'
 import { runningCadence } from './cadence.js'
 import { joinsQuickly } from './quick-join.js'
 
@@ -81,10 +81,10 @@ export function onBroadcastMade(
   if (lead?.term !== event.term) return
   const { version, made } = event
   if ('problem' in made)
-    report(ctx, {
-      type: 'warning',
-      message: `Could not compress version ${version} for the workers (${made.problem}), so they fetch all of it.`,
-    })
+    warn(
+      ctx,
+      `Could not compress version ${version} for the workers (${made.problem}), so they fetch all of it.`,
+    )
   const chain = 'problem' in made ? [] : [...lead.broadcast.chain, made].slice(-1 - deltasKept)
   changeBroadcast(ctx, { version, isMaking: false, chain })
 }

@@ -21,6 +21,7 @@ import {
   report,
   type StepContext,
   send,
+  warn,
 } from '../step-context.js'
 import { enterMeanLoss, finalValidations } from '../validation/collecting.js'
 import { isValidator, latestLoss, validateIfDue, versionToValidate } from '../validation/measuring.js'
@@ -143,7 +144,7 @@ export function onFinishTimeout(ctx: StepContext): void {
   const message = remainingPeers(lead).some((id) => lead.ending.finalStats.get(id) === undefined)
     ? 'Some peers did not report their totals in time, so the summary does not include them.'
     : 'Some peers did not confirm in time that they have the best version.'
-  report(ctx, { type: 'warning', message })
+  warn(ctx, message)
   conclude(ctx)
 }
 

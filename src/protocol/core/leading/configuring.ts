@@ -5,7 +5,7 @@ import { betterVoters, type Candidate } from '../ledger/configuration.js'
 import { type Member, memberList } from '../ledger/ledger.js'
 import type { StepContext } from '../step-context.js'
 import { connectedReplicas } from './connectivity.js'
-import { holdsLease, propose } from './proposals.js'
+import { mayPropose, propose } from './proposals.js'
 import { progressOf } from './replication.js'
 
 /** A replica has caught up if it lacks no more entries and versions than these. */
@@ -14,9 +14,9 @@ const caughtUp = { entries: 64, versions: 4 }
 /** Completes a change of voters that is in progress, or starts one that improves the set. */
 export function configureIfDue(ctx: StepContext): void {
   const { lead, replica, setup, epoch, leaving } = ctx.state
-  if (lead === null || replica === null || !lead.ready || !holdsLease(ctx)) return
+  if (lead === null || replica === null || !mayPropose(ctx)) return
   const { voters, next, index } = replica.configuration
-  if (index > replica.ledger.index || lead.head.finished !== null || (leaving && next === null)) return
+  if (index > replica.ledger.index || (leaving && next === null)) return
   if (next !== null) {
     const reason = 'both sets of voters have agreed'
     return propose(ctx, { kind: 'configure', voters: next, next: null, epoch, reason })
@@ -45,10 +45,10 @@ export function configureIfDue(ctx: StepContext): void {
  */
 export function transferVote(ctx: StepContext): boolean {
   const { lead, replica, setup, epoch } = ctx.state
-  if (lead === null || replica === null || !lead.ready || !holdsLease(ctx)) return false
+  if (lead === null || replica === null || !mayPropose(ctx)) return false
   const { voters, next, index } = replica.configuration
   const isSettled = next === null && index <= replica.ledger.index && lead.inquiry === null
-  if (!isSettled || voters.length > 1 || lead.head.finished !== null) return false
+  if (!isSettled || voters.length > 1) return false
   const isOther = ({ id, replica: holds }: Member) => holds && id !== setup.self.id
   const able = memberList(lead.head.members).filter((one) => isOther(one) && candidate(ctx, one).proved)
   const heir = able.find(({ role }) => role === 'holder') ?? able[0]

@@ -2,7 +2,7 @@
 
 import { outerOptimizer } from '../../outer/optimizer.js'
 import { type LedgerState, presentWorkers } from '../ledger/ledger.js'
-import { report, type StepContext } from '../step-context.js'
+import { type StepContext, warn } from '../step-context.js'
 
 /** From this factor on, the loss suffers more than any setting of rates makes up for. */
 const farFactor = 2
@@ -30,5 +30,5 @@ export function warnOfCycle(ctx: StepContext, before: LedgerState, after: Ledger
       : ', or remove it and set run.recipe: auto, which adapts to the number of workers'
   const who = length === 1 ? '1 worker trains' : `${length} workers train`
   const message = `${key} is ${N}, but ${who}, so ${effect}. In a new run, set it to the number of workers${orRecipe}.`
-  report(ctx, { type: 'warning', message })
+  warn(ctx, message)
 }

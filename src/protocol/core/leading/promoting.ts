@@ -1,11 +1,13 @@
 // Chooses which members hold the outer state: the first to join, as far as that suits the clusters, and
 // replacements for those who left.
 
+import type { PeerId } from '../../../base/ids.js'
 import { doubtMs } from '../deadlines.js'
+import type { AdmitEntry } from '../ledger/entries.js'
 import { type Member, presentMembers } from '../ledger/ledger.js'
 import type { StepContext } from '../step-context.js'
 import { isGathered } from './assigning.js'
-import { holdsLease, propose } from './proposals.js'
+import { mayPropose, propose } from './proposals.js'
 import { mayFetchSnapshot } from './quick-join.js'
 
 /**
@@ -25,9 +27,9 @@ export function hasReplicaSlotFor(ctx: StepContext, cluster: string, replicas: r
  */
 export function promoteIfDue(ctx: StepContext): void {
   const { lead, replica, setup, leaving } = ctx.state
-  if (lead === null || replica === null || !lead.ready || leaving || !holdsLease(ctx)) return
+  if (lead === null || replica === null || leaving || !mayPropose(ctx)) return
   // A pending change of replicas has to be committed first: it may be the very one that was missing.
-  if (lead.head.finished !== null || lead.head.replicasAt > replica.ledger.index) return
+  if (lead.head.replicasAt > replica.ledger.index) return
   const members = presentMembers(lead.head)
   const replicas = members.filter((member) => member.replica)
   const isFar = ({ cluster }: Member) => Number(cluster !== setup.self.cluster)
@@ -41,19 +43,15 @@ export function promoteIfDue(ctx: StepContext): void {
         (a.id < b.id ? -1 : 1),
     )
   if (next === undefined) return
-  const { id: peer, name, cluster, role, addresses, rehearsed: speed, through, home } = next
-  propose(ctx, {
-    kind: 'admit',
-    peer,
-    name,
-    cluster,
-    replica: true,
-    role,
-    speed,
-    addresses,
-    through,
-    ...(home && { home: home.text }),
-  })
+  proposeAdmission(ctx, next.id, { ...next, speed: next.rehearsed, home: next.home?.text }, true)
+}
+
+type Applicant = Omit<AdmitEntry, 'kind' | 'peer' | 'replica'>
+
+export function proposeAdmission(ctx: StepContext, peer: PeerId, who: Applicant, replica: boolean): void {
+  const { name, cluster, role, speed, addresses, through, home } = who
+  const member = { peer, name, cluster, replica, role, speed, addresses, through }
+  propose(ctx, { kind: 'admit', ...member, ...(home && { home }) })
 }
 
 /** Whether a member is connected and allowed to be more than a worker. */

@@ -30,6 +30,12 @@ export function holdsLease(ctx: StepContext, forMs: number = leaseMs): boolean {
   return ctx.at - answered <= forMs
 }
 
+/** Whether this peer is the established leader of a run that is still in progress. */
+export function mayPropose(ctx: StepContext): boolean {
+  const { lead } = ctx.state
+  return lead?.ready === true && lead.head.finished === null && holdsLease(ctx)
+}
+
 /** Appends an entry to the leader's log. It takes effect once it is durable on a majority of the voters. */
 export function propose(ctx: StepContext, body: EntryBody): void {
   const { lead, replica } = ctx.state

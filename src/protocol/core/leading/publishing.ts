@@ -52,26 +52,7 @@ const concernsAll = ({ kind }: Entry): boolean => kind === 'revoke' || kind === 
 
 /** The one worker that has to know of an entry, if there is one. */
 function workerOf(entry: Entry): PeerId | null {
-  switch (entry.kind) {
-    case 'assign':
-      return entry.assignment.worker
-    case 'apply':
-    case 'refuse':
-    case 'expire':
-    case 'split':
-      return entry.worker
-    case 'evict':
-      return entry.peer
-    case 'revoke':
-    case 'finish':
-    case 'no-op':
-    case 'configure':
-    case 'admit':
-    case 'validate':
-    case 'report':
-    case 'merge':
-    case 'limit':
-    case 'tune':
-      return null
-  }
+  if (entry.kind === 'assign') return entry.assignment.worker
+  if (entry.kind === 'evict') return entry.peer
+  return 'worker' in entry ? entry.worker : null
 }

@@ -8,7 +8,7 @@ import { isSavingResult } from '../following/saving-best.js'
 import { type Best, isOverfitting, minExamples, patience } from '../ledger/best.js'
 import type { LedgerState } from '../ledger/ledger.js'
 import type { PeerSetup, PeerState } from '../state.js'
-import { report, type StepContext, send } from '../step-context.js'
+import { type StepContext, send, warn } from '../step-context.js'
 import { meanLoss } from '../validation/collecting.js'
 
 type Validations = LedgerState['validation']
@@ -51,7 +51,7 @@ export function warnOfRise(ctx: StepContext, before: Validations, { best, last }
     'If that lasts, the model is overfitting; use more data or fewer epochs.',
     outlook(ctx.state, best),
   ].join(' ')
-  report(ctx, { type: 'warning', message })
+  warn(ctx, message)
 }
 
 function outlook(state: PeerState, { version }: Best): string {

@@ -7,7 +7,7 @@ import { doubtMs } from '../deadlines.js'
 import { isIndispensable, isVoter } from '../ledger/configuration.js'
 import { type LedgerState, memberList, memberOf, presentMembers } from '../ledger/ledger.js'
 import type { RevokeRequest } from '../messages.js'
-import { change, refuse, report, type StepContext, toLeader } from '../step-context.js'
+import { change, refuse, type StepContext, toLeader, warn } from '../step-context.js'
 import { removeIdleWorker } from './assigning.js'
 import { configureIfDue } from './configuring.js'
 import { evict } from './evicting.js'
@@ -27,7 +27,7 @@ export function onRevokeRequested(ctx: StepContext, who: PeerId, reason: string)
   if (who === setup.founder) return no('the certificates of all members depend on the founder')
   if (isNeeded(ctx, who)) {
     const message = `${nameOf(ctx, who)} will be revoked once a majority of the voters is available without it. Until then, the ledger could not be written.`
-    report(ctx, { type: 'warning', message })
+    warn(ctx, message)
   }
   change(ctx, { pendingRevocations: { ...pendingRevocations, [who]: reason } })
   requestRevocation(ctx)

@@ -12,14 +12,14 @@ import { passOfHomes, standingOf, tokensPerHomeStep, unreachableSites } from '..
 import { type LedgerState, mostSteps, presentWorkers } from '../ledger/ledger.js'
 import type { AskLimit } from '../messages.js'
 import type { PeerState } from '../state.js'
-import { change, emit, refuse, report, type StepContext, toLeader } from '../step-context.js'
-import { holdsLease, nameOf, propose } from './proposals.js'
+import { change, emit, refuse, type StepContext, toLeader, warn } from '../step-context.js'
+import { mayPropose, nameOf, propose } from './proposals.js'
 import { overfitReason } from './result.js'
 
 /** Ends the run if one of its limits is reached. */
 export function stopIfDue(ctx: StepContext): void {
   const { lead, setup } = ctx.state
-  if (lead === null || !lead.ready || lead.head.finished !== null || !holdsLease(ctx)) return
+  if (lead === null || !mayPropose(ctx)) return
   // An earlier leader had ended the run, but was lost before it had summed it up.
   const { finishing } = ctx.state
   if (finishing !== null) return propose(ctx, { kind: 'finish', reason: finishing.reason, ok: finishing.ok })
@@ -27,7 +27,7 @@ export function stopIfDue(ctx: StepContext): void {
   const reason = limitReached(ctx)
   if (reason === null || awaitsMerges(ctx)) return
   const elected = { ...ctx, at: lead.since, date: ctx.date - (ctx.at - lead.since) }
-  if (timeLimitOf(elected)?.leftMs === 0) report(ctx, { type: 'warning', message: timeWasUp })
+  if (timeLimitOf(elected)?.leftMs === 0) warn(ctx, timeWasUp)
   propose(ctx, { kind: 'finish', reason, ok: true })
 }
 
@@ -88,15 +88,8 @@ const isInForce = (ctx: StepContext, stop: StopConfig): boolean =>
 
 /** A leader applies its own user's change at once, before the old rule can end the run. */
 export function changeRuleIfAsked(ctx: StepContext): void {
-  const { lead, requestedStop } = ctx.state
-  if (
-    requestedStop === null ||
-    lead === null ||
-    !lead.ready ||
-    lead.head.finished !== null ||
-    !holdsLease(ctx)
-  )
-    return
+  const { requestedStop } = ctx.state
+  if (requestedStop === null || !mayPropose(ctx)) return
   change(ctx, { requestedStop: null })
   changeRule(ctx, requestedStop)
 }
@@ -114,14 +107,14 @@ export function dropRule(ctx: StepContext): void {
   if (ctx.state.requestedStop === null) return
   const message =
     "The stop rule given to this peer did not take effect, because it no longer holds the run's state. Set the rule on a machine whose peer still does."
-  report(ctx, { type: 'warning', message })
+  warn(ctx, message)
   change(ctx, { requestedStop: null })
 }
 
 /** Only replicas may ask for this, as they are trusted. A worker could end the run for everyone. */
 export function onAskLimit(ctx: StepContext, from: PeerId, { stop }: AskLimit): void {
   const { lead } = ctx.state
-  if (lead === null || !lead.ready || lead.head.finished !== null || !holdsLease(ctx)) return
+  if (lead === null || !mayPropose(ctx)) return
   if (lead.head.members.get(from)?.replica !== true)
     return refuse(ctx, 'stop rule', nameOf(ctx, from), 'it is not a replica')
   changeRule(ctx, stop)

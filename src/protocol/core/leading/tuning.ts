@@ -8,7 +8,6 @@ import { fastestSpeed } from '../../outer/dylu.js'
 import { isChosen } from '../../recipe/choices.js'
 import { type Horizon, horizonOf, roundsLeft } from '../../recipe/horizon.js'
 import { hasWindows, pacingOf } from '../../recipe/pacing.js'
-import { reasonFor } from '../../recipe/reasons.js'
 import { contributingMs, outerStepMs } from '../../recipe/round-costs.js'
 import { type HomeText, homeWeight, sharesOfLargest } from '../../recipe/site-shares.js'
 import {
@@ -17,6 +16,7 @@ import {
   lengthOf,
   rateFactorOf,
   ratesBetween,
+  reasonFor,
   type Tuning,
   transferShare,
   tuningFor,

@@ -25,7 +25,7 @@ import type { Finding, LeaderState, Sketched, Watch } from '../leader-state.js'
 import { memberOf } from '../ledger/ledger.js'
 import type { Manifest } from '../messages.js'
 import type { Arrival, PeerSetup } from '../state.js'
-import { changeWatch, emit, report, type StepContext } from '../step-context.js'
+import { changeWatch, emit, type StepContext, warn } from '../step-context.js'
 import { validationSetOf } from '../validation/measuring.js'
 import { nameOf } from './proposals.js'
 
@@ -86,7 +86,7 @@ function warnOnly(ctx: StepContext, worker: PeerId, agreement: Agreement | null)
     ? 'Its dataset may just be very different'
     : 'Its data may differ'
   const message = `The contributions of ${name} point ${agreement.share < -glaringShare ? 'against' : 'elsewhere than'} those of the others, who agree among themselves. ${cause}, or its machine may be faulty. This leader has no shared validation set to test them on, so they still count. To remove it: skein revoke RUN-FOLDER ${name}`
-  report(ctx, { type: 'warning', message })
+  warn(ctx, message)
   changeWatch(ctx, { warned: [...warned, worker] })
   return 'sound'
 }

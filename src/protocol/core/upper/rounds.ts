@@ -5,12 +5,12 @@ import type { AssignmentId, Hash } from '../../../base/ids.js'
 import type { UpperOffer } from '../events.js'
 import { donorsOf } from '../following/donors.js'
 import type { LeaderState } from '../leader-state.js'
-import { holdsLease, propose } from '../leading/proposals.js'
+import { mayPropose, propose } from '../leading/proposals.js'
 import type { MergeEntry } from '../ledger/entries.js'
 import { type LedgerState, presentMembers } from '../ledger/ledger.js'
 import type { Manifest } from '../messages.js'
 import type { Replica } from '../state.js'
-import { changeUpper, emit, refuse, report, type StepContext } from '../step-context.js'
+import { changeUpper, emit, refuse, type StepContext, warn } from '../step-context.js'
 
 /** A cluster's speed is measured over a period with this many contributions per member on average. */
 const contributionsPerMember = 4
@@ -40,11 +40,6 @@ export function advanceUpperRound(ctx: StepContext): void {
   reportIfDue(ctx)
 }
 
-function mayPropose(ctx: StepContext): boolean {
-  const { lead } = ctx.state
-  return lead?.ready === true && lead.head.finished === null && holdsLease(ctx)
-}
-
 function startUpperRound(ctx: StepContext): void {
   const { lead, replica } = ctx.state
   const offer = lead?.upper.offer ?? null
@@ -67,7 +62,7 @@ function startUpperRound(ctx: StepContext): void {
   changeUpper(ctx, { offer: null, reporting: null, reported })
   if (!afresh) return
   const message = `After its forced recovery, this cluster restarts from version ${round.base} of the upper swarm. Progress that it had not reported is lost.`
-  report(ctx, { type: 'warning', message })
+  warn(ctx, message)
 }
 
 /**

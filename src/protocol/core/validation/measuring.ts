@@ -9,7 +9,7 @@ import type { NewEvent } from '../events.js'
 import { presentWorkers } from '../ledger/ledger.js'
 import type { Validated } from '../messages.js'
 import type { PeerSetup, PeerState, Replica } from '../state.js'
-import { change, emit, report, type StepContext, toLeader } from '../step-context.js'
+import { change, emit, report, type StepContext, toLeader, warn } from '../step-context.js'
 
 /** The data that a member can validate on. A user's loop validates by itself. */
 export function validationSetOf(
@@ -110,5 +110,5 @@ export function reportLatestLoss(ctx: StepContext): void {
 export function onValidationFailed(ctx: StepContext, version: Version, reason: string): void {
   const { validation } = ctx.state
   change(ctx, { validation: { ...validation, running: null, failed: version } })
-  report(ctx, { type: 'warning', message: `Could not validate version ${version}: ${reason}` })
+  warn(ctx, `Could not validate version ${version}: ${reason}`)
 }
