@@ -15,7 +15,7 @@ import type { Beside, TrainerSetup } from '../protocol/ports/trainer.js'
 import { learnsLabels } from '../protocol/recipe/choices.js'
 import { type Pass, passOf, passOfLabels } from '../protocol/recipe/epochs.js'
 import { type Splitting, splittingOf } from '../protocol/recipe/global-batch.js'
-import { hasHeldOut } from '../protocol/swarmfile/data-schema.js'
+import { allows } from '../protocol/swarmfile/combinations.js'
 import { isLoop } from '../protocol/swarmfile/external.js'
 import type { Genesis } from '../protocol/swarmfile/genesis.js'
 import { clusterRun, noData, shardsOf, upperRun } from '../protocol/swarmfile/hierarchy.js'
@@ -214,8 +214,7 @@ export function examplesOf(
   { run, data }: Pick<Genesis, 'run' | 'data'>,
   { model }: Pick<RunFigures, 'model'>,
 ): number | undefined {
-  if (data.sample !== undefined || run.hierarchy !== undefined || isLoop(run) || !hasHeldOut(run))
-    return undefined
+  if (!allows(run, 'best')) return undefined
   const rows = run.validation.batches * run.inner.batch
   const { packing } = data
   if (packing !== undefined)

@@ -4,8 +4,10 @@
 // nothing, but it is low for slow workers too, so it only raises suspicion.
 // Probe: a short step along the suspect's contribution has to lower the validation loss, compared with an equally long
 // step along another worker's. Alone, it would fail honest contributions too often, and cost too much.
+
 import type { PeerId } from '../../base/ids.js'
 import { median } from '../../base/statistics.js'
+import { allows } from '../swarmfile/combinations.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import { chanceCosine } from '../vectors/sketch.js'
 
@@ -34,8 +36,8 @@ const significance = 2
 const minParameters = 256
 
 /** Fragments and plain gradients are no steps that a probe could take, and clusters have judged their workers. */
-export const isWatched = ({ fragments, inner }: RunConfig, parameters: number, isUpper = false): boolean =>
-  !isUpper && fragments === undefined && inner.method !== 'gradient' && parameters >= minParameters
+export const isWatched = (run: RunConfig, parameters: number, isUpper = false): boolean =>
+  !isUpper && allows(run, 'probes') && parameters >= minParameters
 
 /** Longer rounds average out more noise: the cosine grows with about the cube root of the steps on either side. */
 const perStep = ({ cosine, steps }: Comparison): number => cosine / Math.cbrt(steps)

@@ -2,14 +2,13 @@
 
 import { UserError } from '../../base/user-error.js'
 import type { TokenSplit } from '../ports/trainer.js'
-import { isExternal } from '../swarmfile/external.js'
+import { allows, obstacleTo, remedyFor } from '../swarmfile/combinations.js'
 import { type FittedValues, withValues } from '../swarmfile/fitted.js'
 import type { Packing } from '../swarmfile/genesis.js'
 import { innerSchema, replayWeight } from '../swarmfile/inner-schema.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import { isChosen, isFineTune, learnsLabels } from './choices.js'
 import { type Pass, passesOf, stepsOfPasses } from './epochs.js'
-import { pacingOf } from './pacing.js'
 import { adapterWeightDecay, type ModelFacts, promptDropoutFor } from './tuning.js'
 
 /** Steps that an epoch over plain text should have. */
@@ -69,21 +68,22 @@ export function fitToLength(model: ModelFacts, pass?: Pass, packing?: Packing): 
 
 /** Only a founder has `warmStart`. So the sites of a private run keep its choice, also if it was founded without replay. */
 const choosesReplay = (run: RunConfig): boolean =>
-  isFineTune(run) && run.inner.replay === undefined && run.adapter !== undefined && !isExternal(run)
+  isFineTune(run) && run.inner.replay === undefined && allows(run, 'replay')
 
 /** Whether workers split a batch, and overlap training with transfers. @throws UserError if asked for in vain */
 function teamwork(run: RunConfig, packing: Packing | undefined): FittedValues {
-  const { split, overlap, method, pull } = run.inner
-  const canOverlap =
-    pacingOf(run) === 'timed' && !isExternal(run) && run.fragments === undefined && pull === undefined
-  const canSplit = canOverlap && method === 'adamw' && packing?.fill !== undefined
+  const { split, overlap } = run.inner
+  const canOverlap = allows(run, 'overlap')
+  const canSplit = allows(run, 'split') && packing?.fill !== undefined
   const impossible = overlap && !canOverlap ? 'overlap' : split && !canSplit ? 'split' : null
-  if (impossible !== null)
+  if (impossible !== null) {
+    const reason = obstacleTo(run, impossible)?.reason ?? 'the dataset has no conversations'
     throw new UserError(
       'config',
-      `run.inner.${impossible} needs ${canOverlap ? 'adapters that AdamW trains on conversations' : "the recipe's timed rounds on one of skein's own architectures, without private data, fragments or pulls"}`,
-      `leave it out with --set run.inner.${impossible}=null`,
+      `run.inner.${impossible} cannot be used, because ${reason}`,
+      remedyFor(impossible),
     )
+  }
   if (!isFineTune(run) || run.adapter === undefined) return {}
   return {
     ...(canOverlap && { 'inner.overlap': overlap ?? true }),

@@ -262,8 +262,8 @@ function mismatchWith(
   if (manifest.base !== base && !mayBeNewer)
     return `it starts from version ${manifest.base}, but version ${base} was assigned`
   const most = maxSteps(assignment)
-  // A user's loop may end at any step, and so may a lone worker whose batch gets split.
-  const least = plan?.forMs === undefined && !isLoop(run) && !run.inner.split ? most : 1
+  // A user's loop may end at any step, and so may a lone worker whose batch gets split. A merge has no steps.
+  const least = plan?.forMs === undefined && !isLoop(run) && !run.inner.split ? most : Math.min(1, most)
   if (manifest.steps < least || manifest.steps > most)
     return `it took ${manifest.steps} steps, but ${least < most ? `${least} to ` : ''}${most} were assigned`
   if (manifest.fragment !== fragment)
