@@ -2,7 +2,6 @@
 
 import type { PeerId } from '../../base/ids.js'
 import type { WorkApart } from './apart/state.js'
-import { copyOfLeaderState, copyOfReplica, copyOfState } from './copies.js'
 import type { Effect } from './events.js'
 import type { LeaderState } from './leader-state.js'
 import type { Message } from './messages.js'
@@ -18,12 +17,12 @@ export interface StepContext {
   readonly date: number
 }
 
+// On Node 20, `Object.assign` copies these large records faster than a spread does.
 export function change(ctx: StepContext, changes: Partial<PeerState>): void {
-  ctx.state = Object.assign(copyOfState(ctx.state), changes)
+  ctx.state = Object.assign({}, ctx.state, changes)
 }
 export function changeLead(ctx: StepContext, changes: Partial<LeaderState>): void {
-  if (ctx.state.lead !== null)
-    change(ctx, { lead: Object.assign(copyOfLeaderState(ctx.state.lead), changes) })
+  if (ctx.state.lead !== null) change(ctx, { lead: Object.assign({}, ctx.state.lead, changes) })
 }
 
 const changeOf =
@@ -40,8 +39,7 @@ export const changeBroadcast = changeOf('broadcast')
 export const changeWatch = changeOf('watch')
 
 export function changeReplica(ctx: StepContext, changes: Partial<Replica>): void {
-  if (ctx.state.replica !== null)
-    change(ctx, { replica: Object.assign(copyOfReplica(ctx.state.replica), changes) })
+  if (ctx.state.replica !== null) change(ctx, { replica: Object.assign({}, ctx.state.replica, changes) })
 }
 export function changeWorker(ctx: StepContext, changes: Partial<Worker>): void {
   change(ctx, { worker: { ...ctx.state.worker, ...changes } })

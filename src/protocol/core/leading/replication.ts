@@ -2,7 +2,6 @@
 // are durable on a majority of the voters (Raft, sections 5.3 and 5.4.2).
 
 import type { Index, PeerId, Term } from '../../../base/ids.js'
-import { copyOfProgress } from '../copies.js'
 import { heartbeatMs } from '../deadlines.js'
 import type { LeaderState, ReplicaProgress } from '../leader-state.js'
 import { allVoters, majorityHas } from '../ledger/configuration.js'
@@ -45,7 +44,7 @@ export function changeProgress(ctx: StepContext, peer: PeerId, changes: Partial<
   const { lead } = ctx.state
   if (lead === null) return
   const progress = { ...lead.progress }
-  progress[peer] = Object.assign(copyOfProgress(progressOf(ctx, peer)), changes)
+  progress[peer] = Object.assign({}, progressOf(ctx, peer), changes)
   changeLead(ctx, { progress })
 }
 
