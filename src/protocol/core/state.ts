@@ -298,3 +298,8 @@ export interface PeerState extends Consensus, Membership, Training, Ending {
   readonly installing: boolean
   readonly lead: LeaderState | null
 }
+
+/** The leader's latest announcement of a version. */
+export function announcedOf({ announced }: PeerState, version: Version): Announced | undefined {
+  return announced.findLast((one) => one.version === version)
+}

@@ -58,3 +58,11 @@ function doesMuonWin({ model, inner, data, warmStart, adapter }: RunConfig): boo
     maxCost
   )
 }
+
+/** The recipe only tunes delayed Nesterov on whole pseudo-gradients. Plain gradients take the inner schedule's rate. */
+export const tunesOuter = ({ recipe, inner, outer, fragments }: RunConfig): boolean =>
+  recipe !== undefined &&
+  inner.method !== 'gradient' &&
+  outer.method === 'delayed-nesterov' &&
+  outer.activation === 0 &&
+  fragments === undefined

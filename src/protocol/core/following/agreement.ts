@@ -8,10 +8,11 @@ import { assignIfDue } from '../leading/assigning.js'
 import { nameOf, propose } from '../leading/proposals.js'
 import { allVoters, isMajority } from '../ledger/configuration.js'
 import type { DigestOf, Pulse, VersionReady } from '../messages.js'
+import { announcedOf } from '../state.js'
 import { changeLead, refuse, type StepContext, send, toLeader } from '../step-context.js'
 import { stepDown } from '../terms.js'
 import { pulse } from './pulse.js'
-import { announcedOf, recoverFromSnapshot, rememberAnnounced } from './replica.js'
+import { recoverFromSnapshot, rememberAnnounced } from './replica.js'
 
 /** Digest of the state that this replica computed for a version; null if it has none on record. */
 export function ownStateDigest({ state }: StepContext, version: Version): Hash | null {

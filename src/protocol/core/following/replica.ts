@@ -7,7 +7,7 @@ import { changesTheta, type Entry, isVerdict, payloadsOf, type Verdict } from '.
 import { type LedgerState, presentMembers } from '../ledger/ledger.js'
 import { compacted, configurationOf, entriesFrom, lastPoint, termAt } from '../ledger/log.js'
 import type { LogPoint } from '../messages.js'
-import type { Announced, HeldState, OuterStep, PeerState, Replica } from '../state.js'
+import { announcedOf, type HeldState, type OuterStep, type PeerState, type Replica } from '../state.js'
 import {
   change,
   changeReplica,
@@ -235,11 +235,6 @@ export function rememberAnnounced(ctx: StepContext, version: Version, digest: Ha
   const { announced } = ctx.state
   if (announcedOf(ctx.state, version)?.stateDigest === stateDigest) return
   change(ctx, { announced: [...announced, { version, digest, stateDigest }].slice(-digestsKept) })
-}
-
-/** The leader's latest announcement of a version. */
-export function announcedOf({ announced }: PeerState, version: Version): Announced | undefined {
-  return announced.findLast((one) => one.version === version)
 }
 
 /** Starts the next outer step unless one is in progress. */

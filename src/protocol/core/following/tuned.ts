@@ -1,9 +1,9 @@
 // How a peer follows the choices of the run's recipe, and tells its user about them.
 
 import { isCutShort } from '../../inner/round-plan.js'
+import { tunesOuter } from '../../recipe/choices.js'
 import { pacingOf } from '../../recipe/pacing.js'
 import { isLoop } from '../../swarmfile/external.js'
-import { tunesOuter } from '../leading/tuning.js'
 import type { EntryOf } from '../ledger/entries.js'
 import type { Tuned } from '../reports.js'
 import type { PeerState } from '../state.js'

@@ -5,7 +5,7 @@ import type { PeerId } from '../../../base/ids.js'
 import { median, sum } from '../../../base/statistics.js'
 import { isCutShort, type Rates, type RoundPlan } from '../../inner/round-plan.js'
 import { fastestSpeed } from '../../outer/dylu.js'
-import { isChosen } from '../../recipe/choices.js'
+import { isChosen, tunesOuter } from '../../recipe/choices.js'
 import { type Horizon, horizonOf, roundsLeft } from '../../recipe/horizon.js'
 import { hasWindows, pacingOf } from '../../recipe/pacing.js'
 import { contributingMs, outerStepMs } from '../../recipe/round-costs.js'
@@ -206,14 +206,6 @@ export function progressFor(
   const after = (rounds: number) => Math.min(1, horizon.done + rounds * horizon.perRound)
   return { progress: [after(before), after(before + span / tuning.localSteps)] }
 }
-
-/** The recipe only tunes delayed Nesterov on whole pseudo-gradients. Plain gradients take the inner schedule's rate. */
-export const tunesOuter = ({ recipe, inner, outer, fragments }: RunConfig): boolean =>
-  recipe !== undefined &&
-  inner.method !== 'gradient' &&
-  outer.method === 'delayed-nesterov' &&
-  outer.activation === 0 &&
-  fragments === undefined
 
 function weightOfHome({ head }: LeaderState, setup: PeerSetup, worker: PeerId): number {
   const { present } = standingOf(head, setup)
