@@ -1,4 +1,5 @@
 // `skein recover` with generated run folders: what it prints, what it changes, and what it refuses.
+
 import assert from 'node:assert/strict'
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,7 +11,7 @@ import { lockPeer } from '../../src/peer/store/folder-lock.js'
 import { ReplicaLog } from '../../src/peer/store/replica-log.js'
 import { peerPaths, type ReplicaPaths, runPaths } from '../../src/peer/store/run-paths.js'
 import { saveSnapshot } from '../../src/peer/store/snapshot.js'
-import type { LedgerState } from '../../src/protocol/core/ledger/ledger.js'
+import { withMember } from '../../src/protocol/core/ledger/ledger.js'
 import { snapshotOf } from '../../src/protocol/outer/snapshot.js'
 import { type PeerStatus, type SwarmStatus, unknownSwarmStatus } from '../../src/protocol/ports/status.js'
 import { runSchema } from '../../src/protocol/swarmfile/run-schema.js'
@@ -22,8 +23,8 @@ import { Workplace } from './processes.js'
 const idOf = (name: string) => peerId(`12D3KooW${name.repeat(44).slice(0, 44)}`.replace(/l/g, 'x'))
 const voters = ['alice', 'bob', 'carol'].map((name) => ({ name, id: idOf(name) }))
 const unnamed = ledgerOf(voters.map(({ id }) => id))
-const members = voters.map(({ id, name }) => [id, { ...unnamed.members.get(id), name }])
-const ledger: LedgerState = { ...unnamed, members: Object.fromEntries(members) }
+const members = voters.map(({ id, name }) => ({ ...unnamed.members.get(id)!, id, name }))
+const ledger = members.reduce(withMember, unnamed)
 const standing: SwarmStatus = { ...unknownSwarmStatus, term: 1, leader: voters[0], voters }
 
 describe('skein recover', () => {

@@ -1,12 +1,14 @@
 // Outer steps by the kernels, which have to be bit-identical to the plain implementation for any vectors.
+
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
-import { assignmentId } from '../../../src/base/ids.js'
+import { type AssignmentId, assignmentId } from '../../../src/base/ids.js'
 import { contentName } from '../../../src/base/node/content-name.js'
 import { sha256 } from '../../../src/base/node/sha256.js'
+import { tableOf } from '../../../src/base/table.js'
 import type { TransferableState } from '../../../src/peer/state/outer-calls.js'
 import { OuterSteps } from '../../../src/peer/state/outer-steps.js'
-import type { ApplyEntry } from '../../../src/protocol/core/ledger/entries.js'
+import type { ApplyEntry, Assignment } from '../../../src/protocol/core/ledger/entries.js'
 import type { LedgerState } from '../../../src/protocol/core/ledger/ledger.js'
 import { basesOf } from '../../../src/protocol/outer/delay-compensation.js'
 import { outerOptimizer } from '../../../src/protocol/outer/optimizer.js'
@@ -138,7 +140,10 @@ describe('A step by the kernels with delay compensation', () => {
           const own = basesOfWorkers[worker]
           const open = basesOfWorkers.filter((_, other) => other !== worker)
           const rounds = open.map((base, at) => [assignmentId(at + 1), { base }])
-          const ledger = { ...ledgerAt(version), open: Object.fromEntries(rounds) } as LedgerState
+          const ledger = {
+            ...ledgerAt(version),
+            open: tableOf(rounds as [AssignmentId, Assignment][]),
+          } as LedgerState
           const entry = { ...applied(1), version, staleness: i - own } as ApplyEntry
           plain = nextSnapshot(plain, entry, ledger, [g], rules, sha256)
           const payload = deliver(steps, g)

@@ -349,7 +349,7 @@ function suite(where: 'in memory' | 'in a file'): void {
 
   it('continue from a snapshot, which remains unchanged', async () => {
     const states = await takenTo(3)
-    const snapshot = structuredClone(expected[7])
+    const snapshot = { ...expected[7], outer: structuredClone(expected[7].outer) }
     assert.deepEqual(await states.install(snapshot), digestsOf(expected[7]))
     assert.equal(await states.snapshot(3), undefined)
     const { entry, payload } = made[7]

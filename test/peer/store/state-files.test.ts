@@ -1,4 +1,5 @@
 // What a peer stores of the outer state: checkpoints and snapshots.
+
 import assert from 'node:assert/strict'
 import { open, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -21,6 +22,7 @@ import {
 } from '../../../src/peer/store/snapshot.js'
 import { versionPath } from '../../../src/peer/store/versioned-files.js'
 import { emptyLedger } from '../../../src/protocol/core/ledger/ledger.js'
+import { ledgerToJson } from '../../../src/protocol/core/ledger/stored.js'
 import type { Snapshot } from '../../../src/protocol/outer/snapshot.js'
 import { layOut } from '../../../src/protocol/vectors/layout.js'
 import { bytesUnder } from '../../../src/protocol/vectors/vector.js'
@@ -120,7 +122,8 @@ describe('A snapshot of more than 4 GiB', () => {
         name,
         { dtype: 'F32', shape: [length], data_offsets: [4 * length * i, 4 * length * (i + 1)] },
       ])
-      const __metadata__ = { ledger: '{}', phase: '0', digest: 'aa', stateDigest: 'bb' }
+      const ledger = ledgerToJson(emptyLedger([1], peerId('ada')))
+      const __metadata__ = { ledger, phase: '0', digest: 'aa', stateDigest: 'bb' }
       const header = Buffer.from(JSON.stringify({ __metadata__, ...Object.fromEntries(spans) }))
       const last = bytesUnder(ramp(3, 1))
       const bytes = 8 + header.length + 3 * 4 * length

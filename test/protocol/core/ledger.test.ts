@@ -12,6 +12,7 @@ import {
   memberOf,
   nextInterval,
 } from '../../../src/protocol/core/ledger/ledger.js'
+import { ledgerFromJson, ledgerToJson } from '../../../src/protocol/core/ledger/stored.js'
 
 const bob = peerId('id-bob')
 const digest = hash('0'.repeat(64))
@@ -227,5 +228,23 @@ describe('A shard', () => {
         )
       }),
     )
+  })
+})
+
+describe('The ledger in a snapshot', () => {
+  const home = { tokens: 900, passSteps: 9, examples: 3, revision: 1 }
+  const site = { peer: bob, name: 'bob', cluster: 'lake', addresses: [], through: null, speed: 1, home }
+  const admission = { kind: 'admit', ...site, role: 'worker', replica: false, index: 1, term: 1 } as const
+  const state = assign(applyEntry(emptyLedger([10], bob), admission), 4)
+
+  it("has a private shard in its owner's record, as earlier releases stored it", () => {
+    const { members, shards } = JSON.parse(ledgerToJson(state))
+    assert.deepEqual(members[bob].home.shard, { size: 900, reserved: 4, returned: [] })
+    assert.deepEqual(shards, [{ size: 10, reserved: 0, returned: [] }])
+  })
+
+  it('is read back with its shards, members and open rounds', () => {
+    const plain = (ledger: LedgerState) => JSON.parse(JSON.stringify(ledger))
+    assert.deepEqual(plain(ledgerFromJson(ledgerToJson(state))), plain(state))
   })
 })

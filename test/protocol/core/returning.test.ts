@@ -7,7 +7,7 @@ import { mergeProblem, turnProblem } from '../../../src/protocol/core/apart/merg
 import { noBranch } from '../../../src/protocol/core/apart/state.js'
 import { movedBy } from '../../../src/protocol/core/leading/plausible.js'
 import type { Assignment } from '../../../src/protocol/core/ledger/entries.js'
-import type { LedgerState } from '../../../src/protocol/core/ledger/ledger.js'
+import type { LedgerState, Member } from '../../../src/protocol/core/ledger/ledger.js'
 import type { Manifest } from '../../../src/protocol/core/ledger/manifest.js'
 import type { PeerSetup } from '../../../src/protocol/core/state.js'
 import { alice } from '../../peer/fakes.js'
@@ -70,7 +70,7 @@ describe('What a worker trained without a leader', () => {
     assert.equal(ask(returning(400, 100)), null)
     assert.match(ask(returning(400, 100), ledger(500), { ...setup, run: runConfig() }) ?? '', /run\.apart/)
     const through = { limits: { role: 'worker' } }
-    const members = { [alice]: { through } } as unknown as LedgerState['members']
+    const members = tableOf([[alice, { through } as Member]])
     assert.match(ask(returning(400, 100), ledger(500, { members })) ?? '', /ticket is for workers/)
   })
 

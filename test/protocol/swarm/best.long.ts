@@ -65,7 +65,11 @@ describe('A fine-tune whose loss rises', () => {
 
   for (const [when, options, said] of [
     ['its user named an end', {}, /goes on to the end that was set/],
-    ['too little is held out', { examples: 12, stop: { epochs: 'auto' } }, /too little is held out/],
+    [
+      'the validation set is too small',
+      { examples: 12, stop: { epochs: 'auto' } },
+      /the validation set is too small/,
+    ],
     ['another peer than the leader validates', { validation: { by: 'carol' } }, /is kept/],
   ] as const)
     it(`warns once and goes on if ${when}`, async () => {

@@ -148,7 +148,7 @@ describe('Two of three voters with slow disks that die together after the founde
     for (const name of ['peer-0', 'peer-1', 'peer-2']) swarm.crash(name)
     for (const name of ['peer-1', 'peer-2']) swarm.start(name)
     const { replica } = swarm.state('peer-2')
-    assert.deepEqual([replica?.configuration.voters.length, replica?.ledger.members], [1, {}])
+    assert.deepEqual([replica?.configuration.voters.length, replica?.ledger.members.size], [1, 0])
     const { version } = swarm.invariants.ledger
     await swarm.runUntil(() => swarm.invariants.ledger.version > version, swarm.clock.now + 30_000)
     assert.equal(swarm.leader(), 'peer-1')

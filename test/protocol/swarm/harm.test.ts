@@ -52,7 +52,7 @@ describe('A worker that harms the run', () => {
       assert.deepEqual([who, others], ['id-peer-4', []])
       assert.match(
         reason,
-        /^8 contributions in a row .* does not help the held-out loss \(a short step along it: /,
+        /^8 contributions in a row .* does not help the validation loss \(a short step along it: /,
       )
     })
 
@@ -120,7 +120,7 @@ describe('A worker that harms the run', () => {
   it('is only warned of if nothing is held out', async () => {
     const all = { changes: { ...changes, data: { heldOut: 0 } } }
     const swarm = await withCulprit(nonsense['its negative'], 'peer-4', all).run()
-    assert.match(swarm.of('warning')[0].message, /of peer-4 point against.*no common held-out text/)
+    assert.match(swarm.of('warning')[0].message, /of peer-4 point against.*no shared validation set/)
     assert.deepEqual([refused(swarm), swarm.of('validated')], [[], []])
   })
 
@@ -140,7 +140,7 @@ describe('A worker that harms the run', () => {
     assert.equal(warnings.length, 1)
     assert.match(
       warnings[0].message,
-      /of peer-4 point against those of the others.*Its text may just be very different/,
+      /of peer-4 point against those of the others.*Its dataset may just be very different/,
     )
     assert.deepEqual(refused(swarm), [])
   })

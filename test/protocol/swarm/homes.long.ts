@@ -220,7 +220,7 @@ describe('The validation of a private run', () => {
       .startAll()
       .run()
     assert.deepEqual(
-      warnings(swarm, /worse on this home/).map(({ peer }) => peer),
+      warnings(swarm, /worse on this site/).map(({ peer }) => peer),
       ['cygnus'],
     )
   })
