@@ -61,7 +61,7 @@ export interface Costs {
   readonly broadcasts: number
   /** Its state as JSON, without the log, for each member. */
   readonly stateBytes: number
-  /** Processor time of its core, when its events are replayed. */
+  /** Processor time of its core, in the fastest of three replays of its events. */
   readonly ms: number
 }
 
@@ -97,9 +97,15 @@ export async function costsOf(peers: number, rounds: number): Promise<Costs> {
   const { version, window } = swarm.invariants.ledger
   const trafficOf = (name: string) => swarm.peer(name).meter.until(Number.POSITIVE_INFINITY)
   const { sent, received } = trafficOf('peer-0')
-  const before = process.cpuUsage()
-  const last = events.reduce((state, event) => step(state, event)[0], createPeer(setup))
-  const { user, system } = process.cpuUsage(before)
+  const replay = () => events.reduce((state, event) => step(state, event)[0], createPeer(setup))
+  // This one also warms up the code, which would otherwise count against the smaller swarm.
+  const last = replay()
+  const times = [1, 2, 3].map(() => {
+    const before = process.cpuUsage()
+    replay()
+    const { user, system } = process.cpuUsage(before)
+    return (user + system) / 1000
+  })
   assert.equal(last.replica?.ledger.version, version)
   return {
     swarm,
@@ -108,7 +114,7 @@ export async function costsOf(peers: number, rounds: number): Promise<Costs> {
     served: sent.bulk / sum(devices.slice(3).map(({ name }) => trafficOf(name).received.bulk)),
     broadcasts: events.filter(({ type }) => type === 'broadcast-made').length / window,
     stateBytes: JSON.stringify(last.lead).length / peers,
-    ms: (user + system) / 1000 / version,
+    ms: Math.min(...times) / version,
   }
 }
 

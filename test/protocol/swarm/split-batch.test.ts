@@ -149,7 +149,7 @@ describe('On home lines', () => {
   it('a short run makes up for its long rounds with epochs, and all workers keep the beat', async () => {
     const [near, far] = [await finished(3, short, withEpochs(125e6)), await finished(3, short, withEpochs())]
     assert.match(near.ledger.finished!.reason, /^5 epochs/)
-    assert.match(far.ledger.finished!.reason, /^8 passes/)
+    assert.match(far.ledger.finished!.reason, /^8 epochs/)
     assert.ok(
       far
         .entries('apply')
