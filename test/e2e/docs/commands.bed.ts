@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { blocksIn, pages, textOf, typedIn } from './pages.js'
-import { address, Shell, succeeds } from './shell.js'
+import { address, python, Shell, succeeds } from './shell.js'
 
 /** How to run a command. By default it runs unchanged, and has to exit with 0. */
 interface Rule {
@@ -33,6 +33,10 @@ const rules: readonly (readonly [RegExp, Rule])[] = [
   [/^podman /, { needs: 'Podman and a base image' }],
   [/^ollama /, { needs: 'Ollama' }],
   [/cuda|--gpu/, { needs: 'an NVIDIA GPU' }],
+  [
+    /^skein .* -- .* train\.py$/,
+    python === undefined ? { needs: 'SKEIN_PYTHON' } : { until: /step \d+ of \d+/ },
+  ],
   [/torch|python/, { needs: 'PyTorch, a download of gigabytes' }],
   [/npx mocha/, { needs: 'half an hour; test:long runs it with fewer seeds' }],
   [/--corpus hf:/, { needs: 'a data set of gigabytes from Hugging Face' }],
@@ -57,6 +61,12 @@ const rules: readonly (readonly [RegExp, Rule])[] = [
   [/^(skein|cp|curl|printf) /, {}],
 ]
 
+/** The reader's loop: an example that ships with skein, for one process or for a group. */
+const loop = `import os, runpy, sys
+sys.argv += ["tinyshakespeare.txt", "--steps", "1000000"]
+runpy.run_path("group.py" if "LOCAL_RANK" in os.environ else "single.py")
+`
+
 /** Creates a folder with the reader's files. A YAML block whose first line names a file is one of them. */
 function supply(folder: string, page: string): void {
   const text = textOf('README.md').repeat(10)
@@ -69,6 +79,10 @@ function supply(folder: string, page: string): void {
     'tickets.csv': `text,category\n${'My card is lost.,card\n'.repeat(100)}`,
     'chats.jsonl': chats,
     'test.jsonl': chats,
+    'train.py': loop,
+    'single.py': textOf('peers/pytorch/train.py'),
+    'group.py': textOf('peers/pytorch/train_group.py'),
+    'model.py': textOf('peers/pytorch/model.py'),
   }
   for (const block of blocksIn(page, 'yaml')) {
     const name = /^# (\S+\.yaml)\n/.exec(block)?.[1]
@@ -85,6 +99,9 @@ describe('The commands of', () => {
   /** What stands in for each placeholder. A tiny model replaces the pretrained one, which takes minutes to train. */
   const real = {
     'hf://HuggingFaceTB/SmolLM2-135M-Instruct': join(shell.home, 'model'),
+    // The machine's name does not resolve in the namespace.
+    '--nproc-per-node 8': '--local-addr 127.0.0.1 --nproc-per-node 2',
+    'runs/speedup/trials/TRIAL': '$(ls -d runs/speedup-quick/trials/*/ | head -n 1)',
     'skein1...': '',
     [relayPlaceholder]: '',
   }
@@ -99,7 +116,7 @@ describe('The commands of', () => {
   async function pressCtrlC(): Promise<void> {
     for (const { code, stdout, stderr } of await shell.interrupt()) {
       // A relay exits with 0, and a revoked peer may be on its way out already.
-      const isExpected = code === 130 || code === 0 || stderr.includes('it was revoked')
+      const isExpected = code === 130 || code === 0 || stderr.includes('the run does not accept this peer')
       assert.ok(isExpected, `exit code ${code}\n${stdout}\n${stderr}`)
     }
   }
@@ -131,7 +148,7 @@ describe('The commands of', () => {
           if (rule?.needs === undefined)
             it(line, async () => {
               // A run goes on for the blocks that look at it, until a block starts one of its own.
-              if (index === 0 && block.some((one) => /^skein (up|peer) /.test(one))) await pressCtrlC()
+              if (index === 0 && block.some((one) => /^skein (up|peer|lab) /.test(one))) await pressCtrlC()
               await type(line, folderOf(line), rule ?? assert.fail('no rule covers this command'))
             })
         }

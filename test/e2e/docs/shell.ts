@@ -3,19 +3,22 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { delimiter, join, relative } from 'node:path'
+import { delimiter, dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { packageRoot } from '../../../src/base/node/package-root.js'
 import { type Ended, type Running, watched } from '../../cli/processes.js'
 
 /** Folders that a fresh clone does not have. */
-const made = ['node_modules', 'dist', 'runs', 'coverage', '.git']
+const made = ['node_modules', 'dist', 'runs', 'coverage', '.git', '.python', '.tensorflow', '.programs']
 
 /** Environment variables that npm sets for the scripts of this project. */
 const ofNpm = /^(npm_(package|lifecycle|command|execpath|node_execpath|config_local_prefix)|INIT_CWD$)/
 
 /** The machine's address in its network namespace, which has no route to anywhere else. */
 export const address = '203.0.113.5'
+
+/** A Python with PyTorch, whose programs the terminal finds. */
+export const python = process.env.SKEIN_PYTHON
 
 const network = [
   'ip link set lo up',
@@ -80,7 +83,11 @@ export class Shell {
     const env = {
       ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !ofNpm.test(name))),
       npm_config_prefix: prefix,
-      PATH: [join(prefix, 'bin'), process.env.PATH].join(delimiter),
+      PATH: [join(prefix, 'bin'), ...(python ? [dirname(python)] : []), process.env.PATH].join(delimiter),
+      PYTHONPATH: join(prefix, 'lib/node_modules/skein/src/training/external/python'),
+      GLOO_SOCKET_IFNAME: 'lo',
+      // A reader has not set it.
+      SKEIN_PYTHON: undefined,
     }
     const running = watched(
       spawn(program, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'], detached: true }),
