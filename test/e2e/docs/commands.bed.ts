@@ -116,7 +116,7 @@ describe('The commands of', () => {
   async function pressCtrlC(): Promise<void> {
     for (const { code, stdout, stderr } of await shell.interrupt()) {
       // A relay exits with 0, and a revoked peer may be on its way out already.
-      const isExpected = code === 130 || code === 0 || stderr.includes('the run does not accept this peer')
+      const isExpected = code === 130 || code === 0 || stderr.includes('it was revoked')
       assert.ok(isExpected, `exit code ${code}\n${stdout}\n${stderr}`)
     }
   }
