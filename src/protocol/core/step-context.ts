@@ -17,9 +17,8 @@ export interface StepContext {
   readonly date: number
 }
 
-// On Node 20, `Object.assign` copies these large records faster than a spread does.
 export function change(ctx: StepContext, changes: Partial<PeerState>): void {
-  ctx.state = Object.assign({}, ctx.state, changes)
+  ctx.state = Object.assign(copyOfState(ctx.state), changes)
 }
 export function changeLead(ctx: StepContext, changes: Partial<LeaderState>): void {
   if (ctx.state.lead !== null) change(ctx, { lead: Object.assign({}, ctx.state.lead, changes) })
@@ -69,3 +68,43 @@ export function send(ctx: StepContext, to: PeerId, message: Message): void {
 export function toLeader(ctx: StepContext, message: Message): void {
   if (ctx.state.leader !== null) send(ctx, ctx.state.leader, message)
 }
+
+/** Almost every event copies the state several times. With this many fields, a generic copy doubles a leader's time. */
+const copyOfState = (from: PeerState): PeerState => ({
+  setup: from.setup,
+  epoch: from.epoch,
+  term: from.term,
+  vote: from.vote,
+  hard: from.hard,
+  leader: from.leader,
+  campaign: from.campaign,
+  ready: from.ready,
+  connected: from.connected,
+  joined: from.joined,
+  heardLeaderAt: from.heardLeaderAt,
+  gaps: from.gaps,
+  beganAt: from.beganAt,
+  ran: from.ran,
+  replicas: from.replicas,
+  replicasAt: from.replicasAt,
+  unverifiedLeader: from.unverifiedLeader,
+  referredTo: from.referredTo,
+  restored: from.restored,
+  replica: from.replica,
+  installing: from.installing,
+  worker: from.worker,
+  lead: from.lead,
+  announced: from.announced,
+  validation: from.validation,
+  toldReach: from.toldReach,
+  refusals: from.refusals,
+  finishing: from.finishing,
+  sentFinalStats: from.sentFinalStats,
+  dismissed: from.dismissed,
+  newest: from.newest,
+  result: from.result,
+  pendingRevocations: from.pendingRevocations,
+  requestedStop: from.requestedStop,
+  leaving: from.leaving,
+  ended: from.ended,
+})
