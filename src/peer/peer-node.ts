@@ -361,6 +361,7 @@ export class PeerNode {
     const watch = new Monitor({
       paths: disk.paths,
       run,
+      clusterFounder: genesis.heads?.[self.cluster],
       state: () => swarms.driver.state,
       states: swarms.states,
       upper: (leads) => swarms.upperStatus(leads),

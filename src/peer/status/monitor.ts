@@ -34,6 +34,8 @@ const headlessTicks = 30
 export interface MonitorParts {
   readonly paths: PeerPaths
   readonly run: RunId
+  /** In a hierarchical run: the name of the peer that founds the swarm of this one's cluster. */
+  readonly clusterFounder?: string
   readonly state: () => PeerState
   /** The states of all the peer's swarms. */
   readonly states: () => readonly PeerState[]
@@ -163,7 +165,7 @@ export class Monitor {
   }
 
   #noticeIfAlone(): void {
-    const { joined, lead, finishing, connected, worker } = this.watched.state()
+    const { joined, lead, finishing, connected, worker, setup, term } = this.watched.state()
     // A peer that trains by itself reports that elsewhere.
     if (joined || lead !== null || finishing !== null || worker.apart !== null) {
       this.#ticksAlone = 0
@@ -172,7 +174,12 @@ export class Monitor {
     this.#ticksAlone++
     if (this.#ticksAlone % noticeTicks !== 0) return
     const count = connected.length === 1 ? 'one peer is' : `${connected.length} peers are`
-    const message = `Still looking for the leader of the run; ${count} connected.`
+    const { clusterFounder: founder } = this.watched
+    const { name, cluster } = setup.self
+    const message =
+      founder === undefined || founder === name || term > 0
+        ? `Still looking for the leader of the run; ${count} connected.`
+        : `Still looking for the leader of cluster ${cluster}; ${count} connected. That cluster begins when its first peer, ${founder}, starts. If ${founder} has never run, start it with: skein join TICKET --cluster ${cluster} --name ${founder}`
     this.watched.report({ type: 'warning', message })
   }
 
