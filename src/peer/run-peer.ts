@@ -19,7 +19,13 @@ import { openTrainer } from '../training/engine/threads/thread-trainer.js'
 import { alarmAt } from './alarm.js'
 import { Inbox } from './inbox.js'
 import { loadContacts } from './join/contacts.js'
-import { answerHello, checkHoldsRun, type KnownLeader, loadGenesis } from './join/founding.js'
+import {
+  answerHello,
+  checkHoldsRun,
+  type KnownLeader,
+  loadGenesis,
+  ticketForFounder,
+} from './join/founding.js'
 import { type Identity, resolveIdentity } from './join/identity.js'
 import { continueRun, foundNewRun, type JoinContext, type JoinedRun, joinRun } from './join/join-run.js'
 import { Membership } from './join/membership.js'
@@ -60,6 +66,7 @@ async function takePart(
 ): Promise<PeerOutcome> {
   const options = withOwnCorpus(given)
   const { founder, resume, bootstrap } = options
+  if (founder && !resume && options.run !== null) throw ticketForFounder(options.name)
   const disk = new PeerDisk(options.folder, options.name)
   const closing: (() => Promise<void> | void)[] = [() => disk.close()]
   try {

@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
+import { ticketForFounder } from '../../peer/join/founding.js'
 import { checkDeadline, setsStopRule } from '../../peer/options/deadline.js'
 import type { PeerOptions } from '../../peer/options/peer-options.js'
 import { resolveOptions } from '../../peer/options/resolve.js'
@@ -150,6 +151,7 @@ async function peer(
   const relays = [...swarm.relays, ...options.relay]
   if (options.role === 'relay')
     return relayFor(context, options, own.listen, [...relays, ...targets.addresses.flatMap(relayOn)])
+  if (isFounder && !options.resume && targets.run !== null) throw ticketForFounder(own.name)
   const shared = resolveOptions(options, own)
   const folder = before ?? folderFor(context, options, swarm.name, isFounder)
   // In a run with faults, peers only dial the proxies; the ticket still identifies the run and admits the peer.

@@ -6,6 +6,7 @@ import { UserError } from '../../base/user-error.js'
 import { corpusCheck } from '../../data/corpus-check.js'
 import { cutsIn, faultsOf, supportedOn } from '../../lab/faults/schedule.js'
 import { checkTrainerOptions } from '../../peer/external/external-options.js'
+import { ticketForFounder } from '../../peer/join/founding.js'
 import { checkDeadline, setsStopRule } from '../../peer/options/deadline.js'
 import { readPsk } from '../../peer/options/psk.js'
 import { certificateOf, checkLink, devicesOf } from '../../peer/options/resolve.js'
@@ -132,6 +133,8 @@ async function up(
   certificateOf(options)
   if (options.ticket !== undefined) readTarget(options.ticket)
   const local = localPeers(swarm, file)
+  if (options.ticket !== undefined && !options.resume && swarm.peers[0].local)
+    throw ticketForFounder(swarm.peers[0].name)
   const folder = before ?? folderOf(swarm)
   const known = swarm.peers.map(({ name, cluster }) => ({
     name,

@@ -221,3 +221,11 @@ export function portableRun(run: RunConfig): RunConfig {
   const tokenizer = isBuiltinTokenizer(run.data.tokenizer) ? run.data.tokenizer : ownFile
   return { ...rest, model: portableModel(run.model), data: { ...data, corpus, tokenizer } }
 }
+
+/** A ticket asks to join a run, so whoever gives one never wants another. */
+export const ticketForFounder = (name: string): UserError =>
+  new UserError(
+    'usage',
+    `a ticket joins an existing run, but ${name} is the first peer of the swarm file and would start a new one`,
+    "join with skein join TICKET, or start another of the file's peers with skein peer FILE --name NAME --ticket TICKET; for a new run, leave the ticket out",
+  )
