@@ -152,13 +152,13 @@ export function threadsFor(asked: number | undefined, localPeers: number): numbe
   return asked ?? Math.max(1, Math.floor(availableCores() / Math.max(1, localPeers)))
 }
 
-/** Refuses a cluster that the file does not have. */
+/** A hierarchical run has only the clusters of its file. */
 export function checkCluster(cluster: string | undefined, swarm: SwarmFile): void {
   const known = swarm.clusters.map(({ name }) => name)
-  if (cluster === undefined || known.includes(cluster)) return
+  if (cluster === undefined || swarm.run.hierarchy === undefined || known.includes(cluster)) return
   throw new UserError(
     'usage',
-    `--cluster ${cluster}: the file has no such cluster`,
+    `--cluster ${cluster}: the file has no such cluster, and a hierarchical run cannot add one`,
     `choose one of ${known.join(', ')}, or add it to the file's clusters`,
   )
 }

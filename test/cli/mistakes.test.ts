@@ -158,11 +158,16 @@ describe('The command line', () => {
     assert.match(stderr, /did you mean run\.seed\?[\s\S]*did you mean run\.localSteps\?/)
   })
 
+  it("refuses a cluster's name that is not one", async () => {
+    const { stderr } = await answer(['up', 'solo', '--cluster', 'my lab'], place)
+    assert.match(stderr, /--cluster.*letters, digits and hyphens/s)
+  })
+
   it('lists the existing clusters or peers if an unknown one is given', async () => {
     const file = place.swarm(['one', 'two'])
     assert.match(
-      (await answer(['up', file, '--cluster', 'c'], place)).stderr,
-      /--cluster c: .*\nwhat to do: choose one of a, b/,
+      (await answer(['up', 'hierarchy', '--cluster', 'c'], place)).stderr,
+      /--cluster c: .*\nwhat to do: choose one of north, /,
     )
     assert.match(
       (await answer(['peer', file, '--name', 'tow'], place)).stderr,

@@ -119,8 +119,14 @@ async function fromFolder(folder: string, genesis: Genesis, set: readonly string
   }
   const { model, data, recipe } = run
   const all = [first, ...peers.filter((peer) => peer !== first)]
+  const named = new Set([...clusters.map(({ name }) => name), ...all.map(({ cluster }) => cluster)])
   return {
-    text: stringify({ name, run: { model, data, recipe }, clusters, peers: all }),
+    text: stringify({
+      name,
+      run: { model, data, recipe },
+      clusters: [...named].map((name) => ({ name })),
+      peers: all,
+    }),
     set: set.filter((assignment) => stillApplies.test(assignment)),
     note: 'using the peers in the run folder, without the addresses, speeds and links that a file may have given them',
   }

@@ -16,6 +16,8 @@ export interface SimulationOptions {
   readonly run: RunConfig
   /** The first device founds the run. */
   readonly devices: readonly Device[]
+  /** The clusters of the genesis; by default those of all devices. */
+  readonly clusters?: readonly string[]
   readonly network?: NetworkModel
   readonly seed?: number
   /** Number of parameters of the toy model. */

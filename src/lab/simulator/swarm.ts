@@ -263,7 +263,7 @@ export class SimulatedSwarm {
       run,
       stop: this.#stop,
       founder: this.#founder,
-      clusters: [...new Set(devices.map(({ cluster }) => cluster))],
+      clusters: this.options.clusters ?? [...new Set(devices.map(({ cluster }) => cluster))],
       ...this.#figures,
       parameters: this.task.dimensions,
       isWarm: run.warmStart !== undefined,

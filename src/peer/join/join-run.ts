@@ -89,7 +89,10 @@ export async function foundNewRun(
   const steps = options.isStopTyped ? null : external?.program?.hello.steps
   const rule = initialStopRule(options) ?? (steps ? { steps } : null)
   const manifest = isPrivate(run) ? withoutIdentity(dataset.manifest) : dataset.manifest
-  const genesis = withStopRule(foundRun(swarm, manifest, start, self, run), rule)
+  // Peers that name no cluster join the first.
+  const isListed = swarm.clusters.some(({ name }) => name === cluster)
+  const clusters = isListed ? swarm.clusters : [{ name: cluster }, ...swarm.clusters]
+  const genesis = withStopRule(foundRun({ ...swarm, clusters }, manifest, start, self, run), rule)
   return {
     ...entered(genesis, options, { dataset, run }, cluster),
     founds: true,
@@ -154,7 +157,7 @@ export async function joinRun(options: PeerOptions, inbox: Inbox, entering: Join
  * The peer's cluster: the one asked for, or else the one given by the swarm file, its previous one, that of
  * the member that answered, or the run's first, in this order.
  *
- * @throws UserError if the run has no such cluster, or the folder contains the state of a different cluster's
+ * @throws UserError if a hierarchical run has no such cluster, or the folder contains the state of a different cluster's
  * swarm
  */
 function clusterFor(
@@ -166,13 +169,14 @@ function clusterFor(
   const { clusters, run } = genesis
   const given = asked ?? swarm?.peers.find((peer) => peer.name === name)?.cluster ?? null
   const cluster = given ?? before ?? member ?? clusters[0].name
+  if (run.hierarchy === undefined) return cluster
   if (!clusters.some((known) => known.name === cluster))
     throw new UserError(
       'usage',
       `the run has no cluster ${cluster}, only ${namesOf(genesis)}`,
       `choose one of ${namesOf(genesis)} with --cluster${before === null ? ', or omit it' : ''}`,
     )
-  if (run.hierarchy !== undefined && before !== null && cluster !== before)
+  if (before !== null && cluster !== before)
     throw new UserError(
       'usage',
       `${name} was in cluster ${before}, and its files in ${folder} belong to that cluster's swarm, not to that of ${cluster}`,

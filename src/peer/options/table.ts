@@ -1,7 +1,9 @@
 // The options that reach a peer. A row here is all that it takes to add one: the flags of `up`, `peer` and `join`, their
 // help, the commands that they suggest, what `--resume` remembers, and the fields of `createPeer` follow from it.
+
 import { entriesOf } from '../../base/records.js'
 import { UserError } from '../../base/user-error.js'
+import { name as nameSchema } from '../../protocol/swarmfile/values.js'
 import { engineNames, parseEngineName } from '../../training/engine/names.js'
 import { listenAddress } from './listening.js'
 import { durationMs, instantOf } from './times.js'
@@ -112,8 +114,8 @@ export const commonOptions = {
   },
   cluster: {
     argument: 'name',
-    parse: String,
-    help: 'cluster to join, one of those in the run; example: --cluster south',
+    parse: clusterName,
+    help: 'cluster of machines on the same fast network; a new name creates one; example: --cluster south',
   },
   maxUpload: {
     ...rate,
@@ -254,4 +256,10 @@ function checked(name: OptionName, { parse, convert }: OptionRow, value: unknown
     const expected = error.message.slice(0, -1)
     throw new UserError('usage', `${name} cannot be ${value}. ${expected}`, 'change it, or omit it')
   }
+}
+
+function clusterName(text: string): string {
+  const { error } = nameSchema.safeParse(text)
+  if (error !== undefined) throw new RangeError(`Expected a name: ${error.issues[0].message}.`)
+  return text
 }

@@ -62,6 +62,7 @@ import { noteDurable } from './leading/replication.js'
 import { onRevokeRequested } from './leading/revoking.js'
 import { stopIfDue } from './leading/stop.js'
 import { onProbed } from './leading/watching.js'
+import { clustersOf } from './ledger/crowd.js'
 import type { PeerSetup, PeerState } from './state.js'
 import { change, changeWorker, emit, report, type StepContext } from './step-context.js'
 import {
@@ -304,7 +305,8 @@ function onStarted(
   if (apart != null) restoreApart(ctx, apart)
   emit(ctx, { type: 'subscribe', topic: { kind: 'assignments', cluster: setup.self.cluster } })
   if (replica !== null) {
-    for (const topic of replicaTopics(setup.clusters)) emit(ctx, { type: 'subscribe', topic })
+    for (const topic of replicaTopics(clustersOf(setup, replica.ledger)))
+      emit(ctx, { type: 'subscribe', topic })
     const { applied: version, digest, stateDigest } = replica
     report(ctx, { type: 'digest', version, digest, stateDigest })
     reportRule(ctx, replica.ledger)

@@ -69,13 +69,13 @@ describe('A peer that may not join', () => {
     assert.match(swarm.of('refused')[0].reason, /another peer in this run is already named 'bob'/)
   })
 
-  it('is turned away if the run has no such cluster', async () => {
+  it('is turned away if its cluster has no valid name', async () => {
     const swarm = simulate()
     await swarm.startAll().run(1_000)
     swarm.inject('carol', 'alice', {
       type: 'join',
       name: 'carol',
-      cluster: 'forest',
+      cluster: 'dark forest',
       role: 'replica',
       speed: null,
       holding: [],
@@ -87,7 +87,7 @@ describe('A peer that may not join', () => {
     assert.equal(swarm.peers.get('carol')?.outcome, 'turned-away')
     assert.match(
       swarm.of('refused')[0].reason,
-      /this run has no cluster 'forest'; choose one of: lake, meadow/,
+      /this run has no cluster 'dark forest'; choose one of: lake, meadow/,
     )
   })
 

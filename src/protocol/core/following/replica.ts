@@ -3,6 +3,7 @@
 import { type AssignmentId, type Hash, indexOf, type Version } from '../../../base/ids.js'
 import { tableOf } from '../../../base/table.js'
 import { applyEntry } from '../ledger/apply-entry.js'
+import { clustersOf } from '../ledger/crowd.js'
 import { changesTheta, type Entry, isVerdict, payloadsOf, type Verdict } from '../ledger/entries.js'
 import { type LedgerState, presentMembers } from '../ledger/ledger.js'
 import { compacted, configurationOf, entriesFrom, lastPoint, termAt } from '../ledger/log.js'
@@ -79,6 +80,7 @@ export function commitToReplica(ctx: StepContext, entry: Entry): void {
   changeReplica(ctx, { ledger })
   if (isVerdict(entry)) settleArrival(ctx, entry)
   if (entry.kind === 'admit') dialIfReplica(ctx, admittedPeer(entry))
+  if (entry.kind === 'admit') subscribeToNewClusters(ctx, replica.ledger)
   if (entry.kind === 'limit') reportRule(ctx, ledger)
   if (entry.kind === 'validate') saveIfBest(ctx, entry.version)
   if (entry.kind === 'tune') reportTuned(ctx)
@@ -91,6 +93,13 @@ export function commitToReplica(ctx: StepContext, entry: Entry): void {
     startNextStep(ctx)
   } else if (replica.applied === ledger.version && replica.healing === null)
     saveIfDue(ctx, ledger.version, ledger, false)
+}
+
+/** A replica needs the contributions of every cluster, also of those that were named after the run began. */
+function subscribeToNewClusters(ctx: StepContext, before?: LedgerState): void {
+  const { setup, replica } = ctx.state
+  for (const cluster of clustersOf(setup, replica?.ledger).slice(clustersOf(setup, before).length))
+    emit(ctx, { type: 'subscribe', topic: { kind: 'gradients', cluster } })
 }
 
 /** Every replica tells its own user when the run will end, for example for a progress bar. */
@@ -221,6 +230,7 @@ export function installSnapshot(
       commitToReplica(ctx, entry)
   }
   if (ctx.state.replica !== null) dialKnownReplicas(ctx, ctx.state.replica)
+  subscribeToNewClusters(ctx)
   forgetSettled(ctx)
   reportRule(ctx, ledger)
   reportTuned(ctx)

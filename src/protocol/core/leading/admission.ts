@@ -3,6 +3,7 @@
 import { indexOf, type PeerId } from '../../../base/ids.js'
 import { keysOf } from '../../../base/records.js'
 import { isPrivate, maxHomes } from '../../swarmfile/private.js'
+import { name as nameSchema } from '../../swarmfile/values.js'
 import { noteReturning, turnProblem } from '../apart/merge-turns.js'
 import { withholdsSnapshots } from '../following/agreement.js'
 import { type CatchingUp, chooseCatchUp } from '../following/catching-up.js'
@@ -10,7 +11,7 @@ import { announceFinalModel } from '../following/newest.js'
 import { workerOnEntry } from '../following/worker.js'
 import { homesIn } from '../homes/standing.js'
 import { allVoters } from '../ledger/configuration.js'
-import { maxMembers } from '../ledger/crowd.js'
+import { clustersOf, maxClusters, maxMembers } from '../ledger/crowd.js'
 import type { Assignment, Entry } from '../ledger/entries.js'
 import {
   type LedgerState,
@@ -20,6 +21,7 @@ import {
   presentReplicas,
 } from '../ledger/ledger.js'
 import type { Address, Join, LogPoint } from '../messages.js'
+import type { PeerSetup } from '../state.js'
 import { changeEnding, changeLead, refuse, report, type StepContext, send } from '../step-context.js'
 import { isStillReplica } from '../terms.js'
 import { resendVerdict } from './arrivals.js'
@@ -81,7 +83,7 @@ function admissionProblem(
   from: PeerId,
   { cluster, name, role, through, home }: Join,
 ): string | null {
-  const { clusters, run } = ctx.state.setup
+  const { run } = ctx.state.setup
   const uses = through?.limits?.uses
   const hasUsedIt = (member: Member) =>
     member.id !== from && member.through?.invitation === through?.invitation
@@ -91,8 +93,8 @@ function admissionProblem(
     return 'its ticket only admits peers that train, but this one would only hold the model (--role holder)'
   const revoked = revocationOf(head, from, through)
   if (revoked !== undefined) return `it was revoked: ${revoked}`
-  if (!clusters.includes(cluster))
-    return `this run has no cluster '${cluster}'; choose one of: ${clusters.join(', ')}`
+  const ofCluster = clusterProblem(cluster, head, ctx.state.setup)
+  if (ofCluster !== null) return ofCluster
   if (head.finished === null && (home !== undefined) !== (isPrivate(run) && role !== 'holder'))
     return home === undefined
       ? 'every site of this run trains on its own dataset, and this one has none'
@@ -109,6 +111,18 @@ function admissionProblem(
   const isThere = (peer: PeerId) => peer === ctx.state.setup.self.id || ctx.state.connected.includes(peer)
   if (namesake === undefined || !isThere(namesake.id)) return null
   return `another peer in this run is already named '${name}'; choose a different --name`
+}
+
+/** A new name makes a cluster, except in a hierarchy, which has dealt its shards to the clusters of its genesis. */
+function clusterProblem(cluster: string, head: LedgerState, setup: PeerSetup): string | null {
+  const known = clustersOf(setup, head)
+  if (known.includes(cluster)) return null
+  const choice = `choose one of: ${known.join(', ')}`
+  if (setup.isUpper || setup.run.hierarchy !== undefined || !nameSchema.safeParse(cluster).success)
+    return `this run has no cluster '${cluster}'; ${choice}`
+  return known.length < maxClusters
+    ? null
+    : `a run has at most ${maxClusters} clusters; with --cluster, ${choice}`
 }
 
 /** A voter is always let back in, as the run may need it. */

@@ -1,7 +1,8 @@
 // How workers learn of committed entries: by gossip, with each cluster getting those that concern it. In a crowd, that
 // would be n entries for each of n workers, so each is sent its own.
+
 import type { PeerId } from '../../../base/ids.js'
-import { isCrowd } from '../ledger/crowd.js'
+import { clustersOf, isCrowd } from '../ledger/crowd.js'
 import type { Entry } from '../ledger/entries.js'
 import type { Topic } from '../messages.js'
 import { emit, type StepContext } from '../step-context.js'
@@ -14,7 +15,7 @@ export function publishEntries(ctx: StepContext, entries: readonly Entry[]): voi
   if (lead === null) return
   const isDirect = isCrowd(lead.head, setup)
   if (isDirect) sendToEach(ctx, entries)
-  for (const cluster of setup.clusters) {
+  for (const cluster of clustersOf(setup, lead.head)) {
     const topic: Topic = { kind: 'assignments', cluster }
     const theirs = entries.filter((entry) => {
       const worker = workerOf(entry)

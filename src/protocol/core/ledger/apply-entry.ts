@@ -137,8 +137,9 @@ function admit(state: LedgerState, entry: EntryOf<'admit'>): LedgerState {
   const home = entry.home && admittedHome(entry.home, known?.home)
   const changesReplicas = entry.replica || known?.replica === true
   const replicasAt = changesReplicas ? entry.index : state.replicasAt
+  const clusters = [...new Set(state.clusters).add(entry.cluster)]
   return withMember(
-    { ...withOwnShard(state, entry), replicasAt },
+    { ...withOwnShard(state, entry), replicasAt, clusters },
     {
       id: entry.peer,
       name: entry.name,

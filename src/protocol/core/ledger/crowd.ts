@@ -14,3 +14,12 @@ export const isCrowd = (ledger: LedgerState, { isUpper }: { readonly isUpper?: b
 
 /** Spreads the members of a crowd over this many turns. */
 export const turnOf = (id: PeerId, turns: number): number => id.charCodeAt(id.length - 1) % turns
+
+/** Most clusters that a run can grow to. Each replica subscribes to a topic for each, and a status lists them all. */
+export const maxClusters = 40
+
+/** The clusters of the genesis, and those that members have named since. */
+export const clustersOf = (
+  setup: { readonly clusters: readonly string[] },
+  ledger?: LedgerState,
+): string[] => [...new Set([...setup.clusters, ...(ledger?.clusters ?? [])])]

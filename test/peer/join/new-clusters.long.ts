@@ -1,0 +1,33 @@
+// Real peers in clusters that no swarm file lists.
+import assert from 'node:assert/strict'
+import { existsSync } from 'node:fs'
+import { endless, Nest, ticketOf, tinySwarm } from '../peers.js'
+
+describe('A run whose founder names its own cluster', () => {
+  const nest = new Nest()
+  beforeEach(() => nest.open())
+  afterEach(() => nest.close())
+  const founder = { name: 'anser', founder: true, cluster: 'attic', swarm: tinySwarm(endless) }
+
+  it('admits a new cluster, which its peer keeps when it resumes', async () => {
+    const anser = nest.start(founder)
+    const joiner = { name: 'branta', role: 'worker', ...(await ticketOf(anser)) } as const
+    const branta = nest.start({ ...joiner, cluster: 'east' })
+    await anser.next('applied', ({ worker }) => worker === 'branta')
+    assert.deepEqual(new Set(anser.of('joined').map(({ cluster }) => cluster)), new Set(['attic', 'east']))
+    await branta.stop()
+    assert.equal((await nest.start({ ...joiner, resume: true }).next('run-started')).cluster, 'east')
+  })
+
+  it("puts a peer that names none into the founder's", async () => {
+    const branta = nest.start({ name: 'branta', ...(await ticketOf(nest.start(founder))) })
+    assert.equal((await branta.next('run-started')).cluster, 'attic')
+  })
+
+  it('is not founded a second time by a peer with its ticket', async () => {
+    const folder = nest.folder('second')
+    const second = nest.start({ ...founder, folder, ...(await ticketOf(nest.start(founder))) })
+    await assert.rejects(second.ended, /a ticket joins an existing run, but anser is the first peer/)
+    assert.ok(!existsSync(folder))
+  })
+})

@@ -1,0 +1,48 @@
+// Clusters that members name after the run has begun.
+
+import assert from 'node:assert/strict'
+import { maxClusters } from '../../../src/protocol/core/ledger/crowd.js'
+import { equals, simulate } from './swarms.js'
+
+const swarmOf = (clusters: readonly string[], known = clusters.slice(0, 1)) =>
+  simulate({
+    clusters: known,
+    devices: equals(clusters.length).map((device, i) => ({ ...device, cluster: clusters[i] })),
+    changes: { startPeers: 1, replicas: 3, stop: { minutes: 1 } },
+  })
+
+describe('A cluster with a new name', () => {
+  it('reaches every replica by gossip, whether that learns of it by an entry, a snapshot or its disk', async () => {
+    const swarm = swarmOf(['north', 'south', 'north', 'east'])
+    for (const [i, name] of [...swarm.peers.keys()].entries()) {
+      swarm.start(name)
+      await swarm.run(8_000 * (i + 1))
+    }
+    swarm.crash('peer-0')
+    await swarm.run(36_000)
+    swarm.start('peer-0')
+    await swarm.run(40_000)
+    for (const name of ['peer-0', 'peer-1', 'peer-2'])
+      for (const cluster of ['north', 'south', 'east'])
+        assert.ok(swarm.peer(name).subscribes({ kind: 'gradients', cluster }), `${name}, ${cluster}`)
+    await swarm.run()
+    assert.ok(swarm.of('applied').some(({ worker, term }) => worker === 'peer-3' && term > 1))
+    for (const { name, outcome } of swarm.peers.values()) assert.equal(outcome, 'finished', name)
+  })
+
+  it('gets as many rounds as one that the genesis lists', async () => {
+    const clusters = ['north', 'north', 'north', 'east']
+    const roundsOf = async (known: string[]) => {
+      const swarm = await swarmOf(clusters, known).startAll().run()
+      return swarm.of('applied').filter(({ worker }) => worker === 'peer-3').length
+    }
+    assert.equal(await roundsOf(['north']), await roundsOf(['north', 'east']))
+  })
+
+  it('is refused beyond the limit, with the names that work', async () => {
+    const known = Array.from({ length: maxClusters }, (_, i) => `lab-${i}`)
+    const swarm = await swarmOf(['lab-0', 'east'], known).startAll().run(2_000)
+    assert.equal(swarm.peer('peer-1').outcome, 'turned-away')
+    assert.match(swarm.of('refused')[0].reason, /at most 40 clusters; with --cluster, choose one of: lab-0, /)
+  })
+})
