@@ -1,4 +1,4 @@
-// Lets a peer that knows few others ask them for more.
+// Lets a peer that knows few others ask them for more, and one that has lost its relays dial members that could relay.
 import type { PeerId } from '../../base/ids.js'
 import { presentMembers } from '../../protocol/core/ledger/ledger.js'
 import type { Address } from '../../protocol/core/messages.js'
@@ -6,6 +6,7 @@ import type { PeerState } from '../../protocol/core/state.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
 import { clusterOfPeer } from '../runtime/upper/speakers.js'
 import { missingVoters } from './missing-voters.js'
+import { relayCandidates } from './relay-candidates.js'
 
 const EVERY_MS = 15_000
 /** Without a quorum: a member may have heard that a missing voter has registered with another relay. */
@@ -18,6 +19,7 @@ export class PeerRefresh {
   #sinceMs = 0
   /** Peers are asked in turn. */
   #turn = 0
+  #hadRelay = false
 
   constructor(
     private readonly mesh: Mesh,
@@ -36,7 +38,14 @@ export class PeerRefresh {
 
   #tick(): void {
     this.#sinceMs += EVERY_MS_WITHOUT_VOTERS
-    if (this.states().some((state) => missingVoters(state) !== null)) this.#ask(ENOUGH)
+    const lacksQuorum = this.states().some((state) => missingVoters(state) !== null)
+    const hasRelay = this.mesh.relays().length > 0
+    this.#hadRelay ||= hasRelay
+    // Peers that still have a quorum must dial too, or those who were cut off could not reach them.
+    if (!hasRelay && (lacksQuorum || this.#hadRelay))
+      for (const { peer, addresses } of this.states().flatMap(relayCandidates))
+        this.mesh.call(peer, addresses)
+    if (lacksQuorum) this.#ask(ENOUGH)
     else if (this.#sinceMs >= EVERY_MS) this.#askIfFew()
   }
 

@@ -7,6 +7,7 @@ import { peerPaths } from '../../../src/peer/store/run-paths.js'
 import type { PeerStatus } from '../../../src/protocol/ports/status.js'
 import type { Host } from './bed.js'
 import { flockOn, onBed } from './on-bed.js'
+import { run } from './tools.js'
 
 describe('A run whose founder is behind a symmetric router', () => {
   const bed = onBed()
@@ -51,7 +52,13 @@ describe('A run without a dedicated relay', () => {
   const bed = onBed()
   const flock = flockOn(bed)
 
-  it('connects peers behind routers through its founder, and through another member once that is killed', async () => {
+  it('connects peers behind routers through its founder, and once that is killed through a member they never reached', () =>
+    loseRelay(false))
+
+  it('does so too if they were restarted, and know that member only from their ledgers', () =>
+    loseRelay(true))
+
+  async function loseRelay(restarts: boolean): Promise<void> {
     bed().network('wan', '45.0.0')
     const founder = bed().host('anser', 'wan', 10)
     const worker = bed().host('dendro', 'wan', 11)
@@ -64,35 +71,48 @@ describe('A run without a dedicated relay', () => {
     const file = flock().swarm('relaying', ['anser'], { startPeers: 3, stop: { versions: 4000 } })
     flock().start(founder, 'anser', ['peer', file])
     const ticket = await flock().ticketOf('anser')
-    for (const home of homes) flock().start(home, home.name, ['join', ticket])
-    await connected('branta', 'cygnus', 'relayed')
-    flock().start(worker, 'dendro', ['join', ticket, '--role', 'worker'])
-    await flock().next('joined', ({ name }) => name === 'dendro')
+    const commands = homes.map((home) => flock().start(home, home.name, ['join', ticket]))
+    await relayed('branta', 'cygnus')
     const { voters } = await flock().next(
       'voters',
       ({ voters, next }) => voters.length === 3 && next === null,
     )
     assert.deepEqual([...voters].sort(), ['anser', 'branta', 'cygnus'])
-    // The voters may be complete before it joins, and then nobody has had the time to dial it.
-    for (const name of Object.keys(kinds)) await connected(name, 'dendro', 'direct')
+    const firewall = (rules: string) => run('ip', ['netns', 'exec', worker.space, 'nft', rules])
+    firewall('add table ip wall; add chain ip wall in { type filter hook input priority 0; }')
+    firewall('add rule ip wall in ip saddr { 45.0.0.1, 45.0.0.2 } drop')
+    const next = flock().start(worker, 'dendro', ['join', ticket, '--role', 'worker'])
+    const joined = await flock().next('joined', ({ name }) => name === 'dendro')
+    // Paused, it cannot introduce itself while its admission reaches both ledgers.
+    next.process.kill('SIGSTOP')
+    const later = await flock().next('applied', () => true, flock().records.indexOf(joined))
+    for (const name of Object.keys(kinds))
+      await flock().next('digest', ({ peer, version }) => peer === name && version >= later.version)
     const since = flock().records.length
     await flock().kill('anser')
+    for (const [at, home] of restarts ? homes.entries() : []) {
+      commands[at].process.kill('SIGINT')
+      await commands[at].ended
+      flock().follow(home, home.name, ['join', '--resume', '--out', flock().folder(home.name), '--json'])
+    }
+    firewall('delete table ip wall')
+    next.process.kill('SIGCONT')
     for (const name of Object.keys(kinds))
       await flock().next('applied', ({ peer, worker }) => peer !== 'anser' && worker === name, since)
-    await connected('branta', 'cygnus', 'relayed')
+    await relayed('branta', 'cygnus')
     flock().assertKept()
 
-    async function connected(from: string, to: string, kind: 'direct' | 'relayed'): Promise<void> {
+    async function relayed(from: string, to: string): Promise<void> {
       const { id } = await flock().next('listening', ({ peer }) => peer === to)
       const { status } = peerPaths(flock().folder(from), from)
       for (;;) {
         const text = existsSync(status) ? readFileSync(status, 'utf8') : '{"paths":[]}'
         const { paths } = JSON.parse(text) as Pick<PeerStatus, 'paths'>
-        if (paths.some((path) => path.id === id && path.kind === kind)) return
+        if (paths.some((path) => path.id === id && path.kind === 'relayed')) return
         await new Promise((resolve) => setTimeout(resolve, 200))
       }
     }
-  })
+  }
 })
 
 describe('A run over a link with 150 ms latency in each direction', () => {

@@ -1,10 +1,11 @@
 // Which peers are asked for others, with a mocked clock.
 import assert from 'node:assert/strict'
 import { mock } from 'node:test'
-import type { PeerId } from '../../../src/base/ids.js'
+import { type PeerId, peerId } from '../../../src/base/ids.js'
 import { PeerRefresh } from '../../../src/peer/status/peer-refresh.js'
+import type { EntryBody } from '../../../src/protocol/core/ledger/entries.js'
 import type { Mesh } from '../../../src/protocol/ports/mesh.js'
-import { founder, other, third, voter } from '../../protocol/core/driven.js'
+import { admission, founder, ledgerOf, other, third, voter } from '../../protocol/core/driven.js'
 
 describe('A peer looking for others', () => {
   before(() => mock.timers.enable({ apis: ['setInterval'] }))
@@ -14,7 +15,8 @@ describe('A peer looking for others', () => {
   function askedBy(driven: ReturnType<typeof voter>, peers: readonly PeerId[]) {
     const asked: { second: number; peer: PeerId }[] = []
     let second = 0
-    const mesh: Pick<Mesh, 'peers' | 'tellPeers' | 'askForPeers'> = {
+    const mesh: Pick<Mesh, 'peers' | 'tellPeers' | 'askForPeers' | 'relays'> = {
+      relays: () => [],
       peers: () => peers,
       tellPeers: () => {},
       askForPeers: async (peer) => {
@@ -51,5 +53,65 @@ describe('A peer looking for others', () => {
         { second, peer: here[(2 * (second / 3)) % 2] },
       ]),
     )
+  })
+
+  const [open, campus] = ['/ip4/45.0.0.1/tcp/1', '/ip4/10.0.0.1/tcp/1']
+  const worker = (name: string, ...addresses: string[]) => ({
+    ...admission(peerId(`id-${name}`), false),
+    addresses,
+  })
+
+  /**
+   * Whom a voter dials that has these entries in its log, uncommitted.
+   *
+   * @param relays those that it has at each check
+   */
+  function dialedBy(
+    entries: readonly EntryBody[],
+    relays: readonly string[][],
+    hasQuorum: boolean,
+  ): string[] {
+    const voters = [founder, other, third]
+    const log = entries.map((entry, at) => ({ ...entry, term: 1, index: ledgerOf(voters).index + 1 + at }))
+    const driven = voter(other, voters, { log })
+    if (!hasQuorum) for (const peer of [founder, third]) driven.event({ type: 'disconnected', peer })
+    const dialed: string[] = []
+    let check = 0
+    const mesh: Pick<Mesh, 'peers' | 'tellPeers' | 'relays' | 'call'> = {
+      peers: () => [],
+      tellPeers: () => {},
+      relays: () => relays[check],
+      call: (peer) => void dialed.push(peer.slice(3)),
+    }
+    const refresh = new PeerRefresh(mesh as Mesh, () => [driven.state])
+    for (; check < relays.length; check++) mock.timers.tick(3_000)
+    refresh.close()
+    return dialed
+  }
+
+  it('dials a worker that could relay if it has lost its relay, or has neither relay nor quorum', () => {
+    const log = [worker('open', open)]
+    assert.deepEqual(dialedBy(log, [['relay'], []], true), ['open'])
+    assert.deepEqual(dialedBy(log, [[]], false), ['open'])
+    assert.deepEqual(dialedBy(log, [[]], true), [])
+    assert.deepEqual(dialedBy(log, [['relay']], false), [])
+  })
+
+  it('prefers present and public workers, skips those that left or cannot be dialed, and dials eight at most', () => {
+    const evicted = (name: string, left: boolean): EntryBody[] => [
+      worker(name, open),
+      { kind: 'evict', peer: peerId(`id-${name}`), left, reason: 'because' },
+    ]
+    const log = [
+      ...evicted('silent', false),
+      ...evicted('gone', true),
+      worker('local', '/ip4/127.0.0.1/tcp/1'),
+      worker('relayed', campus, `${open}/p2p-circuit`),
+      worker('campus', campus),
+      worker('open', open),
+    ]
+    assert.deepEqual(dialedBy(log, [[]], false), ['open', 'campus', 'silent'])
+    const crowd = Array.from({ length: 20 }, (_, at) => worker(`w${at}`, open))
+    assert.equal(dialedBy(crowd, [[]], false).length, 8)
   })
 })
