@@ -171,6 +171,7 @@ function failoverTable({ machine, rows, summary }: FailoverResult, width: number
     `next version   ${seconds(medianMs)}, ${seconds(worstMs)}; extra delay ${seconds(medianBeyondMs)}, ${seconds(worstBeyondMs)} (versions are usually ${seconds(usualGapMs)} apart)`,
     `rounds         ${seconds(usualRoundMs)}; the other peers trained ${percent(trainingLost)} less than usual until the next version`,
     `lost           ${lost} contributions; ${unequal} versions with digests that do not match`,
+    ...summary.losses.map((what) => `               ${clean(what)}`),
     ...brokenPromises.map((what) => `BROKEN         ${clean(what)}`),
   ]
 }

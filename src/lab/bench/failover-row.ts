@@ -4,6 +4,7 @@ import { mean, median } from '../../base/statistics.js'
 import { type RecordOf, type RunRecord, recordsOf, timeOf } from '../../protocol/records.js'
 import { judge } from '../faults/verdict.js'
 import type { LeaderKill } from './failover-kills.js'
+import { type Loss, lossesIn } from './failover-losses.js'
 import { resultSchema } from './result.js'
 
 const ms = z.number().nonnegative()
@@ -42,6 +43,7 @@ export const failoverSummarySchema = z.strictObject({
   medianBeyondMs: ms.describe('Median of beyondMs, which is nextVersionMs minus usualGapMs, at least 0.'),
   worstBeyondMs: ms,
   lost: wholeNumber,
+  losses: z.array(z.string()).default([]).describe('Each lost contribution, with its worker and the reason.'),
   unequal: wholeNumber,
   trainingLost: z.number().describe('Mean of the rows.'),
   brokenPromises: z.array(z.string()),
@@ -57,8 +59,7 @@ interface History {
   readonly records: readonly RunRecord[]
   readonly applied: readonly (RecordOf<'applied'> & { readonly ms: number })[]
   readonly steps: readonly (RecordOf<'step-loss'> & { readonly endMs: number })[]
-  /** Times of contributions that were lost. */
-  readonly lostMs: readonly number[]
+  readonly losses: readonly Loss[]
   readonly unequalMs: readonly number[]
   readonly workers: readonly string[]
 }
@@ -91,7 +92,8 @@ export function failoverSummary(
     usualRoundMs: median(roundsMs(records)),
     medianBeyondMs: median(of(({ beyondMs }) => beyondMs)),
     worstBeyondMs: worst(of(({ beyondMs }) => beyondMs)),
-    lost: history.lostMs.length,
+    lost: history.losses.length,
+    losses: history.losses.map(({ what }) => what),
     unequal: history.unequalMs.length,
     trainingLost: mean(of(({ trainingLost }) => trainingLost)),
     brokenPromises: broken.flatMap((checked) => checked.broken),
@@ -123,7 +125,7 @@ function rowOf(
     electedMs: timeOf(elected) - atMs,
     nextVersionMs,
     beyondMs: Math.max(0, nextVersionMs - usualGapMs(history, kill)),
-    contributionsLost: nearest(history.lostMs),
+    contributionsLost: nearest(history.losses.map((loss) => loss.atMs)),
     unequalDigests: nearest(history.unequalMs),
     trainingLost: idle(atMs, next.ms) - idle(calmSinceMs, atMs),
   }
@@ -137,7 +139,7 @@ function historyOf(records: readonly RunRecord[]): History {
     records,
     applied,
     steps,
-    lostMs: lostContributions(records),
+    losses: lossesIn(records),
     unequalMs: unequalVersions(records),
     workers: [...new Set(recordsOf(records, 'step-loss').map(({ peer }) => peer))],
   }
@@ -170,20 +172,6 @@ function trainedShare({ steps }: History, worker: string, fromMs: number, toMs: 
     trainedMs += Math.max(0, Math.min(endMs, toMs) - Math.max(endMs - tookMs, fromMs))
   }
   return Math.min(1, trainedMs / (toMs - fromMs))
-}
-
-/**
- * Times of contributions that were refused, expired or forgotten. A worker's newest one may still be pending.
- */
-function lostContributions(records: readonly RunRecord[]): number[] {
-  const applied = new Set(recordsOf(records, 'applied').map(({ assignment }) => assignment))
-  const newest = new Map(recordsOf(records, 'contributed').map(({ peer, assignment }) => [peer, assignment]))
-  const expired = new Set(recordsOf(records, 'expired').map(({ assignment }) => assignment))
-  return recordsOf(records, 'contributed').flatMap((record) => {
-    const { peer, assignment } = record
-    const isOpen = newest.get(peer) === assignment && !expired.has(assignment)
-    return applied.has(assignment) || isOpen ? [] : [timeOf(record)]
-  })
 }
 
 function unequalVersions(records: readonly RunRecord[]): number[] {

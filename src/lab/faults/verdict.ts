@@ -169,7 +169,8 @@ function lostReports(records: readonly RunRecord[], upper: readonly RunRecord[])
   return lost.length <= unreportedVersions(upper) ? [] : lost
 }
 
-function settledBy(record: RunRecord): string | null {
+/** The assignment on which a record reports the verdict, if it does. */
+export function settledBy(record: RunRecord): string | null {
   if (record.type === 'applied' || record.type === 'expired') return record.assignment
   if (record.type !== 'refused' || record.what !== 'contribution') return null
   return /^(a\d+): /.exec(record.reason)?.[1] ?? null

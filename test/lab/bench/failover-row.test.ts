@@ -119,6 +119,29 @@ describe('A row of bench failover', () => {
     assert.equal(failoverRows([...without, applied(72_000, 13, 'c')], [kill, later])[0].contributionsLost, 1)
   })
 
+  const lossesWith = (...more: EventRecord[]) => failoverSummary([...records, ...more], [], []).losses
+
+  it("counts a refused contribution, even if it is its worker's newest", () => {
+    const refusal = at(13_100, 'b', {
+      type: 'refused',
+      what: 'contribution',
+      from: 'c',
+      reason: 'a11: too large',
+    })
+    assert.deepEqual(lossesWith(contributed(13_000, 11, 'c'), refusal), ['a11 of c was refused: too large'])
+  })
+
+  it('credits a version that no leader logged to only one contribution, which was pending then', () => {
+    const made = [
+      contributed(13_000, 11, 'b'),
+      contributed(13_100, 12, 'c'),
+      contributed(15_000, 13, 'b'),
+      contributed(15_100, 14, 'c'),
+    ]
+    assert.deepEqual(lossesWith(...made, digest(13_200, 11, 'one')), ['a12 of c has no verdict in the log'])
+    for (const ms of [12_900, 15_200]) assert.equal(lossesWith(...made, digest(ms, 11, 'one')).length, 2)
+  })
+
   it('is omitted if the run stopped before the recovery', () => {
     assert.deepEqual(failoverRows(records.slice(0, -1), [kill]), [])
   })
