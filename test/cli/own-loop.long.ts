@@ -28,7 +28,10 @@ describe("A run of users' own loops", () => {
       /trains with your program \(abacus\); its output is in one.peers.wren.trainer.output\.log/,
     )
     assert.match(stdout, /recipe: your program's optimizer, rounds of/)
-    assert.match(stdout, /With your own loop, training without a leader and keeping the best version are off/)
+    assert.match(
+      stdout,
+      /With your own loop, training without a leader, keeping the best version and probing for faulty workers are off/,
+    )
     assert.match(stdout, /validation at version 0: 0\.250/)
     assert.match(stdout, /finished: 40 local steps taken/)
     assert.doesNotMatch(stdout, /tokens|next:/)

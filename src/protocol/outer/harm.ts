@@ -29,13 +29,13 @@ export interface Agreement {
 export const comparisonsKept = 8
 /** Below this share a worker is suspected, and below the second strongly. */
 export const suspectShare = 0.5
-export const glaringShare = 0.2
+const glaringShare = 0.2
 /** The usual cosine has to be this many standard deviations above chance. */
 const significance = 2
 /** Fewer would agree by chance as often as by training. */
 const minParameters = 256
 
-/** Fragments and plain gradients are no steps that a probe could take, and clusters have judged their workers. */
+/** The table of features says where contributions cannot be compared, and clusters have judged their workers. */
 export const isWatched = (run: RunConfig, parameters: number, isUpper = false): boolean =>
   !isUpper && allows(run, 'probes') && parameters >= minParameters
 
@@ -57,6 +57,21 @@ export function agreementOf(
   if (usual < significance * chanceCosine(parameters) || expected <= 0) return null
   return { usual, share: median(own.map(perStep)) / expected }
 }
+
+const clearCosine = 0.2
+const earlyRounds = 10
+
+/**
+ * Whether a worker is faulty by its cosines alone, for a leader that cannot probe. That shows only early in a run: near
+ * convergence the updates cancel out, so an honest worker with shorter rounds may oppose all the others.
+ *
+ * @param rounds the run's versions per worker
+ */
+export const isOpposed = (own: readonly Comparison[], { usual }: Agreement, rounds: number): boolean =>
+  rounds <= earlyRounds &&
+  own.length >= comparisonsKept &&
+  usual > clearCosine &&
+  own.every(({ cosine }) => cosine < -clearCosine)
 
 /** Workers with the same data would send the same, but then all of them would agree. */
 export const isCopy = (cosine: number, { usual }: Agreement): boolean => cosine > 0.9999 && usual < 0.9

@@ -35,10 +35,8 @@ const unknownLayers = each(['adapters', 'muon'], 'skein knows the layers only of
 const partialStart = each(['downlink', 'compensation'], "rounds do not start from the run's newest model")
 const feedback = 'a worker needs its whole residual to continue from its own parameters'
 const tabs = 'a browser cannot run PyTorch'
-const noCommonValidation = {
-  probes: 'faulty workers are only reported, as there is no common validation set to test them on',
-  apart: 'models trained without a leader are merged by a plain average',
-}
+const plainAverage = 'models trained without a leader are merged by a plain average'
+const onlyReported = 'a faulty worker is only reported, and only if it opposes the others early in the run'
 const otherLimit = 'replace it with another limit, as in --set run.stop=null --set run.stop.minutes=60'
 
 export const features = table({
@@ -80,7 +78,8 @@ export const features = table({
       dataLimit: 'it would cut every dataset to the same size',
       tabs: 'each site trains on its own dataset, and a tab has none',
     },
-    reduces: noCommonValidation,
+    disables: { probes: 'a site with different data cannot be told from a faulty one' },
+    reduces: { apart: plainAverage },
   },
   loop: {
     name: 'your own loop',
@@ -99,8 +98,8 @@ export const features = table({
     disables: {
       ...each(['split', 'overlap'], 'your program forms its own batches, and overlaps transfers itself'),
       best: "your program validates its own parameters, not the run's versions",
+      probes: 'a program that reads different data cannot be told from a faulty one',
     },
-    reduces: { probes: noCommonValidation.probes },
   },
   transformers: {
     name: 'a transformers model',
@@ -130,7 +129,7 @@ export const features = table({
   holders: {
     name: 'holders',
     remedy: 'leave out --role, so that this peer trains as well',
-    reduces: { probes: 'faulty workers are only reported while a holder leads, as it has no engine' },
+    reduces: { probes: `a holder that leads has no engine, so ${onlyReported}` },
   },
   apart: {
     name: 'training without a leader',
@@ -197,7 +196,7 @@ export const features = table({
     when: [0],
     refuses: each(['targetLoss', 'validator', 'judgedMerge'], 'there is no validation loss'),
     disables: { best: 'there is no validation loss, so there is no early stopping either' },
-    reduces: noCommonValidation,
+    reduces: { probes: onlyReported, apart: plainAverage },
   },
   classifier: {
     key: 'model.kind',

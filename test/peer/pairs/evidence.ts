@@ -58,8 +58,7 @@ const signs: Partial<Record<FeatureId, (run: Evidence) => boolean>> = {
     const isReported = run.reports.some(
       (one) => one.type === 'warning' && / of faulty point/.test(one.message),
     )
-    if (run.isOff('probes')) return isRefused || isReported
-    return run.has('private', 'loop') ? isReported && !isRefused : isRefused
+    return isRefused || (run.isOff('probes') && isReported)
   },
   best: (run) => run.entries('validate').some(({ candidate }) => candidate !== undefined),
   // Real speeds vary, and a tab that happens to be the fastest keeps a whole batch.

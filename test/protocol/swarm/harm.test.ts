@@ -1,16 +1,15 @@
 // A worker whose contributions have the usual size, but harm the run.
 
 import assert from 'node:assert/strict'
-import { runId } from '../../../src/base/ids.js'
+import { peerId, runId } from '../../../src/base/ids.js'
 import { overviewOf } from '../../../src/cli/output/overview.js'
 import { statusLines } from '../../../src/cli/output/status-lines.js'
 import type { TraceLine } from '../../../src/lab/simulator/options.js'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
-import { toyHome } from '../../../src/lab/simulator/toy-trainer.js'
 import { statusOf } from '../../../src/peer/status/status.js'
-import { isWorthWaiting } from '../../../src/protocol/outer/harm.js'
+import { isOpposed, isWorthWaiting } from '../../../src/protocol/outer/harm.js'
 import { gotWrong, type Nonsense, nonsense } from './nonsense.js'
-import { equals, record, runConfig, simulate, toyOf } from './swarms.js'
+import { equals, record, simulate, toyOf } from './swarms.js'
 
 const dimensions = 512
 /** At this rate the toy is far from its optimum until the end, so honest workers agree. */
@@ -117,32 +116,41 @@ describe('A worker that harms the run', () => {
     assert.deepEqual(revoked(swarm), [])
   })
 
-  it('is only warned of if nothing is held out', async () => {
-    const all = { changes: { ...changes, data: { heldOut: 0 } } }
-    const swarm = await withCulprit(nonsense['its negative'], 'peer-4', all).run()
-    assert.match(swarm.of('warning')[0].message, /of peer-4 point against.*no shared validation set/)
-    assert.deepEqual([refused(swarm), swarm.of('validated')], [[], []])
+  const holder = { ...options.devices[0], name: 'holder', role: 'holder' } as const
+  const withoutProbes = {
+    'nothing is held out': { changes: { ...changes, data: { heldOut: 0 } } },
+    'a holder leads': { devices: [holder, ...options.devices] },
+  }
+  for (const [when, more] of Object.entries(withoutProbes))
+    it(`is only warned of, once, if ${when}`, async () => {
+      const swarm = await withCulprit(nonsense['its negative'], 'peer-4', more).run()
+      const [warning, ...others] = swarm.of('warning')
+      assert.match(warning.message, /of peer-4 point against.*skein revoke RUN-FOLDER peer-4$/)
+      assert.deepEqual([others, refused(swarm)], [[], []])
+      assert.equal(swarm.of('validated').length > 0, 'devices' in more)
+    })
+})
+
+describe('A worker that cannot be probed', () => {
+  const isReported = (cosines: readonly number[], usual: number, rounds = 10) =>
+    isOpposed(
+      cosines.map((cosine) => ({ other: peerId('other'), cosine, steps: 1 })),
+      { usual, share: -1 },
+      rounds,
+    )
+  const seven: number[] = Array(7).fill(-0.5)
+
+  it('is reported only after eight clearly negative cosines in a row', () => {
+    const histories = [[...seven, -0.5], [...seven, -0.1], seven]
+    assert.deepEqual(
+      histories.map((cosines) => isReported(cosines, 0.5)),
+      [true, false, false],
+    )
   })
 
-  it('is only warned of, once, if the texts are private', async () => {
-    const data = { at: 'home', shards: 1 }
-    const run = runConfig({ ...changes, data, recipe: 'auto', given: ['inner.learningRate', 'localSteps'] })
-    const toy = toyOf(simulate(options))
-    const devices = options.devices.map((device, at) => ({
-      ...device,
-      home: {
-        text: toyHome(run, at, 60).text,
-        task: gotWrong(toy, () => at === 4, nonsense['its negative']),
-      },
-    }))
-    const swarm = await simulate({ run, devices, dimensions }).startAll().run()
-    const warnings = swarm.of('warning').filter(({ message }) => message.startsWith('The contributions of'))
-    assert.equal(warnings.length, 1)
-    assert.match(
-      warnings[0].message,
-      /of peer-4 point against those of the others.*Its dataset may just be very different/,
-    )
-    assert.deepEqual(refused(swarm), [])
+  it('is not reported if the others hardly agree, or later in the run', () => {
+    assert.equal(isReported([...seven, -0.5], 0.5, 11), false)
+    assert.equal(isReported([...seven, -0.5], 0.1), false)
   })
 })
 

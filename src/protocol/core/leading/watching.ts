@@ -10,15 +10,14 @@ import {
   comparisonsKept,
   failsProbe,
   type Gains,
-  glaringShare,
   isCopy,
+  isOpposed,
   isWorthProbe,
   isWorthWaiting,
   probeBatches,
   probeShare,
   suspectShare,
 } from '../../outer/harm.js'
-import { isPrivate } from '../../swarmfile/private.js'
 import { cosine } from '../../vectors/sketch.js'
 import type { NewEvent } from '../events.js'
 import type { Finding, LeaderState, Sketched, Watch } from '../leader-state.js'
@@ -56,7 +55,7 @@ export function findingOn(ctx: StepContext, { from, manifest, sketch }: Arrival)
   const agreement = agreementOf(own, othersThan(lead.watch, from), setup.parameters)
   const original = agreement && recent.find((one) => isCopy(cosines.get(one) ?? 0, agreement))
   const finding = !canProbe(setup)
-    ? warnOnly(ctx, from, own.length < comparisonsKept ? null : agreement)
+    ? warnOnly(ctx, from, own, agreement)
     : original && repeating.includes(from)
       ? copyOf(ctx, original)
       : examine(ctx, from, manifest, agreement, concurrent)
@@ -78,14 +77,19 @@ const canProbe = ({ run, self }: PeerSetup): boolean =>
   validationSetOf(self, run) === 'common' && self.role !== 'holder'
 
 /** Once for each worker. */
-function warnOnly(ctx: StepContext, worker: PeerId, agreement: Agreement | null): Finding {
-  const warned = ctx.state.lead?.watch.warned ?? []
-  if (agreement === null || agreement.share >= glaringShare || warned.includes(worker)) return 'sound'
+function warnOnly(
+  ctx: StepContext,
+  worker: PeerId,
+  own: readonly Comparison[],
+  agreement: Agreement | null,
+): Finding {
+  const { lead } = ctx.state
+  if (lead === null || agreement === null) return 'sound'
+  const { warned, comparisons } = lead.watch
+  if (warned.includes(worker) || !isOpposed(own, agreement, lead.head.version / comparisons.size))
+    return 'sound'
   const name = nameOf(ctx, worker)
-  const cause = isPrivate(ctx.state.setup.run)
-    ? 'Its dataset may just be very different'
-    : 'Its data may differ'
-  const message = `The contributions of ${name} point ${agreement.share < -glaringShare ? 'against' : 'elsewhere than'} those of the others, who agree among themselves. ${cause}, or its machine may be faulty. This leader has no shared validation set to test them on, so they still count. To remove it: skein revoke RUN-FOLDER ${name}`
+  const message = `The contributions of ${name} point against those of the others, who agree among themselves and train on the same dataset. Its machine may be faulty. This leader cannot test them on a validation set, so they still count. To remove it: skein revoke RUN-FOLDER ${name}`
   warn(ctx, message)
   changeWatch(ctx, { warned: [...warned, worker] })
   return 'sound'

@@ -1,0 +1,54 @@
+// Healthy runs with real gradients, in which updates disagree and the leader has no validation set to probe them on.
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { hash32 } from '../../../src/base/random.js'
+import { recordsOf } from '../../../src/protocol/records.js'
+import { Workplace } from '../../cli/processes.js'
+import { Trials } from '../../lab/experiments/trials.js'
+import { withOwnCache } from '../../support/own-cache.js'
+
+const file = `name: healthy
+run:
+  model: { kind: llama, preset: nano, width: 16, heads: 2, context: 32, layers: 1 }
+  data: { tokenizer: byte }
+  inner: { batch: 4 }
+  stop: { steps: 1500 }
+clusters: [{ name: one }]`
+
+describe('Nobody is reported as faulty', () => {
+  const place = new Workplace()
+  withOwnCache()
+  after(() => place.leave())
+
+  function dataset(name: string, words: readonly string[], length: number): string {
+    const path = join(place.folder, `${name}.txt`)
+    writeFileSync(path, Array.from({ length }, (_, at) => words[hash32(1, at) % words.length]).join(' '))
+    return path
+  }
+  const birds = () => dataset('birds', ['goose', 'heron', 'wren', 'crane', 'swift', 'rook'], 4_000)
+
+  async function assertNoAlarm(...set: string[]): Promise<void> {
+    const records = await new Trials().records(file, set)
+    assert.ok(recordsOf(records, 'applied').length > 50)
+    const alarms = recordsOf(records, 'warning').filter(({ message }) => message.includes('skein revoke'))
+    assert.deepEqual([...alarms, ...recordsOf(records, 'refused')], [])
+  }
+
+  it('if two sites have the same dataset, and a third has a very different one', () => {
+    const corpora = [birds(), birds(), dataset('years', ['1066', '1492', '1789', '2035'], 3_000)]
+    const peers = corpora.map((corpus, at) => ({ name: `site-${at}`, cluster: 'one', corpus }))
+    return assertNoAlarm(
+      'run.recipe=auto',
+      'run.data.at=home',
+      'run.startPeers=3',
+      `peers=${JSON.stringify(peers)}`,
+    )
+  })
+
+  it('if unequal workers converge on one dataset without a validation set', () =>
+    assertNoAlarm(
+      ...[`run.data.corpus=${birds()}`, 'run.data.heldOut=0', 'run.recipe=auto', 'run.startPeers=3'],
+      'devices={ count: 3, secondsPerStep: [1, 2, 6] }',
+    ))
+})
