@@ -21,9 +21,10 @@ export class WorkInvariants {
   /** @param unit the least part of a batch that can be assigned */
   constructor(private readonly unit: number) {}
 
-  /** A peer has been admitted with a text of its own. */
-  owns(peer: PeerId, leastSteps: number): void {
-    this.#owners.set(peer, leastSteps)
+  /** @param leastSteps set if the peer has a dataset of its own */
+  admitted(peer: PeerId, leastSteps: number | undefined): void {
+    if (leastSteps !== undefined) this.#owners.set(peer, leastSteps)
+    else if (this.#owners.has(peer)) violated(`${peer} was admitted again without its dataset`)
   }
 
   #shardOf({ worker, shard }: Assignment): number | PeerId {
