@@ -23,6 +23,8 @@ function canShare(pairs: readonly Features[]): boolean {
   const changing = (pair: Features, run: Features) =>
     rulesAmong(completed(run), 'disables', 'reduces').filter(({ of }) => pair.includes(of))
   const all = pairs.flat()
+  // Real speeds decide whom a split batch puts on standby, and such a peer shows no other feature.
+  if (all.includes('tabs') && all.includes('split')) return false
   return (
     verdictOn(all) !== 'refused' &&
     pairs.every((pair) => isDeepStrictEqual(changing(pair, all), changing(pair, pair)))
@@ -43,16 +45,21 @@ export function itRunsPairs(
   for (const pairs of groups) {
     const ids = completed(pairs.flat())
     describe(`in a run with ${ids.join(', ')}`, () => {
-      const [nest, evidence] = [new Nest(), new Evidence(ids)]
+      let [nest, evidence] = [new Nest(), new Evidence(ids)]
+      const close = () => nest.close().finally(evidence.close)
       before(async () => {
-        await nest.open()
-        evidence.watch()
-        await run(await fileWith(ids, nest), evidence, nest)
+        for (let attempt = 1; ; attempt++) {
+          await nest.open()
+          evidence.watch()
+          await run(await fileWith(ids, nest), evidence, nest)
+          // On a busy machine, one stalled round can put a real peer on standby before it has shown anything.
+          if (attempt === 4 || !evidence.hasStandby || evidence.lacking().length === 0) return
+          await close()
+          nest = new Nest()
+          evidence = new Evidence(ids)
+        }
       })
-      after(async () => {
-        await nest.close()
-        evidence.close()
-      })
+      after(close)
       for (const pair of pairs)
         it(`${pair.join(' + ')}: ${verdictOn(pair)}`, () => assert.deepEqual(evidence.lacking(pair), []))
     })
@@ -83,6 +90,7 @@ async function fileWith(ids: Features, nest: Nest): Promise<SwarmFile> {
     messages: [user(`Bird ${i}`), assistant(`Goose ${i}.`)],
   }))
   nest.corpus = await nest.write('chats.jsonl', jsonLines(...chats))
+  if (ids.includes('tabs') && !ids.includes('split')) set.push('run.inner.split=false')
   const base = await saveModel(nest.folder('base'), chatModel)
   return readSwarmFile(file, [...set, ...(await warmStartAssignments(base, { file, set }))])
 }

@@ -37,12 +37,7 @@ describe('Pairs with a browser tab', () => {
     await page.exposeFunction('onRecord', (record: EventRecord) => records.push(record))
     await page.addInitScript(forwardRecords)
     // A tab that is far slower than the others would get no share of a split batch.
-    const optionsOf = () => ({
-      engine: 'onnx-cpu',
-      link: true,
-      listen,
-      slowdown: evidence.has('split') ? 24 : 8,
-    })
+    const optionsOf = () => ({ engine: 'onnx-cpu', link: true, listen, slowdown: 8 })
     await runReal(file, evidence, nest, optionsOf, async (founder) => {
       const { link = '' } = await founder.next('listening')
       await page.goto(server.linksFor(link)[0])
