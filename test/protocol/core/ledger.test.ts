@@ -243,6 +243,11 @@ describe('The ledger in a snapshot', () => {
     assert.deepEqual(shards, [{ size: 10, reserved: 0, returned: [] }])
   })
 
+  it('has the same shards as in memory after a site has returned as a holder', () => {
+    const held = add(state, { ...admission, role: 'holder', home: undefined })
+    assert.deepEqual(ledgerFromJson(ledgerToJson(held)).shards, held.shards)
+  })
+
   it('is read back with its shards, members and open rounds', () => {
     const plain = (ledger: LedgerState) => JSON.parse(JSON.stringify(ledger))
     assert.deepEqual(plain(ledgerFromJson(ledgerToJson(state))), plain(state))

@@ -165,7 +165,7 @@ function admit(state: LedgerState, entry: EntryOf<'admit'>): LedgerState {
 
 /** A site's positions go on even if its dataset has changed, as a round may still be open. */
 function withOwnShard(state: LedgerState, { peer: owner, home }: EntryOf<'admit'>): LedgerState {
-  if (home === undefined) return state
+  if (home === undefined) return { ...state, shards: state.shards.filter((shard) => shard.owner !== owner) }
   const known = state.shards.find((shard) => shard.owner === owner)
   const shard = { owner, reserved: 0, returned: [], ...known, size: home.tokens }
   return known ? withShard(state, known, shard) : { ...state, shards: [...state.shards, shard] }
