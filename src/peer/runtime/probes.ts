@@ -1,4 +1,4 @@
-// Measures on validation set what a short step along a contribution does for the model.
+// Measures on the validation set what a short step along a contribution does for the model.
 import type { Version } from '../../base/ids.js'
 import { keep, sliceOf, type Vector, whileKept, wholeOf } from '../../base/vectors.js'
 import type { EffectOf } from '../../protocol/core/events.js'

@@ -1,12 +1,11 @@
 // Chooses the members at which peers that have lost their relays meet again.
 
-import type { PeerId } from '../../base/ids.js'
 import { reachabilityOf } from '../../network/reach/paths.js'
-import { admittedPeer } from '../../protocol/core/following/dialing.js'
-import type { Member } from '../../protocol/core/ledger/ledger.js'
+import { applyEntry } from '../../protocol/core/ledger/apply-entry.js'
+import { memberList } from '../../protocol/core/ledger/ledger.js'
 import { entriesFrom } from '../../protocol/core/ledger/log.js'
 import type { Address } from '../../protocol/core/messages.js'
-import type { PeerState, Replica } from '../../protocol/core/state.js'
+import type { PeerState } from '../../protocol/core/state.js'
 import { clusterOfPeer } from '../runtime/upper/speakers.js'
 
 /** Enough that some may be gone or behind a firewall, without dialing a whole crowd. */
@@ -18,7 +17,9 @@ const MAX_CANDIDATES = 8
  */
 export function relayCandidates({ replica }: PeerState): readonly Address[] {
   if (replica === null) return []
-  const workers = membersOf(replica).filter(
+  // The log counts too: the leader may have died before it announced a commit, and a restart begins at the snapshot.
+  const { members } = entriesFrom(replica, replica.ledger.index + 1).reduce(applyEntry, replica.ledger)
+  const workers = memberList(members).filter(
     (one) => !one.replica && !one.left && clusterOfPeer(one.id) === null,
   )
   return ['public', 'lan']
@@ -26,19 +27,4 @@ export function relayCandidates({ replica }: PeerState): readonly Address[] {
     .sort((a, b) => Number(b.present) - Number(a.present))
     .slice(0, MAX_CANDIDATES)
     .map(({ id, addresses }) => ({ peer: id, addresses }))
-}
-
-type Known = Pick<Member, 'id' | 'addresses' | 'replica' | 'present' | 'left'>
-
-/** Reads the log too: the leader may have died before it announced a commit, and a restart begins at the snapshot. */
-function membersOf(replica: Replica): Known[] {
-  const members = new Map<PeerId, Known>(replica.ledger.members)
-  for (const entry of entriesFrom(replica, replica.ledger.index + 1)) {
-    if (entry.kind === 'admit')
-      members.set(entry.peer, { ...admittedPeer(entry), present: true, left: false })
-    if (entry.kind !== 'evict') continue
-    const member = members.get(entry.peer)
-    if (member !== undefined) members.set(entry.peer, { ...member, present: false, left: entry.left })
-  }
-  return [...members.values()]
 }

@@ -119,7 +119,7 @@ export class WorkInvariants {
   }
 }
 
-export class MergeInvariants {
+class MergeInvariants {
   #latest: Version = 0
   /** The steps that each merge has added to the run. */
   readonly #counted: number[] = []

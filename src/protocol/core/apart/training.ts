@@ -126,7 +126,7 @@ function reachedBy({ run }: PeerSetup, { since, ran, steps, rounds, others = [] 
   return { version: since + rounds + Math.floor(more / run.localSteps), steps: ran + steps + more }
 }
 
-/** Passes that a site takes without a leader. More would outweigh the sites that are not in its branch. */
+/** Epochs that a site takes without a leader. More would outweigh the sites that are not in its branch. */
 const passesOfHome = 2
 
 /** The run's stop rule also applies to a branch. */
