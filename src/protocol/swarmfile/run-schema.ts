@@ -45,6 +45,12 @@ export const outerSchema = z.strictObject({
     .describe(
       'How a contribution is weighted if it is s versions old: `poly` multiplies it by (1 + s)^-0.5, `polythres` also drops it if s is above 10.',
     ),
+  aggregate: z
+    .boolean()
+    .optional()
+    .describe(
+      'Whether each cluster acts as one worker: its machines average their pseudo-gradients, and only the average leaves the cluster. It has no effect while all peers are in one cluster.',
+    ),
   compensation: z
     .number()
     .nonnegative()
