@@ -23,3 +23,6 @@ export const clustersOf = (
   setup: { readonly clusters: readonly string[] },
   ledger?: LedgerState,
 ): string[] => [...new Set([...setup.clusters, ...(ledger?.clusters ?? [])])]
+
+/** Where peers go that would need a new cluster when there are too many. They may be far apart, so they form no team. */
+export const ungrouped = 'ungrouped'
