@@ -1,5 +1,7 @@
 // A bare libp2p node, for sending data that no mesh would send.
+
 import { muxer } from '../../src/network/flow/muxer.js'
+import { connectionSettings } from '../../src/network/node.js'
 import '../../src/network/polyfill.js'
 import { type GossipSub, gossipsub } from '@chainsafe/libp2p-gossipsub'
 import { identify } from '@libp2p/identify'
@@ -40,6 +42,7 @@ export async function startRaw(userAgent?: string): Promise<Raw> {
     transports: [tcp()],
     connectionEncrypters: [noise()],
     streamMuxers: [muxer()],
+    ...connectionSettings,
     services: { identify: identify(), gossip: gossipsub({ allowPublishToZeroTopicPeers: true }) },
   })
   nodes.add(node)

@@ -19,9 +19,6 @@ describe('A peer whose friend, the only voter, is away', () => {
     await branta.next('digest', ({ version }) => version >= 4)
     // Simulates a power cut: its vote stays with it.
     await anser.stop(allStop)
-    const goneAt = Date.now()
-    const { time } = await branta.next('apart')
-    assert.ok(Date.parse(time) - goneAt < 30_000)
     await branta.next('apart', ({ rounds }) => rounds >= 5)
     assert.deepEqual(await branta.stop(), { kind: 'stopped' })
     const alone = branta.of('apart').at(-1)

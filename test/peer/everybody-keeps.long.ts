@@ -16,7 +16,7 @@ describe('A peer that joins a run', () => {
   const newest = (peer: RunningPeer) => Math.max(...peer.of('digest').map(({ version }) => version))
 
   it('has the newest version in its folder when it stops, and the last one when the run ends', async () => {
-    const swarm = tinySwarm({ ...endless, stop: { versions: 40 } }, ['anser', 'branta'])
+    const swarm = tinySwarm({ ...endless, startPeers: 3, stop: { versions: 40 } }, ['anser', 'branta'])
     const anser = nest.start({ name: 'anser', founder: true, swarm })
     const bootstrap = [(await anser.next('listening')).addresses[0]]
     const branta = nest.start({ name: 'branta', bootstrap, role: 'worker' })

@@ -5,6 +5,7 @@ import { tcp } from '@libp2p/tcp'
 import { createLibp2p, type Libp2p } from 'libp2p'
 import { muxer } from '../../../src/network/flow/muxer.js'
 import { generateIdentity } from '../../../src/network/identity.js'
+import { connectionSettings } from '../../../src/network/node.js'
 import {
   createRelayNode,
   type RelayNode,
@@ -22,6 +23,7 @@ export async function startBare(listen: readonly string[], services = {}): Promi
     transports: [tcp(), circuitRelayTransport()],
     connectionEncrypters: [noise()],
     streamMuxers: [muxer()],
+    ...connectionSettings,
     services: { identify: identify(), ...services },
   })
   bare.push(node)
