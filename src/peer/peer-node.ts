@@ -31,6 +31,7 @@ import type { Inbox } from './inbox.js'
 import { type KnownLeader, saveGenesis } from './join/founding.js'
 import { baseContent } from './join/local-base.js'
 import type { Membership } from './join/membership.js'
+import { loadSiteKey } from './join/site-key.js'
 import { routingHandlers, serveFrom } from './message-router.js'
 import { preparingEngine, withNotices } from './notices.js'
 import { allStop, loopEnded, type PeerOutcome } from './options/peer-options.js'
@@ -300,9 +301,10 @@ export class PeerNode {
 
   /** Adapters of zero leave their base as it is, so even a home that joins late can measure that. */
   async #ownText(evaluation: Evaluation): Promise<HomeText> {
-    const { entered, identity } = this.parts
+    const { entered, identity, disk, membership, mesh } = this.parts
     const { run } = entered.effectiveGenesis
-    const text = declared({ dataset: entered.dataset, run }, this.#figures, identity.key)
+    const key = await loadSiteKey(disk.paths, identity.key, membership?.invitationOf(mesh.self)?.limits)
+    const text = declared({ dataset: entered.dataset, run }, this.#figures, key)
     if (run.adapter === undefined || !hasHeldOut(run)) return text
     const zeros = new Float32Array(this.#figures.model.layout.size)
     const { loss } = await (await evaluation.engine()).evaluate(zeros, run.validation.batches)
@@ -317,8 +319,9 @@ export class PeerNode {
   ): void {
     const { options, disk, mesh, inbox, reporter, entered, membership } = this.parts
     const { effectiveGenesis, run } = entered
-    const self = { id: mesh.self, cluster: entered.cluster, addresses: ownAddresses(mesh), home }
-    const genesis = withTicketLimits(effectiveGenesis, membership?.invitationOf(mesh.self) ?? null)
+    const through = membership?.invitationOf(mesh.self) ?? null
+    const self = { id: mesh.self, cluster: entered.cluster, addresses: ownAddresses(mesh), home, through }
+    const genesis = withTicketLimits(effectiveGenesis, through)
     const swarms: SwarmMemberships = new SwarmMemberships({
       ...this.parts,
       setup: {

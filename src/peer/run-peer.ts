@@ -14,6 +14,7 @@ import { isLoop } from '../protocol/swarmfile/external.js'
 import { type Genesis, runIdOf } from '../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../protocol/swarmfile/private.js'
 import type { Chain } from '../protocol/wire/certificates.js'
+import { siteInChain } from '../protocol/wire/certificates.js'
 import { peerStatusSchema } from '../protocol/wire/status.js'
 import { openTrainer } from '../training/engine/threads/thread-trainer.js'
 import { alarmAt } from './alarm.js'
@@ -30,6 +31,7 @@ import { type Identity, resolveIdentity } from './join/identity.js'
 import { continueRun, foundNewRun, type JoinContext, type JoinedRun, joinRun } from './join/join-run.js'
 import { Membership } from './join/membership.js'
 import { saveAddresses, withPreviousPorts } from './join/previous-ports.js'
+import { acceptSiteTicket } from './join/site-key.js'
 import { linkFor, ticketFor } from './join/startup-tickets.js'
 import { chainFromFolder, loadChain, saveChain } from './join/stored-membership.js'
 import { requestedEnd } from './options/deadline.js'
@@ -41,6 +43,7 @@ import { reasonOf } from './runtime/reason.js'
 import { DialReports } from './status/dial-reports.js'
 import { attemptLine, dialableMembers, forwarded, reachOptionsOf } from './status/reachability.js'
 import { stayAwake } from './stay-awake.js'
+import type { PeerPaths } from './store/run-paths.js'
 
 /** @param open opens the trainer; a parameter so that tests need no engine */
 export async function runPeer(
@@ -97,7 +100,7 @@ async function takePart(
       { resume, canAsk, wasAdmitted: contacts.length > 0 },
       warn,
     )
-    const membership = await membershipOf(options, kept, identity.key, disk.paths.membership, warn)
+    const membership = await membershipOf(options, kept, identity.key, disk.paths, warn)
     if (membership !== null) inbox.invitationOf = (peer) => membership.invitationOf(peer)
     const log = options.verbose
       ? (line: string) => void process.stderr.write(`${options.name}: ${line}\n`)
@@ -163,15 +166,18 @@ async function membershipOf(
   { founder, swarm, folder, run, invitation }: PeerOptions,
   kept: Genesis | null,
   key: Uint8Array,
-  path: string,
+  paths: PeerPaths,
   warn: (message: string) => void,
 ): Promise<Membership | null> {
   const decided = (kept ?? swarm)?.run.membership ?? (invitation === null ? 'open' : 'ticket')
   if (decided === 'open') return null
   const self = keyPairOfIdentity(key)
+  const path = paths.membership
   const chain = kept === null || kept.founder === self.id ? null : await chainOf(self.id, kept, folder, path)
   const begins = founder && kept === null
   if (!begins && kept?.founder !== self.id && invitation === null && chain === null) throw noTicket()
+  const ownSite = kept?.founder === self.id ? self.id : chain && siteInChain(chain, self.id)
+  if (invitation !== null) await acceptSiteTicket(paths, invitation, ownSite)
   return Membership.of({
     self,
     run: kept === null ? run : runIdOf(kept, sha256),

@@ -181,7 +181,7 @@ export function peerSetup(
   rules: StopRules,
   figures: RunFigures,
   options: PeerOptions,
-  self: Pick<PeerSetup['self'], 'id' | 'cluster' | 'addresses' | 'home'>,
+  self: Pick<PeerSetup['self'], 'id' | 'cluster' | 'addresses' | 'home' | 'through'>,
   held: HeldState | null,
 ): PeerSetup {
   const { shardSizes: sizes, scheduleSteps, tokensPerStep, pass, newData, splitting } = figures

@@ -1,4 +1,5 @@
 // Real peers of a private run. A marked sentence is in each text, and is searched for wherever it must not be.
+
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
@@ -6,7 +7,10 @@ import { mock } from 'node:test'
 import { openTokens } from '../../src/base/node/token-file.js'
 import { nameOfTokens } from '../../src/data/manifest.js'
 import { loadOwnText } from '../../src/peer/dataset/home-text.js'
+import { type AskedLimits, issueTicket } from '../../src/peer/join/issue-ticket.js'
+import { peerPaths } from '../../src/peer/store/run-paths.js'
 import { parseSwarmFile } from '../../src/protocol/swarmfile/parse.js'
+import { readTicket } from '../../src/protocol/wire/ticket.js'
 import { assistant, jsonLines, user } from '../data/chat/marked.js'
 import { Nest, type RunningPeer, ticketOf } from './peers.js'
 
@@ -140,6 +144,48 @@ describe('A private run', () => {
     await assert.rejects(
       (await joined(anser, 'cygnus', { corpus })).ended,
       /needs 1024 \(run\.data\.leastTokens\)/,
+    )
+  })
+
+  it('makes one site of machines with its ticket and its dataset, also after a restart and without the first', async () => {
+    const anser = found(
+      swarmOf(
+        { at: 'home', leastTokens: 64 },
+        { membership: 'ticket', startPeers: 2, replicas: 1, stop: { epochs: 100_000 } },
+      ),
+    )
+    const ticketFrom = async (peer: RunningPeer, limits?: AskedLimits) => {
+      const { peer: name, addresses } = await peer.next('listening')
+      await peer.next('homes')
+      const folder = nest.folder(name)
+      const { ticket } = await issueTicket(folder, peerPaths(folder, name), addresses, null, limits)
+      const { run, invitation } = readTicket(ticket)
+      return { run, invitation, bootstrap: addresses }
+    }
+    const start = (name: string, more: object) =>
+      nest.start({ name, corpus: texts.branta, engine: 'onnx-cpu', ...more })
+    const branta = start('branta', await ticketFrom(anser))
+    const ticket = await ticketFrom(branta, { site: true })
+    await assert.rejects(
+      start('wrong', { ...ticket, corpus: texts.cygnus }).ended,
+      /differs from that of its site, branta/,
+    )
+    const second = start('second', ticket)
+    await second.next('contributed')
+    const { homes } = await anser.next('homes', ({ homes }) => homes[1]?.machines?.length === 2)
+    assert.deepEqual(
+      homes.map(({ name }) => name),
+      ['anser', 'branta'],
+    )
+    await second.stop()
+    await branta.stop()
+    const again = start('second', { resume: true, ...(await ticketOf(anser)) })
+    await again.next('contributed')
+    await again.next('homes', ({ homes }) => homes.length === 2 && homes[1].machines?.join() === 'second')
+    assert.ok(!traffic().includes(Buffer.from(ticket.invitation?.siteKey ?? [])))
+    await assert.rejects(
+      start('branta', { ...(await ticketFrom(anser, { site: true })), resume: true }).ended,
+      /cannot change its site/,
     )
   })
 

@@ -1,8 +1,9 @@
 // `skein ticket RUN-FOLDER`: prints a new ticket for a run, signed by a member on this machine.
+
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { UserError } from '../../base/user-error.js'
+import type { AskedLimits } from '../../peer/join/issue-ticket.js'
 import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
-import type { Limits } from '../../protocol/core/ledger/entries.js'
 import { isForBrowsers, isLanOnly, isLoopbackOnly } from '../../protocol/ports/paths.js'
 import { readTicket } from '../../protocol/wire/ticket.js'
 import { ticketLimitsText } from '../../views/terminal/ticket-text.js'
@@ -20,6 +21,7 @@ interface TicketOptions {
   readonly role?: 'worker'
   readonly invites: boolean
   readonly uses?: number
+  readonly site?: true
   readonly link: boolean
   readonly json: boolean
 }
@@ -51,6 +53,12 @@ export function addTicket(program: Command, { io }: CommandContext, exit: (code:
       '--uses <n>',
       'how many machines can join with it; example: --uses 1 (default: any number)',
       wholeNumber(1),
+    )
+    .addOption(
+      new Option(
+        '--site',
+        'in a private run, adds machines to the site of this one: they need the same dataset, and divide its steps; example: --site',
+      ).conflicts('link'),
     )
     .option(
       '--link',
@@ -111,9 +119,14 @@ export function addTicket(program: Command, { io }: CommandContext, exit: (code:
 }
 
 /** Undefined if the ticket has no restrictions. */
-function limitsIn({ role, invites, uses }: TicketOptions): Limits | undefined {
-  if (role === undefined && invites && uses === undefined) return undefined
-  return { ...(role && { role }), ...(!invites && { invites }), ...(uses !== undefined && { uses }) }
+function limitsIn({ role, invites, uses, site }: TicketOptions): AskedLimits | undefined {
+  if (role === undefined && invites && uses === undefined && !site) return undefined
+  return {
+    ...(role && { role }),
+    ...(!invites && { invites }),
+    ...(uses !== undefined && { uses }),
+    ...(site && { site }),
+  }
 }
 
 /** Prefers a running peer, as it can be reached, and one with a status, as it has been admitted and can sign. */
@@ -146,7 +159,7 @@ const unreachable = (name: string, folder: string): UserError =>
   )
 
 /** Links are easily passed on, so they allow as little as possible. */
-const forBrowsers: Limits = { role: 'worker', invites: false }
+const forBrowsers: AskedLimits = { role: 'worker', invites: false }
 
 const noLink = (folder: string, peer: string): UserError =>
   new UserError(

@@ -31,6 +31,8 @@ export interface Device extends Pace {
   readonly diskSlowness?: number
   /** In a private run: its dataset, and the task of training on that. */
   readonly home?: { readonly text: HomeText; readonly task: SimulatedTask }
+  /** The first machine of its site, if it has a ticket from that one. */
+  readonly site?: string
   /** By default, a validation is short compared to a round. */
   readonly validationMs?: number
   /** If set, this work and validations share one processor with training. */

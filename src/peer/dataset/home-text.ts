@@ -65,7 +65,7 @@ export const withoutIdentity = ({ revision: _, byShards: __, ...sizes }: DataMan
   content: '0'.repeat(sizes.content.length),
 })
 
-/** @param secret of this peer, so that nobody can tell from the revision which text it has */
+/** @param secret of this site, so that nobody can tell from the revision which text it has */
 export function declared({ dataset, run }: FittedText, figures: RunFigures, secret: Uint8Array): HomeText {
   const { manifest: data } = dataset
   return {

@@ -1,4 +1,5 @@
 // Decides which peer a process is: the one in its folder, unless that peer's record of its votes is lost.
+
 import { existsSync } from 'node:fs'
 import type { PeerId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
@@ -10,7 +11,8 @@ import type { LoadedSnapshot } from '../restore.js'
 import { loadOrCreateKey } from '../store/identity.js'
 import { loadSnapshot } from '../store/snapshot.js'
 import { StoreError } from '../store/store-error.js'
-import { certifyNewKey, loadChain, saveChain } from './stored-membership.js'
+import { saveSiteKey } from './site-key.js'
+import { certifyNewKey, loadChain, readIfThere, saveChain } from './stored-membership.js'
 
 export interface Identity {
   readonly key: Uint8Array
@@ -50,6 +52,7 @@ export async function resolveIdentity(
   if (typeof found !== 'string') return { key, replica, snapshot: found, isNew: false }
   if (!canAsk) throw runLost(disk, found)
   const chain = kept.founder === self ? [] : await loadChain(disk.paths.membership)
+  const siteKey = await readIfThere(disk.paths.siteKey)
   const aside = await disk.setAside()
   warn(
     `${found}. It must not vote again without a full record of its earlier votes, so it joins the run as a new peer. What is left of the old one is in ${aside ?? disk.paths.root}.`,
@@ -57,6 +60,7 @@ export async function resolveIdentity(
   const identity = { ...(await fresh(disk, warn)), isNew: false }
   const handed = chain === null ? null : certifyNewKey(runIdOf(kept, sha256), key, chain, identity.key)
   if (handed !== null) await saveChain(disk.paths.membership, handed)
+  if (siteKey !== null) await saveSiteKey(disk.paths, siteKey)
   return identity
 }
 

@@ -1,4 +1,5 @@
 // Makes a ticket in a member's folder, signed with the member's key, whether or not the member is running.
+
 import { readFile } from 'node:fs/promises'
 import { basename } from 'node:path'
 import type { PeerId } from '../../base/ids.js'
@@ -9,13 +10,15 @@ import { reachabilityOf } from '../../network/reach/paths.js'
 import { linkAddresses, ticketAddresses } from '../../network/reach/ticket-addresses.js'
 import type { Limits } from '../../protocol/core/ledger/entries.js'
 import { runIdOf } from '../../protocol/swarmfile/genesis.js'
-import { limitsOf, MAX_CHAIN } from '../../protocol/wire/certificates.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
+import { limitsOf, MAX_CHAIN, siteInChain } from '../../protocol/wire/certificates.js'
 import { writeTicket } from '../../protocol/wire/ticket.js'
 import { type PeerPaths, runPaths } from '../store/run-paths.js'
 import { errorCode, storeError } from '../store/store-error.js'
 import { loadContacts } from './contacts.js'
 import { loadGenesis } from './founding.js'
 import { invite } from './membership.js'
+import { loadSiteKey } from './site-key.js'
 import { loadChain } from './stored-membership.js'
 
 export interface Issued {
@@ -28,13 +31,16 @@ export interface Issued {
   readonly limits: Limits
 }
 
+/** With `site`, the ticket adds a machine to the site of its signer. */
+export type AskedLimits = Omit<Limits, 'site'> & { readonly site?: true }
+
 /**
  * Makes a ticket.
  *
  * @param addresses the peer's own addresses. The ticket includes a few of each kind, along with public
  * addresses of other members, which can also admit and relay its holder
  * @param expires ms since 1970; null for never
- * @param limits restrictions on its holder
+ * @param asked restrictions on its holder
  * @param isLink whether it is for browsers
  * @throws UserError if the folder contains no run, or its peer is not a member
  */
@@ -43,7 +49,7 @@ export async function issueTicket(
   paths: PeerPaths,
   addresses: readonly string[],
   expires: number | null,
-  limits?: Limits,
+  asked?: AskedLimits,
   isLink = false,
 ): Promise<Issued> {
   const genesis = await loadGenesis(runPaths(folder).genesis)
@@ -53,6 +59,12 @@ export async function issueTicket(
       `there is no ${basename(runPaths(folder).genesis)} in ${folder}: none of its peers has joined a run yet`,
       'wait until a peer in this folder has joined its run, or choose another folder',
     )
+  if (asked?.site && !isPrivate(genesis.run))
+    throw new UserError(
+      'usage',
+      'this run has no sites, as it was not started with --private',
+      'leave out --site',
+    )
   const run = runIdOf(genesis, sha256)
   const contacts = await loadContacts(paths.contacts)
   const others = contacts.flatMap((contact) =>
@@ -60,16 +72,17 @@ export async function issueTicket(
   )
   const some = (isLink ? linkAddresses : ticketAddresses)([...addresses, ...others])
   if (genesis.run.membership === 'open') {
-    if (limits !== undefined)
+    if (asked !== undefined)
       throw new UserError(
         'refused',
         'this run is open to everyone, so a ticket cannot restrict anyone',
-        'leave out --role, --no-invites and --uses, or found a new run with --set run.membership=ticket',
+        'leave out --role, --no-invites, --uses and --site, or found a new run with --set run.membership=ticket',
       )
     const ticket = writeTicket({ run, name: genesis.name, addresses: some, invitation: null })
     return { ticket, invitation: null, run, expires: null, limits: {} }
   }
-  const self = keyPairOfIdentity(await keyOf(paths.key))
+  const key = await keyOf(paths.key)
+  const self = keyPairOfIdentity(key)
   const chain = self.id === genesis.founder ? [] : await loadChain(paths.membership)
   if (chain === null)
     throw new UserError(
@@ -83,6 +96,8 @@ export async function issueTicket(
       `the peer in ${paths.root} joined with a ticket that does not allow it to invite others`,
       'ask whoever issued that ticket for another one',
     )
+  const { site, ...usual } = asked ?? {}
+  const limits = asked && { ...usual, ...(site && { site: siteInChain(chain, self.id) }) }
   const invitation = await invite(run, self, chain, expires, limits)
   if (invitation === null)
     throw new UserError(
@@ -90,7 +105,13 @@ export async function issueTicket(
       `the peer in ${paths.root} is too far from the founder to invite others: its chain of certificates already has the maximum length of ${MAX_CHAIN}`,
       "use the folder of a peer that joined earlier; this peer's chain gets shorter once it connects to such a peer",
     )
-  const ticket = writeTicket({ run, name: genesis.name, addresses: some, invitation })
+  const siteKey = site && (await loadSiteKey(paths, key, limitsOf(chain)))
+  const ticket = writeTicket({
+    run,
+    name: genesis.name,
+    addresses: some,
+    invitation: { ...invitation, siteKey },
+  })
   const { holder } = invitation.chain[invitation.chain.length - 1]
   return { ticket, invitation: holder, run, expires, limits: limitsOf(invitation.chain) ?? {} }
 }

@@ -1,4 +1,5 @@
 // This peer's membership of its run: its certificates, whom it admits, and what it presents to be admitted.
+
 import { createHash, randomBytes } from 'node:crypto'
 import type { PeerId, RunId } from '../../base/ids.js'
 import { isoMinute } from '../../base/iso-minute.js'
@@ -27,6 +28,7 @@ import {
   isChainError,
   limitsOf,
   MAX_CHAIN,
+  siteInChain,
   type VerifiedChain,
   verifyChain,
 } from '../../protocol/wire/certificates.js'
@@ -237,6 +239,8 @@ export class Membership implements AdmissionPolicy {
     if (run === null || this.#chain === null || !mayVouch(this.#chain)) return null
     if (kind === 'member' && this.#chain.length + 1 >= theirs.length) return null
     if (allowsLess(this.#chain, theirs)) return null
+    const site = through?.limits?.site
+    if (site !== undefined && site !== siteInChain(this.#chain, self.id)) return null
     const body = { holder, kind: 'member', expires: null, through } as const
     return [...this.#chain, certify(run, self.id, body, self.sign)]
   }
@@ -247,13 +251,18 @@ export class Membership implements AdmissionPolicy {
     if (isChainError(proved) || proved.kind !== 'member' || proved.holder !== self.id) return
     const before = this.#chain ?? invitation?.chain
     if (before !== undefined && allowsLess(chain, before)) return
+    // Otherwise any member could move this peer into a site of its own.
+    if (proved.limits?.site !== limitsOf(before ?? [])?.site) return
     this.#chain = chain
     keep(chain)
   }
 
+  /** A machine of a site has only its ticket until it meets another one. */
   #ownPassage(): InvitationUsed | null {
-    const chain = this.#chain ?? []
-    return limited(chain.at(-1)?.through ?? null, limitsOf(chain))
+    const chain = this.#chain ?? this.parts.invitation?.chain ?? []
+    const [last, by] = [chain.at(-1), chain.at(-2)?.holder ?? this.#inside?.genesis.founder]
+    const passage = last?.kind === 'invitation' && by ? { invitation: last.holder, by } : last?.through
+    return limited(passage ?? null, limitsOf(chain))
   }
 
   /** Parses the genesis that another peer sent; null unless it is that of the expected run. */

@@ -66,7 +66,7 @@ export function certifyNewKey(
   return [...chain, certify(run, before.id, body, before.sign)]
 }
 
-async function readIfThere(path: string): Promise<Uint8Array | null> {
+export async function readIfThere(path: string): Promise<Uint8Array | null> {
   try {
     return new Uint8Array(await readFile(path))
   } catch (error) {

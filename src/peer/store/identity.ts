@@ -5,7 +5,7 @@ import { createFileOnce } from './atomic.js'
 import { errorCode, StoreError, storeError } from './store-error.js'
 import { ensureFolder } from './versioned-files.js'
 
-const ownerOnly = 0o600
+export const ownerOnly = 0o600
 
 /**
  * Reads the key from a file; if there is none, `generate` makes one. If several processes do so at once, one

@@ -40,6 +40,8 @@ export interface PeerPaths extends ReplicaPaths {
   readonly key: string
   /** The certificates that make the key's holder a member of the run. */
   readonly membership: string
+  /** From its ticket, if that was for a site. */
+  readonly siteKey: string
   /** What it stores for the upper swarm. */
   readonly upper: ReplicaPaths
   /** Unfinished downloads. */
@@ -85,6 +87,7 @@ export function peerPaths(root: string, peer: string): PeerPaths {
     listening: join(own, 'listening.json'),
     key: join(own, 'key'),
     membership: join(own, 'membership'),
+    siteKey: join(own, 'site-key'),
     ...replicaPaths(own),
     upper: replicaPaths(join(own, 'above')),
     partial: join(own, 'partial'),

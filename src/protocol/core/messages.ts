@@ -192,6 +192,12 @@ export interface HomesTable extends Fenced {
 }
 export interface HomeRow {
   readonly name: string
+  /** The present machines with its dataset, unless that is only the one it is named after. */
+  readonly machines?: readonly string[]
+  /** The machines that wait because they have an earlier dataset. */
+  readonly outdated?: readonly string[]
+  /** An earlier site in the same cluster whose dataset has the same size. */
+  readonly twin?: string
   readonly isPresent: boolean
   /** Size of its text. */
   readonly tokens: number

@@ -12,7 +12,7 @@ import type { StopConfig } from '../swarmfile/stop-schema.js'
 import type { WorkApart } from './apart/state.js'
 import type { HardState, Model } from './events.js'
 import type { LeaderState } from './leader-state.js'
-import type { Assignment, Entry, OuterEntry, Role } from './ledger/entries.js'
+import type { Assignment, Entry, InvitationUsed, OuterEntry, Role } from './ledger/entries.js'
 import type { Configuration, LedgerState } from './ledger/ledger.js'
 import type { Log } from './ledger/log.js'
 import type { Rejoined } from './ledger/manifest.js'
@@ -29,6 +29,8 @@ export interface PeerSetup {
     readonly addresses: readonly string[]
     /** Its own dataset, in a private run. */
     readonly home?: HomeText
+    /** The ticket that it joined with, which may name its site. */
+    readonly through?: InvitationUsed | null
   }
   readonly run: RunConfig
   /** Stop rule of the run, unless the ledger holds another. */
@@ -191,6 +193,8 @@ export interface Validation {
   /** A site's latest loss on its own dataset, and whether it is worse off than at first. `measured` is over all sites. */
   readonly own?: { readonly version: Version; readonly loss: number }
   readonly isWorse?: boolean
+  /** The latest warning about the site's dataset, which is not repeated. */
+  readonly advice?: string
 }
 
 /** The digests of a version, as announced by its leader. */

@@ -139,6 +139,18 @@ export function stepsOfHome(
   return due >= leastSteps || round % Math.ceil(leastSteps / due) === 0 ? steps : 0
 }
 
+/**
+ * Divides a site's steps by the speeds of its machines. Each takes at least `least`, as its update may be all that leaves
+ * the site if the others fail. Machines at the end of the list are left out if they would get fewer.
+ */
+export function divideSteps(steps: number, speeds: readonly number[], least: number): readonly number[] {
+  const upTo = (count: number) => Math.round((steps * sum(speeds.slice(0, count))) / sum(speeds))
+  const parts = speeds.map((_, i) => upTo(i + 1) - upTo(i))
+  return parts.length > 1 && Math.min(...parts) < least
+    ? divideSteps(steps, speeds.slice(0, -1), least)
+    : parts
+}
+
 /** Most that the weights of a round may add up to: what all datasets teach alike would overshoot. */
 const maxWeight = 1.5
 

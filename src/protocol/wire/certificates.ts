@@ -34,6 +34,8 @@ export interface Invitation {
   /** The 32 bytes from which the invitation's key pair is derived. */
   readonly seed: Uint8Array
   readonly chain: Chain
+  /** In a ticket for a site: the key with which its machines hash their dataset. No other member sees it. */
+  readonly siteKey?: Uint8Array
 }
 
 export type Sign = (bytes: Uint8Array) => Uint8Array
@@ -98,6 +100,9 @@ export function verifyChain(chain: Chain, context: VerificationContext): Verifie
     if (!verify(proved.holder, statement(run, proved.holder, certificate), signature))
       return { kind: 'forged' }
     const limits = inherited(proved.limits, ownLimits(certificate))
+    // Any member can vouch for any other, but only a site's own machines can add one to it.
+    if (limits?.site !== undefined && limits.site !== (proved.limits?.site ?? proved.holder))
+      return { kind: 'forged' }
     proved = { by: proved.holder, holder, kind, through, ...(limits && { limits }) }
   }
   for (const { holder, through } of [{ holder: founder, through: null }, ...chain]) {
@@ -112,6 +117,8 @@ export function verifyChain(chain: Chain, context: VerificationContext): Verifie
 /** The restrictions that apply to the holder of a chain. */
 export const limitsOf = (chain: Chain): Limits | undefined =>
   chain.reduce<Limits | undefined>((before, next) => inherited(before, ownLimits(next)), undefined)
+
+export const siteInChain = (chain: Chain, holder: PeerId): PeerId => limitsOf(chain)?.site ?? holder
 
 /** Anyone admitted by a peer that may only work may also only work. */
 const inherited = (before: Limits | undefined, own: Limits | undefined): Limits | undefined =>
@@ -224,4 +231,13 @@ const statement = (run: RunId, by: PeerId, body: Omit<Certificate, 'signature'>)
  * so that older tickets stay valid.
  */
 const signedLimits = (limits: Limits | undefined): readonly unknown[] =>
-  limits === undefined ? [] : [[limits.role ?? null, limits.invites ?? null, limits.uses ?? null]]
+  limits === undefined
+    ? []
+    : [
+        [
+          limits.role ?? null,
+          limits.invites ?? null,
+          limits.uses ?? null,
+          ...(limits.site ? [limits.site] : []),
+        ],
+      ]

@@ -47,6 +47,7 @@ export const limitsSchema = z.strictObject({
   role: z.literal('worker').optional(),
   invites: z.literal(false).optional(),
   uses: z.int().positive().optional(),
+  site: peerIdSchema.optional(),
 }) satisfies z.ZodType<Limits>
 
 export const invitationUsedSchema = z

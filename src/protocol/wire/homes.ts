@@ -1,5 +1,7 @@
 // Schemas of what the sites of a private run tell each other.
+
 import * as z from 'zod'
+import { maxMembers } from '../core/ledger/crowd.js'
 import type { HomeLoss } from '../core/ledger/entries.js'
 import type { HomesTable } from '../core/messages.js'
 import type { HomeText } from '../recipe/site-shares.js'
@@ -39,6 +41,9 @@ export const homeLossesSchema = z
 
 const rowSchema = z.strictObject({
   name,
+  machines: z.array(name).max(maxMembers).readonly().optional(),
+  outdated: z.array(name).max(maxMembers).readonly().optional(),
+  twin: name.optional(),
   isPresent: z.boolean(),
   tokens: index,
   share: z.number().nonnegative(),

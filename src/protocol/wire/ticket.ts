@@ -35,7 +35,7 @@ const packedSchema = z.tuple([
   // ids themselves, or need none.
   z.instanceof(Uint8Array).nullable(),
   z.array(z.string().startsWith('/').max(512)).max(32),
-  z.tuple([seedSchema, chainSchema]).nullable(),
+  z.tuple([seedSchema, chainSchema, seedSchema.optional()]).nullable(),
 ])
 
 const IGNORED = /[\s>"'`<\u00ad\u200b-\u200f\u2060\ufeff]+/gu
@@ -51,7 +51,9 @@ export function writeTicket({ run, name, addresses, invitation }: Ticket): strin
     name,
     host === null ? null : fromBase58(host),
     host === null ? addresses : addresses.map((address) => address.replace(PEER_PART, '$1')),
-    invitation === null ? null : [invitation.seed, packChain(invitation.chain)],
+    invitation === null
+      ? null
+      : [invitation.seed, packChain(invitation.chain), ...(invitation.siteKey ? [invitation.siteKey] : [])],
   ])
   const body = encode(packed)
   const bytes = new Uint8Array(1 + body.byteLength + CHECKSUM_BYTES)
@@ -104,7 +106,13 @@ function unpacked([run, name, host, addresses, invitation]: z.infer<typeof packe
     name,
     addresses: host === null ? addresses : addresses.map((address) => `${address}/p2p/${toBase58(host)}`),
     invitation:
-      invitation === null ? null : { seed: new Uint8Array(invitation[0]), chain: unpackChain(invitation[1]) },
+      invitation === null
+        ? null
+        : {
+            seed: new Uint8Array(invitation[0]),
+            chain: unpackChain(invitation[1]),
+            ...(invitation[2] && { siteKey: new Uint8Array(invitation[2]) }),
+          },
   }
 }
 

@@ -18,9 +18,10 @@ export const homeColumns: Readonly<Record<string, (home: HomeRow) => string>> = 
   'loss now': (home) => lossText(home.loss),
 }
 
-export function remarkOn({ isPresent, before, loss: now }: HomeRow): string {
+export function remarkOn({ isPresent, before, loss: now, machines }: HomeRow): string {
   const isWorse = before !== null && now !== null && now > before
-  return [...(isPresent ? [] : ['away']), ...(isWorse ? ['worse off'] : [])].join(', ')
+  const size = machines === undefined ? [] : [several(machines.length, 'machine')]
+  return [...size, ...(isPresent ? [] : ['away']), ...(isWorse ? ['worse off'] : [])].join(', ')
 }
 
 /** Why nobody trains; null if somebody does. */

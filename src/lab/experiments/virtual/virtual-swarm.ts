@@ -67,7 +67,11 @@ const founderHeadStartMs = 1_000
 export function virtualSwarm(file: SwarmFile, virtual: VirtualSwarm): SimulatedSwarm | SimulatedHierarchy {
   const { run, links } = file
   const { figures, task, record, clock, scale } = virtual
-  const devices = devicesOf(file, figures).map((device, at) => ({ ...device, home: virtual.homes?.[at] }))
+  const devices = devicesOf(file, figures).map((device, at) => ({
+    ...device,
+    home: virtual.homes?.[at],
+    site: firstOfSite(file, virtual, at),
+  }))
   const common = {
     run,
     devices,
@@ -174,4 +178,13 @@ export function reportFinalAccounts(
   const overMs = maximum(all.map(({ account }) => account.endedAt ?? clock.now))
   for (const { name: peer, account, meter } of all)
     record({ time: timeAt(account.endedAt ?? clock.now), peer, ...account.report(meter.until(overMs)) })
+}
+
+/** Simulated peers have no tickets. If clusters aggregate, those of one cluster with the same dataset are one site. */
+function firstOfSite({ run, peers }: SwarmFile, { homes }: VirtualSwarm, at: number): string | undefined {
+  const revision = homes?.[at]?.text.revision
+  if (revision === undefined || !run.outer.aggregate) return undefined
+  return peers
+    .slice(0, at)
+    .find(({ cluster }, i) => cluster === peers[at].cluster && homes?.[i]?.text.revision === revision)?.name
 }

@@ -210,7 +210,7 @@ export class Invariants {
     this.#committedIn.push(memory?.driver.state.term ?? entry.term)
     if (isVerdict(entry)) this.work.settled(entry)
     if (changesTheta(entry)) this.#takeOuterStep(entry)
-    if (entry.kind === 'admit') this.work.admitted(entry.peer, entry.home && leastSteps(entry.home, this.run))
+    if (entry.kind === 'admit') this.work.admitted(entry, entry.home && leastSteps(entry.home, this.run))
     if (entry.kind === 'assign') this.work.given(entry.assignment)
   }
 

@@ -2,7 +2,7 @@
 
 import type { AssignmentId, PeerId, Version } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
-import type { Assignment, Verdict } from '../../../protocol/core/ledger/entries.js'
+import type { AdmitEntry, Assignment, Verdict } from '../../../protocol/core/ledger/entries.js'
 import type { LedgerState, Shard } from '../../../protocol/core/ledger/ledger.js'
 import { batchShareOf, type Interval, intervalsOf } from '../../../protocol/inner/round-plan.js'
 import { violated } from './invariant-violation.js'
@@ -17,18 +17,20 @@ export class WorkInvariants {
   readonly #steps = new Map<number | PeerId, Map<number, AssignmentId>>()
   /** The fewest steps in a round of each site. */
   readonly #owners = new Map<PeerId, number>()
+  readonly #sites = new Map<PeerId, PeerId>()
 
   /** @param unit the least part of a batch that can be assigned */
   constructor(private readonly unit: number) {}
 
   /** @param leastSteps set if the peer has a dataset of its own */
-  admitted(peer: PeerId, leastSteps: number | undefined): void {
+  admitted({ peer, through }: AdmitEntry, leastSteps: number | undefined): void {
+    if (leastSteps !== undefined) this.#sites.set(peer, through?.limits?.site ?? peer)
     if (leastSteps !== undefined) this.#owners.set(peer, leastSteps)
     else if (this.#owners.has(peer)) violated(`${peer} was admitted again without its dataset`)
   }
 
   #shardOf({ worker, shard }: Assignment): number | PeerId {
-    return this.#owners.has(worker) ? worker : shard
+    return this.#sites.get(worker) ?? shard
   }
 
   #stepsOf(shard: number | PeerId): Map<number, AssignmentId> {

@@ -11,6 +11,7 @@ import { innerRate, lengthOf, rateFactorOf, ratesBetween } from '../../recipe/tu
 import { apartMs } from '../deadlines.js'
 import type { NewEvent } from '../events.js'
 import { passIn, ruleOf, stopReason, timeLimitOf } from '../leading/stop.js'
+import { siteOf } from '../ledger/ledger.js'
 import { type Apart, stepsBeyond } from '../ledger/stints.js'
 import type { PeerSetup, PeerState } from '../state.js'
 import { changeApart, changeWorker, emit, report, type StepContext, warn } from '../step-context.js'
@@ -133,6 +134,8 @@ const passesOfHome = 2
 function reasonToStop(ctx: StepContext, trained: TrainedApart): string | null {
   const { setup, beganAt, worker } = ctx.state
   const { home } = setup.self
+  // Each machine would share its own model, and the site's steps would count several times.
+  if (siteOf(setup.self) !== setup.self.id) return 'only the first machine of a site trains without one'
   if (home !== undefined && worker.base === 0 && trained.ran === 0) return 'the run has not begun'
   if (home !== undefined && trained.steps >= passesOfHome * home.passSteps)
     return `a site trains for at most ${passesOfHome} epochs without the others`

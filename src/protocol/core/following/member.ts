@@ -65,7 +65,7 @@ export function onMoved(ctx: StepContext, addresses: readonly string[]): void {
 
 function joinOf(state: PeerState): Join {
   const { setup, worker, replica } = state
-  const { name, cluster, role, addresses, home } = setup.self
+  const { name, cluster, role, addresses, home, through = null } = setup.self
   const holding = assignmentsOf(state)
   // Vectors that must not be used do not count, as a snapshot will replace them.
   const log = replica?.healing == null ? logEnd(state) : null
@@ -79,7 +79,7 @@ function joinOf(state: PeerState): Join {
     holding,
     log,
     addresses,
-    through: null,
+    through,
     ...(home && { home }),
     ...turnRequest(state),
   }

@@ -5,6 +5,7 @@ import { sum } from '../../../base/statistics.js'
 import type { Pass } from '../../recipe/epochs.js'
 import { pacingOf } from '../../recipe/pacing.js'
 import {
+  divideSteps,
   levelOf,
   owes,
   type Quota,
@@ -13,19 +14,55 @@ import {
   stepsOfHome,
 } from '../../recipe/site-shares.js'
 import { failuresInARow } from '../deadlines.js'
-import { type HomeState, type LedgerState, type Member, memberList } from '../ledger/ledger.js'
+import { speedOf } from '../leading/round-times.js'
+import {
+  type HomeMember,
+  keepsFailing,
+  type LedgerState,
+  type Member,
+  memberList,
+  siteOf,
+} from '../ledger/ledger.js'
 import type { PeerSetup } from '../state.js'
 
-export type HomeMember = Member & { readonly home: HomeState }
+export interface Site
+  extends Pick<HomeMember, 'id' | 'name' | 'home' | 'present' | 'left' | 'failures' | 'steps'> {
+  /** Those that are present and have its dataset. */
+  readonly machines: readonly HomeMember[]
+  /** Those that are present, but still have an earlier dataset. They get no rounds. */
+  readonly outdated: readonly HomeMember[]
+}
 
 /** Those that are away too, but not those that were revoked. */
-export const homesIn = ({ members, revoked }: LedgerState): readonly HomeMember[] =>
-  memberList(members).filter(
-    (member): member is HomeMember => member.home !== undefined && !(member.id in revoked),
-  )
+export function homesIn({ members, revoked }: LedgerState): readonly Site[] {
+  const bySite = new Map<PeerId, HomeMember[]>()
+  const counts = (member: Member): member is HomeMember =>
+    member.home !== undefined && !(member.id in revoked)
+  for (const member of memberList(members).filter(counts))
+    bySite.set(siteOf(member), [...(bySite.get(siteOf(member)) ?? []), member])
+  return [...bySite].map(([id, all]) => {
+    const { home } = all.reduce((a, b) => ((b.home.changedAt ?? 0) > (a.home.changedAt ?? 0) ? b : a))
+    const current = all.filter((one) => one.home.text.revision === home.text.revision)
+    const machines = current.filter(({ present }) => present)
+    return {
+      id,
+      name: (members.get(id) ?? all[0]).name,
+      home,
+      present: machines.length > 0,
+      left: current.every(({ left }) => left),
+      failures: Math.min(...machines.map(({ failures }) => failures)),
+      steps: sum(all.map(({ steps }) => steps)),
+      machines,
+      outdated: all.filter((one) => one.present && !current.includes(one)),
+    }
+  })
+}
+
+export const findSite = (ledger: LedgerState, id: PeerId): Site | undefined =>
+  homesIn(ledger).find((site) => site.id === id)
 
 export interface Standing {
-  readonly homes: readonly (HomeMember & Quota)[]
+  readonly homes: readonly (Site & Quota)[]
   readonly present: Standing['homes']
   readonly auto: number
   readonly passes: number
@@ -59,21 +96,37 @@ export function passOfHomes(ledger: LedgerState, setup: PeerSetup): Pass | undef
 }
 
 /**
- * The steps of each present site in the next round; 0 for one that rests.
+ * The steps of each machine in the next round; none for one that rests.
  *
  * @param localSteps those of the largest dataset
+ * @param idle the machines that can begin a round
  */
 export function stepsOfHomes(
   ledger: LedgerState,
   setup: PeerSetup,
   localSteps: number,
+  idle: readonly PeerId[],
 ): ReadonlyMap<PeerId, number> {
   const { present, passes, level } = standingOf(ledger, setup)
   if (level === null) return new Map()
   const largest = present[sharesOfLargest(present).indexOf(1)]
   const stride = Math.max(localSteps, largest.leastSteps) / largest.size
   const round = { level, stride, passes, round: ledger.window }
-  return new Map(present.map((home) => [home.id, stepsOfHome(home, round)]))
+  return new Map(
+    present.flatMap((home) => {
+      const free = home.machines.filter(({ id }) => idle.includes(id))
+      // One that keeps failing must not take all the steps of a small site.
+      const machines = free.toSorted(
+        (a, b) => Number(keepsFailing(a)) - Number(keepsFailing(b)) || (speedOf(b) ?? 0) - (speedOf(a) ?? 0),
+      )
+      const steps = divideSteps(
+        stepsOfHome(home, round),
+        machines.map((one) => speedOf(one) || 1),
+        home.leastSteps,
+      )
+      return steps.map((own, i) => [machines[i].id, own] as const)
+    }),
+  )
 }
 
 /** Tokens in a step, on average over the steps so far; undefined without sites. */

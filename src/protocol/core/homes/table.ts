@@ -4,6 +4,7 @@ import { sum } from '../../../base/statistics.js'
 import { pacingOf } from '../../recipe/pacing.js'
 import { neededSteps, usualHomeSteps } from '../../recipe/site-shares.js'
 import { isPrivate, maxHomes } from '../../swarmfile/private.js'
+import type { RunConfig } from '../../swarmfile/run-schema.js'
 import type { LeaderState } from '../leader-state.js'
 import { marginOf } from '../ledger/best.js'
 import { presentMembers } from '../ledger/ledger.js'
@@ -11,17 +12,22 @@ import type { HomesTable } from '../messages.js'
 import type { PeerSetup } from '../state.js'
 import { change, changeSites, report, type StepContext, send, warn } from '../step-context.js'
 import { latestLossOf } from '../validation/collecting.js'
-import { standingOf, unreachableSites } from './standing.js'
+import { type Site, standingOf, unreachableSites } from './standing.js'
 
 function sitesTable(lead: LeaderState, setup: PeerSetup): Pick<HomesTable, 'homes' | 'awaited'> {
   const { head } = lead
   const standing = standingOf(head, setup)
   const { homes, present, level } = standing
   const steps = sum(homes.map(({ home }) => home.steps))
-  const rows = homes.slice(-maxHomes).map(({ id, name, present: isPresent, home }) => {
-    const latest = latestLossOf(lead, id)
+  const rows = homes.slice(-maxHomes).map((site) => {
+    const { id, name, present: isPresent, home, machines, outdated } = site
+    const latest = latestLossOf(lead, site)
+    const twin = homes.slice(0, homes.indexOf(site)).find((other) => areTwins(site, other))
     return {
       name,
+      ...(machines.some((one) => one.id !== id) && { machines: machines.map((one) => one.name) }),
+      ...(outdated.length > 0 && { outdated: outdated.map((one) => one.name) }),
+      ...(twin && { twin: twin.name }),
       isPresent,
       tokens: home.text.tokens,
       share: steps === 0 ? 0 : home.steps / steps,
@@ -35,6 +41,11 @@ function sitesTable(lead: LeaderState, setup: PeerSetup): Pick<HomesTable, 'home
   const names = isThrough ? unreachableSites(standing).map(({ name }) => name) : []
   return { homes: rows, awaited: missing > 0 ? missing : names.length > 0 ? names.slice(0, maxHomes) : null }
 }
+
+/** Sites hash their datasets with different keys, so only the size can suggest that they have the same one. */
+const areTwins = (a: Site, b: Site): boolean =>
+  a.home.text.tokens === b.home.text.tokens &&
+  a.machines.some(({ cluster }) => b.machines.some((other) => other.cluster === cluster))
 
 /** Runs with every heartbeat, and at the end. */
 export function tellHomes(ctx: StepContext): void {
@@ -72,14 +83,40 @@ export function warnOfSmallHomes(ctx: StepContext): void {
 }
 
 export function onHomesTable(ctx: StepContext, { homes, awaited }: HomesTable): void {
-  const { setup, validation } = ctx.state
+  const { setup } = ctx.state
   report(ctx, { type: 'homes', homes, awaited })
   const { name, home } = setup.self
-  const { loss = null, before = null } = homes.findLast((row) => row.name === name) ?? {}
+  const {
+    loss = null,
+    before = null,
+    twin,
+  } = homes.findLast((row) => (row.machines ?? [row.name]).includes(name)) ?? {}
+  const isOutdated = homes.some(({ outdated }) => outdated?.includes(name))
+  if (isOutdated) advise(ctx, outdatedAdvice)
+  else if (twin !== undefined) advise(ctx, twinAdvice(twin, setup.run))
+  const { validation } = ctx.state
   if (home === undefined || loss === null || before === null) return
   const isWorse = loss > before + marginOf(before, home.examples)
   change(ctx, { validation: { ...validation, isWorse } })
   if (!isWorse || validation.isWorse === true) return
   const message = `The shared model is now worse on this site's validation set than the initial model: a loss of ${loss.toFixed(3)} against ${before.toFixed(3)}. If that lasts, the other datasets outweigh this one or contradict it, or the model is overfitting. More data helps, or a run with --set run.data.shares=equal.`
   warn(ctx, message)
+}
+
+function advise(ctx: StepContext, advice: string): void {
+  const { validation } = ctx.state
+  if (validation.advice === advice) return
+  change(ctx, { validation: { ...validation, advice } })
+  warn(ctx, advice)
+}
+
+const outdatedAdvice =
+  'This machine gets no rounds, because another machine of its site has changed the dataset. Copy the new files here, then stop this peer and resume it.'
+
+function twinAdvice(twin: string, { membership }: RunConfig): string {
+  const remedy =
+    membership === 'open'
+      ? 'Split the data between the machines: only a run with tickets can make them one site.'
+      : `To make them one site, stop this peer, run \`skein ticket RUN-FOLDER --site\` on ${twin}, and join with that ticket and a new folder (--out).`
+  return `This site and ${twin} are in one cluster, and their datasets have the same size. If it is the same data, the model trains on it twice as much. ${remedy}`
 }

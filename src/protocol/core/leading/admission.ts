@@ -9,7 +9,7 @@ import { withholdsSnapshots } from '../following/agreement.js'
 import { type CatchingUp, chooseCatchUp } from '../following/catching-up.js'
 import { announceFinalModel } from '../following/newest.js'
 import { workerOnEntry } from '../following/worker.js'
-import { homesIn } from '../homes/standing.js'
+import { findSite, homesIn } from '../homes/standing.js'
 import { allVoters } from '../ledger/configuration.js'
 import { clustersOf, maxClusters, maxMembers } from '../ledger/crowd.js'
 import type { Assignment, Entry } from '../ledger/entries.js'
@@ -19,6 +19,7 @@ import {
   openAssignmentsOf,
   presentMembers,
   presentReplicas,
+  siteOf,
 } from '../ledger/ledger.js'
 import type { Address, Join, LogPoint } from '../messages.js'
 import type { PeerSetup } from '../state.js'
@@ -99,11 +100,8 @@ function admissionProblem(
     return home === undefined
       ? 'every site of this run trains on its own dataset, and this one has none'
       : 'it brings its own dataset, which this run has no use for'
-  if (
-    home !== undefined &&
-    homesIn(head).filter(({ id, present }) => present && id !== from).length >= maxHomes
-  )
-    return `a federated run has at most ${maxHomes} sites at a time`
+  const ofSite = siteProblem(head, from, { through, home })
+  if (ofSite !== null) return ofSite
   if (isFull(head, from))
     return `it is full, with ${maxMembers} peers under one leader; try again when some have left`
   const namesake = namesakeOf(head, from, name)
@@ -111,6 +109,24 @@ function admissionProblem(
   const isThere = (peer: PeerId) => peer === ctx.state.setup.self.id || ctx.state.connected.includes(peer)
   if (namesake === undefined || !isThere(namesake.id)) return null
   return `another peer in this run is already named '${name}'; choose a different --name`
+}
+
+function siteProblem(
+  head: LedgerState,
+  from: PeerId,
+  { through, home }: Pick<Join, 'through' | 'home'>,
+): string | null {
+  const [id, known] = [siteOf({ id: from, through }), head.members.get(from)]
+  if (known !== undefined && siteOf(known) !== id)
+    return 'a member cannot change its site; use a new folder (--out)'
+  if (home === undefined) return null
+  if (homesIn(head).filter((site) => site.present && site.id !== id).length >= maxHomes)
+    return `a federated run has at most ${maxHomes} sites at a time`
+  const site = findSite(head, id)
+  // A machine that has had the site's dataset may change it.
+  if (site === undefined || known?.home !== undefined || site.home.text.revision === home.revision)
+    return null
+  return `its dataset (${home.tokens} tokens) differs from that of its site, ${site.name} (${site.home.text.tokens} tokens); give --corpus a copy of that site's files, or use an ordinary ticket to be a site of its own`
 }
 
 /** A new name makes a cluster, except in a hierarchy, which has dealt its shards to the clusters of its genesis. */
@@ -133,7 +149,9 @@ const isFull = (head: LedgerState, peer: PeerId): boolean =>
   !allVoters(head.configuration).includes(peer)
 
 const revocationOf = ({ revoked }: LedgerState, peer: PeerId, through: Join['through']): string | undefined =>
-  revoked[peer] ?? (through === null ? undefined : revoked[through.invitation])
+  revoked[peer] ??
+  revoked[siteOf({ id: peer, through })] ??
+  (through === null ? undefined : revoked[through.invitation])
 
 /** A peer that is turned away ends, whereas a revocation may still be lost until it is committed. */
 function isBeingRevoked({ state: { lead, replica } }: StepContext, peer: PeerId, { through }: Join): boolean {

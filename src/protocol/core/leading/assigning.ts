@@ -33,6 +33,7 @@ import {
   presentWorkers,
   type Shard,
   shardsFor,
+  siteOf,
   standsBy,
 } from '../ledger/ledger.js'
 import type { Moved } from '../ledger/manifest.js'
@@ -177,7 +178,11 @@ export function isGathered({ state: { lead, setup } }: StepContext): boolean {
   return (
     (gatherOver && !isPrivate(setup.run)) ||
     head.version > 0 ||
-    presentMembers(head).filter(({ role }) => role !== 'holder').length >= setup.run.startPeers
+    new Set(
+      presentMembers(head)
+        .filter(({ role }) => role !== 'holder')
+        .map(siteOf),
+    ).size >= setup.run.startPeers
   )
 }
 

@@ -8,7 +8,7 @@ import { beatsPerCrowdBeat, electionMs, heartbeatMs, lateBeatMs, silenceMs } fro
 import { repeatInquiry } from '../following/agreement.js'
 import { tellHomes } from '../homes/table.js'
 import { isCrowd, turnOf } from '../ledger/crowd.js'
-import { memberList, presentMembers } from '../ledger/ledger.js'
+import { machinesOf, memberList, presentMembers } from '../ledger/ledger.js'
 import type { Heartbeat } from '../messages.js'
 import { changeLead, changeSites, changeTimes, emit, type StepContext, send } from '../step-context.js'
 import { stepDown } from '../terms.js'
@@ -128,6 +128,7 @@ function forgetDeparted(ctx: StepContext): void {
   })
   if (absent.length === 0) return
   const { asked, losses } = lead.sites
-  changeSites(ctx, { asked: filterKeys(asked, isPresent), losses: filterKeys(losses, isPresent) })
+  const hasMachine = (site: PeerId) => machinesOf(lead.head, site).some(({ present }) => present)
+  changeSites(ctx, { asked: filterKeys(asked, hasMachine), losses: filterKeys(losses, hasMachine) })
   changeTimes(ctx, { ownOverheads: lead.times.ownOverheads.deleteAll(absent) })
 }

@@ -31,7 +31,7 @@ export interface Conditions extends Pace {
   readonly window: number
   /** H, for these rounds. */
   readonly localSteps: number
-  /** The steps of each site, if the datasets decide them. One without any rests. */
+  /** The steps of each machine, if the datasets decide them. One without any rests. */
   readonly ofHomes?: ReadonlyMap<PeerId, number>
   /** Null without a recipe. */
   readonly schedule: ScheduleState | null
@@ -66,7 +66,7 @@ export function beginRounds(ctx: StepContext, lead: LeaderState, workers: readon
     return { fastest, ends: null, schedule, window: head.window, localSteps: running.steps }
   const localSteps = head.tuned === undefined ? run.localSteps : stepsNow(ctx, lead, head.tuned.tuning)
   if (pacingOf(run) === 'quotas') {
-    const ofHomes = stepsOfHomes(head, ctx.state.setup, localSteps)
+    const ofHomes = stepsOfHomes(head, ctx.state.setup, localSteps, workers)
     return { fastest, ends: null, schedule, window: head.window + 1, localSteps, ofHomes }
   }
   if (pacingOf(run) === 'timed' && fastest !== null) {

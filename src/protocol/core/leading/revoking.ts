@@ -5,7 +5,7 @@ import type { PeerId } from '../../../base/ids.js'
 import { entriesOf, filterKeys } from '../../../base/records.js'
 import { doubtMs } from '../deadlines.js'
 import { isIndispensable, isVoter } from '../ledger/configuration.js'
-import { type LedgerState, memberList, memberOf, presentMembers } from '../ledger/ledger.js'
+import { type LedgerState, memberList, memberOf, presentMembers, siteOf } from '../ledger/ledger.js'
 import type { RevokeRequest } from '../messages.js'
 import { change, refuse, type StepContext, toLeader, warn } from '../step-context.js'
 import { removeIdleWorker } from './assigning.js'
@@ -90,7 +90,10 @@ function shutOut(ctx: StepContext, peer: PeerId, reason: string): void {
 /** The peers among `who` and everyone who joined by that invitation that can be revoked and are not yet. */
 function notYetRevoked({ members, revoked }: LedgerState, who: PeerId, founder: PeerId): readonly PeerId[] {
   const cameBy = memberList(members).filter(({ through }) => through?.invitation === who)
-  const all = [who, ...cameBy.map(({ id }) => id)]
+  const named = [who, ...cameBy.map(({ id }) => id)].filter((peer) => peer !== founder)
+  // The certificates of a site's machines depend on its first one.
+  const ofSites = memberList(members).filter((member) => named.includes(siteOf(member)))
+  const all = [...new Set([...named, ...ofSites.map(({ id }) => id)])]
   return all.filter((peer) => peer !== founder && revoked[peer] === undefined)
 }
 

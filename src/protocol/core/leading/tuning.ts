@@ -26,7 +26,7 @@ import type { RunConfig } from '../../swarmfile/run-schema.js'
 import { standingOf } from '../homes/standing.js'
 import type { LeaderState, Timing } from '../leader-state.js'
 import type { ApplyEntry, Assignment } from '../ledger/entries.js'
-import { keepsFailing, type LedgerState, memberOf, mostSteps } from '../ledger/ledger.js'
+import { keepsFailing, type LedgerState, memberOf, mostSteps, siteOf } from '../ledger/ledger.js'
 import type { PeerSetup } from '../state.js'
 import { changeRounds, changeTimes, type StepContext } from '../step-context.js'
 import { propose } from './proposals.js'
@@ -93,7 +93,8 @@ function measured(lead: LeaderState, setup: PeerSetup, except: readonly PeerId[]
 function limitingSpeed({ head }: LeaderState, setup: PeerSetup): number | null {
   if (pacingOf(setup.run) !== 'quotas') return fastestOf(head)
   const { present } = standingOf(head, setup)
-  const paces = sharesOfLargest(present).map((share, i) => (speedOf(present[i]) ?? Infinity) / share)
+  const speeds = present.map(({ machines }) => sum(machines.map((one) => speedOf(one) ?? Infinity)))
+  const paces = sharesOfLargest(present).map((share, i) => speeds[i] / share)
   return paces.some(Number.isFinite) ? Math.min(...paces) : null
 }
 
@@ -209,7 +210,7 @@ export function progressFor(
 
 function weightOfHome({ head }: LeaderState, setup: PeerSetup, worker: PeerId): number {
   const { present } = standingOf(head, setup)
-  const own = present.findIndex(({ id }) => id === worker)
+  const own = present.findIndex(({ id }) => id === siteOf(memberOf(head, worker)))
   return homeWeight(present, own, setup.isWarm)
 }
 

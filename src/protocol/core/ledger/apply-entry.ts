@@ -19,11 +19,13 @@ import {
   type HomeState,
   type LedgerState,
   type Member,
+  machinesOf,
   memberOf,
   openAssignmentsOf,
   type Settlement,
   type Shard,
   shardsFor,
+  siteOf,
   type UpperPosition,
   withMember,
   withOpen,
@@ -134,7 +136,7 @@ export function withValidation(
 
 function admit(state: LedgerState, entry: EntryOf<'admit'>): LedgerState {
   const known = state.members.get(entry.peer)
-  const home = entry.home && admittedHome(entry.home, known?.home)
+  const home = entry.home && admittedHome(state, entry, entry.home)
   const changesReplicas = entry.replica || known?.replica === true
   const replicasAt = changesReplicas ? entry.index : state.replicasAt
   const clusters = [...new Set(state.clusters).add(entry.cluster)]
@@ -164,9 +166,13 @@ function admit(state: LedgerState, entry: EntryOf<'admit'>): LedgerState {
 }
 
 /** A site's positions go on even if its dataset has changed, as a round may still be open. */
-function withOwnShard(state: LedgerState, { peer: owner, home }: EntryOf<'admit'>): LedgerState {
-  if (home === undefined) return { ...state, shards: state.shards.filter((shard) => shard.owner !== owner) }
+function withOwnShard(state: LedgerState, { peer, through, home }: EntryOf<'admit'>): LedgerState {
+  const owner = siteOf({ id: peer, through })
   const known = state.shards.find((shard) => shard.owner === owner)
+  if (home === undefined)
+    return known === undefined || machinesOf(state, owner).some(({ id }) => id !== peer)
+      ? state
+      : { ...state, shards: state.shards.filter((shard) => shard !== known) }
   const shard = { owner, reserved: 0, returned: [], ...known, size: home.tokens }
   return known ? withShard(state, known, shard) : { ...state, shards: [...state.shards, shard] }
 }
@@ -346,17 +352,32 @@ function withShard(state: LedgerState, before: Shard, after: Shard): LedgerState
 }
 
 /** The epochs of a changed dataset count from zero again. */
-const admittedHome = (text: HomeText, known: HomeState | undefined): HomeState =>
-  known?.text.revision === text.revision ? { ...known, text } : { text, steps: 0 }
+function admittedHome(
+  state: LedgerState,
+  { peer, through, index }: EntryOf<'admit'>,
+  text: HomeText,
+): HomeState {
+  const known = state.members.get(peer)?.home
+  if (known?.text.revision === text.revision) return { ...known, text }
+  const mate = machinesOf(state, siteOf({ id: peer, through })).find(
+    ({ home }) => home.text.revision === text.revision,
+  )
+  return { steps: 0, ...mate?.home, text, ...(known && { changedAt: index }) }
+}
 
+/** Changes the record of a site's dataset on every machine that has it. */
 function withHome(
   state: LedgerState,
-  peer: PeerId,
+  site: PeerId,
+  revision: number | undefined,
   change: (home: HomeState) => Partial<HomeState>,
 ): LedgerState {
-  const member = state.members.get(peer)
-  if (member?.home === undefined) return state
-  return withMember(state, { ...member, home: { ...member.home, ...change(member.home) } })
+  return machinesOf(state, site)
+    .filter(({ home }) => home.text.revision === revision)
+    .reduce(
+      (before, one) => withMember(before, { ...one, home: { ...one.home, ...change(one.home) } }),
+      state,
+    )
 }
 
 /** A merge brings steps of every site in its branch. */
@@ -365,16 +386,19 @@ function withHomeSteps(state: LedgerState, { worker, steps, apart }: ApplyEntry)
     ...stint,
     steps: stepsBeyond([stint], state.merged),
   }))
-  return [{ peer: worker, steps }, ...merged].reduce(
-    (before, added) => withHome(before, added.peer, (home) => ({ steps: home.steps + added.steps })),
-    state,
-  )
+  return [{ peer: worker, steps }, ...merged].reduce((before, added) => {
+    const member = before.members.get(added.peer)
+    if (member?.home === undefined) return before
+    return withHome(before, siteOf(member), member.home.text.revision, (home) => ({
+      steps: home.steps + added.steps,
+    }))
+  }, state)
 }
 
 const withHomeLosses = (state: LedgerState, losses: readonly HomeLoss[] = []): LedgerState =>
   losses.reduce(
-    (before, { peer, loss, first }) =>
-      withHome(before, peer, ({ firstLoss = first }) => ({ firstLoss, loss })),
+    (before, { peer, revision, loss, first }) =>
+      withHome(before, peer, revision, ({ firstLoss = first }) => ({ firstLoss, loss })),
     state,
   )
 

@@ -94,6 +94,8 @@ export interface Limits {
   readonly invites?: false
   /** Number of peers that may join by it. */
   readonly uses?: number
+  /** Peers that join by it are machines of this site, which has the id of its first machine. */
+  readonly site?: PeerId
 }
 
 /** The invitation by which a peer joined, identified by its key, and the member that signed it. */

@@ -1,11 +1,12 @@
 // What a leader reports about each entry once it is committed.
 
 import { rateAt } from '../../inner/learning-rate.js'
+import { findSite } from '../homes/standing.js'
 import { warnOfAbsence } from '../homes/table.js'
 import { nameOf } from '../leading/proposals.js'
 import { refuse, report, type StepContext } from '../step-context.js'
 import type { Entry } from './entries.js'
-import { type LedgerState, memberOf } from './ledger.js'
+import { type LedgerState, memberOf, siteOf } from './ledger.js'
 
 /** `before` is the ledger state without the entry. */
 export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState): void {
@@ -27,9 +28,11 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
       break
     }
     case 'evict': {
-      const { name, cluster, home } = memberOf(before, entry.peer)
+      const member = memberOf(before, entry.peer)
+      const { name, cluster, home } = member
       report(ctx, { type: 'left', name, id: entry.peer, cluster, reason: entry.reason })
-      if (home !== undefined && home.steps > 0 && entry.peer !== ctx.state.setup.self.id)
+      const goesOn = home && findSite(before, siteOf(member))?.machines.some((one) => one !== member)
+      if (home !== undefined && home.steps > 0 && !goesOn && entry.peer !== ctx.state.setup.self.id)
         warnOfAbsence(ctx, name)
       break
     }

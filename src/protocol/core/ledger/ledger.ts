@@ -45,7 +45,10 @@ export interface Member {
   readonly home?: HomeState
 }
 
+/** The machines of a site that have the same dataset all have the same steps and losses here. */
 export interface HomeState extends Home {
+  /** The entry with which the machine changed to this dataset. A site trains on its newest one. */
+  readonly changedAt?: Index
   /** The first and the latest validation loss on it. */
   readonly firstLoss?: number
   readonly loss?: number
@@ -59,7 +62,7 @@ export interface Settlement {
 }
 
 export interface Shard {
-  /** Set for a private dataset. Only this member trains on it, so its lost intervals wait for that member. */
+  /** Set for a private dataset. Only this site trains on it, so its lost intervals wait for that site. */
   readonly owner?: PeerId
   /** Number of sequences, |D_i| of Eq. 2. */
   readonly size: number
@@ -240,9 +243,22 @@ const mostStepsOf = memoized((members: LedgerState['members']) =>
   memberList(members).reduce((most, { steps }) => Math.max(most, steps), 0),
 )
 
-/** The shards that a worker trains on: its own if it has any, or else the common ones. Assignments count among these. */
-export function shardsFor({ shards }: LedgerState, worker: PeerId): readonly Shard[] {
-  const own = shards.filter(({ owner }) => owner === worker)
+/** A site has the id of its first machine. The others name it in their tickets. */
+export const siteOf = ({ id, through }: Pick<Member, 'id'> & Partial<Pick<Member, 'through'>>): PeerId =>
+  through?.limits?.site ?? id
+
+export type HomeMember = Member & { readonly home: HomeState }
+
+/** Those of a site that have a dataset, present or not. */
+export const machinesOf = ({ members }: LedgerState, site: PeerId): readonly HomeMember[] =>
+  memberList(members).filter(
+    (member): member is HomeMember => member.home !== undefined && siteOf(member) === site,
+  )
+
+/** The shards that a worker trains on: its site's if it has any, or else the common ones. Assignments count among these. */
+export function shardsFor({ shards, members }: LedgerState, worker: PeerId): readonly Shard[] {
+  const site = siteOf(members.get(worker) ?? { id: worker })
+  const own = shards.filter(({ owner }) => owner === site)
   return own.length > 0 ? own : shards.filter(({ owner }) => owner === undefined)
 }
 

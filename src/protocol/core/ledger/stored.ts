@@ -1,4 +1,5 @@
-// The ledger's state as snapshots store it: JSON, with each private shard inside its owner's record.
+// The ledger's state as snapshots store it: JSON, with each private shard inside its owner's record, if
+// that has a dataset.
 
 import type { PeerId } from '../../../base/ids.js'
 import { entriesOf } from '../../../base/records.js'
@@ -14,13 +15,17 @@ export function ledgerToJson({ openByWorker: _, ...ledger }: LedgerState): strin
     const member = owner && members[owner]
     if (member?.home) members[member.id] = { ...member, home: { ...member.home, shard } }
   }
-  return JSON.stringify({ ...ledger, members, shards: ledger.shards.filter(({ owner }) => !owner) })
+  return JSON.stringify({
+    ...ledger,
+    members,
+    shards: ledger.shards.filter(({ owner }) => !(owner && members[owner]?.home)),
+  })
 }
 
 export function ledgerFromJson(json: string): LedgerState {
   const { members, open, shards, ...rest } = JSON.parse(json)
   for (const { id, home } of Object.values<StoredMember>(members)) {
-    if (home === undefined) continue
+    if (home?.shard === undefined) continue
     shards.push({ owner: id, ...home.shard })
     delete members[id].home.shard
   }

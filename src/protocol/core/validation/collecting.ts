@@ -4,12 +4,12 @@
 import type { PeerId, Version } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
 import { isPrivate } from '../../swarmfile/private.js'
-import { standingOf } from '../homes/standing.js'
+import { findSite, type Site, standingOf } from '../homes/standing.js'
 import type { LeaderState } from '../leader-state.js'
 import { holdsLease, nameOf, propose } from '../leading/proposals.js'
 import { withValidation } from '../ledger/apply-entry.js'
 import type { HomeLoss, ValidateEntry } from '../ledger/entries.js'
-import { type LedgerState, memberOf } from '../ledger/ledger.js'
+import { type LedgerState, memberOf, siteOf } from '../ledger/ledger.js'
 import type { Validated } from '../messages.js'
 import { announcedOf, type PeerSetup, type PeerState } from '../state.js'
 import { changeSites, refuse, report, type StepContext } from '../step-context.js'
@@ -17,30 +17,36 @@ import { latestLoss, rememberLoss, validationSetOf } from './measuring.js'
 
 /**
  * Whether a site is to validate the version that its round starts from. Sites that begin together agree, whenever each
- * last did.
+ * last did. One machine validates for its site.
  */
-export function askForLoss(ctx: StepContext, home: PeerId, version: Version): boolean {
+export function askForLoss(ctx: StepContext, worker: PeerId, version: Version): boolean {
   const { lead, setup } = ctx.state
-  if (lead === null || validationSetOf(memberOf(lead.head, home), setup.run) !== 'own') return false
+  if (lead === null || validationSetOf(memberOf(lead.head, worker), setup.run) !== 'own') return false
   const every = lead.head.tuned?.tuning.validateEvery ?? setup.run.validation.everyVersions
+  const home = siteOf(memberOf(lead.head, worker))
   const before = lead.sites.asked[home]
   if (before !== undefined && Math.floor(version / every) <= Math.floor(before / every)) return false
   changeSites(ctx, { asked: { ...lead.sites.asked, [home]: version } })
   return true
 }
 
-function noteLoss(ctx: StepContext, peer: PeerId, version: Version, loss: number): void {
+function noteLoss(ctx: StepContext, from: PeerId, version: Version, loss: number): void {
   const { lead } = ctx.state
-  const revision = lead?.head.members.get(peer)?.home?.text.revision
-  if (lead === null || revision === undefined || version > lead.head.version) return
+  const member = lead?.head.members.get(from)
+  if (lead === null || member?.home === undefined || version > lead.head.version) return
+  const [peer, { revision }] = [siteOf(member), member.home.text]
+  if (findSite(lead.head, peer)?.home.text.revision !== revision) return
   if (version <= (lead.sites.losses[peer]?.version ?? -1)) return
-  const first = latestLossOf(lead, peer)?.first ?? loss
+  const first = latestLossOf(lead, { id: peer, home: member.home })?.first ?? loss
   changeSites(ctx, { losses: { ...lead.sites.losses, [peer]: { peer, revision, version, loss, first } } })
 }
 
 /** The latest loss of a site on its present dataset, if there is one. A site that rests keeps an older one. */
-export function latestLossOf({ head, sites: { losses } }: LeaderState, peer: PeerId): HomeLoss | undefined {
-  const revision = head.members.get(peer)?.home?.text.revision
+export function latestLossOf(
+  { head, sites: { losses } }: LeaderState,
+  { id: peer, home }: Pick<Site, 'id' | 'home'>,
+): HomeLoss | undefined {
+  const { revision } = home.text
   return [losses[peer], head.validation.homes?.find((one) => one.peer === peer)]
     .filter((one) => one?.revision === revision)
     .sort((a, b) => b!.version - a!.version)[0]
@@ -58,7 +64,7 @@ interface MeanLoss {
 export function meanLoss(lead: LeaderState, setup: PeerSetup): MeanLoss | null {
   if (!isPrivate(setup.run)) return null
   const known = standingOf(lead.head, setup).present.flatMap(({ id, size, home }) => {
-    const own = latestLossOf(lead, id)
+    const own = latestLossOf(lead, { id, home })
     return own === undefined ? [] : [{ own, size, examples: home.text.examples }]
   })
   if (known.length === 0) return null
@@ -73,9 +79,11 @@ export function meanLoss(lead: LeaderState, setup: PeerSetup): MeanLoss | null {
 /** Whether a present site that was asked for the loss of this version has not answered yet. */
 function awaitsLoss(lead: LeaderState, setup: PeerSetup, version: Version): boolean {
   const isOver = lead.head.finished !== null
-  return standingOf(lead.head, setup).present.some(({ id }) => {
-    const isAsked = isOver ? lead.ending.finalStats.get(id) === undefined : lead.sites.asked[id] === version
-    return isAsked && latestLossOf(lead, id)?.version !== version
+  return standingOf(lead.head, setup).present.some(({ id, home, machines }) => {
+    const isAsked = isOver
+      ? machines.some((one) => lead.ending.finalStats.get(one.id) === undefined)
+      : lead.sites.asked[id] === version
+    return isAsked && latestLossOf(lead, { id, home })?.version !== version
   })
 }
 

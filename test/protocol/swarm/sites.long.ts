@@ -1,0 +1,194 @@
+// Sites of several machines, in virtual time.
+
+import assert from 'node:assert/strict'
+import type { SimulationOptions } from '../../../src/lab/simulator/options.js'
+import type { Device } from '../../../src/lab/simulator/peer.js'
+import { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
+import { toyFigures, toyHome } from '../../../src/lab/simulator/toy-trainer.js'
+import { memberOf } from '../../../src/protocol/core/ledger/ledger.js'
+import { ledgerFromJson, ledgerToJson } from '../../../src/protocol/core/ledger/stored.js'
+import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
+
+interface Setting extends Partial<Omit<SimulationOptions, 'run'>> {
+  readonly run?: object
+  readonly data?: object
+  readonly changes?: Readonly<Record<string, Partial<Device>>>
+}
+
+const lab = ['lab-1', 'lab-2', 'lab-3']
+
+/** A site of one fast machine, which leads, and one of three, the last of them twice as fast. All are in one cluster. */
+function sites({ run: own, data, changes = {}, ...options }: Setting = {}) {
+  const run = runSchema.parse({
+    recipe: 'auto',
+    given: ['inner.learningRate'],
+    startPeers: 2,
+    stop: { epochs: 4 },
+    inner: { learningRate: 0.01, warmupSteps: 0 },
+    data: { at: 'home', shards: 1, ...data },
+    ...own,
+  })
+  const devices = [
+    { name: 'clinic', secondsPerStep: 0.02, home: toyHome(run, 0, 100) },
+    ...lab.map((name, at) => ({
+      name,
+      secondsPerStep: at === 2 ? 0.05 : 0.1,
+      home: toyHome(run, 1, 300),
+      site: at === 0 ? undefined : lab[0],
+    })),
+  ].map((device) => ({ ...device, cluster: 'one', ...changes[device.name] }))
+  return new SimulatedSwarm({ run, devices, figures: { ...toyFigures(run), examples: 40 }, ...options })
+}
+
+const rows = (swarm: SimulatedSwarm) =>
+  swarm.of('homes').findLast(({ peer }) => peer === 'clinic')?.homes ?? []
+const epochs = (swarm: SimulatedSwarm) => rows(swarm).map(({ passes }) => Math.round(2 * passes) / 2)
+const stepsOf = (swarm: SimulatedSwarm, name: string) =>
+  memberOf(swarm.invariants.ledger, swarm.peer(name).id).steps
+const warned = (swarm: SimulatedSwarm, pattern: RegExp) =>
+  swarm.of('warning').flatMap(({ peer, message }) => (pattern.test(message) ? [peer] : []))
+
+function changeDataset(swarm: SimulatedSwarm, name: string): void {
+  const { device } = swarm.peer(name)
+  Object.assign(device, { home: { ...device.home, text: { ...device.home?.text, revision: 1 } } })
+}
+
+describe('A site of several machines', () => {
+  it('has one row, one share and one shard, and divides its steps by speed', async () => {
+    const swarm = await sites().startAll().run()
+    const { ledger } = swarm.invariants
+    assert.deepEqual(
+      rows(swarm).map(({ name, machines, share }) => [name, machines?.toSorted(), share.toFixed(2)]),
+      [
+        ['clinic', undefined, '0.25'],
+        ['lab-1', lab, '0.75'],
+      ],
+    )
+    assert.deepEqual(epochs(swarm), [4, 4])
+    assert.deepEqual(
+      lab.map((name) => Math.round(stepsOf(swarm, name) / 300)),
+      [1, 1, 2],
+    )
+    assert.equal(ledger.shards.filter(({ owner }) => owner).length, 2)
+    swarm.invariants.work.checkIntervals(ledger)
+  })
+
+  it('counts once in the validation loss', async () => {
+    const swarm = await sites().startAll().run()
+    const [small, large] = rows(swarm).map(({ loss }) => loss ?? Number.NaN)
+    assert.equal(swarm.of('run-finished')[0].loss?.toFixed(9), (0.25 * small + 0.75 * large).toFixed(9))
+    assert.ok(swarm.of('validated').length >= 8)
+  })
+
+  it('counts once towards run.startPeers', async () => {
+    const swarm = await sites({ run: { startPeers: 3 } })
+      .startAll()
+      .run(40_000)
+    assert.deepEqual([swarm.of('homes').at(-1)?.awaited, swarm.of('assigned')], [1, []])
+  })
+
+  it('leaves machines out rather than give one fewer than run.data.leastTokens', async () => {
+    const swarm = await sites({ data: { leastTokens: 6_000 } })
+      .startAll()
+      .run()
+    assert.ok(swarm.of('assigned').every(({ steps }) => steps >= 12))
+    assert.deepEqual(epochs(swarm), [4, 4])
+  })
+
+  for (const fault of ['stop', 'crash'] as const)
+    it(`goes on after a ${fault} of its first machine`, async () => {
+      const swarm = await sites().startAll().run(8_000)
+      swarm[fault]('lab-1')
+      await swarm.run()
+      assert.deepEqual(
+        [swarm.peer('lab-2').outcome, epochs(swarm), warned(swarm, /is away/)],
+        ['finished', [4, 4], []],
+      )
+    })
+
+  it('keeps its shard in a snapshot if its first machine only holds the model', async () => {
+    const swarm = await sites({ changes: { 'lab-1': { role: 'holder', home: undefined } } })
+      .startAll()
+      .run()
+    const { ledger } = swarm.invariants
+    assert.deepEqual(new Set(ledgerFromJson(ledgerToJson(ledger)).shards), new Set(ledger.shards))
+    assert.deepEqual(epochs(swarm), [4, 4])
+  })
+
+  it('is revoked with its first machine', async () => {
+    const swarm = await sites({ run: { replicas: 1 } })
+      .startAll()
+      .run(2_000)
+    swarm.handle(swarm.peer('clinic'), {
+      type: 'shut-out-requested',
+      who: swarm.peer('lab-1').id,
+      reason: 'x',
+    })
+    assert.deepEqual(epochs(await swarm.run()), [4])
+  })
+
+  it('turns away a new machine with other data', async () => {
+    const swarm = sites()
+    for (const name of ['clinic', 'lab-1']) swarm.start(name)
+    await swarm.run(2_000)
+    changeDataset(swarm, 'lab-2')
+    swarm.start('lab-2')
+    await swarm.run(4_000)
+    assert.equal(swarm.peer('lab-2').outcome, 'turned-away')
+    assert.match(swarm.of('refused')[0].reason, /differs from that of its site, lab-1/)
+  })
+
+  it('does not take a member of another site', async () => {
+    const swarm = await sites({ changes: { 'lab-3': { site: undefined } } })
+      .startAll()
+      .run(2_000)
+    Object.assign(swarm.peer('lab-3').device, { site: 'lab-1' })
+    swarm.start('lab-3')
+    await swarm.run(6_000)
+    assert.match(swarm.of('refused')[0].reason, /cannot change its site/)
+  })
+
+  it('changes its dataset with one machine, and each other one waits until it has that too', async () => {
+    const swarm = await sites().startAll().run(8_000)
+    changeDataset(swarm, 'lab-2')
+    swarm.start('lab-2')
+    await swarm.run(20_000)
+    assert.deepEqual(warned(swarm, /has changed the dataset/).sort(), ['lab-1', 'lab-3'])
+    const before = lab.map((name) => stepsOf(swarm, name))
+    changeDataset(swarm, 'lab-3')
+    swarm.start('lab-3')
+    await swarm.run()
+    assert.deepEqual(
+      lab.map((name, at) => stepsOf(swarm, name) > before[at]),
+      [false, true, true],
+    )
+    assert.equal(epochs(swarm)[1], 4)
+  })
+
+  it('trains without a leader only on its first machine', async () => {
+    const swarm = await sites({ run: { apart: 'train', replicas: 1 } })
+      .startAll()
+      .run(4_000)
+    swarm.cut('clinic')
+    await swarm.run(50_000)
+    assert.deepEqual(new Set(swarm.of('apart').map(({ peer }) => peer)), new Set(['lab-1']))
+    swarm.mend('clinic')
+    assert.equal((await swarm.run()).peer('lab-2').outcome, 'finished')
+  })
+})
+
+describe('A machine with an ordinary ticket and a dataset of the same size', () => {
+  for (const [cluster, told] of [
+    ['one', ['lab-3']],
+    ['two', []],
+  ] as const)
+    it(`is a site of its own, and is ${told.length > 0 ? 'told how to join the other in its cluster' : 'left alone in another cluster'}`, async () => {
+      const swarm = await sites({ changes: { 'lab-3': { site: undefined, cluster } } })
+        .startAll()
+        .run(5_000)
+      assert.deepEqual(
+        [rows(swarm).length, warned(swarm, /skein ticket RUN-FOLDER --site` on lab-1/)],
+        [3, told],
+      )
+    })
+})
