@@ -38,6 +38,13 @@ export interface Coded {
   readonly residual: Vector | null
 }
 
+/** Where a worker encodes. */
+export interface Coding {
+  readonly code: (uncoded: Uncoded) => Promise<Coded>
+  /** Makes room for a residual; in memory by default. */
+  readonly newVector?: (length: number) => Promise<WritableVector>
+}
+
 /** @throws Error if the pseudo-gradient or its encoded form is not finite */
 export async function code(uncoded: Uncoded, world: Pick<World, 'yieldToEventLoop'>): Promise<Coded> {
   const { gradient, residual, codec: name, density, feedback, fragment = wholeVector(gradient) } = uncoded

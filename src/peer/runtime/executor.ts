@@ -8,6 +8,7 @@ import type { FinalStats, Manifest, Message } from '../../protocol/core/messages
 import type { Report } from '../../protocol/core/reports.js'
 import { type BulkContent, type BulkName, NoSubscribers } from '../../protocol/ports/mesh.js'
 import type { Evaluation } from '../../protocol/ports/trainer.js'
+import type { Aggregates } from './aggregates.js'
 import type { ApartWork } from './apart/apart-work.js'
 import type { BestVersion } from './best-version.js'
 import type { Broadcasts } from './broadcasts.js'
@@ -41,6 +42,7 @@ export interface ExecutorParts {
   readonly fetches: ModelFetches
   readonly broadcasts: Broadcasts
   readonly probes: Probes
+  readonly aggregates: Aggregates
   readonly best: BestVersion
   readonly checkpoint: (version: Version, theta: Vector, loss: number | null) => Promise<void>
   /** Evaluates on the validation set while training goes on. @param batches those of a validation by default */
@@ -115,10 +117,13 @@ export class Executor {
         return rounds.cutShort?.()
       case 'make-report':
         return duties.makeReport(effect)
+      case 'aggregate':
+        return this.parts.aggregates.make(effect)
       case 'publish-contribution':
         return this.#publishContribution(effect)
       case 'forget-contribution':
         this.parts.apart?.settle(effect.assignment)
+        this.parts.aggregates.forget(effect.assignment, effect.outcome)
         return rounds.forget(effect.assignment, effect.outcome)
       case 'probe':
         return this.parts.probes.probe(effect)
@@ -161,6 +166,7 @@ export class Executor {
           broadcasts.open(name.hash) ??
           (await fetches.passedOn(name.hash)) ??
           rounds.held(name.hash) ??
+          this.parts.aggregates.held(name.hash) ??
           apart?.held(name.hash) ??
           contributions.held(name.hash)
         )
@@ -175,7 +181,8 @@ export class Executor {
   }
 
   #ownPayload(manifest: Manifest): Uint8Array | null {
-    return this.parts.rounds.payload(manifest) ?? this.parts.apart?.held(manifest.payload) ?? null
+    const { rounds, apart, aggregates } = this.parts
+    return rounds.payload(manifest) ?? apart?.held(manifest.payload) ?? aggregates.held(manifest.payload)
   }
 
   #pull({ from, manifest }: EffectOf<'pull-contribution'>): void {

@@ -14,7 +14,7 @@ import { codecNamed, codecsOf } from '../../protocol/vectors/codec.js'
 import type { Residual } from '../../protocol/vectors/error-feedback.js'
 import { fragmentAt } from '../../protocol/vectors/fragments.js'
 import type { MixingState } from '../../protocol/vectors/mixing.js'
-import type { Coded, Uncoded } from './coding.js'
+import type { Coding } from './coding.js'
 import type { Dispatch } from './driver.js'
 import { Overlap, type OverlappedResult } from './overlap.js'
 import { Positions, type UnmergedContribution } from './positions.js'
@@ -54,11 +54,8 @@ interface RunningRound {
   readonly start: Start | { readonly drift: null }
 }
 
-export interface RoundParts {
+export interface RoundParts extends Coding {
   readonly trainer: Pick<Trainer, 'train' | 'abort' | 'cutShort'>
-  readonly code: (uncoded: Uncoded) => Promise<Coded>
-  /** Makes room for a residual; in memory by default. */
-  readonly newVector?: (length: number) => Promise<WritableVector>
   readonly records: WorkerRecords
   readonly run: RoundRules
   readonly time: TimeTracker
@@ -126,6 +123,10 @@ export class Rounds implements Work {
     this.parts.time.begin()
     this.#attempt = { aborted: false }
     return this.#attempt
+  }
+
+  get coding(): Coding {
+    return this.parts
   }
 
   get failure(): Error | null {

@@ -9,6 +9,7 @@ import { fragmentCount } from '../../protocol/outer/fragments.js'
 import { isWatched } from '../../protocol/outer/harm.js'
 import { downlinkOf } from '../../protocol/swarmfile/downlink.js'
 import { codecsOf } from '../../protocol/vectors/codec.js'
+import { Aggregates } from './aggregates.js'
 import { type BestStore, BestVersion } from './best-version.js'
 import { Broadcasts } from './broadcasts.js'
 import { digestOf, type NewRoom, roomInMemory } from './contents.js'
@@ -112,11 +113,21 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
       held: theta,
       warn,
     })
+    const work = parts.work(dispatch)
     this.#executor = new Executor({
+      aggregates: new Aggregates({
+        mesh,
+        format,
+        compression: run.compression,
+        rounds: work.rounds,
+        world,
+        warn,
+        dispatch,
+      }),
       best: this.best,
       ...{ mesh, states, contributions, duties, fetches, broadcasts, probes, report, dispatch },
       ...{ evaluate, checkpoint, conclude, corpus, shutOut },
-      ...parts.work(dispatch),
+      ...work,
     })
     const carryOut = (effect: OutwardEffect): void => {
       parts.before(effect, this.driver.state)

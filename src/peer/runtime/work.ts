@@ -6,6 +6,7 @@ import type { Vector } from '../../base/vectors.js'
 import type { Assignment, Verdict } from '../../protocol/core/ledger/entries.js'
 import type { Manifest } from '../../protocol/core/messages.js'
 import type { StepProgress } from '../../protocol/ports/trainer.js'
+import type { Coding } from './coding.js'
 
 /** Carries out a worker's rounds. */
 export interface Work {
@@ -23,6 +24,8 @@ export interface Work {
     codec: CodecName,
   ): void
   abort(): void
+  /** Absent if this worker cannot head a team. */
+  readonly coding?: Coding
   cutShort?(): void
   /** The payload of a finished contribution that has no verdict yet. */
   payload(manifest: Manifest): Uint8Array | null

@@ -9,7 +9,7 @@ import { fetchModelBeforeLeaving, leaveIfFree } from './following/leaving.js'
 import { onEntries, onEntriesAppended, onHeartbeat, onRedirect, onWelcome } from './following/member.js'
 import { isUnsettled, publish } from './following/offering.js'
 import { onBestNamed } from './following/saving-best.js'
-import { onVerdict } from './following/worker.js'
+import { getBaseVersion, onVerdict } from './following/worker.js'
 import { onHomesTable } from './homes/table.js'
 import { onJoin } from './leading/admission.js'
 import { onGiveUp, onOffer } from './leading/arrivals.js'
@@ -26,7 +26,8 @@ import { onAppended } from './leading/replication.js'
 import { onRevokeRequest } from './leading/revoking.js'
 import { onAskLimit } from './leading/stop.js'
 import type { LeaderMessage, MemberMessage, Message } from './messages.js'
-import { change, emit, type StepContext } from './step-context.js'
+import { change, changeWorker, emit, type StepContext } from './step-context.js'
+import { onPartReady } from './teams/heading.js'
 import { onRemoteValidation } from './validation/collecting.js'
 
 export function onMessage(ctx: StepContext, from: PeerId, message: Message): void {
@@ -53,6 +54,11 @@ export function onMessage(ctx: StepContext, from: PeerId, message: Message): voi
       return onVote(ctx, from, message)
     case 'redirect':
       return onRedirect(ctx, from, message)
+    case 'base-ready':
+      changeWorker(ctx, { baseAtHead: message.assignment })
+      return getBaseVersion(ctx)
+    case 'part-ready':
+      return onPartReady(ctx, from, message.manifest)
     case 'branching':
       return onBranching(ctx, from, message)
     default:

@@ -7,7 +7,7 @@ import type { Round } from '../ports/trainer.js'
 import type { Mix, TrainedApart } from './apart/state.js'
 import type { Candidate } from './ledger/best.js'
 import type { Broadcast, Link } from './ledger/broadcast.js'
-import type { Assignment, Entry, OuterBody, UpperRound, Verdict } from './ledger/entries.js'
+import type { Assignment, Entry, OuterBody, TeamRound, UpperRound, Verdict } from './ledger/entries.js'
 import type { LedgerState } from './ledger/ledger.js'
 import type { Measured } from './ledger/manifest.js'
 import type { Apart } from './ledger/stints.js'
@@ -23,6 +23,7 @@ export type TimerName =
   | 'gather'
   | 'rejoin'
   | 'reoffer'
+  | 'team'
   | 'retry-apply'
   | 'time-limit'
   | 'farewell'
@@ -50,6 +51,12 @@ export interface ProbeStep {
   readonly payload: Hash
   readonly codec: CodecName
   readonly share: number
+}
+
+/** A contribution that the head of its team can fetch. */
+export interface ReadyPart extends TeamRound {
+  readonly manifest: Manifest
+  readonly waitedMs: number
 }
 
 /** An event as its source creates it, without a time. */
@@ -130,6 +137,8 @@ export type NewEvent =
     }
   /** A round is finished and its contribution is durable. */
   | { readonly type: 'trained'; readonly manifest: Manifest }
+  /** A team's average is encoded. If there is none, this is the head's own contribution. */
+  | { readonly type: 'aggregated'; readonly manifest: Manifest }
   /** This peer has finished publishing its contribution, successfully or not. */
   | { readonly type: 'contribution-published'; readonly assignment: AssignmentId }
   | { readonly type: 'training-failed'; readonly assignment: AssignmentId; readonly reason: string }
@@ -265,7 +274,7 @@ export type Effect =
       readonly version: Version
       readonly digest: Hash
       readonly broadcast?: Broadcast
-      /** Set in a crowd: workers to ask before the donors. This one then passes on what it gets. */
+      /** Set in a crowd or team: workers to ask before the donors. This one then passes on what it gets. */
       readonly neighbours?: readonly PeerId[]
       readonly donors: readonly PeerId[]
     }
@@ -330,6 +339,8 @@ export type Effect =
       /** Mean loss of the contributions. */
       readonly loss: number
     }
+  /** Fetch, check and average the contributions of a team. The first is this peer's own. */
+  | { readonly type: 'aggregate'; readonly parts: readonly ReadyPart[] }
   /** Publish a finished contribution on the gradients topic of this peer's cluster. */
   | { readonly type: 'publish-contribution'; readonly topic: Topic; readonly manifest: Manifest }
   /** The verdict on this peer's contribution is known, so its record is no longer needed. */

@@ -234,6 +234,16 @@ export interface Offer {
   readonly type: 'offer'
   readonly manifest: Manifest
 }
+/** head -> member of its team: the version that your round starts from can be fetched here. */
+export interface BaseReady {
+  readonly type: 'base-ready'
+  readonly assignment: AssignmentId
+}
+/** member of a team -> head: here is my contribution (possibly repeated), to be pulled by hash. */
+export interface PartReady {
+  readonly type: 'part-ready'
+  readonly manifest: Manifest
+}
 /** worker -> leader: this round failed, and its contribution will not come. */
 export interface GiveUp extends TurnRequest {
   readonly type: 'give-up'
@@ -325,7 +335,14 @@ export type MemberMessage =
   | BestSaved
 /** Messages between voters in an election. */
 export type ElectionMessage = AskVote | Vote
-export type Message = LeaderMessage | MemberMessage | ElectionMessage | Redirect | Branching
+export type Message =
+  | LeaderMessage
+  | MemberMessage
+  | ElectionMessage
+  | Redirect
+  | Branching
+  | BaseReady
+  | PartReady
 
 /** Gossip topics by content. The network layer scopes them to the run and to one of its swarms. */
 export type Topic =

@@ -40,6 +40,8 @@ import { reportTuned } from './following/tuned.js'
 import {
   onMergeDeclined,
   onStepped,
+  onTeammateLost,
+  onTeamTimer,
   onThetaFailed,
   onThetaReady,
   onTrained,
@@ -65,6 +67,7 @@ import { onProbed } from './leading/watching.js'
 import { clustersOf } from './ledger/crowd.js'
 import type { PeerSetup, PeerState } from './state.js'
 import { change, changeWorker, emit, report, type StepContext } from './step-context.js'
+import { onAggregated } from './teams/heading.js'
 import {
   advanceUpperRound,
   onReportFailed,
@@ -247,6 +250,8 @@ function handle(ctx: StepContext, event: PeerEvent): void {
       return onStepped(ctx, event.assignment, event.step, event.loss, event.ms)
     case 'trained':
       return onTrained(ctx, event.manifest)
+    case 'aggregated':
+      return onAggregated(ctx, event.manifest)
     case 'contribution-published':
       return onPublished(ctx, event.assignment)
     case 'training-failed':
@@ -334,6 +339,7 @@ function onConnected(ctx: StepContext, peer: PeerId): void {
 /** A lost connection is only a hint. A voter asks the others, who say whether they still hear the leader. */
 function onDisconnected(ctx: StepContext, peer: PeerId): void {
   change(ctx, { connected: ctx.state.connected.filter((other) => other !== peer) })
+  onTeammateLost(ctx, peer)
   if (peer !== ctx.state.leader) return
   if (ctx.state.leaving) return leave(ctx)
   campaignSoon(ctx)
@@ -354,6 +360,8 @@ function onTimer(ctx: StepContext, name: TimerName): void {
       return watchLeader(ctx)
     case 'reoffer':
       return onReofferDue(ctx)
+    case 'team':
+      return onTeamTimer(ctx)
     case 'retry-apply':
       return startNextStep(ctx)
     case 'time-limit':

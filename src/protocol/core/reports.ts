@@ -223,6 +223,15 @@ export type Report =
       readonly speed: number
       /** Set if each step read only this share of a batch. */
       readonly batchShare?: number
+      /** Set for a cluster's average: the rounds of its other machines. The fields above describe that of its head. */
+      readonly parts?: readonly {
+        readonly worker: string
+        readonly assignment: AssignmentId
+        readonly steps: number
+        readonly batchShare?: number
+        readonly loss: number
+        readonly speed: number
+      }[]
       /** Set for a merge: how many of the steps were taken without a leader. */
       readonly apart?: number
       /** The validation loss before a merge. `loss` is then the one after it. */

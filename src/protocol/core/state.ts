@@ -12,7 +12,7 @@ import type { StopConfig } from '../swarmfile/stop-schema.js'
 import type { WorkApart } from './apart/state.js'
 import type { HardState, Model } from './events.js'
 import type { LeaderState } from './leader-state.js'
-import type { Assignment, Entry, InvitationUsed, OuterEntry, Role } from './ledger/entries.js'
+import type { Assignment, Entry, InvitationUsed, OuterEntry, Role, Team } from './ledger/entries.js'
 import type { Configuration, LedgerState } from './ledger/ledger.js'
 import type { Log } from './ledger/log.js'
 import type { Rejoined } from './ledger/manifest.js'
@@ -181,6 +181,19 @@ export interface Worker {
   readonly transfers: readonly Transfer[]
   /** The index of the latest entry that gave it a share of a batch. */
   readonly splitAt?: number
+  /** Set while this member of a team relies on its head. */
+  readonly teamRound?: { readonly assignment: AssignmentId; readonly head: PeerId }
+  /** The latest round for whose base version it no longer waits for its head. */
+  readonly baseAtHead?: AssignmentId
+  /** Set from the assignment of a head until it has its team's average. */
+  readonly collecting?: Collecting
+}
+
+/** `rounds` lacks those that the leader has settled meanwhile. */
+export interface Collecting extends Team {
+  readonly assignment: AssignmentId
+  readonly ready: readonly { readonly manifest: Manifest; readonly at: number }[]
+  readonly isClosed: boolean
 }
 
 export interface Validation {

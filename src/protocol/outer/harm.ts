@@ -29,7 +29,7 @@ export interface Agreement {
 export const comparisonsKept = 8
 /** Below this share a worker is suspected, and below the second strongly. */
 export const suspectShare = 0.5
-const glaringShare = 0.2
+export const glaringShare = 0.2
 /** The usual cosine has to be this many standard deviations above chance. */
 const significance = 2
 /** Fewer would agree by chance as often as by training. */

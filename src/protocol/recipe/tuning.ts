@@ -17,6 +17,8 @@ import { batchesOf, type Measured, machinesOf, sharesOf } from './worker-weights
 export interface Tuning {
   /** N: contributions per momentum update. */
   readonly bufferSize: number
+  /** Set if more machines train than there are contributions in a round, because clusters send averages. */
+  readonly machines?: number
   /** H: steps of the fastest worker in a round. */
   readonly localSteps: number
   readonly outerRate: number
@@ -44,6 +46,8 @@ export interface ModelFacts {
 
 export interface RunFacts extends ModelFacts {
   readonly workers: readonly Measured[]
+  /** In each round; by default one from each worker. */
+  readonly contributions?: number
   /** Time per round that every worker loses, in steps of the fastest. */
   readonly pause: number
   /** Processor time that a round costs a replica, in the same unit. */
@@ -78,17 +82,18 @@ const speedupPower = 0.4
 const endlessSteps = 30_000
 
 export function tuningFor(facts: RunFacts): Tuning {
-  const { run, workers, horizon } = facts
+  const { run, workers, horizon, contributions = workers.length } = facts
   const localSteps = isChosen(run, 'localSteps') ? roundSteps(facts) : run.localSteps
   const length = lengthOf(horizon, localSteps)
   const machines = machinesOf(sharesOf(workers, localSteps))
-  const bufferSize = isChosen(run, 'outer.bufferSize') ? Math.max(1, workers.length) : run.outer.bufferSize
+  const bufferSize = isChosen(run, 'outer.bufferSize') ? Math.max(1, contributions) : run.outer.bufferSize
   const isSplit = run.inner.split && workers.length > 1
   const epochFactor = run.inner.split ? nextEpochFactor(facts, length, localSteps) : 1
   const divided = isSplit ? forGlobalBatch(facts, length, epochFactor) : null
   const outer = divided?.outer ?? outerStep(machines)
   return {
     bufferSize,
+    ...(contributions < workers.length && { machines: workers.length }),
     localSteps,
     outerRate: isChosen(run, 'outer.learningRate') ? outer.rate : run.outer.learningRate,
     momentum: isChosen(run, 'outer.momentum') ? outer.momentum : run.outer.momentum,
@@ -324,9 +329,12 @@ export function ratesBetween(
   return { from, to }
 }
 
+export const hasSameWorkers = (a: Tuning, b: Tuning): boolean =>
+  a.bufferSize === b.bufferSize && a.machines === b.machines
+
 /** Measurements waver. Settings follow only changes that matter, or every round would have an entry. */
 export function differ(a: Tuning, b: Tuning): boolean {
-  const isApart = (key: Exclude<keyof Tuning, 'split' | 'epochFactor'>, factor: number) =>
+  const isApart = (key: Exclude<keyof Tuning, 'split' | 'epochFactor' | 'machines'>, factor: number) =>
     a[key] > b[key] * factor || b[key] > a[key] * factor
   return (
     isApart('localSteps', 1.3) ||

@@ -3,6 +3,7 @@
 import * as z from 'zod'
 import { codecNames } from '../../base/codec-names.js'
 import { deltasKept } from '../core/ledger/broadcast.js'
+import { maxTeam } from '../core/ledger/crowd.js'
 import type {
   AdmitEntry,
   ApplyEntry,
@@ -77,6 +78,7 @@ const planSchema = z.strictObject({
 
 export const tuningSchema = z.strictObject({
   bufferSize: index,
+  machines: index.optional(),
   localSteps: index,
   outerRate: rate,
   momentum: rate,
@@ -93,6 +95,16 @@ const deltasSchema = z
 const broadcastSchema = z.strictObject({
   digest: hashSchema,
   since: z.strictObject({ digest: hashSchema.nullable(), deltas: deltasSchema }).optional(),
+})
+
+const teamSchema = z.strictObject({
+  rounds: z
+    .array(
+      z.strictObject({ assignment: assignmentIdSchema, worker: peerIdSchema, weight: z.number().positive() }),
+    )
+    .max(maxTeam)
+    .readonly(),
+  waitMs: whole,
 })
 
 const assignmentSchema = exactly<Assignment>()(
@@ -112,6 +124,9 @@ const assignmentSchema = exactly<Assignment>()(
       fragment: whole.optional(),
       deadlineMs: z.number().nonnegative(),
       merge: z.strictObject({ ran: whole, merged: stintsSchema }).optional(),
+      head: peerIdSchema.optional(),
+      headAddresses: addressesSchema.optional(),
+      team: teamSchema.optional(),
     })
     .refine(({ steps, merge }) => (steps === 0) === (merge !== undefined), {
       path: ['steps'],
@@ -124,6 +139,15 @@ const place = { index, term: whole }
 const settled = { assignment: assignmentIdSchema, worker: peerIdSchema, reason: entryText }
 
 const movedSchema = z.strictObject({ norm: z.number().nonnegative(), reach: z.number().nonnegative() })
+
+const appliedRound = {
+  assignment: assignmentIdSchema,
+  worker: peerIdSchema,
+  steps: whole,
+  speed,
+  loss: z.number(),
+  moved: movedSchema.optional(),
+}
 
 const entrySchemas = [
   exactly<NoopEntry & EntryPosition>()(
@@ -187,8 +211,7 @@ const entrySchemas = [
       ...place,
       kind: z.literal('apply'),
       elapsedMs: whole.optional(),
-      assignment: assignmentIdSchema,
-      worker: peerIdSchema,
+      ...appliedRound,
       payload: hashSchema,
       codec: z.enum(codecNames),
       fragment: whole.optional(),
@@ -197,10 +220,7 @@ const entrySchemas = [
       weight: z.number(),
       learningRate: z.number().optional(),
       tuned: z.strictObject({ learningRate: rate, momentum: rate, isMilestone: z.boolean() }).optional(),
-      steps: whole,
-      speed,
-      loss: z.number(),
-      moved: movedSchema.optional(),
+      parts: z.array(z.strictObject(appliedRound)).max(maxTeam).readonly().optional(),
       apart: z
         .strictObject({
           since: whole,

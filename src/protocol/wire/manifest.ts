@@ -3,25 +3,36 @@
 import * as z from 'zod'
 import { codecNames } from '../../base/codec-names.js'
 import { MAX_CHUNKS } from '../../base/content.js'
+import { maxTeam } from '../core/ledger/crowd.js'
 import type { Manifest } from '../core/ledger/manifest.js'
 import { apartFields, measuredSchema } from './apart.js'
 import { assignmentIdSchema, exactly, hashSchema, speed, whole } from './fields.js'
 
+const round = {
+  assignment: assignmentIdSchema,
+  steps: whole,
+  norm: z.number().nonnegative(),
+  speed,
+  aheadMs: z.number().nonnegative().optional(),
+  loss: z.number(),
+}
+const partSchema = z.strictObject({
+  ...round,
+  waitedMs: z.number().nonnegative().optional(),
+  cosine: z.number().optional(),
+})
+
 export const manifestSchema = exactly<Manifest>()(
   z.strictObject({
-    assignment: assignmentIdSchema,
+    ...round,
     base: whole,
-    steps: whole,
     codec: z.enum(codecNames),
     fragment: whole.optional(),
     payload: hashSchema,
     bytes: z.int().positive(),
     chunkBytes: z.int().positive(),
     chunks: z.array(hashSchema).min(1).max(MAX_CHUNKS).readonly(),
-    norm: z.number().nonnegative(),
-    speed,
-    aheadMs: z.number().nonnegative().optional(),
-    loss: z.number(),
+    parts: z.array(partSchema).min(1).max(maxTeam).readonly().optional(),
     apart: z.strictObject({ ...apartFields, measured: measuredSchema.optional() }).optional(),
   }),
 )

@@ -8,6 +8,7 @@ import type {
   Appended,
   AskLimit,
   AskVote,
+  BaseReady,
   BestNamed,
   BestSaved,
   DigestOf,
@@ -24,6 +25,7 @@ import type {
   Message,
   ModelReady,
   Offer,
+  PartReady,
   Pulse,
   Redirect,
   ReplicaConnections,
@@ -198,6 +200,8 @@ const memberMessageSchemas = [
     }),
   ),
   exactly<Offer>()(z.strictObject({ type: z.literal('offer'), manifest: manifestSchema })),
+  exactly<BaseReady>()(z.strictObject({ type: z.literal('base-ready'), assignment: assignmentIdSchema })),
+  exactly<PartReady>()(z.strictObject({ type: z.literal('part-ready'), manifest: manifestSchema })),
   exactly<GiveUp>()(
     z.strictObject({
       type: z.literal('give-up'),

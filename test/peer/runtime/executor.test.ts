@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { assignmentId, hash, peerId } from '../../../src/base/ids.js'
 import { realWorld } from '../../../src/peer/real-world.js'
+import { type AggregateParts, Aggregates } from '../../../src/peer/runtime/aggregates.js'
 import { BestVersion } from '../../../src/peer/runtime/best-version.js'
 import { Broadcasts } from '../../../src/peer/runtime/broadcasts.js'
 import { roomInMemory } from '../../../src/peer/runtime/contents.js'
@@ -76,6 +77,7 @@ function executorOver(methods: Partial<Mesh>, fragments = 1) {
     upperModel: null,
   })
   const executor = new Executor({
+    aggregates: new Aggregates({} as AggregateParts),
     mesh,
     states,
     contributions,

@@ -1,4 +1,5 @@
 // Safety rules of the protocol, and how to disable each of them by replacing one piece of compiled code.
+import type { teamLaws } from './team-laws.js'
 
 export interface Mutant {
   /** The rule that no longer holds. */
@@ -10,6 +11,9 @@ export interface Mutant {
   readonly code: string
   readonly instead: string
 }
+
+/** A rule of teams that saves time or bytes. Storms pass without it, but a law does not. */
+export type LawMutant = Omit<Mutant, 'seed'> & { readonly law: keyof typeof teamLaws }
 
 export const mutants: readonly Mutant[] = [
   {
@@ -243,5 +247,141 @@ export const mutants: readonly Mutant[] = [
     file: 'ledger/apply-entry.js',
     code: '...known, size: home.tokens',
     instead: 'size: home.tokens',
+  },
+  {
+    rule: 'an average settles every round in it',
+    seed: 1000001,
+    file: 'ledger/apply-entry.js',
+    code: '(entry.parts ?? [])',
+    instead: '[]',
+  },
+  {
+    rule: 'an average with a settled round is refused',
+    seed: 1000001,
+    file: 'teams/judging.js',
+    code: 'ledger.open.get(part.assignment)',
+    instead: 'ledger.open.get(part.assignment) ?? own.round',
+  },
+]
+
+export const lawMutants: readonly LawMutant[] = [
+  {
+    rule: 'the leader does not fetch what a head will bring',
+    law: 'only its head sends, once a round',
+    file: 'leading/arrivals.js',
+    code: 'comesWithTeam(lead.head, manifest.assignment)',
+    instead: 'false',
+  },
+  {
+    rule: 'a head offers nothing before it has the average',
+    law: 'its head offers only the average, even to a new leader',
+    file: 'following/offering.js',
+    code: 'ctx.state.worker.collecting?.assignment !== manifest.assignment',
+    instead: 'true',
+  },
+  {
+    rule: 'a member waits for the download of its head',
+    law: 'its members fetch the model once their head has it',
+    file: 'following/worker.js',
+    code: 'awaitsHead(ctx.state, assignment.id)',
+    instead: 'false',
+  },
+  {
+    rule: 'a replica gives its team the exact model',
+    law: 'its members fetch the model once their head has it',
+    file: 'teams/forming.js',
+    code: 'replica ? others : []',
+    instead: 'replica ? [] : []',
+  },
+  {
+    rule: 'a replica is preferred as head',
+    law: 'its replica is its head',
+    file: 'teams/forming.js',
+    code: 'rank(a) - rank(b)',
+    instead: '0',
+  },
+  {
+    rule: 'a team counts as one worker',
+    law: 'it is one worker of Alg. 3, whose pseudo-gradient is the mean of its machines',
+    file: 'leading/arrivals.js',
+    code: 'shareOfTeam(rounds, lead.head, setup.run)',
+    instead: 'rounds.length',
+  },
+  {
+    rule: 'parts count by their tokens',
+    law: 'with the recipe, each machine keeps the weight that it has in a flat run',
+    file: 'teams/forming.js',
+    code: '(plan?.share ?? 1)',
+    instead: '1',
+  },
+  {
+    rule: 'a head does not wait for a lost machine',
+    law: 'a lost machine costs only its own round, even the head',
+    file: 'teams/heading.js',
+    code: 'connected.includes(one.worker)',
+    instead: 'true',
+  },
+  {
+    rule: 'a head does not wait for long',
+    law: 'it goes on without a late machine, whose contribution still counts',
+    file: 'teams/heading.js',
+    code: '!isOverdue',
+    instead: 'true',
+  },
+  {
+    rule: 'a member that was left out sends at once',
+    law: 'it goes on without a late machine, whose contribution still counts',
+    file: 'following/worker.js',
+    code: 'leaveTeamOf(ctx, entry.worker, entry.index)',
+    instead: 'false',
+  },
+  {
+    rule: 'machines of a cluster wait for each other',
+    law: 'machines that join at different times fall into step',
+    file: 'leading/assigning.js',
+    code: 'awaitingTeam(ctx, split, idle)',
+    instead: '[]',
+  },
+  {
+    rule: 'waiting is no overhead',
+    law: 'waiting at the head does not count as a slow link',
+    file: 'leading/arrivals.js',
+    code: '- waitedMs',
+    instead: '',
+  },
+  {
+    rule: 'the size of each part is checked',
+    law: 'a machine that sends far too much is revoked, and none of it is applied',
+    file: 'teams/judging.js',
+    code: 'judged?.problem !== null',
+    instead: '!judged',
+  },
+  {
+    rule: 'a doubted machine is in no team',
+    law: 'a machine that sends nonsense of the usual size cannot hide in the average',
+    file: 'teams/forming.js',
+    code: 'isDoubted(ctx, id)',
+    instead: 'false',
+  },
+  {
+    rule: 'an average has only rounds of its team',
+    law: 'a head cannot settle the rounds of others, or one twice',
+    file: 'teams/judging.js',
+    code: 'unused.delete(assignment)',
+    instead: 'true',
+  },
+  {
+    rule: 'a team has at most 16 machines',
+    law: 'it has several teams if it is large',
+    file: 'teams/forming.js',
+    code: 'Math.ceil(ids.length / maxTeam)',
+    instead: '1',
+  },
+  {
+    rule: 'a single cluster has no teams',
+    law: 'nothing changes while it is the only one',
+    file: 'teams/grouping.js',
+    code: 'cluster !== present[0].cluster',
+    instead: 'true',
   },
 ]

@@ -1,4 +1,5 @@
 // Checks that the storms are effective: if any one safety rule is disabled, some seed breaks a promise.
+
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -6,7 +7,8 @@ import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { build, stop } from 'esbuild'
 import { packageRoot } from '../../../src/base/node/package-root.js'
-import { type Mutant, mutants } from './mutants.js'
+import { firstSeedWithTeams } from '../../../src/lab/simulator/storms/scenario.js'
+import { lawMutants, type Mutant, mutants } from './mutants.js'
 import { parts } from './parts.js'
 
 /** Most mutants are found within twenty seeds. Without a mutant, none of these seeds breaks a promise. */
@@ -24,23 +26,39 @@ describe('Storms', () => {
 
   for (const [i, mutant] of mutants.entries())
     it(`detect that this rule is disabled: ${mutant.rule}`, async () => {
-      const { storm } = await mutated(mutant, join(folder, 'storms', `${i}.mjs`))
-      for (const seed of [mutant.seed, ...parts(1, mostSeeds)])
+      const { storm } = await mutated<typeof import('../../../src/lab/simulator/storms/storm.js')>(
+        mutant,
+        'lab/simulator/storms/storm.js',
+        join(folder, 'storms', `${i}.mjs`),
+      )
+      const first = mutant.seed < firstSeedWithTeams ? 0 : firstSeedWithTeams
+      for (const seed of [mutant.seed, ...parts(first + 1, first + mostSeeds)])
         if ((await storm(seed)).broken !== null) return
       assert.fail(`none of ${mostSeeds} seeds broke a promise`)
     })
+
+  for (const [i, mutant] of lawMutants.entries())
+    it(`leave it to a law of teams to detect that this rule is disabled: ${mutant.rule}`, async () => {
+      const { teamLaws } = await mutated<typeof import('./team-laws.js')>(
+        mutant,
+        '../test/protocol/swarm/team-laws.js',
+        join(folder, 'laws', `${i}.mjs`),
+      )
+      await assert.rejects(teamLaws[mutant.law], assert.AssertionError)
+    })
 })
 
-/** The storms of the compiled code, with one piece replaced in one file. */
-async function mutated(
-  { file, code, instead }: Mutant,
+/** A compiled module, with one piece replaced in one file of the core. */
+async function mutated<Module>(
+  { file, code, instead }: Omit<Mutant, 'seed'>,
+  module: string,
   outfile: string,
-): Promise<typeof import('../../../src/lab/simulator/storms/storm.js')> {
+): Promise<Module> {
   const pieces = readFileSync(join(compiled, 'protocol', 'core', file), 'utf8').split(code)
   assert.equal(pieces.length, 2, `${file} holds this ${pieces.length - 1} times, not once: ${code}`)
   const contents = pieces.join(instead)
   await build({
-    entryPoints: [join(compiled, 'lab', 'simulator', 'storms', 'storm.js')],
+    entryPoints: [join(compiled, module)],
     outfile,
     bundle: true,
     format: 'esm',

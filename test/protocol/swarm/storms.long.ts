@@ -1,10 +1,12 @@
 // Thousands of swarms under faults drawn from a seed: no promise is broken, and everything is exercised.
+
 import assert from 'node:assert/strict'
 import { coverageLines } from '../../../src/cli/commands/storm.js'
 import { type Coverage, entryKinds, roleChanges } from '../../../src/lab/simulator/storms/coverage.js'
 import { faultKinds } from '../../../src/lab/simulator/storms/faults.js'
 import { lieKinds } from '../../../src/lab/simulator/storms/lies.js'
 import { replay } from '../../../src/lab/simulator/storms/replay.js'
+import { firstSeedWithTeams } from '../../../src/lab/simulator/storms/scenario.js'
 import { type StormsResult, storms } from '../../../src/lab/simulator/storms/storm-pool.js'
 
 const count = 2_000
@@ -47,6 +49,14 @@ describe(`${count} storms`, function () {
   ]
   for (const [group, kinds] of all)
     it(`exercise every kind of ${group}`, () => assert.deepEqual(missing(result.coverage, group, kinds), []))
+})
+
+describe('200 storms in which each cluster is one worker', () => {
+  it('break no promise, and apply contributions with and without their head', async () => {
+    const { broken, coverage } = await storms({ first: firstSeedWithTeams, count: 200, threads: 2 })
+    assert.deepEqual(broken, [])
+    assert.deepEqual(missing(coverage, 'applied', ['as an average', 'without its head']), [])
+  })
 })
 
 const missing = (coverage: Coverage, group: string, kinds: readonly string[]): readonly string[] =>

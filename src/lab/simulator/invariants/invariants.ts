@@ -7,9 +7,9 @@ import { allVoters } from '../../../protocol/core/ledger/configuration.js'
 import {
   changesTheta,
   type Entry,
-  isVerdict,
   type OuterEntry,
   payloadsOf,
+  verdictsOf,
 } from '../../../protocol/core/ledger/entries.js'
 import type { Configuration, LedgerState } from '../../../protocol/core/ledger/ledger.js'
 import { entryAt, lastPoint, termAt } from '../../../protocol/core/ledger/log.js'
@@ -208,7 +208,7 @@ export class Invariants {
       )
     this.#committed.push(entry)
     this.#committedIn.push(memory?.driver.state.term ?? entry.term)
-    if (isVerdict(entry)) this.work.settled(entry)
+    for (const verdict of verdictsOf(entry)) this.work.settled(verdict)
     if (changesTheta(entry)) this.#takeOuterStep(entry)
     if (entry.kind === 'admit') this.work.admitted(entry, entry.home && leastSteps(entry.home, this.run))
     if (entry.kind === 'assign') this.work.given(entry.assignment)

@@ -1,6 +1,8 @@
 // Counts what a storm has covered: committed entries, faults and role changes.
+
 import { allVoters } from '../../../protocol/core/ledger/configuration.js'
 import type { Entry } from '../../../protocol/core/ledger/entries.js'
+import { verdictsOf } from '../../../protocol/core/ledger/entries.js'
 import type { TraceLine } from '../options.js'
 
 /** Number of occurrences by `group: what`. */
@@ -81,11 +83,14 @@ export class Counter {
 
   /** Counts the entries of a complete ledger. */
   entries(committed: readonly Entry[]): void {
-    const open = new Set<string>()
+    const [open, inTeams] = [new Set<string>(), new Set<string>()]
     for (const entry of committed) {
       this.count('entry', entry.kind)
       if (entry.kind === 'assign') open.add(entry.assignment.id)
-      if (entry.kind === 'apply') open.delete(entry.assignment)
+      if (entry.kind === 'assign' && entry.assignment.head !== undefined) inTeams.add(entry.assignment.id)
+      if (entry.kind === 'apply') for (const { assignment } of verdictsOf(entry)) open.delete(assignment)
+      if (entry.kind === 'apply' && entry.parts !== undefined) this.count('applied', 'as an average')
+      if (entry.kind === 'apply' && inTeams.has(entry.assignment)) this.count('applied', 'without its head')
       if (entry.kind === 'apply') this.count('applied', appliedOf(entry.fragment))
       if (entry.kind === 'apply' && entry.apart !== undefined)
         this.count('role', 'returned from training apart')

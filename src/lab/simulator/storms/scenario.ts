@@ -52,7 +52,7 @@ export function scenarioOf(seed: number): Scenario {
   const count = dice.whole(5, 9)
   const devices = Array.from({ length: count }, (_, i) => deviceOf(dice, i, clusters))
   const joinsAt = new Map(devices.map(({ name }, i) => [name, i === 0 ? 0 : arrivalMs(dice)]))
-  const { run, ...sites } = withHomes(runOf(dice, seed), devices)
+  const { run, ...sites } = withHomes(withTeams(runOf(dice, seed)), devices)
   if (!allows(run, 'downlink')) delete run.compression.downlink
   return {
     seed,
@@ -105,6 +105,21 @@ function runOf(dice: Dice, seed: number): RunConfig {
   const align = new Dice(seed, purposes.alignment).chance(0.3)
   const run = { ...drawn, align, ...synchronousOf(seed) }
   return withRecipe(withApart({ ...run, outer: { ...run.outer, ...stalenessOf(seed, run) } }))
+}
+
+/** From this seed on, each cluster is one worker. */
+export const firstSeedWithTeams = 1_000_000
+
+function withTeams(run: RunConfig): RunConfig {
+  if (run.seed < firstSeedWithTeams) return run
+  const { fragments: _, compression, outer, ...rest } = run
+  const codec = compression.codec === 'topk' ? 'int4' : compression.codec
+  return {
+    ...rest,
+    roundsAhead: 0,
+    compression: { ...compression, codec },
+    outer: { ...outer, aggregate: true },
+  }
 }
 
 /** A quarter of the runs with a recipe are private, and their datasets differ in size by up to thirty times. */

@@ -57,6 +57,8 @@ export class TraceFormatter {
         return `step ${event.step} of ${event.assignment}`
       case 'trained':
         return `round ${event.manifest.assignment} is trained and its contribution durable`
+      case 'aggregated':
+        return `the average for ${event.manifest.assignment} is ready`
       case 'contribution-published':
         return `contribution ${event.assignment} is published`
       case 'training-failed':
@@ -163,6 +165,8 @@ export class TraceFormatter {
         return 'end the round after this step'
       case 'make-report':
         return `prepare the report for upper round ${effect.round.id}`
+      case 'aggregate':
+        return `averages ${effect.parts.map(({ assignment }) => assignment).join(', ')}`
       case 'publish-contribution':
         return `publish contribution ${effect.manifest.assignment} on ${topicOf(effect.topic)}`
       case 'forget-contribution':
@@ -295,6 +299,10 @@ export class TraceFormatter {
         return 'the run is complete'
       case 'offer':
         return `contribution ${message.manifest.assignment} is ready to be pulled`
+      case 'base-ready':
+        return `the version for round ${message.assignment} is here`
+      case 'part-ready':
+        return `contribution ${message.manifest.assignment} is ready to be averaged`
       case 'give-up':
         return `giving up round ${message.assignment}: ${message.reason}`
       case 'validated':

@@ -21,12 +21,15 @@ export function donorsOf({ state }: StepContext, worker: PeerId | null): readonl
 
 /**
  * In a crowd, a worker asks one of the workers that it is connected to for the start of its round. That one is
- * fetching the same, and answers once it has it. It has a smaller id, so nobody waits in a circle.
+ * fetching the same, and answers once it has it. It has a smaller id, so nobody waits in a circle. A member of a
+ * team asks its head.
  */
 export function neighboursFor(
   { state: { connected, replicas, setup } }: StepContext,
-  { id, inCrowd }: Assignment,
+  { id, inCrowd, head, team }: Assignment,
 ): { readonly neighbours?: readonly PeerId[] } {
+  if (head !== undefined) return { neighbours: [head] }
+  if (team !== undefined) return { neighbours: [] }
   if (!inCrowd) return {}
   const before = connected.filter((one) => one < setup.self.id && !replicas.some(({ peer }) => peer === one))
   const at = Math.floor(before.length * uniform(setup.run.seed, indexOf(id)))

@@ -1,12 +1,12 @@
 // A worker's finished contributions: published, offered again until there is a verdict, and kept until a
 // version includes them.
 
-import type { AssignmentId, Version } from '../../../base/ids.js'
+import type { AssignmentId, PeerId, Version } from '../../../base/ids.js'
 import { reofferMs } from '../deadlines.js'
 import type { Verdict } from '../ledger/entries.js'
 import type { Manifest } from '../messages.js'
 import type { PeerState, Pending } from '../state.js'
-import { changeWorker, emit, type StepContext, toLeader } from '../step-context.js'
+import { changeWorker, emit, type StepContext, send, toLeader } from '../step-context.js'
 
 /** Number of completed assignments remembered, so that a late copy of their entry does not start them again. */
 const completedKept = 64
@@ -37,6 +37,10 @@ export function publish(ctx: StepContext, manifest: Manifest): void {
   emit(ctx, { type: 'publish-contribution', topic: { kind: 'gradients', cluster }, manifest })
 }
 
+/** The head that this worker relies on for a round; null if it has none, or cannot reach it. */
+export const headFor = ({ worker: { teamRound }, connected }: PeerState, id: AssignmentId): PeerId | null =>
+  teamRound?.assignment === id && connected.includes(teamRound.head) ? teamRound.head : null
+
 /** Contributions without a verdict. */
 export const unsettled = ({ worker }: PeerState): readonly Pending[] =>
   worker.pending.filter(({ version }) => version === null)
@@ -64,7 +68,12 @@ export function onReofferDue(ctx: StepContext): void {
   if (waiting.length === 0) return
   const offers = ctx.state.worker.offers + 1
   changeWorker(ctx, { offers })
-  for (const { manifest } of waiting) toLeader(ctx, { type: 'offer', manifest })
+  for (const { manifest } of waiting) {
+    const head = headFor(ctx.state, manifest.assignment)
+    if (head !== null) send(ctx, head, { type: 'part-ready', manifest })
+    if (ctx.state.worker.collecting?.assignment !== manifest.assignment)
+      toLeader(ctx, { type: 'offer', manifest })
+  }
   emit(ctx, { type: 'set-timer', name: 'reoffer', afterMs: reofferMs(offers) })
 }
 

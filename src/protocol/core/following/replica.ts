@@ -4,7 +4,7 @@ import { type AssignmentId, type Hash, indexOf, type Version } from '../../../ba
 import { tableOf } from '../../../base/table.js'
 import { applyEntry } from '../ledger/apply-entry.js'
 import { clustersOf } from '../ledger/crowd.js'
-import { changesTheta, type Entry, isVerdict, payloadsOf, type Verdict } from '../ledger/entries.js'
+import { changesTheta, type Entry, payloadsOf, type Verdict, verdictsOf } from '../ledger/entries.js'
 import { type LedgerState, presentMembers } from '../ledger/ledger.js'
 import { compacted, configurationOf, entriesFrom, lastPoint, termAt } from '../ledger/log.js'
 import type { LogPoint } from '../messages.js'
@@ -78,7 +78,7 @@ export function commitToReplica(ctx: StepContext, entry: Entry): void {
   if (replica === null) return
   const ledger = applyEntry(replica.ledger, entry)
   changeReplica(ctx, { ledger })
-  if (isVerdict(entry)) settleArrival(ctx, entry)
+  for (const verdict of verdictsOf(entry)) settleArrival(ctx, verdict)
   if (entry.kind === 'admit') dialIfReplica(ctx, admittedPeer(entry))
   if (entry.kind === 'admit') subscribeToNewClusters(ctx, replica.ledger)
   if (entry.kind === 'limit') reportRule(ctx, ledger)
@@ -130,7 +130,7 @@ export function isSettled({ ledger, log }: Replica, assignment: AssignmentId): b
   if (ledger.open.get(assignment) !== undefined) return false
   // Rounds not in the ledger yet were just assigned, and their entries are on the way.
   return (
-    log.some((entry) => isVerdict(entry) && entry.assignment === assignment) ||
+    log.some((entry) => verdictsOf(entry).some((one) => one.assignment === assignment)) ||
     indexOf(assignment) <= ledger.index
   )
 }

@@ -1,7 +1,7 @@
 // A worker's rounds: it accepts an assignment, gets the base version, trains, offers the contribution and
 // waits for the verdict. If the run allows it, it meanwhile continues with rounds assigned in advance.
 
-import { type AssignmentId, indexOf, type Version } from '../../../base/ids.js'
+import { type AssignmentId, indexOf, type PeerId, type Version } from '../../../base/ids.js'
 import { maxSteps } from '../../inner/round-plan.js'
 import { leastSteps } from '../../recipe/site-shares.js'
 import { isPrivate } from '../../swarmfile/private.js'
@@ -15,6 +15,7 @@ import {
 } from '../apart/returning.js'
 import { pauseApart } from '../apart/training.js'
 import type { Assignment, Entry, Verdict } from '../ledger/entries.js'
+import { verdictsOf } from '../ledger/entries.js'
 import type { LedgerState } from '../ledger/ledger.js'
 import type { Measured } from '../ledger/manifest.js'
 import type { Manifest } from '../messages.js'
@@ -29,18 +30,12 @@ import {
   toLeader,
   warn,
 } from '../step-context.js'
+import { aggregateIfDue, announceBase, dropFromTeam } from '../teams/heading.js'
+import { awaitsHead, handIn, joinTeam, leaveTeamOf } from '../teams/teamwork.js'
 import { validateIfDue } from '../validation/measuring.js'
 import { codecFor, measureTransfer } from './compressing.js'
 import { donorsOf, neighboursFor } from './donors.js'
-import {
-  addPending,
-  completedWith,
-  forget,
-  forgetApplied,
-  offerSoon,
-  publish,
-  unsettled,
-} from './offering.js'
+import { addPending, completedWith, forget, forgetApplied, offerSoon, unsettled } from './offering.js'
 import { assignmentsOf } from './pulse.js'
 import { takeShare } from './tuned.js'
 
@@ -52,11 +47,13 @@ export function workerOnEntry(ctx: StepContext, entry: Entry): void {
       if (entry.assignment.worker === self) acceptAssignment(ctx, entry.assignment)
       break
     case 'apply':
-      if (entry.worker === self) onVerdict(ctx, entry.assignment, 'apply', entry.version)
-      break
     case 'refuse':
     case 'expire':
-      if (entry.worker === self) onVerdict(ctx, entry.assignment, entry.kind, null)
+      for (const { assignment, worker } of verdictsOf(entry))
+        if (worker === self)
+          onVerdict(ctx, assignment, entry.kind, entry.kind === 'apply' ? entry.version : null)
+        else dropFromTeam(ctx, assignment)
+      if (leaveTeamOf(ctx, entry.worker, entry.index)) getBaseVersion(ctx)
       break
     case 'split':
       if (entry.worker === self) takeShare(ctx, entry)
@@ -103,6 +100,7 @@ function acceptAssignment(ctx: StepContext, assignment: Assignment): void {
     for (const { manifest, version } of worker.pending)
       if (version !== null) forget(ctx, manifest.assignment, 'apply')
     changeWorker(ctx, { now: { phase: 'idle' }, ahead: [assignment] })
+    joinTeam(ctx, assignment)
     offerSoon(ctx)
   } else changeWorker(ctx, { ahead: [...worker.ahead, assignment].sort(byAge) })
   startNextRound(ctx)
@@ -162,6 +160,7 @@ export function getBaseVersion(ctx: StepContext): void {
   if (willHold) return
   if (wasInterrupted(ctx.state, assignment.id))
     return giveUp(ctx, assignment.id, 'the worker was stopped before it finished')
+  if (awaitsHead(ctx.state, assignment.id)) return
   const { base: version, baseDigest: digest, broadcast } = assignment
   const donors = donorsOf(ctx, null)
   if (donors.length === 0 && assignment.after === null)
@@ -183,6 +182,19 @@ export function getBaseVersion(ctx: StepContext): void {
  */
 function wasInterrupted({ setup: { held } }: PeerState, assignment: AssignmentId): boolean {
   return held !== null && indexOf(assignment) <= (held.log.at(-1)?.index ?? held.base.index)
+}
+
+export function onTeammateLost(ctx: StepContext, peer: PeerId): void {
+  aggregateIfDue(ctx)
+  if (leaveTeamOf(ctx, peer)) getBaseVersion(ctx)
+}
+
+/** A head stops waiting for its team's contributions, and a member for its head's download. */
+export function onTeamTimer(ctx: StepContext): void {
+  const { teamRound } = ctx.state.worker
+  if (teamRound === undefined) return aggregateIfDue(ctx, true)
+  changeWorker(ctx, { baseAtHead: teamRound.assignment })
+  getBaseVersion(ctx)
 }
 
 export function onThetaReady(ctx: StepContext, version: Version): void {
@@ -224,6 +236,7 @@ function startRound(ctx: StepContext, assignment: Assignment, base: Version): vo
   const { self, run } = ctx.state.setup
   if (self.home !== undefined && isTooShort(assignment, leastSteps(self.home, run)))
     return giveUp(ctx, assignment.id, 'the round has fewer tokens than run.data.leastTokens')
+  announceBase(ctx, assignment)
   emit(ctx, { type: 'train', assignment, base, without, codec: codecFor(ctx, assignment) })
   if (assignment.plan?.validates) validateIfDue(ctx, assignment.base)
 }
@@ -258,7 +271,7 @@ export function onTrained(ctx: StepContext, manifest: Manifest): void {
     report(ctx, { type: 'contributed', assignment, ...of, bytes, codec, norm, loss })
   changeWorker(ctx, { now: { phase: 'idle' } })
   addPending(ctx, [manifest], ctx.at)
-  publish(ctx, manifest)
+  handIn(ctx, manifest)
   startNextRound(ctx)
 }
 
@@ -287,6 +300,7 @@ export function onVerdict(
   outcome: Verdict['kind'] | null,
   version: Version | null,
 ): void {
+  dropFromTeam(ctx, id)
   const { now, ahead, pending, over } = ctx.state.worker
   if (ahead.some((assignment) => assignment.id === id))
     changeWorker(ctx, { ahead: ahead.filter((assignment) => assignment.id !== id) })

@@ -2,17 +2,22 @@
 
 import type { AssignmentId, PeerId, Version } from '../../../base/ids.js'
 import { rateAt } from '../../inner/learning-rate.js'
-import { maxSteps } from '../../inner/round-plan.js'
 import { clampSpeed } from '../../outer/dylu.js'
 import { maxStaleness, stalenessWeight } from '../../outer/staleness.js'
-import { isLoop } from '../../swarmfile/external.js'
 import { endTurn, mergedBy, mergeProblem } from '../apart/merge-turns.js'
 import { onPayloadHeld } from '../following/following.js'
 import { dropPayloads } from '../following/payloads.js'
 import { isSettled } from '../following/replica.js'
-import { type ApplyEntry, type Assignment, type Entry, isVerdict } from '../ledger/entries.js'
+import {
+  type AppliedRound,
+  type ApplyEntry,
+  type Assignment,
+  type Entry,
+  verdictsOf,
+} from '../ledger/entries.js'
 import { memberOf } from '../ledger/ledger.js'
 import type { Moved } from '../ledger/manifest.js'
+import { type Part, partsOf } from '../ledger/manifest.js'
 import type { GiveUp, Manifest } from '../messages.js'
 import type { Arrival, PeerSetup } from '../state.js'
 import {
@@ -24,14 +29,15 @@ import {
   type StepContext,
   send,
 } from '../step-context.js'
+import { shareOfTeam } from '../teams/grouping.js'
+import { comesWithTeam, type JudgedPart, judgePart, judgeTeam, stepsProblem } from '../teams/judging.js'
 import { fail, onRoundSettled } from './assigning.js'
-import { implausible, movedBy } from './plausible.js'
 import { holdsLease, nameOf, propose, sendEntries } from './proposals.js'
 import { laterTransfersOf } from './quick-join.js'
 import { revokeIfBroken } from './revoking.js'
 import { stopIfDue } from './stop.js'
 import { outerStepFor } from './tuning.js'
-import { findingOn, isProbing } from './watching.js'
+import { compareTeammates, findingOn, isProbing } from './watching.js'
 
 /** Most contributions kept without a verdict. Usually there is one per worker. */
 const maxArrived = 1_000
@@ -95,12 +101,18 @@ function order(ctx: StepContext, arrival: Arrival): void {
   if (lead === null || assignment === undefined || lead.head.finished !== null) return
   const mismatch = mismatchWith(manifest, assignment, lead.head.version, setup) ?? problem
   if (manifest.apart !== undefined || assignment.merge !== undefined)
-    return orderMerge(ctx, from, manifest, mismatch ?? mergeProblem(manifest, assignment, lead.head, setup))
+    return orderMerge(
+      ctx,
+      assignment,
+      manifest,
+      mismatch ?? mergeProblem(manifest, assignment, lead.head, setup),
+    )
   if (mismatch !== null) return refuseRound(ctx, from, assignment.id, mismatch)
-  // A cluster's report is the sum of many outer steps, whose contributions were already checked there.
-  const moved = setup.isUpper ? null : movedBy(manifest.norm, assignment, setup, manifest.steps)
-  const excess = moved === null ? null : implausible(moved, assignment, lead.head, setup)
-  if (moved !== null && excess !== null) return refuseRound(ctx, from, assignment.id, excess, moved)
+  const own = judgePart(partsOf(manifest)[0], assignment, lead.head, setup)
+  if (own.problem !== null) return refuseRound(ctx, from, assignment.id, own.problem, own.moved)
+  const team = manifest.parts === undefined ? [own] : judgeTeam(manifest, own, lead.head, setup)
+  if ('reason' in team)
+    return (team.blamesHead ? refuseRound : passOver)(ctx, from, assignment.id, team.reason)
   const staleness = lead.head.version - manifest.base
   const rule = setup.run.outer.staleness
   const weight = stalenessWeight(staleness, rule)
@@ -112,13 +124,14 @@ function order(ctx: StepContext, arrival: Arrival): void {
   if (finding === 'undecided') return
   if (finding !== 'sound')
     return (finding.isCopy ? passOver : refuseRound)(ctx, from, assignment.id, finding.reason)
-  const chosen = outerStepFor(ctx, assignment, staleness)
-  apply(ctx, from, manifest, {
+  const rounds = team.map(({ round }) => round)
+  compareTeammates(ctx, team)
+  const chosen = outerStepFor(ctx, rounds, staleness)
+  apply(ctx, manifest, team, {
     ...(assignment.fragment !== undefined && { fragment: assignment.fragment }),
     ...chosen,
-    weight: weight * (chosen?.weight ?? 1),
+    weight: weight * (chosen?.weight ?? shareOfTeam(rounds, lead.head, setup.run)),
     ...scheduled(setup, assignment),
-    ...(moved !== null && { moved }),
   })
 }
 
@@ -140,37 +153,58 @@ function refuseRound(
 }
 
 /** After a refusal, the worker decides whether to use another turn. */
-function orderMerge(ctx: StepContext, from: PeerId, manifest: Manifest, problem: string | null): void {
+function orderMerge(ctx: StepContext, round: Assignment, manifest: Manifest, problem: string | null): void {
+  const from = round.worker
   const { lead } = ctx.state
   if (problem !== null) return refuseRound(ctx, from, manifest.assignment, problem)
   if (lead === null || manifest.apart === undefined) return
   endTurn(ctx, from)
-  apply(ctx, from, manifest, { weight: 1, apart: mergedBy(from, manifest.apart, lead.head) })
+  apply(ctx, manifest, [{ part: manifest, round, problem }], {
+    weight: 1,
+    apart: mergedBy(from, manifest.apart, lead.head),
+  })
 }
 
 /** Fields of an apply entry that do not come from the manifest. */
-type Judged = Pick<ApplyEntry, 'fragment' | 'weight' | 'learningRate' | 'tuned' | 'moved' | 'apart'>
+type Judged = Pick<ApplyEntry, 'fragment' | 'weight' | 'learningRate' | 'tuned' | 'apart'>
 
-function apply(ctx: StepContext, from: PeerId, manifest: Manifest, judged: Judged): void {
+function apply(
+  ctx: StepContext,
+  { payload, codec, base }: Manifest,
+  team: readonly JudgedPart[],
+  judged: Judged,
+): void {
   const { lead } = ctx.state
   if (lead === null) return
-  const { assignment, payload, codec, base, steps, loss } = manifest
-  const { speed, overheadMs } = measure(ctx, manifest)
+  const [own, ...parts] = team.map(({ part, round: { worker }, moved }): AppliedRound => {
+    const { assignment, steps, loss } = part
+    const { speed, overheadMs } = measure(ctx, part)
+    if (overheadMs !== null) noteOverhead(ctx, worker, overheadMs)
+    return { assignment, worker, steps, speed, loss, ...(moved && { moved }) }
+  })
   const { version } = lead.head
   propose(ctx, {
-    ...{ kind: 'apply', assignment, worker: from, payload, codec, version: version + 1 },
-    ...{ staleness: version - base, steps, speed, loss, ...judged },
+    kind: 'apply',
+    ...own,
+    payload,
+    codec,
+    version: version + 1,
+    staleness: version - base,
+    ...judged,
+    ...(parts.length > 0 && { parts }),
   })
-  if (overheadMs !== null) {
-    const { overheads, ownOverheads } = lead.times
-    const expectedMs = overheadMs * laterTransfersOf(memberOf(lead.head, from), ctx.state.setup)
-    const withThis = (known: readonly number[] = []) => [...known, expectedMs].slice(-overheadsKept)
-    const own = ownOverheads.update(from, withThis)
-    changeTimes(ctx, { overheads: withThis(overheads), ownOverheads: own })
-  }
   // Right away, so that the entry that reaches a limit is the last one applied.
   stopIfDue(ctx)
-  onRoundSettled(ctx, from)
+  onRoundSettled(ctx, ...team.map(({ round }) => round.worker))
+}
+
+function noteOverhead(ctx: StepContext, worker: PeerId, ms: number): void {
+  const { lead, setup } = ctx.state
+  if (lead === null) return
+  const { overheads, ownOverheads } = lead.times
+  const expectedMs = ms * laterTransfersOf(memberOf(lead.head, worker), setup)
+  const withThis = (known: readonly number[] = []) => [...known, expectedMs].slice(-overheadsKept)
+  changeTimes(ctx, { overheads: withThis(overheads), ownOverheads: ownOverheads.update(worker, withThis) })
 }
 
 /**
@@ -185,14 +219,15 @@ function scheduled({ run: { inner }, scheduleSteps }: PeerSetup, round: Assignme
  * The reported speed, limited by what the arrival time allows. This leader cannot know how long a round
  * assigned by an earlier leader took.
  */
-function measure(ctx: StepContext, { assignment, steps, speed: reported, aheadMs = 0 }: Manifest) {
+function measure(ctx: StepContext, { assignment, steps, speed: reported, aheadMs = 0, waitedMs = 0 }: Part) {
   const givenAt = ctx.state.lead?.times.assignedAt.get(assignment)
   if (givenAt === undefined || steps === 0) return { speed: reported, overheadMs: null }
-  const elapsedMs = ctx.at - givenAt + aheadMs
+  const openMs = Math.max(0, ctx.at - givenAt - waitedMs)
+  const elapsedMs = openMs + aheadMs
   // A cluster's report includes contributions collected while the previous report was in transit, so it may
   // well arrive at once.
   const speed = ctx.state.setup.isUpper ? reported : clampSpeed(reported, steps, elapsedMs)
-  return { speed, overheadMs: Math.min(ctx.at - givenAt, Math.max(0, elapsedMs - (steps / speed) * 1000)) }
+  return { speed, overheadMs: Math.min(openMs, Math.max(0, elapsedMs - (steps / speed) * 1000)) }
 }
 
 /** The worker offered its contribution, or chunks were lost on the way, so the payload is pulled by hash. */
@@ -200,6 +235,7 @@ export function onOffer(ctx: StepContext, from: PeerId, manifest: Manifest): voi
   const { lead } = ctx.state
   if (lead === null || lead.head.finished !== null) return
   if (!isAwaited(ctx, from, manifest) || lead.rounds.pulling.includes(manifest.assignment)) return
+  if (comesWithTeam(lead.head, manifest.assignment)) return
   changeRounds(ctx, { pulling: [...lead.rounds.pulling, manifest.assignment] })
   emit(ctx, { type: 'pull-contribution', from, manifest })
 }
@@ -239,7 +275,7 @@ export function resendVerdict(ctx: StepContext, worker: PeerId, assignment: Assi
   const { lead, replica, epoch } = ctx.state
   if (lead === null || replica === null) return false
   const settles = (entry: Entry): boolean =>
-    isVerdict(entry) && entry.assignment === assignment && entry.worker === worker
+    verdictsOf(entry).some((one) => one.assignment === assignment && one.worker === worker)
   const verdict = replica.log.findLast(settles)
   if (verdict !== undefined) {
     // A verdict that is not committed yet is sent once it is.
@@ -257,15 +293,12 @@ function mismatchWith(
   newest: Version,
   { run }: PeerSetup,
 ): string | null {
-  const { base, fragment, after, plan } = assignment
+  const { base, fragment, after } = assignment
   const mayBeNewer = after !== null && manifest.base > base && manifest.base <= newest
   if (manifest.base !== base && !mayBeNewer)
     return `it starts from version ${manifest.base}, but version ${base} was assigned`
-  const most = maxSteps(assignment)
-  // A user's loop may end at any step, and so may a lone worker whose batch gets split. A merge has no steps.
-  const least = plan?.forMs === undefined && !isLoop(run) && !run.inner.split ? most : Math.min(1, most)
-  if (manifest.steps < least || manifest.steps > most)
-    return `it took ${manifest.steps} steps, but ${least < most ? `${least} to ` : ''}${most} were assigned`
+  const ofSteps = stepsProblem(manifest.steps, assignment, run)
+  if (ofSteps !== null) return ofSteps
   if (manifest.fragment !== fragment)
     return `it covers fragment ${manifest.fragment ?? 'none'}, but fragment ${fragment ?? 'none'} was assigned`
   return null

@@ -39,6 +39,7 @@ import {
 import type { Moved } from '../ledger/manifest.js'
 import type { PeerState } from '../state.js'
 import { changeRounds, changeTimes, emit, type StepContext } from '../step-context.js'
+import { awaitingTeam, servedByReplica, teamRoundOf, teamsAmong, teamWaitMs } from '../teams/forming.js'
 import { broadcastFor, readyBroadcast } from './broadcasting.js'
 import {
   beginRounds,
@@ -58,12 +59,13 @@ import { keepBaseIfSuspect } from './watching.js'
 /** Failures in a row to allow while an absent worker may return. With their pauses, about ten minutes. */
 const failuresWhileWaiting = 16
 
-/** A worker's round is settled. The first arrival opens the grace window, in which others can still join. */
-export function onRoundSettled(ctx: StepContext, worker: PeerId): void {
+/** The round of a worker or team is settled. The first arrival opens the grace window, in which others can still join. */
+export function onRoundSettled(ctx: StepContext, ...workers: PeerId[]): void {
   const { lead } = ctx.state
-  if (lead === null || openAssignmentsOf(lead.head, worker).length > 0) return
-  if (standsBy(memberOf(lead.head, worker))) return assignIfDue(ctx)
-  const idle = lead.rounds.idle.includes(worker) ? lead.rounds.idle : [...lead.rounds.idle, worker]
+  if (lead === null || openAssignmentsOf(lead.head, workers[0]).length > 0) return
+  const ready = workers.filter((worker) => !standsBy(memberOf(lead.head, worker)))
+  if (ready.length === 0) return assignIfDue(ctx)
+  const idle = [...lead.rounds.idle, ...ready.filter((worker) => !lead.rounds.idle.includes(worker))]
   if (lead.rounds.window === null) {
     const afterMs = windowMs(lead, ctx.state.setup.run, ctx.at)
     changeRounds(ctx, {
@@ -203,17 +205,32 @@ export function assignIfDue(ctx: StepContext): void {
   if (!mayAssign(ctx) || isWindingUp(ctx)) return
   splitIfDue(ctx)
   if (awaitsLoneRound(ctx)) return
-  const workers = (ctx.state.lead ?? lead).rounds.idle.filter(
-    (worker) => !lead.rounds.returning.includes(worker),
+  const split = ctx.state.lead ?? lead
+  const idle = split.rounds.idle.filter((worker) => !lead.rounds.returning.includes(worker))
+  const waiting = awaitingTeam(ctx, split, idle)
+  const workers = idle.filter((worker) => !waiting.includes(worker))
+  if (waiting.length > 0 && workers.length === 0) return closeWindow(ctx)
+  const teams = teamsAmong(ctx, split, workers)
+  const served = teams.flatMap((team) => servedByReplica(split.head, team))
+  if (
+    !readyBroadcast(
+      ctx,
+      workers.filter((worker) => !served.includes(worker)),
+    )
   )
-  if (!readyBroadcast(ctx, workers)) return
+    return
   changeTimes(ctx, { timings: timingsOf(lead) })
   tuneIfDue(ctx)
   const conditions = beginRounds(ctx, ctx.state.lead ?? lead, workers)
   const rests = (worker: PeerId) => conditions.ofHomes !== undefined && !conditions.ofHomes.get(worker)
-  changeRounds(ctx, { idle: workers.filter(rests) })
+  changeRounds(ctx, { idle: [...waiting, ...workers.filter(rests)] })
   closeWindow(ctx)
-  for (const worker of workers) if (!rests(worker)) assign(ctx, worker, null, conditions)
+  for (const team of teams)
+    assignTeam(
+      ctx,
+      team.filter((worker) => !rests(worker)),
+      conditions,
+    )
   assignAhead(ctx)
 }
 
@@ -257,6 +274,30 @@ function closeWindow(ctx: StepContext): void {
 /** A worker that trains on between its rounds loses those steps if it changes shards, so it does that less often. */
 const roundsInShard = 8
 
+/** The head's round comes last, as it lists the others. */
+function assignTeam(ctx: StepContext, workers: readonly PeerId[], conditions: Conditions): void {
+  const { lead, setup } = ctx.state
+  const [head, ...others] = workers
+  if (lead === null || head === undefined) return
+  if (others.length === 0) return void assign(ctx, head, null, conditions)
+  const together = { ...conditions, team: workers }
+  const waitMs = teamWaitMs(lead, setup.run, workers, conditions)
+  const { replica, addresses } = memberOf(lead.head, head)
+  const asMember = (round: Assignment): Assignment => ({
+    ...round,
+    head,
+    ...(round.inCrowd && !replica && { headAddresses: addresses }),
+    // If the head's round expires, there is still time to send the contribution without it.
+    deadlineMs: 2 * (round.deadlineMs + waitMs),
+  })
+  const rounds = others.flatMap((worker) => assign(ctx, worker, null, together, asMember) ?? [])
+  assign(ctx, head, null, together, (round) => ({
+    ...round,
+    team: { rounds: [round, ...rounds].map(teamRoundOf), waitMs },
+    deadlineMs: round.deadlineMs + waitMs,
+  }))
+}
+
 /**
  * Assigns one round.
  *
@@ -267,6 +308,7 @@ function assign(
   worker: PeerId,
   after: Assignment | null,
   conditions: Conditions,
+  inTeam = (round: Assignment) => round,
 ): Assignment | undefined {
   const { lead, replica, setup } = ctx.state
   if (lead === null || replica === null) return undefined
@@ -276,7 +318,7 @@ function assign(
   const { ahead, contributions } = memberOf(head, worker)
   const begun = contributions % roundsInShard === 0 ? undefined : ahead?.shard
   const shard = begun ?? drawShard(shardsFor(head, worker), run)
-  const { window, fastest } = conditions
+  const { window, fastest, team = [worker] } = conditions
   const round = planRound(ctx, lead, worker, shard, conditions)
   const { failures } = memberOf(head, worker)
   const expected = {
@@ -291,19 +333,19 @@ function assign(
   }
   const mayPause = isExternal(run) || (worker === setup.self.id && setup.validatesBetweenRounds)
   const id = assignmentId(index)
-  const assignment: Assignment = {
+  const assignment = inTeam({
     id,
     worker,
     after: after?.id ?? null,
     base: replica.applied,
     baseDigest: replica.digest,
-    ...broadcastFor(ctx, worker, window),
+    ...(servedByReplica(head, team).includes(worker) ? {} : broadcastFor(ctx, worker, window)),
     ...(isCrowd(head, setup) && { inCrowd: true }),
     shard,
     ...round,
     ...fragmentOf(ctx, head, worker, window),
     deadlineMs: (after?.deadlineMs ?? 0) + deadlineMs(expected) + (mayPause ? externalPauseMs : 0),
-  }
+  })
   const speed = speedOf(memberOf(head, worker))
   propose(ctx, { kind: 'assign', assignment, speed, fastest, window })
   changeTimes(ctx, { assignedAt: ctx.state.lead?.times.assignedAt.set(id, ctx.at) })

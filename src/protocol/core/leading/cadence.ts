@@ -27,22 +27,26 @@ export function waitMs({ dueAt, everyMs }: Cadence, at: number, overlaps = false
   return dueAt - at > everyMs / 2 ? 0 : Math.max(0, dueAt + shareOfAlignedRound * everyMs - at)
 }
 
-/** A worker's round until the first beat that leaves it enough time to train. */
+/** A worker's round until the first beat that leaves it enough time to train. A team keeps the beat of its head. */
 export function roundUntil(
   { dueAt, everyMs, steps }: Cadence,
   lead: LeaderState,
   worker: PeerId,
   at: number,
   overlaps = false,
+  head = worker,
 ) {
   const fastest = fastestOf(lead.head) ?? (1000 * steps) / everyMs
-  const stepMs = 1000 / (speedOf(memberOf(lead.head, worker)) ?? fastest)
-  const firstMs = dueAt - at - overheadOf(lead, worker)
-  const leastMs = Math.max(stepMs / (1 + lateShare), (leastBusy * 1000 * steps) / fastest)
+  const stepMsOf = (id: PeerId) => 1000 / (speedOf(memberOf(lead.head, id)) ?? fastest)
+  const firstMsOf = (id: PeerId) => dueAt - at - overheadOf(lead, id)
+  const stepMs = stepMsOf(worker)
+  const leastMs = Math.max(stepMsOf(head) / (1 + lateShare), (leastBusy * 1000 * steps) / fastest)
   // With overlap, the others train on while they wait for one that is a little late.
-  const lateMs = overlaps ? everyMs / 2 : 0
-  const missed = Math.max(0, Math.ceil((leastMs - firstMs - lateMs) / everyMs))
-  const forMs = Math.max(firstMs + missed * everyMs, overlaps ? stepMs : 0)
+  const lateMs = (head === worker ? overlaps : memberOf(lead.head, head).ahead !== undefined)
+    ? everyMs / 2
+    : 0
+  const missed = Math.max(0, Math.ceil((leastMs - firstMsOf(head) - lateMs) / everyMs))
+  const forMs = Math.max(firstMsOf(worker) + missed * everyMs, overlaps || head !== worker ? stepMs : 0)
   return {
     forMs,
     steps: stepsIn(forMs + (overlaps ? overheadOf(lead, worker) : 0), stepMs),

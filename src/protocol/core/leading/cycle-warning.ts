@@ -3,6 +3,7 @@
 import { outerOptimizer } from '../../outer/optimizer.js'
 import { type LedgerState, presentWorkers } from '../ledger/ledger.js'
 import { type StepContext, warn } from '../step-context.js'
+import { teammatesIn } from '../teams/grouping.js'
 
 /** From this factor on, the loss suffers more than any setting of rates makes up for. */
 const farFactor = 2
@@ -14,13 +15,14 @@ export function warnOfCycle(ctx: StepContext, before: LedgerState, after: Ledger
   const { run, isUpper } = ctx.state.setup
   const { method, bufferSize: N } = run.outer
   if (run.recipe !== undefined || !outerOptimizer(method).slots.includes('buffer')) return
+  const workersIn = (ledger: LedgerState) => presentWorkers(ledger).length - teammatesIn(ledger, run)
   const isFar = (ledger: LedgerState): boolean => {
     if (ledger.version < settlingCycles * N || ledger.finished !== null) return false
-    const { length } = presentWorkers(ledger)
+    const length = workersIn(ledger)
     return length > 0 && (length >= farFactor * N || N >= farFactor * length)
   }
   if (!isFar(after) || isFar(before)) return
-  const { length } = presentWorkers(after)
+  const length = workersIn(after)
   const key = isUpper ? 'run.hierarchy.outer.bufferSize' : 'run.outer.bufferSize'
   const effect =
     length < N ? 'the model learns more slowly than it could' : 'the model moves too far in each round'
@@ -29,6 +31,6 @@ export function warnOfCycle(ctx: StepContext, before: LedgerState, after: Ledger
       ? ''
       : ', or remove it and set run.recipe: auto, which adapts to the number of workers'
   const who = length === 1 ? '1 worker trains' : `${length} workers train`
-  const message = `${key} is ${N}, but ${who}, so ${effect}. In a new run, set it to the number of workers${orRecipe}.`
+  const message = `${key} is ${N}, but ${who}${teammatesIn(after, run) > 0 ? ' (a cluster counts as one)' : ''}, so ${effect}. In a new run, set it to the number of workers${orRecipe}.`
   warn(ctx, message)
 }

@@ -33,6 +33,8 @@ export interface Conditions extends Pace {
   readonly localSteps: number
   /** The steps of each machine, if the datasets decide them. One without any rests. */
   readonly ofHomes?: ReadonlyMap<PeerId, number>
+  /** Set if they are those of a team, with its head first. */
+  readonly team?: readonly PeerId[]
   /** Null without a recipe. */
   readonly schedule: ScheduleState | null
 }
@@ -115,7 +117,9 @@ export function planRound(
   // A lone worker counts its steps, so that a seed gives the same model whatever the clock says.
   const isAlone = presentWorkers(head).length === 1 && timeLimitOf(ctx) === null
   const timed =
-    cadence === null || isAlone ? null : roundUntil(cadence, lead, worker, ctx.at, member.ahead !== undefined)
+    cadence === null || isAlone
+      ? null
+      : roundUntil(cadence, lead, worker, ctx.at, member.ahead !== undefined, conditions.team?.[0])
   const limit = isChosen(run, 'localSteps') ? Number.POSITIVE_INFINITY : localSteps
   const expected = timed?.steps ?? (pacingOf(run) === 'timed' ? localSteps : counted)
   const most = timed === null ? expected : Math.min(limit, Math.ceil(reserve * expected))

@@ -4,7 +4,7 @@ import type { PeerId } from '../../../base/ids.js'
 import { leaseMs } from '../deadlines.js'
 import { applyEntry } from '../ledger/apply-entry.js'
 import { majorityHas } from '../ledger/configuration.js'
-import { type Entry, type EntryBody, isVerdict } from '../ledger/entries.js'
+import { type Entry, type EntryBody, isVerdict, verdictsOf } from '../ledger/entries.js'
 import { configurationOf, lastPoint, withEntries } from '../ledger/log.js'
 import {
   change,
@@ -44,10 +44,10 @@ export function propose(ctx: StepContext, body: EntryBody): void {
   const head = applyEntry(lead.head, entry)
   changeLead(ctx, { head })
   if (isVerdict(entry)) {
+    const settled = verdictsOf(entry).map(({ assignment }) => assignment)
     // A pull may outlast its round, but nobody waits for it then.
-    const pulling = lead.rounds.pulling.filter((id) => id !== entry.assignment)
-    changeRounds(ctx, { pulling })
-    changeTimes(ctx, { assignedAt: lead.times.assignedAt.delete(entry.assignment) })
+    changeRounds(ctx, { pulling: lead.rounds.pulling.filter((id) => !settled.includes(id)) })
+    changeTimes(ctx, { assignedAt: lead.times.assignedAt.deleteAll(settled) })
   }
   const longer = withEntries(replica, [entry])
   const configuration =

@@ -4,6 +4,7 @@
 import type { PeerId } from '../../../base/ids.js'
 import { clustersOf, isCrowd } from '../ledger/crowd.js'
 import type { Entry } from '../ledger/entries.js'
+import { isVerdict, verdictsOf } from '../ledger/entries.js'
 import type { Topic } from '../messages.js'
 import { emit, type StepContext } from '../step-context.js'
 import { sendEntries } from './proposals.js'
@@ -35,8 +36,9 @@ export function publishEntries(ctx: StepContext, entries: readonly Entry[]): voi
 function sendToEach(ctx: StepContext, entries: readonly Entry[]): void {
   const byWorker = new Map<PeerId, Entry[]>()
   for (const entry of entries) {
-    const worker = workerOf(entry)
-    if (worker !== null) byWorker.set(worker, [...(byWorker.get(worker) ?? []), entry])
+    const workers = isVerdict(entry) ? verdictsOf(entry).map(workerOf) : [workerOf(entry)]
+    for (const worker of workers)
+      if (worker !== null) byWorker.set(worker, [...(byWorker.get(worker) ?? []), entry])
   }
   // Workers ask neighbours with smaller ids for the version, who should know of it by then.
   for (const worker of [...byWorker.keys()].sort())

@@ -13,6 +13,7 @@ import { type HomeText, homeWeight, sharesOfLargest } from '../../recipe/site-sh
 import {
   defaultSteps,
   differ,
+  hasSameWorkers,
   lengthOf,
   rateFactorOf,
   ratesBetween,
@@ -29,6 +30,7 @@ import type { ApplyEntry, Assignment } from '../ledger/entries.js'
 import { keepsFailing, type LedgerState, memberOf, mostSteps, siteOf } from '../ledger/ledger.js'
 import type { PeerSetup } from '../state.js'
 import { changeRounds, changeTimes, type StepContext } from '../step-context.js'
+import { shareOfTeam, teammatesIn } from '../teams/grouping.js'
 import { propose } from './proposals.js'
 import { fastestOf, pauseOf, speedOf, timingsOf } from './round-times.js'
 import { passIn, ruleOf, timeLimitOf, tokensPerStepIn } from './stop.js'
@@ -40,17 +42,26 @@ export function tuneIfDue(ctx: StepContext): void {
   const { realParameters = setup.parameters } = setup
   const speed = limitingSpeed(lead, setup)
   const workers = measured(lead, setup)
+  const contributions = contributionsOf(workers, lead, setup)
   const facts = {
     ...setup,
     workers,
+    contributions,
     pause: inSteps(pauseOf(lead), speed),
-    upkeep: inSteps(contributingMs(realParameters) + workers.length * outerStepMs(realParameters), speed),
+    upkeep: inSteps(contributingMs(realParameters) + contributions * outerStepMs(realParameters), speed),
     epochFactor: epochFactorOf(ctx, lead),
     horizon: horizonAt(ctx, lead, defaultSteps),
   }
   const tuning = tuningFor(facts)
   if (isDue(lead.head, tuning)) propose(ctx, { kind: 'tune', tuning, reason: reasonFor(tuning, facts) })
 }
+
+/** In each round. */
+const contributionsOf = (
+  { length }: readonly Measured[],
+  { head }: LeaderState,
+  { run }: PeerSetup,
+): number => Math.max(1, length - teammatesIn(head, run))
 
 const epochFactorOf = (ctx: StepContext, { head }: LeaderState): number | undefined =>
   ruleOf(ctx).epochs === 'auto' ? (head.tuned?.tuning.epochFactor ?? 1) : undefined
@@ -60,7 +71,7 @@ const longestHold = 100
 
 /** Another N counts at once. Speeds waver all night, so each other change is held twice as long as the one before. */
 function isDue({ tuned, window }: LedgerState, tuning: Tuning): boolean {
-  if (tuned?.tuning.bufferSize !== tuning.bufferSize) return true
+  if (tuned === undefined || !hasSameWorkers(tuned.tuning, tuning)) return true
   return (
     window - tuned.window >= Math.min(longestHold, tuned.window - tuned.since) && differ(tuned.tuning, tuning)
   )
@@ -137,7 +148,7 @@ function horizonAt(ctx: StepContext, lead: LeaderState, steps: number): Horizon 
       time: timeLimitOf(ctx),
     },
     {
-      versions: Math.max(1, workers.length),
+      versions: contributionsOf(workers, lead, setup),
       steps: steps * batchesPerStep(workers),
       ms: fastest === null ? null : beatMs(lead, setup.run, (1000 * steps) / fastest),
     },
@@ -214,19 +225,21 @@ function weightOfHome({ head }: LeaderState, setup: PeerSetup, worker: PeerId): 
   return homeWeight(present, own, setup.isWarm)
 }
 
-/** The weight of a contribution, and its outer step; null if the recipe does not choose them. */
+/** The weight of a contribution, which is the sum of those of its rounds, and its outer step; null if the recipe does not choose them. */
 export function outerStepFor(
   ctx: StepContext,
-  { id, plan, worker }: Assignment,
+  rounds: readonly Assignment[],
   staleness: number,
 ): Required<Pick<ApplyEntry, 'weight' | 'tuned'>> | null {
   const { lead, setup } = ctx.state
+  const [{ plan, worker }] = rounds
   const tuning = lead?.head.tuned?.tuning
   if (lead === null || tuning === undefined || plan === undefined || !tunesOuter(setup.run)) return null
   const { bufferSize, localSteps, outerRate: learningRate, momentum } = tuning
   const { open, version } = lead.head
   const byCount = { learningRate, momentum, isMilestone: (version + 1) % bufferSize === 0 }
-  if (!isChosen(setup.run, 'outer.bufferSize')) return { weight: 1 / bufferSize, tuned: byCount }
+  if (!isChosen(setup.run, 'outer.bufferSize'))
+    return { weight: shareOfTeam(rounds, lead.head, setup.run) / bufferSize, tuned: byCount }
   // Newcomers have no part in a round that was cut short for them.
   if (bufferSize === 1 && isCutShort({ plan }, memberOf(lead.head, worker).batch?.share))
     return { weight: 1, tuned: byCount }
@@ -237,9 +250,11 @@ export function outerStepFor(
   changeTimes(ctx, { timings: timingsOf(lead) })
   const workers = measured(ctx.state.lead ?? lead, setup, suspects)
   const shares = sharesOf(workers, localSteps)
-  const inRound = tuning.split
-    ? weightByTokens(plan.share, plan.batch?.share ?? 1, workers)
-    : weightOf(plan.share, shares)
+  const inRound = sum(
+    rounds.map(({ plan: { share, batch } = plan }) =>
+      tuning.split ? weightByTokens(share, batch?.share ?? 1, workers) : weightOf(share, shares),
+    ),
+  )
   // Those who cannot keep the beat are not among the weights of a round, so together they count as one worker.
   const offBeat = plan.window === undefined ? shares.filter((share) => share === 0).length : 0
   const weight =
@@ -249,7 +264,9 @@ export function outerStepFor(
   if (!hasWindows(pacingOf(setup.run))) return { weight, tuned: byCount }
   // A suspect's contribution may never count, so the step of momentum does not wait for it.
   const isAwaited = (other: Assignment) =>
-    other.id !== id && other.plan?.window === plan.window && !lead.watch.suspects.includes(other.worker)
+    !rounds.some(({ id }) => id === other.id) &&
+    other.plan?.window === plan.window &&
+    !lead.watch.suspects.includes(other.worker)
   const isMilestone =
     plan.window !== undefined && plan.window !== lead.rounds.milestone && !open.some(isAwaited)
   if (isMilestone) changeRounds(ctx, { milestone: plan.window })

@@ -2,6 +2,7 @@
 // fails. Refusals in a row end in revocation, as for any other reason.
 
 import type { PeerId, Version } from '../../../base/ids.js'
+import { sum } from '../../../base/statistics.js'
 import { tableOf } from '../../../base/table.js'
 import {
   type Agreement,
@@ -10,6 +11,7 @@ import {
   comparisonsKept,
   failsProbe,
   type Gains,
+  glaringShare,
   isCopy,
   isOpposed,
   isWorthProbe,
@@ -22,9 +24,11 @@ import { cosine } from '../../vectors/sketch.js'
 import type { NewEvent } from '../events.js'
 import type { Finding, LeaderState, Sketched, Watch } from '../leader-state.js'
 import { memberOf } from '../ledger/ledger.js'
+import { partsOf } from '../ledger/manifest.js'
 import type { Manifest } from '../messages.js'
 import type { Arrival, PeerSetup } from '../state.js'
 import { changeWatch, emit, type StepContext, warn } from '../step-context.js'
+import type { JudgedPart } from '../teams/judging.js'
 import { validationSetOf } from '../validation/measuring.js'
 import { nameOf } from './proposals.js'
 
@@ -49,7 +53,7 @@ export function findingOn(ctx: StepContext, { from, manifest, sketch }: Arrival)
   const fresh = concurrent.map((one) => ({
     other: one.worker,
     cosine: cosines.get(one) ?? 0,
-    steps: one.manifest.steps * manifest.steps,
+    steps: stepsOfAll(one.manifest) * stepsOfAll(manifest),
   }))
   const own = [...(comparisons.get(from) ?? []), ...fresh].slice(-comparisonsKept)
   const agreement = agreementOf(own, othersThan(lead.watch, from), setup.parameters)
@@ -66,6 +70,24 @@ export function findingOn(ctx: StepContext, { from, manifest, sketch }: Arrival)
   remember(ctx, { from, manifest }, sketch, fresh, finding === 'sound')
   return finding
 }
+
+const stepsOfAll = (manifest: Manifest): number => sum(partsOf(manifest).map(({ steps }) => steps))
+
+/** The leader sees only a team's average, so the head compares its parts. */
+export function compareTeammates(ctx: StepContext, team: readonly JudgedPart[]): void {
+  // Two parts make one pair.
+  for (const [i, { part, round }] of (team.length > 2 ? team : team.slice(1)).entries()) {
+    const next = team[team.length > 2 ? (i + 1) % team.length : 0]
+    const { lead } = ctx.state
+    if (lead === null || part.cosine === undefined) continue
+    const one = { other: next.round.worker, cosine: part.cosine, steps: part.steps * next.part.steps }
+    const comparisons = withComparison(lead.watch.comparisons, round.worker, one)
+    changeWatch(ctx, { comparisons: withComparison(comparisons, one.other, { ...one, other: round.worker }) })
+  }
+}
+
+const withComparison = (all: Watch['comparisons'], worker: PeerId, one: Comparison) =>
+  all.update(worker, (known = []) => [...known, one].slice(-comparisonsKept))
 
 const copyOf = (ctx: StepContext, { worker, version }: Sketched): Finding => ({
   reason: `it is a copy of ${nameOf(ctx, worker)}'s contribution to version ${version}`,
@@ -164,12 +186,9 @@ function remember(
   if (lead === null) return
   const { recent, suspects } = lead.watch
   let { comparisons } = lead.watch
-  const add = (to: PeerId, one: Comparison) => {
-    comparisons = comparisons.update(to, (known = []) => [...known, one].slice(-comparisonsKept))
-  }
   for (const one of fresh) {
-    add(worker, one)
-    if (isApplied) add(one.other, { ...one, other: worker })
+    comparisons = withComparison(comparisons, worker, one)
+    if (isApplied) comparisons = withComparison(comparisons, one.other, { ...one, other: worker })
   }
   if (!isApplied) return changeWatch(ctx, { comparisons })
   changeWatch(ctx, {
@@ -181,12 +200,20 @@ function remember(
 
 /** A probe starts from the version of its round, which the outer state may have dropped by then. */
 export function keepBaseIfSuspect(ctx: StepContext, worker: PeerId, version: Version): void {
-  const { lead, setup } = ctx.state
-  const own = lead?.watch.comparisons.get(worker)
-  if (lead === null || own === undefined || !canProbe(setup)) return
-  const agreement = agreementOf(own, othersThan(lead.watch, worker), setup.parameters)
-  if (lead.watch.suspects.includes(worker) || (agreement !== null && agreement.share < suspectShare))
+  if (canProbe(ctx.state.setup) && isDoubted(ctx, worker, suspectShare))
     emit(ctx, { type: 'keep-for-probe', version })
+}
+
+/** Whether a worker is a suspect, or reaches less than this share of the usual agreement. */
+export function isDoubted(
+  { state: { lead, setup } }: StepContext,
+  worker: PeerId,
+  share = glaringShare,
+): boolean {
+  const own = lead?.watch.comparisons.get(worker)
+  if (lead === null || own === undefined) return false
+  const agreement = agreementOf(own, othersThan(lead.watch, worker), setup.parameters)
+  return lead.watch.suspects.includes(worker) || (agreement !== null && agreement.share < share)
 }
 
 /** How the workers who contributed last compared with each other, but for one. */

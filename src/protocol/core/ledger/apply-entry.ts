@@ -4,6 +4,7 @@ import type { AssignmentId, PeerId } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
 import { type Interval, intervalsOf, outside, unread } from '../../inner/round-plan.js'
 import type { HomeText } from '../../recipe/site-shares.js'
+import { hasSameWorkers } from '../../recipe/tuning.js'
 import { bestAfter } from './best.js'
 import {
   type ApplyEntry,
@@ -82,11 +83,7 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
     case 'assign':
       return { ...withOpen(reserve(state, entry.assignment), entry.assignment), window: entry.window }
     case 'apply':
-      return giveBack(
-        credit(withMerged(withHomeSteps(withMoved(state, entry), entry), entry), entry),
-        openRound(state, entry.assignment),
-        entry.steps,
-      )
+      return applyContribution(state, entry)
     case 'refuse':
       return writeOff(withMoved(state, entry), entry)
     case 'expire':
@@ -106,7 +103,7 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
     case 'tune': {
       const { tuned, window } = state
       const { tuning, reason } = entry
-      const since = tuned?.tuning.bufferSize === tuning.bufferSize ? tuned.since : window
+      const since = tuned !== undefined && hasSameWorkers(tuned.tuning, tuning) ? tuned.since : window
       return { ...state, tuned: { tuning, reason, window, since } }
     }
     case 'split': {
@@ -200,10 +197,27 @@ function withoutAhead(state: LedgerState, { worker }: Assignment): LedgerState {
   return withMember(state, member)
 }
 
+function applyContribution(before: LedgerState, entry: EntryOf<'apply'>): LedgerState {
+  checkVersion(before, entry)
+  let state = before
+  for (const one of [entry, ...(entry.parts ?? []).map((part) => ({ ...entry, ...part }))]) {
+    const credited = credit(withMerged(withHomeSteps(withMoved(state, one), one), one), one)
+    state = giveBack(credited, openRound(state, one.assignment), one.steps)
+  }
+  return {
+    ...state,
+    version: entry.version,
+    staleness: {
+      sum: state.staleness.sum + entry.staleness,
+      max: Math.max(state.staleness.max, entry.staleness),
+    },
+    parent: state.parent === null ? null : collected(state.parent, entry.loss),
+  }
+}
+
 function credit(state: LedgerState, entry: EntryOf<'apply'>): LedgerState {
   const { version } = entry
   const steps = entry.steps + (entry.apart?.steps ?? 0)
-  checkVersion(state, entry)
   const round = openRound(state, entry.assignment)
   const { share, cost } = round.plan?.batch ?? { share: 1, cost: 1 }
   const batches = (state.stepFraction ?? 0) + steps * share
@@ -220,14 +234,8 @@ function credit(state: LedgerState, entry: EntryOf<'apply'>): LedgerState {
   })
   return {
     ...settle(state, { assignment: entry.assignment, outcome: 'apply', version }, credited),
-    version,
     steps: state.steps + Math.floor(batches),
     ...(share < 1 && { stepFraction: batches % 1 }),
-    staleness: {
-      sum: state.staleness.sum + entry.staleness,
-      max: Math.max(state.staleness.max, entry.staleness),
-    },
-    parent: state.parent === null ? null : collected(state.parent, entry.loss),
   }
 }
 

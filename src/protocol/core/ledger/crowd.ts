@@ -26,3 +26,6 @@ export const clustersOf = (
 
 /** Where peers go that would need a new cluster when there are too many. They may be far apart, so they form no team. */
 export const ungrouped = 'ungrouped'
+
+/** Most machines in a team. Its head sends the model to each, so a larger cluster has several teams. */
+export const maxTeam = 16

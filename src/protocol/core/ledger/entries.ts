@@ -42,6 +42,27 @@ export interface Assignment {
   readonly deadlineMs: number
   /** Set if the worker takes no steps, but merges what it trained without a leader. */
   readonly merge?: MergeTurn
+  /** Set for a member of a team: the machine that gives it the base version, and takes its contribution. */
+  readonly head?: PeerId
+  /** Set if the two may not be connected yet. */
+  readonly headAddresses?: readonly string[]
+  /** Set for the head of a team. */
+  readonly team?: Team
+}
+
+/** Machines of one cluster that start from the same version, and send one average of their pseudo-gradients. */
+export interface Team {
+  /** The head's own comes first. */
+  readonly rounds: readonly TeamRound[]
+  /** How long the head waits for the others after its own round. */
+  readonly waitMs: number
+}
+
+export interface TeamRound {
+  readonly assignment: AssignmentId
+  readonly worker: PeerId
+  /** In the average, relative to the others. */
+  readonly weight: number
 }
 
 export interface Plan extends RoundPlan {
@@ -179,7 +200,11 @@ export interface ApplyEntry {
     readonly stints?: readonly Stint[]
     readonly lossBefore?: number
   }
+  /** Set if the payload is a team's average: the other rounds in it. The fields above describe the head's own. */
+  readonly parts?: readonly AppliedRound[]
 }
+
+export type AppliedRound = Pick<ApplyEntry, 'assignment' | 'worker' | 'steps' | 'speed' | 'loss' | 'moved'>
 /** Settles an assignment without applying its contribution. */
 export interface RefuseEntry {
   readonly kind: 'refuse'
@@ -301,6 +326,13 @@ export type Verdict = EntryOf<'apply' | 'refuse' | 'expire'>
 
 export const isVerdict = (entry: Entry): entry is Verdict =>
   entry.kind === 'apply' || entry.kind === 'refuse' || entry.kind === 'expire'
+
+/** A verdict for each round that an entry settles. Those of a team share its version. */
+export function verdictsOf(entry: Entry): readonly Verdict[] {
+  if (entry.kind !== 'apply' || entry.parts === undefined) return isVerdict(entry) ? [entry] : []
+  const { parts, ...own } = entry
+  return [own, ...parts.map((part) => ({ ...own, ...part }))]
+}
 
 /** Whether this entry changes theta. */
 export const changesTheta = (entry: Entry): entry is OuterEntry =>

@@ -5,7 +5,7 @@ import { findSite } from '../homes/standing.js'
 import { warnOfAbsence } from '../homes/table.js'
 import { nameOf } from '../leading/proposals.js'
 import { refuse, report, type StepContext } from '../step-context.js'
-import type { Entry } from './entries.js'
+import type { AppliedRound, Entry } from './entries.js'
 import { type LedgerState, memberOf, siteOf } from './ledger.js'
 
 /** `before` is the ledger state without the entry. */
@@ -86,6 +86,7 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
         ...(batch && { batchShare: batch.share }),
         loss,
         speed,
+        ...(entry.parts && { parts: entry.parts.map((part) => partReport(ctx, part, before)) }),
         ...(apart !== undefined && { apart: apart.steps }),
         ...(apart?.lossBefore !== undefined && { lossBefore: apart.lossBefore }),
       })
@@ -122,5 +123,21 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
       break
     default:
       entry satisfies never
+  }
+}
+
+function partReport(
+  ctx: StepContext,
+  { worker, assignment, steps, loss, speed }: AppliedRound,
+  before: LedgerState,
+) {
+  const batch = before.open.get(assignment)?.plan?.batch
+  return {
+    worker: nameOf(ctx, worker),
+    assignment,
+    steps,
+    ...(batch && { batchShare: batch.share }),
+    loss,
+    speed,
   }
 }

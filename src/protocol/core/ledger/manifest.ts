@@ -28,7 +28,19 @@ export interface Manifest {
   readonly loss: number
   /** Set if this merges a model that was trained without a leader. */
   readonly apart?: Apart & { readonly measured?: Measured }
+  /** Set if the payload is a team's average: the rounds in it, the head's own first. */
+  readonly parts?: readonly Part[]
 }
+
+/** One machine's contribution to the average of its team. */
+export interface Part extends Pick<Manifest, 'assignment' | 'steps' | 'norm' | 'speed' | 'aheadMs' | 'loss'> {
+  /** How long it waited at the head for the others. */
+  readonly waitedMs?: number
+  /** Its cosine similarity with the next part, or of the last with the first, if the run watches its workers. */
+  readonly cosine?: number
+}
+
+export const partsOf = (manifest: Manifest): readonly Part[] => manifest.parts ?? [manifest]
 
 /** What a merge chose, and the validation loss of the run's model before and after it, if anything is held out. */
 export interface Measured {

@@ -1,0 +1,105 @@
+// The leader forms teams anew for every round, from the workers of a cluster that are ready at the same time.
+
+import type { PeerId } from '../../../base/ids.js'
+import { pacingOf, waitsForAll } from '../../recipe/pacing.js'
+import type { RunConfig } from '../../swarmfile/run-schema.js'
+import { heartbeatMs } from '../deadlines.js'
+import type { LeaderState } from '../leader-state.js'
+import type { Conditions } from '../leading/planning.js'
+import { progressOf } from '../leading/replication.js'
+import { expectedEnd, fastestOf, overheadOf, speedOf } from '../leading/round-times.js'
+import { isDoubted } from '../leading/watching.js'
+import { maxTeam } from '../ledger/crowd.js'
+import type { Assignment, TeamRound } from '../ledger/entries.js'
+import { type LedgerState, type Member, memberOf } from '../ledger/ledger.js'
+import type { StepContext } from '../step-context.js'
+import { groupOf } from './grouping.js'
+
+/** A worker that failed or is doubted sends its own contribution, so that it can be judged by it. */
+function groupNow(ctx: StepContext, lead: LeaderState, id: PeerId): string | null {
+  const { run, self } = ctx.state.setup
+  const member = memberOf(lead.head, id)
+  const group = groupOf(member, lead.head, run)
+  if (group === null || member.failures > 0 || isDoubted(ctx, id)) return null
+  // A replica cannot train until it has its snapshot.
+  return member.replica && id !== self.id && progressOf(ctx, id).behind === null ? null : group
+}
+
+/**
+ * The idle workers that should wait for others of their cluster. Of two that are out of step, one has to wait for at most
+ * half a round. Rounds that belong to a window meet at its end anyway.
+ */
+export function awaitingTeam(
+  ctx: StepContext,
+  lead: LeaderState,
+  idle: readonly PeerId[],
+): readonly PeerId[] {
+  const { run } = ctx.state.setup
+  if (!run.outer.aggregate || waitsForAll(pacingOf(run))) return []
+  const trainMs = (1000 * (lead.head.tuned?.tuning ?? run).localSteps) / (fastestOf(lead.head) ?? Infinity)
+  const gapsMs = new Map<string | null, number>()
+  for (const round of lead.head.open.values()) {
+    const group = round.plan?.window === undefined ? groupNow(ctx, lead, round.worker) : null
+    if (group === null) continue
+    const gapMs = Math.abs((expectedEnd(lead, round, ctx.at) ?? Infinity) - ctx.at)
+    gapsMs.set(group, Math.min(gapMs, gapsMs.get(group) ?? Infinity))
+  }
+  return idle.filter(
+    (id) => (gapsMs.get(groupNow(ctx, lead, id)) ?? Infinity) <= (trainMs + overheadOf(lead, id)) / 2,
+  )
+}
+
+/** Divides workers into teams, each with its head first. A worker on its own is a team of one. */
+export function teamsAmong(
+  ctx: StepContext,
+  lead: LeaderState,
+  workers: readonly PeerId[],
+): readonly (readonly PeerId[])[] {
+  const groups = new Map<string, Member[]>()
+  for (const id of workers) {
+    const group = keepsUp(lead, id) ? groupNow(ctx, lead, id) : null
+    const key = group === null ? id : `group ${group}`
+    groups.set(key, [...(groups.get(key) ?? []), memberOf(lead.head, id)])
+  }
+  // A replica has the model already. Otherwise the head should stay the same, as it keeps what compression has lost.
+  const rank = ({ id, replica, role }: Member) =>
+    id === ctx.state.setup.self.id ? 0 : replica ? 1 : role === 'worker' ? 3 : 2
+  return [...groups.values()].flatMap((members) => {
+    const ids = members.sort((a, b) => rank(a) - rank(b) || (a.id < b.id ? -1 : 1)).map(({ id }) => id)
+    const length = Math.ceil(ids.length / maxTeam)
+    return Array.from({ length }, (_, team) => ids.filter((_, i) => i % length === team))
+  })
+}
+
+/** A machine that needs more than a timed round for one step would hold up its team. */
+const keepsUp = ({ head, rounds: { cadence } }: LeaderState, id: PeerId): boolean =>
+  cadence === null || 1000 / (speedOf(memberOf(head, id)) ?? Infinity) <= lateFactor * cadence.everyMs
+
+/** The members of a team that get the exact model from their head. */
+export const servedByReplica = (
+  ledger: LedgerState,
+  [head, ...others]: readonly PeerId[],
+): readonly PeerId[] => (memberOf(ledger, head).replica ? others : [])
+
+/** A machine may take this many times as long as expected before its team goes on without it. */
+const lateFactor = 1.5
+
+/** How long a head waits for the others after its own round. */
+export function teamWaitMs(
+  lead: LeaderState,
+  run: RunConfig,
+  team: readonly PeerId[],
+  { localSteps, fastest }: Conditions,
+): number {
+  const roundMs = (1000 * localSteps) / (fastest ?? Infinity)
+  const stepMs = Math.max(...team.map((id) => 1000 / (speedOf(memberOf(lead.head, id)) ?? Infinity)))
+  const slowestMs = Math.max(roundMs, stepMs * (run.dylu ? 1 : localSteps))
+  return Math.ceil(lateFactor * slowestMs - roundMs + 2 * heartbeatMs)
+}
+
+/** With the recipe, a round counts by its tokens. Otherwise all count the same, as in Alg. 3. */
+export const teamRoundOf = ({ id, worker, plan }: Assignment): TeamRound => ({
+  assignment: id,
+  worker,
+  weight: (plan?.share ?? 1) * (plan?.batch?.share ?? 1),
+})

@@ -1,0 +1,70 @@
+// The head of a team passes the base version on, collects the others' contributions, and publishes their average as its
+// own. Nothing of that is durable: each machine keeps its contribution until the verdict, and can still send it itself.
+
+import type { AssignmentId, PeerId } from '../../../base/ids.js'
+import { isUnsettled, publish } from '../following/offering.js'
+import type { Assignment } from '../ledger/entries.js'
+import type { Manifest } from '../ledger/manifest.js'
+import type { Collecting } from '../state.js'
+import { changeWorker, emit, type StepContext, send } from '../step-context.js'
+
+export function announceBase(ctx: StepContext, { team }: Assignment): void {
+  for (const { worker, assignment } of team?.rounds.slice(1) ?? [])
+    send(ctx, worker, { type: 'base-ready', assignment })
+}
+
+/** A machine of the team, perhaps this one, has finished its round. */
+export function onPartReady(ctx: StepContext, from: PeerId, manifest: Manifest): void {
+  const { collecting } = ctx.state.worker
+  const { assignment } = manifest
+  if (collecting === undefined || readyIn(collecting, assignment) !== undefined) return
+  if (!collecting.rounds.some((one) => one.assignment === assignment && one.worker === from)) return
+  changeWorker(ctx, { collecting: { ...collecting, ready: [...collecting.ready, { manifest, at: ctx.at }] } })
+  if (assignment === collecting.assignment)
+    emit(ctx, { type: 'set-timer', name: 'team', afterMs: collecting.waitMs })
+  aggregateIfDue(ctx)
+}
+
+const readyIn = ({ ready }: Collecting, id: AssignmentId) =>
+  ready.find(({ manifest }) => manifest.assignment === id)
+
+/** A round that has a verdict must not be in the average. */
+export function dropFromTeam(ctx: StepContext, id: AssignmentId): void {
+  const { collecting } = ctx.state.worker
+  if (collecting === undefined) return
+  const rounds = collecting.rounds.filter(({ assignment }) => assignment !== id)
+  changeWorker(ctx, { collecting: id === collecting.assignment ? undefined : { ...collecting, rounds } })
+  aggregateIfDue(ctx)
+}
+
+/** Averages once every machine that is still connected has finished, or the head has waited long enough. */
+export function aggregateIfDue(ctx: StepContext, isOverdue = false): void {
+  const { worker, connected, setup } = ctx.state
+  const { collecting } = worker
+  if (collecting === undefined || collecting.isClosed || !isUnsettled(ctx.state, collecting.assignment))
+    return
+  const awaited = collecting.rounds.filter(
+    (one) => one.worker === setup.self.id || connected.includes(one.worker),
+  )
+  const parts = awaited.flatMap((round) => {
+    const ready = readyIn(collecting, round.assignment)
+    return ready === undefined ? [] : { ...round, manifest: ready.manifest, waitedMs: ctx.at - ready.at }
+  })
+  if (parts.length < awaited.length && !isOverdue) return
+  changeWorker(ctx, { collecting: { ...collecting, isClosed: true } })
+  emit(ctx, { type: 'cancel-timer', name: 'team' }, { type: 'aggregate', parts })
+}
+
+export function onAggregated(ctx: StepContext, manifest: Manifest): void {
+  const { collecting, pending } = ctx.state.worker
+  const { assignment } = manifest
+  if (collecting?.assignment !== assignment || !isUnsettled(ctx.state, assignment)) return
+  changeWorker(ctx, {
+    collecting: undefined,
+    offers: 0,
+    pending: pending.map((one) =>
+      one.manifest.assignment === assignment ? { ...one, manifest, publishedAt: ctx.at } : one,
+    ),
+  })
+  publish(ctx, manifest)
+}

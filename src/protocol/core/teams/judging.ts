@@ -1,0 +1,75 @@
+// The leader checks every round in a team's average as if it had come alone.
+
+import type { AssignmentId } from '../../../base/ids.js'
+import { maxSteps } from '../../inner/round-plan.js'
+import { isLoop } from '../../swarmfile/external.js'
+import type { RunConfig } from '../../swarmfile/run-schema.js'
+import { implausible, movedBy } from '../leading/plausible.js'
+import type { Assignment } from '../ledger/entries.js'
+import { type LedgerState, openAssignmentsOf } from '../ledger/ledger.js'
+import type { Manifest, Moved, Part } from '../ledger/manifest.js'
+import type { PeerSetup } from '../state.js'
+
+export interface JudgedPart {
+  readonly part: Part
+  readonly round: Assignment
+  readonly moved?: Moved
+  readonly problem: string | null
+}
+
+export function judgePart(part: Part, round: Assignment, ledger: LedgerState, setup: PeerSetup): JudgedPart {
+  const problem = stepsProblem(part.steps, round, setup.run)
+  // A cluster's report is the sum of many outer steps, whose contributions were already checked there.
+  if (problem !== null || setup.isUpper) return { part, round, problem }
+  const moved = movedBy(part.norm, round, setup, part.steps)
+  return { part, round, moved, problem: implausible(moved, round, ledger, setup) }
+}
+
+export function stepsProblem(steps: number, assignment: Assignment, run: RunConfig): string | null {
+  const most = maxSteps(assignment)
+  // A user's loop may end at any step, and so may a lone worker whose batch gets split. A merge has no steps.
+  const least =
+    assignment.plan?.forMs === undefined && !isLoop(run) && !run.inner.split ? most : Math.min(1, most)
+  if (steps < least || steps > most)
+    return `it took ${steps} steps, but ${least < most ? `${least} to ` : ''}${most} were assigned`
+  return null
+}
+
+/**
+ * The rounds in an average, or why it is refused. No member is blamed on its head's word: after a refusal, each sends its
+ * own contribution and is judged by that.
+ */
+export function judgeTeam(
+  { parts = [], norm }: Manifest,
+  own: JudgedPart,
+  ledger: LedgerState,
+  setup: PeerSetup,
+): readonly JudgedPart[] | { readonly reason: string; readonly blamesHead: boolean } {
+  const unused = new Set(own.round.team?.rounds.map(({ assignment }) => assignment))
+  if (own.part.assignment !== own.round.id || !parts.every(({ assignment }) => unused.delete(assignment)))
+    return { reason: 'it averages other rounds than those of its team', blamesHead: true }
+  const team = [own]
+  for (const part of parts.slice(1)) {
+    const round = ledger.open.get(part.assignment)
+    const judged = round && judgePart(part, round, ledger, setup)
+    if (judged?.problem !== null)
+      return {
+        reason: `it includes round ${part.assignment}, but ${judged?.problem ?? 'that is settled already'}`,
+        blamesHead: false,
+      }
+    team.push(judged)
+  }
+  const problems = team.map(({ part, round }) => judgePart({ ...part, norm }, round, ledger, setup).problem)
+  return problems.every((one) => one !== null) ? { reason: problems[0], blamesHead: true } : team
+}
+
+/** Whether a round's head may still deliver it. Fetching it as well would send it over the slow link twice. */
+export function comesWithTeam(ledger: LedgerState, id: AssignmentId): boolean {
+  const head = ledger.open.get(id)?.head
+  return (
+    head !== undefined &&
+    openAssignmentsOf(ledger, head).some(({ team }) =>
+      team?.rounds.some(({ assignment }) => assignment === id),
+    )
+  )
+}

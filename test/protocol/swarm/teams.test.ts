@@ -1,0 +1,5 @@
+import { teamLaws } from './team-laws.js'
+
+describe('Where a cluster is one worker', () => {
+  for (const [law, check] of Object.entries(teamLaws)) it(law, check)
+})
