@@ -97,6 +97,10 @@ class Libp2pMesh implements Mesh {
     this.network.topics.subscribe(topic, swarm)
   }
 
+  unsubscribe(topic: Topic, swarm: string | null = null): void {
+    this.network.topics.unsubscribe(topic, swarm)
+  }
+
   publish(topic: Topic, message: Message, swarm: string | null = null): void {
     this.network.topics.publish(topic, message, swarm)
   }

@@ -208,6 +208,7 @@ export class Supervisor {
           this.#running.get(record.name)?.giveWay()
         if (record.replica && !this.#options.peers.includes(record.name))
           this.#replicasElsewhere.add(`${record.swarm} ${record.id}`)
+        else this.#replicasElsewhere.delete(`${record.swarm} ${record.id}`)
         return
       case 'left':
         this.#replicasElsewhere.delete(`${record.swarm} ${record.id}`)

@@ -50,6 +50,10 @@ export class VirtualMesh implements Omit<SwarmMesh, 'traffic'>, NetworkEnd {
     this.#topics.add(topicName(topic))
   }
 
+  unsubscribe(topic: Topic): void {
+    this.#topics.delete(topicName(topic))
+  }
+
   subscribes(topic: Topic): boolean {
     return this.#topics.has(topicName(topic))
   }

@@ -101,6 +101,7 @@ const methodsOf = (mesh: VirtualMesh) => ({
   call: () => mesh.call(),
   send: mesh.send.bind(mesh),
   subscribe: mesh.subscribe.bind(mesh),
+  unsubscribe: mesh.unsubscribe.bind(mesh),
   publish: mesh.publish.bind(mesh),
   publishContribution: mesh.publishContribution.bind(mesh),
   arriving: mesh.arriving.bind(mesh),

@@ -174,6 +174,10 @@ export class Gossip {
     this.#pubsub.subscribe(topic)
   }
 
+  unsubscribe(topic: string): void {
+    this.#pubsub.unsubscribe(topic)
+  }
+
   subscribers(topic: string): PeerId[] {
     return this.#pubsub.getSubscribers(topic).map((peer) => asPeerId(peer.toString()))
   }

@@ -29,6 +29,10 @@ export class RunTopics {
     this.gossip.subscribe(this.#name(topic, swarm))
   }
 
+  unsubscribe(topic: Topic, swarm: string | null): void {
+    this.gossip.unsubscribe(this.#name(topic, swarm))
+  }
+
   publish(topic: Topic, message: Message, swarm: string | null): void {
     for (const frame of sealedFrames(this.run.entered(), message)) {
       this.gossip

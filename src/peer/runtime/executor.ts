@@ -58,8 +58,8 @@ export interface ExecutorParts {
 }
 
 export class Executor {
-  /** Whether this peer is a replica, which also has to receive its own contributions. */
-  #followsGradients = false
+  /** The clusters whose contributions this peer receives. A replica also has to receive its own. */
+  readonly #followed = new Set<string>()
 
   constructor(private readonly parts: ExecutorParts) {}
 
@@ -71,8 +71,11 @@ export class Executor {
       case 'publish':
         return mesh.publish(effect.topic, effect.message)
       case 'subscribe':
-        if (effect.topic.kind === 'gradients') this.#followsGradients = true
+        if (effect.topic.kind === 'gradients') this.#followed.add(effect.topic.cluster)
         return mesh.subscribe(effect.topic)
+      case 'unsubscribe':
+        if (effect.topic.kind === 'gradients') this.#followed.delete(effect.topic.cluster)
+        return mesh.unsubscribe(effect.topic)
       case 'shut-out':
         return this.parts.shutOut(effect.who)
       case 'call':
@@ -203,7 +206,7 @@ export class Executor {
     if (payload === null) return
     contributions.offer(manifest, payload)
     // At once: a replica that sees the leader's entry before the bytes would pull them a second time.
-    if (this.#followsGradients) void contributions.arrived(mesh.self, manifest, payload)
+    if (this.#followed.size > 0) void contributions.arrived(mesh.self, manifest, payload)
     mesh
       .publishContribution(topic, manifest, payload)
       .catch((error: Error) => {

@@ -10,6 +10,7 @@ export type SwarmMesh = Pick<
   | 'call'
   | 'send'
   | 'subscribe'
+  | 'unsubscribe'
   | 'publish'
   | 'publishContribution'
   | 'arriving'
@@ -28,6 +29,7 @@ export function clusterMesh(mesh: Mesh, swarm: string): SwarmMesh {
     call: (peer, addresses) => mesh.call(peer, addresses),
     send: (peer, message) => mesh.send(peer, message, channel),
     subscribe: (topic) => mesh.subscribe(topic, swarm),
+    unsubscribe: (topic) => mesh.unsubscribe(topic, swarm),
     publish: (topic, message) => mesh.publish(topic, message, swarm),
     publishContribution: (topic, manifest, payload) =>
       mesh.publishContribution(topic, manifest, payload, swarm),
@@ -59,6 +61,7 @@ export function upperMesh(
     call: (peer, addresses) => mesh.call(peer, addresses),
     send: (peer, message) => reach.send(peer, message),
     subscribe: (topic) => mesh.subscribe(topic),
+    unsubscribe: (topic) => mesh.unsubscribe(topic),
     publish: (topic, message) => {
       mesh.publish(topic, message)
       reach.published(message)

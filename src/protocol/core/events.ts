@@ -198,6 +198,7 @@ export type Effect =
   | { readonly type: 'send'; readonly to: PeerId; readonly message: Message }
   | { readonly type: 'publish'; readonly topic: Topic; readonly message: Message }
   | { readonly type: 'subscribe'; readonly topic: Topic }
+  | { readonly type: 'unsubscribe'; readonly topic: Topic }
   /** Dial a peer that this one has to reach, at its announced addresses. */
   | { readonly type: 'call'; readonly peer: PeerId; readonly addresses: readonly string[] }
   /** A peer or an invitation was revoked: disconnect the peers concerned and reject them from now on. */

@@ -11,14 +11,7 @@ import { compareOwn } from './following/agreement.js'
 import { dialKnownReplicas } from './following/dialing.js'
 import { onPayloadFailed, onPayloadHeld } from './following/following.js'
 import { leave, leaveIfFree, onStopRequested } from './following/leaving.js'
-import {
-  askToJoin,
-  onMoved,
-  onSnapshotFailed,
-  onSnapshotInstalled,
-  replicaTopics,
-  watchLeader,
-} from './following/member.js'
+import { askToJoin, onMoved, onSnapshotFailed, onSnapshotInstalled, watchLeader } from './following/member.js'
 import { onModelFetched } from './following/newest.js'
 import { addPending, forgetApplied, offerSoon, onPublished, onReofferDue } from './following/offering.js'
 import {
@@ -36,6 +29,7 @@ import {
   startNextStep,
 } from './following/replica.js'
 import { onBestStored, saveIfBest } from './following/saving-best.js'
+import { subscribeAsReplica, updateSubscriptions } from './following/subscriptions.js'
 import { reportTuned } from './following/tuned.js'
 import {
   onMergeDeclined,
@@ -155,6 +149,7 @@ export function step(state: PeerState, event: PeerEvent): [PeerState, readonly E
   deliverToSelf(ctx, outward)
   broadcastEntries(ctx, committed)
   dropAbandonedPayloads(ctx, state.replica?.waiting ?? null)
+  updateSubscriptions(ctx, state)
   outward.push(...ctx.effects)
   return [ctx.state, mergeWrites(outward)]
 }
@@ -310,8 +305,7 @@ function onStarted(
   if (apart != null) restoreApart(ctx, apart)
   emit(ctx, { type: 'subscribe', topic: { kind: 'assignments', cluster: setup.self.cluster } })
   if (replica !== null) {
-    for (const topic of replicaTopics(clustersOf(setup, replica.ledger)))
-      emit(ctx, { type: 'subscribe', topic })
+    subscribeAsReplica(ctx, clustersOf(setup, replica.ledger))
     const { applied: version, digest, stateDigest } = replica
     report(ctx, { type: 'digest', version, digest, stateDigest })
     reportRule(ctx, replica.ledger)

@@ -182,6 +182,7 @@ export interface Mesh {
   send(peer: PeerId, message: Message, channel?: Channel): boolean
   /** @param swarm the cluster whose swarm is meant; by default the only swarm, or the upper one */
   subscribe(topic: Topic, swarm?: string | null): void
+  unsubscribe(topic: Topic, swarm?: string | null): void
   publish(topic: Topic, message: Message, swarm?: string | null): void
   /**
    * Publishes a contribution in paced chunks on a gradients topic. Resolves when the last chunk has been

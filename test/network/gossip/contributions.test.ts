@@ -51,6 +51,23 @@ describe('A contribution', () => {
     }
   })
 
+  it('is not sent to a replica that has unsubscribed', async () => {
+    const [worker, replica] = await Promise.all([startPeer(), startPeer()])
+    replica.mesh.subscribe(gradients)
+    await join(worker, replica)
+    await gossips(worker, gradients, [replica])
+    replica.mesh.unsubscribe(gradients)
+    replica.told.length = 0
+    // Changes of subscriptions arrive in order.
+    replica.mesh.subscribe({ kind: 'ledger' })
+    await gossips(worker, { kind: 'ledger' }, [replica])
+    const payload = payloadOf(1_000)
+    await assert.rejects(
+      worker.mesh.publishContribution(gradients, contributionOf(payload), payload),
+      NoSubscribers,
+    )
+  })
+
   it('reaches a replica that the worker does not know, through one that it does', async () => {
     const [worker, near, far] = await Promise.all([startPeer(), startPeer(), startPeer()])
     for (const replica of [near, far]) replica.mesh.subscribe(gradients)

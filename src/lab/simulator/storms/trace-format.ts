@@ -110,6 +110,8 @@ export class TraceFormatter {
         return `on ${topicOf(effect.topic)}: ${this.#message(effect.message)}`
       case 'subscribe':
         return `subscribe to ${topicOf(effect.topic)}`
+      case 'unsubscribe':
+        return `unsubscribe from ${topicOf(effect.topic)}`
       case 'set-timer': {
         const { name, afterMs, spreadMs = 0 } = effect
         const most = spreadMs === 0 ? '' : ` to ${(afterMs + spreadMs).toFixed(0)}`

@@ -5,7 +5,7 @@ import type { Hash, Index, PeerId } from '../../../base/ids.js'
 import { type Entry, payloadsOf } from '../ledger/entries.js'
 import { configurationOf, entriesFrom, entryAt, lastPoint, termAt, withEntries } from '../ledger/log.js'
 import type { Append, Appended } from '../messages.js'
-import type { Replica } from '../state.js'
+import type { PeerState, Replica } from '../state.js'
 import { change, changeReplica, emit, type StepContext, send } from '../step-context.js'
 import { donorsOf } from './donors.js'
 import { abandonReplica, commitToReplica } from './replica.js'
@@ -88,8 +88,15 @@ function holdBack(ctx: StepContext, entries: readonly Entry[]): void {
     type: 'hold-payload',
     payload,
     donors: donorsOf(ctx, worker),
-    ...(isLate && { atOnce: true }),
+    ...(isLate && !sharesLinkWithLeader(ctx.state, first.worker) && { atOnce: true }),
   })
+}
+
+/** Whether a worker is in the leader's cluster and this peer is not, so that a second copy would be no faster. */
+function sharesLinkWithLeader({ replica, leader, setup }: PeerState, worker: PeerId): boolean {
+  if (!setup.run.outer.aggregate || leader === null) return false
+  const [workers, leaders] = [worker, leader].map((id) => replica?.ledger.members.get(id)?.cluster)
+  return workers === leaders && leaders !== setup.self.cluster
 }
 
 /** The first payload named by an entry that this replica does not hold. */

@@ -15,7 +15,7 @@ import { isVoter } from '../ledger/configuration.js'
 import type { Entry } from '../ledger/entries.js'
 import type { LedgerState } from '../ledger/ledger.js'
 import { entriesFrom, lastPoint } from '../ledger/log.js'
-import type { Address, Append, Entries, Heartbeat, Join, Redirect, Topic, Welcome } from '../messages.js'
+import type { Address, Append, Entries, Heartbeat, Join, Redirect, Welcome } from '../messages.js'
 import type { PeerState } from '../state.js'
 import { change, emit, refuse, type StepContext, send, toLeader, warn } from '../step-context.js'
 import { forgetTerm, mayLead, persistTerm, restartElectionTimer } from '../terms.js'
@@ -25,6 +25,7 @@ import { donorsOf } from './donors.js'
 import { commitUpTo, onAppend } from './following.js'
 import { assignmentsOf, pulse } from './pulse.js'
 import { fetchSnapshot, installSnapshot, logEnd, startNextStep } from './replica.js'
+import { subscribeAsReplica } from './subscriptions.js'
 import { getBaseVersion, rejoinIfEvicted, workerOnEntry } from './worker.js'
 
 /** Most replicas kept from what others reported. */
@@ -202,12 +203,13 @@ export function onWelcome(ctx: StepContext, welcome: Welcome): void {
   for (const who of revoked) emit(ctx, { type: 'shut-out', who })
   emit(ctx, { type: 'set-timer', name: 'rejoin', afterMs: silenceMs })
   if (!welcome.replica) {
-    continueAsWorker(ctx)
+    // Making room for a replica in another cluster is no cause for a warning.
+    if (joined && setup.run.outer.aggregate && ctx.state.replica !== null) giveUpReplica(ctx)
+    else continueAsWorker(ctx)
     return getBaseVersion(ctx)
   }
   // A worker may become a replica long after it joined.
-  if (!joined || (ctx.state.replica === null && !installing))
-    for (const topic of replicaTopics(setup.clusters)) emit(ctx, { type: 'subscribe', topic })
+  if (!joined || (ctx.state.replica === null && !installing)) subscribeAsReplica(ctx, setup.clusters)
   if (installing) return
   if (snapshot !== null && !holds(ctx, snapshot.version, welcome.logBase))
     return fetchSnapshot(ctx, snapshot.version, snapshot.stateDigest)
@@ -241,11 +243,6 @@ function reportLogEnd(ctx: StepContext): void {
   const { replica, epoch, term } = ctx.state
   if (replica === null) return
   toLeader(ctx, { type: 'appended', epoch, term, ok: false, index: lastPoint(replica).index })
-}
-
-/** Replicas subscribe to everything that changes the outer state. Workers only publish. */
-export function replicaTopics(clusters: readonly string[]): readonly Topic[] {
-  return [{ kind: 'ledger' }, ...clusters.map((cluster) => ({ kind: 'gradients', cluster }) as const)]
 }
 
 export function onHeartbeat(ctx: StepContext, from: PeerId, heartbeat: Heartbeat): void {

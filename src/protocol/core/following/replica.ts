@@ -23,6 +23,7 @@ import { admittedPeer, dialIfReplica, dialKnownReplicas } from './dialing.js'
 import { donorsOf } from './donors.js'
 import { dropPayloads } from './payloads.js'
 import { saveIfBest } from './saving-best.js'
+import { subscribeToGradients } from './subscriptions.js'
 import { reportTuned } from './tuned.js'
 import { dropRound } from './worker.js'
 
@@ -98,8 +99,7 @@ export function commitToReplica(ctx: StepContext, entry: Entry): void {
 /** A replica needs the contributions of every cluster, also of those that were named after the run began. */
 function subscribeToNewClusters(ctx: StepContext, before?: LedgerState): void {
   const { setup, replica } = ctx.state
-  for (const cluster of clustersOf(setup, replica?.ledger).slice(clustersOf(setup, before).length))
-    emit(ctx, { type: 'subscribe', topic: { kind: 'gradients', cluster } })
+  subscribeToGradients(ctx, clustersOf(setup, replica?.ledger).slice(clustersOf(setup, before).length))
 }
 
 /** Every replica tells its own user when the run will end, for example for a progress bar. */

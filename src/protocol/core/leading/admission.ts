@@ -267,7 +267,11 @@ function admit(ctx: StepContext, peer: PeerId, join: Join): void {
   const onlyHolds = role === 'holder' && !setup.isUpper
   const trainsFirst = joinsQuickly(setup) && lead.head.members.get(peer)?.replica !== true
   const replica =
-    isNeeded || onlyHolds || (role !== 'worker' && !trainsFirst && hasReplicaSlotFor(ctx, cluster, replicas))
+    isNeeded ||
+    onlyHolds ||
+    (role !== 'worker' &&
+      !trainsFirst &&
+      hasReplicaSlotFor(ctx, { id: peer, cluster, replica: false }, replicas))
   proposeAdmission(ctx, peer, join, replica)
 }
 

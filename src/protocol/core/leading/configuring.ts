@@ -2,9 +2,10 @@
 
 import { doubtMs, steadyMs } from '../deadlines.js'
 import { betterVoters, type Candidate } from '../ledger/configuration.js'
-import { type Member, memberList } from '../ledger/ledger.js'
+import { type Member, memberList, memberOf } from '../ledger/ledger.js'
 import type { StepContext } from '../step-context.js'
 import { connectedReplicas } from './connectivity.js'
+import { bestPlaced } from './placement.js'
 import { mayPropose, propose } from './proposals.js'
 import { progressOf } from './replication.js'
 
@@ -29,12 +30,32 @@ export function configureIfDue(ctx: StepContext): void {
     here.flatMap(({ id, proved }) => (proved ? [id] : [])),
   )
   const candidates = here.map((one) => ({ ...one, proved: one.proved && met.has(one.id) }))
-  const better = betterVoters(replica.configuration, setup.self.id, candidates, setup.run.replicas)
+  const better =
+    betterVoters(replica.configuration, setup.self.id, candidates, setup.run.replicas) ??
+    betterPlacedVoters(ctx, candidates)
   if (better === null) return
   // While voters disagree about the outer state, no replica may join them that might have copied a wrong one.
   const mayJoin = lead.inquiry === null || ctx.at - lead.inquiry.since >= doubtMs
   if (!mayJoin && better.voters.some((voter) => !voters.includes(voter))) return
   propose(ctx, { kind: 'configure', voters, next: better.voters, epoch, reason: better.reason })
+}
+
+/** Moves votes between clusters, but only while every voter answers. */
+function betterPlacedVoters(
+  ctx: StepContext,
+  candidates: readonly Candidate[],
+): ReturnType<typeof betterVoters> {
+  const { lead, setup } = ctx.state
+  if (lead === null || !setup.run.outer.aggregate) return null
+  const { voters } = lead.head.configuration
+  const able = candidates
+    .filter(({ id, silent, proved }) => (voters.includes(id) ? id === setup.self.id || !silent : proved))
+    .map(({ id }) => memberOf(lead.head, id))
+  if (![setup.self.id, ...voters].every((voter) => able.some(({ id }) => id === voter))) return null
+  const placed = bestPlaced(lead, setup.self, able, voters.length)
+  const added = placed.find(({ id }) => !voters.includes(id))
+  if (added === undefined) return null
+  return { voters: placed.map(({ id }) => id), reason: `a vote moves to cluster ${added.cluster}` }
 }
 
 /**
@@ -57,7 +78,7 @@ export function transferVote(ctx: StepContext): boolean {
   return true
 }
 
-function candidate(ctx: StepContext, { id, cluster, present, left }: Member): Candidate {
+export function candidate(ctx: StepContext, { id, cluster, present, left }: Member): Candidate {
   const { lead, replica, connected } = ctx.state
   const { match, behind: versions, steadySince, beat } = progressOf(ctx, id)
   const here = present && ctx.at - beat < doubtMs && connected.includes(id)

@@ -171,6 +171,7 @@ export function onPulse(ctx: StepContext, from: PeerId, pulse: Pulse): void {
   }
   if (lead.head.members.get(from)?.present !== true) return
   noteHeardFrom(ctx, from)
+  if (pulse.held !== null) repeatDemotion(ctx, from)
   if (pulse.validated !== undefined) onRemoteValidation(ctx, from, pulse.validated)
   compareWithMember(ctx, from, pulse)
   if (replica.ledger.finished !== null) {
@@ -186,6 +187,13 @@ export function onPulse(ctx: StepContext, from: PeerId, pulse: Pulse): void {
   for (const assignment of open)
     if (!pulse.assignments.includes(assignment.id) && ctx.at - givenAt(lead, assignment.id) >= heartbeatMs)
       resendAssignment(ctx, from, assignment)
+}
+
+/** A replica that missed its demotion would wait forever for entries. */
+function repeatDemotion(ctx: StepContext, peer: PeerId): void {
+  const { replica, setup } = ctx.state
+  const isWorker = replica?.ledger.members.get(peer)?.replica === false && !followers(ctx).includes(peer)
+  if (setup.run.outer.aggregate && isWorker) welcome(ctx, peer)
 }
 
 /** The lease is valid again, so this does everything that waited for it. */

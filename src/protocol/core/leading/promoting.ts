@@ -1,12 +1,15 @@
 // Chooses which members hold the outer state: the first to join, as far as that suits the clusters, and
-// replacements for those who left.
+// replacements for those who left. With `run.outer.aggregate`, replicas also move between clusters.
 
 import type { PeerId } from '../../../base/ids.js'
 import { doubtMs } from '../deadlines.js'
+import { isVoter } from '../ledger/configuration.js'
 import type { AdmitEntry } from '../ledger/entries.js'
-import { type Member, presentMembers } from '../ledger/ledger.js'
+import { type Member, presentMembers, presentReplicas } from '../ledger/ledger.js'
 import type { StepContext } from '../step-context.js'
 import { isGathered } from './assigning.js'
+import { candidate } from './configuring.js'
+import { bestPlaced, type Placeable } from './placement.js'
 import { mayPropose, propose } from './proposals.js'
 import { mayFetchSnapshot } from './quick-join.js'
 
@@ -15,14 +18,27 @@ import { mayFetchSnapshot } from './quick-join.js'
  * would have to travel that far before it is committed. So some places are kept for the leader's cluster
  * while more peers may still join.
  */
-export function hasReplicaSlotFor(ctx: StepContext, cluster: string, replicas: readonly Member[]): boolean {
+function mayGrow(ctx: StepContext, cluster: string, replicas: readonly Member[]): boolean {
   const { self, run } = ctx.state.setup
-  if (replicas.length >= run.replicas) return false
   return cluster === self.cluster || isGathered(ctx) || held(replicas, cluster) < Math.floor(run.replicas / 2)
 }
 
 /**
- * Promotes one member at a time, from the cluster with the fewest replicas. The new replica holds the outer
+ * Whether a member may become a replica. If it is better placed than one of the others, there is one too many until it
+ * has taken over.
+ */
+export function hasReplicaSlotFor(ctx: StepContext, member: Placeable, replicas: readonly Member[]): boolean {
+  const { lead, setup } = ctx.state
+  if (lead === null || !mayGrow(ctx, member.cluster, replicas)) return false
+  if (replicas.length < setup.run.replicas) return true
+  return (
+    setup.run.outer.aggregate === true &&
+    bestPlaced(lead, setup.self, [...replicas, member], setup.run.replicas).includes(member)
+  )
+}
+
+/**
+ * Promotes one member at a time, from the cluster that needs a replica most. The new replica holds the outer
  * state as soon as it has fetched it.
  */
 export function promoteIfDue(ctx: StepContext): void {
@@ -33,8 +49,10 @@ export function promoteIfDue(ctx: StepContext): void {
   const members = presentMembers(lead.head)
   const replicas = members.filter((member) => member.replica)
   const isFar = ({ cluster }: Member) => Number(cluster !== setup.self.cluster)
-  const [next] = members
-    .filter((member) => mayHold(ctx, member) && hasReplicaSlotFor(ctx, member.cluster, replicas))
+  const { aggregate } = setup.run.outer
+  if (!aggregate && replicas.length >= setup.run.replicas) return
+  const able = members
+    .filter((member) => mayHold(ctx, member) && mayGrow(ctx, member.cluster, replicas))
     .filter((member) => mayFetchSnapshot(lead, member, setup))
     .sort(
       (a, b) =>
@@ -42,8 +60,26 @@ export function promoteIfDue(ctx: StepContext): void {
         isFar(a) - isFar(b) ||
         (a.id < b.id ? -1 : 1),
     )
+  const wanted = aggregate ? bestPlaced(lead, setup.self, [...replicas, ...able], setup.run.replicas) : able
+  const next = wanted.find((member) => !member.replica) ?? (aggregate ? replacedBy(ctx, wanted) : undefined)
   if (next === undefined) return
-  proposeAdmission(ctx, next.id, { ...next, speed: next.rehearsed, home: next.home?.text }, true)
+  proposeAdmission(ctx, next.id, { ...next, speed: next.rehearsed, home: next.home?.text }, !next.replica)
+}
+
+/**
+ * A replica to demote, once the wanted ones have caught up and it has no vote. Holders and the validator need the outer
+ * state, and the founder's folder is where users look for the run.
+ */
+function replacedBy(ctx: StepContext, wanted: readonly Member[]): Member | undefined {
+  const { lead, setup } = ctx.state
+  if (lead === null || !wanted.every((one) => one.id === setup.self.id || candidate(ctx, one).proved))
+    return undefined
+  const staysReplica = ({ id, name, role }: Member) =>
+    isVoter(lead.head.configuration, id) ||
+    role === 'holder' ||
+    name === setup.run.validation.by ||
+    id === setup.founder
+  return presentReplicas(lead.head).find((one) => !wanted.includes(one) && !staysReplica(one))
 }
 
 type Applicant = Omit<AdmitEntry, 'kind' | 'peer' | 'replica'>

@@ -2,9 +2,11 @@
 // are durable on a majority of the voters (Raft, sections 5.3 and 5.4.2).
 
 import type { Index, PeerId, Term } from '../../../base/ids.js'
-import { heartbeatMs } from '../deadlines.js'
+import { doubtMs, heartbeatMs } from '../deadlines.js'
 import type { LeaderState, ReplicaProgress } from '../leader-state.js'
 import { allVoters, majorityHas } from '../ledger/configuration.js'
+import { payloadsOf } from '../ledger/entries.js'
+import { gatewayOf } from '../ledger/gateways.js'
 import { presentReplicas } from '../ledger/ledger.js'
 import { entriesFrom, lastPoint, termAt } from '../ledger/log.js'
 import type { Appended, Pulse } from '../messages.js'
@@ -57,11 +59,11 @@ export function sendMissing(ctx: StepContext, peer: PeerId, evenIfNone: boolean)
   const { lead, replica, epoch } = ctx.state
   if (lead === null || replica === null || !ctx.state.connected.includes(peer)) return
   const { next } = progressOf(ctx, peer)
-  const last = lastPoint(replica).index
+  const last = (awaitedByGateway(ctx, peer) ?? lastPoint(replica).index + 1) - 1
   if (next <= replica.base.index || (next > last && !evenIfNone)) return
   let from = next
   for (let message = 0; message < messagesAhead; message++) {
-    const entries = entriesFrom(replica, from, entriesPerMessage)
+    const entries = entriesFrom(replica, from, entriesPerMessage).filter(({ index }) => index <= last)
     const prev = { index: from - 1, term: termAt(replica, from - 1) ?? 0 }
     const commit = replica.ledger.index
     send(ctx, peer, { type: 'append', epoch, term: lead.term, prev, entries, commit })
@@ -69,6 +71,23 @@ export function sendMissing(ctx: StepContext, peer: PeerId, evenIfNone: boolean)
     if (from > last) break
   }
   changeProgress(ctx, peer, { next: from, ...(from > next && { sentAt: ctx.at }) })
+}
+
+/**
+ * The next entry whose payload has yet to reach the gateway of a replica's cluster. The replica gets that entry
+ * afterwards, or it would fetch a second copy over the slow link. It does not wait for a gateway that is silent or
+ * needs a snapshot.
+ */
+function awaitedByGateway(ctx: StepContext, peer: PeerId): Index | undefined {
+  const { lead, replica, setup, connected } = ctx.state
+  if (lead === null || replica === null || !setup.run.outer.aggregate) return undefined
+  const member = lead.head.members.get(peer)
+  const gateway = member && gatewayOf(lead.head, member)
+  if (gateway === undefined || gateway === peer || !connected.includes(gateway)) return undefined
+  const { match, beat, behind } = progressOf(ctx, gateway)
+  if (ctx.at - beat >= doubtMs || behind === null || match < replica.base.index) return undefined
+  const unsent = entriesFrom(replica, Math.max(match + 1, progressOf(ctx, peer).next))
+  return unsent.find((entry) => payloadsOf(entry).length > 0)?.index
 }
 
 /**

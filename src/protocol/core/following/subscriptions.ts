@@ -1,0 +1,37 @@
+// The gossip topics that a replica subscribes to. Plain workers only publish on them.
+
+import { clustersOf } from '../ledger/crowd.js'
+import { gatewayOf } from '../ledger/gateways.js'
+import type { Topic } from '../messages.js'
+import type { PeerState } from '../state.js'
+import { emit, type StepContext } from '../step-context.js'
+
+const gradientsOf = (cluster: string): Topic => ({ kind: 'gradients', cluster })
+
+/** Without `run.outer.aggregate`, every replica receives every contribution by gossip. */
+export function subscribeToGradients(ctx: StepContext, clusters: readonly string[]): void {
+  if (ctx.state.setup.run.outer.aggregate) return
+  for (const cluster of clusters) emit(ctx, { type: 'subscribe', topic: gradientsOf(cluster) })
+}
+
+export function subscribeAsReplica(ctx: StepContext, clusters: readonly string[]): void {
+  emit(ctx, { type: 'subscribe', topic: { kind: 'ledger' } })
+  subscribeToGradients(ctx, clusters)
+}
+
+/** With `run.outer.aggregate`, subscriptions change with the gateways. This runs at the end of every step. */
+export function updateSubscriptions(ctx: StepContext, before: PeerState): void {
+  if (!before.setup.run.outer.aggregate) return
+  const [old, now] = [before, ctx.state].map(clustersHeard)
+  for (const cluster of now)
+    if (!old.includes(cluster)) emit(ctx, { type: 'subscribe', topic: gradientsOf(cluster) })
+  for (const cluster of old)
+    if (!now.includes(cluster)) emit(ctx, { type: 'unsubscribe', topic: gradientsOf(cluster) })
+}
+
+function clustersHeard({ ready, replica, lead, setup }: PeerState): readonly string[] {
+  if (!ready || replica === null) return []
+  const { id, cluster } = setup.self
+  const isGateway = lead !== null || gatewayOf(replica.ledger, setup.self) === id
+  return isGateway ? clustersOf(setup, replica.ledger) : [cluster]
+}

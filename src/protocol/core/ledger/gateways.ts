@@ -1,0 +1,15 @@
+// With `run.outer.aggregate`, the contributions of other clusters enter a cluster through one replica, its gateway.
+
+import type { PeerId } from '../../../base/ids.js'
+import { ungrouped } from './crowd.js'
+import { type LedgerState, type Member, presentReplicas } from './ledger.js'
+
+/** The gateway of a replica's cluster: the leader in its own, elsewhere the replica that joined first. */
+export function gatewayOf(
+  ledger: LedgerState,
+  { id: peer, cluster }: Pick<Member, 'id' | 'cluster'>,
+): PeerId | undefined {
+  if (cluster === ungrouped) return peer
+  const replicas = presentReplicas(ledger).filter((replica) => replica.cluster === cluster)
+  return (replicas.find(({ id }) => id === ledger.leader) ?? replicas.at(0))?.id
+}
