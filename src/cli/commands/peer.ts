@@ -15,7 +15,7 @@ import { nearest } from '../../protocol/swarmfile/nearest.js'
 import type { PeerConfig, SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { type Invocation, resumeCommand } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { assignmentsFrom, type FromOption, fromOption } from '../from-option.js'
+import { assignmentsFrom, fromOption } from '../from-option.js'
 import {
   addNetworkOptions,
   addRole,
@@ -30,7 +30,6 @@ import {
   assignmentsOf,
   checkCluster,
   collect,
-  type RunOptions,
   threadsFor,
 } from '../run-options.js'
 import { inheritedTickets } from '../supervisor/inherited-tickets.js'
@@ -41,10 +40,11 @@ import { announcedFolder } from '../supervisor/run-folder-note.js'
 import { copyBeside, saveOptions } from '../supervisor/saved-options.js'
 import { linkOfParent } from '../supervisor/shared-links.js'
 import { withStoredRun } from '../supervisor/stored-run.js'
+import { atHome, privateAssignments, type UpOptions } from '../supervisor/up-options.js'
 import { readTargets } from '../targets.js'
 import { relayFor } from './relay.js'
 
-interface PeerCommandOptions extends RunOptions, RoleOptions, FromOption {
+interface PeerCommandOptions extends UpOptions, RoleOptions {
   readonly name: string
   readonly bootstrap: readonly string[]
   readonly reportToParent: boolean
@@ -62,18 +62,19 @@ export function addPeer(program: Command, context: CommandContext, exit: (code: 
     )
     .requiredOption('--name <name>', 'which peer in the file to start; example: --name anser')
     .addOption(fromOption())
+    .option(
+      '--private',
+      'for a federated run on private data, as with skein up; example: --corpus my-chats.jsonl --private',
+    )
     .action(async (named: string | undefined) => {
       const typed = command.optsWithGlobals<PeerCommandOptions>()
       const { file, options, original } = await startOf(context, command, named)
-      const invocation = { command, operands: [file], options }
-      exit(
-        await peer(
-          context,
-          invocation,
-          typed.reportToParent ? typed.typedStop : assignmentsOf(typed),
-          original,
-        ),
-      )
+      const { private: _, ...kept } = options
+      // A run that is resumed cannot become private, and must not seem to.
+      const asked = typed.private && typed.resume ? [atHome] : []
+      const invocation = { command, operands: [file], options: { ...kept, set: [...kept.set, ...asked] } }
+      const assignments = typed.reportToParent ? typed.typedStop : [...asked, ...assignmentsOf(typed)]
+      exit(await peer(context, invocation, assignments, original))
     })
   addRole(
     addNetworkOptions(
@@ -111,7 +112,11 @@ async function startOf(
   if (resume && out !== undefined && !reportToParent && (named === undefined || existsSync(out)))
     return resumedOptions(command, { folder: out, peer: name, named }, io)
   if (named !== undefined) {
-    const set = [...options.set, ...(await assignmentsFrom({ ...options, from }, named, io))]
+    const set = [
+      ...(options.private ? privateAssignments(named) : []),
+      ...options.set,
+      ...(await assignmentsFrom({ ...options, from }, named, io)),
+    ]
     return { file: named, original: lastingPath(named), options: { ...options, set } }
   }
   throw new UserError(

@@ -41,10 +41,10 @@ async function begun(
   return { file, original: lastingPath(file), options: { ...typed, set } }
 }
 
-const atHome = 'run.data.at=home'
+export const atHome = 'run.data.at=home'
 
 /** Without waiting, the first site might finish before the others have their tickets. */
-function privateAssignments(file: string): readonly string[] {
+export function privateAssignments(file: string): readonly string[] {
   const { run } = new SwarmDocument(readSwarmText(file), file, []).value
   return [atHome, ...(group(run).startPeers === undefined ? ['run.startPeers=2'] : [])]
 }
