@@ -1,4 +1,5 @@
 // Implements the mesh port by delegating to the parts of the network.
+
 import type { Connection } from '@libp2p/interface'
 import type { Hash, PeerId, RunId } from '../base/ids.js'
 import type { Address, Channel, Manifest, Message, Topic } from '../protocol/core/messages.js'
@@ -13,6 +14,7 @@ import type {
   Traffic,
 } from '../protocol/ports/mesh.js'
 import type { AddressSource, Attempt, PeerPath } from '../protocol/ports/paths.js'
+import type { Placement, PlacementRequest, PlacementSource, Referral } from '../protocol/ports/placement.js'
 import type { Probe } from '../protocol/ports/probe.js'
 import type { PeerStatus } from '../protocol/ports/status.js'
 import { sealedFrames } from '../protocol/wire/splitting.js'
@@ -173,6 +175,18 @@ class Libp2pMesh implements Mesh {
     const introduced = await this.network.peerExchange.request(this.#connectionTo(peer))
     this.network.peerManager.reconnectQueue.introduced(introduced)
     return introduced.map(({ peer: other }) => other)
+  }
+
+  async askPlacement(peer: PeerId, request: PlacementRequest): Promise<Placement | Referral> {
+    return this.network.placement.request(this.#connectionTo(peer), request)
+  }
+
+  tellPlacement(source: PlacementSource): void {
+    this.network.placement.source = source
+  }
+
+  answersAt(peer: PeerId, addresses: readonly string[], stop: AbortSignal): Promise<boolean> {
+    return this.network.answersAt(peer, addresses, stop)
   }
 
   tellPeers(source: () => readonly Address[]): void {

@@ -1,4 +1,9 @@
 // The network of one peer: wires the parts together around a libp2p node, and starts and stops them in order.
+
+import type { Connection } from '@libp2p/interface'
+import { withoutPeer } from './address.js'
+import { PLACEMENT_PROTOCOL, PlacementProtocol } from './direct/placement.js'
+import { ipOf, isDirect } from './reach/paths.js'
 import './polyfill.js'
 import type { Libp2p } from 'libp2p'
 import { peerId as asPeerId, type PeerId, type RunId } from '../base/ids.js'
@@ -54,6 +59,7 @@ export class Network {
   readonly topics: RunTopics
   readonly control: Control
   readonly statusProtocol: StatusProtocol
+  readonly placement: PlacementProtocol
   readonly peerExchange: PeerExchange
   readonly peerManager: PeerManager
   readonly bulk: Bulk
@@ -100,6 +106,7 @@ export class Network {
     )
     this.#dialBack = new DialBack((...call) => dialExactly(this.#node, ...call), meter)
     this.statusProtocol = new StatusProtocol(meter)
+    this.placement = new PlacementProtocol(meter, run)
     // Such a peer reaches each of the others through a proxy of its own. Anyone else could use it to bypass a fault.
     const isProxied = options.announce?.length === 0
     this.peerExchange = new PeerExchange(
@@ -172,6 +179,19 @@ export class Network {
     return this.#reachability
   }
 
+  async answersAt(peer: PeerId, addresses: readonly string[], stop: AbortSignal): Promise<boolean> {
+    try {
+      const places = addresses.map((address) => addressFrom(`${withoutPeer(address)}/p2p/${peer}`))
+      const isThere = ({ remoteAddr }: Connection) =>
+        isDirect(remoteAddr) && places.map(ipOf).includes(ipOf(remoteAddr))
+      if (!this.#connections.to(peer).some(isThere)) await dialExactly(this.#node, places, stop)
+      return true
+    } catch (error) {
+      this.options.log(`${peer} is not on the local network: ${messageOf(error)}`)
+      return false
+    }
+  }
+
   probe(): Probe {
     const connectionTo = (peer: PeerId) => this.peerManager.connectedPeers.connectionTo(peer)
     return new NetworkProbe(this.#node, connectionTo, this.flow.meter)
@@ -242,6 +262,7 @@ export class Network {
     const { joinProtocol, admissionControl } = this.peerManager
     await node.handle(HELLO_PROTOCOL, joinProtocol.handle, FEW_STREAMS)
     await node.handle([STATUS_PROTOCOL, BRIEF_STATUS_PROTOCOL], this.statusProtocol.handle, FEW_STREAMS)
+    await node.handle(PLACEMENT_PROTOCOL, this.placement.handle, FEW_STREAMS)
     await node.handle(PEERS_PROTOCOL, this.peerExchange.handle, FEW_STREAMS)
     await node.handle(CONTROL_PROTOCOL, this.control.handle, FEW_STREAMS)
     await node.handle(BULK_PROTOCOL, this.bulk.donor.handle, {

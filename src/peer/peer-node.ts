@@ -2,7 +2,7 @@
 
 import { programVersion } from '../base/node/program-version.js'
 import { lacksNewestModel } from '../protocol/core/following/newest.js'
-import type { HeldState } from '../protocol/core/state.js'
+import type { HeldState, PeerState } from '../protocol/core/state.js'
 import { isLarge } from '../protocol/outer/memory.js'
 import type { Trainer } from '../protocol/ports/trainer.js'
 import type { HomeText } from '../protocol/recipe/site-shares.js'
@@ -30,7 +30,6 @@ import { noTrainer } from './holder.js'
 import type { Inbox } from './inbox.js'
 import { type KnownLeader, saveGenesis } from './join/founding.js'
 import { baseContent } from './join/local-base.js'
-import type { Membership } from './join/membership.js'
 import { loadSiteKey } from './join/site-key.js'
 import { routingHandlers, serveFrom } from './message-router.js'
 import { preparingEngine, withNotices } from './notices.js'
@@ -60,8 +59,6 @@ import { type SavedRounds, SwarmMemberships } from './swarm-memberships.js'
 
 export interface NodeParts extends ReplicaStatesParts {
   readonly inbox: Inbox
-  /** Null in a run that is open to everyone. */
-  readonly membership: Membership | null
   readonly openTrainer: typeof openTrainer
 }
 
@@ -193,6 +190,10 @@ export class PeerNode {
     return { leader, leaderAddresses: addresses ?? told ?? [] }
   }
 
+  states(): readonly PeerState[] {
+    return this.#swarms?.states() ?? []
+  }
+
   async close(): Promise<void> {
     const statusWritten = this.#watch?.close()
     this.#peerRefresh?.close()
@@ -279,7 +280,7 @@ export class PeerNode {
     }
     stop.throwIfAborted()
     const record = options.resume && trains ? await this.#workerFiles.restore(trainer) : null
-    const held = await this.#ownStates.begin(trainer)
+    const held = await this.#ownStates.begin(trainer, stop)
     const hasUpperLog = (await disk.owner(disk.paths.upper)) !== null
     const home = isHome && trains ? await this.#ownText(this.#evaluation) : undefined
     if (speed !== null) this.#evaluation.holdBack(1000 / speed)

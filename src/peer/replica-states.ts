@@ -1,4 +1,5 @@
 // The outer states of a peer, for its cluster and the upper swarm: restored from disk, or new for a founder.
+
 import type { Version } from '../base/ids.js'
 import { UserError } from '../base/user-error.js'
 import type { HeldState, PeerState } from '../protocol/core/state.js'
@@ -12,6 +13,8 @@ import { corpusReports } from './dataset/corpus-reports.js'
 import { saveGenesis } from './join/founding.js'
 import type { Identity } from './join/identity.js'
 import type { JoinedRun } from './join/join-run.js'
+import type { Membership } from './join/membership.js'
+import { mayFound } from './join/placement.js'
 import { withNotices } from './notices.js'
 import type { PeerOptions } from './options/peer-options.js'
 import type { PeerDisk } from './peer-disk.js'
@@ -33,6 +36,8 @@ export interface ReplicaStatesParts {
   readonly mesh: Mesh
   readonly reporter: Reporter
   readonly entered: JoinedRun
+  /** Null in a run that is open to everyone. */
+  readonly membership: Membership | null
 }
 
 export class ReplicaStates {
@@ -52,22 +57,34 @@ export class ReplicaStates {
   }
 
   /** The outer state of a replica: that of a new run, or the one restored from its disk. */
-  begin(trainer: Trainer): Promise<HeldState | null> {
+  async begin(trainer: Trainer, stop: AbortSignal): Promise<HeldState | null> {
     const { identity, reporter, entered } = this.parts
     const { replica, snapshot } = identity
     identity.snapshot = null
-    if (entered.founds || this.#foundsCluster()) return this.#found(trainer)
-    if (snapshot === null) return Promise.resolve(null)
+    if (entered.founds || (await this.#foundsCluster(stop))) return this.#found(trainer)
+    if (snapshot === null) return null
     const restoring = restoreReplica(replica, snapshot, this.states, (text) => reporter.warn(text))
     return withNotices(reporter, "checking the run's saved state", restoring)
   }
 
-  /** The head of a cluster founds its swarm when it first starts, or if it crashed before completing this. */
-  #foundsCluster(): boolean {
+  /**
+   * A cluster's swarm is founded by its first peer in the file, or by one that names it with `--cluster`, whichever is
+   * ready first. A peer tries this when it first starts, or if it crashed before completing it.
+   */
+  async #foundsCluster(stop: AbortSignal): Promise<boolean> {
     const { options, identity, entered } = this.parts
-    const { heads } = entered.genesis
+    const { heads, warmStart, frozen } = entered.genesis
     if (heads === undefined || !identity.isNew || !identity.replica.isEmpty) return false
-    return heads[entered.cluster] === options.name
+    const hasModel = warmStart === undefined || (frozen ?? this.#warmStart()) !== undefined
+    const isTrusted = this.parts.membership?.invitationOf(this.parts.mesh.self)?.limits?.role !== 'worker'
+    const offers =
+      options.swarm === null &&
+      options.cluster !== null &&
+      options.role === 'replica' &&
+      isTrusted &&
+      hasModel
+    const isListedFirst = heads[entered.cluster] === options.name
+    return (isListedFirst || offers) && mayFound(entered.cluster, { ...this.parts, stop })
   }
 
   /** Founds the run, or a cluster's swarm. The genesis comes last, so if it exists, the rest does too. */

@@ -30,6 +30,7 @@ import {
 import { type Identity, resolveIdentity } from './join/identity.js'
 import { continueRun, foundNewRun, type JoinContext, type JoinedRun, joinRun } from './join/join-run.js'
 import { Membership } from './join/membership.js'
+import { placementAnswers } from './join/placement.js'
 import { saveAddresses, withPreviousPorts } from './join/previous-ports.js'
 import { acceptSiteTicket } from './join/site-key.js'
 import { linkFor, ticketFor } from './join/startup-tickets.js'
@@ -136,8 +137,11 @@ async function takePart(
     if (!entered.founds) closing[0] = () => disk.close()
     stop.throwIfAborted()
     const place = entered.genesis.run.hierarchy === undefined ? {} : { cluster: entered.cluster }
-    const known = () => ({ ...(node?.leader() ?? nobodyKnown), ...place })
+    const leader = () => node?.leader() ?? nobodyKnown
+    const known = () => ({ ...leader(), ...place })
     let node: PeerNode | null = null
+    const states = () => node?.states() ?? []
+    mesh.tellPlacement(placementAnswers({ ...entered, mesh, name: options.name, states, leader }))
     await introduce(mesh, membership, inbox, reporter, entered, known, options, stop)
     for (const { peer, addresses } of contacts) mesh.call(peer, addresses, 'memory')
     const started = await PeerNode.start(

@@ -5,6 +5,7 @@ import { openSplit } from '../base/node/token-file.js'
 import { sum } from '../base/statistics.js'
 import { someOfEachKind } from '../network/reach/ticket-addresses.js'
 import { tokensPerExample } from '../protocol/core/ledger/best.js'
+import { ungrouped } from '../protocol/core/ledger/crowd.js'
 import type { InvitationUsed } from '../protocol/core/ledger/entries.js'
 import type { HeldState, PeerSetup } from '../protocol/core/state.js'
 import { shardScheduleSteps } from '../protocol/inner/learning-rate.js'
@@ -262,3 +263,7 @@ export function speakerSetup(
   const self = { id: clusterPeer(cluster), name: cluster, cluster, addresses, role: 'worker' } as const
   return { ...holderSetup(setup, hierarchy), self, held: null, requestedStop: undefined }
 }
+
+/** The cluster of a peer whose network is unknown. Where clusters average their updates, none may span a slow link. */
+export const defaultCluster = ({ run, clusters }: Pick<Genesis, 'run' | 'clusters'>): string =>
+  run.outer.aggregate ? ungrouped : clusters[0].name

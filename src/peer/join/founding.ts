@@ -10,6 +10,7 @@ import { builtinName } from '../../data/corpus.js'
 import { isHubReference, withoutRevision } from '../../data/hub/reference.js'
 import { isBuiltinTokenizer } from '../../data/open-tokenizer.js'
 import type { Hello, HelloAnswer } from '../../protocol/ports/mesh.js'
+import { isChosen } from '../../protocol/recipe/choices.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
 import { withoutLayout } from '../../protocol/swarmfile/data-layout.js'
 import { valuesBefore, withValues } from '../../protocol/swarmfile/fitted.js'
@@ -23,6 +24,7 @@ import {
   type Start,
 } from '../../protocol/swarmfile/genesis.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
+import { modelSchema } from '../../protocol/swarmfile/model-schema.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
@@ -135,6 +137,24 @@ export function checkSameFile(genesis: Genesis, run: RunConfig): void {
     `the run's configuration differs from the swarm file's: ${difference} (the run's value first, then the file's)`,
     "use that run's swarm file, seed and corpus, or join it without a file: skein join TICKET",
   )
+}
+
+/** A file that describes no model takes from a fine-tune what `--from` gave its founder, and what follows from it. */
+export function withModelOfRun(genesis: Genesis, swarm: SwarmFile): SwarmFile {
+  const { run } = swarm
+  const isDefault = (kind: string) => canonicalJson(run.model) === canonicalJson(modelSchema.parse({ kind }))
+  if (genesis.warmStart === undefined || !['gpt', 'llama'].some(isDefault)) return swarm
+  if (differenceFrom(genesis, run) === '') return swarm
+  const { model, stop, inner, data: founded } = withValues(genesis.run, genesis.written)
+  const { tokenizer, template, specialTokens } = founded
+  const data = {
+    ...(template && { template }),
+    ...(specialTokens && { specialTokens }),
+    ...run.data,
+    tokenizer,
+  }
+  const { method } = isChosen(run, 'inner.method') ? inner : run.inner
+  return { ...swarm, run: { ...run, model, data, stop, inner: { ...run.inner, method } } }
 }
 
 /** Compares everything except the stop rule, which each peer chooses for itself. */

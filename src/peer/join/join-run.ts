@@ -4,6 +4,7 @@ import type { RunId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { UserError } from '../../base/user-error.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
+import { withAggregation } from '../../protocol/recipe/fitting.js'
 import { isExternal, isLoop } from '../../protocol/swarmfile/external.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'
 import { type Genesis, runIdOf } from '../../protocol/swarmfile/genesis.js'
@@ -27,12 +28,21 @@ import type { PeerOptions } from '../options/peer-options.js'
 import { cachedBase } from '../pretrained/base-file.js'
 import { decoderOf } from '../pretrained/pretrained.js'
 import type { Reporter } from '../reporter.js'
+import { defaultCluster } from '../setup.js'
 import { runPaths, textsBeside } from '../store/run-paths.js'
-import { checkSameFile, checkSameRun, effectiveGenesis, foundRun, withStopRule } from './founding.js'
+import {
+  checkSameFile,
+  checkSameRun,
+  effectiveGenesis,
+  foundRun,
+  withModelOfRun,
+  withStopRule,
+} from './founding.js'
 import { RunSearch } from './joining.js'
 import { localBase } from './local-base.js'
 import { localText } from './local-text.js'
 import type { Membership } from './membership.js'
+import { announceCluster, findCluster } from './placement.js'
 
 export interface JoinedRun {
   readonly run: RunId
@@ -89,10 +99,13 @@ export async function foundNewRun(
   const steps = options.isStopTyped ? null : external?.program?.hello.steps
   const rule = initialStopRule(options) ?? (steps ? { steps } : null)
   const manifest = isPrivate(run) ? withoutIdentity(dataset.manifest) : dataset.manifest
-  // Peers that name no cluster join the first.
+  // Where peers are not grouped by network, those that name no cluster join the first.
   const isListed = swarm.clusters.some(({ name }) => name === cluster)
   const clusters = isListed ? swarm.clusters : [{ name: cluster }, ...swarm.clusters]
-  const genesis = withStopRule(foundRun({ ...swarm, clusters }, manifest, start, self, run), rule)
+  const genesis = withStopRule(
+    foundRun({ ...swarm, clusters }, manifest, start, self, withAggregation(run, swarm.clusters.length)),
+    rule,
+  )
   return {
     ...entered(genesis, options, { dataset, run }, cluster),
     founds: true,
@@ -128,22 +141,19 @@ export async function continueRun(
 }
 
 /** Looks for the run, then gets the text it trains on. */
-export async function joinRun(options: PeerOptions, inbox: Inbox, entering: JoinContext): Promise<JoinedRun> {
+export async function joinRun(given: PeerOptions, inbox: Inbox, entering: JoinContext): Promise<JoinedRun> {
   const { mesh, membership, reporter, stop } = entering
-  const search = new RunSearch(options, reporter)
+  const search = new RunSearch(given, reporter)
   // If the run is not open to everyone, peers are asked before they count as connected.
   const place = membership ?? inbox
   place.search = { greet: (peer) => search.greet(mesh, peer), lost: (peer) => search.lost(peer) }
   for (const peer of membership?.arrivals ?? inbox.connectedPeers) search.greet(mesh, peer)
   const { genesis, cluster: member } = await search.run(mesh, stop)
   place.search = null
+  const options = { ...given, swarm: given.swarm && withModelOfRun(genesis, given.swarm) }
   // With tickets, members don't compare configurations, because that would reveal another run's.
   if (membership !== null && options.swarm !== null) checkSameFile(genesis, options.swarm.run)
-  const cluster = clusterFor(options, genesis, { before: null, member })
-  if (cluster === member && isUnplaced(options))
-    reporter.warn(
-      `This peer joins cluster ${cluster}, that of the first member to answer. To choose another, use --cluster with one of ${namesOf(genesis)}.`,
-    )
+  const cluster = await clusterOfJoiner(options, genesis, member, entering)
   const model = await modelOf(genesis, options)
   const text = await textOf(genesis, model, cluster, options, entering)
   return {
@@ -153,9 +163,29 @@ export async function joinRun(options: PeerOptions, inbox: Inbox, entering: Join
   }
 }
 
+/** @param member the cluster of the member that answered, in a hierarchical run */
+async function clusterOfJoiner(
+  options: PeerOptions,
+  genesis: Genesis,
+  member: string | null,
+  entering: JoinContext,
+): Promise<string> {
+  const cluster = clusterFor(options, genesis, { before: null, member })
+  if (cluster === member && isUnplaced(options))
+    entering.reporter.warn(
+      `This peer joins cluster ${cluster}, that of the first member to answer. To choose another, use --cluster with one of ${namesOf(genesis)}.`,
+    )
+  if (!genesis.run.outer.aggregate) return cluster
+  const run = runIdOf(genesis, sha256)
+  enterAt(entering, genesis, cluster)
+  if (isUnplaced(options)) return findCluster(run, options.name, entering)
+  announceCluster(run, options.name, cluster, entering.mesh)
+  return cluster
+}
+
 /**
  * The peer's cluster: the one asked for, or else the one given by the swarm file, its previous one, that of
- * the member that answered, or the run's first, in this order.
+ * the member that answered, or the run's default, in this order.
  *
  * @throws UserError if a hierarchical run has no such cluster, or the folder contains the state of a different cluster's
  * swarm
@@ -168,7 +198,7 @@ function clusterFor(
   const { cluster: asked, swarm, name, folder } = options
   const { clusters, run } = genesis
   const given = asked ?? swarm?.peers.find((peer) => peer.name === name)?.cluster ?? null
-  const cluster = given ?? before ?? member ?? clusters[0].name
+  const cluster = given ?? before ?? member ?? defaultCluster(genesis)
   if (run.hierarchy === undefined) return cluster
   if (!clusters.some((known) => known.name === cluster))
     throw new UserError(

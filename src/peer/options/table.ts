@@ -115,7 +115,7 @@ export const commonOptions = {
   cluster: {
     argument: 'name',
     parse: clusterName,
-    help: 'cluster of machines on the same fast network; a new name creates one; example: --cluster south',
+    help: 'cluster of machines on the same fast network; a new name creates one; example: --cluster south (default: that of the swarm file, or of a member on the local network)',
   },
   maxUpload: {
     ...rate,

@@ -179,7 +179,7 @@ export class Monitor {
     const message =
       founder === undefined || founder === name || term > 0
         ? `Still looking for the leader of the run; ${count} connected.`
-        : `Still looking for the leader of cluster ${cluster}; ${count} connected. That cluster begins when its first peer, ${founder}, starts. If ${founder} has never run, start it with: skein join TICKET --cluster ${cluster} --name ${founder}`
+        : `Still looking for the leader of cluster ${cluster}; ${count} connected. If that cluster has not begun, start a replica in it: skein join TICKET --cluster ${cluster}. If the run trains all weights of a local model, that peer needs a copy: skein peer FILE --name ${founder} --ticket TICKET --from MODEL`
     this.watched.report({ type: 'warning', message })
   }
 

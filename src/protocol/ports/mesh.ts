@@ -1,9 +1,11 @@
 // The port through which a peer communicates with others: control messages over direct streams, gossip on
 // topics, and bulk data by name. The sender is identified by the connection or by a signature.
+
 import type { Hash, PeerId, RunId, Version } from '../../base/ids.js'
 import type { Address, Channel, Manifest, Message, Topic } from '../core/messages.js'
 import type { LinkEnd } from '../swarmfile/link-queues.js'
 import type { AddressSource, Attempt, PeerPath } from './paths.js'
+import type { Placement, PlacementRequest, PlacementSource, Referral } from './placement.js'
 import type { PeerStatus } from './status.js'
 
 /** The first message on a new connection, before the peer knows the run or is known in it. */
@@ -243,5 +245,10 @@ export interface Mesh {
   askForPeers(peer: PeerId): Promise<readonly PeerId[]>
   /** Sets the source of the addresses that members can request. */
   tellPeers(source: () => readonly Address[]): void
+  /** Asks a connected peer of the run where this one belongs. */
+  askPlacement(peer: PeerId, request: PlacementRequest): Promise<Placement | Referral>
+  tellPlacement(source: PlacementSource): void
+  /** Whether a peer proves its identity at one of exactly these addresses. */
+  answersAt(peer: PeerId, addresses: readonly string[], stop: AbortSignal): Promise<boolean>
   close(): Promise<void>
 }

@@ -66,6 +66,12 @@ export function fitToLength(model: ModelFacts, pass?: Pass, packing?: Packing): 
   })
 }
 
+/** A file that lists several clusters has to ask for it, because it changes how much work a version stands for. */
+export const withAggregation = (run: RunConfig, listedClusters: number): RunConfig =>
+  run.recipe !== undefined && listedClusters === 1 && allows(run, 'aggregate')
+    ? withValues(run, { 'outer.aggregate': run.outer.aggregate ?? true })
+    : run
+
 /** Only a founder has `warmStart`. So the sites of a private run keep its choice, also if it was founded without replay. */
 const choosesReplay = (run: RunConfig): boolean =>
   isFineTune(run) && run.inner.replay === undefined && allows(run, 'replay')

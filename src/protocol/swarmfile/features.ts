@@ -53,6 +53,7 @@ export const features = table({
       fragments: 'a cluster computes its reports from all parameters',
       apart: 'clusters always wait for their leader',
       holders: 'each cluster has its own model',
+      aggregate: 'each cluster already reports as one worker',
     },
     disables: { best: "not every peer sees the run's versions" },
     reduces: {
@@ -148,7 +149,10 @@ export const features = table({
     key: 'fragments',
     refuses: {
       ...partialStart,
-      ...each(['apart', 'split', 'overlap'], 'a contribution covers only part of the parameters'),
+      ...each(
+        ['apart', 'split', 'overlap', 'aggregate'],
+        'a contribution covers only part of the parameters',
+      ),
       feedback,
     },
     disables: { probes: 'contributions to different fragments cannot be compared' },
@@ -157,7 +161,12 @@ export const features = table({
   ahead: {
     name: 'rounds ahead',
     key: 'roundsAhead',
-    refuses: { ...partialStart, ...untimed, feedback },
+    refuses: {
+      ...partialStart,
+      ...untimed,
+      feedback,
+      aggregate: 'the machines of a cluster have to start from the same model',
+    },
     reduces: { recipe: "the recipe's rounds end after a number of steps, not at a common time" },
   },
   probes: { name: 'probing for faulty workers', isImplied: () => true },
@@ -186,11 +195,22 @@ export const features = table({
     name: 'single gradients',
     key: 'inner.method',
     when: ['gradient'],
-    refuses: each(['apart', 'fragments', 'ahead', 'split', 'overlap', 'pull'], 'workers take no local steps'),
+    refuses: each(
+      ['apart', 'fragments', 'ahead', 'split', 'overlap', 'pull', 'aggregate'],
+      'workers take no local steps',
+    ),
     disables: { probes: 'a gradient is not an update that a probe could try' },
     reduces: { recipe: 'the recipe leaves run.outer as it is, and every round is one step' },
   },
+  aggregate: {
+    key: 'outer.aggregate',
+  },
 
+  topk: {
+    key: 'compression.codec',
+    when: ['topk'],
+    refuses: { aggregate: "most of a cluster's update would wait in a residual that is lost with its head" },
+  },
   noValidation: {
     key: 'data.heldOut',
     when: [0],

@@ -15,6 +15,7 @@ export const fittedKeys = [
   'inner.warmupSteps',
   'inner.weightDecay',
   'model.context',
+  'outer.aggregate',
 ] as const
 
 /** Null for a key that is not set. */

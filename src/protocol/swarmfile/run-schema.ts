@@ -49,7 +49,7 @@ export const outerSchema = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      'Whether each cluster acts as one worker: its machines average their pseudo-gradients, and only the average leaves the cluster. It has no effect while all peers are in one cluster.',
+      'Whether each cluster acts as one worker: its machines average their pseudo-gradients, and only the average leaves the cluster. It has no effect while all peers are in one cluster. The recipe turns it on if the file lists only one.',
     ),
   compensation: z
     .number()

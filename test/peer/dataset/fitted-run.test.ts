@@ -9,7 +9,7 @@ import { silentListener } from '../../../src/data/corpus-source.js'
 import { loadDataset } from '../../../src/peer/dataset/dataset.js'
 import { fittedRun } from '../../../src/peer/dataset/fitted-run.js'
 import { unfitted } from '../../../src/peer/dataset/home-text.js'
-import { checkSameFile, foundRun } from '../../../src/peer/join/founding.js'
+import { checkSameFile, foundRun, withModelOfRun } from '../../../src/peer/join/founding.js'
 import { withOriginalConfig } from '../../../src/peer/join/resuming.js'
 import { prepareReplay } from '../../../src/peer/replay.js'
 import { runFigures } from '../../../src/peer/setup.js'
@@ -18,6 +18,7 @@ import { readSwarmFile, readSwarmText } from '../../../src/peer/swarm-source.js'
 import type { Report } from '../../../src/protocol/core/reports.js'
 import { sequencesIn } from '../../../src/protocol/inner/conversations.js'
 import type { CorpusSummary } from '../../../src/protocol/ports/corpus-summary.js'
+import { withAggregation } from '../../../src/protocol/recipe/fitting.js'
 import { withValues } from '../../../src/protocol/swarmfile/fitted.js'
 import { genesisText, parseGenesis } from '../../../src/protocol/swarmfile/genesis.js'
 import { withFiles } from '../../data/files.js'
@@ -65,6 +66,24 @@ describe('A new run', () => {
     const resumed = withOriginalConfig(genesis, swarm, [])
     assert.equal(resumed.note, null)
     checkSameFile(genesis, resumed.swarm.run)
+  })
+
+  it('gives its pretrained model to a peer whose file names none', async () => {
+    const from = ['run.warmStart=base', 'run.model={kind: llama, preset: nano}', 'run.data.tokenizer=byte']
+    const genesis = { ...(await founded(chats(20), ...from)).genesis, warmStart: 'digest' }
+    const joining = (...set: string[]) => withModelOfRun(genesis, readSwarmFile('solo', set)).run
+    checkSameFile(genesis, joining())
+    assert.deepEqual(joining().stop, { epochs: 'auto' })
+    assert.throws(() => checkSameFile(genesis, joining('run.model.layers=7')), /model.layers/)
+    assert.throws(() => checkSameFile(genesis, joining('run.seed=7')), /seed is \d+ here and 7/)
+  })
+
+  it('aggregates within clusters if it has a recipe and lists one, unless that is turned off or impossible', () => {
+    const chosen = (clusters: number, ...set: string[]) =>
+      withAggregation(readSwarmFile('solo', set).run, clusters).outer.aggregate
+    assert.deepEqual([chosen(1), chosen(2), chosen(1, 'run.outer.aggregate=false')], [true, undefined, false])
+    for (const set of ['run.recipe=null', 'run.compression.codec=topk', 'run.roundsAhead=1'])
+      assert.equal(chosen(1, set), undefined, set)
   })
 
   it('keeps a context that was given, and counts what is too long for it', async () => {

@@ -75,3 +75,23 @@ describe('A peer that joins a hierarchical run without a file', () => {
     await assert.rejects(again.ended, /revoked/)
   })
 })
+
+describe('A cluster of a hierarchical run whose first peer has not started', () => {
+  before(() => nest.open())
+  after(() => nest.close())
+
+  it('is founded once by the peers that name it, and its first peer joins them', async () => {
+    const swarm = hierarchy({ ...endless, replicas: 1 }, [
+      ['anser', 'north'],
+      ['branta', 'south'],
+    ])
+    const anser = nest.start({ name: 'anser', founder: true, swarm })
+    const bootstrap = [await addressOf(anser)]
+    const south = ['cygnus', 'olor'].map((name) => nest.start({ name, bootstrap, cluster: 'south' }))
+    await anser.next('applied', ({ worker }) => worker === 'south')
+    south.push(nest.start({ name: 'branta', bootstrap, swarm }))
+    await Promise.all(south.map((peer) => peer.next('contributed', (record) => record.swarm === 'south')))
+    const leaders = south.flatMap((peer) => peer.of('leader')).filter((record) => record.swarm === 'south')
+    assert.equal(new Set(leaders.map(({ peer }) => peer)).size, 1)
+  })
+})

@@ -24,6 +24,21 @@ describe('A run whose founder names its own cluster', () => {
     assert.equal((await branta.next('run-started')).cluster, 'attic')
   })
 
+  it('groups peers by default with a recipe and one listed cluster, also after a resume', async () => {
+    const swarm = { ...tinySwarm({ ...endless, recipe: 'auto' }), clusters: [{ name: 'north' }] }
+    const first = nest.start({ ...founder, swarm })
+    await first.next('applied')
+    await first.stop()
+    const anser = nest.start({ ...founder, swarm, resume: true })
+    const joiner = { name: 'branta', role: 'worker', ...(await ticketOf(anser)) } as const
+    const branta = nest.start(joiner)
+    await branta.next('warning', ({ message }) => /joins cluster attic, because anser is on/.test(message))
+    await branta.next('contributed')
+    await branta.stop()
+    await anser.stop()
+    assert.equal((await nest.start({ ...joiner, resume: true }).next('run-started')).cluster, 'attic')
+  })
+
   it('is not founded a second time by a peer with its ticket', async () => {
     const folder = nest.folder('second')
     const second = nest.start({ ...founder, folder, ...(await ticketOf(nest.start(founder))) })

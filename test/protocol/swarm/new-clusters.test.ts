@@ -1,7 +1,7 @@
 // Clusters that members name after the run has begun.
 
 import assert from 'node:assert/strict'
-import { maxClusters } from '../../../src/protocol/core/ledger/crowd.js'
+import { maxClusters, ungrouped } from '../../../src/protocol/core/ledger/crowd.js'
 import { equals, simulate } from './swarms.js'
 
 const swarmOf = (clusters: readonly string[], known = clusters.slice(0, 1)) =>
@@ -44,5 +44,11 @@ describe('A cluster with a new name', () => {
     const swarm = await swarmOf(['lab-0', 'east'], known).startAll().run(2_000)
     assert.equal(swarm.peer('peer-1').outcome, 'turned-away')
     assert.match(swarm.of('refused')[0].reason, /at most 40 clusters; with --cluster, choose one of: lab-0, /)
+  })
+
+  it('is not needed by a peer that stays ungrouped', async () => {
+    const known = Array.from({ length: maxClusters }, (_, i) => `lab-${i}`)
+    const swarm = await swarmOf(['lab-0', ungrouped], known).startAll().run(2_000)
+    assert.ok(swarm.of('joined').some(({ cluster }) => cluster === ungrouped))
   })
 })

@@ -62,7 +62,7 @@ async function firstAnswer(mesh: Mesh, { run, addresses }: Ticket) {
       const answer = await mesh.hello(member, { run, config: null, name: 'browser' })
       if (answer.accepted) {
         const genesis = parseGenesis(answer.genesis)
-        return { member, genesis, cluster: answer.cluster ?? genesis.clusters[0].name }
+        return { member, genesis, cluster: answer.cluster ?? defaultCluster(genesis) }
       }
       failures.push(answer.reason)
     } catch (error) {

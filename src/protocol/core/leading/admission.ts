@@ -11,7 +11,7 @@ import { announceFinalModel } from '../following/newest.js'
 import { workerOnEntry } from '../following/worker.js'
 import { findSite, homesIn } from '../homes/standing.js'
 import { allVoters } from '../ledger/configuration.js'
-import { clustersOf, maxClusters, maxMembers } from '../ledger/crowd.js'
+import { clustersOf, maxClusters, maxMembers, ungrouped } from '../ledger/crowd.js'
 import type { Assignment, Entry } from '../ledger/entries.js'
 import {
   type LedgerState,
@@ -136,7 +136,7 @@ function clusterProblem(cluster: string, head: LedgerState, setup: PeerSetup): s
   const choice = `choose one of: ${known.join(', ')}`
   if (setup.isUpper || setup.run.hierarchy !== undefined || !nameSchema.safeParse(cluster).success)
     return `this run has no cluster '${cluster}'; ${choice}`
-  return known.length < maxClusters
+  return known.length < maxClusters || cluster === ungrouped
     ? null
     : `a run has at most ${maxClusters} clusters; with --cluster, ${choice}`
 }

@@ -1,5 +1,7 @@
 // Finds a head for each cluster: a member that others can reach even if the cluster is behind routers.
+
 import type { MemberReach, PeerStatus } from '../../ports/status.js'
+import { ungrouped } from '../ledger/crowd.js'
 
 export interface ClusterHead {
   readonly cluster: string
@@ -18,7 +20,7 @@ type KnownStatus = Pick<PeerStatus, 'name' | 'cluster' | 'members' | 'paths'>
  */
 export function clusterHeads(told: KnownStatus): readonly ClusterHead[] {
   const clusters = [...new Set(told.members.flatMap(({ cluster, present }) => (present ? [cluster] : [])))]
-  return clusters.map((cluster) => headOf(cluster, told))
+  return clusters.filter((cluster) => cluster !== ungrouped).map((cluster) => headOf(cluster, told))
 }
 
 /** Clusters that no other cluster can dial. With a single cluster there is no need to. */
