@@ -6,7 +6,6 @@ run:
   model: { preset: nano, width: 32, context: 64 }   # 36k parameters
   data: { shards: 8 }
   inner: { batch: 8, scheduleSteps: 2500 }          # the steps that eight such devices take in that time
-  outer: { bufferSize: 8 }
   localSteps: 25
   startPeers: 8
   replicas: 1
@@ -31,21 +30,23 @@ sweep:
   quick:
     run.stop.minutes: 4
     run.inner.scheduleSteps: 1700
-    sweep.except: [{ clusters: four }, { method: [as published, aligned, sync-short, no-grace] }]
+    sweep.except: [{ clusters: four }, { method: [as published, aligned, aggregated in 32 bits, sync-short, no-grace] }]
   vary:
     clusters:                                       # eight peers in all
-      two: {}
-      four: { clusters: [{ name: north }, { name: south }, { name: east }, { name: west }] }
+      two: { run.outer.bufferSize: 2 }
+      four: { run.outer.bufferSize: 4, clusters: [{ name: north }, { name: south }, { name: east }, { name: west }] }
     line:
       5 Mbit/s: {}
       1 Mbit/s: { links.0.bytesPerSecond: 125000 }
       0.1 Mbit/s: { links.0.bytesPerSecond: 12500 }
     method:
       sync:
+        run.outer.bufferSize: 8
         run.grace: all
         run.dylu: false
         run.outer.learningRate: { tune: [0.7, 0.5, 1] }
       flat:                                         # delayed Nesterov with DyLU, across all clusters
+        run.outer.bufferSize: 8
         run.outer.learningRate: { tune: [0.7, 0.5, 1] }
       hierarchical:                                 # K contributions should take at least as long as three exchanges
         run.outer.bufferSize: 4
@@ -61,13 +62,25 @@ sweep:
         run.hierarchy.outer: { bufferSize: 4, momentum: 0.5 }
         run.hierarchy.carry: false
       aligned:                                      # flat, with fewer steps for peers on slow links
+        run.outer.bufferSize: 8
         run.align: true
         run.outer.learningRate: { tune: [0.7, 0.5, 1] }
+      aggregated:                                   # each cluster is one worker, and sends and receives 4 bits a value
+        run.align: true
+        run.outer.aggregate: true
+        run.outer.learningRate: 1
+        run.compression: { codec: int4, downlink: int4 }
+      aggregated in 32 bits:                        # control: uncompressed, like all other rows
+        run.align: true
+        run.outer.aggregate: true
+        run.outer.learningRate: 1
       sync-short:                                   # control: synchronous rounds as short as those of flat
+        run.outer.bufferSize: 8
         run.grace: all
         run.dylu: false
         run.localSteps: { meanStepsOf: { method: flat } }
         run.outer.learningRate: { tune: [0.7, 0.5, 1] }
       no-grace:                                     # control: flat, but workers never share a version
+        run.outer.bufferSize: 8
         run.grace: 0
         run.outer.learningRate: { tune: [0.35, 0.5] }

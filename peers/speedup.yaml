@@ -13,7 +13,7 @@ sweep:
   seeds: [1]
   baseline: { machines: one }
   quick:
-    sweep.except: [{ machines: [four, four at 10 Mbit/s, eight at 100 Mbit/s, three unequal] }]
+    sweep.except: [{ machines: [four, four at 10 Mbit/s, eight at 100 Mbit/s, two clusters of four, three unequal] }]
   vary:
     machines:
       one: {}
@@ -23,4 +23,13 @@ sweep:
         { devices.count: 4, run.startPeers: 4, links: [{ within: home, bytesPerSecond: 1.25e6, latencyMs: 40 }] }
       eight at 100 Mbit/s:
         { devices.count: 8, run.startPeers: 8, links: [{ within: home, bytesPerSecond: 12.5e6, latencyMs: 1 }] }
+      two clusters of four:
+        devices.count: 8
+        run.startPeers: 8
+        run.outer.aggregate: true
+        clusters: [{ name: north }, { name: south }]
+        links:
+          - { within: north, bytesPerSecond: 125e6, latencyMs: 1 }
+          - { within: south, bytesPerSecond: 125e6, latencyMs: 1 }
+          - { between: all, bytesPerSecond: 1.25e6, latencyMs: 40 }
       three unequal: { devices: { count: 3, secondsPerStep: [2, 5, 10] }, run.startPeers: 3 }
