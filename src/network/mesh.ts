@@ -16,7 +16,7 @@ import type {
 import type { AddressSource, Attempt, PeerPath } from '../protocol/ports/paths.js'
 import type { Placement, PlacementRequest, PlacementSource, Referral } from '../protocol/ports/placement.js'
 import type { Probe } from '../protocol/ports/probe.js'
-import type { PeerStatus } from '../protocol/ports/status.js'
+import type { BriefRequest, PeerStatus, StatusSource } from '../protocol/ports/status.js'
 import { sealedFrames } from '../protocol/wire/splitting.js'
 import type { MeshOptions } from './mesh-options.js'
 import { Network } from './network.js'
@@ -82,11 +82,11 @@ class Libp2pMesh implements Mesh {
     return this.network.peerManager.joinProtocol.request(peer, hello)
   }
 
-  async status(peer: PeerId, isBrief = false): Promise<PeerStatus> {
-    return this.network.statusProtocol.request(this.#connectionTo(peer), isBrief)
+  async status(peer: PeerId, brief?: BriefRequest): Promise<PeerStatus> {
+    return this.network.statusProtocol.request(this.#connectionTo(peer), brief)
   }
 
-  tellStatus(source: (isBrief: boolean) => PeerStatus): void {
+  tellStatus(source: StatusSource): void {
     this.network.statusProtocol.tell(source)
   }
 

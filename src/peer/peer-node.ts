@@ -371,14 +371,14 @@ export class PeerNode {
       upper: (leads) => swarms.upperStatus(leads),
       traffic: () => mesh.traffic(),
       reached: () => mesh.paths(),
-      ask: (peer, isBrief) => mesh.status(peer, isBrief),
+      ask: (peer, brief) => mesh.status(peer, brief),
       report: reporter.report,
       look: () => addresses.look(),
       order: ({ shutOut: who, reason }) => swarms.requestShutOut(who, reason),
     })
     this.#watch = watch
     this.#peerRefresh = new PeerRefresh(mesh, swarms.states)
-    mesh.tellStatus((isBrief) => watch.status(isBrief))
+    mesh.tellStatus((from, brief) => watch.answer(from, brief))
     mesh.serve((name) => serveFrom(swarms.stages, name))
     // A peer that has voted in the upper swarm does so again, even if it is no longer one of its cluster's voters.
     swarms.start(speed, entered.founds || hasUpperLog)

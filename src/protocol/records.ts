@@ -1,5 +1,7 @@
 // Records of a run that do not come from its peers, but say what was done to them.
+
 import type { Epoch, Index } from '../base/ids.js'
+import { sum } from '../base/statistics.js'
 import type { EventRecord } from './core/reports.js'
 
 /**
@@ -52,3 +54,26 @@ export function recordsOf<Type extends RunRecord['type']>(
 
 /** ms since 1970 */
 export const timeOf = ({ time }: RunRecord): number => Date.parse(time)
+
+type Applied = RecordOf<'applied'>
+
+/** A record for each round in a contribution. The average of a cluster has several, that of its head first. */
+export function roundsIn({ parts = [], ...own }: Applied): Applied[] {
+  const { batchShare: _, ...common } = own
+  return [own, ...parts.map((part) => ({ ...common, ...part }))]
+}
+
+export const appliedRounds = (records: readonly RunRecord[]): Applied[] =>
+  recordsOf(records, 'applied').flatMap(roundsIn)
+
+export const localStepsIn = (record: Applied): number => sum(roundsIn(record).map(({ steps }) => steps))
+
+/** Steps on a part of a batch count by their share. */
+export const batchesIn = (record: Applied): number =>
+  sum(roundsIn(record).map(({ steps, batchShare = 1 }) => steps * batchShare))
+
+/** The mean over all that a contribution was trained on. */
+export const trainingLossOf = (record: Applied): number =>
+  record.parts === undefined
+    ? record.loss
+    : sum(roundsIn(record).map((round) => round.loss * batchesIn(round))) / batchesIn(record)

@@ -188,9 +188,9 @@ describe('The status of a run', () => {
       { ...named('branta'), ...one, cluster: 'south', reach: 'lan' as const },
     ]
     const told = text(running(said('anser', { members })))
-    assert.match(told, /head +north is reached through anser, via a relay/)
-    assert.match(told, /head +south has none: .* --relay/)
-    assert.doesNotMatch(text(running(said('anser', { members: members.slice(0, 1) }))), /head/)
+    assert.match(told, /gateway +north is reached through anser, via a relay/)
+    assert.match(told, /gateway +south has none: .* --relay/)
+    assert.doesNotMatch(text(running(said('anser', { members: members.slice(0, 1) }))), /gateway/)
   })
 
   it('shows the upper swarm of a hierarchical run, and what each cluster has reported and merged', () => {

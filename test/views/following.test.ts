@@ -1,11 +1,12 @@
 // What a friend sees whose machine has joined a run that is led elsewhere.
+
 import assert from 'node:assert/strict'
 import pc from 'picocolors'
 import { frameLines } from '../../src/views/terminal/frame.js'
 import { summaryLines } from '../../src/views/terminal/summary.js'
 import { applyRecord } from '../../src/views/web/apply-record.js'
 import { emptyHistory } from '../../src/views/web/history.js'
-import { at, outlook, runRecords, stateAfter } from './records.js'
+import { applied, at, outlook, runRecords, stateAfter } from './records.js'
 
 const following = (second: number, version: number, leader: string | null = 'wren') =>
   at(second, 'anser', {
@@ -39,6 +40,27 @@ describe('A run that is led on another machine', () => {
     ])
       assert.match(shown(), part)
     assert.match(shown(following(30, 12, null)), /no leader; voters wren/)
+  })
+
+  it('has its clusters, also of peers that joined under another leader, and does not guess their bytes', () => {
+    const row = (cluster: string, machines: string[]) => ({
+      cluster,
+      machines,
+      size: machines.length,
+      voters: [],
+      heads: machines.slice(1),
+      interClusterBytes: 2e6,
+    })
+    const table = at(21, 'anser', {
+      type: 'clusters',
+      clusters: [row('north', ['anser']), row('east', ['branta', 'wren'])],
+    })
+    const round = applied(22, 13, 'branta')
+    for (const text of [shown(table, round), shown(round, table)]) {
+      assert.match(text, /\neast +branta, wren +wren +2\S* MB/)
+      assert.match(text, /\nbranta +east +worker +joined/)
+      assert.doesNotMatch(text, / 0 B/)
+    }
   })
 
   it('names the leader to a plain worker, which is not told who votes', () => {

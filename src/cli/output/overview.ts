@@ -1,9 +1,9 @@
 // Combines what the peers report into the status of a run: who leads, who votes, and what losing each voter would mean.
 
 import type { PeerId } from '../../base/ids.js'
-import { type ClusterHead, clusterHeads } from '../../protocol/core/leading/heads.js'
+import { type Gateway, gatewaysOf } from '../../protocol/core/leading/gateways.js'
 import { isMajority, toleranceOf } from '../../protocol/core/ledger/configuration.js'
-import type { Tuned } from '../../protocol/core/reports.js'
+import type { ClusterRow, Tuned } from '../../protocol/core/reports.js'
 import {
   type ClusterStatus,
   type ClusterTotals,
@@ -87,7 +87,9 @@ export interface Overview extends SwarmOverview {
   /** Peers whose latest contributions were refused. */
   readonly doubted: readonly { readonly who: string; readonly reason: string; readonly refusals: number }[]
   /** The peer through which other clusters reach each one. */
-  readonly heads: readonly ClusterHead[]
+  readonly gateways: readonly Gateway[]
+  /** Empty with a single cluster or a hierarchy. */
+  readonly byCluster: readonly ClusterRow[]
   /** What was refused and how often, summed over all peers that were asked. */
   readonly refusals: Readonly<Record<string, number>>
   readonly peers: readonly KnownPeer[]
@@ -118,7 +120,8 @@ export function overviewOf(from: string, told: readonly ReportedStatus[], now: D
     clusters: best.above === null ? [] : clusterOverviews(groups, best.above, here),
     revoked: best.revoked.map(named),
     doubted: groups.flatMap((group) => bestInformed(group, own).status.doubted ?? []).map(named),
-    heads: clusterHeads({ ...best, members }),
+    byCluster: best.byCluster ?? [],
+    gateways: gatewaysOf({ ...best, members }),
     refusals: addCounts(told.map(({ status }) => status.refusals)),
     peers,
   }

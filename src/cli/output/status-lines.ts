@@ -1,7 +1,9 @@
 // Formats the status of a run as text.
+
 import { apartText, rejoinedText } from '../../views/format/apart-text.js'
 import { bytes, clean, cut, duration } from '../../views/format/format.js'
 import { recipeText } from '../../views/format/recipe-text.js'
+import { clusterTableLines } from '../../views/terminal/clusters-table.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
 import type { ClusterOverview, KnownPeer, Overview, SwarmOverview } from './overview.js'
 
@@ -14,6 +16,7 @@ export function statusLines(overview: Overview, width: number): string[] {
   const here = peers.some(({ up }) => up)
   const isApart = peers.some(({ up, own }) => up && own?.apart !== undefined)
   const refused = Object.entries(refusals).map(([what, count]) => `${clean(what)} ${count}`)
+  const table = clusterTableLines(overview.byCluster, width)
   const facts = [
     ...(overview.finished === null
       ? [['leader', leaderText(overview, here)], ...voterFacts(overview, 'the run', isApart)]
@@ -21,7 +24,7 @@ export function statusLines(overview: Overview, width: number): string[] {
     ['version', `${version}; ${committed} ledger entries committed`],
     ...(epoch === 0 ? [] : [['recovered', `${epoch === 1 ? 'once' : `${epoch} times`} by force`]]),
     ...recipeFacts(overview),
-    ...headFacts(overview),
+    ...gatewayFacts(overview),
     ...peers.flatMap(apartFacts),
     ...overview.doubted.map(({ who, refusals, reason }) => [
       'doubted',
@@ -36,6 +39,7 @@ export function statusLines(overview: Overview, width: number): string[] {
     ...facts.map(factLine),
     ...clusters.flatMap((cluster) => [`cluster ${clean(cluster.cluster)}`, ...clusterLines(cluster, peers)]),
     '',
+    ...(table.length === 0 ? [] : [...table, '']),
     ...tableLines(peers, clusters.length === 0 ? columns : columnsWithUpper, width),
     ...remarks(peers),
   ]
@@ -127,13 +131,13 @@ const ways = {
 } as const
 
 /** The peer through which other clusters reach each one; not needed if there is only one cluster. */
-function headFacts({ heads }: Overview): string[][] {
-  if (heads.length < 2) return []
-  return heads.map(({ cluster, head, by }) => [
-    'head',
-    head === null
+function gatewayFacts({ gateways }: Overview): string[][] {
+  if (gateways.length < 2) return []
+  return gateways.map(({ cluster, gateway, by }) => [
+    'gateway',
+    gateway === null
       ? `${clean(cluster)} has none: no member can be reached from other networks; start one with --relay, --upnp or --announce`
-      : `${clean(cluster)} is reached through ${clean(head)}, ${ways[by]}`,
+      : `${clean(cluster)} is reached through ${clean(gateway)}, ${ways[by]}`,
   ])
 }
 

@@ -1,5 +1,5 @@
 // Finds the finished contributions that no version includes, and the reason for each.
-import { type RecordOf, type RunRecord, recordsOf, timeOf } from '../../protocol/records.js'
+import { appliedRounds, type RecordOf, type RunRecord, recordsOf, timeOf } from '../../protocol/records.js'
 import { settledBy } from '../faults/verdict.js'
 
 export interface Loss {
@@ -10,7 +10,7 @@ export interface Loss {
 
 /** For runs without rounds in advance, in which a worker's next contribution follows the verdict on its last. */
 export function lossesIn(records: readonly RunRecord[]): Loss[] {
-  const applied = new Set(recordsOf(records, 'applied').map(({ assignment }) => assignment))
+  const applied = new Set(appliedRounds(records).map(({ assignment }) => assignment))
   const contributions = recordsOf(records, 'contributed')
   const unlogged = unloggedVersions(records)
   return contributions.flatMap((record, at) => {

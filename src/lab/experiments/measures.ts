@@ -2,7 +2,7 @@
 
 import { mean, sum } from '../../base/statistics.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
-import { type RecordOf, recordsOf, timeOf } from '../../protocol/records.js'
+import { batchesIn, type RecordOf, recordsOf, timeOf } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { type ModelConfig, resolveModel } from '../../training/model/config.js'
 import { llamaLayout, resolveLlama } from '../../training/model/llama-sizes.js'
@@ -76,9 +76,6 @@ export type End = Pick<
 }
 
 type Applied = RecordOf<'applied'>
-
-/** Steps on a part of a batch count by their share. */
-const batchesIn = ({ steps, batchShare = 1 }: Applied): number => steps * batchShare
 
 /** Whether a run has finished and no more records will follow. Only complete runs count. */
 export const isComplete = (records: readonly EventRecord[]): boolean =>

@@ -75,7 +75,15 @@ export function withResults(
   const resultsOf = resultsIn(cached)
   const known = new Map(cached.map((record) => resultsOf(record)).map(({ of, learned }) => [of, learned]))
   const missingIn = resultsIn(predicted)
-  return predicted.map((record) => ({ ...record, ...known.get(missingIn(record).of) }) as RunRecord)
+  return predicted.map((record) => {
+    const result = { ...record, ...known.get(missingIn(record).of) } as RunRecord
+    if (record.type !== 'applied' || result.type !== 'applied' || record.parts === undefined) return result
+    // The speeds of a team are those of the predicted run.
+    return {
+      ...result,
+      parts: record.parts.map((part, at) => ({ ...part, loss: (result.parts?.[at] ?? part).loss })),
+    }
+  })
 }
 
 /** Whether a run went as predicted. Others must not reuse one that failed or deviated. */
@@ -113,7 +121,10 @@ function resultsIn(records: readonly RunRecord[]) {
         return { of: of(roundOf(record.assignment), record.fragment), learned: { norm, loss } }
       }
       case 'applied':
-        return { of: of(record.version), learned: { loss: record.loss } }
+        return {
+          of: of(record.version),
+          learned: { loss: record.loss, ...(record.parts && { parts: record.parts }) },
+        }
       case 'reported':
         return { of: of(record.round), learned: { norm: record.norm } }
       case 'digest': {

@@ -1,6 +1,14 @@
 // Checks from the records of a run whether the protocol kept its promises, and describes every violation.
+
 import { finalStatsMs } from '../../protocol/core/deadlines.js'
-import { type RecordOf, type RunRecord, recordsOf, timeOf } from '../../protocol/records.js'
+import {
+  appliedRounds,
+  type RecordOf,
+  type RunRecord,
+  recordsOf,
+  roundsIn,
+  timeOf,
+} from '../../protocol/records.js'
 
 export interface Checked {
   readonly promise: string
@@ -119,7 +127,7 @@ function unequalDigests(records: readonly RunRecord[]): string[] {
 /** Several leaders may report the same version, which is fine; the same contribution in two versions is not. */
 function appliedTwice(records: readonly RunRecord[]): string[] {
   const versionOf = new Map<string, number>()
-  return recordsOf(sinceRecovery(records), 'applied').flatMap(({ assignment, worker, version }) => {
+  return appliedRounds(sinceRecovery(records)).flatMap(({ assignment, worker, version }) => {
     const first = versionOf.get(assignment) ?? version
     versionOf.set(assignment, first)
     if (first === version) return []
@@ -130,11 +138,11 @@ function appliedTwice(records: readonly RunRecord[]): string[] {
 /**
  * A contribution without a result may still be pending, unless its worker has since received more assignments than it
  * may work ahead. A version that nobody reported as applied, because the leader died at that moment, may account for
- * one.
+ * one, or for those of one team.
  */
 function lostContributions(records: readonly RunRecord[]): string[] {
   const since = sinceRecovery(records)
-  const settled = new Set(since.flatMap((record) => settledBy(record) ?? []))
+  const settled = new Set([...since, ...appliedRounds(since)].flatMap((record) => settledBy(record) ?? []))
   const ahead = roundsAhead(records)
   const given = recordsOf(since, 'assigned')
   const lost = recordsOf(since, 'contributed').filter(({ peer, assignment }) => {
@@ -146,7 +154,8 @@ function lostContributions(records: readonly RunRecord[]): string[] {
     )
     return later.size > ahead
   })
-  if (lost.length <= unreportedVersions(since)) return []
+  const largestTeam = maximum([1, ...recordsOf(since, 'applied').map((record) => roundsIn(record).length)])
+  if (lost.length <= largestTeam * unreportedVersions(since)) return []
   return lost.map(({ peer, assignment }) => `${assignment} of ${peer} was not applied, refused or expired`)
 }
 

@@ -3,12 +3,13 @@
 
 import { sum } from '../../base/statistics.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
-import { recordsOf, timeOf } from '../../protocol/records.js'
+import { batchesIn, recordsOf, timeOf, trainingLossOf } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { isUnvalidated } from '../../views/state/held-out.js'
 import { tokensOfStep } from '../../views/state/progress.js'
 import { type End, isOfRun, workOf } from '../experiments/measures.js'
 import { maximum } from '../experiments/statistics.js'
+import { topologyOf } from './topology.js'
 
 export interface CompletedRecords {
   /** All records, plus those that a complete run would also have, if they can be derived. */
@@ -41,8 +42,9 @@ function trainingLosses(records: readonly EventRecord[]): readonly EventRecord[]
   let loss = 0
   return recordsOf(records, 'applied')
     .filter(isOfRun)
-    .map(({ time, peer, version, loss: own }) => {
-      loss = own || loss
+    .map((record) => {
+      const { time, peer, version } = record
+      loss = trainingLossOf(record) || loss
       return { time, peer, type: 'validated', version, loss, perplexity: Math.exp(loss) }
     })
 }
@@ -98,13 +100,13 @@ function endSoFar(records: readonly EventRecord[]): End {
         .filter(isOfRun)
         .map(({ version }) => version),
     ])
-  const steps = sum(workOf(recordsOf(records, 'applied'), ({ version }) => version).map((one) => one.steps))
+  const steps = sum(workOf(recordsOf(records, 'applied'), ({ version }) => version).map(batchesIn))
   return {
     ok: true,
     versions: versions('applied'),
     judged: versions('validated'),
     steps,
     tokens: Math.round(steps * tokensOfStep(recordsOf(records, 'run-started')[0])),
-    interClusterBytes: sum(recordsOf(records, 'peer-finished').map((account) => account.interClusterBytes)),
+    interClusterBytes: sum(topologyOf(records).clusters.map(({ bytes }) => bytes)),
   }
 }

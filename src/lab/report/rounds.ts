@@ -1,5 +1,5 @@
 // Extracts the rounds of a run from its records: who trained what, and when.
-import { type RunRecord, recordsOf, timeOf } from '../../protocol/records.js'
+import { appliedRounds, type RunRecord, recordsOf, timeOf } from '../../protocol/records.js'
 import { minimum } from '../experiments/statistics.js'
 
 export interface TrainedRound {
@@ -23,7 +23,7 @@ export function roundsOf(records: readonly RunRecord[]): readonly TrainedRound[]
   const began = minimum(given.map(timeOf))
   const inClusters = given.some(({ swarm }) => swarm !== undefined)
   const name = ({ swarm, assignment }: { swarm?: string; assignment: string }) => `${swarm} ${assignment}`
-  const applied = new Map(recordsOf(records, 'applied').map((record) => [name(record), record]))
+  const applied = new Map(appliedRounds(records).map((record) => [name(record), record]))
   // Later records replace earlier ones, so the end is the time of the contribution rather than that of its application.
   const ended = [...applied.values(), ...recordsOf(records, 'contributed'), ...recordsOf(records, 'expired')]
   const ends = new Map(ended.map((record) => [name(record), timeOf(record)]))

@@ -1,5 +1,8 @@
 // Computes positions and sizes for a drawing of the clusters, their peers and the traffic between clusters.
-import { type RunRecord, recordsOf } from '../../protocol/records.js'
+
+import { sum } from '../../base/statistics.js'
+import { appliedRounds, type RunRecord, recordsOf } from '../../protocol/records.js'
+import { workOf } from '../experiments/measures.js'
 
 export interface PlacedPeer {
   readonly name: string
@@ -35,20 +38,30 @@ export function topologyOf(records: readonly RunRecord[]): Topology {
   const clusterOf = new Map(
     (ofClusters.length > 0 ? ofClusters : joined).map(({ name, cluster }) => [name, cluster]),
   )
-  for (const { peer, cluster = '?' } of recordsOf(records, 'run-started')) clusterOf.set(peer, cluster)
+  const table = recordsOf(records, 'clusters').at(-1)?.clusters ?? []
+  for (const { cluster, machines } of table)
+    for (const name of machines) clusterOf.set(name, clusterOf.get(name) ?? cluster)
+  for (const { peer, cluster } of recordsOf(records, 'run-started'))
+    clusterOf.set(peer, cluster ?? clusterOf.get(peer) ?? '')
   const accounts = new Map(recordsOf(records, 'peer-finished').map((record) => [record.peer, record]))
   const leaders = recordsOf(records, 'leader').filter(({ swarm }) => swarm === undefined)
-  const all = [...accounts.values()].reduce((sum, { steps }) => sum + steps, 0)
+  const rounds = workOf(appliedRounds(records), ({ assignment }) => assignment)
+  // Peers on other machines leave no account here.
+  const stepsOf = (peer: string) =>
+    accounts.get(peer)?.steps ?? sum(rounds.filter(({ worker }) => worker === peer).map(({ steps }) => steps))
+  const all = sum([...clusterOf.keys()].map(stepsOf))
   const names = [...new Set(clusterOf.values())].sort()
   const clusters = names.map((name, at) => {
     const members = [...clusterOf].filter(([, cluster]) => cluster === name).map(([peer]) => peer)
-    const bytes = members.reduce((sum, peer) => sum + (accounts.get(peer)?.interClusterBytes ?? 0), 0)
+    const local = members.reduce((sum, peer) => sum + (accounts.get(peer)?.interClusterBytes ?? 0), 0)
+    // The leader's table includes other machines, but may be some seconds old.
+    const bytes = Math.max(local, table.find(({ cluster }) => cluster === name)?.interClusterBytes ?? 0)
     return { name, bytes, members, ...onRing(at, names.length, clusterRing, left) }
   })
   const peers = clusters.flatMap(({ name, members, x, y }) =>
     members.sort().map((peer, at) => {
       const place = onRing(at, members.length, peerRing, top)
-      const share = (accounts.get(peer)?.steps ?? 0) / Math.max(1, all)
+      const share = stepsOf(peer) / Math.max(1, all)
       return {
         name: peer,
         cluster: name,

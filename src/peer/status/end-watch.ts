@@ -10,10 +10,12 @@ import { Forecast } from './forecast.js'
 
 /** The leader has many to answer, so the pauses between questions grow to this. */
 const longestPauseMs = 30_000
+/** The questions also keep the table of clusters up to date, so a small run with clusters asks more often. */
+const pauseWithClustersMs = 10_000
 /** The end is reported again once it has moved by this share of the time left, and at least by this time. */
 const moved = { share: 0.02, ms: 2_000 }
 
-type Answer = Pick<PeerStatus, 'outlook' | 'tuned' | 'committed'>
+type Answer = Pick<PeerStatus, 'outlook' | 'tuned' | 'committed' | 'byCluster'>
 
 export class EndWatch {
   readonly #forecast = new Forecast()
@@ -62,6 +64,8 @@ export class EndWatch {
     // The leader may just have left; then the next one is asked.
     this.ask(leader).then(
       (answer) => {
+        if (answer.byCluster?.every(({ size, machines }) => size === machines.length))
+          this.#asked.pauseMs = Math.min(this.#asked.pauseMs, pauseWithClustersMs)
         this.#learn(answer.outlook ?? null)
         if (replica === null) this.#learnTuned(answer)
       },

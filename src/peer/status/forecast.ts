@@ -6,6 +6,7 @@ import { passIn, ruleOf, timeLimitOf } from '../../protocol/core/leading/stop.js
 import { type LedgerState, presentWorkers } from '../../protocol/core/ledger/ledger.js'
 import type { Outlook } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
+import { teammatesIn } from '../../protocol/core/teams/grouping.js'
 import { stepsOfPasses } from '../../protocol/recipe/epochs.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 
@@ -22,7 +23,7 @@ type Mark = Work & { readonly at: number }
 
 export class Forecast {
   /** Where the run was when its workers or its leader last changed. */
-  #since: (Mark & { readonly team: string }) | null = null
+  #since: (Mark & { readonly roster: string }) | null = null
   /** Where it was when every worker had last finished a round. Contributions arrive in such bursts. */
   #latest: Mark | null = null
 
@@ -32,11 +33,11 @@ export class Forecast {
     if (lead === null || !lead.ready || lead.head.finished !== null) return null
     const turn = { state, at, date, effects: [] }
     const stop = ruleOf(turn)
-    const pace = this.#pace(lead.head, at, (lead.head.tuned?.tuning ?? setup.run).localSteps)
+    const senders = presentWorkers(lead.head).length - teammatesIn(lead.head, setup.run)
+    const pace = this.#pace(lead.head, senders, at, (lead.head.tuned?.tuning ?? setup.run).localSteps)
     const { version, steps, at: markedAt } = this.#latest ?? { ...lead.head, at }
     // The rounds that are under way count as far as they should be by now, but not further than their end.
-    const underWayMs =
-      pace === null ? 0 : Math.min(at - markedAt, presentWorkers(lead.head).length / pace.version)
+    const underWayMs = pace === null ? 0 : Math.min(at - markedAt, senders / pace.version)
     const pass = passIn(state)
     const limits = [
       [stop.versions, version, pace?.version],
@@ -61,28 +62,29 @@ export class Forecast {
     }
   }
 
-  #pace(ledger: LedgerState, at: number, localSteps: number): Work | null {
+  /** @param senders versions in a round: the machines of a team make one together */
+  #pace(ledger: LedgerState, senders: number, at: number, localSteps: number): Work | null {
     const { version, steps, term, open } = ledger
     const workers = presentWorkers(ledger)
-    const team = [term, ...workers.map(({ id }) => id)].join()
-    if (this.#since?.team !== team) {
+    const roster = [term, ...workers.map(({ id }) => id)].join()
+    if (this.#since?.roster !== roster) {
       if (open.size === 0) return null
-      this.#since = { team, at, version, steps }
+      this.#since = { roster, at, version, steps }
       this.#latest = this.#since
     }
     const since = this.#since
     let latest = this.#latest ?? since
-    if (version - latest.version >= Math.max(1, workers.length)) latest = { at, version, steps }
+    if (version - latest.version >= Math.max(1, senders)) latest = { at, version, steps }
     this.#latest = latest
     if (at - since.at < firstLookMs) return null
     const ms = latest.at - since.at
-    if (ms === 0) return plannedPace(ledger, localSteps)
+    if (ms === 0) return plannedPace(ledger, senders, localSteps)
     return { version: (latest.version - since.version) / ms, steps: (latest.steps - since.steps) / ms }
   }
 }
 
 /** The pace that the speeds of the workers promise, if nobody ever waited; null while one is unknown. */
-function plannedPace(ledger: LedgerState, localSteps: number): Work | null {
+function plannedPace(ledger: LedgerState, senders: number, localSteps: number): Work | null {
   const rounds = [...ledger.open.values()].filter(({ steps }) => steps > 0)
   const paces: Work[] = []
   for (const worker of presentWorkers(ledger)) {
@@ -95,5 +97,8 @@ function plannedPace(ledger: LedgerState, localSteps: number): Work | null {
       steps: (speed * (worker.batch?.share ?? 1)) / 1000,
     })
   }
-  return { version: sum(paces.map(({ version }) => version)), steps: sum(paces.map(({ steps }) => steps)) }
+  return {
+    version: senders * mean(paces.map(({ version }) => version)),
+    steps: sum(paces.map(({ steps }) => steps)),
+  }
 }

@@ -6,19 +6,20 @@ import { isDeepStrictEqual } from 'node:util'
 import type { PeerId, RunId } from '../../base/ids.js'
 import { tunedOf } from '../../protocol/core/following/tuned.js'
 import { replicasOf } from '../../protocol/core/leading/admission.js'
-import { clusterHeads, headless } from '../../protocol/core/leading/heads.js'
+import { gatewaysOf, unreachable } from '../../protocol/core/leading/gateways.js'
 import { presentMembers } from '../../protocol/core/ledger/ledger.js'
 import type { Address } from '../../protocol/core/messages.js'
-import type { Report } from '../../protocol/core/reports.js'
+import type { ClusterRow, Report } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
 import type { Traffic } from '../../protocol/ports/mesh.js'
 import type { PeerPath } from '../../protocol/ports/paths.js'
-import type { NamedPeer, PeerStatus, UpperStatus } from '../../protocol/ports/status.js'
+import type { BriefRequest, NamedPeer, PeerStatus, UpperStatus } from '../../protocol/ports/status.js'
 import { isOfLanguage } from '../../training/model/config.js'
 import { Contacts } from '../join/contacts.js'
 import { realWorld } from '../real-world.js'
 import { clusterOfPeer } from '../runtime/upper/speakers.js'
 import type { PeerPaths } from '../store/run-paths.js'
+import { ClusterTable } from './cluster-table.js'
 import { EndWatch } from './end-watch.js'
 import { missingVoters } from './missing-voters.js'
 import { ReplacedFile } from './replace-file.js'
@@ -29,7 +30,10 @@ const everyMs = 1_000
 /** How often, in ticks, a peer that has not been admitted yet reports it. */
 const noticeTicks = 10
 /** Ticks that a cluster must be unreachable before this is reported, so that members can find relays. */
-const headlessTicks = 30
+const settlingTicks = 30
+
+/** Ticks between reports on clusters of which only the bytes have changed. */
+const bytesTicks = 5
 
 export interface MonitorParts {
   readonly paths: PeerPaths
@@ -45,7 +49,7 @@ export interface MonitorParts {
   /** The path to each connected peer. */
   readonly reached: () => readonly PeerPath[]
   /** Asks another peer for its status. */
-  readonly ask: (peer: PeerId, isBrief?: boolean) => Promise<PeerStatus>
+  readonly ask: (peer: PeerId, brief?: BriefRequest) => Promise<PeerStatus>
   readonly report: (report: Report) => void
   /** Called once a second. */
   readonly look: () => void
@@ -63,17 +67,21 @@ export class Monitor {
   #leadsUpper: string | null = null
   /** Names learned from the leader, for a peer without a ledger. */
   readonly #names = new Map<PeerId, string>()
+  readonly #table = new ClusterTable()
+  /** From that table, or from the leader's latest answer. */
+  #clusters: readonly ClusterRow[] = []
+  #reported = { clusters: this.#clusters, ticksAgo: 0 }
   #following: Following | null = null
   #ticksAlone = 0
   #ticksStranded = 0
   #ticksLone = 0
   /** Clusters that others cannot reach, with the number of ticks since then. */
-  readonly #ticksHeadless = new Map<string, number>()
+  readonly #ticksUnreachable = new Map<string, number>()
 
   constructor(private readonly watched: MonitorParts) {
     this.#contacts = new Contacts(watched.paths.contacts)
     this.#file = new ReplacedFile(watched.paths.status)
-    this.#end = new EndWatch(realWorld, (peer) => watched.ask(peer, true), watched.report)
+    this.#end = new EndWatch(realWorld, (peer) => this.#askLeader(peer), watched.report)
     this.#timer = setInterval(() => this.#tick(), everyMs)
   }
 
@@ -82,6 +90,12 @@ export class Monitor {
     if (report.type === 'leader' && isUpper) this.#leadsUpper = report.reason
     else if (report.type === 'leader') this.#leads = report.reason
     if (report.type === 'leader' || report.type === 'voters') this.#keepFiles('now')
+  }
+
+  /** The status for another peer. */
+  answer(from: PeerId, brief?: BriefRequest): PeerStatus {
+    if (brief !== undefined) this.#table.count(this.watched.state(), from, brief.interClusterBytes)
+    return this.status(brief !== undefined)
   }
 
   /** The current status; if brief, without members and paths. */
@@ -104,6 +118,7 @@ export class Monitor {
       ...(isBrief && { members: [] }),
       ...(outlook !== null && { outlook }),
       ...(tuned !== null && { tuned }),
+      ...(this.#clusters.length > 1 && { byCluster: this.#clusters }),
     }
   }
 
@@ -111,6 +126,7 @@ export class Monitor {
   close(): Promise<void> {
     clearInterval(this.#timer)
     this.#end.close()
+    this.#countClusters()
     this.#keepFiles('now')
     return this.#file.written
   }
@@ -121,13 +137,41 @@ export class Monitor {
     this.watched.look()
     this.#learnNames()
     this.#end.look(this.watched.states()[0])
+    this.#countClusters()
     const status = this.status()
     this.#keepFiles('soon', status)
     this.watched.report(pulseReport(this.watched.state(), this.watched.traffic()))
     this.#reportFollowing(status)
+    this.#reportClusters(status)
     this.#noticeIfAlone()
-    this.#noticeHeadless(status)
+    this.#noticeUnreachable(status)
     this.#noticeVoters()
+  }
+
+  async #askLeader(leader: PeerId): Promise<PeerStatus> {
+    const answer = await this.watched.ask(leader, {
+      interClusterBytes: this.watched.traffic().interClusterSent,
+    })
+    this.#clusters = answer.byCluster ?? []
+    return answer
+  }
+
+  #countClusters(): void {
+    const state = this.watched.state()
+    this.#table.count(state, state.setup.self.id, this.watched.traffic().interClusterSent)
+    this.#clusters = this.#table.rows(state) ?? this.#clusters
+  }
+
+  #reportClusters({ id, leader }: PeerStatus): void {
+    const clusters = this.#clusters
+    const hasBytes = ++this.#reported.ticksAgo >= bytesTicks
+    const [now, before] = [clusters, this.#reported.clusters].map((rows) =>
+      hasBytes ? rows : rows.map(({ interClusterBytes: _, ...row }) => row),
+    )
+    if (leader === null || isDeepStrictEqual(now, before)) return
+    if (leader.id !== id && !this.#isElsewhere(leader)) return
+    this.#reported = { clusters, ticksAgo: 0 }
+    this.watched.report({ type: 'clusters', clusters })
   }
 
   /** A mere worker knows the others only by id, so it asks the leader for their names, once. */
@@ -192,22 +236,22 @@ export class Monitor {
       this.watched.report({ type: 'stranded', missing, ...(trainsApart(state) && { apart: true }) })
     const lone = loneVoter(state)
     this.#ticksLone = lone === null ? 0 : this.#ticksLone + 1
-    if (lone === null || this.#ticksLone !== headlessTicks) return
+    if (lone === null || this.#ticksLone !== settlingTicks) return
     const who = lone === state.setup.self.name ? 'This peer' : lone
     const message = `${who} is the run's only voter, because fewer than three replicas keep up with the run and can reach one another. While it is away, ${trainsApart(state) ? 'the others train without a leader' : 'the run pauses'}.`
     this.watched.report({ type: 'warning', message })
   }
 
   /** Only the leader warns, once each time that a cluster becomes unreachable. */
-  #noticeHeadless(status: PeerStatus): void {
+  #noticeUnreachable(status: PeerStatus): void {
     const { lead } = this.watched.state()
-    const without = lead === null ? [] : headless(clusterHeads(status))
-    for (const cluster of this.#ticksHeadless.keys())
-      if (!without.includes(cluster)) this.#ticksHeadless.delete(cluster)
+    const without = lead === null ? [] : unreachable(gatewaysOf(status))
+    for (const cluster of this.#ticksUnreachable.keys())
+      if (!without.includes(cluster)) this.#ticksUnreachable.delete(cluster)
     for (const cluster of without) {
-      const ticks = (this.#ticksHeadless.get(cluster) ?? 0) + 1
-      this.#ticksHeadless.set(cluster, ticks)
-      if (ticks !== headlessTicks) continue
+      const ticks = (this.#ticksUnreachable.get(cluster) ?? 0) + 1
+      this.#ticksUnreachable.set(cluster, ticks)
+      if (ticks !== settlingTicks) continue
       const message = `No member of cluster ${cluster} can be reached from other networks; start one of them with --relay, --upnp or --announce.`
       this.watched.report({ type: 'warning', message })
     }

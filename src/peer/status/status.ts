@@ -6,6 +6,7 @@ import { reachabilityOf } from '../../network/reach/paths.js'
 import { branchSize } from '../../protocol/core/apart/branch.js'
 import { phaseOf } from '../../protocol/core/following/pulse.js'
 import { toleranceOf } from '../../protocol/core/ledger/configuration.js'
+import { verdictsOf } from '../../protocol/core/ledger/entries.js'
 import type { Report } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
 import type { Traffic } from '../../protocol/ports/mesh.js'
@@ -190,7 +191,7 @@ function revokedOf({ lead, replica }: PeerState): PeerStatus['revoked'] {
 function doubtedOf({ replica }: PeerState): Pick<PeerStatus, 'doubted'> {
   const inARow = new Map<PeerId, NonNullable<PeerStatus['doubted']>[number]>()
   for (const entry of replica?.log ?? []) {
-    if (entry.kind === 'apply') inARow.delete(entry.worker)
+    if (entry.kind === 'apply') for (const { worker } of verdictsOf(entry)) inARow.delete(worker)
     if (entry.kind !== 'refuse' || !replica?.ledger.members.get(entry.worker)?.present) continue
     const { worker: who, reason } = entry
     const refusals = 1 + (inARow.get(who)?.refusals ?? 0)

@@ -38,6 +38,19 @@ export interface Tuned {
   readonly reason: string
 }
 
+/** A cluster of a run without a hierarchy, as its leader sees it. */
+export interface ClusterRow {
+  readonly cluster: string
+  /** The number of machines that are present, and their names; in a large run only the first. */
+  readonly size: number
+  readonly machines: readonly string[]
+  readonly voters: readonly string[]
+  /** Who sends the average of the cluster; empty if each machine sends its own contribution. */
+  readonly heads: readonly string[]
+  /** What its machines have sent to other clusters, as far as they have told this leader. */
+  readonly interClusterBytes: number
+}
+
 /** Each text ends with an ellipsis if it was cut short. */
 export interface Answered {
   readonly question: string
@@ -188,6 +201,8 @@ export type Report =
       readonly voters?: readonly string[]
       readonly validated?: { readonly version: number; readonly loss: number }
     }
+  /** The clusters of a run without a hierarchy. */
+  | { readonly type: 'clusters'; readonly clusters: readonly ClusterRow[] }
   /** So many voters are unreachable that no leader can be elected. The run pauses until they are back. */
   | {
       readonly type: 'stranded'

@@ -6,7 +6,7 @@ import type { Address, Channel, Manifest, Message, Topic } from '../core/message
 import type { LinkEnd } from '../swarmfile/link-queues.js'
 import type { AddressSource, Attempt, PeerPath } from './paths.js'
 import type { Placement, PlacementRequest, PlacementSource, Referral } from './placement.js'
-import type { PeerStatus } from './status.js'
+import type { BriefRequest, PeerStatus, StatusSource } from './status.js'
 
 /** The first message on a new connection, before the peer knows the run or is known in it. */
 export interface Hello {
@@ -174,9 +174,9 @@ export interface Mesh {
   /** Disconnects peers that no longer belong to the run, after its membership has changed. */
   reconsider(): void
   /** Asks a connected peer for the status of its run, whichever run that is. A brief one has no members or paths. */
-  status(peer: PeerId, isBrief?: boolean): Promise<PeerStatus>
+  status(peer: PeerId, brief?: BriefRequest): Promise<PeerStatus>
   /** Sets the source of the status that other peers can request. */
-  tellStatus(source: (isBrief: boolean) => PeerStatus): void
+  tellStatus(source: StatusSource): void
   /**
    * Queues a control message, split if it is too large. Returns false if the peer is not connected or its
    * bounded queue is full.

@@ -3,7 +3,7 @@
 
 import type { AssignmentId, Epoch, Index, PeerId, RunId, Term, Version } from '../../base/ids.js'
 import type { Rejoined } from '../core/ledger/manifest.js'
-import type { Outlook, Tuned } from '../core/reports.js'
+import type { ClusterRow, Outlook, Tuned } from '../core/reports.js'
 import type { PathKind } from './paths.js'
 
 export interface NamedPeer {
@@ -34,6 +34,13 @@ export interface StatusMember extends NamedPeer {
   readonly present: boolean
   readonly reach: MemberReach
 }
+
+/** Members keep asking their leader for a brief status, without members and paths, and say what they have sent. */
+export interface BriefRequest {
+  readonly interClusterBytes: number
+}
+
+export type StatusSource = (from: PeerId, brief?: BriefRequest) => PeerStatus
 
 export interface Revoked {
   /** The id of the peer, or the public key of the invitation. */
@@ -148,4 +155,6 @@ export interface PeerStatus extends NamedPeer, SwarmStatus {
   readonly outlook?: Outlook
   /** What the run's recipe chose; absent without one, and until this peer knows. */
   readonly tuned?: Tuned
+  /** Absent with a single cluster or a hierarchy, and until this peer knows. */
+  readonly byCluster?: readonly ClusterRow[]
 }

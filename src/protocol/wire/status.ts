@@ -2,6 +2,7 @@
 
 import * as z from 'zod'
 import {
+  type BriefRequest,
   type ClusterStatus,
   memberReaches,
   type NamedPeer,
@@ -33,6 +34,22 @@ export const MAX_STATUS_DOUBTED = 8
 export const MAX_STATUS_PATHS = 100
 /** Maximum number of clusters in one status. */
 export const MAX_STATUS_CLUSTERS = 40
+
+/** Maximum number of rows in the table of clusters, which every member keeps asking for, and of machines named in it. */
+export const MAX_CLUSTER_ROWS = 12
+export const MAX_CLUSTER_NAMES = 48
+
+export const briefRequestSchema = exactly<BriefRequest>()(z.strictObject({ interClusterBytes: whole }))
+
+const names = z.array(name).max(MAX_CLUSTER_NAMES).readonly()
+const clusterRowSchema = z.strictObject({
+  cluster: name,
+  size: whole,
+  machines: names,
+  voters: names,
+  heads: names,
+  interClusterBytes: z.number().nonnegative(),
+})
 
 const namedSchema = exactly<NamedPeer>()(z.strictObject({ name, id: peerIdSchema }))
 const votersSchema = z.array(namedSchema).max(16).readonly()
@@ -153,5 +170,6 @@ export const peerStatusSchema = exactly<PeerStatus>()(
       })
       .optional(),
     tuned: tunedSchema.optional(),
+    byCluster: z.array(clusterRowSchema).max(MAX_CLUSTER_ROWS).readonly().optional(),
   }),
 )

@@ -1,4 +1,5 @@
 // Formats numbers and times for people, in terminals and browsers.
+import { sum } from '../../base/statistics.js'
 import type { StopProgress } from '../state/progress.js'
 
 /** `1.5 MB`: units are powers of 1000, with three digits. */
@@ -87,3 +88,7 @@ export function progressText({ done, target, unit }: StopProgress): string {
       return `validation loss ${loss(done)}, target ${target}`
   }
 }
+
+/** The total of a peer's bytes by purpose. Those of a peer on another machine are not known. */
+export const bytesIfKnown = (parts: Readonly<Record<string, number>>): string =>
+  Object.keys(parts).length === 0 ? '' : bytes(sum(Object.values(parts)))

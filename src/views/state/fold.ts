@@ -1,6 +1,8 @@
 // Turns the records of a run into the state that every view shows, as a pure fold. Browsers run it too.
 
+import type { ClusterRow } from '../../protocol/core/reports.js'
 import type { RecordOf, RunRecord } from '../../protocol/records.js'
+import { batchesIn, roundsIn, trainingLossOf } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import type { StopConfig } from '../../protocol/swarmfile/stop-schema.js'
 import { withAnswers } from './answers.js'
@@ -28,7 +30,10 @@ export function afterRecord(before: SwarmState, record: RunRecord): SwarmState {
     refusals: before.refusals + (record.type === 'refused' ? 1 : 0),
   }
   if (isRepeated(timed, record)) return timed
-  const state = afterPeerRecord(record.type === 'applied' ? withCounted(timed, record) : timed, record)
+  const state =
+    record.type === 'applied'
+      ? roundsIn(record).reduce(afterPeerRecord, withCounted(timed, record))
+      : afterPeerRecord(timed, record)
   // A cluster's own swarm has other versions and terms than the run.
   return record.swarm === undefined
     ? afterRunRecord(state, record, ms)
@@ -51,8 +56,7 @@ function withCounted(state: SwarmState, record: RecordOf<'applied'>): SwarmState
   const { swarm = '', version, steps, worker, staleness } = record
   const versions = [...(state.counted[swarm] ?? []), version].sort((a, b) => a - b).slice(-COUNTED_VERSIONS)
   const counted = { ...state.counted, [swarm]: versions }
-  if (!isClusterRecord(state, record))
-    return { ...state, counted, steps: state.steps + steps * (record.batchShare ?? 1) }
+  if (!isClusterRecord(state, record)) return { ...state, counted, steps: state.steps + batchesIn(record) }
   // The local steps in a cluster's report were already counted from the records of that cluster.
   const cluster = clusterOf(state, worker)
   const sums = { reports: cluster.reports + 1, contributions: cluster.contributions + steps }
@@ -130,6 +134,12 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
       return { ...state, voters: record.voters, nextVoters: record.next }
     case 'following':
       return withFollowed(state, record)
+    case 'clusters':
+      return {
+        ...state,
+        byCluster: record.clusters,
+        peers: state.peers.map((peer) => placed(peer, record.clusters)),
+      }
     case 'fault':
       return { ...state, faults: state.faults + 1 }
     case 'recovered': {
@@ -140,7 +150,10 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
     case 'applied': {
       const version = Math.max(state.version, record.version)
       // A user's loop need not report its loss.
-      const training = record.loss === 0 ? state.training : withPoint(state.training, record)
+      const training =
+        record.loss === 0
+          ? state.training
+          : withPoint(state.training, { ...record, loss: trainingLossOf(record) })
       return { ...state, version, training, hasBegun: true }
     }
     case 'validated':
@@ -229,7 +242,15 @@ export function beforeResuming(state: SwarmState): SwarmState {
 
 function withPeer(state: SwarmState, peer: PeerState, change: Partial<PeerState>): SwarmState {
   const before = change.phase === undefined ? peer : { ...peer, news: null, preparing: null }
-  return { ...state, peers: withNamed(state.peers, { ...before, ...change }) }
+  return { ...state, peers: withNamed(state.peers, placed({ ...before, ...change }, state.byCluster)) }
+}
+
+/** A machine that did not lead when a peer joined has no record of that. */
+function placed(peer: PeerState, rows: readonly ClusterRow[]): PeerState {
+  const row = peer.cluster === null && rows.find(({ machines }) => machines.includes(peer.name))
+  if (!row) return peer
+  const phase = peer.phase === 'unseen' ? 'joined' : peer.phase
+  return { ...peer, phase, cluster: row.cluster, replica: peer.replica || row.voters.includes(peer.name) }
 }
 
 const withCluster = (state: SwarmState, cluster: ClusterState): SwarmState => ({

@@ -1,5 +1,6 @@
 // The state of a swarm, as shown by every view. It is plain data of bounded size, because browsers get it as JSON.
 
+import type { ClusterRow } from '../../protocol/core/reports.js'
 import type { Pass } from '../../protocol/recipe/epochs.js'
 import type { RecordOf, RunRecord } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
@@ -44,6 +45,8 @@ export interface SwarmState {
   readonly peers: readonly PeerState[]
   /** Empty if the run is a single swarm. */
   readonly clusters: readonly ClusterState[]
+  /** The clusters of a run that is a single swarm. */
+  readonly byCluster: readonly ClusterRow[]
   /** Whether the run's workers are clusters, and the peers are workers of their cluster. */
   readonly isHierarchical: boolean
   readonly version: number
@@ -100,6 +103,7 @@ export function unseenSwarm(
     nowMs: null,
     peers: peers.map(({ name, cluster }) => ({ ...unseenPeer(name), cluster })),
     clusters: [],
+    byCluster: [],
     isHierarchical: false,
     version: 0,
     steps: 0,

@@ -6,7 +6,6 @@ import { apartText } from '../format/apart-text.js'
 import { timeLeft } from '../format/clock.js'
 import {
   bar,
-  bytes,
   clean,
   count,
   cut,
@@ -18,12 +17,14 @@ import {
   speed,
 } from '../format/format.js'
 import { awaitedText } from '../format/homes-text.js'
+import { bytesIfKnown } from '../format/numbers.js'
 import { preparation } from '../format/preparation.js'
 import { recipeText } from '../format/recipe-text.js'
-import { activityOf, type PeerState, totalBytes } from '../state/peer-state.js'
+import { activityOf, type PeerState } from '../state/peer-state.js'
 import { longestPreparing, type PreparingPeer, progressOf } from '../state/progress.js'
 import type { SwarmState } from '../state/swarm-state.js'
 import { lossChart } from './chart.js'
+import { clusterTableLines } from './clusters-table.js'
 import { homeLines } from './homes-table.js'
 import type { Colors } from './screen.js'
 import { type Column, tableLines } from './table.js'
@@ -54,10 +55,10 @@ export function frameLines(
       colors.yellow(cut(line, columns)),
     ),
   ]
-  const [header, ...homes] = homeLines(state.homes?.homes ?? [], columns)
+  const others = [homeLines(state.homes?.homes ?? [], columns), clusterTableLines(state.byCluster, columns)]
   const table = [
     ...peerTable(state, columns, colors),
-    ...(homes.length === 0 ? [] : ['', colors.dim(header), ...homes]),
+    ...others.flatMap(([header, ...lines]) => (lines.length === 0 ? [] : ['', colors.dim(header), ...lines])),
   ]
   const losses = lossLine(state, columns, colors)
   const tail = [
@@ -148,7 +149,7 @@ const apartLines = ({ peers }: SwarmState): string[] => [
 
 const peerColumns = (leader: string | null): readonly Column<PeerState>[] => [
   { title: 'peer', align: 'left', spare: 0, text: (peer) => cut(clean(peer.name), 14) },
-  { title: 'cluster', align: 'left', spare: 3, text: (peer) => cut(clean(peer.cluster ?? '?'), 12) },
+  { title: 'cluster', align: 'left', spare: 3, text: (peer) => cut(clean(peer.cluster ?? ''), 12) },
   { title: 'role', align: 'left', spare: 1, text: (peer) => role(peer, leader) },
   { title: 'doing', align: 'left', spare: 2, text: (peer) => clean(activityOf(peer)) },
   { title: 'ver', align: 'right', spare: 1, text: (peer) => String(peer.version ?? '') },
@@ -166,8 +167,8 @@ const peerColumns = (leader: string | null): readonly Column<PeerState>[] => [
     text: (peer) => (peer.lastSpeed === null ? '' : speed(peer.lastSpeed)),
   },
   { title: 'stale', align: 'right', spare: 2, text: (peer) => String(peer.staleness ?? '') },
-  { title: 'sent', align: 'right', spare: 3, text: (peer) => bytes(totalBytes(peer.bytesSent)) },
-  { title: 'received', align: 'right', spare: 5, text: (peer) => bytes(totalBytes(peer.bytesReceived)) },
+  { title: 'sent', align: 'right', spare: 3, text: (peer) => bytesIfKnown(peer.bytesSent) },
+  { title: 'received', align: 'right', spare: 5, text: (peer) => bytesIfKnown(peer.bytesReceived) },
 ]
 
 function role({ name, replica }: PeerState, leader: string | null): string {

@@ -1,8 +1,11 @@
 // The plain view: prints a readable line for each noteworthy record, for logs and pipes.
 
+import { sum } from '../../base/statistics.js'
 import type { MemoryReport } from '../../protocol/ports/trainer.js'
 import type { RunRecord } from '../../protocol/records.js'
+import { localStepsIn, roundsIn, trainingLossOf } from '../../protocol/records.js'
 import { apartText, lossChange, rejoinedText } from '../format/apart-text.js'
+import { workersText } from '../format/clusters-text.js'
 import {
   bytes,
   clean,
@@ -193,6 +196,7 @@ export class PlainView implements View {
       case 'assigned':
       case 'called':
       case 'catching-up':
+      case 'clusters':
       case 'digest':
       case 'status':
       case 'stranded':
@@ -304,7 +308,7 @@ function appliedLine(state: SwarmState, record: Extract<RunRecord, { type: 'appl
   const part = record.fragment === undefined ? '' : `, fragment ${record.fragment}`
   const returned =
     record.apart === undefined ? '' : `; includes ${count(record.apart)} steps taken without a leader`
-  return `${place}: ${record.steps} ${isClusterRecord(state, record) ? 'contributions' : 'steps'} of ${record.worker}${part}${ifReported(record.loss)}, staleness ${record.staleness}, ${speed(record.speed)} steps/s${returned}`
+  return `${place}: ${localStepsIn(record)} ${isClusterRecord(state, record) ? 'contributions' : 'steps'} of ${workersText(record)}${part}${ifReported(trainingLossOf(record))}, staleness ${record.staleness}, ${speed(sum(roundsIn(record).map((round) => round.speed)))} steps/s${returned}`
 }
 
 /** The first line explains the situation; later ones show the progress. */

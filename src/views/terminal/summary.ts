@@ -1,4 +1,6 @@
 // The summary printed at the end of a run.
+
+import { sum } from '../../base/statistics.js'
 import { driftText, exactMatchText } from '../format/answers-text.js'
 import {
   bytes,
@@ -13,6 +15,7 @@ import {
   quality,
   speed,
 } from '../format/format.js'
+import { bytesIfKnown } from '../format/numbers.js'
 import { type Compared, compared, driftExample } from '../state/answers.js'
 import { isUnvalidated } from '../state/held-out.js'
 import { activityOf, type PeerState, totalBytes } from '../state/peer-state.js'
@@ -185,9 +188,15 @@ function trafficFacts(state: SwarmState): string[][] {
   const by = parts.map(([purpose, amount]) => `${clean(purpose)} ${bytes(amount)}`).join(', ')
   const between =
     state.finished?.interClusterBytes ?? accounts.reduce((sum, account) => sum + account.interClusterBytes, 0)
+  // Only the leader of a finished run has the totals of other machines.
+  const isPart =
+    state.finished === null &&
+    sum(state.byCluster.map(({ size }) => size)) >
+      state.peers.filter(({ bytesSent }) => totalBytes(bytesSent) > 0).length
+  const whose = isPart ? ' from this machine' : ''
   return [
-    ['bytes sent', `${bytes(all)} (${by})`],
-    ['between clusters', bytes(between)],
+    ['bytes sent', `${bytes(all)}${whose} (${by})`],
+    ['between clusters', `${bytes(between)}${whose}`],
   ]
 }
 
@@ -222,7 +231,7 @@ function summaryPeers(state: SwarmState): readonly PeerRow[] {
 
 const columnsOfPeers: readonly Column<PeerRow>[] = [
   { title: 'peer', align: 'left', spare: 0, text: (peer) => cut(clean(peer.name), 14) },
-  { title: 'cluster', align: 'left', spare: 2, text: (peer) => cut(clean(peer.cluster ?? '?'), 12) },
+  { title: 'cluster', align: 'left', spare: 2, text: (peer) => cut(clean(peer.cluster ?? ''), 12) },
   { title: 'rounds', align: 'right', spare: 3, text: (peer) => String(peer.contributions) },
   { title: 'steps', align: 'right', spare: 0, text: (peer) => String(peer.steps) },
   {
@@ -259,8 +268,7 @@ const columnsOfPeers: readonly Column<PeerRow>[] = [
     title: 'sent',
     align: 'right',
     spare: 2,
-    // Nothing is known of a peer on another machine.
-    text: ({ bytesSent }) => (Object.keys(bytesSent).length === 0 ? '' : bytes(totalBytes(bytesSent))),
+    text: ({ bytesSent }) => bytesIfKnown(bytesSent),
   },
 ]
 

@@ -1,6 +1,7 @@
 // Adds records to the history that the live page shows.
 
 import type { RecordOf, RunRecord } from '../../protocol/records.js'
+import { trainingLossOf } from '../../protocol/records.js'
 import { afterRecord, isRepeated, withoutPeer } from '../state/fold.js'
 import { type LossPoint, thinned } from '../state/loss-curve.js'
 import { isCluster } from '../state/swarm-state.js'
@@ -56,7 +57,7 @@ function noteOfRun(history: History, record: RunRecord, ms: number): void {
       history.invitation ??= record.link ?? null
       return
     case 'applied':
-      return plot('training', record)
+      return plot('training', { ...record, loss: trainingLossOf(record) })
     case 'validated':
       return plot('validation', record)
     case 'following':

@@ -1,7 +1,9 @@
 // Turns records into the text lines of the live page: leaders, ledger and events.
 
 import type { FaultKind } from '../../protocol/records.js'
+import { localStepsIn } from '../../protocol/records.js'
 import { lossChange, rejoinedText } from '../format/apart-text.js'
+import { workersText } from '../format/clusters-text.js'
 import { isCluster, isClusterRecord } from '../state/swarm-state.js'
 import { type History, type Line, nameOf } from './history.js'
 import type { PageRecord } from './records.js'
@@ -39,7 +41,7 @@ export function addLines(history: History, record: PageRecord, ms: number): void
       const returned =
         record.apart === undefined ? '' : ` (${record.apart} trained without a leader${change})`
       return entry(
-        `${record.index}: version ${record.version} by ${record.worker}, ${record.steps} ${unit}${returned}, staleness ${record.staleness}`,
+        `${record.index}: version ${record.version} by ${workersText(record)}, ${localStepsIn(record)} ${unit}${returned}, staleness ${record.staleness}`,
       )
     }
     case 'apart':

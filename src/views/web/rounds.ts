@@ -1,5 +1,7 @@
 // Tracks the workers' rounds for the live page: who trained what, when, and with what outcome.
+
 import type { RunRecord } from '../../protocol/records.js'
+import { roundsIn } from '../../protocol/records.js'
 import { isClusterRecord } from '../state/swarm-state.js'
 import type { History, Round } from './history.js'
 
@@ -18,7 +20,9 @@ export function noteRound(history: History, record: RunRecord, ms: number): void
     case 'contributed':
       return end(history, { ...record, worker: record.peer }, { endedMs: ms })
     case 'applied':
-      return end(history, record, { outcome: 'applied', staleness: record.staleness, endedMs: ms })
+      for (const round of roundsIn(record))
+        end(history, round, { outcome: 'applied', staleness: record.staleness, endedMs: ms })
+      return
     case 'fault':
       return record.what === 'kill' ? stopRounds(history, record.peer, ms) : undefined
     case 'peer-finished':

@@ -1,6 +1,10 @@
 // Real peers in clusters that no swarm file lists.
+
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
+import { peersOfFolder } from '../../../src/cli/local-peers.js'
+import { overviewOf } from '../../../src/cli/output/overview.js'
+import { statusLines } from '../../../src/cli/output/status-lines.js'
 import { endless, Nest, ticketOf, tinySwarm } from '../peers.js'
 
 describe('A run whose founder names its own cluster', () => {
@@ -37,6 +41,26 @@ describe('A run whose founder names its own cluster', () => {
     await branta.stop()
     await anser.stop()
     assert.equal((await nest.start({ ...joiner, resume: true }).next('run-started')).cluster, 'attic')
+  })
+
+  it('shows every machine the clusters, their heads and the bytes between them', async () => {
+    const anser = nest.start({
+      ...founder,
+      slowdown: 20,
+      swarm: tinySwarm({ ...endless, outer: { aggregate: true } }),
+    })
+    const joiner = { cluster: 'east', role: 'worker', slowdown: 20, ...(await ticketOf(anser)) } as const
+    const [branta] = ['branta', 'cygnus'].map((name) => nest.start({ name, ...joiner }))
+    const { bytes } = await branta.next('contributed')
+    await branta.next(
+      'clusters',
+      ({ clusters }) =>
+        clusters[1]?.heads.length === 1 && clusters.every((row) => row.interClusterBytes > bytes),
+    )
+    await branta.stop()
+    const { status } = (await peersOfFolder(nest.folder('branta')))[0]
+    const lines = statusLines(overviewOf('here', [{ status: status!, running: false }], new Date()), 100)
+    assert.match(lines.join('\n'), /\nattic +anser +anser +\S+ [kM]B\neast +branta, cygnus .* [kM]B\n/)
   })
 
   it('is not founded a second time by a peer with its ticket', async () => {

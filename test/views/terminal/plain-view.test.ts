@@ -47,7 +47,7 @@ describe('The plain view', () => {
     assert.match(paper.text, /attic +sends the result of its round \(1\.48 MB, fp32\), loss 2\.500/)
     const state = stateAfter([stepLoss(8, 'attic', 30), sent], unseenSwarm())
     const options = { columns: 100, colors: plainColors, folder: 'runs/trio', next: [] }
-    assert.match(summaryLines(state, options).join('\n'), /^attic +\? +1 /m)
+    assert.match(summaryLines(state, options).join('\n'), /^attic +1 /m)
     const led = new Paper()
     show(new PlainView(led), [...runRecords(3), sent])
     assert.doesNotMatch(led.text, /sends the result/)

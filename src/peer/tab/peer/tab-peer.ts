@@ -142,8 +142,11 @@ export class TabPeer {
     const pulse = setInterval(() => {
       const { leader } = driver.state
       say()
+      if (pulses++ % askEvery !== 0 || leader === null) return
       // An error is fine: the leader may be leaving, and then the next one is asked.
-      if (pulses++ % askEvery === 0 && leader !== null) mesh.status(leader).then(tell, () => {})
+      mesh.status(leader).then(tell, () => {})
+      const { interClusterSent: interClusterBytes } = mesh.traffic()
+      if (interClusterBytes > 0) mesh.status(leader, { interClusterBytes }).catch(() => {})
     }, pulseMs)
     try {
       return (await driver.ended).outcome === 'finished'

@@ -3,6 +3,7 @@
 import type { ComponentChildren } from 'preact'
 import { compared } from '../../state/answers.js'
 import { Answers, Drift } from './answers.js'
+import { ClusterRows } from './clusters.js'
 import type { Feed } from './feed.js'
 import { Head } from './head.js'
 import { Homes } from './homes.js'
@@ -43,6 +44,11 @@ export function App({ feed }: { readonly feed: Feed }) {
         {state.homes !== null && (
           <Part title="Sites">
             <Homes table={state.homes} />
+          </Part>
+        )}
+        {state.byCluster.length > 1 && (
+          <Part title="Clusters">
+            <ClusterRows rows={state.byCluster} />
           </Part>
         )}
         <Part title="Peers">

@@ -1,7 +1,7 @@
 // Table of peers: activity, speed, assigned steps, staleness, loss and traffic.
 import { useState } from 'preact/hooks'
 import { apartText } from '../../format/apart-text.js'
-import { bytes, duration, loss, percent } from '../../format/numbers.js'
+import { duration, loss, percent } from '../../format/numbers.js'
 import { preparation } from '../../format/preparation.js'
 import { isAway, type PeerState, silentMs, totalBytes } from '../../state/peer-state.js'
 import { clusterOf, type SwarmState } from '../../state/swarm-state.js'
@@ -22,7 +22,7 @@ interface Column {
 
 const bytesColumn = (title: string, key: 'bytesSent' | 'bytesReceived'): Column => ({
   title,
-  text: (peer) => bytes(totalBytes(peer[key])),
+  text: (peer) => bytesIfKnown(peer[key]),
   size: (peer) => totalBytes(peer[key]),
 })
 
@@ -128,6 +128,7 @@ function inOrder(
 function leads({ name, cluster }: PeerState, state: SwarmState): readonly string[] {
   return [
     ...(name === state.leader ? ['leads'] : []),
+    ...(state.byCluster.some(({ heads }) => heads.includes(name)) ? ['head'] : []),
     ...(cluster !== null && clusterOf(state, cluster).leader === name ? [`leads ${cluster}`] : []),
   ]
 }

@@ -12,7 +12,8 @@ const purposeHints: Readonly<Record<string, string>> = {
 }
 
 export function Traffic({ state }: { readonly state: SwarmState }) {
-  const peers = byCluster(state.peers)
+  const all = byCluster(state.peers)
+  const peers = all.filter(({ bytesSent }) => Object.keys(bytesSent).length > 0)
   const purposes = [
     ...new Set(peers.flatMap((peer) => Object.keys({ ...peer.bytesSent, ...peer.bytesReceived }))),
   ]
@@ -39,7 +40,7 @@ export function Traffic({ state }: { readonly state: SwarmState }) {
           </tr>
         </thead>
         <tbody>
-          {row('all peers', peers)}
+          {row(peers.length < all.length || state.isLedElsewhere ? 'this machine' : 'all peers', peers)}
           {peers.map((peer) => row(peer.name, [peer]))}
         </tbody>
       </table>

@@ -1,12 +1,12 @@
-// Finds a head for each cluster: a member that others can reach even if the cluster is behind routers.
+// Finds a gateway for each cluster: a member that others can reach even if the cluster is behind routers.
 
 import type { MemberReach, PeerStatus } from '../../ports/status.js'
 import { ungrouped } from '../ledger/crowd.js'
 
-export interface ClusterHead {
+export interface Gateway {
   readonly cluster: string
   /** Name of a member that other clusters can reach; null if there is none. */
-  readonly head: string | null
+  readonly gateway: string | null
   /** How it can be reached; `lan` if another cluster is on the same network. */
   readonly by: MemberReach
 }
@@ -14,33 +14,35 @@ export interface ClusterHead {
 type KnownStatus = Pick<PeerStatus, 'name' | 'cluster' | 'members' | 'paths'>
 
 /**
- * The heads of all clusters with members present, as seen by the reporting peer; empty if it knows no
+ * The gateways of all clusters with members present, as seen by the reporting peer; empty if it knows no
  * members. Private addresses only work from the same network, so they count if this peer has a local
  * connection between the two clusters.
  */
-export function clusterHeads(told: KnownStatus): readonly ClusterHead[] {
+export function gatewaysOf(told: KnownStatus): readonly Gateway[] {
   const clusters = [...new Set(told.members.flatMap(({ cluster, present }) => (present ? [cluster] : [])))]
-  return clusters.filter((cluster) => cluster !== ungrouped).map((cluster) => headOf(cluster, told))
+  return clusters.filter((cluster) => cluster !== ungrouped).map((cluster) => gatewayOf(cluster, told))
 }
 
 /** Clusters that no other cluster can dial. With a single cluster there is no need to. */
-export function headless(heads: readonly ClusterHead[]): readonly string[] {
-  return heads.length < 2 ? [] : heads.flatMap(({ cluster, head }) => (head === null ? [cluster] : []))
+export function unreachable(gateways: readonly Gateway[]): readonly string[] {
+  return gateways.length < 2
+    ? []
+    : gateways.flatMap(({ cluster, gateway }) => (gateway === null ? [cluster] : []))
 }
 
-function headOf(cluster: string, { name, cluster: own, members, paths }: KnownStatus): ClusterHead {
+function gatewayOf(cluster: string, { name, cluster: own, members, paths }: KnownStatus): Gateway {
   const there = members.filter((member) => member.present && member.cluster === cluster)
   for (const by of ['public', 'relayed'] as const) {
-    const head = there.find(({ reach }) => reach === by)
-    if (head !== undefined) return { cluster, head: head.name, by }
+    const gateway = there.find(({ reach }) => reach === by)
+    if (gateway !== undefined) return { cluster, gateway: gateway.name, by }
   }
   const isNear = (id: string) => paths.some((path) => path.id === id && path.kind === 'lan')
   if (cluster === own) {
     const others = members.filter((member) => member.present && member.cluster !== own)
-    return others.some(({ id }) => isNear(id)) ? { cluster, head: name, by: 'lan' } : none(cluster)
+    return others.some(({ id }) => isNear(id)) ? { cluster, gateway: name, by: 'lan' } : none(cluster)
   }
   const near = there.find(({ id }) => isNear(id))
-  return near === undefined ? none(cluster) : { cluster, head: near.name, by: 'lan' }
+  return near === undefined ? none(cluster) : { cluster, gateway: near.name, by: 'lan' }
 }
 
-const none = (cluster: string): ClusterHead => ({ cluster, head: null, by: 'none' })
+const none = (cluster: string): Gateway => ({ cluster, gateway: null, by: 'none' })

@@ -1,7 +1,7 @@
 // Which members of a cluster are reachable for others.
 import assert from 'node:assert/strict'
 import { peerId } from '../../../src/base/ids.js'
-import { clusterHeads, headless } from '../../../src/protocol/core/leading/heads.js'
+import { gatewaysOf, unreachable } from '../../../src/protocol/core/leading/gateways.js'
 import type { PathKind } from '../../../src/protocol/ports/paths.js'
 import type { MemberReach, StatusMember } from '../../../src/protocol/ports/status.js'
 
@@ -14,8 +14,8 @@ const member = (name: string, cluster: string, reach: MemberReach, present = tru
   present,
   reach,
 })
-const heads = (members: readonly StatusMember[], paths: Readonly<Record<string, PathKind>> = {}) =>
-  clusterHeads({
+const gateways = (members: readonly StatusMember[], paths: Readonly<Record<string, PathKind>> = {}) =>
+  gatewaysOf({
     name: 'anser',
     cluster: 'lake',
     members,
@@ -26,10 +26,10 @@ const heads = (members: readonly StatusMember[], paths: Readonly<Record<string, 
       bytesPerSecond: null,
     })),
   })
-const told = (...given: Parameters<typeof heads>) =>
-  heads(...given).map(({ cluster, head, by }) => `${cluster}: ${head} ${by}`)
+const told = (...given: Parameters<typeof gateways>) =>
+  gateways(...given).map(({ cluster, gateway, by }) => `${cluster}: ${gateway} ${by}`)
 
-describe('The head of a cluster', () => {
+describe('The gateway of a cluster', () => {
   it('is a member with a public address, or else one that is reachable by relay', () => {
     const members = [member('anser', 'lake', 'relayed'), member('branta', 'lake', 'public')]
     assert.deepEqual(told(members), ['lake: branta public'])
@@ -42,18 +42,18 @@ describe('The head of a cluster', () => {
   it('is a member on the same network if there is a connection between the two clusters', () => {
     const members = [member('anser', 'lake', 'lan'), member('cygnus', 'moor', 'lan')]
     assert.deepEqual(told(members, { cygnus: 'lan' }), ['lake: anser lan', 'moor: cygnus lan'])
-    assert.deepEqual(headless(heads(members, { cygnus: 'lan' })), [])
+    assert.deepEqual(unreachable(gateways(members, { cygnus: 'lan' })), [])
   })
 
   it('is missing if all members have private addresses on different networks', () => {
     const members = [member('anser', 'lake', 'public'), member('cygnus', 'moor', 'lan')]
-    assert.deepEqual(headless(heads(members, { cygnus: 'direct' })), ['moor'])
+    assert.deepEqual(unreachable(gateways(members, { cygnus: 'direct' })), ['moor'])
     assert.deepEqual(told(members, { cygnus: 'direct' }), ['lake: anser public', 'moor: null none'])
   })
 
   it('is never a peer that is gone, and is not needed if there is only one cluster', () => {
     const gone = [member('anser', 'lake', 'public'), member('cygnus', 'moor', 'public', false)]
     assert.deepEqual(told(gone), ['lake: anser public'])
-    assert.deepEqual(headless(heads([member('anser', 'lake', 'lan')])), [])
+    assert.deepEqual(unreachable(gateways([member('anser', 'lake', 'lan')])), [])
   })
 })
