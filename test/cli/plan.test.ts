@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { CrowdPlan } from '../../src/lab/experiments/crowd-plan.js'
 import { parseSwarmFile } from '../../src/protocol/swarmfile/parse.js'
 import { answer } from './answers.js'
 import { Workplace } from './processes.js'
@@ -69,6 +70,19 @@ describe('skein plan', () => {
     assert.deepEqual([choices[0].codec, choices[0].lineSeconds], ['fp32', 2 * 4 * parameters])
   })
 
+  it('calculates that a leader receives one contribution for 16 machines of a cluster', async () => {
+    const { stdout } = await answer(
+      ['plan', 'recipe.yaml', '--set', 'devices.count=64', '--on-paper', '--json'],
+      place,
+    )
+    const { choices }: CrowdPlan = JSON.parse(stdout)
+    const [flat, two] = choices.filter(({ codec }) => codec === 'fp32')
+    assert.deepEqual(
+      [two.layout, two.clusters, two.members, two.bytesIn],
+      ['aggregated', 2, 64, flat.bytesIn / 16],
+    )
+  })
+
   it('goes by the rounds that a recipe chooses for the whole run, and leaves them to it', async () => {
     const { stdout } = await answer(['plan', 'recipe.yaml'], place)
     const [, chosen] = /H = (\d+) \(chosen by its recipe\)/.exec(stdout) ?? assert.fail(stdout)
@@ -84,7 +98,11 @@ describe('skein plan', () => {
       /localSteps=1 .*With single gradients, probing for faulty workers is off/s,
     ],
     ['training without a leader', ['run.apart=train'], /^(?!.*hierarchical)/s],
-    ['a limit in steps', ['devices.count=4', 'links.0.latencyMs=100'], /run\.stop=\{minutes: \d+\}/],
+    [
+      'a limit in steps',
+      ['devices.count=4', 'links.0.bytesPerSecond=2e4'],
+      /best: .*run\.outer\.aggregate=true/,
+    ],
   ]
   for (const [what, own, shown] of cases)
     it(`recommends settings that combine with ${what}`, async () => {

@@ -3,12 +3,13 @@
 import type { Command } from 'commander'
 import { quoted } from '../../base/node/shell.js'
 import type { Forecast } from '../../lab/experiments/forecast.js'
+import { layoutIn, layoutsOf } from '../../lab/experiments/layouts.js'
 import type { Choice, Requirements, RunPlan } from '../../lab/experiments/planner.js'
 import { readSwarmFile } from '../../peer/swarm-source.js'
 import { maxMembers } from '../../protocol/core/ledger/crowd.js'
 import { isChosen } from '../../protocol/recipe/choices.js'
 import { virtualChecks } from '../../protocol/swarmfile/checks/virtual-checks.js'
-import { allows, notices } from '../../protocol/swarmfile/combinations.js'
+import { notices } from '../../protocol/swarmfile/combinations.js'
 import { type DataLayout, layoutAssignments } from '../../protocol/swarmfile/data-layout.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { bytes, count, duration, percent, several } from '../../views/format/format.js'
@@ -93,7 +94,7 @@ function planLines(
   { own, needs, choices, best, speedups }: RunPlan,
   columns: number,
 ): string[] {
-  const { compression, hierarchy } = file.run
+  const { compression } = file.run
   const isOfRecipe = isChosen(file.run, 'localSteps')
   const rounds = `H = ${own.localSteps}${isOfRecipe ? ' (chosen by its recipe)' : ''}`
   return [
@@ -102,8 +103,11 @@ function planLines(
       ([label, value]) => `  ${label.padEnd(18)}${value}`,
     ),
     '',
-    `shortest rounds (H local steps) that keep the devices busy; the file has ${rounds}, ${compression.codec}, ${hierarchy === undefined ? 'flat' : 'hierarchical'}:`,
+    `shortest rounds (H local steps) that keep the devices busy; the file has ${rounds}, ${compression.codec}, ${layoutIn(file)}:`,
     ...tableLines(choices, columnsOf, columns),
+    ...(layoutsOf(file).includes('aggregated')
+      ? ['aggregated: each cluster sends one average of its machines (run.outer.aggregate)']
+      : []),
     '',
     ...(best === null ? tooSlowLines(needs, own) : bestLines(best, file, isOfRecipe)),
     ...notices(file.run),
@@ -189,16 +193,18 @@ const columnsOf: readonly Column<Choice>[] = [
 ]
 
 /** Arguments for `--set`. */
-function settingsOf(best: Choice, { run }: SwarmFile, isOfRecipe: boolean): readonly string[] {
-  const { layout, codec, localSteps, forecast } = best
-  const nested = layout === 'flat' ? 'null' : `{codec: ${codec}}`
+function settingsOf(
+  { layout, codec, localSteps }: Choice,
+  file: SwarmFile,
+  isOfRecipe: boolean,
+): readonly string[] {
+  const layouts = layoutsOf(file)
+  const hierarchy = layout === 'hierarchical' ? `run.hierarchy.codec=${codec}` : 'run.hierarchy=null'
   const settings = [
     ...(isOfRecipe ? [] : [`run.localSteps=${localSteps}`]),
     `run.compression.codec=${codec}`,
-    `run.hierarchy=${nested}`,
+    ...(layouts.includes('hierarchical') ? [hierarchy] : []),
+    ...(layouts.includes('aggregated') ? [`run.outer.aggregate=${layout === 'aggregated'}`] : []),
   ]
-  // A hierarchy cannot count steps, tokens or epochs.
-  if (layout !== 'flat' && !allows(run, 'hierarchy'))
-    settings.push(`run.stop={minutes: ${Math.ceil(forecast.seconds / 60)}}`)
   return settings.map((setting) => `--set ${quoted(setting)}`)
 }

@@ -1,6 +1,7 @@
 // What `skein plan` prints for a run that it calculates on paper.
+
 import { type CrowdChoice, type CrowdPlan, hops, outerNanoseconds } from '../../lab/experiments/crowd-plan.js'
-import { maxMembers } from '../../protocol/core/ledger/crowd.js'
+import { maxMembers, maxTeam } from '../../protocol/core/ledger/crowd.js'
 import { bytes, count, duration } from '../../views/format/format.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
 
@@ -14,12 +15,18 @@ export const crowdAssumptions = [
 
 export function crowdPlanLines(name: string, plan: CrowdPlan, columns: number): string[] {
   const { peers, parameters, memory, choices } = plan
+  const isAggregated = choices.some(({ layout }) => layout === 'aggregated')
   return [
     `${name}: ${peers} peers, ${count(parameters)} parameters, on paper`,
     `  memory  ${bytes(memory.worker)} per device plus activations; replicas need another ${bytes(memory.replica)} for the outer state`,
     '',
     "one leader's work in a round, and the shortest rounds (H local steps) that keep the devices 90 % busy:",
-    ...tableLines(choices, columnsOf, columns),
+    ...tableLines(choices, isAggregated ? columnsOf : [...columnsOf, upperColumn], columns),
+    ...(isAggregated
+      ? [
+          `the rows with clusters need --set run.outer.aggregate=true: up to ${maxTeam} machines of a cluster then send one average`,
+        ]
+      : []),
     ...(choices.every(({ isAllowed }) => isAllowed)
       ? []
       : [
@@ -53,5 +60,8 @@ const columnsOf: readonly Column<CrowdChoice>[] = [
   column('outer steps', 2, ({ outerSeconds }) => time(outerSeconds)),
   column('round', 0, ({ isAllowed, roundSeconds }) => (isAllowed ? time(roundSeconds) : '')),
   column('H', 0, ({ isAllowed, localSteps }) => (isAllowed ? String(localSteps) : 'refused')),
-  column('upper swarm', 1, ({ clusters, upperSeconds }) => (clusters === 1 ? '' : time(upperSeconds))),
 ]
+
+const upperColumn = column('upper swarm', 1, ({ clusters, upperSeconds }) =>
+  clusters === 1 ? '' : time(upperSeconds),
+)

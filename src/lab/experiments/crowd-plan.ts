@@ -5,7 +5,8 @@
 //
 //   pause = max(m b / W, m t_outer) + hops * b_down / W
 //
-// With clusters, the leader of the upper swarm does the same for its C members.
+// If clusters aggregate, m counts their teams, and each head first collects from its team and later passes the model on.
+// In a hierarchy, the leader of the upper swarm does the same for its C members.
 
 import type { CodecName } from '../../base/codec-names.js'
 import { maxMembers } from '../../protocol/core/ledger/crowd.js'
@@ -15,6 +16,7 @@ import { downlinkOf } from '../../protocol/swarmfile/downlink.js'
 import type { LinkConfig, SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { codecNamed, codecsOf } from '../../protocol/vectors/codec.js'
 import { architectureOf, type DataShape } from '../../training/model/kinds.js'
+import { allowsTeams, clusterSizes, type Layout, teamsIn } from './layouts.js'
 import { busy, codecs, type Memory, memoryOf } from './requirements.js'
 
 /** Decoding, outer step and digests, per parameter: `skein bench outer` gives 372 ms for 31M on 2 cores. */
@@ -23,6 +25,7 @@ export const outerNanoseconds = 12
 export const hops = 4
 
 export interface CrowdChoice {
+  readonly layout: Layout
   /** 1 for a flat run. */
   readonly clusters: number
   readonly codec: CodecName
@@ -37,7 +40,7 @@ export interface CrowdChoice {
   /** The shortest round that keeps the devices busy, and the steps of a fast one in it. */
   readonly roundSeconds: number
   readonly localSteps: number
-  /** How long the upper swarm takes to exchange the reports of all clusters, while they train on; 0 if flat. */
+  /** How long the upper swarm takes to exchange the reports of all clusters, while they train on; 0 without one. */
   readonly upperSeconds: number
 }
 
@@ -49,6 +52,9 @@ export interface CrowdPlan {
   readonly choices: readonly CrowdChoice[]
 }
 
+const rateOf = (lines: readonly LinkConfig[]) =>
+  Math.min(...lines.map(({ bytesPerSecond }) => bytesPerSecond))
+
 export function planCrowd(file: SwarmFile, data: DataShape): CrowdPlan {
   const { peers, clusters, links, run } = file
   const parameters = architectureOf(run.model, data, run.adapter).layout.size
@@ -56,38 +62,48 @@ export function planCrowd(file: SwarmFile, data: DataShape): CrowdPlan {
   const bytesIn = (codec: CodecName) => codecNamed(all, codec).encodedBytes(parameters)
   const stepsPerSecond = fastestSpeed(peers.map((peer) => 1 / secondsPerStep(file, peer))) ?? 1
   const exchange = (members: number, up: CodecName, down: CodecName, lines: readonly LinkConfig[]) => {
-    const rate = Math.min(...lines.map(({ bytesPerSecond }) => bytesPerSecond))
+    const rate = rateOf(lines)
     const lineSeconds = (members * bytesIn(up)) / rate
     const outerSeconds = (members * parameters * outerNanoseconds) / 1e9
     const seconds = Math.max(lineSeconds, outerSeconds) + (Math.min(hops, members) * bytesIn(down)) / rate
     return { lineSeconds, outerSeconds, seconds }
   }
+  const [within, between] = [true, false].map((is) =>
+    links.filter((link) => (link.within !== undefined) === is),
+  )
+  const slow = between.length > 0 ? between : links
+  const needsHierarchy = run.hierarchy !== undefined || peers.length > maxMembers || !allowsTeams(file)
   const choiceOf = (count: number, codec: CodecName): CrowdChoice => {
-    const members = Math.ceil(peers.length / count)
-    const [within, between] = [true, false].map((is) =>
-      links.filter((link) => (link.within !== undefined) === is),
-    )
-    const isCoded = count === 1 && downlinkOf({ ...run, hierarchy: undefined }) !== 'fp32'
-    const { seconds, ...parts } = exchange(
-      members,
-      codec,
-      isCoded ? codec : 'fp32',
-      count === 1 ? links : within,
-    )
-    const roundSeconds = seconds / (1 - busy)
+    const layout = count === 1 ? 'flat' : needsHierarchy ? 'hierarchical' : 'aggregated'
+    const size = Math.ceil(peers.length / count)
+    const sizes =
+      count === clusters.length
+        ? clusterSizes(file)
+        : Array.from({ length: count }, (_, at) => Math.floor((peers.length + at) / count))
+    const coded = downlinkOf({ ...run, hierarchy: undefined }) === 'fp32' ? 'fp32' : codec
+    const teammates = Math.max(...sizes.map((size) => Math.ceil(size / teamsIn([size])))) - 1
+    const { members, senders, down, lines } = (
+      {
+        flat: { members: size, senders: size, down: coded, lines: links },
+        aggregated: { members: peers.length, senders: teamsIn(sizes), down: coded, lines: slow },
+        hierarchical: { members: size, senders: size, down: 'fp32', lines: within },
+      } as const
+    )[layout]
+    const { seconds, ...parts } = exchange(senders, codec, down, lines)
+    const teamSeconds =
+      layout === 'aggregated' ? (teammates * (bytesIn(codec) + bytesIn('fp32'))) / rateOf(within) : 0
+    const roundSeconds = (seconds + teamSeconds) / (1 - busy)
     return {
-      ...{
-        clusters: count,
-        codec,
-        members,
-        isAllowed: members <= maxMembers,
-        bytesIn: members * bytesIn(codec),
-      },
+      layout,
+      clusters: count,
+      codec,
+      members,
+      isAllowed: members <= maxMembers,
+      bytesIn: senders * bytesIn(codec),
       ...parts,
       roundSeconds,
       localSteps: Math.ceil(busy * roundSeconds * stepsPerSecond),
-      upperSeconds:
-        count === 1 ? 0 : exchange(count, codec, 'fp32', between.length > 0 ? between : links).seconds,
+      upperSeconds: layout === 'hierarchical' ? exchange(count, codec, 'fp32', slow).seconds : 0,
     }
   }
   const counts = new Set([1, clusters.length, Math.round(Math.sqrt(peers.length))].sort((a, b) => a - b))

@@ -1,5 +1,6 @@
 // Predicts the time and traffic of a run without training, by running the production core in virtual time
 // with short vectors in place of the real parameters.
+
 import { hash32 } from '../../base/random.js'
 import { mean, median, sum } from '../../base/statistics.js'
 import type { RunFigures } from '../../peer/setup.js'
@@ -9,7 +10,7 @@ import { shareUnit } from '../../protocol/inner/round-plan.js'
 import type { Round } from '../../protocol/ports/trainer.js'
 import { isChosen } from '../../protocol/recipe/choices.js'
 import { type Pass, passesTogether, stepsOfPasses } from '../../protocol/recipe/epochs.js'
-import { recordsOf, timeOf } from '../../protocol/records.js'
+import { appliedRounds, recordsOf, roundsIn, timeOf } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { scheduledSteps, tokensPerStep } from '../../protocol/swarmfile/schedule.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
@@ -19,7 +20,8 @@ import { architectureOf, type DataShape } from '../../training/model/kinds.js'
 import { faultsOf } from '../faults/schedule.js'
 import { VirtualClock } from '../simulator/clock.js'
 import type { SimulatedTask, SwarmFigures, TrainedRound } from '../simulator/task.js'
-import { firstOf, isOfRun, type Measures, measuresOf } from './measures.js'
+import { clusterSizes, layoutIn, teamsIn } from './layouts.js'
+import { firstOf, isOfRun, type Measures, measuresOf, workOf } from './measures.js'
 import { maximum } from './statistics.js'
 import { noise } from './virtual/noise.js'
 import { VirtualFaults } from './virtual/virtual-faults.js'
@@ -103,7 +105,8 @@ export async function forecast(
 function shortened(file: SwarmFile): StopConfig & { readonly versions: number } {
   const { stop, hierarchy } = file.run
   const isSteady = file.devices.changes.length === 0 && faultsOf(file).length === 0
-  const contributions = (isSteady ? simulatedRounds : simulatedRoundsWithChanges) * file.peers.length
+  const senders = layoutIn(file) === 'aggregated' ? teamsIn(clusterSizes(file)) : file.peers.length
+  const contributions = (isSteady ? simulatedRounds : simulatedRoundsWithChanges) * senders
   // A version of the upper swarm includes this many contributions from each cluster.
   const versions = Math.ceil(contributions / (hierarchy?.contributions ?? 1))
   const { loss: _, ...rules } = stop
@@ -130,7 +133,10 @@ function forecastOf(
   const workers = run.inner.split ? 1 : sum(steps) / Math.max(...steps)
   const together = pass && { ...pass, auto: passesTogether(pass, workers, run.adapter !== undefined) }
   const factor = durationFactor(measures, file.run.stop, stepsOfPasses(run.stop, together))
-  const rounds = (run.inner.split ? measures.serverUpdates : updates / meanSteps) / accounts.length
+  const rounds =
+    (run.inner.split
+      ? workOf(appliedRounds(records), ({ assignment }) => assignment).length
+      : updates / meanSteps) / accounts.length
   return {
     seconds: seconds * factor,
     tokens: tokens * factor,
@@ -200,7 +206,9 @@ class StandInTask implements SimulatedTask {
 function exchangeOf(records: readonly EventRecord[], file: SwarmFile): number | null {
   const assigned = firstOf(recordsOf(records, 'assigned').filter(isOfRun), ({ assignment }) => assignment)
   const givenAt = new Map(assigned.map((record) => [record.assignment, timeOf(record)]))
-  const applied = firstOf(recordsOf(records, 'applied').filter(isOfRun), ({ version }) => version)
+  const applied = firstOf(recordsOf(records, 'applied').filter(isOfRun), ({ version }) => version).flatMap(
+    roundsIn,
+  )
   const { workers, roundsAhead } = workersOf(file)
   const exchanges = workers.map((name) => {
     const rounds = applied.filter(({ worker }) => worker === name)

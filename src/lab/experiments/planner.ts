@@ -3,16 +3,14 @@
 
 import type { CodecName } from '../../base/codec-names.js'
 import { isChosen } from '../../protocol/recipe/choices.js'
-import { allows, isSet } from '../../protocol/swarmfile/combinations.js'
+import { isSet } from '../../protocol/swarmfile/combinations.js'
 import { secondsPerStep } from '../../protocol/swarmfile/devices.js'
-import { hierarchySchema } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { architectureOf } from '../../training/model/kinds.js'
 import { type Forecast, forecast, type PlannedData } from './forecast.js'
+import { type Layout, layoutsOf } from './layouts.js'
 import { busy, codecs, type Memory, memoryOf, minimumRate } from './requirements.js'
 import { maximum } from './statistics.js'
-
-export type Layout = 'flat' | 'hierarchical'
 
 interface Variant {
   readonly layout: Layout
@@ -161,16 +159,6 @@ function needsOf(
   }
 }
 
-/** A hierarchical layout requires several clusters with at least one peer in each. */
-function layoutsOf({ clusters, peers, run }: SwarmFile): readonly Layout[] {
-  const canNest =
-    clusters.length > 1 &&
-    allows({ ...run, stop: {} }, 'hierarchy') &&
-    run.data.shards >= clusters.length &&
-    clusters.every(({ name }) => peers.some(({ cluster }) => cluster === name))
-  return canNest ? ['flat', 'hierarchical'] : ['flat']
-}
-
 /**
  * Doubles the length of rounds until the devices are busy and train together, or until that no longer helps.
  */
@@ -199,13 +187,13 @@ async function shortestRounds(
 
 function changed(file: SwarmFile, { layout, codec }: Variant, localSteps: number): SwarmFile {
   const { hierarchy, ...run } = file.run
-  const nested = { hierarchy: { ...(hierarchy ?? hierarchySchema.parse({})), codec } }
+  const nested = layout === 'hierarchical' && hierarchy && { hierarchy: { ...hierarchy, codec } }
+  const outer = { ...run.outer, aggregate: layout === 'aggregated' }
   const compression = { ...run.compression, codec }
   // Otherwise a recipe would choose another length.
   const given = isChosen(run, 'localSteps') && { given: [...(run.given ?? []), 'localSteps' as const] }
   // The limits of the run do not matter here, and versions of an upper swarm would count differently.
-  const flat = { ...run, localSteps, compression, stop: {}, ...given }
-  return { ...file, run: layout === 'flat' ? flat : { ...flat, ...nested } }
+  return { ...file, run: { ...run, localSteps, compression, outer, stop: {}, ...given, ...nested } }
 }
 
 function forTokens(rate: Forecast, tokens: number): Forecast {
@@ -227,7 +215,7 @@ const better = (a: Choice, b: Choice): number =>
   Number(b.isBusy) - Number(a.isBusy) ||
   (a.isBusy ? a.localSteps - b.localSteps : a.forecast.seconds - b.forecast.seconds) ||
   codecs.indexOf(a.codec as (typeof codecs)[number]) - codecs.indexOf(b.codec as (typeof codecs)[number]) ||
-  Number(a.layout === 'hierarchical') - Number(b.layout === 'hierarchical')
+  Number(a.layout !== 'flat') - Number(b.layout !== 'flat')
 
 /** Yields to the event loop first, so that interrupts and progress are handled between computations. */
 async function afterYield<Result>(work: () => Promise<Result>): Promise<Result> {
