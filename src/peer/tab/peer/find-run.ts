@@ -1,4 +1,5 @@
 // Finds the run that a ticket is for, by asking the first member that a browser can reach.
+
 import type { PeerId } from '../../../base/ids.js'
 import { createMesh } from '../../../network/mesh.js'
 import type { Mesh } from '../../../protocol/ports/mesh.js'
@@ -12,6 +13,7 @@ import { Membership } from '../../join/membership.js'
 import { whyNoBrowser } from '../../join/startup-tickets.js'
 import type { Reporter } from '../../reporter.js'
 import { reasonOf } from '../../runtime/reason.js'
+import { defaultCluster } from '../../setup.js'
 import { initialBytes } from './tab-text.js'
 
 export interface FoundRun {
