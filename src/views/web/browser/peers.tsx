@@ -1,7 +1,7 @@
 // Table of peers: activity, speed, assigned steps, staleness, loss and traffic.
 import { useState } from 'preact/hooks'
 import { apartText } from '../../format/apart-text.js'
-import { duration, loss, percent } from '../../format/numbers.js'
+import { bytesIfKnown, duration, loss, percent } from '../../format/numbers.js'
 import { preparation } from '../../format/preparation.js'
 import { isAway, type PeerState, silentMs, totalBytes } from '../../state/peer-state.js'
 import { clusterOf, type SwarmState } from '../../state/swarm-state.js'
