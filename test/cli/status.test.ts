@@ -190,6 +190,7 @@ describe('The status of a run', () => {
     const told = text(running(said('anser', { members })))
     assert.match(told, /gateway +north is reached through anser, via a relay/)
     assert.match(told, /gateway +south has none: .* --relay/)
+    assert.doesNotMatch(text(stopped(said('anser', { members, finished: 'done' }))), /gateway|online/)
     assert.doesNotMatch(text(running(said('anser', { members: members.slice(0, 1) }))), /gateway/)
   })
 

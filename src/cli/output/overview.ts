@@ -231,7 +231,8 @@ function knownPeers(told: readonly ReportedStatus[], bestUpper: UpperStatus | nu
       const role = roleOf(id, best, replica)
       const above = upperRole(id, bestUpper, null)
       // Without a leader, nobody writes into the ledger that a member is gone.
-      const up = present && (!isCurrent || best.leader !== null || pathTo(id) !== null)
+      const up =
+        present && (isCurrent ? best.leader !== null || pathTo(id) !== null : best.finished === undefined)
       return { name, id, cluster, role, above, up, own: null, ageSeconds: null, path: pathTo(id) }
     }),
   ]

@@ -17,9 +17,11 @@ export function statusLines(overview: Overview, width: number): string[] {
   const isApart = peers.some(({ up, own }) => up && own?.apart !== undefined)
   const refused = Object.entries(refusals).map(([what, count]) => `${clean(what)} ${count}`)
   const table = clusterTableLines(overview.byCluster, width)
+  // A worker knows the voters only from that table.
+  const voters = overview.voters === null && table.length > 0 ? [] : voterFacts(overview, 'the run', isApart)
   const facts = [
     ...(overview.finished === null
-      ? [['leader', leaderText(overview, here)], ...voterFacts(overview, 'the run', isApart)]
+      ? [['leader', leaderText(overview, here)], ...voters]
       : [['finished', clean(overview.finished)]]),
     ['version', `${version}; ${committed} ledger entries committed`],
     ...(epoch === 0 ? [] : [['recovered', `${epoch === 1 ? 'once' : `${epoch} times`} by force`]]),
@@ -131,8 +133,9 @@ const ways = {
 } as const
 
 /** The peer through which other clusters reach each one; not needed if there is only one cluster. */
-function gatewayFacts({ gateways }: Overview): string[][] {
-  if (gateways.length < 2) return []
+function gatewayFacts({ gateways, peers }: Overview): string[][] {
+  // A peer that has stopped has no connections to go by.
+  if (gateways.length < 2 || !peers.some(({ up, own }) => up && own !== null)) return []
   return gateways.map(({ cluster, gateway, by }) => [
     'gateway',
     gateway === null

@@ -5,7 +5,7 @@ import type { MemoryReport } from '../../protocol/ports/trainer.js'
 import type { RunRecord } from '../../protocol/records.js'
 import { localStepsIn, roundsIn, trainingLossOf } from '../../protocol/records.js'
 import { apartText, lossChange, rejoinedText } from '../format/apart-text.js'
-import { workersText } from '../format/clusters-text.js'
+import { clusterColumns, workersText } from '../format/clusters-text.js'
 import {
   bytes,
   clean,
@@ -169,6 +169,12 @@ export class PlainView implements View {
         const line = `the run ends ${describeStopRule(record.stop, this.#nowMs, state.pass)}`
         return this.#once(line, () => line)
       }
+      case 'clusters': {
+        // A leader on this machine has a line for each peer that joins.
+        if (!state.isLedElsewhere || record.clusters.length < 2) return null
+        const line = `clusters: ${record.clusters.map((row) => `${row.cluster} (${clusterColumns.machines(row)})`).join(', ')}`
+        return this.#once(line, () => line)
+      }
       case 'outlook':
         return this.#ends.next(record, record.pass ?? state.pass)
       case 'tuned':
@@ -196,7 +202,6 @@ export class PlainView implements View {
       case 'assigned':
       case 'called':
       case 'catching-up':
-      case 'clusters':
       case 'digest':
       case 'status':
       case 'stranded':
