@@ -1,4 +1,5 @@
 // Safety rules of the protocol, and how to disable each of them by replacing one piece of compiled code.
+import type { placementLaws } from './placement-laws.js'
 import type { teamLaws } from './team-laws.js'
 
 export interface Mutant {
@@ -12,8 +13,8 @@ export interface Mutant {
   readonly instead: string
 }
 
-/** A rule of teams that saves time or bytes. Storms pass without it, but a law does not. */
-export type LawMutant = Omit<Mutant, 'seed'> & { readonly law: keyof typeof teamLaws }
+/** A rule of teams or of placement. Storms pass without it, but a law does not. */
+export type LawMutant<Laws = typeof teamLaws> = Omit<Mutant, 'seed'> & { readonly law: keyof Laws }
 
 export const mutants: readonly Mutant[] = [
   {
@@ -261,6 +262,86 @@ export const mutants: readonly Mutant[] = [
     file: 'teams/judging.js',
     code: 'ledger.open.get(part.assignment)',
     instead: 'ledger.open.get(part.assignment) ?? own.round',
+  },
+]
+
+export const placementMutants: readonly LawMutant<typeof placementLaws>[] = [
+  {
+    rule: 'votes move between clusters',
+    law: 'a vote moves to each new cluster with one snapshot, and then stays',
+    file: 'leading/configuring.js',
+    code: 'added === undefined',
+    instead: 'true',
+  },
+  {
+    rule: 'three clusters have equal votes',
+    law: 'five voters survive the loss of the first cluster',
+    file: 'leading/placement.js',
+    code: 'if (isEven)',
+    instead: 'if (false)',
+  },
+  {
+    rule: 'commits stay within one of two clusters',
+    law: 'the majority moves to the leader if there are two clusters',
+    file: 'leading/placement.js',
+    code: 'if (isEven)',
+    instead: 'if (true)',
+  },
+  {
+    rule: 'a replaced replica is demoted',
+    law: 'a vote moves to each new cluster with one snapshot, and then stays',
+    file: 'leading/promoting.js',
+    code: '!staysReplica(one)',
+    instead: 'false',
+  },
+  {
+    rule: 'the validator is not demoted',
+    law: 'the validator stays a replica',
+    file: 'leading/promoting.js',
+    code: 'name === setup.run.validation.by',
+    instead: 'false',
+  },
+  {
+    rule: 'the founder is not demoted',
+    law: 'the founder stays a replica',
+    file: 'leading/promoting.js',
+    code: 'id === setup.founder',
+    instead: 'false',
+  },
+  {
+    rule: 'a demotion is repeated',
+    law: 'a peer that missed its demotion is told again',
+    file: 'leading/leader.js',
+    code: 'pulse.held !== null',
+    instead: 'false',
+  },
+  {
+    rule: 'only a gateway subscribes to other clusters',
+    law: 'one copy of a contribution serves all replicas of a cluster',
+    file: 'following/subscriptions.js',
+    code: 'isGateway ?',
+    instead: 'true ?',
+  },
+  {
+    rule: 'a former gateway unsubscribes',
+    law: 'a new leader becomes the gateway of its cluster',
+    file: 'following/subscriptions.js',
+    code: '!now.includes(cluster)',
+    instead: 'false',
+  },
+  {
+    rule: 'entries wait for the gateway',
+    law: 'one copy of a contribution serves all replicas of a cluster',
+    file: 'leading/replication.js',
+    code: 'payloadsOf(entry).length > 0',
+    instead: 'false',
+  },
+  {
+    rule: 'entries do not wait for a silent gateway',
+    law: 'a gateway that hangs is replaced',
+    file: 'leading/replication.js',
+    code: 'ctx.at - beat >= doubtMs',
+    instead: 'false',
   },
 ]
 

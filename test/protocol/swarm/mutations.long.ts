@@ -8,7 +8,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { build, stop } from 'esbuild'
 import { packageRoot } from '../../../src/base/node/package-root.js'
 import { firstSeedWithTeams } from '../../../src/lab/simulator/storms/scenario.js'
-import { lawMutants, type Mutant, mutants } from './mutants.js'
+import { lawMutants, type Mutant, mutants, placementMutants } from './mutants.js'
 import { parts } from './parts.js'
 
 /** Most mutants are found within twenty seeds. Without a mutant, none of these seeds breaks a promise. */
@@ -45,6 +45,16 @@ describe('Storms', () => {
         join(folder, 'laws', `${i}.mjs`),
       )
       await assert.rejects(teamLaws[mutant.law], assert.AssertionError)
+    })
+
+  for (const [i, mutant] of placementMutants.entries())
+    it(`leave it to a law of placement to detect that this rule is disabled: ${mutant.rule}`, async () => {
+      const { placementLaws } = await mutated<typeof import('./placement-laws.js')>(
+        mutant,
+        '../test/protocol/swarm/placement-laws.js',
+        join(folder, 'placement', `${i}.mjs`),
+      )
+      await assert.rejects(placementLaws[mutant.law], assert.AssertionError)
     })
 })
 
