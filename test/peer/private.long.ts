@@ -171,7 +171,11 @@ describe('A private run', () => {
       /differs from that of its site, branta/,
     )
     const second = start('second', ticket)
-    await second.next('contributed')
+    const { loss, parts = [] } = await anser.next('applied', ({ parts }) => parts !== undefined)
+    assert.deepEqual(
+      parts.map((part) => part.loss),
+      [loss],
+    )
     const { homes } = await anser.next('homes', ({ homes }) => homes[1]?.machines?.length === 2)
     assert.deepEqual(
       homes.map(({ name }) => name),

@@ -194,6 +194,7 @@ export function commonParts(
       decided: (event, effects, state) => {
         own ??= driver()
         for (const effect of effects) checkFeasible(peer, state.setup, effect)
+        for (const effect of effects) invariants.work.checkPrivacy(effect)
         parts.decided(peer, event, effects, state)
         for (const effect of effects)
           if (effect.type === 'forget-contribution' && effect.outcome !== null)

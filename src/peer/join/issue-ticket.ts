@@ -9,6 +9,7 @@ import { keyPairOfIdentity } from '../../network/admission/signatures.js'
 import { reachabilityOf } from '../../network/reach/paths.js'
 import { linkAddresses, ticketAddresses } from '../../network/reach/ticket-addresses.js'
 import type { Limits } from '../../protocol/core/ledger/entries.js'
+import { obstacleTo } from '../../protocol/swarmfile/combinations.js'
 import { runIdOf } from '../../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { limitsOf, MAX_CHAIN, siteInChain } from '../../protocol/wire/certificates.js'
@@ -64,6 +65,13 @@ export async function issueTicket(
       'usage',
       'this run has no sites, as it was not started with --private',
       'leave out --site',
+    )
+  const obstacle = asked?.site && obstacleTo(genesis.run, 'aggregate')
+  if (obstacle)
+    throw new UserError(
+      'usage',
+      `a site of this run cannot have several machines, because ${obstacle.reason}`,
+      'split the dataset between the machines, and leave out --site',
     )
   const run = runIdOf(genesis, sha256)
   const contacts = await loadContacts(paths.contacts)

@@ -35,6 +35,9 @@ interface CheckedPart extends ReadyPart {
   readonly sketch?: Float32Array | null
 }
 
+/** The leader does not learn the norms of a site's parts, so the head has to leave out one that is far too large. */
+const maxNormRatio = 10
+
 export class Aggregates {
   /** What encoding has lost of the averages that were applied. It is small, so it need not survive a restart. */
   #residual: Vector | null = null
@@ -79,6 +82,8 @@ export class Aggregates {
       if (problem !== null) throw new Error(`${assignment}: ${problem}`)
     }
     rejectIf(base === own.base ? formatProblem(manifest, format) : `it starts from version ${base}`)
+    if (own.staysInSite && manifest.norm > maxNormRatio * own.norm * Math.max(1, manifest.steps / own.steps))
+      rejectIf(`it moves the parameters over ${maxNormRatio} times as far as this machine's own`)
     const payload =
       rounds.payload(manifest) ?? (await mesh.fetch({ kind: 'payload', hash }, [worker], hash, { atMost }))
     const sketcher = format.isWatched ? new Sketcher(format.parameters) : undefined

@@ -26,7 +26,7 @@ type KeptRecord = Pick<WorkerRecord, 'contributions' | 'residual'> &
   Partial<Pick<WorkerRecord, 'thetaEnd' | 'drift' | 'takenIn'>>
 
 /** The part of a run's configuration that a worker's rounds depend on. */
-export type RoundRules = Pick<RunConfig, 'compression' | 'fragments'>
+export type RoundRules = Pick<RunConfig, 'compression' | 'fragments'> & Partial<Pick<RunConfig, 'data'>>
 
 /** A round, from its start until it has been reported. */
 export interface Attempt {
@@ -275,7 +275,7 @@ export class Rounds implements Work {
 
   async #finish(
     attempt: Attempt,
-    { id, base, fragment }: Assignment,
+    { id, base, fragment, head, team }: Assignment,
     start: RunningRound['start'],
     result: OverlappedResult,
     codec: CodecName,
@@ -313,6 +313,8 @@ export class Rounds implements Work {
       ...(aheadMs !== undefined && { aheadMs }),
       loss,
       ...cut,
+      ...(this.parts.run.data?.at === 'home' &&
+        (head ?? team) !== undefined && { staysInSite: true as const }),
     }
     const made = after === null ? null : { before: before ?? new Float32Array(after.length), after }
     const standing =

@@ -10,6 +10,7 @@ import { onEntries, onEntriesAppended, onHeartbeat, onRedirect, onWelcome } from
 import { isUnsettled, publish } from './following/offering.js'
 import { onBestNamed } from './following/saving-best.js'
 import { getBaseVersion, onVerdict } from './following/worker.js'
+import { noteSiteMate } from './homes/parts.js'
 import { onHomesTable } from './homes/table.js'
 import { onJoin } from './leading/admission.js'
 import { onGiveUp, onOffer } from './leading/arrivals.js'
@@ -56,6 +57,7 @@ export function onMessage(ctx: StepContext, from: PeerId, message: Message): voi
       return onRedirect(ctx, from, message)
     case 'base-ready':
       changeWorker(ctx, { baseAtHead: message.assignment })
+      noteSiteMate(ctx, from, message)
       return getBaseVersion(ctx)
     case 'part-ready':
       return onPartReady(ctx, from, message.manifest)

@@ -237,6 +237,8 @@ export interface Offer {
 /** head -> member of its team: the version that your round starts from can be fetched here. */
 export interface BaseReady {
   readonly type: 'base-ready'
+  /** As in `Join`: the receiver takes it from the sender's certificates. */
+  readonly through: InvitationUsed | null
   readonly assignment: AssignmentId
 }
 /** member of a team -> head: here is my contribution (possibly repeated), to be pulled by hash. */
@@ -247,6 +249,8 @@ export interface PartReady {
 /** worker -> leader: this round failed, and its contribution will not come. */
 export interface GiveUp extends TurnRequest {
   readonly type: 'give-up'
+  /** Set if the worker has finished the round, and needs to hear its verdict if there is one already. */
+  readonly isTrained?: true
   readonly assignment: AssignmentId
   readonly reason: string
 }

@@ -185,6 +185,8 @@ export interface Worker {
   readonly teamRound?: { readonly assignment: AssignmentId; readonly head: PeerId }
   /** The latest round for whose base version it no longer waits for its head. */
   readonly baseAtHead?: AssignmentId
+  /** The latest head whose certificates showed that it belongs to this peer's site. */
+  readonly headInSite?: PeerId
   /** Set from the assignment of a head until it has its team's average. */
   readonly collecting?: Collecting
 }

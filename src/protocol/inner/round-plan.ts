@@ -30,7 +30,7 @@ export const shareUnit = 1 / 64
 export interface BatchSettings {
   readonly beta1?: number
   readonly beta2: number
-  readonly weightDecay: number
+  readonly weightDecay?: number
 }
 
 export interface RoundPlan {

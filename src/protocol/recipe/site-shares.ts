@@ -169,3 +169,10 @@ export function homeWeight(quotas: readonly Quota[], own: number, isWarm = false
   const weight = Math.min(1 / sum(shares), maxWeight / quotas.length)
   return isWarm ? weight : Math.min(smallTexts.most, weight * (shares[own] ?? 1) ** smallTexts.power)
 }
+
+/**
+ * How many of one machine's steps a step stands for when a site's machines take them side by side. Its learning rate is
+ * scaled by this, and momentum decays as in so many steps. A larger weight for the average would overshoot instead.
+ */
+export const strideOf = (steps: readonly number[]): number =>
+  sum(steps) ** 2 / sum(steps.map((own) => own ** 2))

@@ -65,7 +65,9 @@ const planSchema = z.strictObject({
   rates: z.strictObject({ from: rate, to: rate, warmed: whole }),
   forMs: z.number().positive().optional(),
   batch: batchSchema.extend({ share: batches.positive().lt(1) }).optional(),
-  adamw: z.strictObject({ beta1: rate.lt(1).optional(), beta2: rate.lt(1), weightDecay: rate }).optional(),
+  adamw: z
+    .strictObject({ beta1: rate.lt(1).optional(), beta2: rate.lt(1), weightDecay: rate.optional() })
+    .optional(),
   ahead: index.optional(),
   progress: z
     .tuple([rate.max(1), rate.max(1)])

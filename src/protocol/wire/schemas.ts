@@ -200,11 +200,18 @@ const memberMessageSchemas = [
     }),
   ),
   exactly<Offer>()(z.strictObject({ type: z.literal('offer'), manifest: manifestSchema })),
-  exactly<BaseReady>()(z.strictObject({ type: z.literal('base-ready'), assignment: assignmentIdSchema })),
+  exactly<BaseReady>()(
+    z.strictObject({
+      type: z.literal('base-ready'),
+      through: invitationUsedSchema,
+      assignment: assignmentIdSchema,
+    }),
+  ),
   exactly<PartReady>()(z.strictObject({ type: z.literal('part-ready'), manifest: manifestSchema })),
   exactly<GiveUp>()(
     z.strictObject({
       type: z.literal('give-up'),
+      isTrained: z.literal(true).optional(),
       assignment: assignmentIdSchema,
       reason: text,
       ...turnRequest,

@@ -5,6 +5,7 @@ import type { SimulationOptions } from '../../../src/lab/simulator/options.js'
 import type { Device } from '../../../src/lab/simulator/peer.js'
 import { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import { toyFigures, toyHome } from '../../../src/lab/simulator/toy-trainer.js'
+import { verdictsOf } from '../../../src/protocol/core/ledger/entries.js'
 import { memberOf } from '../../../src/protocol/core/ledger/ledger.js'
 import { ledgerFromJson, ledgerToJson } from '../../../src/protocol/core/ledger/stored.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
@@ -71,6 +72,16 @@ describe('A site of several machines', () => {
     )
     assert.equal(ledger.shards.filter(({ owner }) => owner).length, 2)
     swarm.invariants.work.checkIntervals(ledger)
+  })
+
+  it('moves the model towards its data as far as one machine would, and sooner', async () => {
+    const alone = sites()
+    for (const name of ['clinic', 'lab-1']) alone.start(name)
+    const both = [await alone.run(), await sites().startAll().run()]
+    const [one, three] = both.map((swarm) => rows(swarm)[1].loss ?? Number.NaN)
+    assert.ok(Math.abs(three / one - 1) < 0.25, `${three} against ${one}`)
+    const [slow, fast] = both.map((swarm) => swarm.of('run-finished')[0].seconds)
+    assert.ok(fast < slow / 2.5)
   })
 
   it('counts once in the validation loss', async () => {
@@ -175,6 +186,80 @@ describe('A site of several machines', () => {
     swarm.mend('clinic')
     assert.equal((await swarm.run()).peer('lab-2').outcome, 'finished')
   })
+})
+
+describe('What leaves a site', () => {
+  const ofLab = (swarm: SimulatedSwarm) => swarm.of('applied').filter(({ worker }) => worker !== 'clinic')
+  const layouts: Record<string, Setting> = {
+    'with all in one cluster': {},
+    'with its machines in three': {
+      run: { replicas: 1 },
+      changes: { 'lab-2': { cluster: 'two' }, 'lab-3': { cluster: 'three' } },
+    },
+    'with shares by speed': { data: { shares: 'speed' } },
+  }
+
+  for (const [layout, setting] of Object.entries(layouts))
+    it(`is one contribution with one loss in each round, ${layout}`, async () => {
+      const swarm = await sites(setting).startAll().run()
+      const rounds = ofLab(swarm).slice(2, -2)
+      assert.ok(rounds.length > 5)
+      for (const { loss, parts } of rounds)
+        assert.deepEqual(
+          parts?.map((part) => part.loss),
+          [loss, loss],
+        )
+      assert.deepEqual(
+        swarm.invariants.committed.filter(({ kind }) => kind === 'expire' || kind === 'refuse'),
+        [],
+      )
+    })
+
+  for (const name of ['lab-1', 'lab-2'])
+    it(`does not include the part that ${name} finds on its disk after a restart`, async () => {
+      const swarm = await sites({ run: { replicas: 1 } })
+        .startAll()
+        .run(5_000)
+      const training = () =>
+        lab.filter((one) => swarm.peer(one).memory?.driver.state.worker.now.phase === 'training')
+      await swarm.runUntil(() => training().length === 3)
+      swarm.pause('lab-3')
+      await swarm.runUntil(() => training().length === 1)
+      const [part] = swarm.peer(name).disk.contributions.keys()
+      swarm.start(name)
+      await swarm.run(swarm.clock.now + 2_000)
+      swarm.resume('lab-3')
+      await swarm.run()
+      const verdict = swarm.invariants.committed
+        .flatMap(verdictsOf)
+        .find(({ assignment }) => assignment === part)
+      assert.deepEqual([verdict?.kind, epochs(swarm)], ['expire', [4, 4]])
+    })
+
+  it('does not go to a head whose certificates are for another site, whatever the leader says', async () => {
+    const swarm = sites({ run: { replicas: 1 } }).startAll()
+    const memory = swarm.peer('lab-2').memory ?? assert.fail('it is not running')
+    const { hear } = memory
+    const other = { invitation: swarm.peer('clinic').id, by: swarm.peer('clinic').id }
+    const through = { ...other, limits: { site: other.by } }
+    memory.hear = (from, message, channel) =>
+      hear(from, message.type === 'base-ready' ? { ...message, through } : message, channel)
+    await swarm.run(60_000)
+    const inTeams = new Set(ofLab(swarm).flatMap(({ parts = [] }) => parts.map(({ worker }) => worker)))
+    assert.deepEqual([inTeams.has('lab-2'), inTeams.has('lab-3')], [false, true])
+  })
+
+  for (const broken of ['lab-1', 'lab-3'])
+    for (const fault of ['too-large', 'engine-fails'] as const)
+      it(`is the work of the others if ${broken} is faulty (${fault})`, async () => {
+        const swarm = await sites({ sabotage: (peer) => (peer === broken ? fault : null) })
+          .startAll()
+          .run()
+        assert.deepEqual(
+          [stepsOf(swarm, broken), epochs(swarm)[1], swarm.invariants.ledger.revoked],
+          [0, 4, {}],
+        )
+      })
 })
 
 describe('A machine with an ordinary ticket and a dataset of the same size', () => {

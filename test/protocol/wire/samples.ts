@@ -257,7 +257,7 @@ export const messages: fc.Arbitrary<Message> = fc.oneof(
   }),
   record({ type: fc.constant('shut-out' as const), who: peers, reason: text }),
   record({ type: fc.constant('offer' as const), manifest: manifests }),
-  record({ type: fc.constant('base-ready' as const), assignment: assignments }),
+  record({ type: fc.constant('base-ready' as const), through: fc.constant(null), assignment: assignments }),
   record({ type: fc.constant('part-ready' as const), manifest: manifests }),
   record({ type: fc.constant('give-up' as const), assignment: assignments, reason: text }),
   record({ type: fc.constant('validated' as const), version: whole, loss: number }),

@@ -2,6 +2,7 @@
 
 import type { AssignmentId, PeerId, Version } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
+import type { Effect } from '../../../protocol/core/events.js'
 import type { AdmitEntry, Assignment, Verdict } from '../../../protocol/core/ledger/entries.js'
 import type { LedgerState, Shard } from '../../../protocol/core/ledger/ledger.js'
 import { batchShareOf, type Interval, intervalsOf } from '../../../protocol/inner/round-plan.js'
@@ -48,6 +49,7 @@ export class WorkInvariants {
     const shard = this.#shardOf(assignment)
     if (assignment.merge === undefined && assignment.steps < (this.#owners.get(worker) ?? 0))
       violated(`${id} of ${worker} has fewer tokens than a home's round must have`)
+    this.#checkSite(assignment)
     const open = this.#openOf.get(worker) ?? []
     if ((open.at(-1) ?? null) !== after)
       violated(`${worker} is assigned ${id} after ${after}, but ${open.join() || 'nothing'} is open`)
@@ -79,6 +81,29 @@ export class WorkInvariants {
     const taken = entry.kind === 'apply' ? (entry.steps * batchShareOf(given)) / this.unit : 0
     for (const step of this.#positionsIn(intervalsOf(given)).slice(taken))
       this.#stepsOf(this.#shardOf(given)).delete(step)
+  }
+
+  /** The rounds that a site has open are those of one team, which has no machine of another site. */
+  #checkSite({ id, worker, head = worker, merge }: Assignment): void {
+    const site = this.#sites.get(worker)
+    if (site === undefined || merge !== undefined) return
+    if (this.#sites.get(head) !== site) violated(`the head of ${id} belongs to another site`)
+    const open = [...this.#sites].flatMap(([peer, its]) => (its === site && this.#openOf.get(peer)) || [])
+    for (const other of open.flatMap((one) => this.#given.get(one) ?? []))
+      if (other.merge === undefined && other.head !== head)
+        violated(`${id} and ${other.id} are separate contributions of one site`)
+  }
+
+  /** Nothing of a machine's part leaves its site. */
+  checkPrivacy(effect: Effect): void {
+    const sent = effect.type === 'send' ? effect.message : effect
+    if (sent.type !== 'publish-contribution' && sent.type !== 'offer') return
+    const { assignment, staysInSite, loss, parts = [] } = sent.manifest
+    const round = this.#given.get(assignment)
+    if (round === undefined || !this.#sites.has(round.worker)) return
+    if (round.head !== undefined || staysInSite) violated(`part ${assignment} leaves its site`)
+    if (parts.some((part) => !Object.is(part.loss, loss)))
+      violated(`${assignment} has the losses of its parts`)
   }
 
   /** A worker may delete a contribution only when its verdict is committed. */

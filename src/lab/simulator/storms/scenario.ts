@@ -141,10 +141,19 @@ function withHomes(drawn: RunConfig, devices: readonly Device[]): Pick<Scenario,
     roundsAhead: 0,
     startPeers: Math.min(2, drawn.startPeers),
   }
-  return {
-    run,
-    devices: devices.map((device, at) => ({ ...device, home: toyHome(run, at, dice.whole(2, 60)) })),
+  const homes = devices.map((device, at) => ({ ...device, home: toyHome(run, at, dice.whole(2, 60)) }))
+  if (!run.outer.aggregate) return { run, devices: homes }
+  // Most peers join one of the first two sites, whatever their cluster is. Those get enough steps to divide.
+  const inSite = (device: Device, at: number): Device => {
+    const first = at < 2 ? at : dice.pick([0, 0, 1, 1, null])
+    if (first === null) return device
+    return {
+      ...device,
+      home: toyHome(run, first, 60 - 10 * first),
+      ...(first < at && { site: devices[first].name }),
+    }
   }
+  return { run: { ...run, startPeers: 1 }, devices: homes.map(inSite) }
 }
 
 /** A third of the runs have a recipe. Most of those leave it the outer step and let their rounds end at a time. */

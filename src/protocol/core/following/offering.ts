@@ -33,8 +33,22 @@ export function addPending(
 }
 
 export function publish(ctx: StepContext, manifest: Manifest): void {
+  if (manifest.staysInSite) return withhold(ctx, manifest)
   const { cluster } = ctx.state.setup.self
   emit(ctx, { type: 'publish-contribution', topic: { kind: 'gradients', cluster }, manifest })
+}
+
+/** A part that has no head to go to is given up. Outside its site, it would reveal more than the site's average does. */
+function withhold(ctx: StepContext, { assignment }: Manifest): void {
+  const reason = "its steps did not get into its site's contribution"
+  toLeader(ctx, { type: 'give-up', assignment, reason, isTrained: true })
+  onPublished(ctx, assignment)
+}
+
+/** The leader names the head, but a site does not rely on it for who may see a part. */
+export function sendPart(ctx: StepContext, head: PeerId, manifest: Manifest): void {
+  if (!manifest.staysInSite || ctx.state.worker.headInSite === head)
+    send(ctx, head, { type: 'part-ready', manifest })
 }
 
 /** The head that this worker relies on for a round; null if it has none, or cannot reach it. */
@@ -70,9 +84,10 @@ export function onReofferDue(ctx: StepContext): void {
   changeWorker(ctx, { offers })
   for (const { manifest } of waiting) {
     const head = headFor(ctx.state, manifest.assignment)
-    if (head !== null) send(ctx, head, { type: 'part-ready', manifest })
-    if (ctx.state.worker.collecting?.assignment !== manifest.assignment)
-      toLeader(ctx, { type: 'offer', manifest })
+    if (head !== null) sendPart(ctx, head, manifest)
+    if (ctx.state.worker.collecting?.assignment === manifest.assignment) continue
+    if (!manifest.staysInSite) toLeader(ctx, { type: 'offer', manifest })
+    else if (head === null) withhold(ctx, manifest)
   }
   emit(ctx, { type: 'set-timer', name: 'reoffer', afterMs: reofferMs(offers) })
 }

@@ -247,16 +247,21 @@ export function onPullEnded(ctx: StepContext, { assignment }: Manifest): void {
 }
 
 /** The worker's round failed. Its data interval is returned to the shard, and the worker gets another round. */
-export function onGiveUp(ctx: StepContext, from: PeerId, { assignment: id, reason, apart }: GiveUp): void {
+export function onGiveUp(
+  ctx: StepContext,
+  from: PeerId,
+  { assignment: id, reason, apart, isTrained }: GiveUp,
+): void {
   const { lead } = ctx.state
   if (lead === null || lead.head.finished !== null || !holdsLease(ctx)) return
+  if (isTrained && !isAwaited(ctx, from, { assignment: id })) return
   if (lead.head.open.get(id)?.worker !== from) return
   if (lead.head.open.get(id)?.merge !== undefined && apart === undefined) endTurn(ctx, from)
   fail(ctx, from, 'expire', id, `the worker gave up: ${reason}`)
 }
 
 /** Whether the assignment is open and this worker's. If it is settled, the worker is sent the verdict again. */
-function isAwaited(ctx: StepContext, from: PeerId, { assignment }: Manifest): boolean {
+function isAwaited(ctx: StepContext, from: PeerId, { assignment }: Pick<Manifest, 'assignment'>): boolean {
   const { lead } = ctx.state
   if (lead === null) return false
   const open = lead.head.open.get(assignment)

@@ -4,7 +4,7 @@ import type { PeerId } from '../../../base/ids.js'
 import { isChosen } from '../../recipe/choices.js'
 import { betasFor } from '../../recipe/global-batch.js'
 import { hasWindows, pacingOf } from '../../recipe/pacing.js'
-import { leastSteps } from '../../recipe/site-shares.js'
+import { leastSteps, strideOf } from '../../recipe/site-shares.js'
 import { isLoop } from '../../swarmfile/external.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import { stepsOfHomes } from '../homes/standing.js'
@@ -135,17 +135,20 @@ export function planRound(
   const intervals = nextIntervals(shard, most + ahead, batchShare, { own: begunBy(member), others })
   const { split } = schedule.tuning
   const before = openAssignmentsOf(head, worker).length
+  const { team, ofHomes } = conditions
+  const stride = team && ofHomes ? strideOf(team.map((id) => ofHomes.get(id) ?? 0)) : 1
   const span = timed?.span ?? localSteps
   return {
     position: intervals[0].position,
     steps,
     plan: {
       intervals,
-      rates: ratesFor(ctx.state.setup, head, schedule, span, before, text),
+      rates: ratesFor(ctx.state.setup, head, schedule, span, before, text, stride),
       ...(isLoop(run) && progressFor(schedule, span, before)),
       share: steps / localSteps,
       ...(batchShare < 1 && { batch: member.batch }),
       ...(split && { adamw: { ...betasFor(run, batchShare), weightDecay: split.weightDecay } }),
+      ...(stride > 1 && { adamw: { beta1: run.inner.beta1 ** stride, beta2: run.inner.beta2 } }),
       ...(ahead > 0 && { ahead }),
       ...(timed !== null && { forMs: timed.forMs }),
       ...(hasWindows(pacingOf(run)) && (timed?.isDue ?? true) && { window }),

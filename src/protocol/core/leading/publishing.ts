@@ -2,9 +2,11 @@
 // would be n entries for each of n workers, so each is sent its own.
 
 import type { PeerId } from '../../../base/ids.js'
+import { isPrivate } from '../../swarmfile/private.js'
 import { clustersOf, isCrowd } from '../ledger/crowd.js'
 import type { Entry } from '../ledger/entries.js'
-import { isVerdict, verdictsOf } from '../ledger/entries.js'
+import { isVerdict, type Verdict, verdictsOf } from '../ledger/entries.js'
+import { type LedgerState, machinesOf, memberOf, siteOf } from '../ledger/ledger.js'
 import type { Topic } from '../messages.js'
 import { emit, type StepContext } from '../step-context.js'
 import { sendEntries } from './proposals.js'
@@ -16,6 +18,7 @@ export function publishEntries(ctx: StepContext, entries: readonly Entry[]): voi
   if (lead === null) return
   const isDirect = isCrowd(lead.head, setup)
   if (isDirect) sendToEach(ctx, entries)
+  if (isPrivate(setup.run)) tellSites(ctx, lead.head, entries.filter(isVerdict), isDirect)
   for (const cluster of clustersOf(setup, lead.head)) {
     const topic: Topic = { kind: 'assignments', cluster }
     const theirs = entries.filter((entry) => {
@@ -30,6 +33,21 @@ export function publishEntries(ctx: StepContext, entries: readonly Entry[]): voi
         topic,
         message: { type: 'entries', epoch, term: lead.term, entries: some },
       })
+  }
+}
+
+/** The machines of a site wait for each other's verdicts, but gossip only reaches those in the worker's cluster. */
+function tellSites(
+  ctx: StepContext,
+  ledger: LedgerState,
+  verdicts: readonly Verdict[],
+  isDirect: boolean,
+): void {
+  for (const verdict of verdicts) {
+    const worker = memberOf(ledger, verdict.worker)
+    for (const { id, present, replica, cluster } of machinesOf(ledger, siteOf(worker)))
+      if (present && !replica && id !== worker.id && (isDirect || cluster !== worker.cluster))
+        sendEntries(ctx, id, [verdict])
   }
 }
 

@@ -56,12 +56,12 @@ export function tuneIfDue(ctx: StepContext): void {
   if (isDue(lead.head, tuning)) propose(ctx, { kind: 'tune', tuning, reason: reasonFor(tuning, facts) })
 }
 
-/** In each round. */
+/** In each round. With quotas, a site is measured as one worker already. */
 const contributionsOf = (
   { length }: readonly Measured[],
   { head }: LeaderState,
   { run }: PeerSetup,
-): number => Math.max(1, length - teammatesIn(head, run))
+): number => Math.max(1, pacingOf(run) === 'quotas' ? length : length - teammatesIn(head, run))
 
 const epochFactorOf = (ctx: StepContext, { head }: LeaderState): number | undefined =>
   ruleOf(ctx).epochs === 'auto' ? (head.tuned?.tuning.epochFactor ?? 1) : undefined
@@ -190,6 +190,7 @@ export function scheduleState(ctx: StepContext, lead: LeaderState): ScheduleStat
  * @param span its duration, in steps of the fastest worker
  * @param before the worker's rounds that it has to finish first
  * @param text the worker's own, in a private run
+ * @param stride from `strideOf`
  */
 export function ratesFor(
   setup: PeerSetup,
@@ -198,9 +199,10 @@ export function ratesFor(
   span: number,
   before: number,
   text?: HomeText,
+  stride = 1,
 ): Rates {
   const { localSteps } = tuning
-  const innerRate = tuning.innerRate * rateFactorOf(text, setup)
+  const innerRate = tuning.innerRate * rateFactorOf(text, setup) * stride
   const rounds = [before, before + span / localSteps] as const
   return {
     ...ratesBetween(horizon, rounds, innerRate, setup.run),

@@ -2,8 +2,10 @@
 
 import type { PeerId } from '../../../base/ids.js'
 import { pacingOf, waitsForAll } from '../../recipe/pacing.js'
+import { isPrivate } from '../../swarmfile/private.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
-import { heartbeatMs } from '../deadlines.js'
+import { heartbeatMs, silenceMs } from '../deadlines.js'
+import { awaitingSite, withSoundHead } from '../homes/teams.js'
 import type { LeaderState } from '../leader-state.js'
 import type { Conditions } from '../leading/planning.js'
 import { progressOf } from '../leading/replication.js'
@@ -20,6 +22,8 @@ function groupNow(ctx: StepContext, lead: LeaderState, id: PeerId): string | nul
   const { run, self } = ctx.state.setup
   const member = memberOf(lead.head, id)
   const group = groupOf(member, lead.head, run)
+  // The machines of a site never send their own.
+  if (isPrivate(run)) return group
   if (group === null || member.failures > 0 || isDoubted(ctx, id)) return null
   // A replica cannot train until it has its snapshot.
   return member.replica && id !== self.id && progressOf(ctx, id).behind === null ? null : group
@@ -35,6 +39,7 @@ export function awaitingTeam(
   idle: readonly PeerId[],
 ): readonly PeerId[] {
   const { run } = ctx.state.setup
+  if (isPrivate(run)) return awaitingSite(lead.head, idle)
   if (!run.outer.aggregate || waitsForAll(pacingOf(run))) return []
   const trainMs = (1000 * (lead.head.tuned?.tuning ?? run).localSteps) / (fastestOf(lead.head) ?? Infinity)
   const gapsMs = new Map<string | null, number>()
@@ -65,7 +70,8 @@ export function teamsAmong(
   const rank = ({ id, replica, role }: Member) =>
     id === ctx.state.setup.self.id ? 0 : replica ? 1 : role === 'worker' ? 3 : 2
   return [...groups.values()].flatMap((members) => {
-    const ids = members.sort((a, b) => rank(a) - rank(b) || (a.id < b.id ? -1 : 1)).map(({ id }) => id)
+    members.sort((a, b) => rank(a) - rank(b) || (a.id < b.id ? -1 : 1))
+    const ids = (isPrivate(ctx.state.setup.run) ? withSoundHead(members) : members).map(({ id }) => id)
     const length = Math.ceil(ids.length / maxTeam)
     return Array.from({ length }, (_, team) => ids.filter((_, i) => i % length === team))
   })
@@ -89,8 +95,12 @@ export function teamWaitMs(
   lead: LeaderState,
   run: RunConfig,
   team: readonly PeerId[],
-  { localSteps, fastest }: Conditions,
+  { localSteps, fastest, ofHomes }: Conditions,
 ): number {
+  const ownMs = (id: PeerId) =>
+    (1000 * (ofHomes?.get(id) ?? localSteps)) / (speedOf(memberOf(lead.head, id)) || Infinity)
+  // A site waits longer, as a late part is lost.
+  if (isPrivate(run)) return Math.ceil(lateFactor * Math.max(...team.map(ownMs)) + silenceMs)
   const roundMs = (1000 * localSteps) / (fastest ?? Infinity)
   const stepMs = Math.max(...team.map((id) => 1000 / (speedOf(memberOf(lead.head, id)) ?? Infinity)))
   const slowestMs = Math.max(roundMs, stepMs * (run.dylu ? 1 : localSteps))

@@ -1,4 +1,4 @@
-// Which workers count as one, in a run that aggregates the contributions of each cluster.
+// Which workers count as one, in a run that aggregates the contributions of each cluster or site.
 
 import { memoized } from '../../../base/memoized.js'
 import { sum } from '../../../base/statistics.js'
@@ -6,21 +6,30 @@ import { isPrivate } from '../../swarmfile/private.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import { maxTeam, ungrouped } from '../ledger/crowd.js'
 import type { Assignment } from '../ledger/entries.js'
-import { type LedgerState, type Member, memberOf, presentMembers, presentWorkers } from '../ledger/ledger.js'
+import {
+  type LedgerState,
+  type Member,
+  memberOf,
+  presentMembers,
+  presentWorkers,
+  siteOf,
+} from '../ledger/ledger.js'
 
 const spansClusters = memoized((present: readonly Member[]) =>
   present.some(({ cluster }) => cluster !== present[0].cluster),
 )
 
 /** What a worker shares with its possible teammates; null if it has none. Within a single cluster there is nothing to save. */
-export function groupOf({ cluster }: Member, ledger: LedgerState, run: RunConfig): string | null {
-  if (!run.outer.aggregate || isPrivate(run) || cluster === ungrouped) return null
+export function groupOf(member: Member, ledger: LedgerState, run: RunConfig): string | null {
+  if (isPrivate(run)) return siteOf(member)
+  const { cluster } = member
+  if (!run.outer.aggregate || cluster === ungrouped) return null
   return spansClusters(presentMembers(ledger)) ? cluster : null
 }
 
 function groupSizes(ledger: LedgerState, run: RunConfig): ReadonlyMap<string | null, number> {
   const sizes = new Map<string | null, number>()
-  for (const member of run.outer.aggregate ? presentWorkers(ledger) : []) {
+  for (const member of run.outer.aggregate || isPrivate(run) ? presentWorkers(ledger) : []) {
     const group = groupOf(member, ledger, run)
     if (group !== null) sizes.set(group, 1 + (sizes.get(group) ?? 0))
   }

@@ -3,6 +3,7 @@
 
 import type { AssignmentId, PeerId } from '../../../base/ids.js'
 import { isUnsettled, publish } from '../following/offering.js'
+import { leavingSite } from '../homes/parts.js'
 import type { Assignment } from '../ledger/entries.js'
 import type { Manifest } from '../ledger/manifest.js'
 import type { Collecting } from '../state.js'
@@ -10,7 +11,7 @@ import { changeWorker, emit, type StepContext, send } from '../step-context.js'
 
 export function announceBase(ctx: StepContext, { team }: Assignment): void {
   for (const { worker, assignment } of team?.rounds.slice(1) ?? [])
-    send(ctx, worker, { type: 'base-ready', assignment })
+    send(ctx, worker, { type: 'base-ready', assignment, through: ctx.state.setup.self.through ?? null })
 }
 
 /** A machine of the team, perhaps this one, has finished its round. */
@@ -55,7 +56,8 @@ export function aggregateIfDue(ctx: StepContext, isOverdue = false): void {
   emit(ctx, { type: 'cancel-timer', name: 'team' }, { type: 'aggregate', parts })
 }
 
-export function onAggregated(ctx: StepContext, manifest: Manifest): void {
+export function onAggregated(ctx: StepContext, made: Manifest): void {
+  const manifest = made.staysInSite ? leavingSite(made) : made
   const { collecting, pending } = ctx.state.worker
   const { assignment } = manifest
   if (collecting?.assignment !== assignment || !isUnsettled(ctx.state, assignment)) return

@@ -2,11 +2,11 @@
 // lost, or has gone on without it, it finishes the round like any other worker.
 
 import { type AssignmentId, type Index, indexOf, type PeerId } from '../../../base/ids.js'
-import { headFor, onPublished, publish, unsettled } from '../following/offering.js'
+import { headFor, onPublished, publish, sendPart, unsettled } from '../following/offering.js'
 import type { Assignment } from '../ledger/entries.js'
 import type { Manifest } from '../ledger/manifest.js'
 import type { PeerState } from '../state.js'
-import { changeWorker, emit, type StepContext, send } from '../step-context.js'
+import { changeWorker, emit, type StepContext } from '../step-context.js'
 import { onPartReady } from './heading.js'
 
 /** A member waits for its head's download for this share of its deadline, which leaves time for one of its own. */
@@ -37,7 +37,7 @@ export function handIn(ctx: StepContext, manifest: Manifest): void {
     changeWorker(ctx, { teamRound: undefined })
     return publish(ctx, manifest)
   }
-  send(ctx, head, { type: 'part-ready', manifest })
+  sendPart(ctx, head, manifest)
   onPublished(ctx, manifest.assignment)
 }
 

@@ -1,0 +1,34 @@
+// The machines of a site are a team whose parts stay inside it. Only their average leaves.
+
+import type { PeerId } from '../../../base/ids.js'
+import { sum } from '../../../base/statistics.js'
+import { headFor, sendPart, unsettled } from '../following/offering.js'
+import { siteOf } from '../ledger/ledger.js'
+import type { Manifest, Part } from '../ledger/manifest.js'
+import type { BaseReady } from '../messages.js'
+import { changeWorker, type StepContext } from '../step-context.js'
+
+/** A part that was finished before its head had shown its certificates is sent now. */
+export function noteSiteMate(ctx: StepContext, from: PeerId, { through }: BaseReady): void {
+  if (siteOf({ id: from, through }) !== siteOf(ctx.state.setup.self)) return
+  changeWorker(ctx, { headInSite: from })
+  for (const { manifest } of unsettled(ctx.state))
+    if (headFor(ctx.state, manifest.assignment) === from) sendPart(ctx, from, manifest)
+}
+
+/** The manifest of a site's average. All that it says of a part's loss and norm follows from the average and the steps. */
+export function leavingSite({ staysInSite: _, ...manifest }: Manifest): Manifest {
+  const { parts, norm } = manifest
+  if (parts === undefined) return manifest
+  const steps = parts.map((part) => part.steps)
+  const loss = sum(parts.map((part) => part.steps * part.loss)) / sum(steps)
+  const told = ({ assignment, steps: own, speed, waitedMs }: Part): Part => ({
+    assignment,
+    steps: own,
+    speed,
+    waitedMs,
+    loss,
+    norm: (norm * own) / Math.max(...steps),
+  })
+  return { ...manifest, loss, parts: parts.map(told) }
+}
