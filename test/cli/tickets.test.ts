@@ -1,6 +1,7 @@
 // `skein ticket` and `skein revoke` with a run folder, and tickets passed to forked peers.
+
 import assert from 'node:assert/strict'
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { sha256 } from '../../src/base/node/sha256.js'
 import { parseLifetime } from '../../src/cli/commands/ticket.js'
@@ -9,7 +10,7 @@ import { generateIdentity, identityOf } from '../../src/network/identity.js'
 import { saveGenesis } from '../../src/peer/join/founding.js'
 import { peerPaths, runPaths } from '../../src/peer/store/run-paths.js'
 import type { PeerStatus } from '../../src/protocol/ports/status.js'
-import { type Genesis, runIdOf } from '../../src/protocol/swarmfile/genesis.js'
+import { type Genesis, genesisText, runIdOf } from '../../src/protocol/swarmfile/genesis.js'
 import { runSchema } from '../../src/protocol/swarmfile/run-schema.js'
 import { limitsOf } from '../../src/protocol/wire/certificates.js'
 import { isTicket, readTicket, writeTicket } from '../../src/protocol/wire/ticket.js'
@@ -130,6 +131,27 @@ describe('From a run folder', () => {
     assert.equal(code, 6)
     const [, membership] = /--set run\.membership=(\w+)/.exec(stderr) ?? []
     assert.notEqual(runSchema.parse({ membership }).membership, 'open')
+  })
+
+  it('skein ticket --site names the site and carries its key, if the run can have such sites', async () => {
+    const folder = join(place.folder, 'runs/sites')
+    const paths = peerPaths(folder, 'anser')
+    mkdirSync(paths.root, { recursive: true })
+    writeFileSync(paths.status, JSON.stringify(status))
+    copyFileSync(peerPaths(join(place.folder, 'runs/trio'), 'anser').key, paths.key)
+    const asked = (run: object) => {
+      writeFileSync(runPaths(folder).genesis, genesisText({ ...genesis, run: runSchema.parse(run) }))
+      return answer(['ticket', folder, '--site'])
+    }
+    const run = { recipe: 'auto', data: { at: 'home' } }
+    const { chain, siteKey } =
+      readTicket((await asked(run)).stdout).invitation ?? assert.fail('no invitation')
+    assert.deepEqual([chain[0].limits, siteKey?.length], [{ site: genesis.founder }, 32])
+    assert.match((await asked({})).stderr, /not started with --private/)
+    assert.match(
+      (await asked({ ...run, compression: { codec: 'topk' } })).stderr,
+      /cannot have several machines/,
+    )
   })
 
   it('skein ticket says if no other machine can use the ticket, and what to do about it', async () => {

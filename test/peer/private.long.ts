@@ -1,17 +1,18 @@
 // Real peers of a private run. A marked sentence is in each text, and is searched for wherever it must not be.
 
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { mock } from 'node:test'
 import { openTokens } from '../../src/base/node/token-file.js'
 import { nameOfTokens } from '../../src/data/manifest.js'
 import { loadOwnText } from '../../src/peer/dataset/home-text.js'
 import { type AskedLimits, issueTicket } from '../../src/peer/join/issue-ticket.js'
-import { peerPaths } from '../../src/peer/store/run-paths.js'
+import { peerPaths, runPaths } from '../../src/peer/store/run-paths.js'
 import { parseSwarmFile } from '../../src/protocol/swarmfile/parse.js'
 import { readTicket } from '../../src/protocol/wire/ticket.js'
 import { assistant, jsonLines, user } from '../data/chat/marked.js'
+import { until } from '../network/peers.js'
 import { Nest, type RunningPeer, ticketOf } from './peers.js'
 
 const marks = {
@@ -158,6 +159,8 @@ describe('A private run', () => {
       const { peer: name, addresses } = await peer.next('listening')
       await peer.next('homes')
       const folder = nest.folder(name)
+      await until(() => existsSync(runPaths(folder).genesis))
+      if (peer !== anser) await peer.next('contributed')
       const { ticket } = await issueTicket(folder, peerPaths(folder, name), addresses, null, limits)
       const { run, invitation } = readTicket(ticket)
       return { run, invitation, bootstrap: addresses }

@@ -258,7 +258,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     rule: 'each machine of a site takes the least tokens',
-    seed: 1_000_012,
+    seed: 1_000_029,
     file: 'homes/standing.js',
     code: 'home.leastSteps)',
     instead: '1)',
