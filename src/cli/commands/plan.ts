@@ -83,7 +83,7 @@ export function addPlan(program: Command, context: CommandContext, exit: (code: 
 const assumptions = [
   'devices are as fast as the file says, and slow down or fail only as described there',
   'the bandwidth of a link is shared by everyone who uses it; without a link in the file, transfers take no time',
-  'peers join in the order of the file; the first ones hold the outer state (run.replicas), most of them near the founder',
+  'peers join in the order of the file; the first ones hold the outer state (run.replicas), most of them near the founder unless clusters aggregate',
   'later rounds take as long as the first ones',
   "devices train together if none waits longer for the others' updates than it trains in between",
   'shorter rounds learn more from each token, and codecs cost little loss; see the experiments for figures',

@@ -1,4 +1,5 @@
 // Describes what was run: models, data, devices and links, with the differences between rows.
+
 import { basename } from 'node:path'
 import { builtinName } from '../../data/corpus.js'
 import { isHubReference } from '../../data/hub/reference.js'
@@ -13,6 +14,7 @@ import { bytes, count } from '../../views/format/format.js'
 import { recipeText } from '../../views/format/recipe-text.js'
 import { laterTuned } from '../../views/state/fold.js'
 import { maximum } from '../experiments/statistics.js'
+import { topologyOf } from './topology.js'
 
 /** Descriptions by topic. */
 export type Setup = Readonly<Record<string, string>>
@@ -25,13 +27,13 @@ const maxValues = 4
  * @param written its swarm file; null if only the records are known
  */
 export function setupOf(records: readonly EventRecord[], written: unknown): Setup {
-  const started = recordsOf(records, 'run-started')
-  const { config, parameters } = started[0]
+  const [{ config, parameters }] = recordsOf(records, 'run-started')
+  const { peers, clusters } = topologyOf(records)
   const { swarm } = written === null ? { swarm: null } : checked(written)
   return {
     ...wordsOfRun(config as Partial<RunConfig>, parameters, swarm?.run.data.corpus),
     ...recipeWords(records, config as Partial<RunConfig>),
-    peers: `${new Set(started.map(({ peer }) => peer)).size} in ${clustersWords(started)}`,
+    peers: `${peers.length} in ${clusters.length === 1 ? 'one cluster' : `the clusters ${clusters.map(({ name }) => name).join(', ')}`}`,
     ...(swarm !== null && { 'seconds per step': paceWords(swarm), links: linkWords(swarm) }),
   }
 }
@@ -57,7 +59,9 @@ function wordsOfRun(
   if (model === undefined || data === undefined || inner === undefined) return {}
   // For a custom model, `module` is only a long hash.
   const { kind, preset, module: _, ...sizes } = model
-  const changed = Object.entries(sizes).map(([size, value]) => `${size} ${value}`)
+  const changed = Object.entries(sizes).map(
+    ([size, value]) => `${size} ${typeof value === 'object' ? JSON.stringify(value) : value}`,
+  )
   return {
     model: `${[kind, preset, ...changed].join(', ')}: ${count(parameters)} parameters`,
     data: `${corpusWords(corpus)}, in ${data.shards} shards`,
@@ -102,11 +106,6 @@ const stopWords = (stop: StopConfig): string =>
       return rule === 'loss' ? `a loss of ${limit}` : `${count(limit)} ${rule}`
     })
     .join(' or ')
-
-function clustersWords(started: readonly { readonly cluster?: string }[]): string {
-  const names = [...new Set(started.flatMap(({ cluster }) => cluster ?? []))]
-  return names.length === 1 ? 'one cluster' : `the clusters ${names.join(', ')}`
-}
 
 function paceWords({ devices, peers }: SwarmFile): string {
   const { secondsPerStep: given = [1], changes, failures } = devices

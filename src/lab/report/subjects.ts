@@ -83,7 +83,10 @@ function subjectOfRun({ records, end, alone }: CompletedRecords): Subject {
   const setting = { method: outer?.method ?? 'run' }
   const [row] = rowsOf([{ setting, tuned: {}, grid: {}, runs: [], measures }], [seed], null)
   const isOwnAccount = alone.length > 0
-  const { setup, ...subject } = subjectOf(isOwnAccount ? { ...row, ...toldByLeader } : row, measures, records)
+  // The bytes of each peer are in its own run folder.
+  const hasOthers = topologyOf(records).peers.length > measures[0].peers
+  const unknown = isOwnAccount ? toldByLeader : hasOthers && { bytesUp: null, bytesDown: null }
+  const { setup, ...subject } = subjectOf({ ...row, ...unknown }, measures, records)
   return {
     ...subject,
     ...(isOwnAccount && { rounds: subject.rounds.map((round) => ({ ...round, shard: null })) }),

@@ -13,7 +13,8 @@ describe('The plan of a run', () => {
     // This simulates the longest rounds, which consist almost entirely of heartbeats.
     const quicker = [slow, 'links.0.latencyMs=1', 'devices.secondsPerStep=[0.01, 0.01, 0.02, 0.03]']
     const { choices, best, needs } = await planRun(
-      read(...quicker, 'links.0.bytesPerSecond=1'),
+      // Only in a hierarchy do devices stay busy without a link.
+      read(...quicker, 'links.0.bytesPerSecond=1', 'run.hierarchy={}', 'run.stop={versions: 4}'),
       byteTokenizer,
     )
     assert.equal(best, null)

@@ -199,6 +199,14 @@ describe('A report', () => {
     assert.match(readFileSync(table, 'utf8'), /\| 3\.000 \| 15\.5 \|/)
   })
 
+  it('counts the peers and clusters of other machines, and does not guess their bytes', async () => {
+    const far = { cluster: 'far', size: 1, machines: ['olor'], voters: [], heads: [], interClusterBytes: 5e6 }
+    write('labs', [...madeRun({ losses: [5, 4] }), at(1, 'anser', { type: 'clusters', clusters: [far] })])
+    const html = readFileSync((await writeReport(join(folder, 'labs'), join(folder, 'labs'))).page, 'utf8')
+    assert.match(html, /in the clusters [^<]*far/)
+    assert.doesNotMatch(html, /<dt>received</)
+  })
+
   it('describes a custom text and model in words, not by their hashes in the configuration', async () => {
     const run = runSchema.parse({})
     const data = { ...run.data, corpus: 'file' }

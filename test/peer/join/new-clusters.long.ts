@@ -55,12 +55,14 @@ describe('A run whose founder names its own cluster', () => {
     await branta.next(
       'clusters',
       ({ clusters }) =>
-        clusters[1]?.heads.length === 1 && clusters.every((row) => row.interClusterBytes > bytes),
+        clusters[1]?.machines.join() === 'branta,cygnus' &&
+        clusters[1].heads.length === 1 &&
+        clusters.every((row) => row.interClusterBytes > bytes),
     )
     await branta.stop()
     const { status } = (await peersOfFolder(nest.folder('branta')))[0]
     const lines = statusLines(overviewOf('here', [{ status: status!, running: false }], new Date()), 100)
-    assert.match(lines.join('\n'), /\nattic +anser +anser +\S+ [kM]B\neast +branta, cygnus .* [kM]B\n/)
+    assert.match(lines.join('\n'), /\nattic +anser +anser +\S+ [kM]B\neast .* [kM]B\n/)
   })
 
   it('is not founded a second time by a peer with its ticket', async () => {
