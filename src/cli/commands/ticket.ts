@@ -57,7 +57,7 @@ export function addTicket(program: Command, { io }: CommandContext, exit: (code:
     .addOption(
       new Option(
         '--site',
-        'in a private run, adds machines to the site of this one: they need the same dataset, and divide its steps; example: --site',
+        'in a federated run, adds machines to the site of this one: they need the same dataset, and divide its steps; example: --site',
       ).conflicts('link'),
     )
     .option(
