@@ -406,8 +406,8 @@ export const lawMutants: readonly LawMutant[] = [
     rule: 'a head offers nothing before it has the average',
     law: 'its head offers only the average, even to a new leader',
     file: 'following/offering.js',
-    code: 'ctx.state.worker.collecting?.assignment !== manifest.assignment',
-    instead: 'true',
+    code: 'ctx.state.worker.collecting?.assignment === manifest.assignment',
+    instead: 'false',
   },
   {
     rule: 'a member waits for the download of its head',
