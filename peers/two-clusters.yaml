@@ -5,10 +5,12 @@ name: two-clusters
 run:
   model: { kind: llama, preset: mini }
   recipe: auto
+  # Each cluster sends one average per round, so a round makes two versions.
+  outer: { aggregate: true }
   compression: { codec: int4 }
   apart: train
   startPeers: 4
-  stop: { versions: 144 }
+  stop: { versions: 72 }
 
 clusters:
   - name: harbour

@@ -203,7 +203,14 @@ export const features = table({
     reduces: { recipe: 'the recipe leaves run.outer as it is, and every round is one step' },
   },
   aggregate: {
+    name: 'cluster aggregation',
     key: 'outer.aggregate',
+    isImplied: ({ recipe }) => recipe !== undefined,
+    affects: {
+      private: 'only the machines of one site average their updates, whatever their cluster',
+      tabs: 'a tab cannot tell which network it is on, so it stays ungrouped and sends its own updates',
+      downlink: 'a cluster whose head is a replica gets the exact model from it',
+    },
   },
 
   topk: {

@@ -48,6 +48,9 @@ const rules: readonly (readonly [RegExp, Rule])[] = [
   // These peers take no step: a holder never, a founder not before the others have come.
   [/--role holder|^skein peer (?!.*--ticket)/, { until: /enters run/ }],
   [/^skein up .*--private/, { until: /waits for 1 more site/ }],
+  // The tiny fine-tune would be over before the second lab has come.
+  [/^skein up finetune .*--cluster/, { append: '--set run.startPeers=2', until: /enters run/ }],
+  [/^skein join .*--cluster/, { until: /enters run/ }],
   // A report needs a finished round.
   [/^skein up .*--web/, { until: /version \d+.* steps of / }],
   [/^skein (join|peer)|^skein up .*--(for|listen|resume)\b/, { until: /step \d+ of \d+/ }],
@@ -126,7 +129,7 @@ describe('The commands of', () => {
     const typed = Object.entries(real).reduce((all, [from, to]) => all.replace(from, to), rest.join(' && '))
     if (until === undefined) return succeeds(shell.start(typed.replace(/ \| |$/, ` ${append}$&`), folder))
     // With `exec`, the exit code after Ctrl-C is that of skein, not of the shell.
-    const shown = await shell.start(`exec ${typed}`, folder).shows(until)
+    const shown = await shell.start(`exec ${typed} ${append}`, folder).shows(until)
     if (line.startsWith('skein relay')) real[relayPlaceholder] = relayAddress.exec(shown)?.[0] ?? ''
     else if (!line.includes('skein1...'))
       real['skein1...'] = /skein1\w+/.exec(shown)?.[0] ?? real['skein1...']

@@ -1,8 +1,11 @@
 // How each feature is turned on, and how a run shows that it acted. The same for simulated and real peers.
+
 import assert from 'node:assert/strict'
 import { Contributions } from '../../../src/peer/runtime/contributions.js'
 import { ReplicaDuties } from '../../../src/peer/runtime/replica-duties.js'
 import type { Assignment, Entry, EntryOf } from '../../../src/protocol/core/ledger/entries.js'
+import { verdictsOf } from '../../../src/protocol/core/ledger/entries.js'
+import { type Part, partsOf } from '../../../src/protocol/core/ledger/manifest.js'
 import type { Manifest } from '../../../src/protocol/core/messages.js'
 import type { Report } from '../../../src/protocol/core/reports.js'
 import type { FeatureId } from '../../../src/protocol/swarmfile/features.js'
@@ -24,6 +27,7 @@ export const settings: Partial<Record<FeatureId, readonly string[]>> = {
   replay: ['inner.replay=1'],
   downlink: ['compression.downlink=int8'],
   gradient: ['inner.method=gradient', 'localSteps=1'],
+  aggregate: ['outer.aggregate=true'],
 }
 
 /** Rank 2 on the seven linear layers in each of the base's two blocks. */
@@ -63,18 +67,27 @@ const signs: Partial<Record<FeatureId, (run: Evidence) => boolean>> = {
   best: (run) => run.entries('validate').some(({ candidate }) => candidate !== undefined),
   // Real speeds vary, and a tab that happens to be the fastest keeps a whole batch.
   split: ({ reports, has }) =>
-    reports.some(
-      (one) =>
-        one.type === 'applied' && (one.worker === 'worker' || has('tabs')) && (one.batchShare ?? 1) < 1,
-    ),
+    reports
+      .flatMap((one) => (one.type === 'applied' ? [one, ...(one.parts ?? [])] : []))
+      .some((one) => (one.worker === 'worker' || has('tabs')) && (one.batchShare ?? 1) < 1),
   // A loop takes steps ahead without being asked.
   overlap: (run) =>
     run.rounds.some(({ plan }) => plan?.ahead !== undefined) &&
-    (run.has('loop') || run.manifests.some(({ aheadMs = 0 }) => aheadMs > 0)),
+    (run.has('loop') || run.parts.some(({ aheadMs = 0 }) => aheadMs > 0)),
   replay: ({ hasReplayed }) => hasReplayed,
   downlink: ({ rounds }) => rounds.filter(({ broadcast }) => broadcast !== undefined).length > 1,
   gradient: ({ applied }) =>
     applied.every(({ steps, learningRate = 1, tuned }) => steps === 1 && learningRate <= 0.002 && !tuned),
+  aggregate(run) {
+    const teams = run
+      .entries('apply')
+      .map(verdictsOf)
+      .filter(({ length }) => length > 1)
+    const own = teams.flat().filter(({ worker }) => worker === run.idOf('worker'))
+    return run.has('tabs')
+      ? teams.length > 0 && own.length === 0
+      : new Set(own.map(({ assignment }) => assignment)).size > 2
+  },
 }
 
 export class Evidence {
@@ -83,7 +96,7 @@ export class Evidence {
   parameters = 0
   hasReplayed = false
   #entries: Entry[] = []
-  #manifests: { from: string; manifest: Manifest }[] = []
+  #manifests: Manifest[] = []
 
   constructor(readonly ids: readonly FeatureId[]) {}
 
@@ -96,7 +109,7 @@ export class Evidence {
       persist.call(this, effect)
     }
     Contributions.prototype.arrived = function (from, manifest, payload) {
-      manifests.push({ from, manifest })
+      manifests.push(manifest)
       return arrived.call(this, from, manifest, payload)
     }
     this.close = () => {
@@ -123,7 +136,10 @@ export class Evidence {
   /** The worker's contributions that were applied, each once. */
   get applied(): readonly EntryOf<'apply'>[] {
     const id = this.idOf('worker')
-    const own = this.entries('apply').filter(({ worker }) => worker === id)
+    const own = this.entries('apply')
+      .flatMap(verdictsOf)
+      .filter((entry) => entry.kind === 'apply')
+      .filter(({ worker }) => worker === id)
     return [...new Map(own.map((entry) => [entry.assignment, entry])).values()]
   }
 
@@ -134,9 +150,10 @@ export class Evidence {
     )
   }
 
-  get manifests(): readonly Manifest[] {
-    const id = this.idOf('worker')
-    return this.#manifests.flatMap(({ from, manifest }) => (from === id ? [manifest] : []))
+  /** What the worker said about its rounds, also through the head of its team. */
+  get parts(): readonly Part[] {
+    const own = this.applied.map(({ assignment }) => assignment)
+    return this.#manifests.flatMap(partsOf).filter(({ assignment }) => own.includes(assignment))
   }
 
   /** The features that did not act, or acted although the table says that they are off. */

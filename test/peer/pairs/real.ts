@@ -1,6 +1,8 @@
 // Runs features together with real peers, until all of them have acted.
+
 import { copyOf } from '../../../src/base/vectors.js'
 import { allStop, type PeerOptions } from '../../../src/peer/options/peer-options.js'
+import type { RecordOf } from '../../../src/protocol/records.js'
 import type { SwarmFile } from '../../../src/protocol/swarmfile/schema.js'
 import { openTrainer } from '../../../src/training/engine/threads/thread-trainer.js'
 import { endless, type Nest, type RunningPeer, ticketOf } from '../peers.js'
@@ -28,7 +30,12 @@ export async function runReal(
   startWorker: (founder: RunningPeer) => Promise<Pick<RunningPeer, 'records'>>,
 ): Promise<void> {
   const { has } = evidence
-  const others = [...(has('hierarchy', 'apart') ? ['branta'] : []), ...(has('probes') ? ['faulty'] : [])]
+  const others = [
+    ...(has('hierarchy', 'apart', 'aggregate') ? ['branta'] : []),
+    // A tab joins no team, so the founder needs another mate.
+    ...(has('aggregate') && has('tabs') ? ['chen'] : []),
+    ...(has('probes') ? ['faulty'] : []),
+  ]
   // With two replicas, the founder is the only voter.
   const run = { ...file.run, stop: endless.stop, replicas: 2, startPeers: 2 + others.length }
   const founding = { name: 'anser', founder: true, swarm: { ...file, run }, ...optionsOf('anser') }
@@ -44,7 +51,8 @@ export async function runReal(
     return nest.start(options, undefined, name === 'faulty' ? openFaulty : openTrainer)
   })
   const worker = await startWorker(founder)
-  const isWorkers = (record: { readonly worker: string }) => record.worker === 'worker'
+  const isWorkers = (record: RecordOf<'applied'>) =>
+    [record, ...(record.parts ?? [])].some((one) => one.worker === 'worker')
   if (has('apart')) {
     await founder.next('applied', isWorkers)
     await founder.stop(allStop)

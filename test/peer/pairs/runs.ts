@@ -25,6 +25,8 @@ function canShare(pairs: readonly Features[]): boolean {
   const all = pairs.flat()
   // Real speeds decide whom a split batch puts on standby, and such a peer shows no other feature.
   if (all.includes('tabs') && all.includes('split')) return false
+  // With aggregation, these need other teams, which only the toy's runs have.
+  if (all.includes('aggregate') && (all.includes('downlink') || all.includes('private'))) return false
   return (
     verdictOn(all) !== 'refused' &&
     pairs.every((pair) => isDeepStrictEqual(changing(pair, all), changing(pair, pair)))

@@ -28,10 +28,15 @@ export async function simulate({ run, figures, text, ...parts }: Parts, evidence
   const task = gotWrong(parts.task, (id) => id === 'id-faulty', nonsense['its negative'])
   const usual = { cluster: 'north', secondsPerStep: 1 }
   const trains = { ...usual, ...(has('private') && { home: { text, task } }) }
+  // Only a cluster without a replica needs the downlink.
+  const isRemote = has('aggregate') && has('downlink')
+  const sharesSite = has('aggregate') && has('private')
+  const worker = { ...trains, role: 'worker', ...(isRemote && { cluster: 'east' }) } as const
   const devices: Device[] = [
     { ...trains, name: 'anser' },
     ...(has('holders') ? [{ ...usual, name: 'holder', role: 'holder' } as const] : []),
-    { ...trains, name: 'worker', role: 'worker' },
+    { ...worker, name: 'worker', ...(sharesSite && { site: 'anser' }) },
+    ...(isRemote || sharesSite ? [{ ...worker, name: 'zeta' }] : []),
     { ...trains, name: 'chen' },
     { ...trains, name: 'branta', cluster: 'south' },
     ...(has('probes') ? [{ ...trains, name: 'faulty' }] : []),

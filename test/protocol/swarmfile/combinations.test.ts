@@ -62,7 +62,7 @@ describe('The notice at the start of a run', () => {
 
   it('names what the recipe would have turned on', () => {
     assert.deepEqual(told('finetune', 'run.roundsAhead=1'), [
-      "With rounds ahead, downlink compression, batch splitting and overlap are off; the recipe's rounds end after a number of steps, not at a common time.",
+      "With rounds ahead, downlink compression, batch splitting, overlap and cluster aggregation are off; the recipe's rounds end after a number of steps, not at a common time.",
     ])
     assert.deepEqual(told('finetune', 'run.align=false'), [
       'With run.align: false, batch splitting and overlap are off.',
