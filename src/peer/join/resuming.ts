@@ -9,7 +9,7 @@ import { type Genesis, genesisDifference } from '../../protocol/swarmfile/genesi
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import type { StopConfig } from '../../protocol/swarmfile/stop-schema.js'
-import { ownFile, portableRun } from './founding.js'
+import { ownFile, portableRun, withModelOfRun } from './founding.js'
 
 export interface Resumed {
   /** The swarm file with the run as it was founded, and with the paths of its files on this machine. */
@@ -36,10 +36,10 @@ export function withOriginalConfig(founded: Genesis, swarm: SwarmFile, typed: re
     )
   }
   const { stop: _, ...kept } = genesis.run
-  const { stop, ...now } = asked
+  const { stop: __, ...now } = portableRun(withModelOfRun(founded, swarm).run)
   const difference = genesisDifference(canonicalJson(kept), canonicalJson(now))
   const isStopTyped = keys.some((key) => key === 'run.stop' || key.startsWith('run.stop.'))
-  const run = placed(genesis, swarm.run, isStopTyped ? stop : genesis.run.stop)
+  const run = placed(genesis, swarm.run, isStopTyped ? asked.stop : genesis.run.stop)
   const note =
     difference === ''
       ? null

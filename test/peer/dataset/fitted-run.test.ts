@@ -73,6 +73,7 @@ describe('A new run', () => {
     const genesis = { ...(await founded(chats(20), ...from)).genesis, warmStart: 'digest' }
     const joining = (...set: string[]) => withModelOfRun(genesis, readSwarmFile('solo', set)).run
     checkSameFile(genesis, joining())
+    assert.equal(withOriginalConfig(genesis, readSwarmFile('solo', []), []).note, null)
     assert.deepEqual(joining().stop, { epochs: 'auto' })
     assert.throws(() => checkSameFile(genesis, joining('run.model.layers=7')), /model.layers/)
     assert.throws(() => checkSameFile(genesis, joining('run.seed=7')), /seed is \d+ here and 7/)
