@@ -13,7 +13,8 @@ const engine = (name) =>
   bed([`e2e/reference/${name}-*.bed.ts`, 'training/engine/conformance.test.ts'], { fgrep: `engine ${name}` })
 
 const simulated = '{lab,protocol}/**/*.long.ts'
-const needingAllCores = 'network/bed/{full-links,hierarchy,many,tab,teaching}.bed.ts'
+const traffic = 'network/bed/cluster-traffic.bed.ts'
+const needingAllCores = 'network/bed/{clusters,full-links,hierarchy,many,tab,teaching}.bed.ts'
 
 // Files start in the order of their patterns, so the slowest come first.
 const suites = {
@@ -43,11 +44,12 @@ const suites = {
   },
   'network-serial': bed([needingAllCores], { require: onBed, timeout: 8 * minutes }),
   'network-parallel': bed(['network/bed/{apart,cuts,home,training}.bed.ts', 'network/bed/*.bed.ts'], {
-    except: [needingAllCores],
+    except: [needingAllCores, traffic],
     require: onBed,
     jobs: 4,
     timeout: 8 * minutes,
   }),
+  traffic: bed([traffic], { require: onBed, timeout: 20 * minutes }),
   torch: engine('torch'),
   tensorflow: engine('tensorflow'),
   webgpu: bed(['training/engine/webgpu.bed.ts']),

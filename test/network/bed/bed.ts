@@ -120,6 +120,12 @@ export class Bed {
     this.#inside(this.#hub, 'ip', 'link', 'set', plug, 'up')
   }
 
+  /** Kills every process of a host. They are stopped first, so that none reacts to the end of another. */
+  powerOff({ space }: Host): void {
+    const pids = run('ip', ['netns', 'pids', space]).trim().split('\n')
+    for (const signal of ['-STOP', '-KILL']) attempt('kill', [signal, ...pids])
+  }
+
   /** Starts a program on a host. */
   start({ space }: Host, program: string, args: readonly string[]): ChildProcess {
     const child = spawn('ip', ['netns', 'exec', space, program, ...args], {

@@ -1,0 +1,51 @@
+// Counts the bytes between two labs. Heartbeats make them depend on how long a round takes, so CI does not run this.
+
+import assert from 'node:assert/strict'
+import { Labs } from './labs.js'
+import { flockOn, onBed } from './on-bed.js'
+
+const ROUNDS = 10
+
+describe('The bytes per round between two labs', () => {
+  const bed = onBed()
+  const flock = flockOn(bed)
+  const five = ['north-2', 'north-3', 'south-1', 'south-2', 'south-3']
+  let ofTwo = Number.NaN
+
+  async function measure(names: readonly string[], aggregate: boolean): Promise<number> {
+    const labs = new Labs(bed(), flock())
+    await labs.found(`run.outer.aggregate=${aggregate}`, 'run.adapter.rank=1024')
+    await labs.join(names)
+    await Promise.all(names.map((name) => flock().next('contributed', ({ peer }) => peer === name)))
+    const afterRounds = async (rounds: number) => {
+      const contributions = flock().of('contributed').length + rounds * (names.length + 1)
+      await flock().next('contributed', () => flock().of('contributed').length >= contributions)
+      return { bytes: labs.crossed, ms: performance.now(), versions: flock().of('applied').length }
+    }
+    // Snapshots cross first.
+    const before = await afterRounds(3)
+    const after = await afterRounds(ROUNDS)
+    const [bytes, ms, versions] = (['bytes', 'ms', 'versions'] as const).map(
+      (key) => (after[key] - before[key]) / ROUNDS,
+    )
+    const [crossed, payload] = [bytes, flock().of('contributed')[0].bytes].map((count) =>
+      Math.round(count / 1000),
+    )
+    console.log(
+      `      ${crossed} kB per round of ${(ms / 1000).toFixed(1)} s, for ${versions} contributions of ${payload} kB`,
+    )
+    return bytes
+  }
+
+  it('of one machine each are the baseline', async () => {
+    ofTwo = await measure(['south-1'], true)
+  })
+
+  it('of three machines each are at most 1.3 times as many', async () => {
+    assert.ok((await measure(five, true)) <= 1.3 * ofTwo)
+  })
+
+  it('are over twice as many without run.outer.aggregate', async () => {
+    assert.ok((await measure(five, false)) > 2 * ofTwo)
+  })
+})
