@@ -24,6 +24,8 @@ export class Contributions {
   readonly #payloads = new Map<Hash, Uint8Array>()
   /** Payloads being written to disk, each once for every pending write. In a burst they are nowhere else. */
   readonly #writing = new Map<Hash, readonly Uint8Array[]>()
+  /** Payloads that have arrived and are being checked. On a slow link, the entry that names one comes right behind it. */
+  readonly #checking = new Set<Hash>()
   /** Callbacks waiting for payloads that are arriving by gossip, called when one is complete or given up. */
   readonly #waiters = new Map<Hash, (() => void)[]>()
 
@@ -44,7 +46,9 @@ export class Contributions {
   /** All chunks have arrived. The payload is checked, then stored, and only then reported to the core. */
   async arrived(from: PeerId, manifest: Manifest, payload: Uint8Array): Promise<void> {
     const sketcher = this.format.isWatched ? new Sketcher(this.format.parameters) : undefined
+    this.#checking.add(manifest.payload)
     const problem = await payloadProblem(manifest, payload, this.format, this.world, sketcher)
+    this.#checking.delete(manifest.payload)
     if (problem === null) {
       this.#keep(manifest.payload, payload)
       const sketch = sketcher?.sketch()
@@ -72,7 +76,8 @@ export class Contributions {
   async payload(hash: Hash, donors: readonly PeerId[], atOnce = false): Promise<Uint8Array> {
     const here = await this.held(hash)
     if (here !== null) return here
-    if (!atOnce && !this.#payloads.has(hash) && this.mesh.arriving(hash)) await this.#gossip(hash)
+    const isComing = this.#checking.has(hash) || (!atOnce && this.mesh.arriving(hash))
+    if (isComing && !this.#payloads.has(hash)) await this.#gossip(hash)
     const arrived = this.#payloads.get(hash)
     if (arrived !== undefined) return arrived
     const fetched = await this.mesh.fetch({ kind: 'payload', hash }, donors, hash, {

@@ -191,6 +191,22 @@ describe('A pulled contribution', () => {
 })
 
 describe('A payload', () => {
+  it('is not fetched again while it is being checked', async () => {
+    const parameters = 2 ** 20
+    const { manifest, payload } = contributionOf(new Array(parameters).fill(1))
+    const contributions = new Contributions(
+      noFetch,
+      { ...format, parameters },
+      new MemoryPayloads(),
+      () => {},
+      unexpected,
+      realWorld,
+    )
+    const checked = contributions.arrived(alice, manifest, payload)
+    assert.ok((await contributions.payload(manifest.payload, [alice])) === payload)
+    await checked
+  })
+
   it('comes from memory, or else from disk, or else from a donor', async () => {
     const [kept, stored, remote] = [
       [1, 1],
