@@ -121,8 +121,9 @@ export class Bed {
   }
 
   /** Kills every process of a host. They are stopped first, so that none reacts to the end of another. */
-  powerOff({ space }: Host): void {
-    const pids = run('ip', ['netns', 'pids', space]).trim().split('\n')
+  powerOff({ space }: Pick<Host, 'space'>): void {
+    const pids = attempt('ip', ['netns', 'pids', space]).match(/\d+/g)
+    if (pids === null) return
     for (const signal of ['-STOP', '-KILL']) attempt('kill', [signal, ...pids])
   }
 
@@ -144,6 +145,8 @@ export class Bed {
   /** Kills everything that runs on the bed, then removes it. */
   async remove(): Promise<void> {
     const ended = [...this.#processes].map((child) => new Promise((resolve) => child.once('exit', resolve)))
+    // The peers of `skein up` would outlive it, and write to folders that are being removed.
+    for (const space of this.#spaces) this.powerOff({ space })
     // `ip netns exec` replaces itself with the program it starts, so this kills the right process.
     for (const child of this.#processes) child.kill('SIGKILL')
     await Promise.all(ended)

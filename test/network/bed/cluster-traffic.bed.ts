@@ -14,7 +14,13 @@ describe('The bytes per round between two labs', () => {
 
   async function measure(names: readonly string[], aggregate: boolean): Promise<number> {
     const labs = new Labs(bed(), flock())
-    await labs.found(`run.outer.aggregate=${aggregate}`, 'run.adapter.rank=1024')
+    const cheapSteps = ['run.model.context=8', 'run.inner.batch=1', 'run.localSteps=30']
+    await labs.found(
+      flock().text(),
+      ...cheapSteps,
+      `run.outer.aggregate=${aggregate}`,
+      'run.adapter.rank=512',
+    )
     await labs.join(names)
     await Promise.all(names.map((name) => flock().next('contributed', ({ peer }) => peer === name)))
     const afterRounds = async (rounds: number) => {

@@ -1,6 +1,7 @@
 // Labs that train together with one command a machine, while machines come and go.
 
 import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
 import { founder, Labs, labOf } from './labs.js'
 import { flockOn, onBed } from './on-bed.js'
 
@@ -22,7 +23,13 @@ describe('Two labs of three machines', () => {
       await everyLabVotesAndTrains()
     }
 
-    await labs.found(`run.validation.by=${founder}`)
+    const corpus = flock().folder('chats.jsonl')
+    const chats = Array.from({ length: 1_000 }, (_, i) => ({
+      prompt: `Goose ${i}?`,
+      completion: `It follows ${i + 1}.`,
+    }))
+    writeFileSync(corpus, chats.map((chat) => JSON.stringify(chat)).join('\n'))
+    await labs.found(corpus, 'run.localSteps=10', `run.validation.by=${founder}`)
     const joined = await labs.join(['north-2', 'north-3', 'south-1', 'south-2', 'south-3'])
     await labs.voteIn(/north .*south/)
     await labs.versionBy('south')

@@ -1,6 +1,5 @@
 // Labs that fine-tune a tiny model together. Each has its own network, with a slow link to a common router.
 
-import { writeFileSync } from 'node:fs'
 import { sum } from '../../../src/base/statistics.js'
 import { chatml } from '../../../src/data/chat/chatml.js'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
@@ -40,8 +39,8 @@ export class Labs {
   }
 
   /** Starts a run that does not end by itself. */
-  async found(...settings: string[]): Promise<Command> {
-    const [from, corpus] = ['model', 'chats.jsonl'].map((name) => this.flock.folder(name))
+  async found(corpus: string, ...settings: string[]): Promise<Command> {
+    const from = this.flock.folder('model')
     const model = modelSchema.parse({ kind: 'llama', preset: 'nano', layers: 1, context: 96 })
     const { vocabulary } = byteTokenizer
     const theta = architectureOf(model, { vocabulary }).initial(1)
@@ -49,11 +48,6 @@ export class Labs {
       tokenizer: byteTokenizer,
       template: chatml,
     })
-    const chats = Array.from({ length: 1_000 }, (_, i) => ({
-      prompt: `Goose ${i}?`,
-      completion: `It follows ${i + 1}.`,
-    }))
-    writeFileSync(corpus, chats.map((chat) => JSON.stringify(chat)).join('\n'))
     const set = [
       `peers.0.slowdown=${SLOWDOWN}`,
       'run.stop.versions=100000',
@@ -62,7 +56,7 @@ export class Labs {
       'run.inner.replay=0',
       // With a split batch, peers that happen to measure a low speed would stand by.
       'run.inner.split=false',
-      'run.localSteps=10',
+
       ...settings,
     ]
     return this.up('--from', from, '--corpus', corpus, ...set.flatMap((text) => ['--set', text]))
