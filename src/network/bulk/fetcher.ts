@@ -130,7 +130,8 @@ export class Fetcher {
     const what = describe(name)
     if (donors.length === 0) throw cannotFetch(what, 'no donors were given')
     const { crosses } = this.parts
-    const nearFirst = [...donors].sort((a, b) => Number(crosses(a)) - Number(crosses(b)))
+    // A download keeps track of one stream per donor. A second one would stay open, and use up the donor's uploads.
+    const nearFirst = [...new Set(donors)].sort((a, b) => Number(crosses(a)) - Number(crosses(b)))
     const request = { run, name, what, expected: expected ?? contentHashOf(name), donors: nearFirst }
     const download = new Download(this.parts, request, openStore, this.#reporting(what, options))
     this.#downloads.add(download)

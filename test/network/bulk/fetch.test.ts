@@ -343,6 +343,18 @@ describe('A donor', () => {
     }
   })
 
+  it('that is listed twice is asked once', async () => {
+    const [donor, receiver] = await Promise.all([startPeer(), startPeer()])
+    let requests = 0
+    donor.mesh.serve(() => {
+      requests++
+      return null
+    })
+    await join(receiver, donor)
+    await assert.rejects(receiver.mesh.fetch(name, [donor.mesh.self, donor.mesh.self], null), /does not hold/)
+    assert.equal(requests, 1)
+  })
+
   it('with too many uploads says that it is busy and asks to try again later', async () => {
     const donor = await startPeer()
     donor.mesh.serve(() => payloadOf(1000))
