@@ -29,7 +29,7 @@ export interface Agreement {
 export const comparisonsKept = 8
 /** Below this share a worker is suspected, and below the second strongly. */
 export const suspectShare = 0.5
-export const glaringShare = 0.2
+const glaringShare = 0.2
 /** The usual cosine has to be this many standard deviations above chance. */
 const significance = 2
 /** Fewer would agree by chance as often as by training. */
@@ -57,6 +57,18 @@ export function agreementOf(
   if (usual < significance * chanceCosine(parameters) || expected <= 0) return null
   return { usual, share: median(own.map(perStep)) / expected }
 }
+
+/** In standard deviations of chance. Late in a fine-tune, honest machines scatter by two, and only averages still agree. */
+const clearGap = 6
+
+/** Whether a machine disagrees so clearly that it is worth sending its own contributions over the slow link, to probe them. */
+export const standsOut = (
+  own: readonly Comparison[],
+  { usual, share }: Agreement,
+  parameters: number,
+): boolean =>
+  share < glaringShare &&
+  usual - median(own.map(({ cosine }) => cosine)) > clearGap * chanceCosine(parameters)
 
 const clearCosine = 0.2
 const earlyRounds = 10

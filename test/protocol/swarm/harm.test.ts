@@ -7,7 +7,7 @@ import { statusLines } from '../../../src/cli/output/status-lines.js'
 import type { TraceLine } from '../../../src/lab/simulator/options.js'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import { statusOf } from '../../../src/peer/status/status.js'
-import { isOpposed, isWorthWaiting } from '../../../src/protocol/outer/harm.js'
+import { isOpposed, isWorthWaiting, standsOut } from '../../../src/protocol/outer/harm.js'
 import { gotWrong, type Nonsense, nonsense } from './nonsense.js'
 import { equals, record, simulate, toyOf } from './swarms.js'
 
@@ -173,5 +173,21 @@ describe('Honest workers that agree', () => {
       .startAll()
       .run()
     assert.ok(!lines.some(({ effects }) => effects.some(({ type }) => type === 'probe')))
+  })
+})
+
+describe('A machine whose cosines are about zero', () => {
+  // An honest one, late in a fine-tune of 4.9M parameters.
+  const own = [0.024, -0.006, 0.007, -0.001, -0.004, 0.023, -0.006, -0.001].map((cosine) => ({
+    other: peerId('other'),
+    cosine,
+    steps: 81,
+  }))
+
+  it('stays in its team unless the others clearly agree', () => {
+    assert.deepEqual(
+      [0.02, 0.04, 0.1].map((usual) => standsOut(own, { usual, share: -0.05 }, 4.9e6)),
+      [false, false, true],
+    )
   })
 })

@@ -11,13 +11,13 @@ import {
   comparisonsKept,
   failsProbe,
   type Gains,
-  glaringShare,
   isCopy,
   isOpposed,
   isWorthProbe,
   isWorthWaiting,
   probeBatches,
   probeShare,
+  standsOut,
   suspectShare,
 } from '../../outer/harm.js'
 import { cosine } from '../../vectors/sketch.js'
@@ -200,20 +200,23 @@ function remember(
 
 /** A probe starts from the version of its round, which the outer state may have dropped by then. */
 export function keepBaseIfSuspect(ctx: StepContext, worker: PeerId, version: Version): void {
-  if (canProbe(ctx.state.setup) && isDoubted(ctx, worker, suspectShare))
+  if (canProbe(ctx.state.setup) && isDoubted(ctx, worker, (_, { share }) => share < suspectShare))
     emit(ctx, { type: 'keep-for-probe', version })
 }
 
-/** Whether a worker is a suspect, or reaches less than this share of the usual agreement. */
+/** Whether a worker is a suspect, or disagrees with the others. */
 export function isDoubted(
   { state: { lead, setup } }: StepContext,
   worker: PeerId,
-  share = glaringShare,
+  disagrees = standsOut,
 ): boolean {
   const own = lead?.watch.comparisons.get(worker)
   if (lead === null || own === undefined) return false
   const agreement = agreementOf(own, othersThan(lead.watch, worker), setup.parameters)
-  return lead.watch.suspects.includes(worker) || (agreement !== null && agreement.share < share)
+  return (
+    lead.watch.suspects.includes(worker) ||
+    (agreement !== null && disagrees(own, agreement, setup.parameters))
+  )
 }
 
 /** How the workers who contributed last compared with each other, but for one. */
