@@ -67,7 +67,7 @@ async function survivesLoss(lost: readonly string[], replicas: number): Promise<
   assert.equal(votersOf(swarm).length, replicas)
 }
 
-async function outlivesGateway(fault: 'crash' | 'pause'): Promise<void> {
+async function outlivesReceiver(fault: 'crash' | 'pause'): Promise<void> {
   const swarm = await joined(['n1', 's1', 's2'], {}, slowLink())
   swarm[fault]('s1')
   const { now } = swarm.clock
@@ -147,7 +147,7 @@ export const placementLaws = {
     assert.ok(Math.abs(copies - 1) < 0.05, `${copies} copies`)
   },
 
-  async 'a new leader becomes the gateway of its cluster'() {
+  async 'a new leader becomes the receiver of its cluster'() {
     const swarm = await joined([...north, 's1', 's2'], { replicas: 5 })
     assert.deepEqual(listeners(swarm, 's'), ['n1', 's1', 's2'])
     swarm.pause('n1')
@@ -166,6 +166,6 @@ export const placementLaws = {
   'three voters survive the loss of the first cluster': () => survivesLoss(north, 3),
   'three voters survive the loss of the last cluster': () => survivesLoss(east, 3),
   'five voters survive the loss of the first cluster': () => survivesLoss(north, 5),
-  'a gateway that crashes is replaced': () => outlivesGateway('crash'),
-  'a gateway that hangs is replaced': () => outlivesGateway('pause'),
+  'a receiver that crashes is replaced': () => outlivesReceiver('crash'),
+  'a receiver that hangs is replaced': () => outlivesReceiver('pause'),
 }

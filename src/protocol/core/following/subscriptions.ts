@@ -1,7 +1,7 @@
 // The gossip topics that a replica subscribes to. Plain workers only publish on them.
 
 import { clustersOf } from '../ledger/crowd.js'
-import { gatewayOf } from '../ledger/gateways.js'
+import { receiverOf } from '../ledger/receivers.js'
 import type { Topic } from '../messages.js'
 import type { PeerState } from '../state.js'
 import { emit, type StepContext } from '../step-context.js'
@@ -19,7 +19,7 @@ export function subscribeAsReplica(ctx: StepContext, clusters: readonly string[]
   subscribeToGradients(ctx, clusters)
 }
 
-/** With `run.outer.aggregate`, subscriptions change with the gateways. This runs at the end of every step. */
+/** With `run.outer.aggregate`, subscriptions change with the receivers. This runs at the end of every step. */
 export function updateSubscriptions(ctx: StepContext, before: PeerState): void {
   if (!before.setup.run.outer.aggregate) return
   const [old, now] = [before, ctx.state].map(clustersHeard)
@@ -32,6 +32,6 @@ export function updateSubscriptions(ctx: StepContext, before: PeerState): void {
 function clustersHeard({ ready, replica, lead, setup }: PeerState): readonly string[] {
   if (!ready || replica === null) return []
   const { id, cluster } = setup.self
-  const isGateway = lead !== null || gatewayOf(replica.ledger, setup.self) === id
-  return isGateway ? clustersOf(setup, replica.ledger) : [cluster]
+  const isReceiver = lead !== null || receiverOf(replica.ledger, setup.self) === id
+  return isReceiver ? clustersOf(setup, replica.ledger) : [cluster]
 }

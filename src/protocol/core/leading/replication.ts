@@ -6,9 +6,9 @@ import { doubtMs, heartbeatMs } from '../deadlines.js'
 import type { LeaderState, ReplicaProgress } from '../leader-state.js'
 import { allVoters, majorityHas } from '../ledger/configuration.js'
 import { payloadsOf } from '../ledger/entries.js'
-import { gatewayOf } from '../ledger/gateways.js'
 import { presentReplicas } from '../ledger/ledger.js'
 import { entriesFrom, lastPoint, termAt } from '../ledger/log.js'
+import { receiverOf } from '../ledger/receivers.js'
 import type { Appended, Pulse } from '../messages.js'
 import { changeLead, type StepContext, send } from '../step-context.js'
 
@@ -59,7 +59,7 @@ export function sendMissing(ctx: StepContext, peer: PeerId, evenIfNone: boolean)
   const { lead, replica, epoch } = ctx.state
   if (lead === null || replica === null || !ctx.state.connected.includes(peer)) return
   const { next } = progressOf(ctx, peer)
-  const last = (awaitedByGateway(ctx, peer) ?? lastPoint(replica).index + 1) - 1
+  const last = (awaitedByReceiver(ctx, peer) ?? lastPoint(replica).index + 1) - 1
   if (next <= replica.base.index || (next > last && !evenIfNone)) return
   let from = next
   for (let message = 0; message < messagesAhead; message++) {
@@ -74,17 +74,17 @@ export function sendMissing(ctx: StepContext, peer: PeerId, evenIfNone: boolean)
 }
 
 /**
- * The next entry whose payload has yet to reach the gateway of a replica's cluster. The replica gets that entry
- * afterwards, or it would fetch a second copy over the slow link. It does not wait for a gateway that is silent or
+ * The next entry whose payload has yet to reach the receiver of a replica's cluster. The replica gets that entry
+ * afterwards, or it would fetch a second copy over the slow link. It does not wait for a receiver that is silent or
  * needs a snapshot.
  */
-function awaitedByGateway(ctx: StepContext, peer: PeerId): Index | undefined {
+function awaitedByReceiver(ctx: StepContext, peer: PeerId): Index | undefined {
   const { lead, replica, setup, connected } = ctx.state
   if (lead === null || replica === null || !setup.run.outer.aggregate) return undefined
   const member = lead.head.members.get(peer)
-  const gateway = member && gatewayOf(lead.head, member)
-  if (gateway === undefined || gateway === peer || !connected.includes(gateway)) return undefined
-  const { match, beat, behind } = progressOf(ctx, gateway)
+  const receiver = member && receiverOf(lead.head, member)
+  if (receiver === undefined || receiver === peer || !connected.includes(receiver)) return undefined
+  const { match, beat, behind } = progressOf(ctx, receiver)
   if (ctx.at - beat >= doubtMs || behind === null || match < replica.base.index) return undefined
   const unsent = entriesFrom(replica, Math.max(match + 1, progressOf(ctx, peer).next))
   return unsent.find((entry) => payloadsOf(entry).length > 0)?.index

@@ -1,11 +1,11 @@
-// With `run.outer.aggregate`, the contributions of other clusters enter a cluster through one replica, its gateway.
+// With `run.outer.aggregate`, the contributions of other clusters enter a cluster through one replica, its receiver.
 
 import type { PeerId } from '../../../base/ids.js'
 import { ungrouped } from './crowd.js'
 import { type LedgerState, type Member, presentReplicas } from './ledger.js'
 
-/** The gateway of a replica's cluster: the leader in its own, elsewhere the replica that joined first. */
-export function gatewayOf(
+/** The receiver of a replica's cluster: the leader in its own, elsewhere the replica that joined first. */
+export function receiverOf(
   ledger: LedgerState,
   { id: peer, cluster }: Pick<Member, 'id' | 'cluster'>,
 ): PeerId | undefined {
