@@ -143,24 +143,29 @@ export class ModelFetches {
     for (const old of this.#taken.keys()) if (!states.holdsTheta(old)) this.#taken.delete(old)
   }
 
-  async #theta({ version, digest, donors, neighbours = [] }: ThetaRequest): Promise<Fetched> {
+  async #theta(wanted: ThetaRequest): Promise<Fetched> {
+    const { version, digest } = wanted
     const { mesh, states, deltaBase, fragments } = this.parts
     // If each version changes just one fragment, the newest one held has most of the data.
     const similar = fragments === 1 ? undefined : await states.newestTheta()
     const name = { kind: 'theta', version } as const
     const hint = similar === undefined ? await deltaBase(name) : { deltaBase: similar }
-    return mesh.fetchLarge(name, [...neighbours, ...donors], digest, {
-      atMost: vectorBytes(this.parts),
-      ...hint,
-    })
+    return fromNearest(wanted, (peers) =>
+      mesh.fetchLarge(name, peers, digest, { atMost: vectorBytes(this.parts), ...hint }),
+    )
   }
 
-  async #broadcast({ digest, since }: Broadcast, { donors, neighbours }: ThetaRequest): Promise<Fetched> {
+  async #broadcast(
+    { digest, since }: Broadcast,
+    { donors, neighbours, isFromHead }: ThetaRequest,
+  ): Promise<Fetched> {
     const { mesh, states, codecs, parameters } = this.parts
     const fetch = (hash: Hash, codec: CodecName, first: readonly PeerId[] = []) =>
-      mesh.fetchLarge({ kind: 'payload', hash }, [...first, ...donors.slice(0, 1)], hash, {
-        atMost: codecNamed(codecs, codec).encodedBytes(parameters),
-      })
+      fromNearest({ neighbours: first, donors: donors.slice(0, 1), isFromHead }, (peers) =>
+        mesh.fetchLarge({ kind: 'payload', hash }, peers, hash, {
+          atMost: codecNamed(codecs, codec).encodedBytes(parameters),
+        }),
+      )
     const fetchDelta = async ({ payload, codec }: Delta): Promise<Uint8Array | BulkContent> => {
       if (neighbours === undefined) return fetch(payload, codec)
       const shelved = fetch(payload, codec, neighbours).then((delta) => this.#deltas.add(payload, delta))
@@ -182,4 +187,14 @@ export class ModelFetches {
       for (const { content } of deltas) release(content)
     }
   }
+}
+
+/** A download turns to its next donor after a second, which a busy head often takes to answer. */
+function fromNearest(
+  { neighbours = [], donors, isFromHead }: Pick<ThetaRequest, 'neighbours' | 'donors' | 'isFromHead'>,
+  fetch: (peers: readonly PeerId[]) => Promise<Fetched>,
+): Promise<Fetched> {
+  return isFromHead && neighbours.length > 0
+    ? fetch(neighbours).catch(() => fetch(donors))
+    : fetch([...neighbours, ...donors])
 }

@@ -277,6 +277,8 @@ export type Effect =
       readonly broadcast?: Broadcast
       /** Set in a crowd or team: workers to ask before the donors. This one then passes on what it gets. */
       readonly neighbours?: readonly PeerId[]
+      /** Set in a team: the donors may be across the slow link, so they are asked only if the head fails. */
+      readonly isFromHead?: true
       readonly donors: readonly PeerId[]
     }
   /** Fetch a version of the run's model to keep on disk. No round starts from it. */

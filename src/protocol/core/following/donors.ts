@@ -2,6 +2,7 @@
 
 import { indexOf, type PeerId } from '../../../base/ids.js'
 import { uniform } from '../../../base/random.js'
+import type { EffectOf } from '../events.js'
 import { turnOf } from '../ledger/crowd.js'
 import type { Assignment } from '../ledger/entries.js'
 import { presentReplicas } from '../ledger/ledger.js'
@@ -27,8 +28,8 @@ export function donorsOf({ state }: StepContext, worker: PeerId | null): readonl
 export function neighboursFor(
   { state: { connected, replicas, setup } }: StepContext,
   { id, inCrowd, head, team }: Assignment,
-): { readonly neighbours?: readonly PeerId[] } {
-  if (head !== undefined) return { neighbours: [head] }
+): Pick<EffectOf<'fetch-theta'>, 'neighbours' | 'isFromHead'> {
+  if (head !== undefined) return { neighbours: connected.includes(head) ? [head] : [], isFromHead: true }
   if (team !== undefined) return { neighbours: [] }
   if (!inCrowd) return {}
   const before = connected.filter((one) => one < setup.self.id && !replicas.some(({ peer }) => peer === one))
