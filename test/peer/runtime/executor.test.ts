@@ -218,3 +218,26 @@ describe('A failure with a long message', () => {
     assert.ok((await events.next('theta-failed')).reason.length < 1_100)
   })
 })
+
+describe("A member of a team that fetches its round's version", () => {
+  it('asks its head alone, and the donors only after that has failed', async () => {
+    const asked: (readonly string[])[] = []
+    const { executor, events } = executorOver({
+      fetchLarge: async (_, peers) => {
+        asked.push(peers)
+        throw new Error('it is gone')
+      },
+    })
+    const [neighbours, donors] = [[peerId('head')], [peerId('leader')]]
+    executor.carryOut({
+      type: 'fetch-theta',
+      version: 3,
+      digest: made.manifest.payload,
+      neighbours,
+      donors,
+      isFromHead: true,
+    })
+    await events.next('theta-failed')
+    assert.deepEqual(asked, [neighbours, donors])
+  })
+})

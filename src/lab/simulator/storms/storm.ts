@@ -4,6 +4,7 @@
 import { keysOf } from '../../../base/records.js'
 import { maxRefusals } from '../../../protocol/core/leading/revoking.js'
 import { isMajority } from '../../../protocol/core/ledger/configuration.js'
+import { machinesOf, siteOf } from '../../../protocol/core/ledger/ledger.js'
 import type { StopConfig } from '../../../protocol/swarmfile/stop-schema.js'
 import { InvariantViolation } from '../invariants/invariant-violation.js'
 import type { TraceLine } from '../options.js'
@@ -288,10 +289,13 @@ class Storm {
     return isHealthy && !installing && this.#swarm.invariants.ledger.members.get(id)?.present === true
   }
 
-  /** The founder is never revoked, however often it fails. */
+  /** The founder is never revoked, however often it fails. Nor is a machine whose site leaves its parts out. */
   #isSpared({ id, memory }: SimulatedPeer): boolean {
-    const refusals = this.#swarm.invariants.ledger.members.get(id)?.refusals ?? 0
-    return id === memory?.driver.state.setup.founder && refusals >= maxRefusals
+    const { ledger } = this.#swarm.invariants
+    const member = ledger.members.get(id)
+    if (member === undefined) return false
+    if (machinesOf(ledger, siteOf(member)).length > 1) return true
+    return id === memory?.driver.state.setup.founder && member.refusals >= maxRefusals
   }
 
   #isRevoked({ id, outcome }: SimulatedPeer): boolean {
