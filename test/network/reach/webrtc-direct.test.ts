@@ -45,5 +45,7 @@ describe('A peer that listens for WebRTC', () => {
       manifest.payload,
     )
     assert.deepEqual(fetched, payload)
+    // node-datachannel 0.33.4 may leave a stopped listener open, and a caller's next STUN request then crashes the process.
+    await caller.mesh.close()
   })
 })
