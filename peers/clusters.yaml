@@ -1,5 +1,5 @@
 # Do clusters do better as swarms of their own when the links between them are slow? (HALoS, arXiv 2506.04531)
-#   skein lab peers/clusters.yaml           # about 50 minutes on 2 free cores; --quick: a few
+#   skein lab peers/clusters.yaml           # about an hour on 2 free cores; --quick: a few
 # All rows run for the same time, not for the same number of steps.
 name: clusters
 run:
