@@ -4,7 +4,6 @@
 import { keysOf } from '../../../base/records.js'
 import { maxRefusals } from '../../../protocol/core/leading/revoking.js'
 import { isMajority } from '../../../protocol/core/ledger/configuration.js'
-import { machinesOf, siteOf } from '../../../protocol/core/ledger/ledger.js'
 import type { StopConfig } from '../../../protocol/swarmfile/stop-schema.js'
 import { InvariantViolation } from '../invariants/invariant-violation.js'
 import type { TraceLine } from '../options.js'
@@ -289,13 +288,10 @@ class Storm {
     return isHealthy && !installing && this.#swarm.invariants.ledger.members.get(id)?.present === true
   }
 
-  /** The founder is never revoked, however often it fails. Nor is a machine whose site leaves its parts out. */
+  /** The founder is never revoked, however often it fails. */
   #isSpared({ id, memory }: SimulatedPeer): boolean {
-    const { ledger } = this.#swarm.invariants
-    const member = ledger.members.get(id)
-    if (member === undefined) return false
-    if (machinesOf(ledger, siteOf(member)).length > 1) return true
-    return id === memory?.driver.state.setup.founder && member.refusals >= maxRefusals
+    const refusals = this.#swarm.invariants.ledger.members.get(id)?.refusals ?? 0
+    return id === memory?.driver.state.setup.founder && refusals >= maxRefusals
   }
 
   #isRevoked({ id, outcome }: SimulatedPeer): boolean {
