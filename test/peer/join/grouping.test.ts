@@ -7,7 +7,7 @@ import {
   type Resident,
 } from '../../../src/peer/join/grouping.js'
 import { ungrouped } from '../../../src/protocol/core/ledger/crowd.js'
-import type { Newcomer } from '../../../src/protocol/ports/placement.js'
+import { maxCandidates, maxSubnets, maxTried, type Newcomer } from '../../../src/protocol/ports/placement.js'
 
 const at = (ip: string) => `/ip${ip.includes(':') ? 6 : 4}/${ip}/tcp/4001`
 const resident = (name: string, cluster: string, ...addresses: string[]): Resident => ({
@@ -45,6 +45,29 @@ describe('A newcomer that names no cluster', () => {
     assert.equal(place(lab, { tried: [lab[0].id, lab[1].id] }), 'attic-lan')
   })
 
+  it('still tries a cluster after two peers of another have failed', () => {
+    const residents = [...lab, resident('d', 'east', `${at('10.0.2.9')}/ws/p2p/d`)]
+    assert.deepEqual(place(residents, { tried: [lab[0].id, lab[1].id] }), ['d'])
+  })
+
+  it('tries only the addresses on its subnets, since a distant peer answers at the others too', () => {
+    const near = [at('127.0.0.1'), at('10.0.2.1')]
+    assert.deepEqual(placeNewcomer(attic, [resident('a', 'south', at('203.0.113.5'), ...near)], []), {
+      kind: 'candidates',
+      peers: [resident('a', 'south', ...near)],
+    })
+  })
+
+  it('gets no more candidates than an answer and its next request can hold', () => {
+    const many = Array.from({ length: maxCandidates + 1 }, (_, i) =>
+      resident(`p${i}`, `lab-${i}`, at('10.0.2.1')),
+    )
+    const tried = Array.from({ length: maxTried }, (_, i) => peerId(`gone-${i}`))
+    assert.equal(place(many).length, maxCandidates)
+    assert.deepEqual(place(many, { tried: tried.slice(1) }), ['p0'])
+    assert.equal(place(many, { tried }), 'attic-lan')
+  })
+
   const far = {
     'on a routed private subnet': resident('a', 'north', at('10.0.1.7')),
     'behind a relay on its network': resident('a', 'north', `${at('10.0.2.1')}/p2p/relay/p2p-circuit/p2p/a`),
@@ -58,6 +81,7 @@ describe('A newcomer that names no cluster', () => {
   it('gets a valid name that no other cluster has', () => {
     assert.equal(place([resident('a', 'attic-lan-2')], {}, ['attic-lan']), 'attic-lan-3')
     assert.equal(place([], { name: 'x'.repeat(32) }), `${'x'.repeat(25)}-lan`)
+    assert.equal(place([], { name: '--' }), 'peer-lan')
   })
 
   it('stays ungrouped in a run with many clusters, unless it has a neighbour', () => {
@@ -69,8 +93,15 @@ describe('A newcomer that names no cluster', () => {
 })
 
 describe('The local subnets of a machine', () => {
+  const card = (cidr: string) => ({ cidr, mac: '02:42:ac:11:00:02', internal: false })
+
+  it('fit into a request', () => {
+    const eth0 = Array.from({ length: maxSubnets + 1 }, (_, i) => card(`10.0.${i}.1/24`))
+    assert.equal(localSubnets({ eth0 }).length, maxSubnets)
+    assert.deepEqual(localSubnets({ eth0: [{ ...eth0[0], cidr: null }] }), [])
+  })
+
   it('leave out VPNs', () => {
-    const card = (cidr: string) => ({ cidr, mac: '02:42:ac:11:00:02', internal: false })
     const tunnel = (cidr: string) => ({ ...card(cidr), mac: '00:00:00:00:00:00' })
     const interfaces = {
       lo: [{ ...tunnel('127.0.0.1/8'), internal: true }],
