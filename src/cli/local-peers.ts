@@ -32,6 +32,10 @@ export async function peersOfFolder(folder: string): Promise<readonly LocalPeerF
   )
 }
 
+/** The advice while a running peer has no status. */
+export const awaitStart =
+  'try again once training begins; a fine-tune first generates samples for replay, which can take minutes'
+
 /** @throws UserError if the folder does not exist */
 export function peerNames(folder: string): readonly string[] {
   if (!existsSync(folder) || !statSync(folder).isDirectory()) {

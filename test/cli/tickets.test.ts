@@ -8,6 +8,7 @@ import { parseLifetime } from '../../src/cli/commands/ticket.js'
 import { inheritedTickets, splitBootstrap } from '../../src/cli/supervisor/inherited-tickets.js'
 import { generateIdentity, identityOf } from '../../src/network/identity.js'
 import { saveGenesis } from '../../src/peer/join/founding.js'
+import { lockPeer } from '../../src/peer/store/folder-lock.js'
 import { peerPaths, runPaths } from '../../src/peer/store/run-paths.js'
 import type { PeerStatus } from '../../src/protocol/ports/status.js'
 import { type Genesis, genesisText, runIdOf } from '../../src/protocol/swarmfile/genesis.js'
@@ -102,6 +103,17 @@ describe('From a run folder', () => {
     assert.deepEqual([of, name, told], [runIdOf(genesis, sha256), 'trio', addresses])
     const minutes = ((invitation?.chain[0].expires ?? 0) - Date.now()) / 60_000
     assert(minutes > 25 && minutes <= 30)
+  })
+
+  it('skein ticket and skein status tell a peer that is still starting from one that is not running', async () => {
+    const paths = peerPaths(join(place.folder, 'runs/early'), 'wren')
+    mkdirSync(paths.root, { recursive: true })
+    for (const command of ['ticket', 'status']) {
+      assert.match((await skein(command, 'runs/early')).stderr, /what to do: start/)
+      const lock = await lockPeer(paths.lock, 'wren')
+      const { stderr } = await skein(command, 'runs/early').finally(() => lock.release())
+      assert.match(stderr, /what to do: try again once training begins/)
+    }
   })
 
   it('skein ticket --json prints the ticket, its id and when it expires', async () => {

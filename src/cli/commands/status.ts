@@ -5,7 +5,7 @@ import { readPsk } from '../../peer/options/psk.js'
 import { laterRun } from '../../peer/store/run-folder.js'
 import { isTicket } from '../../protocol/wire/ticket.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { peersOfFolder } from '../local-peers.js'
+import { awaitStart, peersOfFolder } from '../local-peers.js'
 import { type Overview, overviewOf, type ReportedStatus } from '../output/overview.js'
 import { withProgress } from '../output/progress.js'
 import { statusLines } from '../output/status-lines.js'
@@ -74,6 +74,6 @@ async function toldByFolder(folder: string): Promise<readonly ReportedStatus[]> 
   throw new UserError(
     'storage',
     `no peer in ${folder} has reported its status yet`,
-    'wait a few seconds until a peer has entered the run; after that it reports its status every second',
+    peers.some(({ running }) => running) ? awaitStart : 'start a peer, as none is running in this folder',
   )
 }

@@ -9,7 +9,7 @@ import { readTicket } from '../../protocol/wire/ticket.js'
 import { ticketLimitsText } from '../../views/terminal/ticket-text.js'
 import { commandLine } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { type LocalPeerFolder, peersOfFolder } from '../local-peers.js'
+import { awaitStart, type LocalPeerFolder, peersOfFolder } from '../local-peers.js'
 import { wholeNumber } from '../run-options.js'
 import { linksOfFolder } from '../supervisor/live-page.js'
 import { resumeArguments } from '../supervisor/resumed-options.js'
@@ -81,6 +81,8 @@ export function addTicket(program: Command, { io }: CommandContext, exit: (code:
     .action(async (folder: string, options: TicketOptions) => {
       const { expires, name, json, link: isLink } = options
       const peer = signer(await peersOfFolder(folder), folder, name)
+      if (peer.running && peer.status === null)
+        throw new UserError('network', `${peer.name} in ${folder} is still starting`, awaitStart)
       const all = peer.status?.addresses ?? []
       if (all.length === 0) throw unreachable(peer.name, folder)
       const addresses = isLink ? all.filter(isForBrowsers) : all
