@@ -3,16 +3,26 @@
 import assert from 'node:assert/strict'
 import pc from 'picocolors'
 import { frameLines } from '../../src/views/terminal/frame.js'
+import { PlainView } from '../../src/views/terminal/plain.js'
 import { summaryLines } from '../../src/views/terminal/summary.js'
 import { applyRecord } from '../../src/views/web/apply-record.js'
 import { emptyHistory } from '../../src/views/web/history.js'
 import { applied, at, outlook, runRecords, stateAfter } from './records.js'
+import { Paper, show } from './terminal/paper.js'
 
 const following = (second: number, version: number, leader: string | null = 'wren') =>
   at(second, 'anser', {
     ...{ type: 'following', leader, term: 2, version, steps: 100 * version },
     ...{ voters: ['wren'], validated: { version, loss: 24 / version } },
   })
+const row = (cluster: string, machines: string[]) => ({
+  cluster,
+  machines,
+  size: machines.length,
+  voters: [],
+  heads: machines.slice(1),
+  interClusterBytes: 2e6,
+})
 const records = [
   ...runRecords(0)
     .filter(({ type }) => type === 'run-started')
@@ -43,14 +53,6 @@ describe('A run that is led on another machine', () => {
   })
 
   it('has its clusters, also of peers that joined under another leader, and does not guess their bytes', () => {
-    const row = (cluster: string, machines: string[]) => ({
-      cluster,
-      machines,
-      size: machines.length,
-      voters: [],
-      heads: machines.slice(1),
-      interClusterBytes: 2e6,
-    })
     const table = at(21, 'anser', {
       type: 'clusters',
       clusters: [row('north', ['anser']), row('east', ['branta', 'wren'])],
@@ -61,6 +63,15 @@ describe('A run that is led on another machine', () => {
       assert.match(text, /\nbranta +east +worker +joined/)
       assert.doesNotMatch(text, / 0 B/)
     }
+  })
+
+  it('logs every change of its clusters, also back to what they were', () => {
+    const tables = [['wren'], ['wren'], ['olor', 'wren'], ['wren']].map((east, i) =>
+      at(21 + i, 'anser', { type: 'clusters', clusters: [row('north', ['anser']), row('east', east)] }),
+    )
+    const paper = new Paper()
+    show(new PlainView(paper), [...records, ...tables])
+    assert.deepEqual(paper.text.match(/east .*/g), ['east (wren)', 'east (olor, wren)', 'east (wren)'])
   })
 
   it('names the leader to a plain worker, which is not told who votes', () => {

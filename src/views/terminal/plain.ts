@@ -2,8 +2,7 @@
 
 import { sum } from '../../base/statistics.js'
 import type { MemoryReport } from '../../protocol/ports/trainer.js'
-import type { RunRecord } from '../../protocol/records.js'
-import { localStepsIn, roundsIn, trainingLossOf } from '../../protocol/records.js'
+import { localStepsIn, type RunRecord, roundsIn, trainingLossOf } from '../../protocol/records.js'
 import { apartText, lossChange, rejoinedText } from '../format/apart-text.js'
 import { clusterColumns, workersText } from '../format/clusters-text.js'
 import {
@@ -52,6 +51,7 @@ export class PlainView implements View {
   readonly #shownVoters = new Map<string, string>()
   #shownRecipe: string | null = null
   #shownHomes = ''
+  #shownClusters = ''
   /** The swarm that the current record is about: the name of a cluster, or '' for the run. */
   #swarm = ''
 
@@ -173,7 +173,9 @@ export class PlainView implements View {
         // A leader on this machine has a line for each peer that joins.
         if (!state.isLedElsewhere || record.clusters.length < 2) return null
         const line = `clusters: ${record.clusters.map((row) => `${row.cluster} (${clusterColumns.machines(row)})`).join(', ')}`
-        return this.#once(line, () => line)
+        if (line === this.#shownClusters) return null
+        this.#shownClusters = line
+        return line
       }
       case 'outlook':
         return this.#ends.next(record, record.pass ?? state.pass)
