@@ -23,8 +23,7 @@ import {
   runIdOf,
   type Start,
 } from '../../protocol/swarmfile/genesis.js'
-import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
-import { modelSchema } from '../../protocol/swarmfile/model-schema.js'
+import { type ModelChoice, modelSchema } from '../../protocol/swarmfile/model-schema.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'

@@ -1,8 +1,7 @@
 // Turns the records of a run into the state that every view shows, as a pure fold. Browsers run it too.
 
 import type { ClusterRow } from '../../protocol/core/reports.js'
-import type { RecordOf, RunRecord } from '../../protocol/records.js'
-import { batchesIn, roundsIn, trainingLossOf } from '../../protocol/records.js'
+import { batchesIn, type RecordOf, type RunRecord, roundsIn, trainingLossOf } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import type { StopConfig } from '../../protocol/swarmfile/stop-schema.js'
 import { withAnswers } from './answers.js'

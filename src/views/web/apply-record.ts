@@ -1,7 +1,6 @@
 // Adds records to the history that the live page shows.
 
-import type { RecordOf, RunRecord } from '../../protocol/records.js'
-import { trainingLossOf } from '../../protocol/records.js'
+import { type RecordOf, type RunRecord, trainingLossOf } from '../../protocol/records.js'
 import { afterRecord, isRepeated, withoutPeer } from '../state/fold.js'
 import { type LossPoint, thinned } from '../state/loss-curve.js'
 import { isCluster } from '../state/swarm-state.js'

@@ -1,7 +1,6 @@
 // Turns records into the text lines of the live page: leaders, ledger and events.
 
-import type { FaultKind } from '../../protocol/records.js'
-import { localStepsIn } from '../../protocol/records.js'
+import { type FaultKind, localStepsIn } from '../../protocol/records.js'
 import { lossChange, rejoinedText } from '../format/apart-text.js'
 import { workersText } from '../format/clusters-text.js'
 import { isCluster, isClusterRecord } from '../state/swarm-state.js'

@@ -1,7 +1,6 @@
 // Tracks the workers' rounds for the live page: who trained what, when, and with what outcome.
 
-import type { RunRecord } from '../../protocol/records.js'
-import { roundsIn } from '../../protocol/records.js'
+import { type RunRecord, roundsIn } from '../../protocol/records.js'
 import { isClusterRecord } from '../state/swarm-state.js'
 import type { History, Round } from './history.js'
 

@@ -3,8 +3,12 @@
 import assert from 'node:assert/strict'
 import { Contributions } from '../../../src/peer/runtime/contributions.js'
 import { ReplicaDuties } from '../../../src/peer/runtime/replica-duties.js'
-import type { Assignment, Entry, EntryOf } from '../../../src/protocol/core/ledger/entries.js'
-import { verdictsOf } from '../../../src/protocol/core/ledger/entries.js'
+import {
+  type Assignment,
+  type Entry,
+  type EntryOf,
+  verdictsOf,
+} from '../../../src/protocol/core/ledger/entries.js'
 import { type Part, partsOf } from '../../../src/protocol/core/ledger/manifest.js'
 import type { Manifest } from '../../../src/protocol/core/messages.js'
 import type { Report } from '../../../src/protocol/core/reports.js'
