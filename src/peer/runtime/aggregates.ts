@@ -38,6 +38,16 @@ interface CheckedPart extends ReadyPart {
 /** The leader does not learn the norms of a site's parts, so the head has to leave out one that is far too large. */
 const maxNormRatio = 10
 
+/** A part that is wrong in itself. If it only differs from the head's, the head may be the one at fault. */
+class InvalidPart extends Error {
+  constructor(
+    readonly assignment: AssignmentId,
+    problem: string,
+  ) {
+    super(`${assignment}: ${problem}`)
+  }
+}
+
 export class Aggregates {
   /** What encoding has lost of the averages that were applied. It is small, so it need not survive a restart. */
   #residual: Vector | null = null
@@ -51,7 +61,9 @@ export class Aggregates {
   make({ parts: team }: EffectOf<'aggregate'>): void {
     const { warn, dispatch } = this.parts
     const own = team[0].manifest
+    const invalid: AssignmentId[] = []
     const leaveOut = (error: unknown) => {
+      if (error instanceof InvalidPart && own.staysInSite) invalid.push(error.assignment)
       warn(`A contribution is left out of this cluster's average: ${reasonOf(error)}`)
       return []
     }
@@ -61,7 +73,9 @@ export class Aggregates {
         warn(`Could not average this cluster's contributions: ${reasonOf(error)}`)
         return own
       })
-      .then((manifest) => dispatch({ type: 'aggregated', manifest }))
+      .then((manifest) =>
+        dispatch({ type: 'aggregated', manifest: invalid.length > 0 ? { ...manifest, invalid } : manifest }),
+      )
   }
 
   held(hash: Hash): Uint8Array | null {
@@ -79,11 +93,14 @@ export class Aggregates {
     const { manifest, worker } = part
     const { assignment, base, payload: hash, bytes: atMost } = manifest
     const rejectIf = (problem: string | null) => {
-      if (problem !== null) throw new Error(`${assignment}: ${problem}`)
+      if (problem !== null) throw new InvalidPart(assignment, problem)
     }
-    rejectIf(base === own.base ? formatProblem(manifest, format) : `it starts from version ${base}`)
+    if (base !== own.base) throw new Error(`${assignment}: it starts from version ${base}`)
+    rejectIf(formatProblem(manifest, format))
     if (own.staysInSite && manifest.norm > maxNormRatio * own.norm * Math.max(1, manifest.steps / own.steps))
-      rejectIf(`it moves the parameters over ${maxNormRatio} times as far as this machine's own`)
+      throw new Error(
+        `${assignment}: it moves the parameters over ${maxNormRatio} times as far as this machine's own`,
+      )
     const payload =
       rounds.payload(manifest) ?? (await mesh.fetch({ kind: 'payload', hash }, [worker], hash, { atMost }))
     const sketcher = format.isWatched ? new Sketcher(format.parameters) : undefined

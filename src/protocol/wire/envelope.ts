@@ -6,7 +6,7 @@ import { decode, encode, MalformedMessage } from './codec.js'
 import { name, runIdSchema, whole } from './fields.js'
 
 /** Protocol version; peers with different versions refuse each other. */
-export const PROTOCOL_VERSION = 14
+export const PROTOCOL_VERSION = 15
 
 /** A valid message for another run or protocol version. */
 export class ForeignMessage extends Error {

@@ -33,6 +33,7 @@ export const manifestSchema = exactly<Manifest>()(
     chunkBytes: z.int().positive(),
     chunks: z.array(hashSchema).min(1).max(MAX_CHUNKS).readonly(),
     parts: z.array(partSchema).min(1).max(maxTeam).readonly().optional(),
+    invalid: z.array(assignmentIdSchema).max(maxTeam).readonly().optional(),
     staysInSite: z.literal(true).optional(),
     apart: z.strictObject({ ...apartFields, measured: measuredSchema.optional() }).optional(),
   }),

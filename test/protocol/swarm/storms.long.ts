@@ -7,6 +7,7 @@ import { faultKinds } from '../../../src/lab/simulator/storms/faults.js'
 import { lieKinds } from '../../../src/lab/simulator/storms/lies.js'
 import { replay } from '../../../src/lab/simulator/storms/replay.js'
 import { firstSeedWithTeams } from '../../../src/lab/simulator/storms/scenario.js'
+import { storm } from '../../../src/lab/simulator/storms/storm.js'
 import { type StormsResult, storms } from '../../../src/lab/simulator/storms/storm-pool.js'
 
 const count = 2_000
@@ -57,6 +58,11 @@ describe('200 storms in which each cluster is one worker', () => {
     assert.deepEqual(broken, [])
     assert.deepEqual(missing(coverage, 'applied', ['as an average', 'without its head']), [])
   })
+})
+
+describe('Storms that reach rare states of clusters and sites', () => {
+  for (const seed of [1_000_876, 1_001_037, 1_001_145, 1_001_473, 1_001_676])
+    it(`break no promise with seed ${seed}`, async () => assert.equal((await storm(seed)).broken, null))
 })
 
 const missing = (coverage: Coverage, group: string, kinds: readonly string[]): readonly string[] =>

@@ -181,3 +181,9 @@ export function pauseApart(ctx: StepContext): void {
   if (apart.trained.steps > 0) return changeApart(ctx, { phase: 'standing', branch: noBranch })
   changeWorker(ctx, { apart: null })
 }
+
+/** There is a leader again. A worker on standby gets no round that would reset this, but may train in the next partition. */
+export function resetApartIfUnused(ctx: StepContext): void {
+  const { apart } = ctx.state.worker
+  if (apart?.phase === 'over' && apart.trained.steps === 0) pauseApart(ctx)
+}

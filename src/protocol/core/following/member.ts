@@ -3,7 +3,7 @@
 import type { Hash, PeerId, Version } from '../../../base/ids.js'
 import { keysOf } from '../../../base/records.js'
 import { turnRequest } from '../apart/returning.js'
-import { trainApartIfDue } from '../apart/training.js'
+import { resetApartIfUnused, trainApartIfDue } from '../apart/training.js'
 import { beatsPerCrowdBeat, heartbeatMs, silenceMs } from '../deadlines.js'
 import { beginFinish, concludeIfReady } from '../leading/conclusion.js'
 import { reportConnections } from '../leading/connectivity.js'
@@ -256,6 +256,7 @@ export function onHeartbeat(ctx: StepContext, from: PeerId, heartbeat: Heartbeat
   }
   if (joined || replica !== null || ctx.state.finishing !== null)
     send(ctx, from, pulse(ctx.state, heartbeat.beat))
+  resetApartIfUnused(ctx)
   requestRevocation(ctx)
   askForRule(ctx)
   reportConnections(ctx)

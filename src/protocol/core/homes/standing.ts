@@ -95,6 +95,9 @@ export function passOfHomes(ledger: LedgerState, setup: PeerSetup): Pass | undef
   return { steps: (ledger.steps + left - 0.5) / passes, auto }
 }
 
+/** In every so many rounds, a site divides its steps by speed alone. */
+const retryEvery = 4
+
 /**
  * The steps of each machine in the next round; none for one that rests.
  *
@@ -112,12 +115,13 @@ export function stepsOfHomes(
   const largest = present[sharesOfLargest(present).indexOf(1)]
   const stride = Math.max(localSteps, largest.leastSteps) / largest.size
   const round = { level, stride, passes, round: ledger.window }
+  // A machine that keeps failing must not take all the steps of a small site, but it needs a chance to recover.
+  const comesLast = (machine: Member) => keepsFailing(machine) && ledger.window % retryEvery > 0
   return new Map(
     present.flatMap((home) => {
       const free = home.machines.filter(({ id }) => idle.includes(id))
-      // One that keeps failing must not take all the steps of a small site.
       const machines = free.toSorted(
-        (a, b) => Number(keepsFailing(a)) - Number(keepsFailing(b)) || (speedOf(b) ?? 0) - (speedOf(a) ?? 0),
+        (a, b) => Number(comesLast(a)) - Number(comesLast(b)) || (speedOf(b) ?? 0) - (speedOf(a) ?? 0),
       )
       const steps = divideSteps(
         stepsOfHome(home, round),

@@ -32,6 +32,7 @@ import { hasReplicaSlotFor, proposeAdmission } from './promoting.js'
 import { holdsLease, nameOf, sendEntries } from './proposals.js'
 import { joinsQuickly } from './quick-join.js'
 import { changeProgress, followers, progressOf, unknownProgress } from './replication.js'
+import { revocationOf } from './revoking.js'
 
 /** Most revocations listed in a welcome. */
 const maxRevoked = 256
@@ -147,11 +148,6 @@ const isFull = (head: LedgerState, peer: PeerId): boolean =>
   head.members.get(peer)?.present !== true &&
   presentMembers(head).length >= maxMembers &&
   !allVoters(head.configuration).includes(peer)
-
-const revocationOf = ({ revoked }: LedgerState, peer: PeerId, through: Join['through']): string | undefined =>
-  revoked[peer] ??
-  revoked[siteOf({ id: peer, through })] ??
-  (through === null ? undefined : revoked[through.invitation])
 
 /** A peer that is turned away ends, whereas a revocation may still be lost until it is committed. */
 function isBeingRevoked({ state: { lead, replica } }: StepContext, peer: PeerId, { through }: Join): boolean {

@@ -4,6 +4,7 @@ import type { AssignmentId, PeerId, Version } from '../../../base/ids.js'
 import { rateAt } from '../../inner/learning-rate.js'
 import { clampSpeed } from '../../outer/dylu.js'
 import { maxStaleness, stalenessWeight } from '../../outer/staleness.js'
+import { isPrivate } from '../../swarmfile/private.js'
 import { endTurn, mergedBy, mergeProblem } from '../apart/merge-turns.js'
 import { onPayloadHeld } from '../following/following.js'
 import { dropPayloads } from '../following/payloads.js'
@@ -133,7 +134,27 @@ function order(ctx: StepContext, arrival: Arrival): void {
     weight: weight * (chosen?.weight ?? shareOfTeam(rounds, lead.head, setup.run)),
     ...scheduled(setup, assignment),
   })
+  if (isPrivate(setup.run)) refuseInvalidParts(ctx, assignment, manifest)
 }
+
+/** The leader never sees a site's parts, so it takes the word of a head whose own work it has just accepted. */
+function refuseInvalidParts(ctx: StepContext, { team }: Assignment, { invalid = [] }: Manifest): void {
+  for (const { assignment, worker } of team?.rounds ?? [])
+    if (invalid.includes(assignment) && isOpen(ctx, assignment))
+      refuseRound(ctx, worker, assignment, 'the head of its site found its update invalid')
+}
+
+/** A part cannot leave its site without the head. Its machine may have missed that, and all sites would wait for it. */
+export function expireStrandedParts(ctx: StepContext): void {
+  const { lead, setup } = ctx.state
+  if (lead === null || !isPrivate(setup.run)) return
+  for (const { id, worker, head } of lead.head.open.values())
+    if (head !== undefined && !comesWithTeam(lead.head, id) && isOpen(ctx, id))
+      fail(ctx, worker, 'expire', id, "its steps did not get into its site's contribution")
+}
+
+const isOpen = ({ state: { lead } }: StepContext, id: AssignmentId): boolean =>
+  lead?.head.finished === null && lead.head.open.has(id)
 
 /** Refuses a contribution that an honest worker may send too: a late one, or the same as another from the same data. */
 function passOver(ctx: StepContext, worker: PeerId, assignment: AssignmentId, reason: string): void {

@@ -4,6 +4,7 @@ import type { PeerId } from '../../../base/ids.js'
 import { filterKeys } from '../../../base/records.js'
 import { awaitsMerges, noteReturning } from '../apart/merge-turns.js'
 import { turnRequest } from '../apart/returning.js'
+import { resetApartIfUnused } from '../apart/training.js'
 import { beatsPerCrowdBeat, electionMs, heartbeatMs, lateBeatMs, silenceMs } from '../deadlines.js'
 import { repeatInquiry } from '../following/agreement.js'
 import { tellHomes } from '../homes/table.js'
@@ -14,14 +15,14 @@ import { changeLead, changeSites, changeTimes, emit, type StepContext, send } fr
 import { stepDown } from '../terms.js'
 import { advanceUpperRound } from '../upper/rounds.js'
 import { welcome } from './admission.js'
-import { orderArrived } from './arrivals.js'
+import { expireStrandedParts, orderArrived } from './arrivals.js'
 import { assignIfDue, expireOverdue, resumeRested } from './assigning.js'
 import { configureIfDue } from './configuring.js'
 import { evict } from './evicting.js'
 import { promoteIfDue } from './promoting.js'
 import { holdsLease } from './proposals.js'
 import { followers, progressOf } from './replication.js'
-import { requestRevocation } from './revoking.js'
+import { finishRevocations, requestRevocation } from './revoking.js'
 import { stopIfDue } from './stop.js'
 
 /** Runs once per heartbeat: announces the leader, evicts silent members and expires overdue rounds. */
@@ -34,10 +35,12 @@ export function onHeartbeatTimer(ctx: StepContext): void {
   if (!holdsLease(ctx)) return
   evictSilent(ctx)
   expireOverdue(ctx)
+  expireStrandedParts(ctx)
   resumeRested(ctx)
   // The round that a suspect's contribution waited for may have been lost.
   if (ctx.state.lead?.watch.suspects.length) orderArrived(ctx)
   // The leader's own worker sends no pulses.
+  resetApartIfUnused(ctx)
   if (turnRequest(ctx.state).apart) noteReturning(ctx, ctx.state.setup.self.id)
   if (awaitsMerges(ctx)) assignIfDue(ctx)
   repeatInquiry(ctx)
@@ -47,6 +50,7 @@ export function onHeartbeatTimer(ctx: StepContext): void {
   stopIfDue(ctx)
   advanceUpperRound(ctx)
   requestRevocation(ctx)
+  finishRevocations(ctx)
   tellHomes(ctx)
 }
 

@@ -2,11 +2,11 @@
 // keeps asking the leader until it is done. A leader that is to be revoked hands over first.
 
 import type { PeerId } from '../../../base/ids.js'
-import { entriesOf, filterKeys } from '../../../base/records.js'
+import { entriesOf, filterKeys, keysOf } from '../../../base/records.js'
 import { doubtMs } from '../deadlines.js'
 import { isIndispensable, isVoter } from '../ledger/configuration.js'
 import { type LedgerState, memberList, memberOf, presentMembers, siteOf } from '../ledger/ledger.js'
-import type { RevokeRequest } from '../messages.js'
+import type { Join, RevokeRequest } from '../messages.js'
 import { change, refuse, type StepContext, toLeader, warn } from '../step-context.js'
 import { removeIdleWorker } from './assigning.js'
 import { configureIfDue } from './configuring.js'
@@ -58,6 +58,25 @@ export function onRevokeRequest(ctx: StepContext, from: PeerId, { who, reason }:
     return transferLeadership(ctx, successor, `it is being revoked: ${reason}`)
   for (const peer of all) if (peer !== setup.self.id) shutOut(ctx, peer, reason)
   configureIfDue(ctx)
+}
+
+export const revocationOf = (
+  { revoked }: LedgerState,
+  peer: PeerId,
+  through: Join['through'],
+): string | undefined =>
+  revoked[peer] ??
+  revoked[siteOf({ id: peer, through })] ??
+  (through === null ? undefined : revoked[through.invitation])
+
+/** A voter that was still needed when its site or invitation was revoked follows, even if whoever asked for it is gone. */
+export function finishRevocations(ctx: StepContext): void {
+  const { lead, setup } = ctx.state
+  if (lead === null || keysOf(lead.head.revoked).length === 0) return
+  for (const { id, through } of memberList(lead.head.members)) {
+    const reason = id in lead.head.revoked ? undefined : revocationOf(lead.head, id, through)
+    if (reason !== undefined) onRevokeRequest(ctx, setup.self.id, { type: 'shut-out', who: id, reason })
+  }
 }
 
 /** Revokes a peer whose contributions are always refused, as every one of them costs the other peers a check. */

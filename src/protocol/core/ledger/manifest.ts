@@ -30,6 +30,8 @@ export interface Manifest {
   readonly apart?: Apart & { readonly measured?: Measured }
   /** Set if the payload is a team's average: the rounds in it, the head's own first. */
   readonly parts?: readonly Part[]
+  /** The rounds of a site whose updates its head found malformed. */
+  readonly invalid?: readonly AssignmentId[]
   /** Set for a machine's part of its site's contribution. It is stored with it, and so holds after a restart. */
   readonly staysInSite?: true
 }
