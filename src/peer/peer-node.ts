@@ -250,7 +250,7 @@ export class PeerNode {
       (isHome ? reporter.privately : reporter).report,
       validatesBetweenRounds(engine) ? async () => trainer : open,
     )
-    const { name, run: config } = effectiveGenesis
+    const { name, run: config, base: pretrained } = effectiveGenesis
     const rules = this.#rules
     const { cluster } = entered
     reporter.report({
@@ -259,6 +259,7 @@ export class PeerNode {
       name,
       cluster,
       config: { ...config, stop: rules.requestedStop ?? rules.stop },
+      ...(pretrained?.name !== undefined && { base: pretrained.name }),
       parameters,
       vocabulary: this.#figures.model.vocabulary,
       ...textLengthOf(effectiveGenesis),

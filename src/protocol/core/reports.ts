@@ -67,6 +67,8 @@ export type Report =
       /** The cluster that the peer belongs to; absent in records of earlier versions. */
       readonly cluster?: string
       readonly config: unknown
+      /** The pretrained model that the run starts from: OWNER/NAME on Hugging Face, or the name of its folder. */
+      readonly base?: string
       readonly parameters: number
       /** Number of tokens or classes that a prediction chooses from; absent in records of earlier versions. */
       readonly vocabulary?: number

@@ -111,6 +111,7 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
         name: record.name,
         run: record.run,
         config: record.config as RunConfig,
+        base: record.base,
         parameters: record.parameters,
         tokensPerStep: tokensOfStep(record),
         pass: record.pass,

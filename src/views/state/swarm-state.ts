@@ -34,6 +34,8 @@ export interface SwarmState {
   readonly name: string | null
   readonly run: string | null
   readonly config: RunConfig | null
+  /** The name of the pretrained model, if any. */
+  readonly base?: string
   readonly parameters: number | null
   /** What a local step reads, and how many read all data once. */
   readonly tokensPerStep: number

@@ -1,7 +1,6 @@
 // Composes a frame of the live view as text, without touching the terminal.
 
 import { toleranceOf } from '../../protocol/core/ledger/configuration.js'
-import { isExternal } from '../../protocol/swarmfile/external.js'
 import { apartText } from '../format/apart-text.js'
 import { timeLeft } from '../format/clock.js'
 import {
@@ -17,6 +16,7 @@ import {
   speed,
 } from '../format/format.js'
 import { awaitedText } from '../format/homes-text.js'
+import { modelFacts } from '../format/model-text.js'
 import { bytesIfKnown } from '../format/numbers.js'
 import { preparation } from '../format/preparation.js'
 import { recipeText } from '../format/recipe-text.js'
@@ -98,7 +98,8 @@ function title(state: SwarmState): string {
   if (state.name === null) return 'skein: starting'
   const parts = [
     `skein: ${clean(state.name)}`,
-    state.config !== null && isExternal(state.config) ? 'PyTorch' : state.config?.model.preset,
+    // Without the model's owner, there is room for the rest in 80 columns.
+    ...(state.config === null ? [] : modelFacts(state.config, state.base?.split('/').at(-1)).map(clean)),
     state.parameters === null ? undefined : `${count(state.parameters)} parameters`,
     state.run === null ? undefined : `run ${state.run.slice(0, 8)}`,
     state.resumed ? 'resumed' : undefined,

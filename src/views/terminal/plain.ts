@@ -3,6 +3,7 @@
 import { sum } from '../../base/statistics.js'
 import type { MemoryReport } from '../../protocol/ports/trainer.js'
 import { localStepsIn, type RunRecord, roundsIn, trainingLossOf } from '../../protocol/records.js'
+import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { apartText, lossChange, rejoinedText } from '../format/apart-text.js'
 import { clusterColumns, workersText } from '../format/clusters-text.js'
 import {
@@ -19,6 +20,7 @@ import {
   speed,
 } from '../format/format.js'
 import { awaitedText, homeText } from '../format/homes-text.js'
+import { modelFacts } from '../format/model-text.js'
 import { preparation } from '../format/preparation.js'
 import { batchShareText, recipeText } from '../format/recipe-text.js'
 import type { LossPoint } from '../state/loss-curve.js'
@@ -280,7 +282,8 @@ const ifReported = (nats: number): string => (nats === 0 ? '' : `, loss ${loss(n
 
 function startLine(record: Extract<RunRecord, { type: 'run-started' }>): string {
   const verb = record.resumed ? 'resumes' : 'enters'
-  return `${verb} run ${record.name} (${record.run.slice(0, 8)}), ${count(record.parameters)} parameters`
+  const model = record.config ? ` (${modelFacts(record.config as RunConfig, record.base).join(', ')})` : ''
+  return `${verb} run ${record.name} (${record.run.slice(0, 8)}), ${count(record.parameters)} parameters${model}`
 }
 
 function memoryLine(memory: MemoryReport): string {

@@ -154,6 +154,7 @@ export function introduce(
       name,
       cluster,
       config,
+      ...(genesis.base?.name !== undefined && { base: genesis.base.name }),
       parameters,
       vocabulary: figures.model.vocabulary,
       ...textLengthOf(genesis),
