@@ -133,9 +133,9 @@ const ways = {
 } as const
 
 /** The peer through which other clusters reach each one; not needed if there is only one cluster. */
-function gatewayFacts({ gateways, peers }: Overview): string[][] {
-  // A peer that has stopped has no connections to go by.
-  if (gateways.length < 2 || !peers.some(({ up, own }) => up && own !== null)) return []
+function gatewayFacts({ gateways, peers, finished }: Overview): string[][] {
+  // A peer that has stopped, or whose run has, has no connections to go by.
+  if (finished !== null || gateways.length < 2 || !peers.some(({ up, own }) => up && own !== null)) return []
   return gateways.map(({ cluster, gateway, by }) => [
     'gateway',
     gateway === null

@@ -245,7 +245,8 @@ export class Monitor {
   /** Only the leader warns, once each time that a cluster becomes unreachable. */
   #noticeUnreachable(status: PeerStatus): void {
     const { lead } = this.watched.state()
-    const without = lead === null ? [] : unreachable(gatewaysOf(status))
+    // Members that leave a finished run stay present in its ledger.
+    const without = lead === null || status.finished !== undefined ? [] : unreachable(gatewaysOf(status))
     for (const cluster of this.#ticksUnreachable.keys())
       if (!without.includes(cluster)) this.#ticksUnreachable.delete(cluster)
     for (const cluster of without) {

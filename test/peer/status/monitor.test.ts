@@ -8,7 +8,16 @@ import { lostQuorumText } from '../../../src/cli/supervisor/lost-quorum.js'
 import { Monitor } from '../../../src/peer/status/monitor.js'
 import { peerPaths } from '../../../src/peer/store/run-paths.js'
 import type { Report } from '../../../src/protocol/core/reports.js'
-import { type Driven, founder, other, third, voter } from '../../protocol/core/driven.js'
+import {
+  arrive,
+  type Driven,
+  founder,
+  join,
+  leading,
+  other,
+  third,
+  voter,
+} from '../../protocol/core/driven.js'
 import { heartbeat } from '../../protocol/core/joined.js'
 
 describe('A watch over the voters', () => {
@@ -53,6 +62,19 @@ describe('A watch over the voters', () => {
     mkdirSync(root, { recursive: true })
     assert.deepEqual(toldBy(driven, 3), [])
     rmSync(root, { recursive: true })
+  })
+
+  it('warns of clusters that nobody can reach, unless the run has finished', () => {
+    const driven = leading({ stop: { versions: 1 } })
+    join(driven, other, { cluster: 'meadow' })
+    const warns = () =>
+      toldBy(driven, 60).some(
+        (report) => report.type === 'warning' && /cluster meadow can be reached/.test(report.message),
+      )
+    assert.ok(warns())
+    arrive(driven, founder)
+    driven.event({ type: 'validated', version: 1, loss: 1 })
+    assert.ok(!warns())
   })
 
   it('names the voters missing for a quorum, once they have been away for ten seconds', () => {
