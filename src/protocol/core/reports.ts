@@ -306,6 +306,9 @@ export type Report =
       readonly perplexity: number
       /** Share of held-out samples that were classified correctly, if the data has classes. */
       readonly accuracy?: number
+      /** What all workers had trained up to this version; absent in a hierarchy and in older records. */
+      readonly steps?: number
+      readonly tokens?: number
     }
   /** In a private run, whose `validated` is the mean over its sites. */
   | Pick<HomesTable, 'type' | 'homes' | 'awaited'>

@@ -115,8 +115,8 @@ export interface Replica extends Log {
   readonly applied: Version
   readonly digest: Hash
   readonly stateDigest: Hash
-  /** State digests of the latest versions computed here, oldest first, for answering the leader's inquiries. */
-  readonly made: readonly { readonly version: Version; readonly stateDigest: Hash }[]
+  /** The latest versions computed here, oldest first, for the leader's inquiries and for validations. */
+  readonly made: readonly { readonly version: Version; readonly stateDigest: Hash; readonly steps: number }[]
   readonly queue: readonly OuterStep[]
   readonly busy: boolean
   /** Consecutive outer steps that failed because their payload was missing. */
@@ -203,6 +203,8 @@ export interface Validation {
   readonly first: number | null
   readonly measured: { readonly version: Version; readonly loss: number } | null
   readonly running: Version | null
+  /** The run's local steps up to the running version, which may have left `made` before its loss is known. */
+  readonly steps?: number
   /** The latest version whose validation failed. */
   readonly failed: Version | null
   /** A site's latest loss on its own dataset, and whether it is worse off than at first. `measured` is over all sites. */

@@ -61,7 +61,7 @@ export function replicaOf({ ledger, digest, stateDigest, base, log, payloads }: 
     applied: ledger.version,
     digest,
     stateDigest,
-    made: [{ version: ledger.version, stateDigest }],
+    made: [{ version: ledger.version, stateDigest, steps: ledger.steps }],
     queue: [],
     busy: false,
     failures: 0,
@@ -141,7 +141,7 @@ export function onOuterApplied(ctx: StepContext, version: Version, digest: Hash,
   if (replica === null || !replica.busy || replica.healing !== null || version !== replica.applied + 1)
     return false
   const { ledger } = replica.queue[0]
-  const made = [...replica.made, { version, stateDigest }].slice(-digestsKept)
+  const made = [...replica.made, { version, stateDigest, steps: ledger.steps }].slice(-digestsKept)
   changeReplica(ctx, {
     applied: version,
     digest,

@@ -13,6 +13,7 @@ import {
   sharesOfLargest,
   stepsOfHome,
 } from '../../recipe/site-shares.js'
+import { isPrivate } from '../../swarmfile/private.js'
 import { failuresInARow } from '../deadlines.js'
 import { speedOf } from '../leading/round-times.js'
 import {
@@ -23,7 +24,7 @@ import {
   memberList,
   siteOf,
 } from '../ledger/ledger.js'
-import type { PeerSetup } from '../state.js'
+import type { PeerSetup, PeerState } from '../state.js'
 
 export interface Site
   extends Pick<HomeMember, 'id' | 'name' | 'home' | 'present' | 'left' | 'failures' | 'steps'> {
@@ -134,9 +135,16 @@ export function stepsOfHomes(
 }
 
 /** Tokens in a step, on average over the steps so far; undefined without sites. */
-export function tokensPerHomeStep(ledger: LedgerState): number | undefined {
+function tokensPerHomeStep(ledger: LedgerState): number | undefined {
   const homes = homesIn(ledger)
   if (homes.length === 0) return undefined
   const weights = homes.map(({ steps }) => Math.max(1, steps))
   return sum(homes.map(({ home: { text } }, i) => (weights[i] * text.tokens) / text.passSteps)) / sum(weights)
+}
+
+/** Each site has steps of its own size. */
+export function tokensPerStepIn({ setup, lead }: PeerState): number {
+  return (
+    (lead !== null && isPrivate(setup.run) ? tokensPerHomeStep(lead.head) : undefined) ?? setup.tokensPerStep
+  )
 }

@@ -7,6 +7,7 @@ import { announceFinalModel, awaitsFinalModel, hasNewestModel, isCluster } from 
 import { isJudging } from '../following/pulse.js'
 import { isSavingResult, saveResult } from '../following/saving-best.js'
 import { stopWork } from '../following/worker.js'
+import { tokensPerStepIn } from '../homes/standing.js'
 import { tellHomes, warnOfSmallHomes } from '../homes/table.js'
 import type { LeaderState } from '../leader-state.js'
 import { presentMembers } from '../ledger/ledger.js'
@@ -27,7 +28,7 @@ import { enterMeanLoss, finalValidations } from '../validation/collecting.js'
 import { isValidator, latestLoss, validateIfDue, versionToValidate } from '../validation/measuring.js'
 import { propose } from './proposals.js'
 import { nameResult, warnOfRise } from './result.js'
-import { stopIfDue, tokensPerStepIn } from './stop.js'
+import { stopIfDue } from './stop.js'
 
 type Ending = Pick<NonNullable<PeerState['finishing']>, 'reason' | 'ok'>
 

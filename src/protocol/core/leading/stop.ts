@@ -8,7 +8,7 @@ import { canonicalJson } from '../../swarmfile/canonical-json.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import { awaitsMerges } from '../apart/merge-turns.js'
-import { passOfHomes, standingOf, tokensPerHomeStep, unreachableSites } from '../homes/standing.js'
+import { passOfHomes, standingOf, tokensPerStepIn, unreachableSites } from '../homes/standing.js'
 import { type LedgerState, mostSteps, presentWorkers } from '../ledger/ledger.js'
 import type { AskLimit } from '../messages.js'
 import type { PeerState } from '../state.js'
@@ -70,13 +70,6 @@ export function passIn({ setup, lead, replica }: PeerState): Pass | undefined {
   const workers =
     (ledger.steps + assumedSteps * presentWorkers(ledger).length) / (mostSteps(ledger) + assumedSteps)
   return { ...pass, auto: passesTogether(pass, Math.max(1, workers), run.adapter !== undefined) }
-}
-
-/** Each site has steps of its own size. */
-export function tokensPerStepIn({ setup, lead }: PeerState): number {
-  return (
-    (lead !== null && isPrivate(setup.run) ? tokensPerHomeStep(lead.head) : undefined) ?? setup.tokensPerStep
-  )
 }
 
 /** The stop rule in the newest entry, committed or not. */

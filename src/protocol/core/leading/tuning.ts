@@ -24,7 +24,7 @@ import {
 } from '../../recipe/tuning.js'
 import { batchesOf, type Measured, sharesOf, weightByTokens, weightOf } from '../../recipe/worker-weights.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
-import { standingOf } from '../homes/standing.js'
+import { standingOf, tokensPerStepIn } from '../homes/standing.js'
 import type { LeaderState, Timing } from '../leader-state.js'
 import type { ApplyEntry, Assignment } from '../ledger/entries.js'
 import { keepsFailing, type LedgerState, memberOf, mostSteps, siteOf } from '../ledger/ledger.js'
@@ -33,7 +33,7 @@ import { changeRounds, changeTimes, type StepContext } from '../step-context.js'
 import { shareOfTeam, teammatesIn } from '../teams/grouping.js'
 import { propose } from './proposals.js'
 import { fastestOf, pauseOf, speedOf, timingsOf } from './round-times.js'
-import { passIn, ruleOf, timeLimitOf, tokensPerStepIn } from './stop.js'
+import { passIn, ruleOf, timeLimitOf } from './stop.js'
 
 /** Adds an entry if the settings in force no longer suit the run. The caller makes sure that this leader may. */
 export function tuneIfDue(ctx: StepContext): void {

@@ -13,7 +13,7 @@ import { type LedgerState, memberOf, siteOf } from '../ledger/ledger.js'
 import type { Validated } from '../messages.js'
 import { announcedOf, type PeerSetup, type PeerState } from '../state.js'
 import { changeSites, refuse, report, type StepContext } from '../step-context.js'
-import { latestLoss, rememberLoss, validationSetOf } from './measuring.js'
+import { latestLoss, lossReport, rememberLoss, validationSetOf } from './measuring.js'
 
 /**
  * Whether a site is to validate the version that its round starts from. Sites that begin together agree, whenever each
@@ -122,7 +122,7 @@ export function enterMeanLoss(ctx: StepContext, isLate = false): void {
   const { version, loss } = mean
   if (lead.head.finished === null && (!lead.ready || !holdsLease(ctx))) return
   if (!isLate && awaitsLoss(lead, setup, version)) return
-  report(ctx, { type: 'validated', version, loss, perplexity: Math.exp(loss) })
+  report(ctx, lossReport(ctx.state, version, loss))
   enterLoss(ctx, lead, mean)
 }
 

@@ -6,8 +6,10 @@ import { isLoop } from '../../swarmfile/external.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import type { NewEvent } from '../events.js'
+import { tokensPerStepIn } from '../homes/standing.js'
 import { presentWorkers } from '../ledger/ledger.js'
 import type { Validated } from '../messages.js'
+import type { Report } from '../reports.js'
 import type { PeerSetup, PeerState, Replica } from '../state.js'
 import { change, emit, report, type StepContext, toLeader, warn } from '../step-context.js'
 
@@ -67,21 +69,38 @@ export function versionToValidate(state: PeerState): Version | null {
 export function validateIfDue(ctx: StepContext, version = versionToValidate(ctx.state)): void {
   const { validation } = ctx.state
   if (version === null || validation.running !== null || validation.own?.version === version) return
-  change(ctx, { validation: { ...validation, running: version } })
+  change(ctx, { validation: { ...validation, running: version, steps: stepsUntil(ctx.state, version) } })
   emit(ctx, { type: 'validate', version })
 }
 
 /** This peer measured a loss. On the common set, that is the loss of the run. */
 export function onValidated(ctx: StepContext, event: Extract<NewEvent, { type: 'validated' }>): void {
   const { version, loss, accuracy } = event
+  const record = lossReport(ctx.state, version, loss)
   const own = ctx.state.setup.self.home && { own: { version, loss } }
   change(ctx, { validation: { ...ctx.state.validation, running: null, ...own } })
   if (own === undefined) {
     rememberLoss(ctx, version, loss)
-    const scores = { loss, perplexity: Math.exp(loss), ...(accuracy !== undefined && { accuracy }) }
-    report(ctx, { type: 'validated', version, ...scores })
+    report(ctx, { ...record, ...(accuracy !== undefined && { accuracy }) })
   }
   reportLatestLoss(ctx)
+}
+
+/** Unknown in an upper swarm, which counts contributions. */
+function stepsUntil({ setup, replica, validation }: PeerState, version: Version): number | undefined {
+  if (setup.isUpper) return undefined
+  if (validation.running === version) return validation.steps
+  return replica?.made.find((one) => one.version === version)?.steps
+}
+
+export function lossReport(
+  state: PeerState,
+  version: Version,
+  loss: number,
+): Extract<Report, { type: 'validated' }> {
+  const steps = stepsUntil(state, version)
+  const work = steps !== undefined && { steps, tokens: Math.round(steps * tokensPerStepIn(state)) }
+  return { type: 'validated', version, loss, perplexity: Math.exp(loss), ...work }
 }
 
 export function rememberLoss(ctx: StepContext, version: Version, loss: number): void {
