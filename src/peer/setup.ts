@@ -91,7 +91,7 @@ export const besideTrainer = (
   role?: PeerOptions['role'],
 ): Beside => ({
   program: programBytes.fixed + programBytes.perToken * vocabulary,
-  ...(role !== 'worker' && { state: stateBytes(layout.size, outer.method) }),
+  ...(role !== 'worker' && { state: stateBytes(layout.size, outer) }),
 })
 
 /**

@@ -19,7 +19,7 @@ export interface Memory {
 
 export const memoryOf = (parameters: number, { outer }: RunConfig): Memory => ({
   worker: roundBytes(parameters),
-  replica: stateBytes(parameters, outer.method),
+  replica: stateBytes(parameters, outer),
 })
 
 export interface Exchange {

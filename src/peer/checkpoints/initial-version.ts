@@ -1,6 +1,7 @@
 // The run's initial parameters, made or found on this machine, which saves early members a download.
+
 import { ServiceThread } from '../../base/node/thread-calls.js'
-import { outerOptimizer } from '../../protocol/outer/optimizer.js'
+import { optimizerIn } from '../../protocol/outer/optimizer.js'
 import type { BulkContent, BulkName, FetchOptions } from '../../protocol/ports/mesh.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { bytesUnder } from '../../protocol/vectors/vector.js'
@@ -33,7 +34,7 @@ export class InitialVersion {
     const theta = await this.theta()
     if (name.kind === 'theta') return theta === null ? {} : { deltaBase: bytesUnder(theta) }
     const bytes = bytesUnder(theta ?? new Float32Array())
-    const zeros = outerOptimizer(this.outer.method).slots.length * bytes.length
+    const zeros = optimizerIn(this.outer).slots.length * bytes.length
     return { deltaBase: (length) => endingIn(bytes, zeros, length) }
   }
 }

@@ -1,10 +1,11 @@
 // How much room a run takes on a peer's disk, and how much there is.
+
 import { mkdtemp, rmdir, stat, statfs } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { entriesPerSnapshot } from '../../protocol/core/following/replica.js'
 import { fragmentCount } from '../../protocol/outer/fragments.js'
 import { isLarge, statesKept, thetasKept } from '../../protocol/outer/memory.js'
-import { outerOptimizer } from '../../protocol/outer/optimizer.js'
+import { optimizerIn } from '../../protocol/outer/optimizer.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { codecsOf } from '../../protocol/vectors/codec.js'
 import { errorCode } from '../store/store-error.js'
@@ -22,7 +23,7 @@ export function storedBy(
   parameters: number,
 ): readonly { readonly what: string; readonly bytes: number }[] {
   const vector = Float32Array.BYTES_PER_ELEMENT * parameters
-  const slots = outerOptimizer(run.outer.method).slots.length
+  const slots = optimizerIn(run.outer).slots.length
   const values = Math.ceil(parameters / fragmentCount(run))
   const payload = Math.max(...[...codecsOf(run.compression).values()].map((one) => one.encodedBytes(values)))
   const rounds = 2 + run.roundsAhead

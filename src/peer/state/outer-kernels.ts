@@ -32,6 +32,8 @@ export async function openKernelCompiler(): Promise<KernelCompiler> {
 
 const address = (pointer: string) => `(i32.add (local.get $${pointer}) (local.get $i))`
 const splat = (scalar: string) => `(f32x4.splat ${scalar})`
+/** Rounded here, as the assembler would round the decimal digits instead of the double. */
+const constant = (value: number) => splat(`(f32.const ${Math.fround(value)})`)
 const get = (name: string) => `(local.get $value.${name})`
 const set = (name: string, value: string) => `(local.set $value.${name} ${value})`
 
@@ -67,14 +69,19 @@ function textOf({ formulas, reads, writes, scalars }: Rule): string {
     (v128.any_true (local.get $bad))))`
 }
 
+/** Scales the value on the stack until even the smallest exceeds 1, and clamps it. Zeros and NaN stay, as in Math.sign. */
+const toSign = `${`(f32x4.mul ${constant(2 ** 100)})`.repeat(2)} (f32x4.min ${constant(1)}) (f32x4.max ${constant(-1)})`
+
 function textOfValue(expression: Expression): string {
   switch (expression.kind) {
     case 'number':
-      return splat(`(f32.const ${expression.value})`)
+      return constant(expression.value)
     case 'name':
       return get(expression.name)
-    case 'sqrt':
-      return `(f32x4.sqrt ${textOfValue(expression.of)})`
+    case 'call': {
+      const operands = expression.of.map(textOfValue).join(' ')
+      return expression.name === 'sign' ? `${operands} ${toSign}` : `(f32x4.${expression.name} ${operands})`
+    }
     case 'operation': {
       const { operator, left, right } = expression
       return `(f32x4.${instructions[operator]} ${textOfValue(left)} ${textOfValue(right)})`

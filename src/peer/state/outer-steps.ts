@@ -1,4 +1,5 @@
 // Operations of the outer thread on the state that it holds: outer steps, merges and cluster reports.
+
 import type { Hash, Version } from '../../base/ids.js'
 import { contentName } from '../../base/node/content-name.js'
 import {
@@ -11,7 +12,7 @@ import {
 import { fragmentCount, withPhase } from '../../protocol/outer/fragments.js'
 import { statesKept } from '../../protocol/outer/memory.js'
 import { mergedSlot } from '../../protocol/outer/merge.js'
-import { type OuterOptimizer, optimizerFor, outerOptimizer } from '../../protocol/outer/optimizer.js'
+import { type OuterOptimizer, optimizerFor, optimizerIn } from '../../protocol/outer/optimizer.js'
 import { checkFinite, type OuterRules, optionsAt, type StateDigests } from '../../protocol/outer/snapshot.js'
 import { checkLength } from '../../protocol/vectors/blocks.js'
 import { type Codec, type CodecName, codecNamed } from '../../protocol/vectors/codec.js'
@@ -67,7 +68,7 @@ export class OuterSteps {
     private readonly partLength?: number,
     private readonly file: VectorFiles | null = null,
   ) {
-    this.#optimizer = outerOptimizer(rules.outer.method)
+    this.#optimizer = optimizerIn(rules.outer)
     const { slots } = this.#optimizer
     this.#slotNames = rules.hierarchy === undefined ? slots : [...slots, mergedSlot]
   }
@@ -187,7 +188,7 @@ export class OuterSteps {
     if (digest !== payload) throw new Error(`the payload does not match its hash ${payload}`)
     const { phases } = newest.slots
     const fragment = fragmentAt(vectors.length, phases.length, index)
-    const { rule, scalars, phase } = optimizerFor(this.#optimizer.name, isApart, tuned).step(
+    const { rule, scalars, phase } = optimizerFor(this.rules.outer, isApart, tuned).step(
       phases[index],
       optionsAt(this.rules.outer, learningRate),
     )

@@ -145,7 +145,7 @@ export class OuterVectors {
 }
 
 class Part {
-  /** Floats that kernels process. Those after `length` are always zeros. */
+  /** Floats that kernels process. Those after `length` belong to no parameter. */
   readonly #padded: number
   readonly #memory: WebAssembly.Memory
   readonly #kernels = new Map<Rule, Kernel>()

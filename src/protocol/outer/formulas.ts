@@ -1,12 +1,22 @@
-// Formulas of an outer optimizer, one per line: `m = beta * m + g`. They may use + - * / and sqrt, whose rounding
+// Formulas of an outer optimizer, one per line: `m = beta * m + g`. They may only use operations whose rounding
 // IEEE 754 defines exactly, so evaluating them in the written order gives the same bits everywhere.
+
+/** The functions, each with its number of arguments. */
+const arities = { sqrt: 1, abs: 1, sign: 1, min: 2, max: 2, pow: 2 } as const
+export type FunctionName = keyof typeof arities
+export const isFunction = (word: string): word is FunctionName => Object.hasOwn(arities, word)
+
+/** Bounds how deeply a formula nests. */
+export const maxWords = 64
+
+export class FormulaError extends Error {}
 
 export type Operator = '+' | '-' | '*' | '/'
 
 export type Expression =
   | { readonly kind: 'number'; readonly value: number }
   | { readonly kind: 'name'; readonly name: string }
-  | { readonly kind: 'sqrt'; readonly of: Expression }
+  | { readonly kind: 'call'; readonly name: FunctionName; readonly of: readonly Expression[] }
   | {
       readonly kind: 'operation'
       readonly operator: Operator
@@ -20,9 +30,16 @@ export interface Formula {
   readonly value: Expression
 }
 
-/** @throws Error naming the line and the word that cannot be parsed */
+/**
+ * A semicolon also ends a formula, and `#` starts a comment.
+ *
+ * @throws FormulaError naming the line and the word that cannot be parsed
+ */
 export function parseFormulas(text: string): Formula[] {
-  const lines = text.split('\n').filter((line) => line.trim() !== '')
+  const lines = text
+    .replace(/#.*/g, '')
+    .split(/[\n;]/)
+    .filter((line) => line.trim() !== '')
   return lines.map((line) => new Line(line).formula())
 }
 
@@ -32,10 +49,12 @@ class Line {
   #next = 0
 
   constructor(private readonly text: string) {
-    this.#words = text.match(/[a-z]\w*|[\d.]+|\S/gi) ?? []
+    this.#words = text.match(/[a-z]\w*|[\d.]+(?:e[+-]?\d+)?|\S/gi) ?? []
   }
 
   formula(): Formula {
+    if (this.#words.length > maxWords)
+      throw this.#error(`has more than ${maxWords} names, numbers and signs; split it`)
     const name = this.#take()
     if (!isName(name) || this.#take() !== '=') throw this.#wrong()
     const value = this.#sum()
@@ -63,17 +82,29 @@ class Line {
 
   #factor(): Expression {
     const word = this.#take()
-    if (word === '(') return this.#closed()
-    if (word === 'sqrt' && this.#take() === '(') return { kind: 'sqrt', of: this.#closed() }
-    if (isName(word) && word !== 'sqrt') return { kind: 'name', name: word }
+    if (word === '(') return this.#sumBefore(')')
+    if (word === '-')
+      return { kind: 'operation', operator: '*', left: { kind: 'number', value: -1 }, right: this.#factor() }
+    if (isFunction(word)) return this.#call(word)
+    if (isName(word) && this.#words[this.#next] === '(')
+      throw this.#error(`calls ${word}, but the functions are ${Object.keys(arities).join(', ')}`)
+    if (isName(word)) return { kind: 'name', name: word }
     const value = Number(word || Number.NaN)
     if (Number.isNaN(value)) throw this.#wrong()
+    if (Math.fround(value) === Infinity)
+      throw this.#error(`has the number ${word}, which is too large for fp32`)
     return { kind: 'number', value }
   }
 
-  #closed(): Expression {
+  #call(name: FunctionName): Expression {
+    if (this.#take() !== '(') throw this.#wrong()
+    const ends = arities[name] === 1 ? [')'] : [',', ')']
+    return { kind: 'call', name, of: ends.map((end) => this.#sumBefore(end)) }
+  }
+
+  #sumBefore(end: string): Expression {
     const inner = this.#sum()
-    if (this.#take() !== ')') throw this.#wrong()
+    if (this.#take() !== end) throw this.#wrong()
     return inner
   }
 
@@ -83,11 +114,15 @@ class Line {
   }
 
   /** The error for the word taken last. */
-  #wrong(): Error {
+  #wrong(): FormulaError {
     const word = this.#words[this.#next - 1]
     const place = word === undefined ? 'ends too early' : `has an unexpected '${word}' as word ${this.#next}`
-    return new Error(`The formula '${this.text.trim()}' ${place}.`)
+    return this.#error(place)
+  }
+
+  #error(problem: string): FormulaError {
+    return new FormulaError(`the formula '${this.text.trim()}' ${problem}`)
   }
 }
 
-const isName = (word: string): boolean => /^[a-z]/i.test(word)
+const isName = (word: string): boolean => /^[a-z]/i.test(word) && !isFunction(word)

@@ -1,5 +1,5 @@
 // Estimates a peer's memory for vectors as long as the parameters, for a round and for the run's state.
-import { outerOptimizer } from './optimizer.js'
+import { type OptimizerChoice, optimizerIn } from './optimizer.js'
 
 /** Most versions whose parameters are kept, for workers that start from them. */
 export const thetasKept = 6
@@ -24,8 +24,8 @@ const SLICED = 3
 const OTHERS = 4
 
 /** Size in bytes of the run's state, at most. A peer that is alone holds fewer versions. */
-export function stateBytes(parameters: number, method: string): number {
-  const held = thetasKept + statesKept * outerOptimizer(method).slots.length + OTHERS
+export function stateBytes(parameters: number, outer: OptimizerChoice): number {
+  const held = thetasKept + statesKept * optimizerIn(outer).slots.length + OTHERS
   const vector = Float32Array.BYTES_PER_ELEMENT * parameters
   return isLarge(parameters) ? READ * vector + Math.min(SLICE_BYTES, SLICED * vector) : held * vector
 }

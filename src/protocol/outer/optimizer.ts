@@ -1,6 +1,9 @@
 // The outer optimizers by name, and the initial state of a run.
+import { memoized } from '../../base/memoized.js'
 import { UserError } from '../../base/user-error.js'
+import { byFormulas, type Formulas } from '../swarmfile/formulas-schema.js'
 import { nearest } from '../swarmfile/nearest.js'
+import type { OuterConfig } from '../swarmfile/run-schema.js'
 import { apart } from './apart.js'
 import { adam } from './optimizers/adam.js'
 import { adamw } from './optimizers/adamw.js'
@@ -12,6 +15,7 @@ import { nesterov } from './optimizers/nesterov.js'
 import { sgd } from './optimizers/sgd.js'
 import { plainStep } from './plain-step.js'
 import type { OuterMethod, OuterOptimizer, OuterState } from './strategy.js'
+import { userMethod } from './user-method.js'
 
 export type { OuterOptimizer, OuterState, OuterStep } from './strategy.js'
 
@@ -44,10 +48,19 @@ export function outerOptimizer(name: string): OuterOptimizer {
   )
 }
 
+export type OptimizerChoice = Pick<OuterConfig, 'method' | 'formulas'>
+
+/** Kernels are compiled once per rule, so the same formulas have to give the same rules. */
+const userOptimizer = memoized((formulas: Formulas) => optimizerOf(userMethod(formulas)))
+
+/** The optimizer of a run. @throws like `outerOptimizer` */
+export const optimizerIn = ({ method, formulas }: OptimizerChoice): OuterOptimizer =>
+  method === byFormulas && formulas !== undefined ? userOptimizer(formulas) : outerOptimizer(method)
+
 /** What takes the step of a contribution: the run's method, unless it is a merge or the recipe chose the step. */
-export function optimizerFor(method: string, isApart: boolean, tuned?: TunedStep): OuterOptimizer {
+export function optimizerFor(outer: OptimizerChoice, isApart: boolean, tuned?: TunedStep): OuterOptimizer {
   if (isApart) return takingIn
-  if (tuned === undefined) return outerOptimizer(method)
+  if (tuned === undefined) return optimizerIn(outer)
   return optimizerOf({ ...delayedNesterov, step: (phase) => tunedStep(phase, tuned) })
 }
 

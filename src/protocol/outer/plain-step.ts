@@ -34,7 +34,10 @@ export function plainStep(
   return results
 }
 
-/** Generates the loop as source code. Evaluating the formulas one operation at a time took three times as long. */
+/**
+ * Generates the loop as source code. Evaluating the formulas one operation at a time took three times as long.
+ * Of a user's text, only parsed numbers and prefixed names of word characters get into it.
+ */
 function loopOf({ formulas, reads, writes, scalars }: Rule): Loop {
   const names = new Set([...reads, ...scalars, ...formulas.map(({ name }) => name)])
   const parameters = [
@@ -51,7 +54,11 @@ function loopOf({ formulas, reads, writes, scalars }: Rule): Loop {
     ...writes.map((name) => `to_${name}[i] = $${name}`),
     '}',
   ]
-  return new Function('length', ...parameters, `const { fround, sqrt } = Math\n${body.join('\n')}`) as Loop
+  return new Function(
+    'length',
+    ...parameters,
+    `const { fround, sqrt, abs, sign, min, max } = Math\n${body.join('\n')}`,
+  ) as Loop
 }
 
 function textOf(expression: Expression): string {
@@ -60,8 +67,8 @@ function textOf(expression: Expression): string {
       return `fround(${expression.value})`
     case 'name':
       return `$${expression.name}`
-    case 'sqrt':
-      return `fround(sqrt(${textOf(expression.of)}))`
+    case 'call':
+      return `fround(${expression.name}(${expression.of.map(textOf).join()}))`
     case 'operation':
       return `fround(${textOf(expression.left)} ${expression.operator} ${textOf(expression.right)})`
   }

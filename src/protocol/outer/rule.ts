@@ -17,9 +17,11 @@ export interface Rule {
  * @param slots of the method
  * @param text formulas; any name that is not theta, g, a slot or assigned by an earlier formula is a scalar
  */
-export function ruleOf(slots: readonly string[], text: string): Rule {
+export const ruleOf = (slots: readonly string[], text: string): Rule => ruleFrom(slots, parseFormulas(text))
+
+export function ruleFrom(slots: readonly string[], own: readonly Formula[]): Rule {
   // The weight that the leader assigned to the contribution is applied before everything else.
-  const formulas = parseFormulas(`g = weight * g\n${text}`)
+  const formulas = [...parseFormulas('g = weight * g'), ...own]
   const state = ['theta', ...slots]
   const free = new Set<string>()
   const given = new Map<string, Expression>()
@@ -42,14 +44,14 @@ export function ruleOf(slots: readonly string[], text: string): Rule {
   }
 }
 
-function namesIn(expression: Expression): readonly string[] {
+export function namesIn(expression: Expression): readonly string[] {
   switch (expression.kind) {
     case 'number':
       return []
     case 'name':
       return [expression.name]
-    case 'sqrt':
-      return namesIn(expression.of)
+    case 'call':
+      return expression.of.flatMap(namesIn)
     case 'operation':
       return [...namesIn(expression.left), ...namesIn(expression.right)]
   }

@@ -11,7 +11,7 @@ import { firstNonFinite } from '../vectors/vector.js'
 import { baseIn, basesOf, compensated, withBases } from './delay-compensation.js'
 import { applyToFragment, fragmentCount, type WholeState, wholeOf } from './fragments.js'
 import { merge, mergedSlot } from './merge.js'
-import { initialState, optimizerFor, outerOptimizer } from './optimizer.js'
+import { initialState, optimizerFor, optimizerIn } from './optimizer.js'
 
 /** Settings that determine outer steps. */
 export type OuterRules = Pick<RunConfig, 'outer' | 'hierarchy' | 'fragments'>
@@ -39,7 +39,7 @@ export class VersionBroken extends UserError {
     super(
       'training',
       `the outer step to version ${version} failed: ${what}`,
-      'start a new run with a lower run.outer.learningRate; it can continue from the latest checkpoint (run.warmStart)',
+      'start a new run with a lower run.outer.learningRate, or correct run.outer.formulas if you use them; it can continue from the latest checkpoint (run.warmStart)',
     )
   }
 }
@@ -82,7 +82,7 @@ export function firstSnapshot(
   { outer, hierarchy, fragments }: OuterRules,
   sha256: Sha256,
 ): Snapshot {
-  const first = initialState(theta, outerOptimizer(outer.method))
+  const first = initialState(theta, optimizerIn(outer))
   const { slots, ...rest } = wholeOf(first, fragmentCount({ fragments }))
   const all = hierarchy === undefined ? slots : { ...slots, [mergedSlot]: theta.slice() }
   return snapshotOf({ ...rest, slots: all }, ledger, sha256)
@@ -138,7 +138,7 @@ function apply(
 ): WholeState {
   const { fragment = 0, weight, learningRate, version } = entry
   const options = optionsAt(outer, learningRate)
-  const optimizer = optimizerFor(options.method, entry.apart !== undefined, entry.tuned)
+  const optimizer = optimizerFor(options, entry.apart !== undefined, entry.tuned)
   const { compensation: lambda } = options
   if (lambda === 0) return applyToFragment(state, fragment, g, weight, optimizer, options)
   const before = { ...state.slots, theta: state.theta }

@@ -1,9 +1,11 @@
 // The schema of a run: every setting that defines it, with its unit, default and description.
+
 import * as z from 'zod'
 import { codecNames } from '../../base/codec-names.js'
 import { recipeKeys } from '../recipe/keys.js'
 import { adapterSchema } from './adapter-schema.js'
 import { dataSchema } from './data-schema.js'
+import { formulasSchema } from './formulas-schema.js'
 import { innerSchema } from './inner-schema.js'
 import { modelSchema } from './model-schema.js'
 import { stopSchema } from './stop-schema.js'
@@ -13,7 +15,10 @@ export const outerSchema = z.strictObject({
   method: z
     .string()
     .default('delayed-nesterov')
-    .describe('Outer optimizer, one of those in src/protocol/outer.'),
+    .describe(
+      'Outer optimizer: `sgd`, `momentum`, `nesterov`, `adam`, `adamw`, `buffered-sgd`, `buffered-nesterov`, `delayed-nesterov`, or `formulas` for your own.',
+    ),
+  formulas: formulasSchema.optional().describe('Your own outer optimizer, with `method: formulas`.'),
   learningRate: positive
     .default(0.7)
     .describe(

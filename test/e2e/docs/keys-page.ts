@@ -58,9 +58,10 @@ function sectionOf({ path, schema }: Group, twin: Group | null): string {
   const given = (schema.default ?? {}) as Readonly<Record<string, unknown>>
   // A value that may also be a group is described in the row of the value.
   const told = schema.anyOf === undefined ? schema.description : undefined
+  const changes = changesOf(given)
   const about = [
     ...(told === undefined ? [] : [told]),
-    ...(twin === null ? [] : [`It has the keys of \`${twin.path}\`; ${changesOf(given)}.`]),
+    ...(twin === null ? [] : [`It has the keys of \`${twin.path}\`${changes && `; ${changes}`}.`]),
   ].join(' ')
   const rows = Object.entries(keysOf(schema))
     .filter(([, one]) => one.properties === undefined && one.items?.properties === undefined)

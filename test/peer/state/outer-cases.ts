@@ -1,4 +1,5 @@
 // Generators of outer optimizers, states and vectors, and tools to take steps with them.
+
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import type { Hash } from '../../../src/base/ids.js'
@@ -7,7 +8,7 @@ import { openKernelCompiler } from '../../../src/peer/state/outer-kernels.js'
 import type { OuterSteps } from '../../../src/peer/state/outer-steps.js'
 import { emptyLedger, type LedgerState } from '../../../src/protocol/core/ledger/ledger.js'
 import { wholeOf } from '../../../src/protocol/outer/fragments.js'
-import { initialState, outerOptimizer, outerOptimizerNames } from '../../../src/protocol/outer/optimizer.js'
+import { initialState, optimizerIn, outerOptimizerNames } from '../../../src/protocol/outer/optimizer.js'
 import type { nextSnapshot } from '../../../src/protocol/outer/snapshot.js'
 import type { OuterConfig } from '../../../src/protocol/swarmfile/run-schema.js'
 import { codecs } from '../../../src/protocol/vectors/codec.js'
@@ -53,8 +54,8 @@ export const configs: fc.Arbitrary<OuterConfig> = fc
   .map(({ share, ...rest }) => outerOptions({ ...rest, activation: share / rest.bufferSize }))
 
 /** The initial state of a run. */
-export const firstState = (theta: Float32Array, { method }: OuterConfig, count = 1) =>
-  wholeOf(initialState(theta, outerOptimizer(method)), count)
+export const firstState = (theta: Float32Array, outer: OuterConfig, count = 1) =>
+  wholeOf(initialState(theta, optimizerIn(outer)), count)
 
 /** The result of a step, or the reason why it fails. */
 export function outcomeOf(take: () => { readonly stateDigest: string }): string {

@@ -11,12 +11,15 @@ import { OuterSteps } from '../../../src/peer/state/outer-steps.js'
 import type { ApplyEntry, Assignment } from '../../../src/protocol/core/ledger/entries.js'
 import type { LedgerState } from '../../../src/protocol/core/ledger/ledger.js'
 import { basesOf } from '../../../src/protocol/outer/delay-compensation.js'
+import { maxWords } from '../../../src/protocol/outer/formulas.js'
 import { outerOptimizer } from '../../../src/protocol/outer/optimizer.js'
 import { nextSnapshot, type Snapshot, snapshotOf } from '../../../src/protocol/outer/snapshot.js'
 import type { OuterConfig } from '../../../src/protocol/swarmfile/run-schema.js'
+import { outerSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { codecs, codecsOf } from '../../../src/protocol/vectors/codec.js'
 import { fragmentAt, maxFragments } from '../../../src/protocol/vectors/fragments.js'
 import { outerOptions } from '../../protocol/paper/made.js'
+import { anyFormulas } from '../../protocol/paper/user-formulas.js'
 import { exact } from '../fakes.js'
 import {
   anything,
@@ -82,6 +85,32 @@ describe('A step by the kernels', () => {
       }),
       { numRuns: 300 },
     )
+  })
+
+  it('is bit-identical to the plain one for any formulas of a user, or fails like it', () => {
+    const cases = lengths.chain((length) =>
+      fc.array(vectorOf(length, finite), { minLength: 4, maxLength: 4 }),
+    )
+    fc.assert(
+      fc.property(anyFormulas, cases, weights, (formulas, [theta, ...gs], weight) => {
+        const config = outerOptions({ method: 'formulas', formulas, bufferSize: 2 })
+        assertSameBits(config, snapshotOf(firstState(theta, config), ledgerAt(0), sha256), gs, weight)
+      }),
+      { numRuns: 200 },
+    )
+  })
+
+  it('handles the deepest and the longest formulas, and a number halfway between two floats', () => {
+    const g = Float32Array.of(1, -2, 3)
+    for (const step of [
+      `theta = ${'-'.repeat(maxWords - 3)}g`,
+      `theta = ${'sign('.repeat(20)}g${')'.repeat(20)}`,
+      `${`g=g${'*t'.repeat(30)};`.repeat(31)}theta=g`,
+      `theta = g * ${1 + 2 ** -24}`,
+    ]) {
+      const config = outerSchema.parse({ method: 'formulas', formulas: { step } })
+      assertSameBits(config, snapshotOf(firstState(g, config), ledgerAt(0), sha256), [g], 1)
+    }
   })
 
   it('fails like the plain one on overflow or NaN, and changes nothing', () => {

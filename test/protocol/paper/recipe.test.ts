@@ -44,7 +44,12 @@ describe("The recipe's outer step", () => {
     for (let t = 1; t <= 5 * N; t++) {
       const step = { learningRate: 0.8, momentum: 0.6, isMilestone: t % N === 0 }
       published = delayed.apply(published, vector(t), 1, options)
-      tuned = optimizerFor(delayed.name, false, step).apply(tuned, vector(t), 1 / N, outerOptions({}))
+      tuned = optimizerFor({ method: delayed.name }, false, step).apply(
+        tuned,
+        vector(t),
+        1 / N,
+        outerOptions({}),
+      )
       assert.deepEqual([tuned.theta, tuned.phase], [published.theta, published.phase])
     }
   })
@@ -52,7 +57,11 @@ describe("The recipe's outer step", () => {
   it("takes a lone worker's round as it is, whatever momentum the others left", () => {
     const { outerRate: learningRate, momentum } = chosen({})
     const state = { theta: vector(1), slots: { momentum: vector(2), buffer: vector(3) }, phase: 2 }
-    const optimizer = optimizerFor(delayed.name, false, { learningRate, momentum, isMilestone: true })
+    const optimizer = optimizerFor({ method: delayed.name }, false, {
+      learningRate,
+      momentum,
+      isMilestone: true,
+    })
     const g = vector(4)
     assert.deepEqual(
       optimizer.apply(state, g, weightOf(1, [1]), outerOptions({})).theta,

@@ -200,8 +200,9 @@ describe('The plan for too little memory', () => {
 describe('The memory for the state of a run', () => {
   it('stays below 0.35 GB up to the size at which it moves to a file, and is smaller there', () => {
     assert.ok(
-      stateBytes(minParametersOnDisk, 'delayed-nesterov') < stateBytes(minParametersOnDisk / 2, 'sgd'),
+      stateBytes(minParametersOnDisk, { method: 'delayed-nesterov' }) <
+        stateBytes(minParametersOnDisk / 2, { method: 'sgd' }),
     )
-    assert.ok(stateBytes(minParametersOnDisk - 1, 'delayed-nesterov') < 0.35e9)
+    assert.ok(stateBytes(minParametersOnDisk - 1, { method: 'delayed-nesterov' }) < 0.35e9)
   })
 })

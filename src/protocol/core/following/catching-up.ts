@@ -3,7 +3,7 @@
 
 import type { Index } from '../../../base/ids.js'
 import { openBases } from '../../outer/delay-compensation.js'
-import { outerOptimizer } from '../../outer/optimizer.js'
+import { optimizerIn } from '../../outer/optimizer.js'
 import type { StepContext } from '../step-context.js'
 import { payloadBytes } from './compressing.js'
 
@@ -36,9 +36,9 @@ export function chooseCatchUp(ctx: StepContext, last: Index | null): CatchingUp 
     return { by: 'entries', reason: 'the voters disagree about the outer state, so it computes its own' }
   const lacked = replica.log.filter(({ index }) => index > last)
   const payloads = lacked.flatMap((entry) => (entry.kind === 'apply' ? [payloadBytes(ctx, entry)] : []))
-  const { method, compensation } = setup.run.outer
+  const { compensation } = setup.run.outer
   const bases = compensation > 0 ? openBases(replica.ledger).length : 0
-  const vectors = 1 + outerOptimizer(method).slots.length + bases
+  const vectors = 1 + optimizerIn(setup.run.outer).slots.length + bases
   return cheapestCatchUp(payloads, vectors * setup.parameters * Float32Array.BYTES_PER_ELEMENT)
 }
 

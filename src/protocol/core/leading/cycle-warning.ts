@@ -13,8 +13,11 @@ const settlingCycles = 2
 /** Warns once the run has settled, and again whenever its workers change so that N no longer fits. */
 export function warnOfCycle(ctx: StepContext, before: LedgerState, after: LedgerState): void {
   const { run, isUpper } = ctx.state.setup
-  const { method, bufferSize: N } = run.outer
-  if (run.recipe !== undefined || !outerOptimizer(method).slots.includes('buffer')) return
+  const { method, formulas, bufferSize: N } = run.outer
+  const hasCycle = formulas
+    ? formulas.milestone !== undefined
+    : outerOptimizer(method).slots.includes('buffer')
+  if (run.recipe !== undefined || !hasCycle) return
   const workersIn = (ledger: LedgerState) => presentWorkers(ledger).length - teammatesIn(ledger, run)
   const isFar = (ledger: LedgerState): boolean => {
     if (ledger.version < settlingCycles * N || ledger.finished !== null) return false
@@ -27,7 +30,7 @@ export function warnOfCycle(ctx: StepContext, before: LedgerState, after: Ledger
   const effect =
     length < N ? 'the model learns more slowly than it could' : 'the model moves too far in each round'
   const orRecipe =
-    isUpper || run.hierarchy
+    isUpper || run.hierarchy || formulas
       ? ''
       : ', or remove it and set run.recipe: auto, which adapts to the number of workers'
   const who = length === 1 ? '1 worker trains' : `${length} workers train`

@@ -1,7 +1,9 @@
 // Adam as the outer optimizer, with one step per contribution (FedAdam, arXiv 2003.00295, with the bias
 // corrections of arXiv 1412.6980).
+
 import type { OuterConfig } from '../../swarmfile/run-schema.js'
 import { ruleOf } from '../rule.js'
+import { power } from '../scalars.js'
 import type { OuterMethod } from '../strategy.js'
 
 const slots = ['first', 'second']
@@ -36,11 +38,4 @@ export function checkEpsilon({ epsilon }: OuterConfig): string | null {
 export function scalarsAt(t: number, { learningRate: eps, momentum: beta1, beta2, epsilon }: OuterConfig) {
   const [unbiased1, unbiased2] = [beta1, beta2].map((beta) => 1 / (1 - power(beta, t)))
   return { eps, beta1, beta2, epsilon, unbiased1, unbiased2, rest1: 1 - beta1, rest2: 1 - beta2 }
-}
-
-/** Uses multiplications only, so that the result is the same on every machine. */
-function power(base: number, exponent: number): number {
-  if (exponent === 0) return 1
-  const half = power(base, Math.floor(exponent / 2))
-  return exponent % 2 === 0 ? half * half : half * half * base
 }

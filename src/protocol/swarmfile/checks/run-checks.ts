@@ -1,7 +1,8 @@
 // Checks that the settings of a run are compatible with each other.
 
-import { outerOptimizer, outerOptimizerNames } from '../../outer/optimizer.js'
+import { optimizerIn, outerOptimizerNames } from '../../outer/optimizer.js'
 import { refusals } from '../combinations.js'
+import { byFormulas } from '../formulas-schema.js'
 import { gptPresets } from '../gpt-presets.js'
 import { about, type Problem } from '../issues.js'
 import { unfittingHeads } from '../llama-presets.js'
@@ -92,14 +93,32 @@ function outer(file: Unvalidated): readonly Problem[] {
 function outerOptions(path: Path, raw: unknown): readonly Problem[] {
   const options = outerSchema.safeParse(raw ?? {}).data
   if (options === undefined) return []
-  const { method } = options
-  if (!outerOptimizerNames.includes(method)) {
-    const near = nearest(method, outerOptimizerNames)
-    const hint = near === null ? '' : ` (did you mean ${near}?)`
+  const { method, formulas } = options
+  const formulasKey = dotted([...path, 'formulas'])
+  if (method === byFormulas && formulas === undefined)
+    return [
+      about(
+        dotted([...path, 'method']),
+        `is formulas, but there are none; set ${formulasKey}.step, as in "theta = theta - lr * g"`,
+      ),
+    ]
+  if (method !== byFormulas && formulas !== undefined)
+    return [
+      about(
+        formulasKey,
+        `does not apply to the method ${method}; set ${dotted(path)}.method: formulas, or remove it`,
+      ),
+    ]
+  if (method !== byFormulas && !outerOptimizerNames.includes(method)) {
+    const near = nearest(method, [...outerOptimizerNames, byFormulas])
+    const hint =
+      near === null
+        ? `; for your own, set it to formulas and write them in ${formulasKey}`
+        : ` (did you mean ${near}?)`
     const text = `${dotted(path)}.method must be one of ${outerOptimizerNames.join(', ')}, not "${method}"${hint}`
     return [{ path: [...path, 'method'], text }]
   }
-  const { check, needs } = outerOptimizer(method)
+  const { check, needs } = optimizerIn(options)
   const missing = needs.filter((key) => group(raw)[key] === undefined)
   const problem = check(options)
   return [
