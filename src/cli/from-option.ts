@@ -1,4 +1,5 @@
 // The option `--from`, which `up`, `peer`, `lab` and `plan` share.
+
 import { Option } from 'commander'
 import { UserError } from '../base/user-error.js'
 import { optionTable } from '../peer/options/table.js'
@@ -9,6 +10,7 @@ import { checkpointNote } from './checkpoint-option.js'
 import type { Io } from './io.js'
 import { fetchModelArgument } from './model-argument.js'
 import type { RunOptions } from './run-options.js'
+import { usualIn } from './usual-model.js'
 
 export interface FromOption {
   readonly from?: string
@@ -45,6 +47,11 @@ export function warmStartIn(
   file: string,
   set: readonly string[],
 ): FromOption & { readonly hasModel: boolean } {
-  const { warmStart, model } = group(new SwarmDocument(readSwarmText(file), file, set).value.run)
-  return { ...(typeof warmStart === 'string' && { from: warmStart }), hasModel: model !== undefined }
+  const text = readSwarmText(file)
+  const usual = usualIn(new SwarmDocument(text, file, []).written)
+  const { warmStart, model } = group(new SwarmDocument(text, file, [...usual, ...set]).value.run)
+  return {
+    ...(typeof warmStart === 'string' && { from: warmStart }),
+    hasModel: Object.keys(group(model)).length > 0,
+  }
 }

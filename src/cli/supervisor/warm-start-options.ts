@@ -8,13 +8,13 @@ import { checkCanFit } from '../../peer/least-memory.js'
 import { decoderOf, foreignTypeIn, isPretrained, sizesIn } from '../../peer/pretrained/pretrained.js'
 import { readSwarmText } from '../../peer/swarm-source.js'
 import { adapterSchema } from '../../protocol/swarmfile/adapter-schema.js'
-import { dataSchema } from '../../protocol/swarmfile/data-schema.js'
 import { SwarmDocument } from '../../protocol/swarmfile/document.js'
 import { type ModelChoice, modelSchema } from '../../protocol/swarmfile/model-schema.js'
 import { requireTransformers } from '../../training/external/launches.js'
 import { predictionsOf } from '../../training/model/config.js'
 import { commandLine } from '../command-line.js'
 import { type DescribedModel, describeModel, ofTransformers, tokenizerSetting } from '../trained-model.js'
+import { usualIn } from '../usual-model.js'
 
 /** What the user asked for: a swarm file and the values of `--set`. */
 interface SwarmArguments {
@@ -118,18 +118,6 @@ interface Written {
     readonly adapter?: object | null
     readonly data?: Partial<Record<'tokenizer' | 'template' | 'specialTokens', unknown>> | null
   } | null
-}
-
-/** Unsets keys that only repeat a default, as in the ready-made files: they are not a request for a certain model. */
-function usualIn({ run }: Written): readonly string[] {
-  const { kind, preset } = modelSchema.parse({})
-  const { tokenizer } = dataSchema.parse({})
-  const said = [
-    { key: 'run.model.kind', is: run?.model?.kind, usual: [kind, 'llama'] },
-    { key: 'run.model.preset', is: run?.model?.preset, usual: [preset] },
-    { key: 'run.data.tokenizer', is: run?.data?.tokenizer, usual: [tokenizer] },
-  ]
-  return said.flatMap(({ key, is, usual }) => (usual.some((one) => one === is) ? [`${key}=null`] : []))
 }
 
 const otherThanAsked = (from: string, file: string, what: string, key: string): UserError =>
