@@ -36,11 +36,11 @@ function shippedModule(text: string, path: string): readonly string[] {
   return [`run.model.module=${JSON.stringify(fileURLToPath(new URL(module, packageRoot)))}`]
 }
 
-/** Also true for a copy of such a file, unless its name or its stop rule was changed. */
+/** Also true for a copy of such a file, unless its name or its stop rule was changed. An experiment keeps its own end. */
 function hasReadyMadeEnd(text: string, path: string): boolean {
-  const { name, run } = new SwarmDocument(text, path, []).written
+  const { name, run, sweep } = new SwarmDocument(text, path, []).written
   const original = typeof name === 'string' ? readyMadePath(name) : null
-  if (original === null) return false
+  if (original === null || sweep !== undefined) return false
   const { written } = new SwarmDocument(readFileSync(original, 'utf8'), original, [])
   return isDeepStrictEqual(group(run).stop, group(written.run).stop)
 }

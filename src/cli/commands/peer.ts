@@ -22,6 +22,8 @@ import {
   type RoleOptions,
   SWARM_FILE_LISTEN_DEFAULT,
 } from '../network-options.js'
+import { emulationNote } from '../output/emulation-note.js'
+import { addRowOption } from '../row-option.js'
 import {
   addBootstrap,
   addDeadlineOptions,
@@ -78,7 +80,7 @@ export function addPeer(program: Command, context: CommandContext, exit: (code: 
     })
   addRole(
     addNetworkOptions(
-      addTicket(addBootstrap(addDeadlineOptions(addRunOptions(command)))),
+      addTicket(addBootstrap(addDeadlineOptions(addRunOptions(addRowOption(command))))),
       SWARM_FILE_LISTEN_DEFAULT,
     ),
   )
@@ -185,6 +187,7 @@ async function peer(
     verbose: options.verbose,
   }
   if (options.reportToParent) return runForParent(context, peerOptions)
+  if (!options.json) context.io.stderr.write(emulationNote(swarm, own.name))
   const { genesis, root } = runPaths(folder)
   const isKept = () => existsSync(isFounder ? genesis : root)
   const { given } = peerPaths(folder, own.name)

@@ -17,6 +17,7 @@ import { type Column, tableLines } from '../../views/terminal/table.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { assignmentsFrom, type FromOption, fromOption, warmStartIn } from '../from-option.js'
 import { withProgress } from '../output/progress.js'
+import { addRowOption } from '../row-option.js'
 import { addLayoutOptions, collect } from '../run-options.js'
 
 interface PlanOptions extends FromOption, DataLayout {
@@ -27,7 +28,7 @@ interface PlanOptions extends FromOption, DataLayout {
 }
 
 export function addPlan(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
-  addLayoutOptions(program.command('plan'))
+  addLayoutOptions(addRowOption(program.command('plan')))
     .argument('<file>', 'swarm file that describes `devices` and `links`')
     .summary('predicts how long a run would take on given devices and links, without training')
     .description(

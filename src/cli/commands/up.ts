@@ -29,6 +29,8 @@ import {
 import type { CommandContext, ExitCode } from '../context.js'
 import { fromOption } from '../from-option.js'
 import { addNetworkOptions, SWARM_FILE_LISTEN_DEFAULT } from '../network-options.js'
+import { emulationNote } from '../output/emulation-note.js'
+import { addRowOption } from '../row-option.js'
 import { addDeadlineOptions, addRunOptions, addTicket, assignmentsOf, checkCluster } from '../run-options.js'
 import { failedMessage, reportProgress, sendToParent } from '../supervisor/child-channel.js'
 import { startChild } from '../supervisor/child-process.js'
@@ -67,7 +69,7 @@ export function addUp(program: Command, context: CommandContext, exit: (code: Ex
     )
     .action(async (file: string | undefined) => exit(await start(context, command, file)))
   addNetworkOptions(
-    addTicket(addDeadlineOptions(addRunOptions(command))),
+    addTicket(addDeadlineOptions(addRunOptions(addRowOption(command)))),
     SWARM_FILE_LISTEN_DEFAULT,
   ).addHelpText(
     'after',
@@ -136,6 +138,7 @@ async function up(
   if (options.ticket !== undefined && !options.resume && swarm.peers[0].local)
     throw ticketForFounder(swarm.peers[0].name)
   const folder = before ?? folderOf(swarm)
+  if (!options.json) io.stderr.write(emulationNote(swarm))
   const known = swarm.peers.map(({ name, cluster }) => ({
     name,
     cluster: local.includes(name) ? (options.cluster ?? cluster) : cluster,

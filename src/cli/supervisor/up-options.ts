@@ -54,14 +54,15 @@ async function resumed(
   command: Command,
   named?: string,
 ): Promise<StartOptions<UpOptions>> {
-  const { out = null } = command.optsWithGlobals<UpOptions>()
+  const { out = null, set } = command.optsWithGlobals<UpOptions>()
   if (out === null && named === undefined)
     throw new UserError(
       'usage',
       '--resume: the run to continue is unknown',
       'name its folder, as in skein up --resume --out runs/trio, or its swarm file, as in skein up peers/trio.yaml --resume',
     )
-  const name = out === null && named !== undefined ? readSwarmFile(named, []).name : ''
+  const naming = set.filter((assignment) => /^\s*(name|sweep)\s*=/.test(assignment))
+  const name = out === null && named !== undefined ? readSwarmFile(named, naming).name : ''
   const { folder } = chooseRunFolder({ name, out, resume: true })
   if (named === undefined) checkStartedByUp(folder)
   return resumedOptions(command, { folder, peer: null, named }, io)

@@ -47,5 +47,5 @@ const sweepError = (source: string): UserError =>
   new UserError(
     'config',
     `${source} has a \`sweep\`: it describes many runs, not one`,
-    `run them all with skein lab ${source}, or ignore the sweep with --set sweep=null`,
+    `run them all with skein lab ${source}, choose one with --row NAME, or ignore the sweep with --set sweep=null`,
   )

@@ -59,6 +59,9 @@ export const settingLabel = (setting: Setting): string =>
     .map(([axis, value]) => `${axis} ${value}`)
     .join(', ')
 
+/** `very,dn`, as `--row` takes it. */
+export const rowName = (setting: Setting): string => Object.values(setting).join(',')
+
 /** Whether a row has all of these values. */
 export const hasAll = (setting: Setting, values: Setting): boolean =>
   Object.entries(values).every(([axis, value]) => setting[axis] === value)
