@@ -25,7 +25,7 @@ const pagesOfCommands: Readonly<Record<string, readonly ShippedFile[]>> = {
   export: ['docs/models.md'],
   eval: ['docs/models.md'],
   tokenizer: ['docs/data.md'],
-  report: ['docs/experiments.md'],
+  report: ['docs/comparing.md'],
   plan: ['docs/experiments.md'],
   scaling: ['docs/experiments.md'],
   bench: ['docs/measurements.md'],

@@ -1,7 +1,9 @@
 // `skein lab` with the toy model.
+
 import assert from 'node:assert/strict'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { warmStartIn } from '../../src/cli/from-option.js'
 import { LabProgress } from '../../src/cli/output/lab-progress.js'
 import { measuresOf } from '../../src/lab/experiments/measures.js'
 import { Plan } from '../../src/lab/experiments/plan.js'
@@ -43,10 +45,15 @@ describe('skein lab', () => {
       /^(tokenizing the dataset \.\.\.\n)?3 runs to do\n1 of 3: method (a?sync), seed 1: \d\.\d+ nats/,
     )
     assert.match(
-      first.stdout,
+      readFileSync(join(place.folder, 'runs/toy/table.md'), 'utf8'),
       /^\| method \| loss \| vs\. baseline \|.*\n.*\n\| sync \|.*\n\| async \|.*\n\| slow \|/,
     )
-    assert.equal(readFileSync(join(place.folder, 'runs/toy/table.md'), 'utf8').trim(), first.stdout.trim())
+    const lines = first.stdout.split('\n\n')[0].split('\n')
+    assert.match(lines[0], /^method +loss +vs\. baseline +time to match +speedup +seconds +at equal time$/)
+    assert.deepEqual(
+      lines.map(({ length }) => length),
+      new Array(4).fill(lines[0].length),
+    )
     // With another learning rate, a run learns something else, whatever its rounds.
     const kept = readdirSync(join(place.folder, 'runs/toy/trials'), { recursive: true, encoding: 'utf8' })
     assert.equal(kept.filter((name) => name.endsWith('course')).length, 2)
@@ -59,6 +66,11 @@ describe('skein lab', () => {
     // Peers that wait for the slower one are just as slow.
     assert.ok((async.seconds?.mean ?? 0) < (sync.seconds?.mean ?? 0))
     assert.equal(sync.versusBaseline?.mean, 0)
+  })
+
+  it('takes the model from run.warmStart, unless another than the usual one is asked for', () => {
+    assert.deepEqual(warmStartIn('solo', ['run.warmStart=m']), { from: 'm', hasModel: false })
+    assert.ok(warmStartIn('solo', ['run.warmStart=m', 'run.model.width=32']).hasModel)
   })
 
   it('rejects an invalid sweep before anything runs', async () => {

@@ -9,7 +9,7 @@ import { corpusCheck } from '../../data/corpus-check.js'
 import { LabFolder } from '../../lab/experiments/folder.js'
 import type { Row } from '../../lab/experiments/row.js'
 import { runSweep } from '../../lab/experiments/run-sweep.js'
-import { legend, markdownTable, terminalTable } from '../../lab/experiments/table.js'
+import { terminalTable } from '../../lab/experiments/table.js'
 import { readSwarmText } from '../../peer/swarm-source.js'
 import { incomparableRun, unattendedChecks } from '../../protocol/swarmfile/checks/unattended-checks.js'
 import { virtualChecks } from '../../protocol/swarmfile/checks/virtual-checks.js'
@@ -157,14 +157,9 @@ function checksFor({ real, corpus }: LabOptions): Checks {
   return (swarm) => checks.flatMap((check) => check(swarm))
 }
 
-/** A terminal gets the columns that fit; the full table is in the folder. */
-function shown({ stdout }: Io, rows: readonly Row[], { path }: LabFolder): string {
-  if (stdout.isTTY !== true) return markdownTable(rows)
-  const lines = terminalTable(rows, stdout.columns ?? 100)
-  return [
-    ...lines,
-    '',
-    legend(rows),
-    `all columns: ${join(path, 'table.md')}, ${join(path, 'rows.json')}`,
+const shown = ({ stdout }: Io, rows: readonly Row[], { path }: LabFolder): string =>
+  [
+    ...terminalTable(rows, stdout.columns),
+    `all columns, explained: ${join(path, 'table.md')}`,
+    `plots and curves: ${commandLine(['report', path])}`,
   ].join('\n')
-}

@@ -11,6 +11,7 @@ import { maximum, minimum } from './statistics.js'
 
 /** A validation, and the resources used until then. */
 export interface Point {
+  readonly version: number
   /** Local steps of all workers whose contributions were applied. */
   readonly updates: number
   /** Tokens trained on in these steps. */
@@ -218,7 +219,14 @@ function curveOf(
       const updates = stepsUntil(at)
       const seconds = (at - beganAt) / 1000
       // JSON can represent a loss that is not a number only as null.
-      return { updates, tokens: updates * perUpdate, seconds, bytes: bytesUntil(at), loss: loss ?? Infinity }
+      return {
+        version,
+        updates,
+        tokens: updates * perUpdate,
+        seconds,
+        bytes: bytesUntil(at),
+        loss: loss ?? Infinity,
+      }
     })
 }
 

@@ -7,9 +7,29 @@ import type { Row } from './row.js'
 import type { Speedup } from './speedup.js'
 import type { Stat } from './statistics.js'
 
-/** @param columns width of the terminal; the least important columns are omitted if necessary */
-export const terminalTable = (rows: readonly Row[], columns: number): readonly string[] =>
-  tableLines(rows, columnsOf(rows), columns)
+/** Columns that are easier to spare than this are only in the complete table. */
+const maxSpare = 2
+
+/** The main results, aligned. @param columns width of the terminal; the least important are omitted if necessary */
+export function terminalTable(rows: readonly Row[], columns = Infinity): readonly string[] {
+  const main = columnsOf(rows).filter(
+    ({ spare, text }) => spare <= maxSpare && rows.some((row) => text(row) !== ''),
+  )
+  const cleaned = main.map((one) => ({
+    ...one,
+    title: clean(one.title),
+    text: (row: Row) => clean(one.text(row)),
+  }))
+  return [...tableLines(rows, cleaned, columns), '', `${seedsText(rows)}; losses in nats.`]
+}
+
+function seedsText(rows: readonly Row[]): string {
+  const seeds = rows[0]?.seeds ?? []
+  if (rows.some((row) => row.seeds.join() !== seeds.join())) return 'The seeds differ between rows'
+  return seeds.length === 1
+    ? `Seed ${seeds[0]} only`
+    : `Mean ± standard deviation over seeds ${seeds.join(', ')}`
+}
 
 /** All columns, with their titles, whether they contain words, and their cells from top to bottom. */
 export const tableColumns = (rows: readonly Row[]) =>
@@ -37,11 +57,8 @@ const escaped = (text: string): string => text.replaceAll('|', '\\|')
 
 /** Explains the numbers in the table. */
 export function legend(rows: readonly Row[]): string {
-  const seeds = rows[0]?.seeds ?? []
-  const over =
-    seeds.length === 1 ? `Seed ${seeds[0]} only` : `Mean ± standard deviation over seeds ${seeds.join(', ')}`
   const parts = [
-    over,
+    seedsText(rows),
     `losses in nats, at the end${rows.length > 1 ? ', and after equal numbers of local updates, tokens, seconds or bytes of contributions' : ''}`,
     ...(hasBaseline(rows)
       ? [

@@ -1,6 +1,8 @@
 // The page of a report: a self-contained file with light and dark modes, usable by keyboard and screen reader.
+
 import type { Row } from '../experiments/row.js'
 import { legend, tableColumns } from '../experiments/table.js'
+import type { Comparison } from './comparison.js'
 import type { Theme } from './draw.js'
 import type { Setup } from './setup.js'
 
@@ -28,6 +30,8 @@ table { border-spacing: 0; font-size: .9rem; font-variant-numeric: tabular-nums 
 th, td { padding: .35rem .7rem; text-align: right; border-bottom: 1px solid var(--faint); white-space: nowrap }
 tr > :first-child { position: sticky; left: 0 } td:first-child { background: var(--paper) }
 .words { text-align: left } thead th { font-weight: 600; background: var(--shade) }
+.settings .wide { max-height: 26rem } .settings th { position: sticky; top: 0; z-index: 1 }
+.settings td { white-space: pre-wrap; min-width: 7rem; max-width: 32rem; vertical-align: top }
 p { max-width: 60rem; font-size: .9rem; opacity: .8 }
 main { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(100%, 26rem), 1fr));
   grid-auto-flow: dense; gap: 2.5rem 2rem; margin-top: 2.5rem }
@@ -37,7 +41,13 @@ section { min-width: 0 } svg { display: block; width: 100%; height: auto }
 /** A plot wider than this, in pixels, gets a row of its own, and scrolls sideways on a phone. */
 const widest = 600
 
-export function pageOf(name: string, setup: Setup, rows: readonly Row[], figures: readonly Figure[]): string {
+export function pageOf(
+  name: string,
+  setup: Setup,
+  rows: readonly Row[],
+  figures: readonly Figure[],
+  comparison?: Comparison,
+): string {
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
@@ -46,8 +56,9 @@ export function pageOf(name: string, setup: Setup, rows: readonly Row[], figures
 <style>${style}</style>
 <h1>${escaped(name)}</h1>
 <dl class="setup">${Object.entries(setup).map(factOf).join('')}</dl>
-${rows.length === 1 ? listOf(rows) : tableOf(rows)}
+${rows.length === 1 ? listOf(rows) : tableOf('Results', tableColumns(rows))}
 <p>${escaped(legend(rows))}</p>
+${comparison === undefined ? '' : differencesIn(comparison)}
 <main>
 ${figures.map(figureOf).join('\n')}
 </main>
@@ -75,15 +86,27 @@ function listOf(rows: readonly Row[]): string {
   return `<dl class="results">${facts.join('')}</dl>`
 }
 
-function tableOf(rows: readonly Row[]): string {
-  const columns = tableColumns(rows)
+function differencesIn({ subjects, differences, notes }: Comparison): string {
+  const columns = [
+    { title: 'setting', cells: differences.map(({ key }) => key) },
+    ...subjects.map(({ name }, at) => ({ title: name, cells: differences.map(({ values }) => values[at]) })),
+  ].map((column) => ({ ...column, isWords: true }))
+  const title = 'Settings that differ'
+  const table = differences.length === 0 ? '<p>None.</p>' : tableOf(title, columns)
+  const warnings = notes.map((note) => `<p><strong>${escaped(note)}</strong></p>`)
+  return `${warnings.join('')}<section class="settings"><h2>${title}</h2>${table}</section>`
+}
+
+function tableOf(label: string, columns: ReturnType<typeof tableColumns>): string {
   const cell = (tag: 'th' | 'td', isWords: boolean, text: string) =>
     `<${tag}${isWords ? ' class="words"' : ''}>${escaped(text)}</${tag}>`
   const head = columns.map(({ title, isWords }) => cell('th', isWords, title))
-  const body = rows.map((_, at) => columns.map(({ cells, isWords }) => cell('td', isWords, cells[at])))
+  const body = columns[0].cells.map((_, at) =>
+    columns.map(({ cells, isWords }) => cell('td', isWords, cells[at])),
+  )
   const lines = body.map((cells) => `<tr>${cells.join('')}</tr>`)
   const table = `<table><thead><tr>${head.join('')}</tr></thead><tbody>${lines.join('')}</tbody></table>`
-  return `<div${scrolled('Results')}>${table}</div>`
+  return `<div${scrolled(label)}>${table}</div>`
 }
 
 const entities: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' }

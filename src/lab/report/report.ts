@@ -1,4 +1,4 @@
-// Writes the report of a lab or a run: a self-contained page, and its plots as files.
+// Writes the report of a lab, a run or several: a self-contained page, and its plots and curves as files.
 
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -8,15 +8,17 @@ import { type Amount, amounts } from '../experiments/curve.js'
 import type { Row } from '../experiments/row.js'
 import { markdownTable } from '../experiments/table.js'
 import { type Chart, lossChart, type Series, stalenessChart, timelineChart, topologyChart } from './charts.js'
+import type { Comparison } from './comparison.js'
+import { type CurveFiles, writeCurves } from './curve-files.js'
 import { pngOf, printTheme, svgOf } from './draw.js'
 import { lossLine } from './losses.js'
 import { type Figure, pageOf, pageTheme } from './page.js'
 import { stalenessShares } from './rounds.js'
-import { commonSetup } from './setup.js'
+import { commonSetup, type Setup } from './setup.js'
 import { speedupChart, speedupsOf } from './speedup-chart.js'
 import { readSubjects, type Subject } from './subjects.js'
 
-export interface ReportFiles {
+export interface ReportFiles extends CurveFiles {
   readonly page: string
   readonly plots: string
   /** The table of the page, in Markdown. */
@@ -24,19 +26,20 @@ export interface ReportFiles {
 }
 
 /**
- * @param folder folder of a lab or a run, complete or not
+ * @param about the folder of a lab or a run, complete or not, or a comparison
  * @param out folder for the report; created if it does not exist
  * @param progress called with the share of plots drawn, from 0 to 1
  * @throws UserError if there is nothing to report on
  */
 export async function writeReport(
-  folder: string,
+  about: string | Comparison,
   out: string,
   progress: (share: number) => void = () => {},
 ): Promise<ReportFiles> {
-  const { name, subjects } = await readSubjects(folder)
+  const comparison = typeof about === 'string' ? undefined : about
+  const { name, subjects } = typeof about === 'string' ? await readSubjects(about) : about
   const rows = subjects.map(({ row }) => row)
-  const setup = commonSetup(subjects.map((subject) => subject.setup))
+  const setup = (comparison ? sharedSetup : commonSetup)(subjects.map((subject) => subject.setup))
   const charts = chartsOf(subjects)
   const written = { page: join(out, 'report.html'), plots: join(out, 'plots'), table: join(out, 'table.md') }
   await mkdir(written.plots, { recursive: true })
@@ -51,9 +54,15 @@ export async function writeReport(
     await setImmediate()
   }
   await write(written.table, markdownTable(rows))
-  await write(written.page, pageOf(name, setup, rows, figures))
-  return written
+  await write(written.page, pageOf(name, setup, rows, figures, comparison))
+  return { ...written, ...(await writeCurves(subjects, out)) }
 }
+
+/** A comparison has a table for the rest. */
+const sharedSetup = ([first, ...others]: readonly Setup[]): Setup =>
+  Object.fromEntries(
+    Object.entries(first).filter(([fact, text]) => others.every((setup) => setup[fact] === text)),
+  )
 
 const write = (path: string, content: string | Uint8Array): Promise<void> =>
   writeFileAtomically(path, [typeof content === 'string' ? new TextEncoder().encode(content) : content])
@@ -65,11 +74,12 @@ function chartsOf(subjects: readonly Subject[]): readonly Chart[] {
   const each = <What>(of: (subject: Subject) => What): readonly Series<What>[] =>
     subjects.map((subject, at) => ({ ...words[at], of: of(subject) }))
   const isOwnAccount = subjects.some((subject) => subject.isOwnAccount)
+  const unvalidated = subjects.filter((subject) => subject.isTrainingLoss).length
   const lossBy = (amount: Amount) =>
     lossChart(
       each(({ measures }) => lossLine(measures, amount)),
       amount,
-      subjects.some((subject) => subject.isTrainingLoss) ? 'training loss' : undefined,
+      unvalidated === 0 ? undefined : unvalidated === subjects.length ? 'training loss' : 'loss',
     )
   return [
     ...(speedups.length > 0 ? [speedupChart(speedups)] : []),

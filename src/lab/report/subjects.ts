@@ -1,4 +1,5 @@
 // Loads what a report is about: the rows of a lab, or a single run, with the data for its plots.
+
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
@@ -6,17 +7,26 @@ import { UserError } from '../../base/user-error.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { recordsOf } from '../../protocol/records.js'
+import { checked } from '../../protocol/swarmfile/parse.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
+import { rowName } from '../../protocol/swarmfile/sweep.js'
 import { isComplete, type Measures, measuresOf } from '../experiments/measures.js'
 import { type Row, rowsOf } from '../experiments/row.js'
 import { readRecords } from '../faults/event-file.js'
+import { type Curves, curvesOf } from './curves.js'
 import { type CompletedRecords, completeRecords, holdsNothingOut } from './partial-runs.js'
 import { roundsOf, type TrainedRound } from './rounds.js'
+import { emulatedSettings, recordedSettings, type Settings } from './settings.js'
 import { type Setup, setupOf } from './setup.js'
 import { type Topology, topologyOf } from './topology.js'
 
 /** A row of the table, with the data of its runs. */
 export interface Subject {
+  /** Of the run's folder, or of the row in its sweep. */
+  readonly name: string
+  /** One for each seed. */
+  readonly curves: readonly Curves[]
+  readonly settings: Settings
   readonly row: Row
   /** The runs to plot: those that did not diverge, or all if every run diverged. */
   readonly measures: readonly Measures[]
@@ -46,12 +56,12 @@ export async function readSubjects(folder: string): Promise<Subjects> {
     const { rows } = JSON.parse(await readFile(rowsFile, 'utf8')) as { rows: readonly Row[] }
     const subjects: Subject[] = []
     // One at a time, because the records are large and only little of them is kept.
-    for (const row of rows) subjects.push(await subjectOfRow(folder, row))
+    for (const row of rows) subjects.push(await subjectOfRow(folder, row, rowName(row.settings) || name))
     if (subjects.length > 0) return { name, subjects }
   }
   const records = await recordsIn(folder)
   const known = completeRecords(records)
-  if (known !== null) return { name, subjects: [subjectOfRun(known)] }
+  if (known !== null) return { name, subjects: [subjectOfRun(known, name)] }
   throw new UserError('storage', `${folder} has nothing to report on`, hintFor(folder, records))
 }
 
@@ -61,7 +71,7 @@ function hintFor(folder: string, records: readonly EventRecord[]): string {
   return records.length > 0 ? 'wait until the first round of this run has finished' : whatToGive
 }
 
-async function subjectOfRow(folder: string, row: Row): Promise<Subject> {
+async function subjectOfRow(folder: string, row: Row, name: string): Promise<Subject> {
   const runs: (readonly EventRecord[])[] = []
   for (const key of row.runs) runs.push(await recordsIn(join(folder, 'trials', key)))
   const missing = row.runs.filter((_, at) => !isComplete(runs[at]))
@@ -73,11 +83,12 @@ async function subjectOfRow(folder: string, row: Row): Promise<Subject> {
     )
   const written = await readFile(join(folder, 'trials', `${row.runs[0]}.json`), 'utf8').catch(() => null)
   const measures = runs.map((records) => measuresOf(records))
-  return subjectOf(row, measures, runs[0], written === null ? null : JSON.parse(written))
+  const curves = runs.map((records, at) => curvesOf(records, measures[at]))
+  return { name, curves, ...subjectOf(row, measures, runs[0], written === null ? null : JSON.parse(written)) }
 }
 
 /** A single run, as the only row of a table. */
-function subjectOfRun({ records, end, alone }: CompletedRecords): Subject {
+function subjectOfRun({ records, end, alone }: CompletedRecords, name: string): Subject {
   const { outer, seed = 1 } = recordsOf(records, 'run-started')[0].config as Partial<RunConfig>
   const measures = [measuresOf(records, end)]
   const setting = { method: outer?.method ?? 'run' }
@@ -87,11 +98,14 @@ function subjectOfRun({ records, end, alone }: CompletedRecords): Subject {
   const hasOthers = topologyOf(records).peers.length > measures[0].peers
   const unknown = isOwnAccount ? toldByLeader : hasOthers && { bytesUp: null, bytesDown: null }
   const { setup, ...subject } = subjectOf({ ...row, ...unknown }, measures, records)
+  const isTrainingLoss = isOwnAccount || holdsNothingOut(records)
   return {
     ...subject,
+    name,
+    curves: [curvesOf(records, measures[0], isTrainingLoss)],
     ...(isOwnAccount && { rounds: subject.rounds.map((round) => ({ ...round, shard: null })) }),
     isOwnAccount,
-    isTrainingLoss: isOwnAccount || holdsNothingOut(records),
+    isTrainingLoss,
     setup: {
       ...setup,
       ...(isOwnAccount && { peers: `${alone.join(', ')}, and others without records in this folder` }),
@@ -112,7 +126,7 @@ function subjectOf(
   all: readonly Measures[],
   records: readonly EventRecord[],
   written: unknown = null,
-): Subject {
+): Omit<Subject, 'name' | 'curves'> {
   const sound = all.filter(({ diverged }) => !diverged)
   return {
     row,
@@ -120,6 +134,10 @@ function subjectOf(
     rounds: roundsOf(records),
     topology: topologyOf(records),
     setup: setupOf(records, written),
+    settings: {
+      ...recordedSettings(records),
+      ...emulatedSettings(written === null ? null : checked(written).swarm),
+    },
     isOwnAccount: false,
   }
 }

@@ -1,5 +1,7 @@
 // A ticket: one line of text that lets a peer join a run from elsewhere.
+
 import * as z from 'zod'
+import { crc32 } from '../../base/crc.js'
 import type { RunId } from '../../base/ids.js'
 import { UserError } from '../../base/user-error.js'
 import { fromBase58, toBase58 } from './base58.js'
@@ -136,13 +138,3 @@ const damaged = (how: string): UserError =>
     `the ticket cannot be read: ${how}`,
     'copy the whole ticket again, starting with skein1; put it in quotes if it spans several lines',
   )
-
-/** CRC-32 (IEEE 802.3), which detects every change confined to 32 adjacent bits. */
-function crc32(bytes: Uint8Array): number {
-  let crc = 0xffffffff
-  for (const byte of bytes) {
-    crc ^= byte
-    for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? 0xedb88320 : 0)
-  }
-  return ~crc >>> 0
-}

@@ -39,7 +39,10 @@ async function check(line: string): Promise<{ operands: number; needed: number }
     [],
     line,
   )
-  assert.ok(operands.length <= command.registeredArguments.length, line)
+  assert.ok(
+    command.registeredArguments.at(-1)?.variadic || operands.length <= command.registeredArguments.length,
+    line,
+  )
   const needed = command.registeredArguments.filter(({ required }) => required).length
   return { operands: operands.length, needed }
 }

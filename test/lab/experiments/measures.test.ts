@@ -22,7 +22,14 @@ describe('The measures of a run', () => {
   })
 
   it('date each validation to when its version was created', () => {
-    assert.deepEqual(measures.curve[1], { updates: 20, tokens: 2000, seconds: 10, bytes: 4000, loss: 4 })
+    assert.deepEqual(measures.curve[1], {
+      version: 1,
+      updates: 20,
+      tokens: 2000,
+      seconds: 10,
+      bytes: 4000,
+      loss: 4,
+    })
   })
 
   it('exclude embeddings as scaling laws do: a GPT of width 32 has 24.6k parameters without them', () => {

@@ -1,4 +1,5 @@
 // The report of a run or a lab: the data for its plots, the page and the files.
+
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -7,6 +8,7 @@ import { pathToFileURL } from 'node:url'
 import { assignmentId } from '../../../src/base/ids.js'
 import { measuresOf } from '../../../src/lab/experiments/measures.js'
 import { rowsOf } from '../../../src/lab/experiments/row.js'
+import { readComparison } from '../../../src/lab/report/comparison.js'
 import { lossLine } from '../../../src/lab/report/losses.js'
 import { labelsOf, writeReport } from '../../../src/lab/report/report.js'
 import { roundsOf, stalenessShares } from '../../../src/lab/report/rounds.js'
@@ -15,6 +17,7 @@ import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { at, clusterRecords, stepLoss } from '../../views/records.js'
 import { openBrowser } from '../../views/web/browsers.js'
 import { madeRun } from '../experiments/records.js'
+import { writeRun } from './folders.js'
 
 describe('The curve of a method in a plot', () => {
   const runs = [{ losses: [5, 4, 3] }, { losses: [5, 2, 1, 1] }].map((run) => measuresOf(madeRun(run)))
@@ -230,6 +233,32 @@ describe('A report', () => {
       await page.setViewportSize({ width: 1600, height: 900 })
       const tops = await page.evaluate('[...document.querySelectorAll("h2")].map((one) => one.offsetTop)')
       assert.ok(new Set((tops as number[]).slice(0, 3)).size === 1, `${tops}`)
+    } finally {
+      await browser.close()
+    }
+  })
+
+  it('draws several runs in one plot, and shows markup in their names and settings as text', async function () {
+    const markup = '<img src=x>'
+    const runs = [
+      writeRun(join(folder, 'a'), { losses: [5, 4] }),
+      writeRun(join(folder, markup), { losses: [5, 3] }, { data: { tokenizer: markup } }),
+    ]
+    const written = await writeReport(await readComparison(runs), join(folder, 'comparison'))
+    const browser = await openBrowser(this)
+    try {
+      const page = await browser.newPage({ viewport: { width: 390, height: 844 } })
+      await page.goto(pathToFileURL(written.page).href)
+      const plot = page.locator('main svg').first()
+      assert.equal(await plot.locator('.mark-line path').count(), 2)
+      assert.deepEqual(await plot.locator('.role-legend-label').allTextContents(), ['a', markup])
+      assert.deepEqual(await page.locator('.settings td').allTextContents(), [
+        'run.data.tokenizer',
+        'byte',
+        markup,
+      ])
+      assert.equal(await page.locator('img').count(), 0)
+      assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390)
     } finally {
       await browser.close()
     }

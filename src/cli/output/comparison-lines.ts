@@ -1,0 +1,35 @@
+// What `skein report` prints about several runs: their results, and the settings that differ.
+import { terminalTable } from '../../lab/experiments/table.js'
+import type { Comparison } from '../../lab/report/comparison.js'
+import type { Difference } from '../../lab/report/settings.js'
+import { clean, cut } from '../../views/format/format.js'
+import { type Column, tableLines } from '../../views/terminal/table.js'
+
+/** The page has long values in full. */
+const maxWidth = 24
+
+export function comparisonLines(
+  { subjects, differences, notes }: Comparison,
+  columns = Infinity,
+): readonly string[] {
+  const column = (title: string, text: (row: Difference) => string): Column<Difference> => ({
+    title: clean(title),
+    align: 'left',
+    spare: 0,
+    text,
+  })
+  const settings = [
+    column('settings that differ', ({ key }) => clean(key)),
+    ...subjects.map(({ name }, at) => column(name, ({ values }) => cut(clean(values[at]), maxWidth))),
+  ]
+  return [
+    ...terminalTable(
+      subjects.map(({ row }) => row),
+      columns,
+    ),
+    ...notes.map(clean),
+    '',
+    ...(differences.length === 0 ? ['No settings differ.'] : tableLines(differences, settings, columns)),
+    '',
+  ]
+}

@@ -1,0 +1,66 @@
+// Writes the curves of a report for other tools: as CSV, and as a log directory for TensorBoard.
+
+import { mkdir, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import Papa from 'papaparse'
+import { glob } from 'tinyglobby'
+import { writeFileAtomically } from '../../peer/store/atomic.js'
+import { clean } from '../../views/format/format.js'
+import { metricNames } from './curves.js'
+import type { Subject } from './subjects.js'
+import { eventFile } from './tensorboard.js'
+
+export interface CurveFiles {
+  readonly csv: string
+  readonly tensorboard: string
+}
+
+export async function writeCurves(subjects: readonly Subject[], out: string): Promise<CurveFiles> {
+  const files = { csv: join(out, 'curves.csv'), tensorboard: join(out, 'tensorboard') }
+  await writeFileAtomically(files.csv, [Buffer.from(csvOf(subjects))])
+  await writeEvents(subjects, files.tensorboard)
+  return files
+}
+
+function csvOf(subjects: readonly Subject[]): string {
+  const fields = ['run', 'seed', 'version', 'seconds', 'steps', 'tokens', ...metricNames]
+  const data = subjects.flatMap(({ name, row, curves }) =>
+    curves.flatMap(({ points }, at) =>
+      points.map((point) => ({
+        ...point,
+        run: clean(name),
+        seed: row.seeds[at],
+        steps: point.updates,
+        tokens: Math.round(point.tokens),
+      })),
+    ),
+  )
+  // A spreadsheet would evaluate a name that starts with `=`.
+  return `${Papa.unparse({ fields, data }, { newline: '\n', escapeFormulae: true })}\n`
+}
+
+/** A running TensorBoard does not read a file twice, so files with new names replace those of an earlier report. */
+async function writeEvents(subjects: readonly Subject[], folder: string): Promise<void> {
+  const fileName = (time: number | '*') => `events.out.tfevents.${time}.skein-report`
+  for (const old of await glob(`**/${fileName('*')}`, {
+    cwd: folder,
+    absolute: true,
+    followSymbolicLinks: false,
+  }))
+    await rm(old)
+  const taken = new Set<string>()
+  for (const [index, { name, row, curves }] of subjects.entries()) {
+    let safe = name.replace(/[^\p{L}\p{N},=.-]+|^\.|\.$/gu, '_').slice(0, maxNameLength)
+    // Some file systems ignore case.
+    if (taken.has(safe.toLowerCase())) safe += `~${index + 1}`
+    taken.add(safe.toLowerCase())
+    for (const [at, ofSeed] of curves.entries()) {
+      const place = join(folder, safe, curves.length > 1 ? `seed-${row.seeds[at]}` : '')
+      await mkdir(place, { recursive: true })
+      await writeFileAtomically(join(place, fileName(Date.now())), [Buffer.concat(eventFile(ofSeed))])
+    }
+  }
+}
+
+/** Fits the 255 bytes of a file name in any script. */
+const maxNameLength = 80

@@ -1,0 +1,50 @@
+// The curves of one run, as they are exported: its metrics at each validation.
+
+import { sum } from '../../base/statistics.js'
+import type { EventRecord } from '../../protocol/core/reports.js'
+import { batchesIn, type RecordOf, recordsOf, timeOf, trainingLossOf } from '../../protocol/records.js'
+import { isOfRun, type Measures, type Point } from '../experiments/measures.js'
+import { minimum } from '../experiments/statistics.js'
+
+export const metricNames = ['validation_loss', 'accuracy', 'training_loss'] as const
+
+export type CurvePoint = Omit<Point, 'loss'> & Partial<Record<(typeof metricNames)[number], number>>
+
+export interface Curves {
+  /** The time of the first assignment, in ms since 1970. */
+  readonly beganAt: number
+  readonly points: readonly CurvePoint[]
+}
+
+/** @param isTrainingLoss whether training losses stand in for validations */
+export function curvesOf(
+  records: readonly EventRecord[],
+  { curve }: Measures,
+  isTrainingLoss = false,
+): Curves {
+  const byVersion = <One extends { readonly version: number; readonly swarm?: string }>(
+    some: readonly One[],
+  ) => new Map(some.filter(isOfRun).map((record) => [record.version, record]))
+  const validated = byVersion(recordsOf(records, 'validated'))
+  const applied = byVersion(recordsOf(records, 'applied'))
+  const points = curve.map(({ loss, ...point }, at): CurvePoint => {
+    if (isTrainingLoss) return { ...point, training_loss: loss }
+    const length = point.version - (curve[at - 1]?.version ?? 0)
+    const rounds = Array.from({ length }, (_, back) => applied.get(point.version - back) ?? []).flat()
+    return {
+      ...point,
+      validation_loss: loss,
+      accuracy: validated.get(point.version)?.accuracy,
+      training_loss: meanLoss(rounds),
+    }
+  })
+  const assigned = recordsOf(records, 'assigned')
+  return { beganAt: minimum((assigned.length > 0 ? assigned : records).map(timeOf)), points }
+}
+
+/** Weighted by steps. A merge has no loss. */
+function meanLoss(applied: readonly RecordOf<'applied'>[]): number | undefined {
+  const rounds = applied.filter((round) => trainingLossOf(round) > 0)
+  const steps = sum(rounds.map(batchesIn))
+  return steps > 0 ? sum(rounds.map((round) => trainingLossOf(round) * batchesIn(round))) / steps : undefined
+}
