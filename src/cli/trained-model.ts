@@ -204,8 +204,9 @@ export function openTrained(
   options: EngineOptions,
   heldOut: TokenSplit['heldOut'],
   warn: (message: string) => void,
+  threads = availableCores(),
 ): Promise<Trainer> {
-  const setup = setupToRead(trained, options, heldOut)
+  const setup = { ...setupToRead(trained, options, heldOut), threads }
   if (trained.transformers === undefined) return openTrainer(setup, warn)
   return openTransformers(trained.transformers, { ...setup, microBatch: 1 }, warn)
 }

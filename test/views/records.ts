@@ -80,6 +80,22 @@ export const tuned = (
 export const validated = (second: number, version: number, loss: number): EventRecord =>
   at(second, 'anser', { type: 'validated', version, loss, perplexity: Math.exp(loss) })
 
+/** The table of a private run. Each site's loss is one more than that of the one before. */
+export const sites = (second: number, all: readonly string[], loss: number): EventRecord =>
+  at(second, 'anser', {
+    type: 'homes',
+    homes: all.map((name, index) => ({
+      name,
+      isPresent: true,
+      tokens: 500,
+      share: 1 / all.length,
+      passes: 1,
+      before: 9,
+      loss: loss + index,
+    })),
+    awaited: null,
+  })
+
 /** Memory of a peer that processes half a batch at a time. */
 const memory = {
   parameters: 4e6,

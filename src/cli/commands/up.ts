@@ -146,7 +146,7 @@ async function up(
   const unseen = unseenSwarm(known)
   const state = options.resume ? await withPreviousEvents(unseen, folder) : unseen
   const listen = options.listen.length > 0 ? options.listen : swarm.peers.flatMap((peer) => peer.listen)
-  const page = await openPage(context.io, { ...options, listen }, folder)
+  const page = await openPage(context.io, { ...options, listen, warmStart: swarm.run.warmStart }, folder)
   let isLinked = false
   const withColumns = options.resume ? undefined : commandWithColumns(invocation.command)
   const display = await Display.open(

@@ -31,6 +31,8 @@ const here: BindAddress = { host: '127.0.0.1', port: 7070 }
 
 export interface PageRequest extends WebOptions {
   readonly resume: boolean
+  /** The model that the run starts from, if a swarm file names it. */
+  readonly warmStart?: string
   /** Addresses that the peers listen on. */
   readonly listen: readonly string[]
 }
@@ -74,21 +76,23 @@ function placeOf(text: string): BindAddress {
 /** Null if no page was requested. @throws UserError if it cannot be served */
 export async function openPage(
   io: Io,
-  { web, webAt, linkAt, resume, link = false, listen }: PageRequest,
+  { web, webAt, linkAt, resume, link = false, listen, warmStart }: PageRequest,
   folder: string,
 ): Promise<PageServer | null> {
   if (linkAt !== undefined && !link)
     throw new UserError('usage', '--link-at has no effect without --link', 'add --link')
   if (!web && !link && webAt === undefined) return null
-  const [{ PageServer }, { TabFiles }] = await Promise.all([
+  const [{ PageServer }, { TabFiles }, { Asker }] = await Promise.all([
     import('../../views/web/server.js'),
     import('../../views/web/tab-files.js'),
+    import('../ask/asker.js'),
   ])
   if (link) new TabFiles().check()
   // If other machines can connect to the peers, they can open the page too.
   const usual = link && !listen.every(isLoopbackOnly) ? { ...here, host: '0.0.0.0' } : here
+  const { ask } = new Asker({ folder, warmStart })
   const openAt = (place: BindAddress) =>
-    PageServer.open({ ...place, site: linkAt ?? null, peers: () => localPeers(folder) })
+    PageServer.open({ ...place, ask, site: linkAt ?? null, peers: () => localPeers(folder) })
   const opened = webAt === undefined ? openAt(usual).catch(onAnyPort(openAt, usual)) : openAt(placeOf(webAt))
   const page = await opened.catch((error) => {
     // The folder was created for a run that now will not start. If it stayed, it would look like an earlier run.
@@ -97,7 +101,7 @@ export async function openPage(
   })
   if (link) replaceFile(runPaths(folder).page, JSON.stringify({ links: page.linksFor('') }))
   if (resume) page.recall(await readRecords(runPaths(folder).events))
-  io.stderr.write(`live page: ${page.urls.join('\n           ')}\n`)
+  io.stderr.write(`live page: ${[page.ownUrl, ...page.sharedUrls].join('\n           ')}\n`)
   return page
 }
 

@@ -37,7 +37,8 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
   const unseen = unseenSwarm(known)
   const state = peer.resume ? await withPreviousEvents(unseen, folder) : unseen
   const { resume, link, listen } = peer
-  const page = await openPage(context.io, { ...web, resume, link, listen }, folder)
+  const warmStart = peer.swarm?.run.warmStart
+  const page = await openPage(context.io, { ...web, resume, link, listen, warmStart }, folder)
   const followed = options.follow ? [name] : []
   const display = await Display.open(context.io, { json, verbose, followed }, folder, state, page)
   const log = diagnosticLog(name, verbose ? 'debug' : 'silent')

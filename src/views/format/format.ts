@@ -24,3 +24,7 @@ export function cut(text: string, columns: number): string {
   if (characters.length <= columns) return text
   return columns < 1 ? '' : `${characters.slice(0, columns - 1).join('')}…`
 }
+
+/** Breaks a line at spaces, and inside a word only if that is longer than a line. */
+export const wrap = (line: string, columns: number): string[] =>
+  line.match(new RegExp(`\\S.{0,${columns - 1}}(?=\\s|$)|\\S{1,${columns}}`, 'gu')) ?? []

@@ -1,6 +1,8 @@
 // What the views know about each peer, and how records change it.
+
 import { sum } from '../../base/statistics.js'
 import type { RecordOf, RunRecord } from '../../protocol/records.js'
+import { batchesIn } from '../../protocol/records.js'
 
 type BytesByPurpose = Readonly<Record<string, number>>
 
@@ -37,6 +39,8 @@ export interface PeerState {
   readonly sent: number
   /** Number of local steps in its applied contributions. */
   readonly steps: number
+  /** The same, with steps on a part of a batch counted by their share. */
+  readonly batches: number
   readonly bytesSent: BytesByPurpose
   readonly bytesReceived: BytesByPurpose
   /** Its own final report; null until it has ended. */
@@ -65,6 +69,7 @@ export const unseenPeer = (name: string): PeerState => ({
   contributions: 0,
   sent: 0,
   steps: 0,
+  batches: 0,
   bytesSent: {},
   bytesReceived: {},
   account: null,
@@ -110,6 +115,7 @@ export function changeOfPeer(peer: PeerState, record: RunRecord): Partial<PeerSt
         stalenessMax: Math.max(peer.stalenessMax, record.staleness),
         contributions: peer.contributions + 1,
         steps: peer.steps + record.steps,
+        batches: peer.batches + batchesIn(record),
         ...measured(record.speed, isAway(peer)),
       }
     case 'digest':

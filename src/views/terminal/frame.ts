@@ -14,6 +14,8 @@ import {
   progressText,
   quality,
   speed,
+  width,
+  wrap,
 } from '../format/format.js'
 import { awaitedText } from '../format/homes-text.js'
 import { modelFacts } from '../format/model-text.js'
@@ -38,33 +40,35 @@ export interface FrameSize {
 const TALLEST_CHART = 10
 const LOWEST_CHART = 5
 
-/** The lines of a frame that fits the given size. The least important parts are dropped first. */
+/**
+ * The lines of a frame that fits the given size. The least important parts are dropped first.
+ *
+ * @param spare further rows that it may take if it would otherwise have to cut a table
+ */
 export function frameLines(
   state: SwarmState,
   notes: readonly string[],
   { columns, rows }: FrameSize,
   colors: Colors,
+  spare = 0,
 ): string[] {
   const lead = leadLine(state)
   const awaited = state.homes && awaitedText(state.homes)
+  const warning = (text: string) => wrap(clean(text), columns).map((line) => colors.yellow(line))
   const head = [
-    colors.bold(cut(title(state), columns)),
+    colors.bold(cut(title(state, columns), columns)),
     cut(progressLine(state, columns), columns),
     ...(lead === null ? [] : [cut(lead, columns)]),
-    ...[...apartLines(state), ...(awaited === null ? [] : [clean(awaited)])].map((line) =>
-      colors.yellow(cut(line, columns)),
-    ),
+    ...[...apartLines(state), ...(awaited === null ? [] : [awaited])].flatMap(warning),
   ]
   const others = [homeLines(state.homes?.homes ?? [], columns), clusterTableLines(state.byCluster, columns)]
-  const table = [
-    ...peerTable(state, columns, colors),
-    ...others.flatMap(([header, ...lines]) => (lines.length === 0 ? [] : ['', colors.dim(header), ...lines])),
+  const tables = [
+    peerTable(state, columns, colors),
+    ...others.flatMap(([header, ...lines]) => (lines.length === 0 ? [] : [[colors.dim(header), ...lines]])),
   ]
+  const table = tables.flatMap((lines) => ['', ...lines]).slice(1)
   const losses = lossLine(state, columns, colors)
-  const tail = [
-    ...notes.slice(-3).map((note) => colors.yellow(cut(clean(note), columns))),
-    colors.dim(cut('Ctrl-C saves and stops', columns)),
-  ]
+  const tail = [...notes.flatMap(warning), colors.dim(cut('Ctrl-C saves and stops', columns))]
   // The 2 stands for the blank lines around the table.
   const fixed = head.length + table.length + losses.length + tail.length + 2
   const recipe =
@@ -75,7 +79,23 @@ export function frameLines(
       ? lossChart(state, columns, Math.min(TALLEST_CHART, room), colors.isColorSupported)
       : []
   if (fixed <= rows) return [...head, ...recipe, '', ...table, '', ...losses, ...chart, ...tail]
-  return shortened(head, table, losses, rows, colors)
+  const fitted = fittedTables(tables, rows + spare - head.length - losses.length - tail.length, colors)
+  return fitted === null
+    ? shortened(head, table, losses, rows + spare, colors)
+    : [...head, ...fitted, ...losses, ...tail]
+}
+
+/** Cuts the longest tables until all fit. Null if that would leave one without a row. */
+function fittedTables(tables: readonly (readonly string[])[], rows: number, colors: Colors): string[] | null {
+  for (let most = Math.max(3, rows); most >= 3; most--) {
+    const lines = tables.flatMap((table) =>
+      table.length <= most
+        ? table
+        : [...table.slice(0, most - 1), colors.dim(`and ${table.length - most + 1} more`)],
+    )
+    if (lines.length <= rows) return lines
+  }
+  return null
 }
 
 /** Fits a terminal with very few rows: the heading first, then the losses, then the peers. */
@@ -94,7 +114,7 @@ function shortened(
     : [...all.slice(0, rows - 1), colors.dim(`and ${hidden} more ${hidden === 1 ? 'line' : 'lines'}`)]
 }
 
-function title(state: SwarmState): string {
+function title(state: SwarmState, columns: number): string {
   if (state.name === null) return 'skein: starting'
   const parts = [
     `skein: ${clean(state.name)}`,
@@ -103,8 +123,9 @@ function title(state: SwarmState): string {
     state.parameters === null ? undefined : `${count(state.parameters)} parameters`,
     state.run === null ? undefined : `run ${state.run.slice(0, 8)}`,
     state.resumed ? 'resumed' : undefined,
-  ]
-  return parts.filter((part) => part !== undefined).join(' · ')
+  ].filter((part) => part !== undefined)
+  while (parts.length > 2 && width(parts.join(' · ')) > columns) parts.pop()
+  return parts.join(' · ')
 }
 
 function progressLine(state: SwarmState, columns: number): string {

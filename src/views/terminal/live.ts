@@ -5,13 +5,13 @@ import { sum } from '../../base/statistics.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import type { RunRecord } from '../../protocol/records.js'
 import { rejoinedText } from '../format/apart-text.js'
-import { clean, cleanLines } from '../format/format.js'
+import { clean, cleanLines, wrap } from '../format/format.js'
+import { JoinHints } from '../format/join-hints.js'
 import { type SwarmState, unseenSwarm } from '../state/swarm-state.js'
 import type { View } from '../view.js'
 import { textLines } from './corpus-text.js'
 import { faultLine } from './fault-line.js'
 import { type FrameSize, frameLines } from './frame.js'
-import { JoinHints } from './join-hints.js'
 import type { Colors } from './screen.js'
 
 // Ten frames per second look smooth; more would only take processor time from the training.
@@ -21,10 +21,20 @@ const narrowest = 20
 /** Maximum share of the screen that a ticket may fill. */
 const roomForTicket = 1 / 8
 
+/** The same for notes in the frame. */
+const roomForNotes = 1 / 4
+const maxNotes = 3
+
+interface Note {
+  readonly text: string
+  /** Set if it may have a remedy. When the frame has no more room for it, it is printed above. */
+  readonly lasts?: true
+}
+
 /** Draws on `stream` until `close`, which leaves the last frame on the screen and restores the cursor. */
 export class LiveView implements View {
   readonly #draw: ReturnType<typeof createLogUpdate>
-  readonly #notes: string[] = []
+  readonly #notes: Note[] = []
   readonly #hints = new JoinHints()
   readonly #texts = new Set<string>()
   #state: SwarmState = unseenSwarm()
@@ -32,7 +42,7 @@ export class LiveView implements View {
   #closed = false
   /** Number of lines in the last frame. */
   #height = 0
-  /** Number of lines in the last text above the frame, which must stay visible. */
+  /** Number of lines in the last text above the frame, which stays visible unless the tables need the room. */
   #linesAbove = 0
 
   /** @param ticketCommand prints a ticket for the run, in another terminal */
@@ -42,16 +52,17 @@ export class LiveView implements View {
     readonly ticketCommand: string,
   ) {
     this.#draw = createLogUpdate(stream)
-    stream.on('resize', this.#later)
+    stream.on('resize', this.#resized)
   }
 
   record(state: SwarmState, record: RunRecord): void {
     this.#state = state
     if (record.type === 'warning') this.note(cleanLines(`${record.peer}: ${record.message}`))
-    if (record.type === 'refused') this.#notes.push(`${record.peer} refused ${record.what}: ${record.reason}`)
-    if (record.type === 'deposed') this.#notes.push(`${record.peer} stepped down: ${record.reason}`)
+    if (record.type === 'refused')
+      this.#notes.push({ text: `${record.peer} refused ${record.what}: ${record.reason}` })
+    if (record.type === 'deposed') this.#notes.push({ text: `${record.peer} stepped down: ${record.reason}` })
     if (record.type === 'rejoined') this.#above(`${clean(record.peer)}: ${rejoinedText(record)}`)
-    if (record.type === 'fault') this.#notes.push(`${record.peer}: ${faultLine(record)}`)
+    if (record.type === 'fault') this.#notes.push({ text: `${record.peer}: ${faultLine(record)}` })
     if (record.type === 'listening') this.#hint(record)
     if (record.type === 'engine' && record.engine === 'external')
       this.#above(clean(`${record.peer} trains with ${record.reason}`))
@@ -62,7 +73,7 @@ export class LiveView implements View {
   /** Notes with several lines are printed above the frame, as they would not fit into it. */
   note(text: string): void {
     if (text.includes('\n')) this.#above(text)
-    else this.#notes.push(text)
+    else if (!this.#notes.some((note) => note.text === text)) this.#notes.push({ text, lasts: true })
     this.#later()
   }
 
@@ -70,7 +81,7 @@ export class LiveView implements View {
     if (this.#closed) return
     this.#closed = true
     if (this.#timer !== null) clearTimeout(this.#timer)
-    this.stream.off('resize', this.#later)
+    this.stream.off('resize', this.#resized)
     this.#frame()
     this.#draw.done()
   }
@@ -102,6 +113,12 @@ export class LiveView implements View {
     return { columns: this.stream.columns ?? 80, rows: this.stream.rows ?? 24 }
   }
 
+  /** The terminal has moved the text above the frame, probably out of sight. */
+  readonly #resized = (): void => {
+    this.#linesAbove = 0
+    this.#later()
+  }
+
   readonly #later = (): void => {
     if (this.#closed || this.#timer !== null) return
     this.#timer = setTimeout(() => {
@@ -110,15 +127,31 @@ export class LiveView implements View {
     }, FRAME_MS)
   }
 
+  #dropOldNotes({ columns, rows }: FrameSize): void {
+    const notes = this.#notes
+    const height = () => sum(notes.map(({ text }) => wrap(clean(text), Math.max(narrowest, columns)).length))
+    while (notes.length > maxNotes || height() > roomForNotes * rows) {
+      const { text, lasts } = notes.shift()!
+      if (lasts) this.#above(clean(text))
+    }
+  }
+
   #frame(): void {
-    // Only the latest three notes are drawn.
-    this.#notes.splice(0, Math.max(0, this.#notes.length - 3))
     const { columns, rows } = this.#screen()
-    // The cursor takes the line after the frame.
-    const size = { columns, rows: Math.max(1, rows - 1 - this.#linesAbove) }
+    this.#dropOldNotes({ columns, rows })
     // The user may make the window too narrow for any line.
-    if (this.stream.columns < narrowest) return
-    const lines = frameLines(this.#state, this.#notes, size, this.colors)
+    if (columns < narrowest) return
+    // The cursor takes the line after the frame.
+    const below = (lines: number) => Math.max(1, rows - 1 - lines)
+    const size = { columns, rows: below(this.#linesAbove) }
+    const spare = below(0) - size.rows
+    const lines = frameLines(
+      this.#state,
+      this.#notes.map(({ text }) => text),
+      size,
+      this.colors,
+      spare,
+    )
     // log-update only rewrites changed lines, which leaves old lines behind if the height changes.
     if (lines.length !== this.#height) this.#draw.clear()
     this.#height = lines.length

@@ -20,6 +20,7 @@ import {
   speed,
 } from '../format/format.js'
 import { awaitedText, homeText } from '../format/homes-text.js'
+import { JoinHints } from '../format/join-hints.js'
 import { modelFacts } from '../format/model-text.js'
 import { preparation } from '../format/preparation.js'
 import { batchShareText, recipeText } from '../format/recipe-text.js'
@@ -30,7 +31,6 @@ import type { View } from '../view.js'
 import { textLines } from './corpus-text.js'
 import { describeStopRule, EndNotices } from './end-notices.js'
 import { faultLine } from './fault-line.js'
-import { JoinHints } from './join-hints.js'
 import type { Screen } from './screen.js'
 
 // If nothing else happens, a line every few seconds shows that training is in progress.

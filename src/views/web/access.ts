@@ -1,7 +1,9 @@
 // Decides who may see the live page: clients on this machine, or others with the token from its address.
+
 import { timingSafeEqual } from 'node:crypto'
-import type { IncomingMessage } from 'node:http'
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import { isIP } from 'node:net'
+import { keyHeader } from '../questions.js'
 
 const cookie = 'skein-token'
 
@@ -28,6 +30,30 @@ export function isAllowed(
       ?.slice(cookie.length + 1),
   ]
   return given.some((one) => one != null && isSame(one, token))
+}
+
+/**
+ * Whether a request comes from the user who started the run: from this machine, from the page itself, and with the key.
+ * The address alone would also admit other accounts here, and everyone behind a local proxy.
+ */
+export function isOwner(
+  {
+    headers,
+    socket,
+  }: Pick<IncomingMessage, 'headers'> & {
+    readonly socket: Pick<IncomingMessage['socket'], 'remoteAddress' | 'localAddress'>
+  },
+  key: string,
+): boolean {
+  const { remoteAddress = '', localAddress } = socket
+  const isHere = remoteAddress === localAddress || isLoopback(remoteAddress.replace(/^::ffff:/, ''))
+  const isFromPage = headers.origin === undefined || headers.origin === `http://${headers.host}`
+  return isHere && isFromPage && isSame(String(headers[keyHeader]), key)
+}
+
+export function refuse(response: ServerResponse, status: number, words: string): void {
+  response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' })
+  response.end(`${words}\n`)
 }
 
 /** Cookie that keeps the token in the browser, so that requests made by the page have it too. */

@@ -4,6 +4,7 @@ import { type RecordOf, type RunRecord, trainingLossOf } from '../../protocol/re
 import { afterRecord, isRepeated, withoutPeer } from '../state/fold.js'
 import { type LossPoint, thinned } from '../state/loss-curve.js'
 import { isCluster } from '../state/swarm-state.js'
+import { noteCurves } from './curves.js'
 import type { Digest, History } from './history.js'
 import { addLines } from './record-lines.js'
 import type { PageRecord } from './records.js'
@@ -24,6 +25,7 @@ export function applyRecord(history: History, record: PageRecord): void {
   if (record.type === 'listening') history.names[record.id] = record.peer
   if (record.type === 'joined' && !isCluster(record.id)) history.names[record.id] = record.name
   noteRound(history, record, ms)
+  noteCurves(history, record, ms)
   addLines(history, record, ms)
   // Records of a cluster's own swarm have other version numbers than the run.
   if (record.swarm === undefined) noteOfRun(history, record, ms)
@@ -52,6 +54,16 @@ function noteOfRun(history: History, record: RunRecord, ms: number): void {
     history.plots[curve] = thinned([...points, { ms, steps, version, loss }], maxPoints)
   }
   switch (record.type) {
+    case 'run-started':
+      history.dataset = { ...history.dataset, tokens: record.trainTokens }
+      return
+    case 'text':
+      history.dataset = {
+        ...history.dataset,
+        source: record.source,
+        conversations: record.conversations?.train,
+      }
+      return
     case 'listening':
       history.invitation ??= record.link ?? null
       return

@@ -10,6 +10,19 @@ export interface PlotPoint extends LossPoint {
   readonly steps: number
 }
 
+/** A point of any curve. */
+export interface Reading extends Omit<PlotPoint, 'loss' | 'accuracy'> {
+  readonly value: number
+}
+
+export interface Curve {
+  readonly metric: 'validation loss' | 'training loss' | 'accuracy' | 'exact match' | 'learning rate'
+  readonly of: 'run' | 'site' | 'cluster'
+  /** Of the site or cluster. */
+  readonly name: string
+  readonly points: readonly Reading[]
+}
+
 /** A worker's round, from its assignment to its outcome. */
 export interface Round {
   readonly assignment: string
@@ -49,6 +62,10 @@ export interface History {
   /** Names of peers by id. */
   readonly names: Record<string, string>
   readonly plots: Record<'training' | 'validation', readonly PlotPoint[]>
+  /** All but the run's losses. */
+  curves: readonly Curve[]
+  /** What this machine knows about a dataset that is not private. */
+  dataset: { readonly source?: string; readonly conversations?: number; readonly tokens?: number }
   rounds: readonly Round[]
   /** Leaders so far, with the reason for each change. */
   leaders: readonly Line[]
@@ -69,6 +86,8 @@ export const emptyHistory = (): History => ({
   nowMs: 0,
   names: {},
   plots: { training: [], validation: [] },
+  curves: [],
+  dataset: {},
   rounds: [],
   leaders: [],
   ledger: [],

@@ -28,6 +28,9 @@ export interface Layout {
 /** px */
 const minWidth = 150
 const gap = 12
+/** Beside a ring, for names. */
+const margin = 38
+export const nameHeight = 17
 const labelHeight = 28
 /** Distance between peers when there are too many to show names. */
 const pitch = 18
@@ -44,11 +47,13 @@ export function layoutOf(places: readonly PeerNode[], width: number): Layout {
     ]),
   )
   const most = Math.max(0, ...[...inCluster.values()].map(({ length }) => length))
-  const columns = Math.max(1, Math.min(clusters.length, Math.floor((width + gap) / (minWidth + gap))))
-  const boxWidth = (width - gap * (columns - 1)) / columns
   const hasNames = most <= maxNamed
+  const fullRadius = 26 + 9 * most
+  const wanted = hasNames && most > 1 ? 2 * (fullRadius + margin) : minWidth
+  const columns = Math.max(1, Math.min(clusters.length, Math.floor((width + gap) / (wanted + gap))))
+  const boxWidth = (width - gap * (columns - 1)) / columns
   const inRow = Math.max(1, Math.floor((boxWidth - pitch) / pitch))
-  const radius = most < 2 ? 0 : Math.min(boxWidth / 2 - 38, 26 + 9 * most)
+  const radius = most < 2 ? 0 : Math.min(boxWidth / 2 - margin, fullRadius)
   const boxHeight = labelHeight + (hasNames ? 2 * radius + 64 : Math.ceil(most / inRow) * pitch + pitch)
 
   const boxes = clusters.map((cluster, at) => ({
@@ -83,4 +88,18 @@ export function layoutOf(places: readonly PeerNode[], width: number): Layout {
     spots: new Map(spots.map((spot) => [spot.name, spot])),
     hasNames,
   }
+}
+
+/** The stretch under a peer in which its name touches neither another name nor the edge of its cluster. */
+export function roomForName(spot: PlacedNode, { spots, boxes }: Layout): { x: number; width: number } {
+  const box = boxes.find(({ cluster }) => cluster === spot.cluster)!
+  const beside = [...spots.values()].filter(
+    (other) => other !== spot && Math.abs(other.y - spot.y) < 2 * nameHeight,
+  )
+  const half = Math.min(
+    spot.x - box.x,
+    box.x + box.width - spot.x,
+    ...beside.map(({ x }) => Math.abs(x - spot.x) / 2),
+  )
+  return { x: spot.x - half, width: 2 * half }
 }

@@ -1,4 +1,5 @@
 // Serves the live page of a run and its metrics. It is another view of the records that the terminal shows.
+
 import { createHash, randomBytes } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
@@ -10,16 +11,18 @@ import { gzipSync } from 'node:zlib'
 import { packageRoot } from '../../base/node/package-root.js'
 import { UserError } from '../../base/user-error.js'
 import type { RunRecord } from '../../protocol/records.js'
+import type { AskModel } from '../questions.js'
 import { beforeResuming } from '../state/fold.js'
 import { progressOf, remainingMs } from '../state/progress.js'
 import type { SwarmState } from '../state/swarm-state.js'
 import type { View } from '../view.js'
-import { isAllowed, isLoopback, rememberToken } from './access.js'
+import { isAllowed, isLoopback, refuse, rememberToken } from './access.js'
 import { applyRecord } from './apply-record.js'
 import { connectionsOf, type LocalPeer } from './connections.js'
 import { emptyHistory } from './history.js'
 import { Listeners } from './listeners.js'
 import { type Metrics, metricsOf } from './metrics.js'
+import { OwnerRoutes } from './owner-routes.js'
 import type { PageRecord, ProgressUpdate } from './records.js'
 import { TabFiles } from './tab-files.js'
 
@@ -29,6 +32,7 @@ export interface PageOptions {
   readonly port: number
   /** The peers on this machine. */
   readonly peers: () => Promise<readonly LocalPeer[]>
+  readonly ask: AskModel
   /** Another address where browsers can load the page that trains. */
   readonly site?: string | null
   /** By default the page that was built with the program. */
@@ -43,6 +47,7 @@ export class PageServer implements View {
   readonly #listeners = new Listeners(() => this.#history)
   readonly #metrics: Metrics = metricsOf(() => this.#history.state)
   readonly #tab = new TabFiles()
+  readonly #owner: OwnerRoutes
   readonly #server: Server
   /** Required of every client if other machines can connect. */
   readonly #token: string | null
@@ -53,7 +58,11 @@ export class PageServer implements View {
     private readonly file: PageFile,
   ) {
     this.#token = isLoopback(options.host) ? null : randomBytes(16).toString('base64url')
-    this.#server = createServer((request, response) => void this.#answer(request, response))
+    this.#owner = new OwnerRoutes(options.ask)
+    // A request that is malformed or cut short must not end the run.
+    this.#server = createServer(
+      (request, response) => void this.#answer(request, response).catch(() => response.destroy()),
+    )
     // An open page must not keep the program running.
     this.#server.unref()
     this.#server.on('connection', (socket) => socket.unref())
@@ -81,6 +90,16 @@ export class PageServer implements View {
     return this.#origins().map((origin) => `${origin}/${query}`)
   }
 
+  /** The address for the user who started the run. */
+  get ownUrl(): string {
+    return `${this.urls[0]}#key=${this.#owner.key}`
+  }
+
+  /** Those that other machines can open, to watch. */
+  get sharedUrls(): readonly string[] {
+    return this.#token === null ? [] : this.urls.filter((url) => !isLoopback(new URL(url).hostname))
+  }
+
   /** Links for training in a browser. The first is for this machine. Browsers never send the part after the #. */
   linksFor(ticket: string): readonly string[] {
     const { site = null } = this.options
@@ -96,7 +115,9 @@ export class PageServer implements View {
 
   /** The page continues a state of its own: it recalls more than a terminal, and lists no peers in advance. */
   record(_state: SwarmState, record: RunRecord): void {
-    this.#take(record)
+    if (record.type === 'listening') this.#owner.listening(record)
+    // Permission to watch is no permission to join.
+    this.#take(record.type === 'listening' ? { ...record, ticket: null } : record)
     // Sent at once, because the program may end before the next tick.
     if (record.type === 'run-finished') this.#sendProgress()
   }
@@ -150,6 +171,7 @@ export class PageServer implements View {
     if (pathname.startsWith(TabFiles.path)) return this.#tab.answer(request, response, pathname)
     if (!isAllowed(request, this.#token))
       return refuse(response, 403, 'use the whole address that the peer printed, including its token')
+    if (OwnerRoutes.paths.includes(pathname)) return this.#owner.answer(request, response, pathname)
     if (request.method !== 'GET' && request.method !== 'HEAD')
       return refuse(response, 405, 'this page is read-only')
     if (pathname === '/events') return this.#listeners.add(response)
@@ -168,11 +190,6 @@ export class PageServer implements View {
     })
     response.end(this.file.compressed)
   }
-}
-
-function refuse(response: ServerResponse, status: number, words: string): void {
-  response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' })
-  response.end(`${words}\n`)
 }
 
 function listenError({ host, port }: PageOptions, error: NodeJS.ErrnoException): UserError {

@@ -32,7 +32,7 @@ describe('A browser that opened the link of a run with adapters', () => {
 
   before(async function () {
     browser = await openBrowser(this, ['--host-resolver-rules=MAP friend.test 127.0.0.1'])
-    server = await PageServer.open({ host: '127.0.0.1', port: 0, peers: async () => [] })
+    server = await PageServer.open({ host: '127.0.0.1', port: 0, peers: async () => [], ask: async () => {} })
     await nest.open()
     anser = nest.start({ name: 'anser', engine: 'onnx-cpu', ...(await founding('short', 32)) })
   })

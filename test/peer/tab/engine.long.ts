@@ -72,7 +72,7 @@ describe('The engine of a tab', () => {
 
   before(async function () {
     browser = await openBrowser(this, ['--host-resolver-rules=MAP friend.test 127.0.0.1'])
-    server = await PageServer.open({ host: '127.0.0.1', port: 0, peers: async () => [] })
+    server = await PageServer.open({ host: '127.0.0.1', port: 0, peers: async () => [], ask: async () => {} })
   })
   after(async () => {
     await browser?.close()

@@ -23,7 +23,7 @@ describe('Pairs with a browser tab', () => {
   withOwnCache()
   before(async function () {
     browser = await openBrowser(this)
-    server = await PageServer.open({ host: '127.0.0.1', port: 0, peers: async () => [] })
+    server = await PageServer.open({ host: '127.0.0.1', port: 0, peers: async () => [], ask: async () => {} })
   })
   after(async () => {
     await browser?.close()

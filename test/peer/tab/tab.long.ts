@@ -50,7 +50,7 @@ describe('A browser that opened the link of a run', () => {
 
   before(async function () {
     browser = await openBrowser(this)
-    server = await PageServer.open({ host: '127.0.0.1', port: 0, peers: async () => [] })
+    server = await PageServer.open({ host: '127.0.0.1', port: 0, peers: async () => [], ask: async () => {} })
     await nest.open()
   })
   after(async () => {

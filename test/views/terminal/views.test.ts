@@ -1,4 +1,5 @@
 // The live view, the JSON view and the summary.
+
 import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
 import pc from 'picocolors'
@@ -12,7 +13,7 @@ import { JsonView } from '../../../src/views/terminal/json.js'
 import { LiveView } from '../../../src/views/terminal/live.js'
 import { colorsFor } from '../../../src/views/terminal/screen.js'
 import { summaryLines } from '../../../src/views/terminal/summary.js'
-import { at, endRecords, joined, outlook, runRecords, stateAfter } from '../records.js'
+import { at, endRecords, joined, outlook, runRecords, sites, stateAfter } from '../records.js'
 import { Paper, prepares, show } from './paper.js'
 import { Terminal } from './terminal.js'
 
@@ -117,6 +118,40 @@ describe('The live view', () => {
       assert.equal(screenOf(live).match(/^peer .*doing/gm)?.length, 1)
     }
     live.view.close()
+  })
+
+  const remedy = `${'Something is wrong. '.repeat(7)}To mend it: skein up --resume`
+
+  it('has all sites and a whole warning in 80 x 24, below a long text and with many peers', () => {
+    const live = liveOn(24)
+    const crowd = Array.from({ length: 30 }, (_, i) => joined(20, `peer-${i}`))
+    show(live.view, [...runRecords(6), ...crowd, sites(21, ['a', 'b', 'c', 'last'], 1)])
+    live.view.note('a line\n'.repeat(12))
+    live.view.note(remedy)
+    live.view.close()
+    assert.match(screenOf(live), /^skein: trio.*\nand \d+ more\nsite .*\nlast .*Ctrl-C/s)
+    assert.ok(live.terminal.screen.join(' ').includes(remedy))
+  })
+
+  it('uses the whole window after a resize', () => {
+    const live = liveOn(24)
+    show(live.view, runRecords(6))
+    live.view.note('a line\n'.repeat(12))
+    live.terminal.emit('resize')
+    live.view.close()
+    assert.match(screenOf(live), /5\.500 ┼/)
+  })
+
+  it('prints a warning above the frame when newer ones take its place', () => {
+    const live = liveOn(24)
+    for (const peer of ['a', 'b', 'c', 'd']) live.view.note(`${peer}: ${remedy}`)
+    live.view.close()
+    assert.equal(
+      screenOf(live)
+        .replaceAll('\n', '')
+        .match(/--resume/g)?.length,
+      4,
+    )
   })
 
   it('shows the whole ticket if there is room, and otherwise the command that prints it', () => {

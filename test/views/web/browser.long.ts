@@ -1,12 +1,18 @@
 // The live page in a real browser. Skipped if there is none.
+
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { text } from 'node:stream/consumers'
 import type { Browser, Page, Request } from 'playwright-core'
+import { peerId } from '../../../src/base/ids.js'
 import type { EventRecord } from '../../../src/protocol/core/reports.js'
+import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
+import type { AskModel } from '../../../src/views/questions.js'
 import { afterRecord } from '../../../src/views/state/fold.js'
 import { type SwarmState, unseenSwarm } from '../../../src/views/state/swarm-state.js'
 import type { LocalPeer } from '../../../src/views/web/connections.js'
 import { PageServer } from '../../../src/views/web/server.js'
-import { applied, at, endRecords, joined, runRecords, stepLoss } from '../records.js'
+import { applied, at, endRecords, joined, outlook, runRecords, sites, stepLoss } from '../records.js'
 import { openBrowser } from './browsers.js'
 
 describe('The live page in a browser', () => {
@@ -29,7 +35,15 @@ describe('The live page in a browser', () => {
   })
   after(() => browser?.close())
 
-  const serve = (port = 0) => PageServer.open({ host: '127.0.0.1', port, peers: async () => peers })
+  const markup = '<img src=x onerror=alert(1)></script><b>&amp;'
+  const ask: AskModel = async (question, show, stop) => {
+    show({ by: 'trained', name: 'version 6', text: question })
+    if (question === 'wait') await once(stop, 'abort')
+    else show({ by: 'base', text: `${markup}${'w'.repeat(200)}` })
+  }
+  const region = (name: string) => page.getByRole('region', { name, exact: true })
+  const unfold = () => page.getByText(/^Protocol:/).click()
+  const serve = (port = 0) => PageServer.open({ host: '127.0.0.1', port, peers: async () => peers, ask })
   const tell = (...records: readonly EventRecord[]): void => {
     for (const record of records) {
       state = afterRecord(state, record)
@@ -43,8 +57,9 @@ describe('The live page in a browser', () => {
     server = await serve()
     tell(...runRecords(6))
     await page.setViewportSize({ width: 1280, height: 720 })
-    await page.goto(server.urls[0])
-    await shows('live')
+    await page.goto(server.ownUrl)
+    await page.getByText('live', { exact: true }).waitFor()
+    await unfold()
   })
   afterEach(async () => {
     // Before the server closes. Otherwise the page would try to reconnect and report errors.
@@ -73,6 +88,85 @@ describe('The live page in a browser', () => {
     assert.deepEqual(complaints.splice(0), [])
   })
 
+  it('opens with the results, and the protocol folded away', async () => {
+    const [started] = runRecords(0)
+    const config = runSchema.parse({ adapter: {}, data: { at: 'home' } })
+    tell(
+      { ...started, base: 'geese/chat', config, tokensPerStep: 100 } as EventRecord,
+      sites(17, ['a', 'b'], 1),
+      outlook(18),
+    )
+    await page.reload()
+    for (const words of [
+      'Model: geese/chat, adapters, private',
+      '1000 tokens that stay at 2 sites',
+      'about 5 s',
+      '5.500 → 3.250',
+    ])
+      await shows(words)
+    assert.deepEqual(await page.locator('h2').allTextContents(), [
+      'Loss',
+      'Validation loss by site',
+      'Learning rate',
+      'Ask the model',
+      'Sites',
+      'Machines',
+    ])
+    await page.getByRole('row', { name: 'cygnus south 33 % 2000 2' }).waitFor()
+  })
+
+  it('smooths the training loss, and downloads it as it was', async () => {
+    await region('Loss').getByText('training 4.400').waitFor()
+    await page.getByRole('slider').fill('0.5')
+    await region('Loss').getByText('training 4.490').waitFor()
+    const [file] = await Promise.all([page.waitForEvent('download'), page.getByText('Download CSV').click()])
+    assert.match(await text(await file.createReadStream()), /^training loss,run,6,15,60,4.4$/m)
+  })
+
+  for (const width of [390, 1_400])
+    it(`shows markup in names and answers as text, and both answers side by side, in ${width} px`, async () => {
+      await page.setViewportSize({ width, height: 900 })
+      const name = markup + 'n'.repeat(80)
+      const answers = [{ question: name, expected: name, answer: name }]
+      tell({ ...runRecords(0)[0], name, base: name } as EventRecord, joined(17, name), sites(17, [name], 1))
+      tell(
+        at(18, name, { type: 'answers', version: 6, answers }),
+        at(18, name, { type: 'warning', message: name }),
+      )
+      for (const part of ['Machines', 'Sites', 'Samples', 'Validation loss by site', 'Warnings'])
+        await region(part).getByText(name).first().waitFor()
+      await page.getByRole('textbox').fill(markup)
+      await page.keyboard.press('Enter')
+      const [trained, base] = ['trained', 'base'].map((by) =>
+        page.getByLabel(`${by} model`).getByText(markup),
+      )
+      await base.waitFor()
+      const [left, right] = [(await trained.boundingBox())!, (await base.boundingBox())!]
+      assert.ok(left.x + left.width < right.x)
+      assert.equal(await page.locator('img').count(), 0)
+      assert.equal(await page.evaluate('document.documentElement.scrollWidth'), width)
+      assert.deepEqual(complaints.splice(0), [])
+    })
+
+  it('stops an answer on request', async () => {
+    await page.getByRole('textbox').fill('wait')
+    await page.getByRole('button', { name: 'Ask' }).click()
+    await shows('trained, version 6')
+    await page.getByRole('button', { name: 'Stop' }).click()
+    await shows('Stopped.')
+  })
+
+  it('offers the ticket and the box only with the key', async () => {
+    const addresses = ['/ip4/192.0.2.1/tcp/1']
+    tell(at(17, 'anser', { type: 'listening', id: peerId('id-anser'), addresses, ticket: 'skein1abc' }))
+    await page.getByText('Invite a machine').click()
+    await shows('skein join skein1abc')
+    await page.goto(server.urls[0])
+    await shows('skein: trio')
+    await shows('only for the user who started the run')
+    assert.equal(await page.getByRole('textbox').or(page.getByText('Invite')).count(), 0)
+  })
+
   it('says that the program has stopped, and continues when it is back', async () => {
     const { port } = new URL(server.urls[0])
     server.close()
@@ -90,7 +184,7 @@ describe('The live page in a browser', () => {
     await page.route('**/events', () => {})
     page.on('request', ask)
     await page.reload()
-    await page.getByRole('heading', { name: 'Who trains what' }).waitFor()
+    await page.getByRole('heading', { name: 'Machines' }).waitFor()
     await page.getByText('The peers are starting.').first().waitFor()
     while (!asked.includes('/events')) await page.waitForEvent('request')
     page.off('request', ask)
@@ -101,12 +195,12 @@ describe('The live page in a browser', () => {
   })
 
   it('shows a peer as gone once its process has ended', async () => {
-    await page
+    await region('Machines')
       .getByRole('row', { name: /branta/ })
       .getByText('training, step 7')
       .waitFor()
     server.note('peer branta ended unexpectedly (killed by SIGKILL)', 'branta')
-    await page
+    await region('Machines')
       .getByRole('row', { name: /branta/ })
       .getByText('gone')
       .waitFor()

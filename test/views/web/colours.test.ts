@@ -50,7 +50,7 @@ for (const [scheme, colours] of Object.entries(schemes))
           assert.ok(contrast(of(text), of(ground)) >= 4.5, String(contrast(of(text), of(ground))))
         })
 
-    for (const line of ['accent', 'training', 'open', 'applied', 'expired'])
+    for (const line of ['accent', 'training', 'violet', 'way', 'open', 'applied', 'expired'])
       it(`make a line of --${line} visible`, () => {
         assert.ok(contrast(of(line), of('sheet')) >= 3)
       })

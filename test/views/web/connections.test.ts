@@ -1,9 +1,10 @@
 // The connections and the layout that the live page draws.
+
 import assert from 'node:assert/strict'
 import { peerId, runId } from '../../../src/base/ids.js'
 import { type PeerStatus, unknownSwarmStatus } from '../../../src/protocol/ports/status.js'
 import { connectionsOf, type LocalPeer } from '../../../src/views/web/connections.js'
-import { layoutOf } from '../../../src/views/web/layout.js'
+import { layoutOf, nameHeight, roomForName } from '../../../src/views/web/layout.js'
 
 const noNames = { names: {} }
 const nowMs = Date.parse('2026-01-01T00:01:00.000Z')
@@ -97,6 +98,21 @@ describe('The layout of the clusters', () => {
         for (const other of all)
           if (one !== other) assert.ok(Math.hypot(one.x - other.x, one.y - other.y) > 12, one.name)
     })
+
+  it('gives every name room of its own', () => {
+    for (const width of [330, 650])
+      for (let peers = 1; peers <= 20; peers++) {
+        const layout = layoutOf(placesOf(peers, 2), width)
+        const rooms = [...layout.spots.values()].map((spot) => ({ ...spot, ...roomForName(spot, layout) }))
+        for (const one of rooms) {
+          assert.ok(one.width >= 60 && one.x >= 0 && one.x + one.width <= width + 0.01)
+          const beside = rooms.filter(
+            (other) => other !== one && other.x >= one.x && Math.abs(other.y - one.y) < nameHeight,
+          )
+          assert.ok(beside.every(({ x }) => one.x + one.width <= x + 0.01))
+        }
+      }
+  })
 
   it('puts peer-2 before peer-10', () => {
     const { spots } = layoutOf(placesOf(11, 1), 600)

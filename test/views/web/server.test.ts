@@ -13,7 +13,7 @@ const file = { compressed: new Uint8Array(), policy: '' }
 const opened: PageServer[] = []
 
 async function open(host = '127.0.0.1', port = 0, site: string | null = null): Promise<PageServer> {
-  const page = await PageServer.open({ host, port, site, peers: async () => [], file })
+  const page = await PageServer.open({ host, port, site, peers: async () => [], ask: async () => {}, file })
   opened.push(page)
   return page
 }
@@ -97,7 +97,12 @@ describe('The server of the live page', () => {
   })
 
   it('serves the built page and nothing else', async () => {
-    const page = await PageServer.open({ host: '127.0.0.1', port: 0, peers: async () => [] })
+    const page = await PageServer.open({
+      host: '127.0.0.1',
+      port: 0,
+      peers: async () => [],
+      ask: async () => {},
+    })
     opened.push(page)
     const response = await ask(page.urls[0])
     const compressed = Buffer.concat((await response.toArray()) as Buffer[])

@@ -1,16 +1,23 @@
-// Layout of the page.
+// Layout of the page: results first, and the protocol folded away.
 
-import type { ComponentChildren } from 'preact'
+import { useState } from 'preact/hooks'
+import { recipeText } from '../../format/recipe-text.js'
 import { compared } from '../../state/answers.js'
 import { Answers, Drift } from './answers.js'
+import { Ask } from './ask.js'
 import { ClusterRows } from './clusters.js'
 import type { Feed } from './feed.js'
 import { Head } from './head.js'
 import { Homes } from './homes.js'
+import { Invite } from './invite.js'
 import { Digests, Lines } from './lines.js'
-import { Losses } from './losses.js'
+import { Machines } from './machines.js'
+import { ownerKey } from './owner.js'
+import { Part } from './part.js'
 import { Clusters, Peers } from './peers.js'
+import { Plots } from './plots.js'
 import { Sample } from './sample.js'
+import { Scroll } from './scroll.js'
 import { Timeline } from './timeline.js'
 import { Topology } from './topology.js'
 import { Traffic } from './traffic.js'
@@ -19,86 +26,113 @@ import { Traffic } from './traffic.js'
 const kindsWithoutText: readonly string[] = ['resnet', 'mlp', 'quadratic', 'loop']
 
 export function App({ feed }: { readonly feed: Feed }) {
-  const { history, standings } = feed
-  const { state, leaders, ledger, events, digests } = history
-  const { config, answers, sample, isLedElsewhere, voters, clusters } = state
-  // What a model writes would quote the data of a federated run.
-  const writes = config?.data.at !== 'home' && !kindsWithoutText.includes(config?.model.kind ?? 'gpt')
+  const [isUnfolded, setUnfolded] = useState(false)
+  const { history, link } = feed
+  const { config, answers, sample, isLedElsewhere, homes } = history.state
+  const writes = !kindsWithoutText.includes(config?.model.kind ?? 'gpt')
+  const chats = (config?.data.template ?? history.dataset.conversations) !== undefined
+  const problems = history.events.filter(({ isProblem }) => isProblem)
   return (
     <>
       <Head {...feed} />
       <main>
-        <Part title="Loss" width={writes ? 'two-thirds' : undefined}>
-          <Losses history={history} />
-        </Part>
+        <div class={writes ? 'stack two-thirds' : 'stack'}>
+          <Plots history={history} />
+        </div>
         {writes && (
-          <Part title="Samples" width="third">
-            {compared(answers).length > 0 ? (
-              <Answers answers={answers} config={config} />
-            ) : (
-              <Sample sample={sample} config={config} isLedElsewhere={isLedElsewhere} />
+          <div class="stack third">
+            <Part title="Ask the model">
+              <Ask isLive={link === 'live'} chats={chats} />
+            </Part>
+            {/* Samples would quote the data of a federated run to all who watch. */}
+            {config?.data.at !== 'home' && (
+              <Part title="Samples">
+                <Scroll label="samples">
+                  {compared(answers).length > 0 ? (
+                    <Answers answers={answers} config={config} />
+                  ) : (
+                    <Sample sample={sample} config={config} isLedElsewhere={isLedElsewhere} />
+                  )}
+                  <Drift drift={answers.drift} />
+                </Scroll>
+              </Part>
             )}
-            <Drift drift={answers.drift} />
-          </Part>
+          </div>
         )}
-        {state.homes !== null && (
+        {homes !== null && (
           <Part title="Sites">
-            <Homes table={state.homes} />
+            <Homes table={homes} />
           </Part>
         )}
-        {state.byCluster.length > 1 && (
-          <Part title="Clusters">
-            <ClusterRows rows={state.byCluster} />
-          </Part>
-        )}
-        <Part title="Peers">
-          <Peers history={history} />
+        <Part title="Machines">
+          <Machines history={history} />
+          {link === 'live' && ownerKey() !== null && <Invite />}
         </Part>
-        {clusters.length > 0 && (
-          <Part title="Clusters">
-            <Clusters clusters={clusters} />
+        {problems.length > 0 && (
+          <Part title="Warnings">
+            <Lines label="warnings" lines={problems} />
           </Part>
         )}
-        <Part title="Who trains what">
-          <Timeline history={history} />
-        </Part>
-        <div class="half">
-          <Part title="Connections">
-            <Topology standings={standings} state={state} />
-          </Part>
-          <Part title="Bytes by purpose">
-            <Traffic state={state} />
-          </Part>
-          <Part title="Digests">
-            <Digests digests={digests} />
-          </Part>
-        </div>
-        <div class="half">
-          <Part title="Leaders">
-            {voters.length > 0 && <p>Voters: {voters.join(', ')}</p>}
-            <Lines label="leaders" lines={leaders} />
-          </Part>
-          <Part title="Events">
-            <Lines label="events" lines={events} />
-          </Part>
-          <Part title="Ledger">
-            <Lines label="ledger" lines={ledger} />
-          </Part>
-        </div>
+        <details class="protocol" onToggle={({ currentTarget }) => setUnfolded(currentTarget.open)}>
+          <summary>Protocol: recipe, rounds, connections, traffic and ledger</summary>
+          {isUnfolded && <Protocol {...feed} />}
+        </details>
       </main>
     </>
   )
 }
 
-interface PartOptions {
-  readonly title: string
-  readonly width?: 'third' | 'two-thirds'
-  readonly children: ComponentChildren
+function Protocol({ history, standings }: Feed) {
+  const { state, leaders, ledger, events, digests } = history
+  const { voters, clusters, tuned, leader, term } = state
+  return (
+    <div class="panels">
+      {tuned !== null && (
+        <Part title="Recipe">
+          <p>{recipeText(tuned)}</p>
+          <p>Why: {tuned.reason}</p>
+        </Part>
+      )}
+      {state.byCluster.length > 1 && (
+        <Part title="Clusters">
+          <ClusterRows rows={state.byCluster} />
+        </Part>
+      )}
+      <Part title="Peers">
+        <Peers history={history} />
+      </Part>
+      {clusters.length > 0 && (
+        <Part title="Clusters">
+          <Clusters clusters={clusters} />
+        </Part>
+      )}
+      <Part title="Who trains what">
+        <Timeline history={history} />
+      </Part>
+      <div class="stack half">
+        <Part title="Connections">
+          <Topology standings={standings} state={state} />
+        </Part>
+        <Part title="Bytes by purpose">
+          <Traffic state={state} />
+        </Part>
+        <Part title="Digests">
+          <Digests digests={digests} />
+        </Part>
+      </div>
+      <div class="stack half">
+        <Part title="Leaders">
+          <p>Leader: {leader === null ? 'none' : `${leader}, term ${term}`}</p>
+          {voters.length > 0 && <p>Voters: {voters.join(', ')}</p>}
+          <Lines label="leaders" lines={leaders} />
+        </Part>
+        <Part title="Events">
+          <Lines label="events" lines={events} />
+        </Part>
+        <Part title="Ledger">
+          <Lines label="ledger" lines={ledger} />
+        </Part>
+      </div>
+    </div>
+  )
 }
-
-const Part = ({ title, width, children }: PartOptions) => (
-  <section class={width} aria-label={title}>
-    <h2>{title}</h2>
-    {children}
-  </section>
-)

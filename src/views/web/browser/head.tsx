@@ -1,7 +1,11 @@
-// The top of the page: progress, quality of the model, leader.
-import { timeLeft } from '../../format/clock.js'
-import { count, duration, loss, progressText, quality } from '../../format/numbers.js'
-import { recipeText } from '../../format/recipe-text.js'
+// The top of the page: model, data, time left and quality.
+import { sum } from '../../../base/statistics.js'
+import { dayAndTime, span } from '../../format/clock.js'
+import { modelFacts } from '../../format/model-text.js'
+import { count, loss, percent, progressText, quality, several } from '../../format/numbers.js'
+import type { SwarmState } from '../../state/swarm-state.js'
+import type { History } from '../history.js'
+import type { ProgressUpdate } from '../records.js'
 import { Facts } from './facts.js'
 import type { Feed } from './feed.js'
 
@@ -13,48 +17,83 @@ const linkLabels: Record<Feed['link'], string> = {
   ended: 'the run has ended',
 }
 
-export function Head({ history: { state, invitation, nowMs }, progress, link }: Feed) {
-  const { name, run, parameters, leader, term, version, steps, validation, best, tuned, finished } = state
-  const { rule, remainingMs, times } = progress
+type Fact = readonly [label: string, value: string]
+
+export function Head({ history, progress, link }: Feed) {
+  const { state, invitation, nowMs } = history
+  const { name, run, config, base, parameters, version, steps, finished } = state
+  const { rule } = progress
   const share = finished?.ok === true ? 1 : (rule?.share ?? null)
-  const latest = validation.at(-1)
-  const speed = state.peers
-    .filter((peer) => peer.phase !== 'ended')
-    .reduce((sum, peer) => sum + (peer.speed ?? 0), 0)
-  const facts: readonly (readonly [string, string])[] = [
-    ...(latest === undefined ? [] : [['validation loss', loss(latest.loss)] as const, quality(latest)]),
-    ...(best?.isResult ? [[`best loss, version ${best.version}`, loss(best.loss)] as const] : []),
+  const speed = sum(state.peers.map((peer) => (peer.phase === 'ended' ? 0 : (peer.speed ?? 0))))
+  const isRunning = finished === null && link === 'live'
+  const facts: readonly Fact[] = [
+    ...(isRunning ? timeFacts(progress) : []),
+    ...qualityFacts(state),
     ['version', String(version)],
     ['local steps', count(steps)],
-    ...(speed > 0 ? [['steps/s, all peers', speed.toFixed(speed < 10 ? 1 : 0)] as const] : []),
-    ['leader', leader === null ? 'none' : `${leader}, term ${term}`],
-    ['time', duration(nowMs)],
+    ...(isRunning && speed > 0 ? [['steps/s, all peers', speed.toFixed(speed < 10 ? 1 : 0)] as const] : []),
+    ['elapsed', span(nowMs)],
   ]
+  const [model, ...how] = config === null ? [] : modelFacts(config, base)
+  const data = dataText(history)
   return (
     <header>
       <h1>{name === null ? 'skein' : `skein: ${name}`}</h1>
-      <p>{run !== null && `run ${run.slice(0, 8)}, ${count(parameters ?? 0)} parameters`}</p>
+      <p>{run !== null && `run ${run.slice(0, 8)}`}</p>
       <output class={`link ${link}`}>{linkLabels[link]}</output>
+      {model !== undefined && (
+        <p class="subject">
+          <span>
+            Model: <b>{model}</b>, {[...how, `${count(parameters ?? 0)} trained parameters`].join(', ')}
+          </span>
+          {data !== '' && <span>Data: {data}</span>}
+        </p>
+      )}
       {share !== null && <progress value={share} aria-label="progress of the run" />}
       <p class={finished?.ok === false ? 'bad' : ''}>
         {finished?.reason ?? (rule === null ? '' : progressText(rule))}
-        {finished === null &&
-          rule !== null &&
-          times !== null &&
-          `, ${timeLeft(times, (times.endMs ?? 0) - (remainingMs ?? 0))}`}
       </p>
       <Facts all={facts} />
-      {tuned !== null && (
-        <p class="recipe">
-          Recipe: {recipeText(tuned)}
-          <br />
-          Why: {tuned.reason}
-        </p>
-      )}
       {link === 'live' && invitation !== null && (
         // Relative, so that it also works if the page was opened from another machine.
         <a href={`join/#${invitation}`}>Train in this browser too</a>
       )}
     </header>
   )
+}
+
+function dataText({ state: { config, homes }, dataset: { source, conversations, tokens } }: History): string {
+  if (config?.data.at === 'home') {
+    const sizes = homes?.homes.map((site) => site.tokens) ?? []
+    return sizes.length === 0
+      ? 'stays at each site'
+      : `${count(sum(sizes))} tokens that stay at ${several(sizes.length, 'site')}`
+  }
+  return [
+    source?.startsWith('hf://') ? source : source?.split(/[\\/]/).findLast(Boolean),
+    conversations && `${count(conversations)} conversations`,
+    tokens && `${count(tokens)} tokens`,
+  ]
+    .filter(Boolean)
+    .join(', ')
+}
+
+function timeFacts({ times, remainingMs }: ProgressUpdate): Fact[] {
+  if (times?.endMs == null || remainingMs === null) return [['time left', 'unknown']]
+  const until = dayAndTime(times.endMs, times.endMs - remainingMs)
+  return [[`time left, until ${until}`, `${times.isEstimate ? 'about ' : ''}${span(remainingMs)}`]]
+}
+
+/** Each with its value before training, if that is known. */
+function qualityFacts({ validation, training, best, answers: { before, after } }: SwarmState): Fact[] {
+  const ends = validation.filter(({ version }, at) => version === 0 || at === validation.length - 1)
+  if (ends.length === 0) return training.slice(-1).map((point) => ['training loss', loss(point.loss)])
+  const exact = [before, after].flatMap((record) => record?.exact ?? [])
+  return [
+    ['validation loss', ends.map((point) => loss(point.loss)).join(' → ')],
+    exact.length > 0
+      ? ['accuracy (exact match)', exact.map(({ right, of }) => percent(right / of)).join(' → ')]
+      : quality(ends[ends.length - 1]),
+    ...(best?.isResult ? [[`best loss, version ${best.version}`, loss(best.loss)] as const] : []),
+  ]
 }

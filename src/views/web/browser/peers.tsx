@@ -141,7 +141,7 @@ const phaseLabels: Readonly<Record<string, string>> = {
   unseen: 'not heard yet',
 }
 
-function doing(peer: PeerState, { clock, rounds }: History): string {
+export function doing(peer: PeerState, { clock, rounds }: History): string {
   const { phase, preparing, assigned, step, apart } = peer
   const silent = silentMs(peer, clock?.latestMs ?? 0)
   if (silent !== null) return `silent for ${duration(silent)}`

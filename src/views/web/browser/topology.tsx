@@ -2,7 +2,7 @@
 import { bytes } from '../../format/numbers.js'
 import type { SwarmState } from '../../state/swarm-state.js'
 import type { Connections, Link } from '../connections.js'
-import { layoutOf, type PlacedNode } from '../layout.js'
+import { layoutOf, nameHeight, type PlacedNode, roomForName } from '../layout.js'
 import { Scroll } from './scroll.js'
 import { useWidth } from './sizes.js'
 
@@ -11,14 +11,13 @@ interface TopologyOptions {
   readonly state: SwarmState
 }
 
-/** Round-trip times are shown for up to this many connections. More labels would hide the lines. */
-const maxTrips = 12
 /** Beyond this number, lines are drawn thin so that they don't hide the peers. */
 const maxStrong = 60
 
 export function Topology({ standings: { places, ways }, state }: TopologyOptions) {
   const [box, width] = useWidth<HTMLDivElement>()
-  const { height, boxes, spots, hasNames } = layoutOf(places, width)
+  const layout = layoutOf(places, width)
+  const { height, boxes, spots, hasNames } = layout
   const leaders = new Set(state.clusters.map(({ leader }) => leader))
   const rank = ({ name, isHere }: PlacedNode): string => {
     if (!isHere) return 'gone'
@@ -29,37 +28,33 @@ export function Topology({ standings: { places, ways }, state }: TopologyOptions
       {places.length === 0 ? (
         <p class="none">No peer on this machine has reported its connections yet.</p>
       ) : (
-        <svg
-          width={width}
-          height={height}
-          role="img"
-          aria-label="peers by cluster; the table lists their connections"
-        >
-          {boxes.map(({ cluster, x, y, width, height }) => (
-            <rect key={cluster} x={x} y={y} width={width} height={height} rx={8} />
-          ))}
-          <g class={ways.length > maxStrong ? 'ways many' : 'ways'}>
-            {ways.map((way) => (
-              <Line key={way.between.join(' ')} way={way} spots={spots} hasTrip={ways.length <= maxTrips} />
+        width > 0 && (
+          <svg
+            width={width}
+            height={height}
+            role="img"
+            aria-label="peers by cluster; the table lists their connections"
+          >
+            {boxes.map(({ cluster, x, y, width, height }) => (
+              <rect key={cluster} x={x} y={y} width={width} height={height} rx={8} />
             ))}
-          </g>
-          {boxes.map(({ cluster, x, y }) => (
-            <text key={cluster} class="cluster" x={x + 10} y={y + 19}>
-              {cluster}
-            </text>
-          ))}
-          {[...spots.values()].map((spot) => (
-            <g key={spot.name} class={`peer ${rank(spot)}`}>
-              <title>{spot.name}</title>
-              <circle cx={spot.x} cy={spot.y} r={hasNames ? 7 : 5} />
-              {hasNames && (
-                <text x={spot.x} y={spot.y + 21}>
-                  {spot.name}
-                </text>
-              )}
+            <g class={ways.length > maxStrong ? 'ways many' : 'ways'}>
+              {ways.map((way) => (
+                <Line key={way.between.join(' ')} way={way} spots={spots} />
+              ))}
             </g>
-          ))}
-        </svg>
+            {boxes.map(({ cluster, x, y, width }) => (
+              <Label key={cluster} text={cluster} x={x + 10} y={y + 6} width={width - 20} />
+            ))}
+            {[...spots.values()].map((spot) => (
+              <g key={spot.name} class={`peer ${rank(spot)}`}>
+                <title>{spot.name}</title>
+                <circle cx={spot.x} cy={spot.y} r={hasNames ? 7 : 5} />
+                {hasNames && <Label text={spot.name} y={spot.y + 9} {...roomForName(spot, layout)} />}
+              </g>
+            ))}
+          </svg>
+        )
       )}
       {places.length > 0 && (
         <p class="key">
@@ -86,26 +81,22 @@ export function Topology({ standings: { places, ways }, state }: TopologyOptions
 interface LineOptions {
   readonly way: Link
   readonly spots: ReadonlyMap<string, PlacedNode>
-  readonly hasTrip: boolean
 }
 
-function Line({ way: { between, kind, roundTripMs }, spots, hasTrip }: LineOptions) {
+function Line({ way: { between, kind }, spots }: LineOptions) {
   const [from, to] = between.map((name) => spots.get(name))
   if (from === undefined || to === undefined) return null
-  return (
-    <g>
-      <line class={kind} x1={from.x} y1={from.y} x2={to.x} y2={to.y} />
-      {hasTrip && roundTripMs !== null && (
-        <text x={partOf(from.x, to.x)} y={partOf(from.y, to.y) + 4}>
-          {trip(roundTripMs)}
-        </text>
-      )}
-    </g>
-  )
+  return <line class={kind} x1={from.x} y1={from.y} x2={to.x} y2={to.y} />
 }
 
-/** Labels are off-centre: lines between clusters cross in the middle, where a label would be ambiguous. */
-const partOf = (from: number, to: number): number => from + 0.35 * (to - from)
+/** Unlike text in SVG, it can end in an ellipsis. */
+const Label = ({ text, ...place }: { readonly text: string } & Record<'x' | 'y' | 'width', number>) => (
+  <foreignObject {...place} height={nameHeight}>
+    <div class="label" title={text}>
+      {text}
+    </div>
+  </foreignObject>
+)
 
 const trip = (ms: number): string => `${ms.toFixed(ms < 10 ? 1 : 0)} ms`
 

@@ -2,7 +2,7 @@
 
 import { isoMinute } from '../../base/iso-minute.js'
 import type { Limits } from '../../protocol/core/ledger/entries.js'
-import { several } from '../format/numbers.js'
+import { several } from './numbers.js'
 
 /** @param until ms since 1970; null if it never expires */
 export function ticketLimitsText({ role, invites, uses, site }: Limits, until: number | null): string {

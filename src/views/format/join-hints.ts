@@ -1,7 +1,7 @@
 // Tells the user how other machines can join the run, or why they cannot. Each hint is given once.
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { isLoopbackOnly } from '../../protocol/ports/paths.js'
-import { clean } from '../format/format.js'
+import { clean } from './format.js'
 import { ticketLimitsText } from './ticket-text.js'
 
 export class JoinHints {

@@ -1,0 +1,150 @@
+// Answers a question with the newest checkpoint of a run, and with the model that the run began with.
+
+import { statSync } from 'node:fs'
+import { globSync } from 'tinyglobby'
+import { sha256 } from '../../base/node/sha256.js'
+import { quoted } from '../../base/node/shell.js'
+import { sum } from '../../base/statistics.js'
+import { UserError } from '../../base/user-error.js'
+import { endTokensOf } from '../../data/chat/end-tokens.js'
+import { templateOf } from '../../data/chat/template.js'
+import { endsOf, plainTokens } from '../../data/special-tokens.js'
+import { latestCheckpoint } from '../../peer/checkpoints/checkpoints.js'
+import { initialParameters } from '../../peer/checkpoints/warm-start.js'
+import { loadGenesis } from '../../peer/join/founding.js'
+import { runPaths } from '../../peer/store/run-paths.js'
+import type { GenerationRequest, Trainer } from '../../protocol/ports/trainer.js'
+import { digestVector } from '../../protocol/vectors/digest.js'
+import { availableMemory } from '../../training/engine/memory/available-memory.js'
+import type { EngineName } from '../../training/engine/names.js'
+import { predictionsOf } from '../../training/model/config.js'
+import { architectureOf } from '../../training/model/kinds.js'
+import { bytes } from '../../views/format/numbers.js'
+import { type AnswerPart, askLimits, problemText } from '../../views/questions.js'
+import { TextStream } from '../output/text-stream.js'
+import { loadTrainedModel, openTrained, type TrainedModel } from '../trained-model.js'
+import type { AskedRun } from './asker.js'
+
+/** About what the program, a tokenizer and an engine take without weights. */
+const FIXED_BYTES = 600e6
+/** Of the trained parameters: both models, the engine's copy, and one in transit. */
+const COPIES = 4
+
+export class Answerer {
+  #trainer: Trainer | null = null
+
+  constructor(
+    private readonly run: AskedRun,
+    private readonly freeBytes: () => number = availableMemory,
+  ) {}
+
+  /** Never throws: a problem is shown in the place of the answer. */
+  async answer(question: string, show: (part: AnswerPart) => void): Promise<void> {
+    let by: AnswerPart['by'] = 'trained'
+    try {
+      const trained = await this.#newest()
+      const request = requestFor(question, trained)
+      const trainer = await this.#open(trained)
+      const write = async (theta: Float32Array) => {
+        const stream = new TextStream(trained.tokenizer)
+        const tokens = await trainer.generate(theta, request, (token) =>
+          show({ by, text: stream.add(token) }),
+        )
+        show({ by, text: stream.end() + (tokens.length < request.length ? '' : '…') })
+      }
+      show({ by, name: trained.name })
+      await write(trained.theta)
+      if (trained.origin?.base === undefined) return
+      by = 'base'
+      show({ by })
+      await write(await this.#base(trained, trainer))
+    } catch (error) {
+      show({ by, problem: problemText(error) })
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#trainer?.close()
+  }
+
+  async #newest(): Promise<TrainedModel> {
+    const { folder } = this.run
+    const path = await latestCheckpoint(runPaths(folder).checkpoints)
+    if (path === null)
+      throw new UserError(
+        'usage',
+        'this machine has no trained version yet',
+        'ask again after the first round',
+      )
+    if (this.#trainer === null) this.#checkMemory(COPIES * sizeOf(path))
+    return loadTrainedModel(folder, 'last')
+  }
+
+  async #open(trained: TrainedModel): Promise<Trainer> {
+    if (this.#trainer !== null) return this.#trainer
+    // skein's engines map the file of a base, which training has in memory already. transformers loads and widens it.
+    const cwd = trained.transformers?.folder
+    if (cwd !== undefined)
+      this.#checkMemory(2 * sum(globSync('*.{safetensors,bin}', { cwd, absolute: true }).map(sizeOf)))
+    const open = (engine: EngineName) => openTrained(trained, { engine }, new Uint16Array(0), () => {}, 1)
+    // `auto` would take the GPU. As there, `wasm` is for machines without ONNX Runtime.
+    this.#trainer = await open('onnx-cpu').catch((error) =>
+      open('wasm').catch(() => Promise.reject<Trainer>(error)),
+    )
+    return this.#trainer
+  }
+
+  #checkMemory(weights: number): void {
+    const [needed, free] = [FIXED_BYTES + weights, this.freeBytes()]
+    if (needed > free)
+      throw new UserError(
+        'training',
+        `answering takes about ${bytes(needed)} of memory, and training leaves ${bytes(free)}`,
+        `close other programs, or wait for the end of the run and use skein sample ${quoted(this.run.folder)}`,
+      )
+  }
+
+  async #base(
+    { theta, adapter, transformers, model, data }: TrainedModel,
+    trainer: Trainer,
+  ): Promise<Float32Array> {
+    // Adapters of zero leave their base as it is. To transformers, no parameters mean the model in its folder.
+    if (adapter ?? transformers?.adapter) return new Float32Array(theta.length)
+    if (transformers !== undefined) return new Float32Array()
+    const genesis = await loadGenesis(runPaths(this.run.folder).genesis)
+    const from = this.run.warmStart ?? genesis?.warmStartFrom
+    const first = from && (await initialParameters(from, architectureOf(model, data), trainer))
+    if (first && digestVector(first, sha256) === genesis?.warmStart) return first
+    throw new UserError(
+      'storage',
+      'this machine has no copy of the model that the run began with',
+      'ask it with skein sample on a machine that has one',
+    )
+  }
+}
+
+/** A run in progress deletes old checkpoints. */
+const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0
+
+/** A model without a chat template continues the text. It samples, as the likeliest tokens would soon repeat. */
+function requestFor(
+  content: string,
+  { template: source, tokenizer, model }: TrainedModel,
+): GenerationRequest {
+  const common = { length: askLimits.tokens, seed: 1 }
+  if (source === null) {
+    const endings = endsOf(tokenizer).map((id) => [id])
+    return { ...common, temperature: 0.8, prompt: [...plainTokens(tokenizer, content)], endings }
+  }
+  const template = templateOf(source)
+  const prompt = [...tokenizer.encode(template.ask([{ role: 'user', content }]))]
+  const context = predictionsOf(model)
+  if (prompt.length >= context)
+    throw new UserError(
+      'usage',
+      `with its template the question has ${prompt.length} tokens, which fill the run's context of ${context}`,
+      'shorten it',
+    )
+  const length = Math.min(common.length, context - prompt.length)
+  return { ...common, length, temperature: 0, prompt, endings: endTokensOf(template, tokenizer) }
+}
