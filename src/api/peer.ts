@@ -7,6 +7,7 @@ import type { PeerOptions, PeerOutcome } from '../peer/options/peer-options.js'
 import { resolveOptions } from '../peer/options/resolve.js'
 import type { GivenOptions } from '../peer/options/table.js'
 import { runPeer } from '../peer/run-peer.js'
+import { onStopRequest } from '../peer/status/stop-requests.js'
 import { chooseRunFolder } from '../peer/store/run-folder.js'
 import type { EventRecord } from '../protocol/core/reports.js'
 import { layoutAssignments } from '../protocol/swarmfile/data-layout.js'
@@ -58,7 +59,8 @@ export function createPeer(request: PeerRequest): Peer {
     request.swarm === undefined ? null : swarmOf(request.swarm, undefined, layoutAssignments(request))
   const options = optionsOf(request, swarm)
   const stopping = new AbortController()
-  const outcome = runPeer(options, onRecord, stopping.signal)
+  const unwatch = onStopRequest(options.folder, [name], () => stopping.abort())
+  const outcome = runPeer(options, onRecord, stopping.signal).finally(unwatch)
   return {
     name,
     folder: options.folder,

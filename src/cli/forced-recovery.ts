@@ -6,6 +6,7 @@ import type { Epoch, Index, PeerId, Term, Version } from '../base/ids.js'
 import { UserError } from '../base/user-error.js'
 import { addRecord } from '../lab/faults/event-file.js'
 import { entryCodec } from '../peer/durable-log.js'
+import { readStatus } from '../peer/status/last-status.js'
 import { replaceFile } from '../peer/status/replace-file.js'
 import { lockHolder, lockPeer } from '../peer/store/folder-lock.js'
 import { ReplicaLog } from '../peer/store/replica-log.js'
@@ -18,7 +19,7 @@ import { type LedgerState, memberOf } from '../protocol/core/ledger/ledger.js'
 import { configurationOf, type Log, lastPoint, termAt } from '../protocol/core/ledger/log.js'
 import type { PeerStatus, SwarmStatus } from '../protocol/ports/status.js'
 import type { RecoveredRecord } from '../protocol/records.js'
-import { peerNames, readStatus } from './local-peers.js'
+import { peerNames } from './local-peers.js'
 import {
   emptyReplicaError,
   logOwnerOf,

@@ -1,15 +1,18 @@
 // The local peers of a run, read from its folder: their names, whether they are running, and their last status.
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
+
+import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { UserError } from '../base/user-error.js'
+import { readStatus } from '../peer/status/last-status.js'
 import { lockHolder } from '../peer/store/folder-lock.js'
-import { peerPaths } from '../peer/store/run-paths.js'
+import { peerPaths, runPaths } from '../peer/store/run-paths.js'
 import type { PeerStatus } from '../protocol/ports/status.js'
-import { peerStatusSchema } from '../protocol/wire/status.js'
 
 export interface LocalPeerFolder {
   readonly name: string
   readonly running: boolean
+  /** Its process, if it is running. */
+  readonly pid?: number
   /** Null if there is none, or if it is unreadable. */
   readonly status: PeerStatus | null
 }
@@ -27,7 +30,8 @@ export async function peersOfFolder(folder: string): Promise<readonly LocalPeerF
   return Promise.all(
     names.map(async (name) => {
       const paths = peerPaths(folder, name)
-      return { name, running: (await lockHolder(paths.lock)) !== null, status: readStatus(paths.status) }
+      const holder = await lockHolder(paths.lock)
+      return { name, running: holder !== null, pid: holder?.pid, status: readStatus(paths.status) }
     }),
   )
 }
@@ -42,7 +46,7 @@ export function peerNames(folder: string): readonly string[] {
     throw new UserError(
       'storage',
       `the run folder ${folder} does not exist`,
-      'give the folder that the run printed when it ended, as in runs/trio',
+      'give the folder that the run printed, as in runs/trio; `skein runs` lists them',
     )
   }
   const peers = join(folder, 'peers')
@@ -54,11 +58,15 @@ export function peerNames(folder: string): readonly string[] {
   )
 }
 
-/** Null if there is none, or if it is unreadable. */
-export function readStatus(path: string): PeerStatus | null {
-  try {
-    return peerStatusSchema.parse(JSON.parse(readFileSync(path, 'utf8')))
-  } catch {
-    return null
-  }
+/** The run folders directly inside a folder, which need not exist. */
+export function runFoldersIn(parent: string): readonly string[] {
+  if (!statSync(parent, { throwIfNoEntry: false })?.isDirectory()) return []
+  return readdirSync(parent)
+    .map((name) => join(parent, name))
+    .filter(isRunFolder)
 }
+
+/** A run that is still starting has no genesis yet. */
+export const isRunFolder = (folder: string): boolean =>
+  existsSync(runPaths(folder).genesis) ||
+  (existsSync(runPaths(folder).events) && existsSync(join(folder, 'peers')))

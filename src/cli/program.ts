@@ -4,13 +4,13 @@ import { Command, Help, Option } from 'commander'
 import { packageVersion } from '../base/node/program-version.js'
 import { programName } from './command-line.js'
 import type { CommandContext, ExitCode } from './context.js'
+import { groupedHelp } from './help-groups.js'
 import { manualHelp } from './manual.js'
 import { printError } from './output/errors.js'
 import { splitAtMark } from './supervisor/own-command.js'
 
 type AddCommand = (program: Command, context: CommandContext, exit: (code: ExitCode) => void) => void
 
-/** The commands in the order of the help text. */
 const commands: Readonly<Record<string, () => Promise<AddCommand>>> = {
   up: async () => (await import('./commands/up.js')).addUp,
   peer: async () => (await import('./commands/peer.js')).addPeer,
@@ -18,6 +18,10 @@ const commands: Readonly<Record<string, () => Promise<AddCommand>>> = {
   ticket: async () => (await import('./commands/ticket.js')).addTicket,
   revoke: async () => (await import('./commands/revoke.js')).addRevoke,
   relay: async () => (await import('./commands/relay.js')).addRelay,
+  runs: async () => (await import('./commands/runs.js')).addRuns,
+  stop: async () => (await import('./commands/stop.js')).addStop,
+  pause: async () => (await import('./commands/pause.js')).addPause,
+  continue: async () => (await import('./commands/pause.js')).addContinue,
   status: async () => (await import('./commands/status.js')).addStatus,
   data: async () => (await import('./commands/data.js')).addData,
   doctor: async () => (await import('./commands/doctor.js')).addDoctor,
@@ -67,7 +71,7 @@ export async function buildProgram(
 ): Promise<Command> {
   const program = new Command('skein')
     .description(
-      'Trains one language model on many machines, which can differ in speed and come and go at any time.',
+      'Fine-tunes or trains one language model on many machines, which can differ in speed and come and go at any time.',
     )
     .version(packageVersion(), '-V, --version', 'prints the version')
     .helpOption('-h, --help', 'prints this help')
@@ -84,10 +88,10 @@ export async function buildProgram(
       // printError prints usage errors and sets their exit code.
       outputError: () => {},
     })
-    .configureHelp({ showGlobalOptions: true, optionDescription: describeOption })
+    .configureHelp({ showGlobalOptions: true, optionDescription: describeOption, ...groupedHelp })
     .addHelpText(
       'after',
-      '\nExample:\n  skein up trio\n\n`skein help COMMAND` explains a command and its options.',
+      `\nExamples:\n${beginnings('skein')}\n\n\`skein help COMMAND\` explains a command and its options.`,
     )
     .addHelpText('afterAll', ({ command }) => manualHelp(namesOf(command).at(1)))
   for (const add of await loadCommands(args)) add(program, context, exit)
@@ -121,22 +125,21 @@ function describeOption({
   return new Help().optionDescription(told)
 }
 
-const beginnings: readonly (readonly [string, string])[] = [
-  ['up', 'trains a small model on this machine, with three peers of different speeds'],
-  ['up solo --listen 0.0.0.0', 'starts a run that others can join, and prints a ticket for them'],
-  ['join TICKET', 'joins that run from another machine'],
-]
+const beginnings = (program: string): string => `  # fine-tune a model, talk to it, and export it for Ollama
+  ${program} up finetune --from hf://HuggingFaceTB/SmolLM2-135M-Instruct --corpus chats.jsonl
+  ${program} sample runs/finetune --chat
+  ${program} export runs/finetune --gguf
+  # help a run that was started with --listen 0.0.0.0 on another machine
+  ${program} join TICKET
+  # train a small model with three peers on this machine
+  ${program} up trio`
 
 /** What `skein` without arguments prints. */
-function welcome(): string {
-  const program = programName()
-  const width = Math.max(...beginnings.map(([command]) => command.length))
-  const lines = beginnings.map(([command, does]) => `  ${program} ${command.padEnd(width)}  ${does}`)
-  return `skein trains one language model on many machines, which can differ in speed and come and go at any time.
+const welcome =
+  (): string => `skein fine-tunes or trains one language model on many machines, which can differ in speed and come and go at any time.
 
 To begin:
-${lines.join('\n')}
+${beginnings(programName())}
 
-All commands: ${program} help
+All commands: ${programName()} help
 `
-}

@@ -1,4 +1,5 @@
 // Everything that a peer stores on disk, opened and closed together.
+
 import { mkdir, readFile, rename, rm, rmdir, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { type PeerId, peerId } from '../base/ids.js'
@@ -8,7 +9,7 @@ import { apartPath } from './checkpoints/checkpoints.js'
 import { DurableLog, entryCodec } from './durable-log.js'
 import { writeFileAtomically } from './store/atomic.js'
 import { EventLog } from './store/event-log.js'
-import { type FolderLock, lockPeer } from './store/folder-lock.js'
+import { type FolderLock, type JoinRequest, lockPeer } from './store/folder-lock.js'
 import { journalOf } from './store/journal-format.js'
 import { PayloadStore } from './store/payloads.js'
 import { type HeldLog, ReplicaLog } from './store/replica-log.js'
@@ -44,9 +45,11 @@ export class PeerDisk {
   }
 
   /** Locks the peer's folder for this process. @throws UserError if another process holds it */
-  async lock(): Promise<void> {
+  async lock(joins?: JoinRequest): Promise<void> {
     this.#isNew = !(await exists(this.paths.root))
-    this.#lock = await lockPeer(this.paths.lock, this.peer)
+    this.#lock = await lockPeer(this.paths.lock, this.peer, joins)
+    // A pause ends with its process.
+    await rm(this.paths.paused, { force: true })
   }
 
   async events(onFailure: (error: UserError) => void): Promise<EventLog> {

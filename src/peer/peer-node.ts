@@ -51,6 +51,7 @@ import {
   withTicketLimits,
 } from './setup.js'
 import { AddressWatch } from './status/address-watch.js'
+import { lastEnd } from './status/last-status.js'
 import { Monitor } from './status/monitor.js'
 import { PeerRefresh } from './status/peer-refresh.js'
 import { stopRules } from './stop-rules.js'
@@ -89,6 +90,8 @@ export class PeerNode {
   #watch: Monitor | null = null
   #peerRefresh: PeerRefresh | null = null
   #keepsGenesis: boolean
+  /** Set if this peer leaves because its run had finished, and nobody has continued it. */
+  #deserted: PeerOutcome | null = null
   #fail: (error: unknown) => void = () => {}
   readonly #broken = new Promise<never>((_, reject) => {
     this.#fail = reject
@@ -159,7 +162,7 @@ export class PeerNode {
           stop,
         )
       this.parts.reporter.report(this.#account.report(this.parts.mesh.traffic()))
-      const outcome = outcomeOf(ending, swarms.failure)
+      const outcome = this.#deserted ?? outcomeOf(ending, swarms.failure)
       const isOver = outcome.kind === 'finished'
       // Ctrl-C ends the user's program, as it would without skein.
       if (loop !== null && (!stop.aborted || stop.reason === timeIsUp)) {
@@ -329,6 +332,7 @@ export class PeerNode {
       setup: {
         ...peerSetup(genesis, this.#rules, this.#figures, options, self, held),
         validatesBetweenRounds: validatesBetweenRounds(trainer.info.name),
+        finishedBefore: lastEnd(disk.paths.status, run),
       },
       ownStates: this.#ownStates,
       trainer,
@@ -376,6 +380,13 @@ export class PeerNode {
       report: reporter.report,
       look: () => addresses.look(),
       order: ({ shutOut: who, reason }) => swarms.requestShutOut(who, reason),
+      pause: (paused) => swarms.driver.dispatch({ type: 'pause-requested', paused }),
+      deserted: ({ reason }) => {
+        // Whoever has the swarm file may be continuing the run, and waits for the others.
+        if (options.swarm !== null || this.#deserted !== null) return
+        this.#deserted = { kind: 'finished', reason }
+        swarms.requestStop(true)
+      },
     })
     this.#watch = watch
     this.#peerRefresh = new PeerRefresh(mesh, swarms.states)

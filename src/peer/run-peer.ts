@@ -1,6 +1,5 @@
 // Runs one peer from start to end: its folder, its network, its run, its engine, and the core that decides.
 
-import { readFileSync } from 'node:fs'
 import type { PeerId } from '../base/ids.js'
 import { sha256 } from '../base/node/sha256.js'
 import { UserError } from '../base/user-error.js'
@@ -14,7 +13,6 @@ import { isLoop } from '../protocol/swarmfile/external.js'
 import { type Genesis, runIdOf } from '../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../protocol/swarmfile/private.js'
 import { type Chain, siteInChain } from '../protocol/wire/certificates.js'
-import { peerStatusSchema } from '../protocol/wire/status.js'
 import { openTrainer } from '../training/engine/threads/thread-trainer.js'
 import { alarmAt } from './alarm.js'
 import { Inbox } from './inbox.js'
@@ -27,6 +25,7 @@ import {
   ticketForFounder,
 } from './join/founding.js'
 import { type Identity, resolveIdentity } from './join/identity.js'
+import { joinRequestOf } from './join/join-request.js'
 import { continueRun, foundNewRun, type JoinContext, type JoinedRun, joinRun } from './join/join-run.js'
 import { Membership } from './join/membership.js'
 import { placementAnswers } from './join/placement.js'
@@ -41,6 +40,7 @@ import { PeerNode } from './peer-node.js'
 import { Reporter } from './reporter.js'
 import { reasonOf } from './runtime/reason.js'
 import { DialReports } from './status/dial-reports.js'
+import { readStatus } from './status/last-status.js'
 import { attemptLine, dialableMembers, forwarded, reachOptionsOf } from './status/reachability.js'
 import { stayAwake } from './stay-awake.js'
 import type { PeerPaths } from './store/run-paths.js'
@@ -74,7 +74,7 @@ async function takePart(
   const closing: (() => Promise<void> | void)[] = [() => disk.close()]
   try {
     if (founder && resume) await checkHoldsRun(disk.run)
-    await disk.lock()
+    await disk.lock(options.swarm === null ? joinRequestOf(options) : undefined)
     // Until there is a run, nothing is worth keeping. But a peer started from a swarm file may share its
     // folder with an existing run.
     if ((founder || options.swarm === null) && !resume) closing[0] = () => disk.discard()
@@ -286,14 +286,9 @@ async function introduce(
  * last status; null if it has neither.
  */
 function lastCluster({ paths }: PeerDisk, { key, snapshot }: Identity): string | null {
-  return snapshot?.snapshot.ledger.members.get(identityOf(key))?.cluster ?? clusterInStatus(paths.status)
-}
-
-function clusterInStatus(path: string): string | null {
-  try {
-    return peerStatusSchema.parse(JSON.parse(readFileSync(path, 'utf8'))).cluster
-  } catch {
-    // The peer has not written a status yet, or crashed while writing it.
-    return null
-  }
+  return (
+    snapshot?.snapshot.ledger.members.get(identityOf(key))?.cluster ??
+    readStatus(paths.status)?.cluster ??
+    null
+  )
 }

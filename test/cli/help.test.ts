@@ -15,6 +15,20 @@ describe('The command line', () => {
     assert.match(stdout, /skein up trio/)
   })
 
+  it('groups all commands by task, beginning with fine-tuning and joining', async () => {
+    const { stdout } = await answer(['--help'])
+    assert.match(stdout, /Fine-tune, train or join:\n {2}up .*\n {2}join [\s\S]*Use a model:/)
+    assert.match(stdout, /\nHelp:\n {2}help .*\n\n/)
+  })
+
+  it('lists the common options of a peer first', async () => {
+    for (const command of ['up', 'join', 'peer']) {
+      const [, first] = (await answer(['help', command])).stdout.split(/^(?=.*ptions:$)/m)
+      assert.match(first, /^Common options:[\s\S]* {2}--corpus [\s\S]* {2}--resume /)
+      assert.doesNotMatch(first, /--tls-key/)
+    }
+  })
+
   for (const command of listed)
     it(`explains ${command} with its options and an example`, async () => {
       const { code, stdout } = await answer(['help', command])
@@ -29,7 +43,7 @@ describe('The command line', () => {
     let checked = 0
     for (const command of listed) {
       const { stdout } = await answer([command, '--help'])
-      const [, options = ''] = stdout.split(/^(?=Options:|Global Options:)/m)
+      const [, options = ''] = stdout.split(/^(?=Options:|Common options:|Global Options:)/m)
       // Options are indented by two spaces, and their descriptions by more.
       for (const option of options.split(/\n {2}(?=-)/)) {
         const name = /^--([a-z-]+) </.exec(option)?.[1]
@@ -55,8 +69,8 @@ describe('The command line', () => {
   it('says what skein is and how to begin if no command is given', async () => {
     const { code, stdout } = await run(realMain, [], '.')
     assert.equal(code, 0)
-    assert.match(stdout, /^skein trains one language model/)
-    for (const command of ['up', 'up solo --listen 0.0.0.0', 'join TICKET'])
-      assert.match(stdout, new RegExp(`^ {2}\\S.* ${command} `, 'm'))
+    assert.match(stdout, /^skein fine-tunes or trains one language model/)
+    for (const command of ['up finetune', 'up trio', 'join TICKET'])
+      assert.match(stdout, new RegExp(`^ {2}\\S.* ${command}\\s`, 'm'))
   })
 })

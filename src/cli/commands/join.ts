@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
+import { joinRequestOf } from '../../peer/join/join-request.js'
 import { checkDeadline, requestedEnd } from '../../peer/options/deadline.js'
 import type { PeerOptions } from '../../peer/options/peer-options.js'
 import { resolveOptions } from '../../peer/options/resolve.js'
@@ -15,6 +16,7 @@ import { parsePeerSettings } from '../../protocol/swarmfile/peer-settings.js'
 import { cleanLines } from '../../views/format/format.js'
 import { resumeCommand } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
+import { checkNotJoined } from '../duplicate-join.js'
 import { peerNames } from '../local-peers.js'
 import { addNetworkOptions, addRole, type RoleOptions } from '../network-options.js'
 import { addBootstrap, addRunOptions, optionFor, type RunOptions, threadsFor } from '../run-options.js'
@@ -110,6 +112,8 @@ async function join(
     resume: options.resume,
   }
   const given = options.name === undefined ? null : checkedName(options.name)
+  if (!options.resume)
+    await checkNotJoined(joinRequestOf({ ...shared, run: place.run, bootstrap: place.addresses }), options)
   const folder = announcedFolder(context.io, request)
   const name = given ?? (options.resume ? previousName(folder) : defaultName())
   const peer: PeerOptions = {

@@ -10,6 +10,7 @@ import { ticketForFounder } from '../../peer/join/founding.js'
 import { checkDeadline, setsStopRule } from '../../peer/options/deadline.js'
 import { readPsk } from '../../peer/options/psk.js'
 import { certificateOf, checkLink, devicesOf } from '../../peer/options/resolve.js'
+import { onStopRequest } from '../../peer/status/stop-requests.js'
 import { discardUnstarted } from '../../peer/store/run-folder.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import { readSwarmFile, readSwarmText } from '../../peer/swarm-source.js'
@@ -32,14 +33,14 @@ import { addNetworkOptions, SWARM_FILE_LISTEN_DEFAULT } from '../network-options
 import { emulationNote } from '../output/emulation-note.js'
 import { addRowOption } from '../row-option.js'
 import { addDeadlineOptions, addRunOptions, addTicket, assignmentsOf, checkCluster } from '../run-options.js'
+import { adviceOn } from '../supervisor/advice.js'
 import { failedMessage, reportProgress, sendToParent } from '../supervisor/child-channel.js'
 import { startChild } from '../supervisor/child-process.js'
 import { Display } from '../supervisor/display.js'
 import { FaultyRun } from '../supervisor/faulty-run.js'
 import { splitBootstrap } from '../supervisor/inherited-tickets.js'
-import { INTERRUPTED, onInterrupt, STOPPING } from '../supervisor/interrupts.js'
+import { ASKED_TO_STOP, INTERRUPTED, onInterrupt, STOPPING } from '../supervisor/interrupts.js'
 import { linkNote, openPage } from '../supervisor/live-page.js'
-import { lostQuorumText } from '../supervisor/lost-quorum.js'
 import { afterRunCommands } from '../supervisor/next-commands.js'
 import { deadlineOptions, peerArguments, peerEnvironment, peerFlags } from '../supervisor/peer-arguments.js'
 import { withPreviousEvents } from '../supervisor/previous-events.js'
@@ -58,7 +59,7 @@ export function addUp(program: Command, context: CommandContext, exit: (code: Ex
       '[file]',
       'swarm file, or the name of a ready-made one (default: trio; with --from, --private or a program: solo)',
     )
-    .summary('starts a run: every peer of a swarm file, on this machine')
+    .summary('fine-tunes a model or trains a new one; others can join')
     .description(
       'Starts every peer that a swarm file lists for this machine, each in its own process, and shows their progress until the run ends. Ctrl-C saves and stops.',
     )
@@ -75,6 +76,8 @@ export function addUp(program: Command, context: CommandContext, exit: (code: Ex
     'after',
     `
 Examples:
+  skein up finetune --from hf://HuggingFaceTB/SmolLM2-135M-Instruct --corpus chats.jsonl
+  skein up finetune --from hf://HuggingFaceTB/SmolLM2-135M-Instruct --corpus chats.jsonl --private --listen 0.0.0.0
   skein up peers/trio.yaml
   skein up peers/trio.yaml --corpus ~/books --set run.stop.versions=200
   skein up peers/trio.yaml --corpus ~/books --until 07:00
@@ -82,8 +85,6 @@ Examples:
   skein up peers/trio.yaml --web
   skein up --resume --out runs/trio
   skein up peers/trio.yaml --from runs/trio/export --corpus ~/books
-  skein up finetune --from hf://HuggingFaceTB/SmolLM2-135M-Instruct --corpus chats.jsonl
-  skein up finetune --from hf://HuggingFaceTB/SmolLM2-135M-Instruct --corpus chats.jsonl --private --listen 0.0.0.0
   skein up solo -- python train.py
   skein up peers/storm.yaml
 
@@ -189,7 +190,8 @@ async function up(
     record: (record) => {
       if (record.type === 'run-started') saveOptions(runPaths(folder).given, options, source)
       display.record(record)
-      if (record.type === 'stranded') display.note(lostQuorumText(record, folder, toResume(true)))
+      const advice = adviceOn(record, { folder, local, isJoiner: false, toResume: () => toResume(true) })
+      if (advice !== null) display.note(advice)
       // One link is enough: through any peer, a browser finds all others.
       const link = record.type === 'listening' && !isLinked ? linkNote(page, record) : null
       if (link !== null) display.note(link)
@@ -200,7 +202,7 @@ async function up(
     note: (text, gone) => display.note(text, gone),
   })
   faulty?.attend(supervisor)
-  const end = await supervised(context, supervisor, faulty, display)
+  const end = await supervised(context, supervisor, faulty, display, { folder, local })
   // The founder writes the genesis. If it runs on another machine, the local peers can resume without it.
   const kept = !local.includes(swarm.peers[0].name) || existsSync(runPaths(folder).genesis)
   if (!kept && !options.resume) discardUnstarted(folder)
@@ -227,12 +229,13 @@ async function faultyRun(file: SwarmFile, folder: string, display: Display): Pro
   return FaultyRun.prepare({ swarm, folder, schedule, show: (record) => display.record(record) })
 }
 
-/** Runs the swarm until it ends; stops it on Ctrl-C, or if its output is closed. */
+/** Runs the swarm until it ends; stops it on Ctrl-C or `skein stop`, or if its output is closed. */
 async function supervised(
   context: CommandContext,
   supervisor: Supervisor,
   faulty: FaultyRun | null,
   display: Display,
+  { folder, local }: { folder: string; local: readonly string[] },
 ): Promise<SwarmEnd> {
   const interrupt = (times: number) => {
     faulty?.calm()
@@ -252,10 +255,15 @@ async function supervised(
     display.note(times === 1 ? STOPPING : 'quitting at once')
     interrupt(times)
   })
+  const unwatch = onStopRequest(folder, local, () => {
+    display.note(ASKED_TO_STOP)
+    interrupt(1)
+  })
   try {
     return await supervisor.run()
   } finally {
     done()
+    unwatch()
     process.off('disconnect', orphaned)
   }
 }

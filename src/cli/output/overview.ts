@@ -26,6 +26,8 @@ export interface KnownPeer {
   readonly above: Exclude<Role, 'worker'> | null
   /** Whether it is online: judged by its process if that is on this machine, otherwise as reported by another peer. */
   readonly up: boolean
+  /** Set if its user has paused it. */
+  readonly paused?: true
   /** Its own status; null if it was not asked. */
   readonly own: PeerStatus | null
   /** Age of that status. */
@@ -216,6 +218,7 @@ function knownPeers(told: readonly ReportedStatus[], bestUpper: UpperStatus | nu
       role: roleOf(id, best, status.voters !== null),
       above: upperRole(id, bestUpper, status.above),
       up: running,
+      ...(running && status.phase === 'paused' && { paused: true }),
       own: status,
       ageSeconds,
       path: running ? pathTo(id) : null,
@@ -227,13 +230,24 @@ function knownPeers(told: readonly ReportedStatus[], bestUpper: UpperStatus | nu
   )
   return [
     ...asked,
-    ...others.map(({ name, id, cluster, replica, present }): KnownPeer => {
+    ...others.map(({ name, id, cluster, replica, present, paused }): KnownPeer => {
       const role = roleOf(id, best, replica)
       const above = upperRole(id, bestUpper, null)
       // Without a leader, nobody writes into the ledger that a member is gone.
       const up =
         present && (isCurrent ? best.leader !== null || pathTo(id) !== null : best.finished === undefined)
-      return { name, id, cluster, role, above, up, own: null, ageSeconds: null, path: pathTo(id) }
+      return {
+        name,
+        id,
+        cluster,
+        role,
+        above,
+        up,
+        ...(up && paused && { paused }),
+        own: null,
+        ageSeconds: null,
+        path: pathTo(id),
+      }
     }),
   ]
 }

@@ -165,7 +165,8 @@ const columnsWithUpper = columns.toSpliced(3, 0, {
   text: ({ above }) => above ?? '',
 })
 
-function activity({ up, own }: KnownPeer): string {
+function activity({ up, own, paused }: KnownPeer): string {
+  if (paused) return 'paused'
   if (!up) return own === null ? 'gone' : 'not running'
   if (own === null) return 'online'
   return own.apart === undefined ? clean(own.phase) : `${own.apart.steps} steps without a leader`

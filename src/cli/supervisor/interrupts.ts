@@ -12,6 +12,7 @@ const isWatched = (): boolean => process.stdout.isTTY || process.stderr.isTTY
 /** By convention, a process ended by signal n exits with 128 + n; SIGINT is 2. */
 export const INTERRUPTED = 130
 export const STOPPING = 'saving and stopping; press Ctrl-C again to quit at once'
+export const ASKED_TO_STOP = 'saving and stopping, as `skein stop` has asked'
 
 /** Calls `handler` with 1 for the first interrupt, 2 for the second and so on. @returns a function to stop listening */
 export function onInterrupt(handler: (times: number) => void, sameKeyMs = SAME_KEY_MS): () => void {

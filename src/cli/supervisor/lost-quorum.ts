@@ -13,7 +13,7 @@ export function lostQuorumText(
   const recover = commandLine(['recover', folder, '--name', peer, '--force'])
   return [
     `Cannot reach ${names}. Without them, nobody can lead ${swarm === undefined ? 'the run' : `cluster ${clean(swarm)}`}. ${apart === true ? 'Until they are back, the peers train without a leader; their work is merged then' : 'It continues automatically once they are back'}.`,
-    'If they are gone for good, press Ctrl-C and continue without them:',
+    'Ask them whether the run has finished meanwhile. If not, and they are gone for good, press Ctrl-C and continue without them:',
     `  ${recover}`,
     `  ${toResume}`,
   ].join('\n')

@@ -2,17 +2,18 @@
 
 import { UserError } from '../../base/user-error.js'
 import { allStop, type PeerOptions, type PeerOutcome } from '../../peer/options/peer-options.js'
+import { onStopRequest } from '../../peer/status/stop-requests.js'
 import { discardUnstarted } from '../../peer/store/run-folder.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { when } from '../../views/format/clock.js'
 import { unseenSwarm } from '../../views/state/swarm-state.js'
 import { diagnosticLog } from '../../views/terminal/diagnostics.js'
 import type { CommandContext, ExitCode } from '../context.js'
+import { adviceOn } from './advice.js'
 import { failedMessage, onAllStop, sendToParent } from './child-channel.js'
 import { Display } from './display.js'
-import { INTERRUPTED, onInterrupt, STOPPING } from './interrupts.js'
+import { ASKED_TO_STOP, INTERRUPTED, onInterrupt, STOPPING } from './interrupts.js'
 import { linkNote, openPage, type WebOptions } from './live-page.js'
-import { lostQuorumText } from './lost-quorum.js'
 import { afterRunCommands } from './next-commands.js'
 import { withPreviousEvents } from './previous-events.js'
 import { ShutdownTimeout } from './shutdown-timeout.js'
@@ -49,6 +50,10 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
     },
     () => display.note(STOPPING),
   )
+  const unwatch = onStopRequest(folder, [name], () => {
+    display.note(ASKED_TO_STOP)
+    stop.abort()
+  })
   context.io.whenClosed(() => {
     display.silence()
     stop.abort()
@@ -65,7 +70,8 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
         stop.heard(record)
         if (record.type === 'run-started') entered()
         display.record(record)
-        if (record.type === 'stranded') display.note(lostQuorumText(record, folder, toResume()))
+        const advice = adviceOn(record, { folder, local: [name], isJoiner: peer.swarm === null, toResume })
+        if (advice !== null) display.note(advice)
         const link = record.type === 'listening' ? linkNote(page, record) : null
         if (link !== null) display.note(link)
       },
@@ -81,6 +87,7 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
     return exitCode(outcome)
   } finally {
     display.close()
+    unwatch()
     stop.done()
   }
 }

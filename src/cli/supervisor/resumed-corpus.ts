@@ -1,4 +1,5 @@
 // Finds the text of a run that is resumed, and asks for it by name if it has moved.
+
 import { existsSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path'
 import { UserError } from '../../base/user-error.js'
@@ -6,10 +7,10 @@ import { isLocalCorpus } from '../../data/corpus-check.js'
 import { isHubReference } from '../../data/hub/reference.js'
 import { loadContacts } from '../../peer/join/contacts.js'
 import { isOwnCorpus, loadGenesis, ownFile } from '../../peer/join/founding.js'
+import { readStatus } from '../../peer/status/last-status.js'
 import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { commandLine } from '../command-line.js'
-import { readStatus } from '../local-peers.js'
 import { firstText } from './previous-events.js'
 import type { SavedOptions } from './saved-options.js'
 

@@ -1,16 +1,18 @@
 // Finds the swarm file of a run that is resumed: where it was, or else in the run folder.
+
 import { existsSync } from 'node:fs'
 import { basename, isAbsolute } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { stringify } from 'yaml'
 import { UserError } from '../../base/user-error.js'
 import { loadGenesis } from '../../peer/join/founding.js'
+import { readStatus } from '../../peer/status/last-status.js'
 import { writeFileAtomically } from '../../peer/store/atomic.js'
 import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
 import { isSwarmFileHere, lastingPath, readSwarmFile, readSwarmText } from '../../peer/swarm-source.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
-import { peerNames, readStatus } from '../local-peers.js'
+import { peerNames } from '../local-peers.js'
 import { logOwnerOf } from '../recovery-target.js'
 import { copyBeside, loadSavedOptions, type SavedOptions, storedSet } from './saved-options.js'
 

@@ -1,4 +1,5 @@
 // Finds the run: says hello to every peer that appears, until a member answers with the genesis.
+
 import type { PeerId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { UserError } from '../../base/user-error.js'
@@ -9,11 +10,14 @@ import type { Problem } from '../doctor/facts.js'
 import type { PeerOptions } from '../options/peer-options.js'
 import type { Reporter } from '../reporter.js'
 import { attemptLine } from '../status/reachability.js'
+import { endedRunProblem } from './ended-run.js'
 import { comparableRun } from './founding.js'
 import { homeNetworkProblem } from './home-network-problem.js'
 
 /** How long a peer with given addresses waits for an answer; with discovery alone there is no limit. */
 const patienceMs = 60_000
+/** How long `skein join` looks for other members if the peer of its ticket is gone. */
+const endedMs = 20_000
 /** How long an address on another private network may stay silent before it counts as unreachable. */
 const awayMs = 3_000
 /** How often a peer that is still searching reports it. */
@@ -72,6 +76,7 @@ export class RunSearch {
     const dialling = this.options.bootstrap.map((address) => this.#call(mesh, address, stop))
     const notices = setInterval(() => this.#notice(), noticeMs)
     const patience = setTimeout(() => this.#giveUp(mesh), patienceMs)
+    const ended = setTimeout(() => this.#giveUpIfEnded(), endedMs)
     const away = setTimeout(() => this.#explainHome(true), awayMs)
     const stopped = () => this.#reject(new DOMException('stopped', 'AbortError'))
     stop.addEventListener('abort', stopped)
@@ -84,6 +89,7 @@ export class RunSearch {
       clearInterval(notices)
       clearTimeout(patience)
       clearTimeout(away)
+      clearTimeout(ended)
       stop.removeEventListener('abort', stopped)
       await Promise.allSettled(dialling)
     }
@@ -165,7 +171,8 @@ export class RunSearch {
     const isLost = (address: string) =>
       this.#failures.has(address) || (late && isOnOtherPrivateNetwork(address))
     if (this.#over || this.#explainedHome || this.#asked.size > 0 || !bootstrap.every(isLost)) return
-    const trouble = this.#homeNetworkProblem()
+    const ended = this.#endedRun()
+    const trouble = ended ? { ...ended, remedy: 'looking for other members' } : this.#homeNetworkProblem()
     if (trouble === null) return
     this.#explainedHome = true
     this.reporter.warn(`${trouble.what}; ${trouble.remedy}`)
@@ -176,7 +183,20 @@ export class RunSearch {
   }
 
   #notice(): void {
-    this.reporter.warn(`Still looking for the run${this.#tried()}.`)
+    this.reporter.warn(`Still looking for the run${this.#endedRun() === null ? this.#tried() : ''}.`)
+  }
+
+  /** Only a ticket shows that there was a run, and the peers of a swarm file may start in any order. */
+  #endedRun(): Problem | null {
+    const { run, swarm, bootstrap } = this.options
+    return run === null || swarm !== null || this.#asked.size > 0 || this.#called !== null
+      ? null
+      : endedRunProblem(bootstrap, this.#failures)
+  }
+
+  #giveUpIfEnded(): void {
+    const ended = this.#endedRun()
+    if (ended !== null) this.#reject(new UserError('network', ended.what, ended.remedy))
   }
 
   #giveUp(mesh: Mesh): void {

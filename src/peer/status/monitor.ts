@@ -10,7 +10,7 @@ import { gatewaysOf, unreachable } from '../../protocol/core/leading/gateways.js
 import { presentMembers } from '../../protocol/core/ledger/ledger.js'
 import type { Address } from '../../protocol/core/messages.js'
 import type { ClusterRow, Report } from '../../protocol/core/reports.js'
-import type { PeerState } from '../../protocol/core/state.js'
+import type { PeerState, RunEnd } from '../../protocol/core/state.js'
 import type { Traffic } from '../../protocol/ports/mesh.js'
 import type { PeerPath } from '../../protocol/ports/paths.js'
 import type { BriefRequest, NamedPeer, PeerStatus, UpperStatus } from '../../protocol/ports/status.js'
@@ -29,6 +29,8 @@ import { pulseReport, statusOf } from './status.js'
 const everyMs = 1_000
 /** How often, in ticks, a peer that has not been admitted yet reports it. */
 const noticeTicks = 10
+/** Ticks for which a member of a finished run looks for others, who may have continued it. */
+const patienceTicks = 60
 /** Ticks that a cluster must be unreachable before this is reported, so that members can find relays. */
 const settlingTicks = 30
 
@@ -55,6 +57,9 @@ export interface MonitorParts {
   readonly look: () => void
   /** Carries out an order from this machine's user. */
   readonly order: (order: RevokeRequest) => void
+  readonly pause: (paused: boolean) => void
+  /** Called if the run had finished, and none of its peers answers. */
+  readonly deserted: (end: RunEnd) => void
 }
 
 export class Monitor {
@@ -75,6 +80,7 @@ export class Monitor {
   #ticksAlone = 0
   #ticksStranded = 0
   #ticksLone = 0
+  #ticksFinished = 0
   /** Clusters that others cannot reach, with the number of ticks since then. */
   readonly #ticksUnreachable = new Map<string, number>()
 
@@ -134,6 +140,8 @@ export class Monitor {
   #tick(): void {
     const order = takeRevokeRequest(this.watched.paths.orders)
     if (order !== null) this.watched.order(order)
+    const isPaused = existsSync(this.watched.paths.paused)
+    if (isPaused !== this.watched.state().paused) this.watched.pause(isPaused)
     this.watched.look()
     this.#learnNames()
     this.#end.look(this.watched.states()[0])
@@ -143,6 +151,8 @@ export class Monitor {
     this.watched.report(pulseReport(this.watched.state(), this.watched.traffic()))
     this.#reportFollowing(status)
     this.#reportClusters(status)
+    const over = this.watched.states().find(({ finishedBefore }) => finishedBefore !== null)
+    if (over?.finishedBefore) return this.#noticeFinished(over, over.finishedBefore)
     this.#noticeIfAlone()
     this.#noticeUnreachable(status)
     this.#noticeVoters()
@@ -206,6 +216,13 @@ export class Monitor {
   #keepFiles(when: 'now' | 'soon', status = this.status()): void {
     this.#contacts.keep(this.watched.states().flatMap(contactsOf))
     this.#file[when](JSON.stringify(status))
+  }
+
+  /** The voters of a finished run have left on purpose, so there is nothing to recover. */
+  #noticeFinished(state: PeerState, end: RunEnd): void {
+    if (++this.#ticksFinished === noticeTicks)
+      this.watched.report({ type: 'already-finished', ...end, missing: missingVoters(state) ?? [] })
+    if (this.#ticksFinished >= patienceTicks && state.connected.length === 0) this.watched.deserted(end)
   }
 
   #noticeIfAlone(): void {

@@ -97,7 +97,7 @@ export function pulseReport(
 
 /** What a peer is currently doing, as shown to users. */
 export const activityOf = (state: PeerState): string =>
-  state.worker.apart?.phase === 'training' ? 'apart' : phaseOf(state)
+  state.paused ? 'paused' : state.worker.apart?.phase === 'training' ? 'apart' : phaseOf(state)
 
 /**
  * The status of the upper swarm, according to this peer's part in it.
@@ -111,12 +111,13 @@ export function upperStatusOf(
   state: PeerState | null,
   leads: string | null,
   speakerOf: (cluster: string) => PeerId | null,
-  cluster: Pick<PeerState, 'finishing' | 'newest'>,
+  cluster: Pick<PeerState, 'finishing' | 'finishedBefore' | 'newest'>,
 ): UpperStatus {
   if (state === null) {
-    const { finishing, newest } = cluster
-    const version = newest?.phase === 'held' ? newest.version : 0
-    return { ...unknownSwarmStatus, version, ...(finishing && { finished: finishing.reason }), clusters: [] }
+    const { finishing, finishedBefore, newest } = cluster
+    const version = newest?.phase === 'held' ? newest.version : (finishedBefore?.version ?? 0)
+    const end = finishing ?? finishedBefore
+    return { ...unknownSwarmStatus, version, ...(end && { finished: end.reason }), clusters: [] }
   }
   // Only committed entries count, because others may still be discarded.
   const ledger = state.replica?.ledger
@@ -143,7 +144,10 @@ export function upperStatusOf(
 function standingOf(state: PeerState, leads: string | null, names: Names = new Map()): SwarmStatus {
   const { epoch, term, leader, replica } = state
   const named = (peer: PeerId): NamedPeer => ({ name: names.get(peer) ?? nameOf(state, peer), id: peer })
-  const finished = state.finishing?.reason ?? replica?.ledger.finished?.reason
+  // After a restart, the ledger is as old as the snapshot, and the run may have been continued since.
+  const isContinued = replica?.log.some(({ kind, index }) => kind === 'no-op' && index > replica.ledger.index)
+  const ending = state.finishing ?? (isContinued ? null : replica?.ledger.finished)
+  const finished = (state.finishedBefore ?? ending)?.reason
   const { voters, next } = replica?.configuration ?? { voters: null, next: null }
   return {
     epoch,
@@ -156,12 +160,14 @@ function standingOf(state: PeerState, leads: string | null, names: Names = new M
     version: versionOf(state),
     committed: replica?.ledger.index ?? 0,
     ...(finished !== undefined && { finished }),
+    ...(ending?.ok === false && { failed: true }),
   }
 }
 
 /** The version of the parameters that a peer has; a mere worker has those from which it trains. */
-export const versionOf = ({ replica, worker, newest }: PeerState): Version =>
-  replica?.applied ?? Math.max(worker.base, newest?.phase === 'held' ? newest.version : 0)
+export const versionOf = ({ replica, worker, newest, finishedBefore }: PeerState): Version =>
+  replica?.applied ??
+  Math.max(worker.base, newest?.phase === 'held' ? newest.version : (finishedBefore?.version ?? 0))
 
 function clusterStandingOf({ replica }: PeerState): ClusterStatus | null {
   const parent = replica?.ledger.parent ?? null
@@ -217,8 +223,16 @@ function leadsByLog({ replica, term }: PeerState): string | null {
 function membersOf({ lead, replica }: PeerState): PeerStatus['members'] {
   const members = [...((lead?.head ?? replica?.ledger)?.members.values() ?? [])]
   const listed = members.sort((a, b) => Number(b.present) - Number(a.present)).slice(0, MAX_STATUS_MEMBERS)
-  return listed.map(({ name, id, cluster, replica, present, addresses }) => {
-    return { name, id, cluster, replica, present, reach: reachabilityOf(addresses) }
+  return listed.map(({ name, id, cluster, replica, present, addresses, paused }) => {
+    return {
+      name,
+      id,
+      cluster,
+      replica,
+      present,
+      reach: reachabilityOf(addresses),
+      ...(paused && { paused }),
+    }
   })
 }
 

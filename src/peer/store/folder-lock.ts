@@ -1,8 +1,10 @@
 // Locks a folder, a peer's or a lab's, so that only one process uses it at a time.
+
 import { open, rm, utimes } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { dirname } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
+import { quoted } from '../../base/node/shell.js'
 import { createFileOnce } from './atomic.js'
 import { isRunning, isSameProcess, pidScope, processIdentity } from './process-identity.js'
 import { errorCode, StoreError, storeError } from './store-error.js'
@@ -20,12 +22,19 @@ export interface FolderLock {
   release(): Promise<void>
 }
 
+export interface JoinRequest {
+  /** The run's id or, without a ticket, the addresses. */
+  readonly target: string
+  readonly corpus: string | null
+}
+
 interface Owner {
   readonly pid: number
   readonly identity: string | null
   /** Earlier releases wrote neither of these. */
   readonly scope?: string
   readonly host?: string
+  readonly joins?: JoinRequest
 }
 
 interface LockFile {
@@ -37,6 +46,8 @@ export interface LockHolder {
   readonly pid: number
   /** For messages: " on HOST" for another machine or container, and otherwise empty. */
   readonly where: string
+  /** Set for a peer on this machine that has no swarm file. */
+  readonly joins?: JoinRequest
   readonly renewedMs: number
 }
 
@@ -49,13 +60,14 @@ export interface LockHolder {
 export async function lockFolder(
   lockPath: string,
   refusal: (holder: LockHolder) => { readonly message: string; readonly remedy: string },
+  joins?: JoinRequest,
 ): Promise<FolderLock> {
-  let lock = await tryLock(lockPath)
+  let lock = await tryLock(lockPath, joins)
   // A restarted container finds its predecessor's lease. Only a renewal shows that the owner is alive.
   const first = 'pid' in lock && lock.where !== '' ? lock.renewedMs : null
   while ('pid' in lock && lock.renewedMs === first) {
     await setTimeout(turnMs)
-    lock = await tryLock(lockPath)
+    lock = await tryLock(lockPath, joins)
   }
   if ('release' in lock) return lock
   const { message, remedy } = refusal(lock)
@@ -66,13 +78,14 @@ export async function lockFolder(
  * Like `lockFolder`, but returns the running process that holds the lock instead of throwing.
  * @throws StoreError
  */
-export async function tryLock(lockPath: string): Promise<FolderLock | LockHolder> {
+export async function tryLock(lockPath: string, joins?: JoinRequest): Promise<FolderLock | LockHolder> {
   await ensureFolder(dirname(lockPath))
   const own: Owner = {
     pid: process.pid,
     identity: processIdentity(process.pid),
     scope: pidScope(),
     host: hostname(),
+    joins,
   }
   const text = JSON.stringify(own)
   const bytes = new TextEncoder().encode(text)
@@ -117,11 +130,15 @@ export async function waitForLock(
 }
 
 /** Locks a peer's folder. @throws StoreError if a running process holds it */
-export const lockPeer = (lockPath: string, peer: string): Promise<FolderLock> =>
-  lockFolder(lockPath, ({ pid, where }) => ({
-    message: `peer ${peer} is already running as process ${pid}${where} (${lockPath})`,
-    remedy: `stop that process${where} (kill ${pid}) and continue with --resume, or choose another folder with --out`,
-  }))
+export const lockPeer = (lockPath: string, peer: string, joins?: JoinRequest): Promise<FolderLock> =>
+  lockFolder(
+    lockPath,
+    ({ pid, where }) => ({
+      message: `peer ${peer} is already running as process ${pid}${where} (${lockPath})`,
+      remedy: `stop that process${where} (skein stop ${quoted(dirname(dirname(dirname(lockPath))))}) and continue with --resume, or choose another folder with --out`,
+    }),
+    joins,
+  )
 
 /**
  * The running process that holds a peer's folder; null if there is none.
@@ -137,12 +154,12 @@ export async function lockHolder(lockPath: string): Promise<LockHolder | null> {
 function holderOf({ text, renewedMs }: LockFile): LockHolder | null {
   const owner = ownerOf(text)
   if (owner === null) return null
-  const { pid, identity, scope = pidScope(), host } = owner
+  const { pid, identity, scope = pidScope(), host, joins } = owner
   // After a reboot, the clock may be far behind.
   if (scope !== pidScope())
     return Math.abs(Date.now() - renewedMs) < leaseMs ? { pid, where: ` on ${host}`, renewedMs } : null
   const isAlive = isRunning(pid) && (identity === null || isSameProcess(pid, identity))
-  return isAlive ? { pid, where: '', renewedMs } : null
+  return isAlive ? { pid, where: '', renewedMs, ...(joins && { joins }) } : null
 }
 
 /** Null if the lock has been released meanwhile. */

@@ -86,7 +86,7 @@ function freshRun(base: string, name: string): RunFolderChoice {
     const note =
       number === 1
         ? null
-        : `${first} contains an earlier run (continue it with --resume); this run is stored in ${folder}`
+        : `${first} contains another run (if it has stopped, --resume continues it); this run is stored in ${folder}`
     return { folder, note }
   }
 }

@@ -56,6 +56,10 @@ export interface PeerPaths extends ReplicaPaths {
   readonly contacts: string
   /** What this machine's user has asked the running peer to do. */
   readonly orders: string
+  /** The running peer does not train while this file exists. */
+  readonly paused: string
+  /** The running peer stops when this file is written. */
+  readonly stop: string
   /** The peer's current state, written once a second for other programs. */
   readonly status: string
 }
@@ -96,6 +100,8 @@ export function peerPaths(root: string, peer: string): PeerPaths {
     trainer: join(own, 'trainer'),
     contacts: join(own, 'contacts.json'),
     orders: join(own, 'orders.json'),
+    paused: join(own, 'paused'),
+    stop: join(own, 'stop'),
     status: join(own, 'status.json'),
   }
 }

@@ -174,6 +174,7 @@ export type NewEvent =
   | { readonly type: 'report-failed'; readonly round: AssignmentId; readonly reason: string }
   /** This peer's addresses have changed. */
   | { readonly type: 'moved'; readonly addresses: readonly string[] }
+  | { readonly type: 'pause-requested'; readonly paused: boolean }
   /** With `together`, peers that could go on without this one stop as well. */
   | { readonly type: 'stop-requested'; readonly together: boolean; readonly reason?: string }
   /** This peer's user wants to shut out a peer, or everyone who joined by an invitation. */

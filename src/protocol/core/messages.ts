@@ -60,6 +60,8 @@ export interface Pulse extends Fenced, TurnRequest {
   readonly step: number
   /** A site's latest loss, in case its message was lost or the leader has changed. */
   readonly validated?: Omit<Validated, 'type'>
+  /** Its user has paused it, so it wants no rounds. */
+  readonly paused?: true
 }
 /** peer -> leader: admit me. A peer that does not lead answers with `redirect`. */
 export interface Join extends TurnRequest {

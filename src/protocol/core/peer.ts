@@ -14,6 +14,7 @@ import { leave, leaveIfFree, onStopRequested } from './following/leaving.js'
 import { askToJoin, onMoved, onSnapshotFailed, onSnapshotInstalled, watchLeader } from './following/member.js'
 import { onModelFetched } from './following/newest.js'
 import { addPending, forgetApplied, offerSoon, onPublished, onReofferDue } from './following/offering.js'
+import { onPauseRequested } from './following/pausing.js'
 import {
   dropAbandonedPayloads,
   dropPayloads,
@@ -122,6 +123,8 @@ export function createPeer(setup: PeerSetup): PeerState {
     pendingRevocations: {},
     requestedStop: setup.requestedStop ?? (wasFinished(held) ? setup.stop : null),
     leaving: false,
+    paused: false,
+    finishedBefore: setup.finishedBefore ?? null,
     ended: false,
   }
 }
@@ -147,6 +150,7 @@ export function step(state: PeerState, event: PeerEvent): [PeerState, readonly E
     validateIfDue(ctx)
   }
   deliverToSelf(ctx, outward)
+  if (ctx.state.finishedBefore !== null && ctx.state.leader !== null) change(ctx, { finishedBefore: null })
   broadcastEntries(ctx, committed)
   dropAbandonedPayloads(ctx, state.replica?.waiting ?? null)
   updateSubscriptions(ctx, state)
@@ -276,6 +280,8 @@ function handle(ctx: StepContext, event: PeerEvent): void {
       return onReportFailed(ctx, event.round, event.reason)
     case 'moved':
       return onMoved(ctx, event.addresses)
+    case 'pause-requested':
+      return onPauseRequested(ctx, event.paused)
     case 'stop-requested':
       return onStopRequested(ctx, event.together, event.reason)
     case 'shut-out-requested':

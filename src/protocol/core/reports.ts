@@ -212,6 +212,15 @@ export type Report =
       /** Set if peers go on training by themselves meanwhile. */
       readonly apart?: true
     }
+  /** This peer has resumed a finished run, and finds no leader. `missing` has the voters that it cannot reach. */
+  | {
+      readonly type: 'already-finished'
+      readonly version: number
+      readonly reason: string
+      readonly missing: readonly string[]
+    }
+  /** A member's user has paused or continued it. Both the member and the leader report this. */
+  | { readonly type: 'paused'; readonly member: string; readonly paused: boolean }
   /** From here on, the run ends by a different rule from the one in its file. */
   | { readonly type: 'stop-rule'; readonly stop: StopConfig }
   /** What holds as of ledger entry `index`, by which views tell news from the report of a peer that is behind. */

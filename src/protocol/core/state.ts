@@ -37,6 +37,8 @@ export interface PeerSetup {
   readonly stop: StopConfig
   /** Stop rule that this peer's user asks for; absent to keep the current one. */
   readonly requestedStop?: StopConfig
+  /** Set if the run had finished when this peer last took part. */
+  readonly finishedBefore?: RunEnd
   /** The peer that created the run, and its first voter. */
   readonly founder: PeerId
   readonly clusters: readonly string[]
@@ -280,6 +282,10 @@ interface Membership {
   readonly refusals: Readonly<Record<string, number>>
   /** Why this peer is stopping, if it is. It hands over what it can first. */
   readonly leaving: string | false
+  /** Whether its user has paused its training. */
+  readonly paused: boolean
+  /** That of the setup, until this peer has a leader, who decides whether the run goes on. */
+  readonly finishedBefore: RunEnd | null
 }
 
 /** Rounds, versions and their losses. */
@@ -323,4 +329,9 @@ export interface PeerState extends Consensus, Membership, Training, Ending {
 /** The leader's latest announcement of a version. */
 export function announcedOf({ announced }: PeerState, version: Version): Announced | undefined {
   return announced.findLast((one) => one.version === version)
+}
+
+export interface RunEnd {
+  readonly version: Version
+  readonly reason: string
 }

@@ -106,5 +106,7 @@ const copyOfState = (from: PeerState): PeerState => ({
   pendingRevocations: from.pendingRevocations,
   requestedStop: from.requestedStop,
   leaving: from.leaving,
+  paused: from.paused,
+  finishedBefore: from.finishedBefore,
   ended: from.ended,
 })

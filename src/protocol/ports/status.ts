@@ -33,6 +33,7 @@ export interface StatusMember extends NamedPeer {
   /** False once the leader has evicted it. */
   readonly present: boolean
   readonly reach: MemberReach
+  readonly paused?: true
 }
 
 /** Members keep asking their leader for a brief status, without members and paths, and say what they have sent. */
@@ -67,6 +68,8 @@ export interface SwarmStatus {
   readonly committed: Index
   /** Why the run has ended; absent while it continues. */
   readonly finished?: string
+  /** Set if it has ended because training could not continue. */
+  readonly failed?: true
 }
 
 /** The standing reported by peers that do not hold the swarm's outer state. */

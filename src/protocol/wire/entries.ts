@@ -17,6 +17,7 @@ import type {
   LimitEntry,
   MergeEntry,
   NoopEntry,
+  PauseEntry,
   RefuseEntry,
   ReportEntry,
   RevokeEntry,
@@ -272,6 +273,9 @@ const entrySchemas = [
   ),
   exactly<TuneEntry & EntryPosition>()(
     z.strictObject({ ...place, kind: z.literal('tune'), tuning: tuningSchema, reason: entryText }),
+  ),
+  exactly<PauseEntry & EntryPosition>()(
+    z.strictObject({ ...place, kind: z.literal('pause'), peer: peerIdSchema, paused: z.boolean() }),
   ),
   exactly<SplitEntry & EntryPosition>()(
     z.strictObject({ ...place, kind: z.literal('split'), worker: peerIdSchema, batch: batchSchema }),

@@ -170,6 +170,7 @@ const memberMessageSchemas = [
       assignments: assignmentsSchema,
       step: whole,
       validated: z.strictObject({ version: whole, loss: z.number() }).optional(),
+      paused: z.literal(true).optional(),
       ...turnRequest,
     }),
   ),

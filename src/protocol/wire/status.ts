@@ -65,6 +65,7 @@ const standing = {
   version: whole,
   committed: whole,
   finished: text.optional(),
+  failed: z.literal(true).optional(),
 }
 
 const upperSchema = exactly<UpperStatus>()(
@@ -129,6 +130,7 @@ export const peerStatusSchema = exactly<PeerStatus>()(
           replica: z.boolean(),
           present: z.boolean(),
           reach: z.enum(memberReaches),
+          paused: z.literal(true).optional(),
         }),
       )
       .max(MAX_STATUS_MEMBERS)

@@ -81,6 +81,8 @@ function subjectOf(state: SwarmState, record: RunRecord): string | null {
     case 'assigned':
     case 'applied':
       return isClusterRecord(state, record) ? null : record.worker
+    case 'paused':
+      return record.member
     case 'digest':
       return isClusterRecord(state, record) ? null : record.peer
     default:

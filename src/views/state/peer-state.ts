@@ -100,6 +100,8 @@ export function changeOfPeer(peer: PeerState, record: RunRecord): Partial<PeerSt
         version: record.version,
         ...measured(record.speed, isAway(peer)),
       }
+    case 'paused':
+      return { phase: record.paused ? 'paused' : 'joined' }
     case 'step-loss':
       return { phase: 'training', step: record.step, assigned: record.steps, loss: record.loss }
     case 'apart':

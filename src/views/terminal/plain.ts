@@ -197,7 +197,7 @@ export class PlainView implements View {
         return `stopped after ${record.steps} steps, having trained ${Math.round(record.utilisation * 100)} % of the time`
       case 'run-finished':
         return this.#once('finished', () => `run finished: ${record.reason}`)
-      // The summary shows samples and the best version, and commands print advice about lost voters. The rest is
+      // The summary shows samples and the best version, and commands print advice about lost voters and pauses. The rest is
       // for the live view and scripts.
       case 'sample':
       case 'answers':
@@ -208,6 +208,8 @@ export class PlainView implements View {
       case 'catching-up':
       case 'digest':
       case 'status':
+      case 'already-finished':
+      case 'paused':
       case 'stranded':
       case 'text':
         return null

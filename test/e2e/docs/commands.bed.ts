@@ -153,7 +153,12 @@ describe('The commands of', () => {
           if (rule?.needs === undefined)
             it(line, async () => {
               // A run goes on for the blocks that look at it, until a block starts one of its own.
-              if (index === 0 && block.some((one) => /^skein (up|peer|lab) /.test(one))) await pressCtrlC()
+              if (
+                index === 0 &&
+                !line.startsWith('skein stop') &&
+                block.some((one) => /^skein (up|peer|lab) /.test(one))
+              )
+                await pressCtrlC()
               await type(line, folderOf(line), rule ?? assert.fail('no rule covers this command'))
             })
         }

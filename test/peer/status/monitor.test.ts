@@ -31,7 +31,7 @@ describe('A watch over the voters', () => {
   })
 
   /** The peer's reports within some seconds. */
-  function toldBy(driven: Driven, seconds: number): readonly Report[] {
+  function toldBy(driven: Pick<Driven, 'state'>, seconds: number, deserted = () => {}): readonly Report[] {
     const reports: Report[] = []
     const watch = new Monitor({
       paths: peerPaths(folder, 'one'),
@@ -45,6 +45,8 @@ describe('A watch over the voters', () => {
       report: (report) => reports.push(report),
       look: () => {},
       order: () => {},
+      pause: () => {},
+      deserted,
     })
     for (let second = 0; second < seconds; second++) mock.timers.tick(1_000)
     closed.push(watch.close())
@@ -83,6 +85,18 @@ describe('A watch over the voters', () => {
     driven.event({ type: 'disconnected', peer: founder })
     const told = toldBy(driven, 30).filter(({ type }) => type === 'stranded')
     assert.deepEqual(told, [{ type: 'stranded', missing: ['founder'] }])
+  })
+
+  it('says instead that the run has finished, and gives up after a minute unless somebody is there', () => {
+    const finishedBefore = { version: 214, reason: '4 epochs completed' }
+    const state = { ...voter(other, [founder, third], { learners: [other] }).state, finishedBefore }
+    const deserted = mock.fn()
+    assert.deepEqual(toldBy({ state: { ...state, connected: [third] } }, 90, deserted), [
+      { type: 'already-finished', ...finishedBefore, missing: ['founder'] },
+    ])
+    assert.equal(deserted.mock.callCount(), 0)
+    toldBy({ state: { ...state, connected: [] } }, 60, deserted)
+    assert.equal(deserted.mock.callCount(), 1)
   })
 
   it('warns that the run depends on a peer that is the only voter, if no others could vote', () => {

@@ -27,7 +27,7 @@ describe('The folder of a new run', () => {
       assert.equal(second.folder, join(base, 'trio-2'))
       assert.match(
         second.note!,
-        /trio contains an earlier run \(continue it with --resume\); this run is stored in .*trio-2/,
+        /trio contains another run \(if it has stopped, --resume continues it\); this run is stored in .*trio-2/,
       )
       assert.equal(chooseRunFolder({ ...fresh, name: 'solo' }, base).folder, join(base, 'solo'))
     }))

@@ -301,3 +301,15 @@ describe('A private run with faults', () => {
     assert.equal(tableOf(await joining('holder'), 'cygnus').homes.length, 2)
   })
 })
+
+describe('A paused site', () => {
+  it('does not hold up the others, is awaited at the end, and makes up for its steps', async () => {
+    const swarm = await homes().startAll().run(3_000)
+    swarm.handle(swarm.peer('anser'), { type: 'pause-requested', paused: true })
+    await swarm.run(120_000)
+    assert.deepEqual(tableOf(swarm).awaited, ['anser'])
+    swarm.handle(swarm.peer('anser'), { type: 'pause-requested', paused: false })
+    assert.deepEqual(outcomes(await swarm.run()), finished)
+    assertNear(column(swarm, 'passes').slice(0, 1), [4], 0.1)
+  })
+})

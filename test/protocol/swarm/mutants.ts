@@ -18,6 +18,13 @@ export type LawMutant<Laws = typeof teamLaws> = Omit<Mutant, 'seed'> & { readonl
 
 export const mutants: readonly Mutant[] = [
   {
+    rule: 'a pause ends when its member continues',
+    seed: 900_001,
+    file: 'leading/pauses.js',
+    code: 'paused === (member.paused ?? false)',
+    instead: '!paused || member.paused',
+  },
+  {
     rule: 'a vote is durable before it is given',
     seed: 4,
     file: 'election.js',

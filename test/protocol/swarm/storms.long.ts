@@ -7,7 +7,7 @@ import { faultKinds } from '../../../src/lab/simulator/storms/faults.js'
 import { lieKinds } from '../../../src/lab/simulator/storms/lies.js'
 import { replay } from '../../../src/lab/simulator/storms/replay.js'
 import { firstSeedWithTeams } from '../../../src/lab/simulator/storms/scenario.js'
-import { storm } from '../../../src/lab/simulator/storms/storm.js'
+import { firstSeedWithPauses, storm } from '../../../src/lab/simulator/storms/storm.js'
 import { type StormsResult, storms } from '../../../src/lab/simulator/storms/storm-pool.js'
 
 const count = 2_000
@@ -58,6 +58,15 @@ describe('200 storms in which each cluster is one worker', () => {
     assert.deepEqual(broken, [])
     assert.deepEqual(missing(coverage, 'applied', ['as an average', 'without its head']), [])
   })
+})
+
+describe('Storms in which users pause their peers', () => {
+  for (const first of [firstSeedWithPauses, firstSeedWithTeams + firstSeedWithPauses])
+    it(`break no promise from seed ${first}`, async () => {
+      const { broken, coverage } = await storms({ first, count: 15, threads: 2 })
+      assert.deepEqual(broken, [])
+      assert.deepEqual(missing(coverage, 'entry', ['pause']), [])
+    })
 })
 
 describe('Storms that reach rare states of clusters and sites', () => {

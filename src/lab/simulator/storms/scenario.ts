@@ -40,6 +40,7 @@ export const purposes = {
   splits: 12,
   recipe: 13,
   homes: 14,
+  pauses: 15,
 } as const
 
 const clusterNames = ['lake', 'meadow', 'forest'] as const

@@ -15,7 +15,7 @@ import { Counter, type Coverage } from './coverage.js'
 import { Dice } from './dice.js'
 import { faultKinds, inject, isPlainWorker, type StormState, split } from './faults.js'
 import { lie } from './lies.js'
-import { purposes, type Scenario, scenarioOf } from './scenario.js'
+import { firstSeedWithTeams, purposes, type Scenario, scenarioOf } from './scenario.js'
 
 export interface StormResult {
   readonly seed: number
@@ -48,6 +48,10 @@ const versionsAfterRecovery = 3
 const maxRecoveryMs = 300_000
 /** More events than a storm of this size needs, unless peers keep each other busy for no reason. */
 const maxEvents = 150_000
+
+/** In the last tenth of every million seeds, users also pause their peers. */
+export const firstSeedWithPauses = 900_000
+const hasPauses = (seed: number): boolean => seed % firstSeedWithTeams >= firstSeedWithPauses
 
 /** @param trace called for every event */
 export function storm(seed: number, trace: (line: TraceLine) => void = () => {}): Promise<StormResult> {
@@ -142,12 +146,14 @@ class Storm {
     const { faults, growsFirst } = this.scenario
     const { swarm, dice } = this.#state
     const splits = new Dice(this.scenario.seed, purposes.splits)
+    const pauses = new Dice(this.scenario.seed, purposes.pauses)
     if (growsFirst)
       await this.#until(() => swarm.invariants.ledger.configuration.voters.length > 1, maxGrowthMs)
     for (let fault = 0; fault < faults; fault++) {
       const due = swarm.invariants.ledger.version + dice.whole(1, maxVersionsBetweenFaults)
       const untilMs = swarm.clock.now + maxFaultIntervalMs
       await this.#until(() => swarm.invariants.ledger.version >= due, untilMs)
+      if (hasPauses(this.scenario.seed)) this.#pauseTraining(pauses)
       await this.#injectOne()
       if (this.scenario.run.apart === 'train' && splits.chance(0.02)) this.#split(splits)
     }
@@ -168,6 +174,16 @@ class Storm {
       this.#swarm.clock.after(this.#durationMs(), () => this.#end(undo))
       return
     }
+  }
+
+  #pauseTraining(dice: Dice): void {
+    const swarm = this.#swarm
+    const peer = dice.pick([...swarm.peers.values()])
+    if (peer === undefined) return
+    swarm.handle(peer, { type: 'pause-requested', paused: true })
+    const undo = () => swarm.handle(peer, { type: 'pause-requested', paused: false })
+    this.#undo.add(undo)
+    swarm.clock.after(this.#durationMs(), () => this.#end(undo))
   }
 
   /** Makes branches, which later faults and splits divide further. */
@@ -202,8 +218,10 @@ class Storm {
   async #finish(): Promise<void> {
     const swarm = this.#swarm
     const peers = [...swarm.peers.values()]
+    // A worker on standby gets no round in which it could fail.
+    const hasShare = ({ id }: SimulatedPeer) => swarm.invariants.ledger.members.get(id)?.batch?.share !== 0
     if (this.scenario.breaksWorker)
-      this.#broken = peers.find((peer) => isPlainWorker(swarm, peer))?.name ?? null
+      this.#broken = peers.find((peer) => isPlainWorker(swarm, peer) && hasShare(peer))?.name ?? null
     const isLong = () => swarm.events >= minEvents && swarm.invariants.ledger.version >= minVersions
     await this.#await(
       () => isLong() && peers.every((peer) => this.#isBack(peer)),
@@ -276,6 +294,7 @@ class Storm {
     const { memory, id, name } = peer
     if (this.#isRevoked(peer)) return true
     if (name === this.#broken && !this.#isSpared(peer)) return false
+    if (this.#swarm.invariants.ledger.members.get(id)?.paused) return false
     // Everything that it trained apart must have been merged.
     if (memory?.driver.state.worker.apart != null) return false
     // All revocations requested by its user must be complete.

@@ -83,6 +83,8 @@ export class TraceFormatter {
         return `version ${event.version} is validated`
       case 'validation-failed':
         return `version ${event.version} could not be validated: ${event.reason}`
+      case 'pause-requested':
+        return `its user ${event.paused ? 'pauses' : 'continues'} it`
       case 'moved':
         return `now reachable at ${event.addresses.join(', ')}`
       case 'shut-out-requested':
@@ -232,6 +234,8 @@ export class TraceFormatter {
         return `${place} merge ${entry.round.id} of the upper swarm${entry.afresh ? ' afresh' : ''}, version ${entry.version}`
       case 'limit':
         return `${place} stop at ${JSON.stringify(entry.stop)}`
+      case 'pause':
+        return `${place} ${entry.paused ? 'pause' : 'continue'} ${this.nameOf(entry.peer)}`
       case 'split':
         return `${place} split: ${entry.batch.share} of a batch for ${this.nameOf(entry.worker)}`
       case 'tune':

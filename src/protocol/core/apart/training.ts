@@ -59,6 +59,7 @@ function reportProgress(
 function mayTrainApart({ state, at }: StepContext): boolean {
   const { setup, ready, finishing, leaving, lead, leader, heardLeaderAt, worker } = state
   if (setup.run.apart !== 'train' || setup.self.role === 'holder') return false
+  if (state.paused || state.finishedBefore !== null) return false
   if (!ready || finishing !== null || leaving || worker.now.phase === 'training') return false
   return lead === null && leader === null && at - heardLeaderAt >= apartMs
 }

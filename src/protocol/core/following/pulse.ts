@@ -32,6 +32,10 @@ export function phaseOf(state: PeerState): Pulse['phase'] {
   return phase === 'idle' && unsettled(state).length > 0 ? 'offering' : phase
 }
 
+/** The leader expires a paused member's rounds, so it is told only once the finished ones have their verdicts. */
+export const asksForPause = (state: PeerState): boolean =>
+  state.paused && unsettled(state).every(({ manifest }) => manifest.apart !== undefined)
+
 /** Answers a heartbeat that was sent at `beat` by the leader's clock. */
 export function pulse(state: PeerState, beat: number): Pulse {
   const { replica, worker, epoch, term } = state
@@ -48,6 +52,7 @@ export function pulse(state: PeerState, beat: number): Pulse {
     assignments: assignmentsOf(state),
     step: worker.now.phase === 'training' ? worker.now.step : 0,
     ...turnRequest(state),
+    ...(asksForPause(state) && { paused: true }),
     ...(state.validation.own && { validated: state.validation.own }),
   }
 }

@@ -73,6 +73,7 @@ export function workerOnEntry(ctx: StepContext, entry: Entry): void {
     case 'report':
     case 'merge':
     case 'limit':
+    case 'pause':
     case 'tune':
     case 'finish':
       break
@@ -91,6 +92,7 @@ const isStaying = ({ state }: StepContext): boolean => state.finishing === null 
 function acceptAssignment(ctx: StepContext, assignment: Assignment): void {
   const { worker, finishing, leaving } = ctx.state
   if (finishing !== null || leaving) return
+  if (ctx.state.paused && assignment.merge === undefined) return
   // Only repeats the message, as another round may have started since.
   const gaveUp = worker.gaveUp.find((round) => round.assignment === assignment.id)
   if (gaveUp !== undefined) return toLeader(ctx, { type: 'give-up', ...gaveUp, ...turnRequest(ctx.state) })
@@ -353,12 +355,16 @@ export function dropRound(ctx: StepContext): void {
   changeWorker(ctx, { now: { phase: 'idle' }, ahead: [] })
 }
 
-/** Stops all work. Durable contributions stay on disk. */
-export function stopWork(ctx: StepContext): void {
+export function stopTraining(ctx: StepContext): void {
   dropRound(ctx)
   pauseApart(ctx)
   // It may be training between two rounds.
   if (ctx.state.setup.run.inner.overlap) emit(ctx, { type: 'abort-training' })
+}
+
+/** Stops all work. Durable contributions stay on disk. */
+export function stopWork(ctx: StepContext): void {
+  stopTraining(ctx)
   if (ctx.state.worker.pending.length > 0) emit(ctx, { type: 'cancel-timer', name: 'reoffer' })
   changeWorker(ctx, { pending: [] })
 }

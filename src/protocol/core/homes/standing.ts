@@ -28,7 +28,7 @@ import type { PeerSetup, PeerState } from '../state.js'
 
 export interface Site
   extends Pick<HomeMember, 'id' | 'name' | 'home' | 'present' | 'left' | 'failures' | 'steps'> {
-  /** Those that are present and have its dataset. */
+  /** Those that are present, are not paused and have its dataset. */
   readonly machines: readonly HomeMember[]
   /** Those that are present, but still have an earlier dataset. They get no rounds. */
   readonly outdated: readonly HomeMember[]
@@ -44,7 +44,7 @@ export function homesIn({ members, revoked }: LedgerState): readonly Site[] {
   return [...bySite].map(([id, all]) => {
     const { home } = all.reduce((a, b) => ((b.home.changedAt ?? 0) > (a.home.changedAt ?? 0) ? b : a))
     const current = all.filter((one) => one.home.text.revision === home.text.revision)
-    const machines = current.filter(({ present }) => present)
+    const machines = current.filter(({ present, paused }) => present && !paused)
     return {
       id,
       name: (members.get(id) ?? all[0]).name,
@@ -82,7 +82,7 @@ export function standingOf(ledger: LedgerState, { run, stop }: PeerSetup): Stand
   return { homes, present, auto, passes, level: levelOf(working.length > 0 ? working : present, passes) }
 }
 
-/** Sites that fell silent before they were through. A run that counts epochs does not end without them. */
+/** Sites that fell silent or paused before they were through. A run that counts epochs does not end without them. */
 export const unreachableSites = ({ homes, passes }: Standing): Standing['homes'] =>
   Number.isFinite(passes) ? homes.filter((home) => !home.present && !home.left && owes(home, passes)) : []
 

@@ -103,7 +103,8 @@ export function removeIdleWorker(ctx: StepContext, worker: PeerId): void {
 /** A worker that fell silent may only be cut off, so the others get more attempts while it is away. */
 function haveAllFailed(head: LedgerState, { roundsAhead }: RunConfig): boolean {
   const mayReturn = head.members.some(
-    ({ id, present, left, role }) => !present && !left && role !== 'holder' && !(id in head.revoked),
+    ({ id, present, paused, left, role }) =>
+      (present ? paused === true : !left) && role !== 'holder' && !(id in head.revoked),
   )
   const limit = mayReturn ? failuresWhileWaiting * (1 + roundsAhead) : failuresInARow
   return presentWorkers(head).every(({ failures }) => failures >= limit)
@@ -125,7 +126,8 @@ export function fail(
   propose(ctx, { kind, assignment, worker, reason, ...(moved !== undefined && { moved }) })
   const { lead } = ctx.state
   if (lead === null) return
-  if (haveAllFailed(lead.head, ctx.state.setup.run)) {
+  // A paused worker only takes turns to merge.
+  if (!memberOf(lead.head, worker).paused && haveAllFailed(lead.head, ctx.state.setup.run)) {
     return propose(ctx, { kind: 'finish', reason: `all workers failed: ${reason}`, ok: false })
   }
   // If a round fails, the rounds assigned in advance after it fail too. All of them count as one failure.

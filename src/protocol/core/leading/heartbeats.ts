@@ -7,6 +7,7 @@ import { turnRequest } from '../apart/returning.js'
 import { resetApartIfUnused } from '../apart/training.js'
 import { beatsPerCrowdBeat, electionMs, heartbeatMs, lateBeatMs, silenceMs } from '../deadlines.js'
 import { repeatInquiry } from '../following/agreement.js'
+import { asksForPause } from '../following/pulse.js'
 import { tellHomes } from '../homes/table.js'
 import { isCrowd, turnOf } from '../ledger/crowd.js'
 import { machinesOf, memberList, presentMembers } from '../ledger/ledger.js'
@@ -19,6 +20,7 @@ import { expireStrandedParts, orderArrived } from './arrivals.js'
 import { assignIfDue, expireOverdue, resumeRested } from './assigning.js'
 import { configureIfDue } from './configuring.js'
 import { evict } from './evicting.js'
+import { notePause } from './pauses.js'
 import { promoteIfDue } from './promoting.js'
 import { holdsLease } from './proposals.js'
 import { followers, progressOf } from './replication.js'
@@ -40,6 +42,7 @@ export function onHeartbeatTimer(ctx: StepContext): void {
   // The round that a suspect's contribution waited for may have been lost.
   if (ctx.state.lead?.watch.suspects.length) orderArrived(ctx)
   // The leader's own worker sends no pulses.
+  notePause(ctx, ctx.state.setup.self.id, asksForPause(ctx.state))
   resetApartIfUnused(ctx)
   if (turnRequest(ctx.state).apart) noteReturning(ctx, ctx.state.setup.self.id)
   if (awaitsMerges(ctx)) assignIfDue(ctx)

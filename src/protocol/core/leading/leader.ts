@@ -31,6 +31,7 @@ import { warnOfCycle } from './cycle-warning.js'
 import { evict } from './evicting.js'
 import { onHeartbeatTimer } from './heartbeats.js'
 import { transferIfReplaced } from './leadership-transfer.js'
+import { notePause } from './pauses.js'
 import { holdsLease, propose } from './proposals.js'
 import { publishEntries } from './publishing.js'
 import {
@@ -180,6 +181,7 @@ export function onPulse(ctx: StepContext, from: PeerId, pulse: Pulse): void {
     return sendFinish(ctx, from)
   }
   if (pulse.apart) noteReturning(ctx, from)
+  notePause(ctx, from, pulse.paused === true)
   const open = openAssignmentsOf(lead.head, from)
   // A leader that has just taken over, or was away, does not know which workers wait for work.
   if (open.length === 0) return pulse.phase === 'idle' ? addIdleWorker(ctx, from) : undefined

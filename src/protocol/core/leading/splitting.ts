@@ -31,7 +31,10 @@ export function splitIfDue(ctx: StepContext): void {
   const workers = presentMembers(lead.head)
     .filter(
       (member) =>
-        member.role !== 'holder' && (!keepsFailing(member) || standsBy(member)) && speedOf(member) > 0,
+        member.role !== 'holder' &&
+        !member.paused &&
+        (!keepsFailing(member) || standsBy(member)) &&
+        speedOf(member) > 0,
     )
     .sort((a, b) => rank(b) - rank(a))
   const batches = batchesInRun(ctx, lead)

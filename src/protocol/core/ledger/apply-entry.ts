@@ -106,6 +106,11 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
       const since = tuned !== undefined && hasSameWorkers(tuned.tuning, tuning) ? tuned.since : window
       return { ...state, tuned: { tuning, reason, window, since } }
     }
+    case 'pause': {
+      // The rounds that it gave back were no failures, and others may take the data that was saved for it.
+      const { ahead: _, ...member } = memberOf(state, entry.peer)
+      return withMember(state, { ...member, paused: entry.paused, failures: member.refusals })
+    }
     case 'split': {
       const member = state.members.get(entry.worker)
       return member === undefined ? state : withMember(state, { ...member, batch: entry.batch })
@@ -157,6 +162,7 @@ function admit(state: LedgerState, entry: EntryOf<'admit'>): LedgerState {
       refusals: 0,
       settled: known?.settled ?? [],
       ...(home && { home }),
+      ...(known?.present && known.paused && { paused: true }),
       ...(known?.present && known.batch && { batch: known.batch }),
     },
   )

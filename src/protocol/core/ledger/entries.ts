@@ -290,6 +290,12 @@ export interface SplitEntry {
   readonly worker: PeerId
   readonly batch: BatchShare
 }
+/** A member's user has paused or continued it. A paused member gets no rounds, but keeps its other duties. */
+export interface PauseEntry {
+  readonly kind: 'pause'
+  readonly peer: PeerId
+  readonly paused: boolean
+}
 export interface FinishEntry {
   readonly kind: 'finish'
   /** How long the run had been in progress, in ms, if it has a time limit. */
@@ -315,6 +321,7 @@ export type EntryBody =
   | LimitEntry
   | TuneEntry
   | SplitEntry
+  | PauseEntry
   | FinishEntry
 export type Entry = EntryBody & { readonly index: Index; readonly term: Term }
 export type EntryOf<Kind extends Entry['kind']> = Extract<Entry, { kind: Kind }>

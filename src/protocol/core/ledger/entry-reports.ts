@@ -36,6 +36,14 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
         warnOfAbsence(ctx, name)
       break
     }
+    case 'pause': {
+      const { name, home } = memberOf(before, entry.peer)
+      const site = home && findSite(before, siteOf(memberOf(before, entry.peer)))
+      if (entry.peer === ctx.state.setup.self.id) break
+      report(ctx, { type: 'paused', member: name, paused: entry.paused })
+      if (entry.paused && site?.machines.length === 1) warnOfAbsence(ctx, name)
+      break
+    }
     case 'revoke':
       refuse(ctx, 'peer', nameOf(ctx, entry.who), entry.reason)
       break

@@ -22,6 +22,8 @@ export interface Member {
   readonly present: boolean
   /** It announced its departure or was revoked, so no one waits for it. */
   readonly left: boolean
+  /** Its user has paused it. */
+  readonly paused?: boolean
   /** How it joined, if an invitation was needed. */
   readonly through: InvitationUsed | null
   /** Steps per second in the calibration before joining, used until a round is measured. */
@@ -196,7 +198,7 @@ export const withOpen = (state: LedgerState, round: Assignment): LedgerState => 
 
 export const keepsFailing = ({ failures }: Member): boolean => failures >= 2
 
-export const standsBy = ({ batch }: Member): boolean => batch?.share === 0
+export const standsBy = ({ batch, paused = false }: Member): boolean => paused || batch?.share === 0
 
 export const trains = (member: Member): boolean =>
   member.present && member.role !== 'holder' && !standsBy(member)

@@ -1,0 +1,63 @@
+// Asks the running peers of a folder for something through a file, and waits for them to act.
+
+import { rmSync, writeFileSync } from 'node:fs'
+import { setTimeout } from 'node:timers/promises'
+import { UserError } from '../base/user-error.js'
+import { type LockHolder, lockHolder } from '../peer/store/folder-lock.js'
+import { type PeerPaths, peerPaths, runPaths } from '../peer/store/run-paths.js'
+import { errorCode, storeError } from '../peer/store/store-error.js'
+import { commandLine } from './command-line.js'
+import { resumeArguments } from './supervisor/resumed-options.js'
+import { loadSavedOptions } from './supervisor/saved-options.js'
+
+const everyMs = 100
+/** Saving a large model waits for the step in progress. */
+const patienceMs = 120_000
+
+/** Writes or removes such a file. @throws StoreError */
+export function setRequest(path: string, isWanted: boolean): void {
+  try {
+    if (isWanted) writeFileSync(path, `${new Date().toISOString()}\n`)
+    else rmSync(path, { force: true })
+  } catch (error) {
+    // A peer that ends before it has found its run removes its folder.
+    if (errorCode(error) !== 'ENOENT') throw storeError('write', path, error)
+  }
+}
+
+/**
+ * Waits until each peer has acted, or its process has ended.
+ *
+ * @throws UserError if one does neither
+ */
+export async function awaitPeers(
+  folder: string,
+  names: readonly string[],
+  hasActed: (paths: PeerPaths, holder: LockHolder) => boolean = () => false,
+): Promise<void> {
+  const deadline = performance.now() + patienceMs
+  for (const name of names) {
+    const paths = peerPaths(folder, name)
+    for (;;) {
+      const holder = await lockHolder(paths.lock)
+      if (holder === null || hasActed(paths, holder)) break
+      if (performance.now() > deadline)
+        throw new UserError(
+          'training',
+          `peer ${name} has not responded for ${patienceMs / 1000} s; it may be suspended, or run an older version of skein`,
+          `press Ctrl-C in its terminal, or end process ${holder.pid}${holder.where}; its last saved state is safe`,
+        )
+      await setTimeout(everyMs)
+    }
+  }
+}
+
+/** The commands that start these peers again, one per line. */
+export function resumeLines(folder: string, names: readonly string[]): string {
+  const lines = names.map((name) => {
+    const given = loadSavedOptions(peerPaths(folder, name).given) ?? loadSavedOptions(runPaths(folder).given)
+    const program = given?.options.command === undefined ? [] : ['--', 'YOUR-PROGRAM']
+    return `  ${commandLine([...resumeArguments(folder, name), ...program])}`
+  })
+  return [...new Set(lines)].join('\n')
+}

@@ -1,0 +1,91 @@
+// The state and the result of a run, read from its folder.
+
+import { existsSync, statSync } from 'node:fs'
+import { markedBest } from '../peer/checkpoints/best-checkpoint.js'
+import { loadGenesis } from '../peer/join/founding.js'
+import { reasonOf } from '../peer/runtime/reason.js'
+import { runPaths } from '../peer/store/run-paths.js'
+import { unseenSwarm } from '../views/state/swarm-state.js'
+import { type LocalPeerFolder, peerNames, peersOfFolder } from './local-peers.js'
+import { endOfRun, withPreviousEvents } from './supervisor/previous-events.js'
+
+export interface ListedRun {
+  readonly folder: string
+  readonly state:
+    | 'starting'
+    | 'running'
+    | 'paused'
+    | 'waiting'
+    | 'stopped'
+    | 'finished'
+    | 'failed'
+    | 'unreadable'
+  /** Why it has ended, or cannot be read. */
+  readonly reason?: string
+  readonly model?: string
+  readonly version?: number
+  readonly firstLoss?: number
+  /** The validation loss of a fine-tune's best version, and otherwise the latest. */
+  readonly loss?: number
+  /** That of a classifier, or the share of held-out answers that match exactly. */
+  readonly accuracy?: number
+  /** When something last happened, in ISO 8601. */
+  readonly updated: string
+}
+
+export async function listedRun(folder: string): Promise<ListedRun> {
+  const { events } = runPaths(folder)
+  const updated = statSync(existsSync(events) ? events : folder).mtime.toISOString()
+  try {
+    const peers = peerNames(folder).length === 0 ? [] : await peersOfFolder(folder)
+    return { folder, ...(await stateOf(folder, peers)), ...(await resultOf(folder, peers)), updated }
+  } catch (error) {
+    // One damaged folder must not hide the others.
+    return { folder, state: 'unreadable', reason: reasonOf(error), updated }
+  }
+}
+
+/** Null if the run has not ended, as far as the peers of this folder know. */
+export async function endIn(
+  folder: string,
+  peers: readonly LocalPeerFolder[],
+): Promise<{ reason: string; failed: boolean } | null> {
+  const [newest] = peers.flatMap(({ status }) => status ?? []).sort((a, b) => b.time.localeCompare(a.time))
+  const reason = newest?.above?.finished ?? newest?.finished ?? (await endOfRun(folder))
+  return reason === null ? null : { reason, failed: newest?.failed === true }
+}
+
+async function stateOf(
+  folder: string,
+  peers: readonly LocalPeerFolder[],
+): Promise<Pick<ListedRun, 'state' | 'reason'>> {
+  if (!peers.some(({ running }) => running)) {
+    const end = await endIn(folder, peers)
+    return end === null
+      ? { state: 'stopped' }
+      : { state: end.failed ? 'failed' : 'finished', reason: end.reason }
+  }
+  // A resumed peer has the status of its previous process until it is ready.
+  const ready = peers.flatMap(({ pid, status }) => (status !== null && status.pid === pid ? status : []))
+  if (ready.length === 0) return { state: 'starting' }
+  if (ready.every(({ phase }) => phase === 'paused')) return { state: 'paused' }
+  return {
+    state: ready.some(({ leader, phase }) => leader !== null || phase === 'apart') ? 'running' : 'waiting',
+  }
+}
+
+async function resultOf(folder: string, peers: readonly LocalPeerFolder[]) {
+  const paths = runPaths(folder)
+  const genesis = await loadGenesis(paths.genesis)
+  const { version, validation, answers } = await withPreviousEvents(unseenSwarm([]), folder)
+  const best = await markedBest(paths.checkpoints)
+  const result = best?.isResult ? best : (validation.at(-1) ?? best)
+  const exact = answers.after?.exact
+  return {
+    model: genesis?.base?.name ?? genesis?.run.model.kind,
+    version: Math.max(version, ...peers.map(({ status }) => (status?.above ?? status)?.version ?? 0)),
+    firstLoss: best?.firstLoss ?? validation.find((one) => one.version === 0)?.loss,
+    loss: result?.loss,
+    accuracy: exact ? exact.right / exact.of : validation.at(-1)?.accuracy,
+  }
+}

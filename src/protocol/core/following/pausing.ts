@@ -1,0 +1,19 @@
+// A paused peer stops training at once. It still votes, leads and relays, so the run goes on even with a single voter.
+
+import { pauseApart } from '../apart/training.js'
+import { change, report, type StepContext } from '../step-context.js'
+import { askToJoin } from './member.js'
+import { stopTraining } from './worker.js'
+
+export function onPauseRequested(ctx: StepContext, paused: boolean): void {
+  const { setup, worker, lead } = ctx.state
+  if (paused === ctx.state.paused) return
+  change(ctx, { paused })
+  report(ctx, { type: 'paused', member: setup.self.name, paused })
+  // A leader's own worker sends no pulses, so it has to ask for a round that it dropped and that is still open.
+  if (!paused) return lead === null ? undefined : askToJoin(ctx)
+  // A merge is short, and others wait for their turn.
+  const rounds = worker.now.phase === 'idle' ? worker.ahead : [worker.now.assignment]
+  if (rounds.every(({ merge }) => merge === undefined)) stopTraining(ctx)
+  else pauseApart(ctx)
+}

@@ -1,0 +1,68 @@
+// `skein runs`, `stop`, `pause` and a repeated `join`, on folders in which no real peer runs.
+
+import assert from 'node:assert/strict'
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { lockPeer } from '../../src/peer/store/folder-lock.js'
+import { peerPaths } from '../../src/peer/store/run-paths.js'
+import { answer } from './answers.js'
+import { script, Workplace } from './processes.js'
+
+describe('The runs in a folder', () => {
+  let place: Workplace
+  beforeEach(() => {
+    place = new Workplace()
+  })
+  afterEach(() => place.remove())
+  const skein = (...args: string[]) => answer(args, { folder: place.folder })
+  const at = (...path: string[]) => join(place.folder, ...path)
+  const copy = (stored: string, to: string) =>
+    cpSync(script(`../../../test/e2e/compat/${stored}`), at(to), { recursive: true })
+
+  it('may be none', async () => {
+    assert.match((await skein('runs')).stdout, /^There are no runs here/)
+    assert.equal((await skein('runs', '--json')).stdout, '[]\n')
+    assert.equal((await skein('runs', 'nowhere')).code, 8)
+  })
+
+  it('are listed even if one is damaged, with their names as plain text', async () => {
+    copy('format-1/stopped', 'runs/old')
+    mkdirSync(at('\u009b31mred'))
+    writeFileSync(at('\u009b31mred', 'genesis.json'), '{')
+    const { stdout } = await skein('runs')
+    assert.match(stdout, /^runs.old +stopped /m)
+    assert.match(stdout, /^red +unreadable .*^red: .*genesis.json/ms)
+  })
+
+  it('need no stop and cannot be continued once they have stopped', async () => {
+    copy('format-1/stopped', 'old')
+    assert.deepEqual(await skein('stop', 'old'), {
+      code: 0,
+      stdout: 'nothing is running in old\n',
+      stderr: '',
+    })
+    assert.match(
+      (await skein('continue', 'old')).stderr,
+      /nothing is running in old\n.*--resume --out old\n$/s,
+    )
+    assert.match((await skein('pause', 'old', '--name', '../x')).stderr, /has no peer named \.\.\/x/)
+  })
+
+  it('keep a join from being repeated, unless it differs', async () => {
+    const target = '/ip4/127.0.0.1/tcp/1'
+    const lock = await lockPeer(peerPaths(at('runs/joined'), 'attic').lock, 'attic', { target, corpus: null })
+    writeFileSync(at('runs/joined/events.jsonl'), '')
+    assert.match((await skein('runs')).stdout, /^runs.joined +starting /m)
+    for (const same of [[], ['--name', 'attic'], ['--out', 'runs/joined']])
+      assert.match((await skein('join', target, ...same)).stderr, /attic is already running as process/)
+    for (const other of [
+      [`${target}0`],
+      [target, '--name', 'cellar'],
+      [target, '--out', 'two'],
+      [target, '--corpus', place.text()],
+    ])
+      assert.match((await skein('join', ...other)).stderr, /a peer is started/)
+    await lock.release()
+    assert.match((await skein('join', target)).stderr, /a peer is started/)
+  })
+})
