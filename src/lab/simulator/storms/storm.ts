@@ -4,6 +4,7 @@
 import { keysOf } from '../../../base/records.js'
 import { maxRefusals } from '../../../protocol/core/leading/revoking.js'
 import { isMajority } from '../../../protocol/core/ledger/configuration.js'
+import { siteOf } from '../../../protocol/core/ledger/ledger.js'
 import type { StopConfig } from '../../../protocol/swarmfile/stop-schema.js'
 import { InvariantViolation } from '../invariants/invariant-violation.js'
 import type { TraceLine } from '../options.js'
@@ -313,8 +314,11 @@ class Storm {
     return id === memory?.driver.state.setup.founder && refusals >= maxRefusals
   }
 
-  #isRevoked({ id, outcome }: SimulatedPeer): boolean {
-    return outcome === 'turned-away' && this.#swarm.invariants.ledger.revoked[id] !== undefined
+  /** A machine that first comes after its site was revoked never gets into the ledger. */
+  #isRevoked({ id, outcome, memory }: SimulatedPeer): boolean {
+    const { members, revoked } = this.#swarm.invariants.ledger
+    const who = members.has(id) || memory === null ? id : siteOf(memory.driver.state.setup.self)
+    return outcome === 'turned-away' && (id in revoked || who in revoked)
   }
 
   async #await(condition: () => boolean, otherwise: string): Promise<void> {
