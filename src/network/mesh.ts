@@ -62,8 +62,8 @@ class Libp2pMesh implements Mesh {
     return this.network.peerManager.connectedPeers.peers()
   }
 
-  enter(run: RunId, cluster: string): void {
-    this.network.enter(run, cluster)
+  enter(run: RunId, cluster: string, origin = run): void {
+    this.network.enter(run, cluster, origin)
   }
 
   dial(address: string): Promise<PeerId> {

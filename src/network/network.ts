@@ -161,11 +161,11 @@ export class Network {
   }
 
   /** Enters a run as a member of this cluster. */
-  enter(run: RunId, cluster: string): void {
+  enter(run: RunId, cluster: string, origin: RunId): void {
     this.run.enter(run)
     this.flow.links.setOwnCluster(cluster)
     this.peerManager.admissionControl?.entered(this.#connections.all())
-    this.#reachability?.enter(run)
+    this.#reachability?.enter(origin)
   }
 
   /** This peer's multiaddrs, including its peer id. */

@@ -95,7 +95,7 @@ export class ReplicaStates {
 
   async #store(theta: Float32Array): Promise<HeldState> {
     const { disk, mesh, identity, entered } = this.parts
-    const begun = await beginReplica(this.states, theta, this.#shardSizes(), mesh.self)
+    const begun = await beginReplica(this.states, theta, this.#shardSizes(), mesh.self, entered.inherited)
     checkWarmStart(entered, begun)
     await this.#save(0)
     await identity.replica.log.persist(begun.hard, [])

@@ -3,7 +3,7 @@
 
 import { UserError } from '../base/user-error.js'
 import { payloadsOf } from '../protocol/core/ledger/entries.js'
-import { emptyLedger } from '../protocol/core/ledger/ledger.js'
+import { emptyLedger, type LedgerState } from '../protocol/core/ledger/ledger.js'
 import { termAt } from '../protocol/core/ledger/log.js'
 import type { LogPoint } from '../protocol/core/messages.js'
 import type { HeldState } from '../protocol/core/state.js'
@@ -59,8 +59,9 @@ export async function beginReplica(
   theta: Float32Array,
   shardSizes: readonly number[],
   founder: Parameters<typeof emptyLedger>[1],
+  inherited: Partial<LedgerState> = {},
 ): Promise<HeldState> {
-  const ledger = emptyLedger(shardSizes, founder)
+  const ledger = { ...emptyLedger(shardSizes, founder), ...inherited }
   const { digest, stateDigest } = await states.found(theta, ledger)
   const hard = { term: 0, vote: null, epoch: 0 }
   return { hard, ledger, digest, stateDigest, base: { index: 0, term: 0 }, log: [], payloads: [] }

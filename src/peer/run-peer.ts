@@ -10,7 +10,7 @@ import type { EventRecord } from '../protocol/core/reports.js'
 import type { Mesh } from '../protocol/ports/mesh.js'
 import { isLanOnly } from '../protocol/ports/paths.js'
 import { isLoop } from '../protocol/swarmfile/external.js'
-import { type Genesis, runIdOf } from '../protocol/swarmfile/genesis.js'
+import { type Genesis, originOf, stageOf } from '../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../protocol/swarmfile/private.js'
 import { type Chain, siteInChain } from '../protocol/wire/certificates.js'
 import { openTrainer } from '../training/engine/threads/thread-trainer.js'
@@ -30,7 +30,9 @@ import { continueRun, foundNewRun, type JoinContext, type JoinedRun, joinRun } f
 import { Membership } from './join/membership.js'
 import { placementAnswers } from './join/placement.js'
 import { saveAddresses, withPreviousPorts } from './join/previous-ports.js'
+import { withOriginalConfig } from './join/resuming.js'
 import { acceptSiteTicket } from './join/site-key.js'
+import { adoptStage, previousStage } from './join/stage-folders.js'
 import { linkFor, ticketFor } from './join/startup-tickets.js'
 import { chainFromFolder, loadChain, saveChain } from './join/stored-membership.js'
 import { requestedEnd } from './options/deadline.js'
@@ -53,12 +55,38 @@ export async function runPeer(
   open = openTrainer,
 ): Promise<PeerOutcome> {
   const end = given.swarm === null ? requestedEnd(given, Date.now()) : null
-  if (end === null) return takePart(given, watch, stop, open)
+  if (end === null) return followStages(given, watch, stop, open)
   const alarm = alarmAt(Date.parse(end))
   const either = AbortSignal.any([stop, alarm.signal])
-  const outcome = await takePart(given, watch, either, open).finally(alarm.cancel)
+  const outcome = await followStages(given, watch, either, open).finally(alarm.cancel)
   const isOnTime = outcome.kind === 'stopped' && alarm.signal.aborted
   return isOnTime ? { kind: 'stopped', isOnTime } : outcome
+}
+
+/** A peer that finds the others in a later stage of the run stops, and starts again in that one. */
+async function followStages(
+  given: PeerOptions,
+  watch: (record: EventRecord) => void,
+  stop: AbortSignal,
+  open: typeof openTrainer,
+): Promise<PeerOutcome> {
+  const superseded = new AbortController()
+  let next: Genesis | undefined
+  const outcome = await takePart(
+    given,
+    watch,
+    AbortSignal.any([stop, superseded.signal]),
+    open,
+    (genesis) => {
+      next = genesis
+      superseded.abort()
+    },
+  )
+  if (next === undefined || stop.aborted) return outcome
+  await adoptStage(given.folder, next, stop)
+  new Reporter(given.name, [watch]).report({ type: 'stage', stage: stageOf(next) })
+  const swarm = given.swarm && withOriginalConfig(next, given.swarm, []).swarm
+  return followStages({ ...given, swarm, resume: true }, watch, stop, open)
 }
 
 async function takePart(
@@ -66,6 +94,7 @@ async function takePart(
   watch: (record: EventRecord) => void,
   stop: AbortSignal,
   open: typeof openTrainer,
+  superseded: (next: Genesis) => void,
 ): Promise<PeerOutcome> {
   const options = withOwnCorpus(given)
   const { founder, resume, bootstrap } = options
@@ -100,14 +129,17 @@ async function takePart(
       { resume, canAsk, wasAdmitted: contacts.length > 0 },
       warn,
     )
-    const membership = await membershipOf(options, kept, identity.key, disk.paths, warn)
+    const membership = await membershipOf(options, kept, identity.key, disk.paths, warn, superseded)
     if (membership !== null) inbox.invitationOf = (peer) => membership.invitationOf(peer)
     const log = options.verbose
       ? (line: string) => void process.stderr.write(`${options.name}: ${line}\n`)
       : () => {}
     const mesh = await createMesh({
       privateKey: identity.key,
-      listen: resume ? await withPreviousPorts(disk.paths.listening, options.listen) : options.listen,
+      listen:
+        resume || previousStage(options.folder) !== null
+          ? await withPreviousPorts(disk.paths.listening, options.listen)
+          : options.listen,
       announce: options.announce,
       // The search for the run dials these too; the mesh keeps trying them for as long as the peer runs.
       bootstrap,
@@ -131,7 +163,14 @@ async function takePart(
     saveAddresses(disk.paths.listening, mesh.addresses())
     if (options.run !== null) mesh.seek(options.run)
     const before = kept === null ? null : lastCluster(disk, identity)
-    const entered = await enterRun(options, kept, inbox, { mesh, membership, reporter, before, stop })
+    const entered = await enterRun(options, kept, inbox, {
+      mesh,
+      membership,
+      reporter,
+      before,
+      contacts,
+      stop,
+    })
     closing.push(async () => entered.external?.program?.close())
     if (!entered.founds) closing[0] = () => disk.close()
     stop.throwIfAborted()
@@ -171,6 +210,7 @@ async function membershipOf(
   key: Uint8Array,
   paths: PeerPaths,
   warn: (message: string) => void,
+  superseded: (next: Genesis) => void,
 ): Promise<Membership | null> {
   const decided = (kept ?? swarm)?.run.membership ?? (invitation === null ? 'open' : 'ticket')
   if (decided === 'open') return null
@@ -183,13 +223,15 @@ async function membershipOf(
   if (invitation !== null) await acceptSiteTicket(paths, invitation, ownSite)
   return Membership.of({
     self,
-    run: kept === null ? run : runIdOf(kept, sha256),
+    run: kept === null ? run : originOf(kept, sha256),
     invitation,
     chain,
     keep: (chain) =>
       void saveChain(path, chain).catch((error) =>
         warn(`${reasonOf(error)}; without that file, this peer will need a ticket the next time it starts`),
       ),
+    stage: kept === null ? undefined : stageOf(kept),
+    superseded,
     now: Date.now,
   })
 }
@@ -248,7 +290,7 @@ async function introduce(
   stop: AbortSignal,
 ): Promise<void> {
   membership?.enter(genesis, known)
-  mesh.enter(run, cluster)
+  mesh.enter(run, cluster, originOf(genesis, sha256))
   // A site has fitted the run's settings to its own dataset.
   const inUse = isPrivate(genesis.run)
     ? { ...genesis.run, stop: effectiveGenesis.run.stop }

@@ -13,7 +13,7 @@ import { readingOf } from '../protocol/inner/reading.js'
 import { stateBytes } from '../protocol/outer/memory.js'
 import type { Mesh } from '../protocol/ports/mesh.js'
 import type { Beside, TrainerSetup } from '../protocol/ports/trainer.js'
-import { learnsLabels } from '../protocol/recipe/choices.js'
+import { isLastResult, learnsLabels } from '../protocol/recipe/choices.js'
 import { type Pass, passOf, passOfLabels } from '../protocol/recipe/epochs.js'
 import { type Splitting, splittingOf } from '../protocol/recipe/global-batch.js'
 import { allows } from '../protocol/swarmfile/combinations.js'
@@ -178,7 +178,7 @@ export const withTicketLimits = (genesis: Genesis, passage: InvitationUsed | nul
   passage?.limits?.role === 'worker' ? withoutTrainingApart(genesis) : genesis
 
 export function peerSetup(
-  { run, data, clusters, founder, warmStart }: Genesis,
+  { run, data, clusters, founder, warmStart, continues }: Genesis,
   rules: StopRules,
   figures: RunFigures,
   options: PeerOptions,
@@ -202,7 +202,7 @@ export function peerSetup(
     parameters: figures.model.layout.size,
     isWarm: warmStart !== undefined,
     examples: examplesOf({ run, data }, figures),
-    ...(learnsLabels(run, data.packing) && { learnsLabels: true }),
+    ...(isLastResult({ run, data, continues }) && { isLastResult: true }),
     held,
   }
 }

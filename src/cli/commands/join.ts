@@ -6,6 +6,7 @@ import { hostname } from 'node:os'
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
 import { joinRequestOf } from '../../peer/join/join-request.js'
+import { restoreStage } from '../../peer/join/stage-folders.js'
 import { checkDeadline, requestedEnd } from '../../peer/options/deadline.js'
 import type { PeerOptions } from '../../peer/options/peer-options.js'
 import { resolveOptions } from '../../peer/options/resolve.js'
@@ -155,6 +156,7 @@ async function optionsOf({ io }: CommandContext, command: Command, target?: stri
   const { resume, out, name } = typed
   const known = resume && out !== undefined && existsSync(out) ? (name ?? peerNames(out)[0]) : undefined
   if (known === undefined || out === undefined) return typed
+  await restoreStage(out)
   const given = loadSavedOptions(peerPaths(out, known).given)
   const options = withSavedOptions<JoinOptions>(command, given)
   const again = ['join', '--name', known, '--resume', '--out', out]

@@ -7,6 +7,7 @@ import { corpusCheck } from '../../data/corpus-check.js'
 import { cutsIn, faultsOf, supportedOn } from '../../lab/faults/schedule.js'
 import { checkTrainerOptions } from '../../peer/external/external-options.js'
 import { ticketForFounder } from '../../peer/join/founding.js'
+import { restoreStage } from '../../peer/join/stage-folders.js'
 import { checkDeadline, setsStopRule } from '../../peer/options/deadline.js'
 import { readPsk } from '../../peer/options/psk.js'
 import { certificateOf, checkLink, devicesOf } from '../../peer/options/resolve.js'
@@ -84,6 +85,7 @@ Examples:
   skein up peers/trio.yaml --listen 0.0.0.0
   skein up peers/trio.yaml --web
   skein up --resume --out runs/trio
+  skein up --resume --out runs/finetune --corpus more-chats.jsonl
   skein up peers/trio.yaml --from runs/trio/export --corpus ~/books
   skein up solo -- python train.py
   skein up peers/storm.yaml
@@ -100,19 +102,25 @@ command reports which invariants held, and exits with 1 if any was violated.`,
 }
 
 async function start(context: CommandContext, command: Command, named?: string): Promise<ExitCode> {
-  const { file, original, options, typed } = await upOptions(context, command, named)
-  return up(context, { command, operands: [file], options }, typed, original)
+  const { file, original, options, typed, continued } = await upOptions(context, command, named)
+  try {
+    return await up(context, { command, operands: [file], options }, typed, original, continued)
+  } finally {
+    if (continued !== undefined) await restoreStage(continued)
+  }
 }
 
 /**
  * @param typed assignments from this command line, without those stored in the folder
  * @param original the user's swarm file, to be remembered
+ * @param continued the folder of the finished run whose next stage this is
  */
 async function up(
   context: CommandContext,
   invocation: Invocation<UpOptions> & { readonly command: Command },
   typed: readonly string[],
   original: string | undefined,
+  continued: string | undefined,
 ): Promise<ExitCode> {
   const { operands, options } = invocation
   const [file] = operands
@@ -138,7 +146,7 @@ async function up(
   const local = localPeers(swarm, file)
   if (options.ticket !== undefined && !options.resume && swarm.peers[0].local)
     throw ticketForFounder(swarm.peers[0].name)
-  const folder = before ?? folderOf(swarm)
+  const folder = before ?? continued ?? folderOf(swarm)
   if (!options.json) io.stderr.write(emulationNote(swarm))
   const known = swarm.peers.map(({ name, cluster }) => ({
     name,
@@ -204,7 +212,8 @@ async function up(
   faulty?.attend(supervisor)
   const end = await supervised(context, supervisor, faulty, display, { folder, local })
   // The founder writes the genesis. If it runs on another machine, the local peers can resume without it.
-  const kept = !local.includes(swarm.peers[0].name) || existsSync(runPaths(folder).genesis)
+  const kept =
+    continued !== undefined || !local.includes(swarm.peers[0].name) || existsSync(runPaths(folder).genesis)
   if (!kept && !options.resume) discardUnstarted(folder)
   const verdict = (await faulty?.end()) ?? null
   try {

@@ -1,4 +1,5 @@
 // Chooses how to display a run, and displays it.
+
 import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs'
 import { StringDecoder } from 'node:string_decoder'
 import { peerPaths } from '../../peer/store/run-paths.js'
@@ -8,6 +9,7 @@ import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { clean } from '../../views/format/format.js'
 import { afterRecord, withoutPeer } from '../../views/state/fold.js'
 import type { SwarmState } from '../../views/state/swarm-state.js'
+import { unseenSwarm } from '../../views/state/swarm-state.js'
 import { JsonView } from '../../views/terminal/json.js'
 import { PlainView } from '../../views/terminal/plain.js'
 import { colorsFor } from '../../views/terminal/screen.js'
@@ -85,6 +87,10 @@ export class Display {
   }
 
   record(record: RunRecord): void {
+    if (record.type === 'stage') {
+      this.#state = unseenSwarm([])
+      this.note(`the run continues on new data: joining stage ${record.stage}`)
+    }
     this.#state = afterRecord(this.#state, record)
     if (record.type === 'text' && record.learned !== undefined) this.#hasConversations = true
     if (!this.#silent) this.#view.record(this.#state, record)

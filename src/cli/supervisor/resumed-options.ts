@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
+import { restoreStage } from '../../peer/join/stage-folders.js'
 import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
 import { readSwarmFile } from '../../peer/swarm-source.js'
 import { cleanLines } from '../../views/format/format.js'
@@ -34,6 +35,7 @@ export async function resumedOptions<Options extends RunOptions & { readonly boo
   { stderr }: Io,
 ): Promise<StartOptions<Options>> {
   const tell = (note: string) => void stderr.write(`${cleanLines(note)}\n`)
+  await restoreStage(folder)
   const stored = peer === null ? runPaths(folder).given : peerPaths(folder, peer).given
   const { file, given } = await findResumedSwarm(folder, stored, named, tell)
   const options = withSavedOptions<Options>(command, given)

@@ -1,4 +1,5 @@
 // The swarm file and options with which `skein up` starts or resumes a run.
+
 import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
 import { chooseRunFolder } from '../../peer/store/run-folder.js'
@@ -8,16 +9,22 @@ import { group } from '../../protocol/swarmfile/unvalidated.js'
 import type { CommandContext } from '../context.js'
 import { assignmentsFrom, type FromOption } from '../from-option.js'
 import { assignmentsOf, type RunOptions } from '../run-options.js'
+import { beginNextStage } from './next-stage.js'
 import { checkStartedByUp, resumedOptions, type StartOptions } from './resumed-options.js'
 
 export type UpOptions = RunOptions & FromOption & { readonly private?: true }
+
+interface UpStart extends StartOptions<UpOptions> {
+  /** The folder of a finished run, if its next stage is to be founded there. */
+  readonly continued?: string
+}
 
 /** A resumed run takes over the options stored in its folder. `typed` has the assignments of this command line alone. */
 export async function upOptions(
   context: CommandContext,
   command: Command,
   named?: string,
-): Promise<StartOptions<UpOptions> & { readonly typed: readonly string[] }> {
+): Promise<UpStart & { readonly typed: readonly string[] }> {
   const typed = command.optsWithGlobals<UpOptions>()
   const started = await (typed.resume ? resumed : begun)(context, command, named)
   const { from: _, private: __, ...options } = started.options
@@ -26,11 +33,7 @@ export async function upOptions(
   return { ...started, options, typed: [...(typed.private ? [atHome] : []), ...assignmentsOf(typed)] }
 }
 
-async function begun(
-  context: CommandContext,
-  command: Command,
-  named?: string,
-): Promise<StartOptions<UpOptions>> {
+async function begun(context: CommandContext, command: Command, named?: string): Promise<UpStart> {
   const typed = command.optsWithGlobals<UpOptions>()
   const file = named ?? (typed.from === undefined && !typed.private && !typed.command ? 'trio' : 'solo')
   const set = [
@@ -49,11 +52,7 @@ export function privateAssignments(file: string): readonly string[] {
   return [atHome, ...(group(run).startPeers === undefined ? ['run.startPeers=2'] : [])]
 }
 
-async function resumed(
-  { io }: CommandContext,
-  command: Command,
-  named?: string,
-): Promise<StartOptions<UpOptions>> {
+async function resumed({ io }: CommandContext, command: Command, named?: string): Promise<UpStart> {
   const { out = null, set } = command.optsWithGlobals<UpOptions>()
   if (out === null && named === undefined)
     throw new UserError(
@@ -65,5 +64,7 @@ async function resumed(
   const name = out === null && named !== undefined ? readSwarmFile(named, naming).name : ''
   const { folder } = chooseRunFolder({ name, out, resume: true })
   if (named === undefined) checkStartedByUp(folder)
-  return resumedOptions(command, { folder, peer: null, named }, io)
+  const started = await resumedOptions<UpOptions>(command, { folder, peer: null, named }, io)
+  const options = await beginNextStage(folder, started, io)
+  return options === null ? started : { ...started, options, continued: folder }
 }

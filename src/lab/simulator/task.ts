@@ -13,7 +13,7 @@ export type SwarmFigures = Pick<
   | 'scheduleSteps'
   | 'tokensPerStep'
   | 'examples'
-  | 'learnsLabels'
+  | 'isLastResult'
   | 'pass'
   | 'newData'
   | 'splitting'

@@ -5,7 +5,7 @@ import { type Vector, whileKept } from '../../base/vectors.js'
 import type { Report } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
 import { RoundAborted } from '../../protocol/ports/trainer.js'
-import { isFineTune, learnsLabels } from '../../protocol/recipe/choices.js'
+import { isFineTune, isLastResult } from '../../protocol/recipe/choices.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { reasonOf } from '../runtime/reason.js'
 import { Checkpointer } from './checkpointer.js'
@@ -31,8 +31,7 @@ export class Results {
     private readonly report: (report: Report) => void,
   ) {
     const validation = () => held()?.state.replica?.ledger.validation
-    this.#isBestResult =
-      isFineTune(run.genesis.run, isWarm) && !learnsLabels(run.genesis.run, run.genesis.data.packing)
+    this.#isBestResult = isFineTune(run.genesis.run, isWarm) && !isLastResult(run.genesis)
     this.keeper = new Checkpointer({
       folder: run.folder,
       write: (...checkpoint) => writeCheckpoint(run, ...checkpoint),

@@ -1,5 +1,6 @@
 // Checks whether a run can be reached and joined from here, without joining it: dials its addresses, asks to
 // be admitted and measures the connection.
+
 import type { PeerId, RunId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { generateIdentity } from '../../network/identity.js'
@@ -10,7 +11,7 @@ import { queryStunServers, stunServersAt } from '../../network/reach/stun-client
 import type { HelloAnswer, Mesh, MeshHandlers } from '../../protocol/ports/mesh.js'
 import { type Attempt, relayOn } from '../../protocol/ports/paths.js'
 import type { AddressProbe, Introduction, Probe } from '../../protocol/ports/probe.js'
-import { type Genesis, parseGenesis, runIdOf } from '../../protocol/swarmfile/genesis.js'
+import { type Genesis, originOf, parseGenesis, runIdOf } from '../../protocol/swarmfile/genesis.js'
 import type { Invitation } from '../../protocol/wire/certificates.js'
 import { PROTOCOL_VERSION } from '../../protocol/wire/envelope.js'
 import { homeNetworkProblem } from '../join/home-network-problem.js'
@@ -189,7 +190,7 @@ class Examination {
     } catch (error) {
       return { kind: 'silent', reason: (error as Error).message }
     }
-    const theirs = runIdOf(genesis, sha256)
+    const theirs = originOf(genesis, sha256)
     if (run === null || theirs === run) return { genesis }
     return { kind: 'refused', reason: `it belongs to run ${theirs.slice(0, 12)}`, later: false }
   }

@@ -19,8 +19,8 @@ import {
   type Genesis,
   genesisDifference,
   genesisText,
+  originOf,
   parseGenesis,
-  runIdOf,
   type Start,
 } from '../../protocol/swarmfile/genesis.js'
 import { type ModelChoice, modelSchema } from '../../protocol/swarmfile/model-schema.js'
@@ -204,7 +204,7 @@ export function answerHello(
 
 /** @param inUse the run's configuration as it applies here */
 function refusalReason(genesis: Genesis, inUse: RunConfig, { run, config }: Hello): string | null {
-  const id = runIdOf(genesis, sha256)
+  const id = originOf(genesis, sha256)
   if (run !== null && run !== id)
     return `this is run ${id.slice(0, 12)} ('${genesis.name}'), not run ${run.slice(0, 12)}`
   if (config === null) return null

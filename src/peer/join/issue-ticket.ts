@@ -10,7 +10,7 @@ import { reachabilityOf } from '../../network/reach/paths.js'
 import { linkAddresses, ticketAddresses } from '../../network/reach/ticket-addresses.js'
 import type { Limits } from '../../protocol/core/ledger/entries.js'
 import { obstacleTo } from '../../protocol/swarmfile/combinations.js'
-import { runIdOf } from '../../protocol/swarmfile/genesis.js'
+import { originOf } from '../../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { limitsOf, MAX_CHAIN, siteInChain } from '../../protocol/wire/certificates.js'
 import { writeTicket } from '../../protocol/wire/ticket.js'
@@ -73,7 +73,7 @@ export async function issueTicket(
       `a site of this run cannot have several machines, because ${obstacle.reason}`,
       'split the dataset between the machines, and leave out --site',
     )
-  const run = runIdOf(genesis, sha256)
+  const run = originOf(genesis, sha256)
   const contacts = await loadContacts(paths.contacts)
   const others = contacts.flatMap((contact) =>
     contact.addresses.filter((address) => reachabilityOf([address]) === 'public'),

@@ -2,12 +2,14 @@
 
 import type { RunId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
+import { keysOf } from '../../base/records.js'
 import { UserError } from '../../base/user-error.js'
+import type { Address } from '../../protocol/core/messages.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
 import { withAggregation } from '../../protocol/recipe/fitting.js'
 import { isExternal, isLoop } from '../../protocol/swarmfile/external.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'
-import { type Genesis, runIdOf } from '../../protocol/swarmfile/genesis.js'
+import { type Genesis, originOf, runIdOf } from '../../protocol/swarmfile/genesis.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
@@ -29,12 +31,13 @@ import { cachedBase } from '../pretrained/base-file.js'
 import { decoderOf } from '../pretrained/pretrained.js'
 import type { Reporter } from '../reporter.js'
 import { defaultCluster } from '../setup.js'
-import { runPaths, textsBeside } from '../store/run-paths.js'
+import { peerPaths, runPaths, textsBeside } from '../store/run-paths.js'
 import {
   checkSameFile,
   checkSameRun,
   effectiveGenesis,
   foundRun,
+  loadGenesis,
   withModelOfRun,
   withStopRule,
 } from './founding.js'
@@ -43,6 +46,8 @@ import { localBase } from './local-base.js'
 import { localText } from './local-text.js'
 import type { Membership } from './membership.js'
 import { announceCluster, findCluster } from './placement.js'
+import { previousStage, storedLedger } from './stage-folders.js'
+import { canHaveStages, type Inherited, inheritedFrom } from './stages.js'
 
 export interface JoinedRun {
   readonly run: RunId
@@ -57,6 +62,8 @@ export interface JoinedRun {
   readonly external?: ExternalModel
   /** Whether this peer founds the run. */
   readonly founds: boolean
+  /** What the first ledger takes over, if this peer founds a later stage. */
+  readonly inherited?: Inherited
   /** Whether the folder already has the genesis. */
   readonly isKept: boolean
   /** The cluster that this peer is in. */
@@ -71,13 +78,15 @@ export interface JoinContext {
   readonly reporter: Reporter
   /** The cluster that the peer was in before; null if it is new. */
   readonly before: string | null
+  /** The replicas that it remembers. */
+  readonly contacts?: readonly Address[]
   readonly stop: AbortSignal
 }
 
 /** Founds a run. */
 export async function foundNewRun(
   options: PeerOptions,
-  { mesh: { self }, reporter, stop }: JoinContext,
+  { mesh: { self }, membership, reporter, stop }: JoinContext,
 ): Promise<JoinedRun> {
   const { swarm } = options
   if (swarm === null) throw new Error('Founding a run requires a swarm file.')
@@ -102,16 +111,43 @@ export async function foundNewRun(
   // Where peers are not grouped by network, those that name no cluster join the first.
   const isListed = swarm.clusters.some(({ name }) => name === cluster)
   const clusters = isListed ? swarm.clusters : [{ name: cluster }, ...swarm.clusters]
-  const genesis = withStopRule(
+  const founded = withStopRule(
     foundRun({ ...swarm, clusters }, manifest, start, self, withAggregation(run, swarm.clusters.length)),
     rule,
   )
+  const { genesis, inherited } = await afterPreviousStage(founded, options, membership)
   return {
     ...entered(genesis, options, { dataset, run }, cluster),
+    inherited,
     founds: true,
     external,
     base: start.frozen && cachedBase(start.frozen),
   }
+}
+
+/** A run that is founded in the folder of a finished one is its next stage. */
+async function afterPreviousStage(
+  genesis: Genesis,
+  { folder, name }: PeerOptions,
+  membership: Membership | null,
+): Promise<Pick<JoinedRun, 'genesis' | 'inherited'>> {
+  const place = previousStage(folder)
+  if (place === null) return { genesis }
+  const previous = await loadGenesis(runPaths(place).genesis)
+  const ledger = await storedLedger(peerPaths(place, name))
+  if (
+    previous?.founder !== genesis.founder ||
+    ledger === null ||
+    membership === null ||
+    !canHaveStages(genesis)
+  )
+    throw new UserError(
+      'usage',
+      `the members of the run in ${folder} cannot follow: they need the same founder and their tickets, in a run that is neither federated nor hierarchical`,
+      `start a new run from its model: leave out --resume and --out, and add --from ${folder}`,
+    )
+  for (const who of keysOf(ledger.revoked)) membership.revoke(who)
+  return { genesis: membership.continueWith(genesis, previous), inherited: inheritedFrom(ledger) }
 }
 
 /**
@@ -124,7 +160,7 @@ export async function continueRun(
   kept: Genesis,
   entering: JoinContext,
 ): Promise<JoinedRun> {
-  const run = runIdOf(kept, sha256)
+  const run = originOf(kept, sha256)
   if (options.run !== null && options.run !== run)
     throw new UserError(
       'refused',
@@ -224,9 +260,10 @@ const modelOf = ({ run }: Genesis, { model, swarm, folder }: PeerOptions): Promi
   findCustomModel(run.model, [model, swarm?.run.model.module], runPaths(folder).model)
 
 /** Members only serve data to peers that have entered the run. */
-function enterAt({ mesh, membership }: JoinContext, genesis: Genesis, cluster: string): void {
+function enterAt({ mesh, membership, contacts = [] }: JoinContext, genesis: Genesis, cluster: string): void {
   membership?.enter(genesis, () => ({ leader: null, leaderAddresses: [] }))
-  mesh.enter(runIdOf(genesis, sha256), cluster)
+  mesh.enter(runIdOf(genesis, sha256), cluster, originOf(genesis, sha256))
+  for (const { peer, addresses } of contacts) mesh.call(peer, addresses, 'memory')
 }
 
 async function baseOf(

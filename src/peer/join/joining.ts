@@ -5,7 +5,7 @@ import { sha256 } from '../../base/node/sha256.js'
 import { UserError } from '../../base/user-error.js'
 import { isOnOtherPrivateNetwork } from '../../network/reach/paths.js'
 import type { Hello, HelloAnswer, Mesh } from '../../protocol/ports/mesh.js'
-import { type Genesis, parseGenesis, runIdOf } from '../../protocol/swarmfile/genesis.js'
+import { type Genesis, originOf, parseGenesis } from '../../protocol/swarmfile/genesis.js'
 import type { Problem } from '../doctor/facts.js'
 import type { PeerOptions } from '../options/peer-options.js'
 import type { Reporter } from '../reporter.js'
@@ -140,7 +140,7 @@ export class RunSearch {
       return
     }
     const genesis = parseGenesis(answer.genesis)
-    const id = runIdOf(genesis, sha256)
+    const id = originOf(genesis, sha256)
     if (this.options.run !== null && id !== this.options.run) {
       this.#failures.set(peer, `it belongs to run ${id}`)
       return

@@ -31,6 +31,7 @@ import type { PeerOptions } from '../options/peer-options.js'
 import type { Reporter } from '../reporter.js'
 import { runPaths, textsBeside } from '../store/run-paths.js'
 import { ownFile } from './founding.js'
+import { canHaveStages } from './stages.js'
 
 interface Entering extends Pick<CorpusFetch, 'mesh' | 'stop'> {
   readonly reporter: Reporter
@@ -116,8 +117,9 @@ async function commonText(
     checkDataset(dataset, genesis)
     return dataset
   } catch (error) {
-    const isAskedFor = path === everywhere && error instanceof UserError
-    if (!isAskedFor) throw error
+    // A member's own copy may be that of another stage.
+    const mayBeOutdated = options.resume && !options.founder && canHaveStages(genesis)
+    if (!(error instanceof UserError && (path === everywhere || mayBeOutdated))) throw error
     reporter.warn(error.message)
     return fromMembers()
   }

@@ -18,7 +18,13 @@ import type {
   Credential,
   Refusal,
 } from '../../protocol/ports/admission.js'
-import { type Genesis, genesisText, parseGenesis, runIdOf } from '../../protocol/swarmfile/genesis.js'
+import {
+  type Genesis,
+  genesisText,
+  originOf,
+  parseGenesis,
+  stageOf,
+} from '../../protocol/swarmfile/genesis.js'
 import {
   bearerStatement,
   type Chain,
@@ -34,6 +40,7 @@ import {
 } from '../../protocol/wire/certificates.js'
 import { encode } from '../../protocol/wire/codec.js'
 import type { KnownLeader } from './founding.js'
+import { asNextStage, isSignedByFounder } from './stages.js'
 
 export interface MembershipParts {
   readonly self: KeyPair
@@ -45,6 +52,10 @@ export interface MembershipParts {
   readonly chain: Chain | null
   /** Stores a chain for the next start. */
   readonly keep: (chain: Chain) => void
+  /** The stage of the run in this peer's folder, if it has one. */
+  readonly stage?: number
+  /** Called when a member turns out to be in a later stage of the run. */
+  readonly superseded?: (next: Genesis) => void
   /** ms since 1970. */
   readonly now: () => number
 }
@@ -96,7 +107,7 @@ export class Membership implements AdmissionPolicy {
 
   /** The peer has joined the run, and admits others from now on. */
   enter(genesis: Genesis, leader: () => KnownLeader): void {
-    this.#inside = { run: runIdOf(genesis, sha256), genesis, leader }
+    this.#inside = { run: originOf(genesis, sha256), genesis, leader }
     if (genesis.founder === this.parts.self.id) this.#chain = []
     this.arrivals.clear()
     this.search = null
@@ -110,6 +121,11 @@ export class Membership implements AdmissionPolicy {
   /** The invitation by which a peer joined, from its certificates; null for the founder and for strangers. */
   invitationOf(peer: PeerId): InvitationUsed | null {
     return peer === this.parts.self.id ? this.#ownPassage() : (this.#proofs.get(peer)?.passage ?? null)
+  }
+
+  /** As the founder, makes a new run the stage after `previous`. */
+  continueWith(genesis: Genesis, previous: Genesis): Genesis {
+    return asNextStage(genesis, previous, this.parts.self.sign)
   }
 
   /** A new invitation, signed by this peer. Null if it is not a member yet or may not invite others. */
@@ -156,8 +172,13 @@ export class Membership implements AdmissionPolicy {
   }
 
   accept(from: PeerId, { genesis: text, credential, membership }: Admission): boolean {
-    const genesis = this.#inside?.genesis ?? this.#genesisOf(text)
+    const genesis = this.#genesisOf(text)
     if (genesis === null) return false
+    const stage = this.#inside === null ? this.parts.stage : stageOf(this.#inside.genesis)
+    if (stage !== undefined && stage !== stageOf(genesis)) {
+      if (stage < stageOf(genesis)) this.parts.superseded?.(genesis)
+      return false
+    }
     const now = this.parts.now()
     const proved = this.#prove(from, credential, genesis.founder, now)
     if (isChainError(proved)) return false
@@ -265,11 +286,23 @@ export class Membership implements AdmissionPolicy {
     return limited(passage ?? null, limitsOf(chain))
   }
 
+  /** The founder is whoever signed the first of this peer's own certificates. */
+  #isFounder(peer: PeerId): boolean {
+    const [first] = this.#chain ?? this.parts.invitation?.chain ?? []
+    if (first === undefined) return peer === this.parts.self.id
+    return !isChainError(verifyChain([first], { ...this.#grounds(peer, 0), isRevoked: () => false }))
+  }
+
   /** Parses the genesis that another peer sent; null unless it is that of the expected run. */
   #genesisOf(text: string): Genesis | null {
+    if (this.#inside !== null && text === genesisText(this.#inside.genesis)) return this.#inside.genesis
     try {
       const genesis = parseGenesis(text)
-      return runIdOf(genesis, sha256) === this.parts.run ? genesis : null
+      if (originOf(genesis, sha256) !== this.#run()) return null
+      return genesis.continues === undefined ||
+        (this.#isFounder(genesis.founder) && isSignedByFounder(genesis))
+        ? genesis
+        : null
     } catch {
       return null
     }

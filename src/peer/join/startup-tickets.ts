@@ -6,7 +6,7 @@ import { linkAddresses, ticketAddresses } from '../../network/reach/ticket-addre
 import type { Limits } from '../../protocol/core/ledger/entries.js'
 import type { Report } from '../../protocol/core/reports.js'
 import { obstacleTo } from '../../protocol/swarmfile/combinations.js'
-import { type Genesis, runIdOf } from '../../protocol/swarmfile/genesis.js'
+import { type Genesis, originOf } from '../../protocol/swarmfile/genesis.js'
 import { limitsOf } from '../../protocol/wire/certificates.js'
 import { writeTicket } from '../../protocol/wire/ticket.js'
 import { BASE_COPIES, PAGE_BYTES } from '../tab/engine/page-memory.js'
@@ -25,7 +25,7 @@ export async function ticketFor(
   limits?: Limits,
 ): Promise<Shared> {
   if (addresses.length === 0 && membership === null) return { ticket: null }
-  const run = runIdOf(genesis, sha256)
+  const run = originOf(genesis, sha256)
   const until = Date.now() + TICKET_MS
   const invitation = (await membership?.invite(until, limits)) ?? null
   if (membership !== null && invitation === null) return { ticket: null }

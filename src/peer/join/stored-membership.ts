@@ -1,10 +1,11 @@
 // A peer's certificates in its folder, with which it is admitted again without a ticket.
+
 import { readdir, readFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { PeerId, RunId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { keyPairOfIdentity } from '../../network/admission/signatures.js'
-import { type Genesis, runIdOf } from '../../protocol/swarmfile/genesis.js'
+import { type Genesis, originOf } from '../../protocol/swarmfile/genesis.js'
 import { type Chain, certify, chainSchema, packChain, unpackChain } from '../../protocol/wire/certificates.js'
 import { CONTROL_CAP_BYTES, decode, encode, MalformedMessage } from '../../protocol/wire/codec.js'
 import { writeFileAtomically } from '../store/atomic.js'
@@ -33,7 +34,7 @@ export async function loadChain(path: string): Promise<Chain | null> {
  * anyone who can read that peer's key could use it to make a ticket. Null if none of them is a member.
  */
 export async function chainFromFolder(root: string, genesis: Genesis, holder: PeerId): Promise<Chain | null> {
-  const run = runIdOf(genesis, sha256)
+  const run = originOf(genesis, sha256)
   for (const name of await readdir(dirname(peerPaths(root, 'any').root))) {
     const { key, membership } = peerPaths(root, name)
     const bytes = await readIfThere(key)

@@ -135,7 +135,7 @@ function makeFolder(folder: string): void {
 /** Removes what stopped peers left of a run that never started; other files stay. */
 export function discardUnstarted(folder: string): void {
   const { events, genesis, page } = runPaths(folder)
-  if (existsSync(genesis)) return
+  if (existsSync(genesis) || existsSync(join(folder, 'stages'))) return
   rmSync(dirname(peerPaths(folder, 'any').root), { recursive: true, force: true })
   for (const path of [events, page]) rmSync(path, { force: true })
   if (contents(folder).length === 0) rmSync(folder, { recursive: true, force: true })

@@ -221,6 +221,8 @@ export type Report =
     }
   /** A member's user has paused or continued it. Both the member and the leader report this. */
   | { readonly type: 'paused'; readonly member: string; readonly paused: boolean }
+  /** This peer has archived its stage of the run, and follows the others into a later one. */
+  | { readonly type: 'stage'; readonly stage: number }
   /** From here on, the run ends by a different rule from the one in its file. */
   | { readonly type: 'stop-rule'; readonly stop: StopConfig }
   /** What holds as of ledger entry `index`, by which views tell news from the report of a peer that is behind. */

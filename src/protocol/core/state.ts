@@ -64,8 +64,8 @@ export interface PeerSetup {
   readonly pass?: Pass
   /** Held-out examples that a validation measures; absent if the run does not look for its best version. */
   readonly examples?: number
-  /** A classifier's accuracy may improve while its loss rises, so that is no reason to warn or to stop. */
-  readonly learnsLabels?: boolean
+  /** Set if a rising validation loss is no reason to warn or to stop. */
+  readonly isLastResult?: boolean
   /** True in an upper swarm, whose workers are whole clusters. */
   readonly isUpper?: boolean
   /** What a replica holds before its first event: the initial state of a new run, or what was on disk. */

@@ -160,8 +160,8 @@ export interface Mesh {
   /** This peer's multiaddrs, including its peer id. */
   addresses(): readonly string[]
   peers(): readonly PeerId[]
-  /** Joins a run: from then on, topics, control messages and bulk data are limited to that run. */
-  enter(run: RunId, cluster: string): void
+  /** Joins a run: from then on, topics, control messages and bulk data are limited to that run. Others look for it by `origin`. */
+  enter(run: RunId, cluster: string, origin?: RunId): void
   /** Dials an address; rejects with a message that says what failed and for which address. */
   dial(address: string): Promise<PeerId>
   /**

@@ -1,5 +1,7 @@
 // `run.recipe` in a swarm file: which keys the recipe chooses, and which of them the user has set instead.
+
 import { sizesOf, stepCost, supportsMuon } from '../inner/muon-work.js'
+import type { Genesis } from '../swarmfile/genesis.js'
 import { isPrivate } from '../swarmfile/private.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import { group } from '../swarmfile/unvalidated.js'
@@ -20,6 +22,17 @@ export const isFineTune = (run: RunConfig, isWarm = run.warmStart !== undefined)
 /** Whether adapters are trained as a classifier. The sites of a private run may have other kinds of data. */
 export const learnsLabels = (run: RunConfig, packing: { readonly labels?: true } | undefined): boolean =>
   packing?.labels === true && run.adapter !== undefined && !isPrivate(run)
+
+/**
+ * Whether the validation loss cannot choose a fine-tune's result. A classifier's accuracy may improve while its loss rises,
+ * and a later stage may hold out examples that an earlier one trained on.
+ */
+export const isLastResult = ({
+  run,
+  data,
+  continues,
+}: Pick<Genesis, 'run' | 'data' | 'continues'>): boolean =>
+  learnsLabels(run, data.packing) || continues !== undefined
 
 /**
  * Completes a run that has a recipe. Once defaults are filled in, a value that was typed looks like one that was

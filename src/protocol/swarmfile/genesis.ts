@@ -116,6 +116,14 @@ const genesisSchema = z.strictObject({
   tensors: contentSchema
     .optional()
     .describe("Hash of the list of the model's tensors, if it is trained in another process."),
+  /** Set if the run continues a finished one on other data, with the same founder and members. */
+  continues: z
+    .strictObject({
+      origin: contentSchema.describe('The id of the first stage.'),
+      stage: z.int().min(2),
+      signature: z.hex().describe("The founder's, over the rest of the genesis."),
+    })
+    .optional(),
   founder: z.string().transform((text) => text as PeerId),
   nonce: z.string().min(1),
 })
@@ -140,6 +148,12 @@ export const genesisText = (genesis: Genesis): string => canonicalJson(genesis)
 export function runIdOf(genesis: Genesis, sha256: Sha256): RunId {
   return runId(sha256(new TextEncoder().encode(genesisText(genesis))))
 }
+
+/** The id that tickets and certificates name, which all stages of a run share. */
+export const originOf = (genesis: Genesis, sha256: Sha256): RunId =>
+  genesis.continues === undefined ? runIdOf(genesis, sha256) : runId(genesis.continues.origin)
+
+export const stageOf = ({ continues }: Pick<Genesis, 'continues'>): number => continues?.stage ?? 1
 
 /**
  * Parses a genesis received from outside.

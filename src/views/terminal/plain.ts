@@ -210,6 +210,7 @@ export class PlainView implements View {
       case 'status':
       case 'already-finished':
       case 'paused':
+      case 'stage':
       case 'stranded':
       case 'text':
         return null

@@ -20,7 +20,7 @@ interface Member extends Peer {
   readonly key: Uint8Array
 }
 
-function genesisOf(founder: PeerId): Genesis {
+export function genesisOf(founder: PeerId): Genesis {
   return {
     format: 1,
     name: 'trio',

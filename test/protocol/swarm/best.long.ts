@@ -21,7 +21,7 @@ const taskOf = (optimum: number): SimulatedTask => ({
 function fineTune({
   optimum = 0.08,
   examples = 100,
-  learnsLabels = false,
+  isLastResult = false,
   stop = {},
   validation = {},
 } = {}): SimulatedSwarm {
@@ -30,7 +30,7 @@ function fineTune({
     given: ['inner.learningRate', 'localSteps', 'validation.everyVersions'],
     validation: { everyVersions: 6, ...validation },
   }
-  const figures = { ...toyFigures(runConfig(changes)), examples, learnsLabels }
+  const figures = { ...toyFigures(runConfig(changes)), examples, isLastResult }
   return simulate({ devices, changes, figures, task: taskOf(optimum) }).startAll()
 }
 
@@ -59,7 +59,7 @@ describe('A fine-tune whose loss rises', () => {
   })
 
   it('goes on without a warning if it learns labels', async () => {
-    const swarm = await fineTune({ stop: { epochs: 'auto' }, learnsLabels: true }).run(600_000)
+    const swarm = await fineTune({ stop: { epochs: 'auto' }, isLastResult: true }).run(600_000)
     assert.deepEqual([swarm.of('run-finished')[0].versions, warnings(swarm)], [versions, []])
   })
 

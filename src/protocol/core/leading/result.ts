@@ -38,14 +38,14 @@ export function overfitReason(state: PeerState): string | null {
 const examplesOf = ({ lead, setup }: PeerState): number =>
   ((lead && meanLoss(lead, setup)) ?? setup).examples ?? 0
 
-const mayEndEarly = ({ stop, learnsLabels }: PeerSetup, ledger?: LedgerState): boolean =>
-  !learnsLabels && (ledger?.stop ?? stop).epochs === 'auto'
+const mayEndEarly = ({ stop, isLastResult }: PeerSetup, ledger?: LedgerState): boolean =>
+  !isLastResult && (ledger?.stop ?? stop).epochs === 'auto'
 
 /** Warns once of each rise. Private runs and those from scratch have many more validations, so one says little there. */
 export function warnOfRise(ctx: StepContext, before: Validations, { best, last }: Validations): void {
   const { setup } = ctx.state
   const rises = isFineTune(setup.run, setup.isWarm === true) && !isPrivate(setup.run) ? 1 : 2
-  if (setup.learnsLabels || best?.rises !== rises || before.best?.rises === rises || last === null) return
+  if (setup.isLastResult || best?.rises !== rises || before.best?.rises === rises || last === null) return
   const message = [
     `The validation loss has risen from ${best.loss.toFixed(3)} at version ${best.version} to ${last.loss.toFixed(3)} at version ${last.version}.`,
     'If that lasts, the model is overfitting; use more data or fewer epochs.',

@@ -1,0 +1,83 @@
+// `skein up --resume` continues a finished fine-tune whose dataset has changed, as a new stage in the same folder.
+
+import { resolve } from 'node:path'
+import { isLocalCorpus } from '../../data/corpus-check.js'
+import { withoutRevision } from '../../data/hub/reference.js'
+import { isOwnCorpus, loadGenesis, ownFile } from '../../peer/join/founding.js'
+import { archiveStage, restoreStage, storedLedger } from '../../peer/join/stage-folders.js'
+import { canHaveStages } from '../../peer/join/stages.js'
+import { lockHolder } from '../../peer/store/folder-lock.js'
+import { peerPaths, runPaths, textsBeside } from '../../peer/store/run-paths.js'
+import { readSwarmFile } from '../../peer/swarm-source.js'
+import { layoutOf, withoutLayout } from '../../protocol/swarmfile/data-layout.js'
+import { type Genesis, stageOf } from '../../protocol/swarmfile/genesis.js'
+import { clean } from '../../views/format/format.js'
+import { assignmentsFrom } from '../from-option.js'
+import type { Io } from '../io.js'
+import { logOwnerOf } from '../recovery-target.js'
+import { assignmentsOf, type RunOptions } from '../run-options.js'
+import type { StartOptions } from './resumed-options.js'
+
+/** Whether this is the founder's folder of a finished fine-tune, and the dataset is no longer the run's. */
+async function hasNewData(
+  folder: string,
+  genesis: Genesis,
+  { file, options }: StartOptions<RunOptions>,
+): Promise<boolean> {
+  const { run, peers } = readSwarmFile(file, assignmentsOf(options))
+  const paths = peerPaths(folder, peers[0].name)
+  if ((await logOwnerOf(paths)) !== genesis.founder || (await lockHolder(paths.lock)) !== null) return false
+  if ((await storedLedger(paths))?.finished?.ok !== true) return false
+  const corpus = options.corpus ?? run.data.corpus
+  const { data } = genesis.run
+  if (!isOwnCorpus(corpus)) return options.corpus !== undefined && withoutRevision(corpus) !== data.corpus
+  if (!isLocalCorpus(corpus)) return false
+  const { loadDataset, readerVersionOf } = await import('../../peer/dataset/dataset.js')
+  const tokenizer = data.tokenizer === ownFile ? runPaths(folder).tokenizer : data.tokenizer
+  const model = { ...genesis.run.model, ...(genesis.run.model.module && { module: runPaths(folder).model }) }
+  const layout = options.corpus === undefined ? data : { ...withoutLayout(data), ...layoutOf(run.data) }
+  const { manifest } = await loadDataset(
+    { ...genesis.run, model, data: { ...layout, tokenizer } },
+    corpus,
+    undefined,
+    {
+      rules: readerVersionOf(genesis.data),
+      packing: 'none',
+      texts: textsBeside(folder),
+    },
+  )
+  return manifest.content !== genesis.data.content
+}
+
+/** These named the first stage's model, which may be gone. */
+const ofEarlierModel = /^\s*run\.(warmStart|data\.tokenizer)\s*=/
+
+/**
+ * If there is new data, archives the finished stage. The caller has to restore it unless the next one begins.
+ *
+ * @returns the options that found the next stage; null if the run is simply resumed
+ */
+export async function beginNextStage<Options extends RunOptions>(
+  folder: string,
+  resumed: StartOptions<Options>,
+  io: Io,
+): Promise<Options | null> {
+  const genesis = await loadGenesis(runPaths(folder).genesis)
+  if (genesis === null || !canHaveStages(genesis) || !(await hasNewData(folder, genesis, resumed)))
+    return null
+  const { file, options } = resumed
+  const previous = await archiveStage(folder, genesis)
+  try {
+    const set = options.set.filter((one) => !ofEarlierModel.test(one))
+    const model = await assignmentsFrom({ ...options, set, from: resolve(previous) }, file, io)
+    io.stderr.write(
+      `the dataset has changed, so the finished run continues from its result as stage ${stageOf(genesis) + 1}; the previous stage moves to ${clean(previous)}\n` +
+        'the validation set may now include examples that the model has trained on, so the result will be the last version\n' +
+        'members come back with: skein join --resume --out THEIR-FOLDER\n',
+    )
+    return { ...options, set: [...set, ...model], resume: false, ticket: undefined }
+  } catch (error) {
+    await restoreStage(folder)
+    throw error
+  }
+}

@@ -1,0 +1,131 @@
+// A run folder holds the current stage of its run, and the earlier ones in stages/1, stages/2 and so on.
+
+import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
+import { basename, dirname, join, relative } from 'node:path'
+import { applyEntry } from '../../protocol/core/ledger/apply-entry.js'
+import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
+import { entriesFrom, termAt } from '../../protocol/core/ledger/log.js'
+import { type Genesis, stageOf } from '../../protocol/swarmfile/genesis.js'
+import { entryCodec } from '../durable-log.js'
+import { lockPeer, waitForLock } from '../store/folder-lock.js'
+import { ReplicaLog } from '../store/replica-log.js'
+import { type PeerPaths, peerPaths, type ReplicaPaths, runPaths } from '../store/run-paths.js'
+import { loadSnapshot } from '../store/snapshot.js'
+import { storeError } from '../store/store-error.js'
+import { listVersions } from '../store/versioned-files.js'
+import { loadGenesis, saveGenesis } from './founding.js'
+
+const namesIn = (folder: string): readonly string[] => (existsSync(folder) ? readdirSync(folder) : [])
+
+const peersIn = (folder: string): readonly PeerPaths[] =>
+  namesIn(join(folder, 'peers'))
+    .map((name) => peerPaths(folder, name))
+    .filter(({ key }) => existsSync(key))
+
+const stageFolder = (folder: string, stage: number): string => join(folder, 'stages', `${stage}`)
+
+/** The folder of the latest stage that was archived; null if there is none. */
+export function previousStage(folder: string): string | null {
+  const stages = namesIn(join(folder, 'stages')).map(Number)
+  const kept = stages.filter((stage) => existsSync(runPaths(stageFolder(folder, stage)).genesis))
+  return kept.length === 0 ? null : stageFolder(folder, Math.max(...kept))
+}
+
+/** What belongs to one stage, relative to the folder. The genesis is first: while it is missing, a change is incomplete. */
+function filesOfStage(folder: string): readonly string[] {
+  const { genesis, events, checkpoints, corpus } = runPaths(folder)
+  const ofPeers = peersIn(folder).flatMap((peer) => [
+    peer.replica,
+    peer.journal,
+    peer.payloads,
+    peer.snapshots,
+    peer.worker,
+    peer.partial,
+    peer.orders,
+  ])
+  return [genesis, events, checkpoints, corpus, ...ofPeers].map((path) => relative(folder, path))
+}
+
+function move(files: readonly string[], from: string, to: string): void {
+  for (const file of files.filter((one) => existsSync(join(from, one)))) {
+    const target = join(to, file)
+    try {
+      mkdirSync(dirname(target), { recursive: true })
+      rmSync(target, { recursive: true, force: true })
+      renameSync(join(from, file), target)
+    } catch (error) {
+      throw storeError('write', target, error)
+    }
+  }
+}
+
+/** @param wait if given, running peers are waited for until it aborts; otherwise they are an error */
+async function withPeersStopped<Result>(
+  folder: string,
+  change: () => Promise<Result> | Result,
+  wait?: AbortSignal,
+): Promise<Result> {
+  const releases: (() => Promise<void>)[] = []
+  try {
+    for (const { lock, root } of peersIn(folder))
+      releases.push(
+        await (wait
+          ? waitForLock(lock, wait)
+          : lockPeer(lock, basename(root)).then((held) => () => held.release())),
+      )
+    return await change()
+  } finally {
+    for (const release of releases) await release()
+  }
+}
+
+function archive(folder: string, genesis: Genesis): string {
+  const target = stageFolder(folder, stageOf(genesis))
+  move(filesOfStage(folder), folder, target)
+  // Members never send each other the code of a model.
+  if (existsSync(runPaths(target).model)) cpSync(runPaths(target).model, runPaths(folder).model)
+  return target
+}
+
+/** Makes room for the founder's next stage. Keys, certificates, ports and options stay. @returns the old stage's folder */
+export const archiveStage = (folder: string, genesis: Genesis): Promise<string> =>
+  withPeersStopped(folder, () => archive(folder, genesis))
+
+/** Moves a member's folder on to a later stage. Of several peers that share it, the first does that for all. */
+export async function adoptStage(folder: string, next: Genesis, stop: AbortSignal): Promise<void> {
+  const { genesis: path } = runPaths(folder)
+  const release = await waitForLock(`${path}.lock`, stop)
+  try {
+    const genesis = await loadGenesis(path)
+    if (genesis !== null && stageOf(genesis) >= stageOf(next)) return
+    const change = () => {
+      if (genesis !== null) archive(folder, genesis)
+      return saveGenesis(path, next)
+    }
+    await withPeersStopped(folder, change, stop)
+  } finally {
+    await release()
+  }
+}
+
+/** Brings back the previous stage if the next one never began, as after an error in the new data or a crash. */
+export async function restoreStage(folder: string): Promise<void> {
+  const previous = previousStage(folder)
+  if (previous === null || existsSync(runPaths(folder).genesis)) return
+  const models = await Promise.all([folder, previous].map((one) => listVersions(runPaths(one).checkpoints)))
+  // Then the next stage did begin, and only its genesis is lost.
+  if (models.every((versions) => versions.length > 0)) return
+  await withPeersStopped(folder, () => move(filesOfStage(folder).toReversed(), previous, folder))
+}
+
+/** The ledger of a stopped replica, with all entries in its log; null if it has none. */
+export async function storedLedger({ journal, snapshots }: ReplicaPaths): Promise<LedgerState | null> {
+  const ledger = (await loadSnapshot(snapshots))?.snapshot.ledger
+  if (ledger === undefined) return null
+  const { log, held } = await ReplicaLog.open(journal, entryCodec)
+  await log.close()
+  const own = { base: held.base, log: held.entries }
+  return termAt(own, ledger.index) === ledger.term
+    ? entriesFrom(own, ledger.index + 1).reduce(applyEntry, ledger)
+    : ledger
+}

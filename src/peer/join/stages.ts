@@ -1,0 +1,49 @@
+// A finished fine-tune continues on other data as a new stage: a run of its own that accepts the same certificates.
+
+import { sha256 } from '../../base/node/sha256.js'
+import type { LedgerState, Member } from '../../protocol/core/ledger/ledger.js'
+import { isExternal } from '../../protocol/swarmfile/external.js'
+import { type Genesis, genesisText, originOf, stageOf } from '../../protocol/swarmfile/genesis.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
+import type { Sign } from '../../protocol/wire/certificates.js'
+import { encode } from '../../protocol/wire/codec.js'
+import { verifySignature } from '../tab/stand-ins/signatures.js'
+
+/** Turns the genesis of a new run into that of the stage after `previous`. */
+export function asNextStage(genesis: Genesis, previous: Genesis, sign: Sign): Genesis {
+  const continues = { origin: originOf(previous, sha256), stage: stageOf(previous) + 1, signature: '' }
+  const signature = Buffer.from(sign(statement({ ...genesis, continues }))).toString('hex')
+  return { ...genesis, continues: { ...continues, signature } }
+}
+
+/** No ticket has the hash of a later stage, so without a signature any member could make one up. */
+export const isSignedByFounder = (genesis: Genesis): boolean =>
+  verifySignature(genesis.founder, statement(genesis), Buffer.from(genesis.continues?.signature ?? '', 'hex'))
+
+const statement = ({ continues, ...genesis }: Genesis): Uint8Array =>
+  encode(['skein: next stage', continues?.origin, continues?.stage, genesisText(genesis)])
+
+/** A federated run takes new data without a new stage. */
+export const canHaveStages = ({ run, warmStart }: Genesis): boolean =>
+  warmStart !== undefined &&
+  run.membership === 'ticket' &&
+  run.hierarchy === undefined &&
+  !isPrivate(run) &&
+  !isExternal(run)
+
+export type Inherited = Pick<LedgerState, 'revoked' | 'members'>
+
+/** Revoked peers stay revoked, and a ticket for a limited number of machines stays used. */
+export function inheritedFrom({ revoked, members }: LedgerState): Inherited {
+  const counted = members.filter(({ through }) => through?.limits?.uses !== undefined)
+  const absent = {
+    present: false,
+    left: true,
+    replica: false,
+    steps: 0,
+    contributions: 0,
+    speeds: [],
+    settled: [],
+  }
+  return { revoked, members: counted.map(({ batch: _, ...member }): Member => ({ ...member, ...absent })) }
+}

@@ -1,0 +1,105 @@
+// A finished fine-tune continues on more data with one command, and its members come back without new tickets.
+
+import assert from 'node:assert/strict'
+import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { parseGenesis } from '../../src/protocol/swarmfile/genesis.js'
+import { assistant, jsonLines, user } from '../data/chat/marked.js'
+import { chatModel, saveModel } from '../peer/pretrained/model-folder.js'
+import { withOwnCache } from '../support/own-cache.js'
+import { type Running, Workplace } from './processes.js'
+
+describe('A finished fine-tune', function () {
+  this.timeout(600_000)
+  const place = new Workplace()
+  withOwnCache()
+  const at = (...names: string[]) => join(place.folder, ...names)
+  const genesisIn = (folder: string) => parseGenesis(readFileSync(at(folder, 'genesis.json'), 'utf8'))
+  const chats = (word: string) =>
+    jsonLines(
+      ...Array.from({ length: 60 }, (_, i) => ({ messages: [user(`${word} ${i}?`), assistant('ooo')] })),
+    )
+  const local = ['--listen', '127.0.0.1', '--threads', '1']
+  const joinAs = (name: string, ticket: string) =>
+    place.start('join', ticket, '--name', name, '--out', name, ...local)
+  async function finish(...peers: Running[]) {
+    for (const { code, stdout, stderr } of await Promise.all(peers.map(({ ended }) => ended)))
+      assert.equal(code, 0, stdout + stderr)
+  }
+  const issue = async (...limits: string[]) =>
+    JSON.parse((await place.run('ticket', 'run', '--json', ...limits)).stdout)
+  const endless = ['--set', 'run.stop.versions=100000']
+  /** Ends the run once the friend has contributed to it, however long that takes. */
+  async function finishWith(founder: Running, friend: Running) {
+    await founder.shows(/"type":"applied".*"worker":"friend"/)
+    for (const peer of [friend, founder]) {
+      peer.process.kill('SIGINT')
+      await peer.ended
+    }
+    await finish(place.start('up', '--resume', '--out', 'run', '--set', 'run.stop.versions=1'))
+  }
+  let used: string
+  let revoked: string
+
+  before(async () => {
+    await saveModel(at('model'), chatModel)
+    writeFileSync(at('chats.jsonl'), chats('Bird'))
+    const founder = place.start(
+      ...['up', 'finetune', '--from', 'model', '--corpus', 'chats.jsonl', '--out', 'run', '--json', ...local],
+      ...[...endless, '--set', 'peers.0.slowdown=20', '--set', 'run.inner.replay=0'],
+    )
+    await founder.shows('"type":"validated"')
+    used = (await issue('--uses', '1')).ticket
+    const unwanted = await issue()
+    revoked = unwanted.ticket
+    await finish(place.start('revoke', 'run', unwanted.invitation))
+    await finishWith(founder, joinAs('friend', used))
+    rmSync(at('model'), { recursive: true })
+  })
+  after(() => place.leave())
+
+  it('stays as it was if the next stage cannot begin', async () => {
+    const before = genesisIn('run')
+    writeFileSync(at('other.jsonl'), chats('Duck'))
+    const { code, stderr } = await place.run(
+      'up',
+      '--resume',
+      '--out',
+      'run',
+      '--corpus',
+      'other.jsonl',
+      '--set',
+      'run.adapter.rank=3',
+    )
+    assert.notEqual(code, 0)
+    assert.match(stderr, /the dataset has changed.*rank/s)
+    assert.deepEqual(genesisIn('run'), before)
+    await finish(place.start('sample', 'run', '--chat', 'Bird 1?', '--length', '1'))
+  })
+
+  it('continues on a dataset that has grown, with the same members and no others', async () => {
+    const first = genesisIn('run')
+    appendFileSync(at('chats.jsonl'), chats('Goose'))
+    const founder = place.start('up', '--resume', '--out', 'run', '--json', ...endless)
+    await founder.shows('"type":"validated"')
+    const [second, unwanted] = await Promise.all([
+      joinAs('second', used).ended,
+      joinAs('unwanted', revoked).ended,
+    ])
+    assert.match(second.stderr, /has been used up/)
+    assert.match(unwanted.stderr, /was revoked/)
+    const friend = place.start('join', '--resume', '--out', 'friend')
+    await friend.shows('joining stage 2')
+    await finishWith(founder, friend)
+
+    const next = genesisIn('run')
+    assert.deepEqual([next.continues?.stage, next.data.packing?.conversations], [2, 114])
+    assert.notEqual(next.warmStart, first.warmStart)
+    assert.deepEqual(genesisIn('friend'), next)
+    for (const folder of ['run', 'friend']) assert.deepEqual(genesisIn(join(folder, 'stages', '1')), first)
+    await finish(place.start('report', join('run', 'stages', '1'), 'run'))
+
+    await finish(place.start('up', '--resume', '--out', 'run'))
+    assert.equal(existsSync(at('run', 'stages', '2')), false)
+  })
+})
