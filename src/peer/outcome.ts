@@ -19,7 +19,7 @@ export function outcomeOf({ outcome, reason }: Ending, failure: Error | null): P
       throw new UserError(
         'training',
         `training could not continue: ${reason}`,
-        'lower run.inner.learningRate or run.outer.learningRate, or look at the events of the last rounds in events.jsonl',
+        'lower run.inner.learningRate or run.outer.learningRate, check run.outer.formulas if you wrote any, or look at the events of the last rounds in events.jsonl',
       )
     case 'turned-away':
       throw new UserError(

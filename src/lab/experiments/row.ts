@@ -142,7 +142,8 @@ function lossAtEqual(sound: readonly Measures[], group: readonly Result[], amoun
   )
   const at = Math.min(...ends)
   const loss = statOf(sound.flatMap(({ curve }) => lossAt(curve, amount, at) ?? []))
-  return loss === null ? null : { at, loss }
+  // The bytes of contributions from other machines are not recorded.
+  return loss === null || at === 0 ? null : { at, loss }
 }
 
 type AgainstTarget = Pick<Row, 'versusBaseline' | 'secondsToTarget' | 'reachedTarget' | 'timesSooner'>

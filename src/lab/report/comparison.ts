@@ -5,6 +5,7 @@ import { basename, join, relative, resolve } from 'node:path'
 import { UserError } from '../../base/user-error.js'
 import { loadGenesis } from '../../peer/join/founding.js'
 import { runPaths } from '../../peer/store/run-paths.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import { rowsOf } from '../experiments/row.js'
 import { type Difference, differencesOf, emulatedSettings } from './settings.js'
@@ -84,7 +85,8 @@ async function subjectsIn(
   swarm: SwarmFile | null,
 ): Promise<readonly Subject[]> {
   const { subjects } = await readSubjects(folder)
-  const dataset = (await loadGenesis(runPaths(folder).genesis))?.data.content.slice(0, 12)
+  const genesis = await loadGenesis(runPaths(folder).genesis)
+  const dataset = genesis === null || isPrivate(genesis.run) ? undefined : genesis.data.content.slice(0, 12)
   return subjects.map((subject) => ({
     ...subject,
     name: subjects.length > 1 ? `${name}: ${subject.name}` : name,
@@ -110,7 +112,8 @@ function withCommonRows(subjects: readonly Subject[]): readonly Subject[] {
 function* caveatsOf(subjects: readonly Subject[], differences: readonly Difference[]): Iterable<string> {
   if (differences.some(({ key }) => /of the dataset$|^run\.data\.(tokenizer|heldOut)$/.test(key)))
     yield 'The runs differ in their data or tokenizer, so their losses may not be comparable.'
-  for (const { name, isOwnAccount, isTrainingLoss } of subjects) {
+  for (const { name, isOwnAccount, isTrainingLoss, settings } of subjects) {
+    if (settings.resumed) yield `${name} was resumed; its seconds include any time that it was stopped.`
     if (isOwnAccount)
       yield `${name} has only the rounds and the training loss of its own machine; a replica's folder has the whole run.`
     else if (isTrainingLoss) yield `${name} has no validation set, so its loss is the training loss.`

@@ -20,7 +20,7 @@ const maxPoints = 200
  * losses between its points are interpolated.
  */
 export function lossLine(runs: readonly Measures[], amount: Amount): readonly LossPoint[] {
-  const curves = runs.map(({ curve }) => curve)
+  const curves = runs.map(({ curve }) => curve).filter(({ length }) => length > 0)
   if (curves.length === 0) return []
   const end = Math.min(...curves.map((curve) => curve[curve.length - 1][amount]))
   const all = curves.flatMap((curve) => curve.map((point) => point[amount]))

@@ -30,8 +30,8 @@ table { border-spacing: 0; font-size: .9rem; font-variant-numeric: tabular-nums 
 th, td { padding: .35rem .7rem; text-align: right; border-bottom: 1px solid var(--faint); white-space: nowrap }
 tr > :first-child { position: sticky; left: 0 } td:first-child { background: var(--paper) }
 .words { text-align: left } thead th { font-weight: 600; background: var(--shade) }
-.settings .wide { max-height: 26rem } .settings th { position: sticky; top: 0; z-index: 1 }
-.settings td { white-space: pre-wrap; min-width: 7rem; max-width: 32rem; vertical-align: top }
+.settings tr > :first-child { position: static; white-space: nowrap }
+.settings td { white-space: pre-wrap; overflow-wrap: break-word; max-width: 32rem; vertical-align: top }
 p { max-width: 60rem; font-size: .9rem; opacity: .8 }
 main { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(100%, 26rem), 1fr));
   grid-auto-flow: dense; gap: 2.5rem 2rem; margin-top: 2.5rem }

@@ -6,6 +6,8 @@ import { recordsOf } from '../../protocol/records.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
+import { group } from '../../protocol/swarmfile/unvalidated.js'
+import { isOfRun } from '../experiments/measures.js'
 import { topologyOf } from './topology.js'
 
 /** Values by topic. A topic is absent if a folder does not say. */
@@ -18,14 +20,8 @@ export interface Difference {
 }
 
 export function recordedSettings(records: readonly EventRecord[]): Settings {
-  // A resumed run may have another stop rule.
-  const {
-    config,
-    base = null,
-    parameters,
-    trainTokens,
-    program,
-  } = recordsOf(records, 'run-started').toReversed()[0]
+  const starts = recordsOf(records, 'run-started')
+  const { config, base = null, parameters, trainTokens, program } = starts[starts.length - 1]
   const { peers, clusters } = topologyOf(records)
   // `given` only lists other keys.
   const { given: _, ...run } = config as Partial<RunConfig>
@@ -35,7 +31,8 @@ export function recordedSettings(records: readonly EventRecord[]): Settings {
     'tokens of the dataset': trainTokens,
     peers: peers.length,
     clusters: clusters.length,
-    run,
+    run: { ...run, stop: recordsOf(records, 'stop-rule').findLast(isOfRun)?.stop ?? run.stop },
+    resumed: starts.some(({ resumed }) => resumed),
     skein: program,
   }
 }
@@ -53,26 +50,46 @@ export const emulatedSettings = (swarm: SwarmFile | null): Settings =>
         faults: swarm.faults ?? null,
       }
 
-export function differencesOf(all: readonly Settings[]): readonly Difference[] {
-  const topics = new Set(all.flatMap(Object.keys))
-  return [...topics].flatMap((topic) => {
-    const flat = all.map((settings) =>
-      settings[topic] === undefined ? null : new Map(flattened(topic, settings[topic])),
-    )
-    const known = flat.filter((one) => one !== null)
-    return [...new Set(known.flatMap((one) => [...one.keys()]))]
-      .filter((key) => known.some((one) => one.get(key) !== known[0].get(key)))
-      .sort()
-      .map((key) => ({
-        key,
-        values: flat.map((one) => (one === null ? 'unknown' : (one.get(key) ?? 'not set'))),
-      }))
-  })
+const unknown = Symbol('unknown')
+
+export const differencesOf = (all: readonly Settings[]): readonly Difference[] =>
+  [...new Set(all.flatMap(Object.keys))].flatMap((topic) =>
+    differencesAt(
+      topic,
+      all.map((settings) => (settings[topic] === undefined ? unknown : settings[topic])),
+      all.map((settings) => settings[topic] !== undefined),
+    ),
+  )
+
+/** A larger group that only some runs have, such as `run.hierarchy`, gets one line instead of one for each default. */
+const maxKeysListed = 4
+
+/** @param counts for each run, whether its value can make a difference */
+function differencesAt(
+  key: string,
+  values: readonly unknown[],
+  counts: readonly boolean[],
+): readonly Difference[] {
+  const texts = values.map(textOf)
+  const own = new Set(texts.filter((_, at) => counts[at])).size > 1 ? [{ key, values: texts }] : []
+  const names = [...new Set(values.filter(isObject).flatMap(Object.keys))].sort()
+  const isListed =
+    names.length > 0 &&
+    names.length <= maxKeysListed &&
+    values.every((value) => isObject(value) || value == null || value === unknown)
+  const inner = names.flatMap((name) =>
+    differencesAt(
+      `${key}.${name}`,
+      values.map((value) => (value === unknown ? value : group(value)[name])),
+      isListed ? counts : values.map(isObject),
+    ),
+  )
+  return isListed ? inner : [...own, ...inner]
 }
 
-function flattened(key: string, value: unknown): [string, string][] {
-  if (value === null || value === undefined) return []
-  if (isObject(value))
-    return Object.entries(value).flatMap(([name, inner]) => flattened(`${key}.${name}`, inner))
-  return [[key, typeof value === 'string' ? value.trim() : canonicalJson(value)]]
+function textOf(value: unknown): string {
+  if (value === unknown) return 'unknown'
+  if (value === null || value === undefined) return 'not set'
+  if (isObject(value)) return 'set'
+  return typeof value === 'string' ? value.trim() : canonicalJson(value)
 }

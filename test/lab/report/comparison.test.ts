@@ -7,6 +7,7 @@ import { comparisonLines } from '../../../src/cli/output/comparison-lines.js'
 import { readComparison } from '../../../src/lab/report/comparison.js'
 import { writeCurves } from '../../../src/lab/report/curve-files.js'
 import { differencesOf } from '../../../src/lab/report/settings.js'
+import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { Workplace } from '../../cli/processes.js'
 import { textOf } from '../../e2e/docs/pages.js'
 import { writeRun } from './folders.js'
@@ -56,6 +57,14 @@ describe('A comparison', () => {
   it('does not take an unknown setting for a different one', () => {
     assert.deepEqual(differencesOf([{ links: { a: 1, b: 2 } }, { links: { a: 1 } }, {}]), [
       { key: 'links.b', values: ['2', 'not set', 'unknown'] },
+    ])
+  })
+
+  it('has one line for a large group that only some runs have, and one for each difference among those', () => {
+    const runs = [undefined, {}, { alpha: 1 }].map((hierarchy) => ({ run: runSchema.parse({ hierarchy }) }))
+    assert.deepEqual(differencesOf(runs), [
+      { key: 'run.hierarchy', values: ['not set', 'set', 'set'] },
+      { key: 'run.hierarchy.alpha', values: ['not set', '0.25', '1'] },
     ])
   })
 

@@ -40,6 +40,9 @@ describe('The curve of a method in a plot', () => {
     assert.deepEqual(first, { x: 0, mean: 5, low: 5, high: 5 })
   })
 
+  it('is empty before the first validation', () =>
+    assert.deepEqual(lossLine([{ ...runs[0], curve: [] }], 'seconds'), []))
+
   it('has no more points than are visible, but always the last one', () => {
     const long = measuresOf(madeRun({ losses: Array.from({ length: 1_000 }, (_, i) => 1 / (1 + i)) }))
     const line = lossLine([long], 'updates')
