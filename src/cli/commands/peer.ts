@@ -187,7 +187,7 @@ async function peer(
     verbose: options.verbose,
   }
   if (options.reportToParent) return runForParent(context, peerOptions)
-  if (!options.json) context.io.stderr.write(emulationNote(swarm, own.name))
+  if (!options.json && !options.resume) context.io.stderr.write(emulationNote(swarm, own.name))
   const { genesis, root } = runPaths(folder)
   const isKept = () => existsSync(isFounder ? genesis : root)
   const { given } = peerPaths(folder, own.name)

@@ -147,7 +147,7 @@ async function up(
   if (options.ticket !== undefined && !options.resume && swarm.peers[0].local)
     throw ticketForFounder(swarm.peers[0].name)
   const folder = before ?? continued ?? folderOf(swarm)
-  if (!options.json) io.stderr.write(emulationNote(swarm))
+  if (!options.json && !options.resume) io.stderr.write(emulationNote(swarm))
   const known = swarm.peers.map(({ name, cluster }) => ({
     name,
     cluster: local.includes(name) ? (options.cluster ?? cluster) : cluster,
