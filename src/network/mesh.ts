@@ -3,6 +3,7 @@
 import type { Connection } from '@libp2p/interface'
 import type { Hash, PeerId, RunId } from '../base/ids.js'
 import type { Address, Channel, Manifest, Message, Topic } from '../protocol/core/messages.js'
+import type { HistoryAnswer, HistoryRequest, HistorySource } from '../protocol/ports/history.js'
 import type {
   BulkName,
   BulkSource,
@@ -88,6 +89,14 @@ class Libp2pMesh implements Mesh {
 
   tellStatus(source: StatusSource): void {
     this.network.statusProtocol.tell(source)
+  }
+
+  async askHistory(peer: PeerId, request: HistoryRequest): Promise<HistoryAnswer> {
+    return this.network.history.request(this.#connectionTo(peer), request)
+  }
+
+  tellHistory(source: HistorySource): void {
+    this.network.history.source = source
   }
 
   send(peer: PeerId, message: Message, channel?: Channel): boolean {

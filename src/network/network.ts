@@ -1,5 +1,6 @@
 // The network of one peer: wires the parts together around a libp2p node, and starts and stops them in order.
 
+import { HISTORY_PROTOCOL, HistoryProtocol } from './direct/history.js'
 import './polyfill.js'
 import type { Connection } from '@libp2p/interface'
 import type { Libp2p } from 'libp2p'
@@ -58,6 +59,7 @@ export class Network {
   readonly topics: RunTopics
   readonly control: Control
   readonly statusProtocol: StatusProtocol
+  readonly history: HistoryProtocol
   readonly placement: PlacementProtocol
   readonly peerExchange: PeerExchange
   readonly peerManager: PeerManager
@@ -105,6 +107,7 @@ export class Network {
     )
     this.#dialBack = new DialBack((...call) => dialExactly(this.#node, ...call), meter)
     this.statusProtocol = new StatusProtocol(meter)
+    this.history = new HistoryProtocol(meter)
     this.placement = new PlacementProtocol(meter, run)
     // Such a peer reaches each of the others through a proxy of its own. Anyone else could use it to bypass a fault.
     const isProxied = options.announce?.length === 0
@@ -261,6 +264,7 @@ export class Network {
     const { joinProtocol, admissionControl } = this.peerManager
     await node.handle(HELLO_PROTOCOL, joinProtocol.handle, FEW_STREAMS)
     await node.handle([STATUS_PROTOCOL, BRIEF_STATUS_PROTOCOL], this.statusProtocol.handle, FEW_STREAMS)
+    await node.handle(HISTORY_PROTOCOL, this.history.handle, FEW_STREAMS)
     await node.handle(PLACEMENT_PROTOCOL, this.placement.handle, FEW_STREAMS)
     await node.handle(PEERS_PROTOCOL, this.peerExchange.handle, FEW_STREAMS)
     await node.handle(CONTROL_PROTOCOL, this.control.handle, FEW_STREAMS)

@@ -26,6 +26,8 @@ import { declared, withoutText } from './dataset/home-text.js'
 import { fetchReplay, offeredReplay } from './dataset/shared-replay.js'
 import { tensorBytes } from './external/external-model.js'
 import { openerOf } from './external/open-external.js'
+import { newSession } from './history/history-files.js'
+import { RunHistory } from './history/run-history.js'
 import { noTrainer } from './holder.js'
 import type { Inbox } from './inbox.js'
 import { type KnownLeader, saveGenesis } from './join/founding.js'
@@ -84,6 +86,8 @@ export class PeerNode {
   readonly #apart: ApartCheckpointer
   readonly #ownStates: ReplicaStates
   readonly #workerFiles: WorkerFiles
+  readonly #session = newSession()
+  #history: RunHistory | null = null
   #trainer: Trainer | null = null
   #evaluation: Evaluation | null = null
   #swarms: SwarmMemberships | null = null
@@ -161,6 +165,7 @@ export class PeerNode {
           this.#results.writeSample(evaluation, upper ?? driver.state, () => this.#startingModel(evaluation)),
           stop,
         )
+      if (driver.state.finishing !== null) await this.#shareEnd(stop)
       this.parts.reporter.report(this.#account.report(this.parts.mesh.traffic()))
       const outcome = this.#deserted ?? outcomeOf(ending, swarms.failure)
       const isOver = outcome.kind === 'finished'
@@ -202,6 +207,7 @@ export class PeerNode {
     this.#peerRefresh?.close()
     await this.#swarms?.upper?.close()
     this.#swarms?.driver.close()
+    await this.#history?.close()
     await this.#trainer?.close()
     await this.#workerFiles.close()
     await this.#evaluation?.close()
@@ -270,6 +276,7 @@ export class PeerNode {
       pass: this.#figures.pass,
       resumed: options.resume,
       program: programVersion(),
+      session: this.#session,
     })
     const workerTicket = this.parts.membership?.invitationOf(mesh.self)?.limits?.role === 'worker'
     const asked = withValues(config, effectiveGenesis.written)
@@ -289,6 +296,21 @@ export class PeerNode {
     const home = isHome && trains ? await this.#ownText(this.#evaluation) : undefined
     if (speed !== null) this.#evaluation.holdBack(1000 / speed)
     this.#connect(trainer, this.#evaluation, corpus, { held, record, speed, hasUpperLog, home })
+  }
+
+  /** Every machine tells its user how the run ended, and where its copy of the model is. */
+  async #shareEnd(stop: AbortSignal): Promise<void> {
+    const { reporter } = this.parts
+    if (this.#history === null || stop.aborted) return
+    const shared = withNotices(
+      reporter,
+      'exchanging the results with the other machines',
+      this.#history.finish(),
+    )
+    const end = await unlessStopped(shared, stop)
+    if (end == null) return
+    this.#results.keeper.reportNewest()
+    reporter.report(end)
   }
 
   async #startingModel(evaluation: Evaluation): Promise<Float32Array> {
@@ -355,6 +377,7 @@ export class PeerNode {
         },
         fail: this.#fail,
       },
+      stepped: (...step) => this.#history?.stepped(...step),
       report: (swarm) => {
         const write = swarm === null ? reporter.report : reporter.of(swarm)
         const isUpper = swarm === null && effectiveGenesis.run.hierarchy !== undefined
@@ -366,6 +389,16 @@ export class PeerNode {
       },
     })
     this.#swarms = swarms
+    this.#history = new RunHistory({
+      run,
+      mesh,
+      reporter,
+      name: options.name,
+      session: this.#session,
+      paths: disk.run,
+      states: swarms.states,
+      upperPeers: () => swarms.upper?.peers() ?? null,
+    })
     const addresses = new AddressWatch(self.addresses, () => ownAddresses(mesh), swarms.moved)
     const watch = new Monitor({
       paths: disk.paths,

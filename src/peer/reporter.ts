@@ -4,10 +4,14 @@ import type { EventRecord, Report } from '../protocol/core/reports.js'
 export class Reporter {
   constructor(
     private readonly peer: string,
-    private readonly sinks: readonly ((record: EventRecord) => void)[],
+    private sinks: readonly ((record: EventRecord) => void)[],
   ) {}
 
   readonly report = (report: Report): void => this.#write(report, {})
+
+  listen(sink: (record: EventRecord) => void): void {
+    this.sinks = [...this.sinks, sink]
+  }
 
   /** Returns a function for reports about a cluster's own swarm. */
   of(swarm: string): (report: Report) => void {

@@ -59,6 +59,8 @@ export interface SwarmMembershipsParts extends ReplicaStatesParts {
   }
   /** Receives reports about a cluster's own swarm, or about the run (null). */
   readonly report: (swarm: string | null) => (report: Report) => void
+  /** Called after each event there. */
+  readonly stepped: (swarm: string | null, before: PeerState, after: PeerState) => void
 }
 
 type AlikeParts = Omit<UpperPeerParts<StorableSnapshot>['holder'], 'report' | 'witness'>
@@ -92,7 +94,12 @@ export class SwarmMemberships {
       newRoom: isLarge(setup.parameters) ? parts.common.workerFiles.newFile : undefined,
       upperModel: isFlat ? null : (effect) => this.#getModel(effect),
       report: report(isFlat ? null : cluster),
-      witness: { stepped: (before, after) => this.upper?.follow(before, after) },
+      witness: {
+        stepped: (before, after) => {
+          parts.stepped(isFlat ? null : cluster, before, after)
+          this.upper?.follow(before, after)
+        },
+      },
     })
     this.upper = isFlat ? null : this.#newUpperPeer(hierarchy, common)
     this.stages = { upper: this.upper, peer: this.#peer, swarm: isFlat ? null : cluster }
@@ -220,7 +227,11 @@ export class SwarmMemberships {
       holderSetup: (held) => holderSetup({ ...setup, held }, hierarchy),
       speakerSetup: (replicas) => speakerSetup(setup, hierarchy, replicas),
       open: () => ownStates.openUpper(null),
-      holder: { ...common, report: report(null), witness: {} },
+      holder: {
+        ...common,
+        report: report(null),
+        witness: { stepped: (...states) => this.parts.stepped(null, ...states) },
+      },
       cluster: {
         dispatch: driver.dispatch,
         state: () => driver.state,

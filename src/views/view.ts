@@ -11,6 +11,8 @@ export interface View {
    * @param gone the peer whose process has ended, if the note is about that
    */
   note(text: string, gone?: string): void
+  /** For a view with plots over time: draws them again from all records, as older ones have arrived. */
+  redraw?(read: () => Promise<readonly RunRecord[]>): Promise<void>
   /** Prints anything still held back, and restores the terminal. */
   close(): void
 }

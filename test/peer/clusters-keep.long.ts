@@ -1,8 +1,10 @@
 // All members of a cluster store the run's model, the upper one, in their own folders.
+
 import assert from 'node:assert/strict'
 import { sha256 } from '../../src/base/node/sha256.js'
 import { peersOfFolder } from '../../src/cli/local-peers.js'
 import { loadTrainedModel } from '../../src/cli/trained-model.js'
+import { readSubjects } from '../../src/lab/report/subjects.js'
 import { digestVector } from '../../src/protocol/vectors/digest.js'
 import { addressOf, hierarchy, nest, ofSwarm } from './clusters.js'
 
@@ -44,6 +46,11 @@ describe('A peer that is only a worker in its cluster', () => {
     const last = Math.max(...digests.keys())
     for (const name of ['anser', 'branta', 'cygnus'])
       assert.deepEqual(await kept(name), [`version ${last}`, digests.get(last)], name)
+    const [north, ...others] = await Promise.all(
+      ['anser', 'branta', 'cygnus'].map(async (name) => (await readSubjects(nest.folder(name))).subjects[0]),
+    )
+    assert.equal(north.measures[0].serverUpdates, last)
+    for (const other of others) assert.deepEqual([other.row, other.rounds], [north.row, north.rounds])
     const [early, digest] = await kept('olor')
     const version = Number(early.replace('version ', ''))
     assert.ok(version > 2)

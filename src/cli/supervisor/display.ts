@@ -7,7 +7,7 @@ import type { RunRecord } from '../../protocol/records.js'
 import type { DataLayout } from '../../protocol/swarmfile/data-layout.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { clean } from '../../views/format/format.js'
-import { afterRecord, withoutPeer } from '../../views/state/fold.js'
+import { afterRecord, isRepeated, withoutPeer } from '../../views/state/fold.js'
 import type { SwarmState } from '../../views/state/swarm-state.js'
 import { unseenSwarm } from '../../views/state/swarm-state.js'
 import { JsonView } from '../../views/terminal/json.js'
@@ -17,6 +17,7 @@ import { type SummaryOptions, summaryLines } from '../../views/terminal/summary.
 import type { View } from '../../views/view.js'
 import { commandLine } from '../command-line.js'
 import type { Io } from '../io.js'
+import { HistoryFeed } from './history-feed.js'
 
 const FOLLOW_MS = 200
 
@@ -36,6 +37,7 @@ export class Display {
   readonly #json: boolean
   #state: SwarmState
   #silent = false
+  readonly #history: HistoryFeed
   #stopFollowing = () => {}
   #hasConversations = false
   #withColumns: DisplayOptions['withColumns']
@@ -43,6 +45,7 @@ export class Display {
   private constructor(
     io: Io,
     { json, withColumns }: DisplayOptions,
+    folder: string,
     view: View,
     state: SwarmState,
     /** The live page, if it is served. */
@@ -53,6 +56,12 @@ export class Display {
     this.#withColumns = withColumns
     this.#state = state
     this.#view = view
+    this.#history = new HistoryFeed(
+      folder,
+      (record) => this.#recall(record),
+      page,
+      (text) => this.note(text),
+    )
   }
 
   /** @param folder of the run */
@@ -63,7 +72,7 @@ export class Display {
     state: SwarmState,
     page: View | null = null,
   ): Promise<Display> {
-    const display = new Display(io, options, await chooseView(io, options, folder), state, page)
+    const display = new Display(io, options, folder, await chooseView(io, options, folder), state, page)
     if (options.followed?.length) await display.#follow(options.followed, folder)
     return display
   }
@@ -91,11 +100,20 @@ export class Display {
       this.#state = unseenSwarm([])
       this.note(`the run continues on new data: joining stage ${record.stage}`)
     }
+    this.#history.heard(record)
     this.#state = afterRecord(this.#state, record)
     if (record.type === 'text' && record.learned !== undefined) this.#hasConversations = true
     if (!this.#silent) this.#view.record(this.#state, record)
     if (!('isPrivate' in record)) this.page?.record(this.#state, record)
     if (record.type === 'text' && record.suggested !== undefined) this.#suggest(record.suggested)
+  }
+
+  /** What happened before this session gets no lines, and `--json` prints what events.jsonl has. */
+  #recall(record: RunRecord): void {
+    const isNews = !isRepeated(this.#state, record) && Date.parse(record.time) >= (this.#state.startedMs ?? 0)
+    this.#state = afterRecord(this.#state, record)
+    if (isNews && !this.#silent && !this.#json) this.#view.record(this.#state, record)
+    this.page?.record(this.#state, record)
   }
 
   /** Only once, though every peer reads the table. */
@@ -121,6 +139,7 @@ export class Display {
 
   /** Ends the view without a summary. */
   close(): void {
+    this.#history.close()
     this.#stopFollowing()
     if (!this.#silent) this.#view.close()
     this.#silent = true

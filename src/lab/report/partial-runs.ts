@@ -26,8 +26,9 @@ export function completeRecords(written: readonly EventRecord[]): CompletedRecor
   const ended = recordsOf(records, 'run-finished').filter(isOfRun)
   const applied = recordsOf(records, 'applied')
   // A finished run may have been resumed with another stop rule.
-  const endedAt = maximum(ended.map(timeOf))
-  if (ended.length > 0 && applied.every((record) => timeOf(record) <= endedAt)) return { records, alone: [] }
+  const last = maximum(ended.map(({ versions }) => versions))
+  if (ended.length > 0 && applied.filter(isOfRun).every(({ version }) => version <= last))
+    return { records, alone: [] }
   const own = applied.length > 0 ? [] : ownRounds(records)
   if (applied.length + own.length === 0) return null
   const all = [...records, ...own, ...accountsSoFar(records)]

@@ -75,6 +75,10 @@ function chartsOf(subjects: readonly Subject[]): readonly Chart[] {
     subjects.map((subject, at) => ({ ...words[at], of: of(subject) }))
   const isOwnAccount = subjects.some((subject) => subject.isOwnAccount)
   const unvalidated = subjects.filter((subject) => subject.isTrainingLoss).length
+  // The size of a contribution is recorded only on the machine that made it.
+  const knowsBytes = subjects.every(
+    ({ measures }) => measures[0].curve.length < 2 || measures[0].curve.some(({ bytes }) => bytes > 0),
+  )
   const lossBy = (amount: Amount) =>
     lossChart(
       each(({ measures }) => lossLine(measures, amount)),
@@ -83,7 +87,7 @@ function chartsOf(subjects: readonly Subject[]): readonly Chart[] {
     )
   return [
     ...(speedups.length > 0 ? [speedupChart(speedups)] : []),
-    ...amounts.map(lossBy),
+    ...amounts.filter((amount) => amount !== 'bytes' || knowsBytes).map(lossBy),
     ...(isOwnAccount ? [] : [stalenessChart(each(({ rounds }) => stalenessShares(rounds)))]),
     ...subjects.flatMap(({ rounds, row }, at) => {
       const { method, panel } = words[at]

@@ -7,10 +7,13 @@ import { ownFile } from '../../peer/join/founding.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { type RecordOf, recordsOf, timeOf } from '../../protocol/records.js'
 import { checked } from '../../protocol/swarmfile/parse.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
 import type { StopConfig } from '../../protocol/swarmfile/stop-schema.js'
+import { span } from '../../views/format/clock.js'
 import { bytes, count } from '../../views/format/format.js'
+import { modelName } from '../../views/format/model-text.js'
 import { recipeText } from '../../views/format/recipe-text.js'
 import { laterTuned } from '../../views/state/fold.js'
 import { maximum } from '../experiments/statistics.js'
@@ -27,11 +30,17 @@ const maxValues = 4
  * @param written its swarm file; null if only the records are known
  */
 export function setupOf(records: readonly EventRecord[], written: unknown): Setup {
-  const [{ config, parameters }] = recordsOf(records, 'run-started')
+  const [{ config, parameters, base }] = recordsOf(records, 'run-started')
+  const rule = recordsOf(records, 'stop-rule').at(-1)
   const { peers, clusters } = topologyOf(records)
   const { swarm } = written === null ? { swarm: null } : checked(written)
   return {
-    ...wordsOfRun(config as Partial<RunConfig>, parameters, swarm?.run.data.corpus),
+    ...wordsOfRun(
+      { ...(config as Partial<RunConfig>), ...(rule && { stop: rule.stop }) },
+      parameters,
+      base,
+      swarm?.run.data.corpus,
+    ),
     ...recipeWords(records, config as Partial<RunConfig>),
     peers: `${peers.length} in ${clusters.length === 1 ? 'one cluster' : `the clusters ${clusters.map(({ name }) => name).join(', ')}`}`,
     ...(swarm !== null && { 'seconds per step': paceWords(swarm), links: linkWords(swarm) }),
@@ -52,19 +61,24 @@ export function commonSetup(setups: readonly Setup[]): Setup {
 
 /** @param corpus as named in the swarm file, if known */
 function wordsOfRun(
-  { model, data, inner, localSteps, recipe, stop }: Partial<RunConfig>,
+  config: Partial<RunConfig>,
   parameters: number,
-  corpus = data?.corpus,
+  base?: string,
+  corpus = config.data?.corpus,
 ): Setup {
+  const { model, data, inner, localSteps, recipe, stop, adapter } = config
   if (model === undefined || data === undefined || inner === undefined) return {}
-  // For a custom model, `module` is only a long hash.
-  const { kind, preset, module: _, ...sizes } = model
-  const changed = Object.entries(sizes).map(
+  // For a custom model, `module` is only a long hash. A pretrained one is known by its name.
+  const { kind, preset: _, module: _hash, ...sizes } = model
+  const changed = Object.entries(base === undefined ? sizes : {}).map(
     ([size, value]) => `${size} ${typeof value === 'object' ? JSON.stringify(value) : value}`,
   )
+  const names = new Set([base ?? kind, modelName(config as RunConfig, base), ...changed])
   return {
-    model: `${[kind, preset, ...changed].join(', ')}: ${count(parameters)} parameters`,
-    data: `${corpusWords(corpus)}, in ${data.shards} shards`,
+    model: `${[...names].join(', ')}: ${count(parameters)} parameters${adapter === undefined ? '' : ' in adapters'}`,
+    data: isPrivate({ data })
+      ? 'private, a dataset at each site'
+      : `${corpusWords(corpus)}, in ${data.shards} shards`,
     ...(recipe === undefined
       ? { 'local steps per round': `${localSteps}, with ${inner.batch} sequences or samples each` }
       : { batch: `${inner.batch} sequences or samples` }),
@@ -75,7 +89,7 @@ function wordsOfRun(
 /** The choice that was in force for the most time, as peers come and go at both ends of a run. */
 function recipeWords(records: readonly EventRecord[], { recipe }: Partial<RunConfig>): Setup {
   if (recipe === undefined) return {}
-  const until = timeOf(records[records.length - 1])
+  const until = timeOf(records.findLast(({ type }) => type !== 'run-started') ?? records[0])
   let latest: RecordOf<'tuned'> | null = null
   const choices: RecordOf<'tuned'>[] = []
   for (const record of recordsOf(records, 'tuned')) {
@@ -102,8 +116,11 @@ function corpusWords(corpus: string | undefined): string {
 const stopWords = (stop: StopConfig): string =>
   Object.entries(stop)
     .map(([rule, limit]) => {
+      if (limit === 'auto') return 'an automatic number of epochs'
       if (typeof limit === 'string') return `the time until ${limit}`
-      return rule === 'loss' ? `a loss of ${limit}` : `${count(limit)} ${rule}`
+      if (rule === 'minutes') return span(limit * 60_000)
+      if (rule === 'loss') return `a loss of ${limit}`
+      return limit === 1 ? `1 ${rule.slice(0, -1)}` : `${rule === 'epochs' ? limit : count(limit)} ${rule}`
     })
     .join(' or ')
 

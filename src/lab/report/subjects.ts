@@ -3,19 +3,20 @@
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
+import { sum } from '../../base/statistics.js'
 import { UserError } from '../../base/user-error.js'
-import { runPaths } from '../../peer/store/run-paths.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { recordsOf } from '../../protocol/records.js'
 import { checked } from '../../protocol/swarmfile/parse.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { rowName } from '../../protocol/swarmfile/sweep.js'
-import { isComplete, type Measures, measuresOf } from '../experiments/measures.js'
+import { isComplete, isOfRun, type Measures, measuresOf } from '../experiments/measures.js'
 import { type Row, rowsOf } from '../experiments/row.js'
-import { readRecords } from '../faults/event-file.js'
+import { statOf } from '../experiments/statistics.js'
 import { type Curves, curvesOf } from './curves.js'
 import { type CompletedRecords, completeRecords, holdsNothingOut } from './partial-runs.js'
 import { roundsOf, type TrainedRound } from './rounds.js'
+import { recordsOfRun, withoutLocalDetail } from './run-records.js'
 import { emulatedSettings, recordedSettings, type Settings } from './settings.js'
 import { type Setup, setupOf } from './setup.js'
 import { type Topology, topologyOf } from './topology.js'
@@ -60,7 +61,7 @@ export async function readSubjects(folder: string): Promise<Subjects> {
     if (subjects.length > 0) return { name, subjects }
   }
   const records = await recordsIn(folder)
-  const known = completeRecords(records)
+  const known = completeRecords(withoutLocalDetail(records))
   if (known !== null) return { name, subjects: [subjectOfRun(known, name)] }
   throw new UserError('storage', `${folder} has nothing to report on`, hintFor(folder, records))
 }
@@ -94,9 +95,10 @@ function subjectOfRun({ records, end, alone }: CompletedRecords, name: string): 
   const setting = { method: outer?.method ?? 'run' }
   const [row] = rowsOf([{ setting, tuned: {}, grid: {}, runs: [], measures }], [seed], null)
   const isOwnAccount = alone.length > 0
-  // The bytes of each peer are in its own run folder.
-  const hasOthers = topologyOf(records).peers.length > measures[0].peers
-  const unknown = isOwnAccount ? toldByLeader : hasOthers && { bytesUp: null, bytesDown: null }
+  const { length: peers } = topologyOf(records).peers
+  const unknown = isOwnAccount
+    ? toldByLeader
+    : (peers === 1 || peers > measures[0].peers) && sentBytes(end === undefined && peers > 1 ? records : [])
   const { setup, ...subject } = subjectOf({ ...row, ...unknown }, measures, records)
   const isTrainingLoss = isOwnAccount || holdsNothingOut(records)
   return {
@@ -111,6 +113,18 @@ function subjectOfRun({ records, end, alone }: CompletedRecords, name: string): 
       ...(isOwnAccount && { peers: `${alone.join(', ')}, and others without records in this folder` }),
       ...(end !== undefined && !isOwnAccount && { 'so far': `${end.versions} versions` }),
     },
+  }
+}
+
+/** At the end, peers on other machines tell their leader what they have sent, but not what they have received. */
+function sentBytes(records: readonly EventRecord[]): Pick<Row, 'bytesUp' | 'bytesDown' | 'leaderBytesUp'> {
+  const end = recordsOf(records, 'run-finished').findLast(isOfRun)
+  const own = end?.sentBy?.[end.peer]
+  if (end === undefined || own === undefined) return { bytesUp: null, bytesDown: null, leaderBytesUp: null }
+  return {
+    bytesUp: statOf([sum(Object.values(end.bytes)) - own]),
+    bytesDown: null,
+    leaderBytesUp: statOf([own]),
   }
 }
 
@@ -142,4 +156,4 @@ function subjectOf(
   }
 }
 
-const recordsIn = async (folder: string) => (await readRecords(runPaths(folder).events)) as EventRecord[]
+const recordsIn = async (folder: string) => (await recordsOfRun(folder)) as EventRecord[]

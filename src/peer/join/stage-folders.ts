@@ -33,7 +33,7 @@ export function previousStage(folder: string): string | null {
 
 /** What belongs to one stage, relative to the folder. The genesis is first: while it is missing, a change is incomplete. */
 function filesOfStage(folder: string): readonly string[] {
-  const { genesis, events, checkpoints, corpus } = runPaths(folder)
+  const { genesis, events, history, checkpoints, corpus } = runPaths(folder)
   const ofPeers = peersIn(folder).flatMap((peer) => [
     peer.replica,
     peer.journal,
@@ -43,7 +43,7 @@ function filesOfStage(folder: string): readonly string[] {
     peer.partial,
     peer.orders,
   ])
-  return [genesis, events, checkpoints, corpus, ...ofPeers].map((path) => relative(folder, path))
+  return [genesis, events, history, checkpoints, corpus, ...ofPeers].map((path) => relative(folder, path))
 }
 
 function move(files: readonly string[], from: string, to: string): void {

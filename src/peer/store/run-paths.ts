@@ -5,6 +5,8 @@ export interface RunPaths {
   readonly root: string
   /** events.jsonl, shared by the local peers. */
   readonly events: string
+  /** What the run's leaders and validators have reported, on any machine. */
+  readonly history: string
   readonly checkpoints: string
   readonly genesis: string
   /** The options with which `skein up` started the run. */
@@ -71,6 +73,7 @@ export function runPaths(root: string): RunPaths {
   return {
     root,
     events: join(root, 'events.jsonl'),
+    history: join(root, 'history'),
     checkpoints: join(root, 'checkpoints'),
     genesis: join(root, 'genesis.json'),
     given: join(root, 'given.json'),

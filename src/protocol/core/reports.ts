@@ -80,6 +80,8 @@ export type Report =
       readonly resumed: boolean
       /** The peer's version of skein; absent in records of earlier versions. */
       readonly program?: string
+      /** Names its file in the run's history; absent in simulations and in older records. */
+      readonly session?: string
     }
   | {
       readonly type: 'listening'
@@ -432,6 +434,8 @@ export type Report =
       readonly utilisation: Readonly<Record<string, number>>
       /** Bytes by purpose, summed over all peers. */
       readonly bytes: Readonly<Record<string, number>>
+      /** The same by peer name; absent in older records. */
+      readonly sentBy?: Readonly<Record<string, number>>
       readonly interClusterBytes: number
     }
 
@@ -443,4 +447,6 @@ export type EventRecord = Report & {
   readonly swarm?: string
   /** Set if it may quote or name a private text. Then it is for the terminal alone, not for the log or the page. */
   readonly isPrivate?: true
+  /** Set if it was read from the run's history. It may be old, and timed by another machine's clock. */
+  readonly fromHistory?: true
 }

@@ -4,6 +4,7 @@
 import type { Hash, PeerId, RunId, Version } from '../../base/ids.js'
 import type { Address, Channel, Manifest, Message, Topic } from '../core/messages.js'
 import type { LinkEnd } from '../swarmfile/link-queues.js'
+import type { HistoryAnswer, HistoryRequest, HistorySource } from './history.js'
 import type { AddressSource, Attempt, PeerPath } from './paths.js'
 import type { Placement, PlacementRequest, PlacementSource, Referral } from './placement.js'
 import type { BriefRequest, PeerStatus, StatusSource } from './status.js'
@@ -177,6 +178,9 @@ export interface Mesh {
   status(peer: PeerId, brief?: BriefRequest): Promise<PeerStatus>
   /** Sets the source of the status that other peers can request. */
   tellStatus(source: StatusSource): void
+  /** Asks a connected member for a piece of the run's history that this peer lacks. */
+  askHistory(peer: PeerId, request: HistoryRequest): Promise<HistoryAnswer>
+  tellHistory(source: HistorySource): void
   /**
    * Queues a control message, split if it is too large. Returns false if the peer is not connected or its
    * bounded queue is full.

@@ -42,7 +42,7 @@ export const MAX_CLUSTER_NAMES = 48
 export const briefRequestSchema = exactly<BriefRequest>()(z.strictObject({ interClusterBytes: whole }))
 
 const names = z.array(name).max(MAX_CLUSTER_NAMES).readonly()
-const clusterRowSchema = z.strictObject({
+export const clusterRowSchema = z.strictObject({
   cluster: name,
   size: whole,
   machines: names,
@@ -100,7 +100,7 @@ const clusterStandingSchema = exactly<ClusterStatus>()(
 
 const { innerRate, localSteps, outerRate, momentum, bufferSize, validateEvery } = tuningSchema.shape
 
-const tunedSchema = z.strictObject({
+export const tunedSchema = z.strictObject({
   method: z.enum(['adamw', 'muon', 'gradient', 'loop']),
   innerRate,
   localSteps,

@@ -91,4 +91,4 @@ export function progressText({ done, target, unit }: StopProgress): string {
 
 /** The total of a peer's bytes by purpose. Those of a peer on another machine are not known. */
 export const bytesIfKnown = (parts: Readonly<Record<string, number>>): string =>
-  Object.keys(parts).length === 0 ? '' : bytes(sum(Object.values(parts)))
+  Object.keys(parts).length === 0 ? '-' : bytes(sum(Object.values(parts)))

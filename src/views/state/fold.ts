@@ -7,7 +7,7 @@ import type { StopConfig } from '../../protocol/swarmfile/stop-schema.js'
 import { withAnswers } from './answers.js'
 import { neverTrainedOf } from './held-out.js'
 import { withPoint } from './loss-curve.js'
-import { changeOfPeer, type PeerState } from './peer-state.js'
+import { changeOfPeer, isPresent, type PeerState } from './peer-state.js'
 import { tokensOfStep } from './progress.js'
 import {
   type ClusterState,
@@ -17,14 +17,20 @@ import {
   peerOf,
   type SwarmState,
 } from './swarm-state.js'
+import { hasVersion, withVersion } from './version-ranges.js'
 
 /** The state after another record. A fact that several peers report counts once. */
 export function afterRecord(before: SwarmState, record: RunRecord): SwarmState {
   const ms = Date.parse(record.time)
+  const fact = factOf(record)
+  if ('fromHistory' in record && fact !== null && ms < before.asOf[fact]) return before
   const timed = {
     ...before,
-    startedMs: before.startedMs ?? ms,
-    nowMs: Math.max(before.nowMs ?? ms, ms),
+    ...(!('fromHistory' in record) && {
+      startedMs: before.startedMs ?? ms,
+      nowMs: Math.max(before.nowMs ?? ms, ms),
+    }),
+    ...(fact !== null && { asOf: { ...before.asOf, [fact]: ms } }),
     isHierarchical: before.isHierarchical || record.swarm !== undefined,
     refusals: before.refusals + (record.type === 'refused' ? 1 : 0),
   }
@@ -39,23 +45,45 @@ export function afterRecord(before: SwarmState, record: RunRecord): SwarmState {
     : afterClusterRecord(state, clusterOf(state, record.swarm), record)
 }
 
-// Records about the same version arrive within seconds, so none is still missing this many versions back.
-const COUNTED_VERSIONS = 64
+/** What a record replaces. The history arrives late, and must not undo what is newer. */
+function factOf(record: RunRecord): string | null {
+  const { swarm = '' } = record
+  switch (record.type) {
+    case 'joined':
+    case 'left':
+      return `${swarm} member ${record.name}`
+    case 'paused':
+      return `${swarm} pause ${record.member}`
+    case 'run-started':
+    case 'run-finished':
+      return `${swarm} running`
+    case 'outlook':
+    case 'stop-rule':
+      return 'rule'
+    case 'answers':
+      return record.version === 0 ? null : 'answers'
+    case 'voters':
+    case 'clusters':
+    case 'homes':
+    case 'sample':
+    case 'drift':
+      return `${swarm} ${record.type}`
+    default:
+      return null
+  }
+}
 
 /** Whether a record is of an applied contribution that has been counted. */
 export function isRepeated(state: SwarmState, record: RunRecord): boolean {
-  if (record.type !== 'applied') return false
-  const counted = state.counted[record.swarm ?? ''] ?? []
-  return (
-    counted.includes(record.version) || (counted.length === COUNTED_VERSIONS && record.version < counted[0])
-  )
+  return record.type === 'applied' && hasVersion(state.counted[record.swarm ?? ''] ?? [], record.version)
 }
 
 function withCounted(state: SwarmState, record: RecordOf<'applied'>): SwarmState {
   const { swarm = '', version, steps, worker, staleness } = record
-  const versions = [...(state.counted[swarm] ?? []), version].sort((a, b) => a - b).slice(-COUNTED_VERSIONS)
-  const counted = { ...state.counted, [swarm]: versions }
-  if (!isClusterRecord(state, record)) return { ...state, counted, steps: state.steps + batchesIn(record) }
+  const counted = { ...state.counted, [swarm]: withVersion(state.counted[swarm] ?? [], version) }
+  const countedSteps = state.countedSteps + batchesIn(record)
+  if (!isClusterRecord(state, record))
+    return { ...state, counted, countedSteps, steps: Math.max(state.steps, countedSteps) }
   // The local steps in a cluster's report were already counted from the records of that cluster.
   const cluster = clusterOf(state, worker)
   const sums = { reports: cluster.reports + 1, contributions: cluster.contributions + steps }
@@ -65,9 +93,11 @@ function withCounted(state: SwarmState, record: RecordOf<'applied'>): SwarmState
 function afterPeerRecord(state: SwarmState, record: RunRecord): SwarmState {
   const name = subjectOf(state, record)
   if (name === null) return state
+  const peer = peerOf(state, name)
+  // A peer of this machine has told what it does since then.
+  if ('fromHistory' in record && peer.isHere && !['applied', 'joined'].includes(record.type)) return state
   if (record.type === 'left') return withAway(state, name, { phase: 'left' })
   if (record.type === 'fault' && record.what === 'kill') return withAway(state, name, { phase: 'killed' })
-  const peer = peerOf(state, name)
   const change = changeOfPeer(peer, record)
   return change === null ? state : withPeer(state, peer, change)
 }
@@ -118,6 +148,7 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
         tokensPerStep: tokensOfStep(record),
         pass: record.pass,
         resumed: state.resumed || record.resumed,
+        isHierarchical: state.isHierarchical || (record.config as RunConfig).hierarchy !== undefined,
       }
     case 'stop-rule':
       return withRule(state, record.stop)
@@ -126,10 +157,15 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
     case 'outlook': {
       const { stop, elapsedMs, leftMs, isEstimate } = record
       const times = { beganMs: ms - elapsedMs, endMs: leftMs === null ? null : ms + leftMs, isEstimate }
-      return { ...withRule(state, stop), times, pass: record.pass ?? state.pass }
+      // Another machine's clock may differ.
+      return {
+        ...withRule(state, stop),
+        ...(!record.fromHistory && { times }),
+        pass: record.pass ?? state.pass,
+      }
     }
     case 'leader':
-      return record.term < state.term ? state : withLeader(state, record)
+      return withLeader(state, record)
     case 'deposed':
       return record.term < state.term ? state : withoutLeader(state, record.peer)
     case 'voters':
@@ -156,7 +192,9 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
         record.loss === 0
           ? state.training
           : withPoint(state.training, { ...record, loss: trainingLossOf(record) })
-      return { ...state, version, training, hasBegun: true }
+      // A finished run may have been continued.
+      const finished = version > (state.finished?.versions ?? 0) ? null : state.finished
+      return { ...state, version, training, finished, hasBegun: true }
     }
     case 'validated':
       // A loss of NaN is recorded as null.
@@ -180,7 +218,12 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
     case 'sample':
       return { ...state, sample: record }
     case 'run-finished':
-      return { ...state, finished: record, version: Math.max(state.version, record.versions) }
+      return {
+        ...state,
+        peers: state.peers.map((peer) => afterEnd(peer, record)),
+        finished: record,
+        version: Math.max(state.version, record.versions),
+      }
     default:
       // Also records of unknown types, which come from newer peers.
       return state
@@ -197,15 +240,30 @@ const withRule = (state: SwarmState, stop: StopConfig): SwarmState =>
 // More than the summary lists; a run of several months may have many more.
 const LED_TERMS = 64
 
-function withLeader(state: SwarmState, { term, leader }: RecordOf<'leader'>): SwarmState {
+function withLeader(state: SwarmState, { term, leader, fromHistory }: RecordOf<'leader'>): SwarmState {
   const known = state.led.some((one) => one.term === term)
-  const led = known ? state.led : [...state.led, { term, name: leader }].slice(-LED_TERMS)
+  const led = known
+    ? state.led
+    : [...state.led, { term, name: leader }].sort((a, b) => a.term - b.term).slice(-LED_TERMS)
+  if (term < state.term) return { ...state, led }
+  const peer = peerOf(state, leader)
   return {
-    ...withPeer(state, peerOf(state, leader), { replica: true }),
+    ...withPeer(state, peer, { replica: true }),
     term,
     leader,
     led,
-    isLedElsewhere: false,
+    isLedElsewhere: fromHistory === true && !peer.isHere,
+  }
+}
+
+/** Of a peer on another machine, only the leader tells that it has ended and what it sent. */
+function afterEnd(peer: PeerState, { sentBy = {} }: RecordOf<'run-finished'>): PeerState {
+  if (peer.isHere || !isPresent(peer)) return peer
+  return {
+    ...peer,
+    phase: 'ended',
+    news: null,
+    sentInAll: Object.hasOwn(sentBy, peer.name) ? sentBy[peer.name] : null,
   }
 }
 

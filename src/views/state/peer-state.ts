@@ -10,6 +10,8 @@ export interface PeerState {
   readonly name: string
   readonly cluster: string | null
   readonly replica: boolean
+  /** Whether its own records get here. Of other peers, only what their leader reports is known. */
+  readonly isHere: boolean
   readonly engine: string | null
   /** What it is doing, in one word; `unseen` before it joins, `absent` until it is back in a resumed run. */
   readonly phase: string
@@ -28,7 +30,7 @@ export interface PeerState {
   /** Local steps per second, including any emulated slowdown. `speed` is null while it is away. */
   readonly speed: number | null
   readonly lastSpeed: number | null
-  /** Loss of its latest step, in nats per token. */
+  /** Loss of its latest step, or round if it is on another machine, in nats per token. */
   readonly loss: number | null
   /** Staleness of its applied contributions: the latest, the sum and the maximum. */
   readonly staleness: number | null
@@ -43,6 +45,10 @@ export interface PeerState {
   readonly batches: number
   readonly bytesSent: BytesByPurpose
   readonly bytesReceived: BytesByPurpose
+  /** The bytes that a peer on another machine sent, once the run has finished. */
+  readonly sentInAll: number | null
+  /** Whether it has joined again after it had trained. If it restarted, so did its own counters. */
+  readonly hasReturned: boolean
   /** Its own final report; null until it has ended. */
   readonly account: RecordOf<'peer-finished'> | null
 }
@@ -51,6 +57,7 @@ export const unseenPeer = (name: string): PeerState => ({
   name,
   cluster: null,
   replica: false,
+  isHere: false,
   engine: null,
   phase: 'unseen',
   news: null,
@@ -72,6 +79,8 @@ export const unseenPeer = (name: string): PeerState => ({
   batches: 0,
   bytesSent: {},
   bytesReceived: {},
+  sentInAll: null,
+  hasReturned: false,
   account: null,
 })
 
@@ -79,22 +88,28 @@ export const unseenPeer = (name: string): PeerState => ({
 export function changeOfPeer(peer: PeerState, record: RunRecord): Partial<PeerState> | null {
   switch (record.type) {
     case 'run-started':
-      return { phase: 'starting', heardMs: null, cluster: record.cluster ?? peer.cluster }
+      return { isHere: true, phase: 'starting', heardMs: null, cluster: record.cluster ?? peer.cluster }
     case 'listening':
       return { news: 'listening' }
     case 'engine':
       return { engine: record.engine, ...measured(record.stepsPerSecond) }
     case 'joined': {
       // A peer's own reports are more precise.
-      const isNew = ['unseen', 'absent', 'left'].includes(peer.phase)
-      return { cluster: record.cluster, replica: record.replica, ...(isNew && { phase: 'joined' }) }
+      const isNew =
+        ['unseen', 'absent', 'left'].includes(peer.phase) || (!peer.isHere && peer.phase === 'ended')
+      return {
+        cluster: record.cluster,
+        replica: record.replica,
+        ...(isNew && { phase: 'joined', hasReturned: peer.contributions > 0 }),
+      }
     }
     case 'following':
       return { replica: record.voters !== undefined }
     case 'assigned':
       return {
         // The leader may not know yet that the worker is gone.
-        news: isAway(peer) ? peer.news : 'assigned',
+        ...(!isAway(peer) &&
+          (peer.isHere ? { news: 'assigned' } : peer.phase !== 'ended' && { phase: 'training' })),
         assigned: record.steps,
         step: 0,
         version: record.version,
@@ -103,7 +118,7 @@ export function changeOfPeer(peer: PeerState, record: RunRecord): Partial<PeerSt
     case 'paused':
       return { phase: record.paused ? 'paused' : 'joined' }
     case 'step-loss':
-      return { phase: 'training', step: record.step, assigned: record.steps, loss: record.loss }
+      return { isHere: true, phase: 'training', step: record.step, assigned: record.steps, loss: record.loss }
     case 'apart':
       return { phase: 'apart', apart: record, loss: record.loss ?? peer.loss }
     case 'rejoined':
@@ -112,6 +127,9 @@ export function changeOfPeer(peer: PeerState, record: RunRecord): Partial<PeerSt
       return { phase: 'offering', sent: peer.sent + 1 }
     case 'applied':
       return {
+        // A user's loop need not report its loss, and a site does not tell that of each machine.
+        ...(!peer.isHere && record.loss !== 0 && { loss: record.loss }),
+        ...(!peer.isHere && peer.phase === 'training' && { phase: 'waiting' }),
         staleness: record.staleness,
         stalenessSum: peer.stalenessSum + record.staleness,
         stalenessMax: Math.max(peer.stalenessMax, record.staleness),
@@ -124,6 +142,7 @@ export function changeOfPeer(peer: PeerState, record: RunRecord): Partial<PeerSt
       return { version: record.version }
     case 'status':
       return {
+        isHere: true,
         phase: record.phase,
         heardMs: Date.parse(record.time),
         version: record.version,
@@ -140,7 +159,7 @@ export function changeOfPeer(peer: PeerState, record: RunRecord): Partial<PeerSt
       return { news: `fetching ${Math.floor((100 * record.bytes) / Math.max(1, record.total))} %` }
     case 'peer-finished': {
       const { bytesSent, bytesReceived } = record
-      return { phase: 'ended', heardMs: null, account: record, bytesSent, bytesReceived }
+      return { isHere: true, phase: 'ended', heardMs: null, account: record, bytesSent, bytesReceived }
     }
     default:
       return null
@@ -152,6 +171,9 @@ const measured = (speed: number | null, isGone = false): Partial<PeerState> =>
 
 /** Whether a peer is known to have left the run. */
 export const isAway = ({ phase }: PeerState): boolean => ['left', 'killed', 'gone'].includes(phase)
+
+export const isPresent = (peer: PeerState): boolean =>
+  !isAway(peer) && !['unseen', 'absent'].includes(peer.phase)
 
 /** What a peer is doing, as precisely as it is known. */
 export function activityOf({ news, preparing, phase }: PeerState): string {

@@ -8,6 +8,7 @@ import { type Answers, noAnswers } from './answers.js'
 import type { NeverTrained } from './held-out.js'
 import type { LossPoint } from './loss-curve.js'
 import { type PeerState, unseenPeer } from './peer-state.js'
+import type { VersionRanges } from './version-ranges.js'
 
 /** Instants in ms since 1970. */
 export interface RunTimes {
@@ -54,11 +55,15 @@ export interface SwarmState {
   readonly version: number
   /** Local steps in applied contributions of all workers. */
   readonly steps: number
-  /** The latest versions counted in each swarm, in ascending order, because several peers report each one. */
-  readonly counted: Readonly<Record<string, readonly number[]>>
+  /** The versions counted in each swarm, because several peers may report each one. */
+  readonly counted: Readonly<Record<string, VersionRanges>>
+  /** The steps in those. They are fewer than `steps` until the history has arrived. */
+  readonly countedSteps: number
+  /** When each fact that replaces earlier ones was last reported, in ms since 1970. */
+  readonly asOf: Readonly<Record<string, number>>
   readonly term: number
   readonly leader: string | null
-  /** Whether the leader is on another machine, so that its records do not get here; and whether one ever was. */
+  /** Whether the leader is on another machine, and whether one ever was. */
   readonly isLedElsewhere: boolean
   readonly wasLedElsewhere: boolean
   /** Leaders by term, oldest first; limited to the latest terms of a long run. */
@@ -110,6 +115,8 @@ export function unseenSwarm(
     version: 0,
     steps: 0,
     counted: {},
+    countedSteps: 0,
+    asOf: {},
     term: 0,
     leader: null,
     isLedElsewhere: false,
@@ -151,3 +158,7 @@ export const isClusterRecord = ({ isHierarchical }: SwarmState, { swarm }: RunRe
 
 /** Whether an id stands for a cluster in the upper swarm; see src/peer/runtime/upper/speakers.ts. */
 export const isCluster = (id: string): boolean => id.startsWith('cluster:')
+
+/** Whether the contributions of all machines are known here. A worker in a crowd knows only its own. */
+export const knowsRounds = ({ counted }: SwarmState): boolean =>
+  Object.values(counted).some(([[first]]) => first === 1)

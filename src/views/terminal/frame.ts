@@ -179,7 +179,7 @@ const peerColumns = (leader: string | null): readonly Column<PeerState>[] => [
     title: 'steps',
     align: 'right',
     spare: 0,
-    text: (peer) => (peer.assigned === null ? '' : `${peer.step}/${peer.assigned}`),
+    text: (peer) => (peer.assigned === null ? '' : `${peer.isHere ? peer.step : '-'}/${peer.assigned}`),
   },
   { title: 'loss', align: 'right', spare: 4, text: (peer) => (peer.loss ? loss(peer.loss) : '') },
   {

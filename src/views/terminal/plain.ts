@@ -180,7 +180,7 @@ export class PlainView implements View {
         return line
       }
       case 'outlook':
-        return this.#ends.next(record, record.pass ?? state.pass)
+        return record.fromHistory ? null : this.#ends.next(record, record.pass ?? state.pass)
       case 'tuned':
         return this.#recipeLine(state.tuned ?? record)
       case 'batch-share':

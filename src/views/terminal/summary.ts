@@ -20,6 +20,7 @@ import { type Compared, compared, driftExample } from '../state/answers.js'
 import { isUnvalidated } from '../state/held-out.js'
 import { activityOf, type PeerState, totalBytes } from '../state/peer-state.js'
 import type { SwarmState } from '../state/swarm-state.js'
+import { knowsRounds } from '../state/swarm-state.js'
 import { homeLines } from './homes-table.js'
 import type { Colors } from './screen.js'
 import { type Column, tableLines } from './table.js'
@@ -58,13 +59,17 @@ export function summaryLines(state: SwarmState, options: SummaryOptions): string
   const stopped = options.left === undefined ? 'stopped' : `stopped here: ${options.left}`
   const title = reason === undefined ? stopped : `finished: ${clean(reason)}`
   const [header, ...peers] = tableLines(summaryPeers(state), columnsOfPeers, columns)
+  const restarted =
+    state.resumed || state.peers.some((peer) => peer.hasReturned)
+      ? ["time shares and bytes count from each peer's last start"]
+      : []
   const homes = homeLines(state.homes?.homes ?? [], columns)
   return [
     '',
     colors.bold(`${clean(state.name ?? 'run')} ${title}`),
     ...facts.map(([label, value]) => `  ${label.padEnd(18)}${value}`),
     '',
-    ...(peers.length === 0 ? [] : [colors.dim(header), ...peers, '']),
+    ...(peers.length === 0 ? [] : [colors.dim(header), ...peers, ...restarted.map(colors.dim), '']),
     ...(homes.length === 0 ? [] : [colors.dim(homes[0]), ...homes.slice(1), '']),
     ...answerLines(state, columns, colors),
     ...sampleLines(state, columns, colors),
@@ -156,8 +161,12 @@ function runFacts(state: SwarmState): string[][] {
       ? [['local steps', `${own} in ${duration(seconds * 1000)}`]]
       : [['time', duration(seconds * 1000)]]
   }
+  const isLate = end === null && state.wasLedElsewhere
   return [
-    ['versions', `${end?.versions ?? state.version} in ${duration(seconds * 1000)}`],
+    [
+      'versions',
+      `${end?.versions ?? state.version}${isLate ? ', after' : ' in'} ${duration(seconds * 1000)}${isLate ? ' on this machine' : ''}`,
+    ],
     ['local steps', `${steps}${tokens}${passes}`],
     ...(mean === null ? [] : [['staleness', `mean ${mean.toFixed(2)}, largest ${most}`]]),
     ...leaderFacts(state),
@@ -221,10 +230,11 @@ function summaryPeers(state: SwarmState): readonly PeerRow[] {
       ...peer,
       meanStaleness: ratio(peer.stalenessSum, peer.contributions),
       // This is a worker's view: only the leader knows what was applied.
-      ...((state.term === 0 || (state.wasLedElsewhere && peer.account !== null)) && {
-        contributions: peer.sent,
-        steps: peer.account?.steps ?? peer.steps,
-      }),
+      ...(!knowsRounds(state) &&
+        (state.term === 0 || (state.wasLedElsewhere && peer.account !== null)) && {
+          contributions: peer.sent,
+          steps: peer.account?.steps ?? peer.steps,
+        }),
       utilisation: peer.account?.utilisation ?? state.finished?.utilisation[peer.name] ?? null,
     }))
 }
@@ -250,25 +260,25 @@ const columnsOfPeers: readonly Column<PeerRow>[] = [
     title: 'training',
     align: 'right',
     spare: 0,
-    text: (peer) => (peer.utilisation === null ? '' : percent(peer.utilisation)),
+    text: (peer) => (peer.utilisation === null ? '-' : percent(peer.utilisation)),
   },
   {
     title: 'emulated',
     align: 'right',
     spare: 1,
-    text: (peer) => (peer.account === null ? '' : percent(peer.account.emulated)),
+    text: (peer) => (peer.account === null ? '-' : percent(peer.account.emulated)),
   },
   {
     title: 'loop p99',
     align: 'right',
     spare: 1,
-    text: (peer) => (peer.account === null ? '' : `${peer.account.eventLoopP99Ms.toFixed(1)} ms`),
+    text: (peer) => (peer.account === null ? '-' : `${peer.account.eventLoopP99Ms.toFixed(1)} ms`),
   },
   {
     title: 'sent',
     align: 'right',
     spare: 2,
-    text: ({ bytesSent }) => bytesIfKnown(bytesSent),
+    text: ({ bytesSent, sentInAll }) => (sentInAll === null ? bytesIfKnown(bytesSent) : bytes(sentInAll)),
   },
 ]
 

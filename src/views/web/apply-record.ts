@@ -3,7 +3,7 @@
 import { type RecordOf, type RunRecord, trainingLossOf } from '../../protocol/records.js'
 import { afterRecord, isRepeated, withoutPeer } from '../state/fold.js'
 import { type LossPoint, thinned } from '../state/loss-curve.js'
-import { isCluster } from '../state/swarm-state.js'
+import { isCluster, knowsRounds } from '../state/swarm-state.js'
 import { noteCurves } from './curves.js'
 import type { Digest, History } from './history.js'
 import { addLines } from './record-lines.js'
@@ -12,7 +12,7 @@ import { noteRound, stopRounds } from './rounds.js'
 
 /** Adds a record. If several peers report the same fact, it counts once. */
 export function applyRecord(history: History, record: PageRecord): void {
-  const ms = runningMs(history, Date.parse(record.time))
+  const ms = runningMs(history, record)
   if (record.type === 'note') {
     if (record.gone !== null) {
       history.state = withoutPeer(history.state, record.gone)
@@ -21,11 +21,13 @@ export function applyRecord(history: History, record: PageRecord): void {
     return addLines(history, record, ms)
   }
   if (isRepeated(history.state, record)) return
-  history.state = afterRecord(history.state, record)
+  const before = history.state
+  history.state = afterRecord(before, record)
+  const isOutdated = history.state === before
   if (record.type === 'listening') history.names[record.id] = record.peer
   if (record.type === 'joined' && !isCluster(record.id)) history.names[record.id] = record.name
   noteRound(history, record, ms)
-  noteCurves(history, record, ms)
+  if (!isOutdated) noteCurves(history, record, ms)
   addLines(history, record, ms)
   // Records of a cluster's own swarm have other version numbers than the run.
   if (record.swarm === undefined) noteOfRun(history, record, ms)
@@ -34,9 +36,12 @@ export function applyRecord(history: History, record: PageRecord): void {
 /** Running peers report every second, so after this much silence the run was stopped. */
 const pauseMs = 60_000
 
-function runningMs(history: History, atMs: number): number {
+function runningMs(history: History, record: PageRecord): number {
+  const atMs = Date.parse(record.time)
+  // The history is silent during a round. After a pause, it goes on with a new leader.
+  const mayResume = !('fromHistory' in record) || record.type === 'leader'
   const { beganMs, latestMs } = history.clock ?? { beganMs: atMs, latestMs: atMs }
-  const pause = atMs - latestMs > pauseMs ? atMs - latestMs : 0
+  const pause = mayResume && atMs - latestMs > pauseMs ? atMs - latestMs : 0
   history.clock = { beganMs: beganMs + pause, latestMs: Math.max(latestMs, atMs) }
   const ms = atMs - history.clock.beganMs
   history.nowMs = Math.max(history.nowMs, ms)
@@ -46,12 +51,24 @@ function runningMs(history: History, atMs: number): number {
 const maxPoints = 2_000
 
 function noteOfRun(history: History, record: RunRecord, ms: number): void {
-  const plot = (curve: keyof History['plots'], point: LossPoint, steps = history.state.steps): void => {
+  const plot = (
+    curve: keyof History['plots'],
+    point: LossPoint,
+    steps = history.state.countedSteps,
+  ): void => {
     const { version, loss } = point
     const points = history.plots[curve]
     // A loss of NaN is recorded as null.
     if (loss === null || points.some((known) => known.version === version)) return
-    history.plots[curve] = thinned([...points, { ms, steps, version, loss }], maxPoints)
+    history.plots[curve] = thinned(
+      points.toSpliced(points.findLastIndex((known) => known.version < version) + 1, 0, {
+        ms,
+        steps,
+        version,
+        loss,
+      }),
+      maxPoints,
+    )
   }
   switch (record.type) {
     case 'run-started':
@@ -70,8 +87,10 @@ function noteOfRun(history: History, record: RunRecord, ms: number): void {
     case 'applied':
       return plot('training', { ...record, loss: trainingLossOf(record) })
     case 'validated':
-      return plot('validation', record)
+      return plot('validation', record, record.steps)
     case 'following':
+      // With the history, each loss arrives with its own time and steps.
+      if (knowsRounds(history.state)) return
       return record.validated && plot('validation', record.validated, record.steps)
     case 'digest':
       history.digests = withDigest(history.digests, record)

@@ -11,8 +11,13 @@ const maxReadings = 500
 
 export function noteCurves(history: History, record: RunRecord, ms: number): void {
   const { state } = history
-  const now = { ms, steps: state.steps, version: state.version }
-  const ofRun = (metric: Curve['metric'], value: number, version = state.version) =>
+  // The history is some seconds behind this machine's ledger.
+  const counted = 'fromHistory' in record && {
+    steps: state.countedSteps,
+    version: state.counted['']?.at(-1)?.[1] ?? 0,
+  }
+  const now = { ms, steps: state.steps, version: state.version, ...counted }
+  const ofRun = (metric: Curve['metric'], value: number, version = now.version) =>
     addReading(history, { metric, of: 'run', name: '' }, { ...now, version, value })
   switch (record.type) {
     case 'validated':

@@ -61,6 +61,12 @@ export class Listeners {
     this.#send(text)
   }
 
+  /** Sends the whole history again. */
+  resend(): void {
+    this.flush()
+    this.#send(this.#whole())
+  }
+
   flush(): void {
     if (this.#batch.length === 0) return
     const batch = latestSteps(this.#batch)
@@ -72,6 +78,7 @@ export class Listeners {
     for (const timer of this.#timers) clearInterval(timer)
     this.flush()
     for (const response of this.#all) response.end()
+    this.#all.clear()
   }
 
   #send(text: string): void {

@@ -6,6 +6,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { type AddressInfo, isIPv6 } from 'node:net'
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os'
 import { join } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import { packageRoot } from '../../base/node/package-root.js'
@@ -19,7 +20,7 @@ import type { View } from '../view.js'
 import { isAllowed, isLoopback, refuse, rememberToken } from './access.js'
 import { applyRecord } from './apply-record.js'
 import { connectionsOf, type LocalPeer } from './connections.js'
-import { emptyHistory } from './history.js'
+import { emptyHistory, type History } from './history.js'
 import { Listeners } from './listeners.js'
 import { type Metrics, metricsOf } from './metrics.js'
 import { OwnerRoutes } from './owner-routes.js'
@@ -46,6 +47,9 @@ export class PageServer implements View {
   readonly #history = emptyHistory()
   readonly #listeners = new Listeners(() => this.#history)
   readonly #metrics: Metrics = metricsOf(() => this.#history.state)
+  /** For a redraw: the latest notes, which are in no file, and what arrives during it. */
+  #notes: readonly PageRecord[] = []
+  #meanwhile: PageRecord[] | null = null
   readonly #tab = new TabFiles()
   readonly #owner: OwnerRoutes
   readonly #server: Server
@@ -113,6 +117,25 @@ export class PageServer implements View {
     this.#history.state = beforeResuming(this.#history.state)
   }
 
+  async redraw(read: () => Promise<readonly RunRecord[]>): Promise<void> {
+    const [meanwhile, fresh]: [PageRecord[], History] = [[], emptyHistory()]
+    this.#meanwhile = meanwhile
+    fresh.state = { ...fresh.state, isHierarchical: this.#history.state.isHierarchical }
+    const records = [...(await read()), ...this.#notes].sort(
+      (a, b) => Date.parse(a.time) - Date.parse(b.time),
+    )
+    for (const [at, record] of records.entries()) {
+      applyRecord(fresh, record)
+      // A peer may run in this process.
+      if (at % 200 === 0) await setImmediate()
+    }
+    for (const record of meanwhile) applyRecord(fresh, record)
+    this.#meanwhile = null
+    const { state, invitation } = this.#history
+    Object.assign(this.#history, fresh, { state, invitation })
+    this.#listeners.resend()
+  }
+
   /** The page continues a state of its own: it recalls more than a terminal, and lists no peers in advance. */
   record(_state: SwarmState, record: RunRecord): void {
     if (record.type === 'listening') this.#owner.listening(record)
@@ -141,6 +164,8 @@ export class PageServer implements View {
   }
 
   #take(record: PageRecord): void {
+    this.#meanwhile?.push(record)
+    if (record.type === 'note') this.#notes = [...this.#notes.slice(-99), record]
     applyRecord(this.#history, record)
     this.#listeners.record(record)
   }

@@ -14,7 +14,7 @@ import { operationsPage } from './operations-page.js'
 import { quotedIn, rowsIn, textOf } from './pages.js'
 
 /** Fields of every record, which are described above the tables. */
-const common = ['type', 'time', 'peer', 'swarm', 'isPrivate']
+const common = ['type', 'time', 'peer', 'swarm', 'isPrivate', 'fromHistory']
 
 /** The fields of every type of record, according to the compiler. Optional ones are in brackets. */
 function recordFields(): Readonly<Record<string, readonly string[]>> {

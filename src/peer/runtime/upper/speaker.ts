@@ -87,6 +87,10 @@ export class Speaker {
     this.parts.cluster.dispatch({ type: 'shut-out-requested', who, reason })
   }
 
+  get leader(): PeerId | null {
+    return this.#driver.state.leader
+  }
+
   close(): void {
     this.#closed = true
     this.#driver.close()

@@ -60,6 +60,8 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
   #replicaStarted: Promise<void> | null = null
   #speaker: Speaker | null = null
   #speaksAs: SpeakerClaim | null = null
+  /** Whom the speaker followed when its cluster finished. */
+  #lastLeader: PeerId | null = null
   #closed = false
 
   constructor(private readonly parts: UpperPeerParts<Whole>) {
@@ -93,6 +95,16 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
     return this.#speakers.of(cluster)
   }
 
+  /** The leader of the upper swarm, and the speakers that it hears; null if this peer has no part there. */
+  peers(): { readonly leader: PeerId | null; readonly replicas: readonly PeerId[] } | null {
+    const { state } = this
+    const speakersLeader = this.#speaker?.leader ?? this.#lastLeader
+    if (state === null && speakersLeader === null) return null
+    const speakers =
+      state?.lead == null ? [] : state.setup.clusters.flatMap((one) => this.speakerOf(one) ?? [])
+    return { leader: state?.leader ?? speakersLeader, replicas: speakers }
+  }
+
   async theta(version: Version): Promise<Vector | undefined> {
     return this.#opened?.states.theta(version)
   }
@@ -112,6 +124,7 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
           this.#speaker?.contribute(news.manifest)
           break
         case 'conclude':
+          this.#lastLeader = this.#speaker?.leader ?? null
           this.#speaker?.conclude(news.account)
           break
         case 'end':

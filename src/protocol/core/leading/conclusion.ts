@@ -251,6 +251,8 @@ function summarise(
     ([id]) => !lead.ending.guests.includes(id) && (!isUpper || ledger.members.get(id)?.role !== 'holder'),
   )
   const accounts = finalStats.map(([, stats]) => stats)
+  const byPeer = (of: (stats: FinalStats) => number) =>
+    Object.fromEntries(finalStats.map(([id, stats]) => [ledger.members.get(id)?.name ?? id, of(stats)]))
   const steps = isUpper ? sum(accounts.map((account) => account.steps ?? 0)) : ledger.steps
   report(ctx, {
     type: 'run-finished',
@@ -265,10 +267,9 @@ function summarise(
     seconds: (ctx.at - beganAt) / 1000,
     meanStaleness: ledger.version === 0 ? 0 : ledger.staleness.sum / ledger.version,
     maxStaleness: ledger.staleness.max,
-    utilisation: Object.fromEntries(
-      finalStats.map(([id, { utilisation }]) => [ledger.members.get(id)?.name ?? id, utilisation]),
-    ),
+    utilisation: byPeer(({ utilisation }) => utilisation),
     bytes: bytesOf(accounts),
+    sentBy: byPeer(({ bytesSent }) => sum(Object.values(bytesSent))),
     interClusterBytes: sum(accounts.map(({ interClusterBytes }) => interClusterBytes)),
   })
 }

@@ -3,6 +3,7 @@
 import { useState } from 'preact/hooks'
 import { recipeText } from '../../format/recipe-text.js'
 import { compared } from '../../state/answers.js'
+import { knowsRounds } from '../../state/swarm-state.js'
 import { Answers, Drift } from './answers.js'
 import { Ask } from './ask.js'
 import { ClusterRows } from './clusters.js'
@@ -51,7 +52,11 @@ export function App({ feed }: { readonly feed: Feed }) {
                   {compared(answers).length > 0 ? (
                     <Answers answers={answers} config={config} />
                   ) : (
-                    <Sample sample={sample} config={config} isLedElsewhere={isLedElsewhere} />
+                    <Sample
+                      sample={sample}
+                      config={config}
+                      isLedElsewhere={isLedElsewhere && !knowsRounds(history.state)}
+                    />
                   )}
                   <Drift drift={answers.drift} />
                 </Scroll>

@@ -146,7 +146,7 @@ export function doing(peer: PeerState, { clock, rounds }: History): string {
   const silent = silentMs(peer, clock?.latestMs ?? 0)
   if (silent !== null) return `silent for ${duration(silent)}`
   if (preparing !== null) return `${preparation(preparing.doing)}, ${percent(preparing.share)}`
-  if (phase === 'training' && assigned) return `training, step ${step}`
+  if (phase === 'training' && assigned && peer.isHere) return `training, step ${step}`
   if (phase === 'apart' && apart !== null) return apartText(apart)
   // Of a peer on another machine, only its rounds are known.
   if (phase === 'joined' && rounds.findLast(({ worker }) => worker === peer.name)?.outcome === 'open')

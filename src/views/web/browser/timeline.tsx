@@ -1,6 +1,8 @@
 // Shows who trained what and when: a row for each peer, a bar for each round. Mouse and arrow keys show details.
+
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { duration } from '../../format/numbers.js'
+import { knowsRounds } from '../../state/swarm-state.js'
 import { type Bar, barsOf, neighbour, placeOf, rowsOf, type Scale } from '../bars.js'
 import type { History, Round } from '../history.js'
 import { ticksOf } from '../ticks.js'
@@ -116,7 +118,7 @@ function Rounds({ history }: { readonly history: History }) {
         <span>numbers: local steps assigned</span>
         <span>
           <i class="open" />{' '}
-          {history.state.isLedElsewhere
+          {history.state.isLedElsewhere && !knowsRounds(history.state)
             ? "in progress or sent; the leader's page shows what came of it"
             : 'in progress'}
         </span>

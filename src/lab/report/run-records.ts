@@ -1,0 +1,35 @@
+// All records of a run folder: the events of its own peers, and the history of the whole run.
+
+import { setImmediate } from 'node:timers/promises'
+import { HistoryReader } from '../../peer/history/history-reader.js'
+import { runPaths } from '../../peer/store/run-paths.js'
+import type { EventRecord } from '../../protocol/core/reports.js'
+import { type RunRecord, recordsOf, timeOf } from '../../protocol/records.js'
+import { belongsInHistory } from '../../protocol/wire/history.js'
+import { isCluster } from '../../views/state/swarm-state.js'
+import { readRecords } from '../faults/event-file.js'
+
+export async function recordsOfRun(folder: string): Promise<readonly RunRecord[]> {
+  const paths = runPaths(folder)
+  const events = await readRecords(paths.events)
+  const history: RunRecord[] = []
+  for (const batch of new HistoryReader(paths.history).batches()) {
+    history.push(...batch.map((record) => ({ ...record, fromHistory: true as const })))
+    await setImmediate()
+  }
+  // Releases without a history may have begun the run.
+  const since = events.findIndex((record) => record.type === 'run-started' && record.session !== undefined)
+  if (history.length === 0 || since < 0) return events
+  const own = events.filter((record, at) => at < since || !belongsInHistory(record))
+  return [...own, ...history].sort((a, b) => timeOf(a) - timeOf(b))
+}
+
+/** In a run of several machines, the details of one would pass for those of all, and every report would differ. */
+export function withoutLocalDetail(records: readonly EventRecord[]): readonly EventRecord[] {
+  const local = new Set(recordsOf(records, 'run-started').map(({ peer }) => peer))
+  const shared = records.filter((record) => record.fromHistory)
+  const hasOthers = recordsOf(shared, 'joined').some(({ name, id }) => !isCluster(id) && !local.has(name))
+  return hasOthers
+    ? records.filter((record) => record.type === 'run-started' || belongsInHistory(record))
+    : records
+}

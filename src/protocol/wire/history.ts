@@ -1,0 +1,127 @@
+// Schemas of a run's history: how peers ask for it, and the records that belong in it.
+
+import { z } from 'zod'
+import type { EventRecord } from '../core/reports.js'
+import type { HistoryAnswer, HistoryRequest } from '../ports/history.js'
+import type { RecordOf, RunRecord } from '../records.js'
+import { stopSchema } from '../swarmfile/stop-schema.js'
+import { assignmentIdSchema, entryText, exactly, name, runIdSchema, speed, whole } from './fields.js'
+import { homesTableSchema } from './homes.js'
+import { clusterRowSchema, peerStatusSchema, tunedSchema } from './status.js'
+
+/** A request for so many, and a piece of this size, fit into a control message. */
+export const MAX_SESSIONS = 2_000
+export const PIECE_BYTES = 48 * 1024
+
+/** The time of a peer's start and a random number, so that sessions sort by age. */
+export const sessionSchema = z.string().regex(/^[0-9a-f]{20}$/)
+
+export const historyRequestSchema = exactly<HistoryRequest>()(
+  z.strictObject({ run: runIdSchema, sizes: z.record(sessionSchema, whole), follows: z.boolean() }),
+)
+
+export const historyAnswerSchema: z.ZodType<HistoryAnswer> = z.strictObject({
+  piece: z
+    .strictObject({ session: sessionSchema, offset: whole, deflated: z.instanceof(Uint8Array) })
+    .nullable(),
+  hasMore: z.boolean(),
+  isFinal: z.boolean(),
+})
+
+const [number, string, flag] = [z.number(), z.string(), z.boolean()]
+const [version, assignment, reason] = [whole, assignmentIdSchema, entryText]
+const [nullable, optional] = [number.nullable(), number.optional()]
+const totals = z.record(string, number)
+const member = { name, id: string, cluster: string }
+const round = { worker: name, assignment, steps: number, batchShare: optional, loss: number, speed }
+
+const fields = {
+  leader: { term: whole, leader: name, id: string, reason },
+  voters: { voters: z.array(name), next: z.array(name).nullable(), reason },
+  joined: { ...member, replica: flag },
+  left: { ...member, reason },
+  paused: { member: name, paused: flag },
+  assigned: {
+    assignment,
+    worker: name,
+    version,
+    steps: number,
+    shard: whole,
+    position: number,
+    speed: nullable,
+    maxSpeed: nullable,
+    learningRate: number,
+    window: whole,
+  },
+  applied: {
+    ...round,
+    version,
+    term: whole,
+    index: whole,
+    fragment: optional,
+    staleness: whole,
+    parts: z.array(z.object(round)).optional(),
+    apart: optional,
+    lossBefore: optional,
+  },
+  expired: { assignment, worker: name, reason },
+  reported: { round: assignment, contributions: whole, bytes: whole, norm: number },
+  merged: { version, round: assignment, above: nullable },
+  tuned: { index: whole, ...tunedSchema.shape },
+  outlook: peerStatusSchema.shape.outlook.unwrap().shape,
+  'stop-rule': { stop: stopSchema },
+  homes: homesTableSchema.pick({ homes: true, awaited: true }).shape,
+  clusters: { clusters: z.array(clusterRowSchema) },
+  validated: {
+    version,
+    loss: number,
+    perplexity: nullable,
+    accuracy: optional,
+    steps: optional,
+    tokens: optional,
+  },
+  sample: { version, prompt: string, text: string },
+  answers: {
+    version,
+    answers: z.array(z.object({ question: string, expected: string, answer: string })),
+    exact: z.object({ right: whole, of: whole }).optional(),
+  },
+  drift: { version, changed: number, example: z.object({ question: string, before: string, after: string }) },
+  'run-finished': {
+    reason,
+    ok: flag,
+    versions: whole,
+    steps: number,
+    tokens: number,
+    lossBefore: nullable,
+    loss: nullable,
+    perplexity: nullable,
+    seconds: number,
+    meanStaleness: number,
+    maxStaleness: number,
+    utilisation: totals,
+    bytes: totals,
+    sentBy: totals.optional(),
+    interClusterBytes: number,
+  },
+} satisfies {
+  [Type in RunRecord['type']]?: Record<Exclude<keyof RecordOf<Type>, keyof EventRecord>, z.ZodType>
+}
+
+const common = { time: z.iso.datetime(), peer: name, swarm: name.optional(), type: string }
+const schemas = new Map<unknown, z.ZodType>(
+  Object.entries(fields).map(([type, own]) => [type, z.object({ ...common, ...own })]),
+)
+
+export const belongsInHistory = (record: RunRecord): boolean =>
+  schemas.has(record.type) && !('isPrivate' in record)
+
+/** Null if the line is no record of a history, for example because a crash cut it short. */
+export function historyRecordOf(line: string): EventRecord | null {
+  try {
+    const value = JSON.parse(line)
+    return (schemas.get(value.type)?.parse(value) as EventRecord | undefined) ?? null
+  } catch {
+    return null
+  }
+}
