@@ -92,10 +92,13 @@ describe('The status of a run', () => {
   it('says that one or two voters are not fault-tolerant, and what losing one would mean', () => {
     const alone = text(running(said('anser', { voters: ['anser'] })))
     assert.match(alone, /one voter: not fault-tolerant/)
-    assert.match(alone, /if anser fails: the run pauses until a majority is back, as no voter is left$/m)
+    assert.match(
+      alone,
+      /if anser fails: the run has no leader until a majority is back, as no voter is left$/m,
+    )
     const two = ['anser', 'branta'].map((name) => running(said(name, { voters: ['anser', 'branta'] })))
     assert.match(text(...two), /2 voters: not fault-tolerant/)
-    assert.match(text(...two), /if branta fails: the run pauses .*, as only anser is left of 2 voters$/m)
+    assert.match(text(...two), /if branta fails: the run has no leader .*, as only anser is left of 2 voters$/m)
   })
 
   it('counts only voters that are online', () => {
@@ -249,7 +252,7 @@ describe('The status of a run', () => {
     )
     const lines = text(...told)
     assert.match(lines, /^cluster south\n {2}leader +branta leads term 3\n {2}voters +branta: one voter/m)
-    assert.match(lines, /if branta fails: the cluster pauses until a majority is back/)
+    assert.match(lines, /if branta fails: the cluster has no leader until a majority is back/)
     assert.match(
       lines,
       /reports +4 applied by the upper swarm, with 12 contributions, the latest as version 19; the speaker is branta, in a round from version 20/,

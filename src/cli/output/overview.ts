@@ -287,7 +287,7 @@ function losses({ voters, next }: Sets, here: readonly PeerId[], subject: string
     const remaining = left.length === 0 ? 'no voter is left' : `only ${are} left of ${all.length} voters`
     const what = goesOn
       ? `${subject} continues, as ${are} a majority; ${moreLosses({ voters, next }, rest)}`
-      : `${subject} pauses until a majority is back, as ${remaining}`
+      : `${subject} has no leader until a majority is back, as ${remaining}`
     return [{ name, goesOn, what }]
   })
 }
