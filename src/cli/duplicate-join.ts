@@ -1,9 +1,11 @@
 // Keeps a repeated `skein join` from starting a second peer, which would only compete with the first for the machine.
 
+import { sha256 } from '../base/node/sha256.js'
 import { UserError } from '../base/user-error.js'
-import { readStatus } from '../peer/status/last-status.js'
+import { loadGenesis } from '../peer/join/founding.js'
 import { type JoinRequest, lockHolder } from '../peer/store/folder-lock.js'
-import { peerPaths } from '../peer/store/run-paths.js'
+import { peerPaths, runPaths } from '../peer/store/run-paths.js'
+import { originOf } from '../protocol/swarmfile/genesis.js'
 import { commandLine } from './command-line.js'
 import { isRunFolder, peerNames, runFoldersIn } from './local-peers.js'
 
@@ -22,7 +24,8 @@ export async function checkNotJoined(
       const holder = await lockHolder(paths.lock)
       if (holder?.joins === undefined || (name ?? peer) !== peer) continue
       // A resumed peer was given no ticket.
-      const isSameRun = [holder.joins.target, readStatus(paths.status)?.run].includes(target)
+      const genesis = await loadGenesis(runPaths(folder).genesis)
+      const isSameRun = [holder.joins.target, genesis && originOf(genesis, sha256)].includes(target)
       if (!isSameRun || (corpus !== null && corpus !== holder.joins.corpus)) continue
       throw new UserError(
         'storage',

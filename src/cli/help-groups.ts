@@ -28,7 +28,7 @@ const optionGroups: Groups = {
     'resume',
     'set',
   ],
-  'Data options:': ['column', 'prompt-column', 'answer-column', 'speaker', 'noise'],
+  'Data options:': ['column', 'prompt-column', 'answer-column', 'speaker', 'noise', 'new-data'],
   'Hardware options:': ['engine', 'device', 'threads', 'micro-batch', 'max-memory', 'allow-sleep'],
   'Network options:': [
     'ticket',

@@ -1,7 +1,7 @@
 // A finished fine-tune continues on more data with one command, and its members come back without new tickets.
 
 import assert from 'node:assert/strict'
-import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseGenesis } from '../../src/protocol/swarmfile/genesis.js'
 import { assistant, jsonLines, user } from '../data/chat/marked.js'
@@ -29,14 +29,13 @@ describe('A finished fine-tune', function () {
   const issue = async (...limits: string[]) =>
     JSON.parse((await place.run('ticket', 'run', '--json', ...limits)).stdout)
   const endless = ['--set', 'run.stop.versions=100000']
-  /** Ends the run once the friend has contributed to it, however long that takes. */
-  async function finishWith(founder: Running, friend: Running) {
+  /** Stops both once the friend has contributed, however long that takes. */
+  async function stopWith(founder: Running, friend: Running) {
     await founder.shows(/"type":"applied".*"worker":"friend"/)
     for (const peer of [friend, founder]) {
       peer.process.kill('SIGINT')
       await peer.ended
     }
-    await finish(place.start('up', '--resume', '--out', 'run', '--set', 'run.stop.versions=1'))
   }
   let used: string
   let revoked: string
@@ -53,7 +52,8 @@ describe('A finished fine-tune', function () {
     const unwanted = await issue()
     revoked = unwanted.ticket
     await finish(place.start('revoke', 'run', unwanted.invitation))
-    await finishWith(founder, joinAs('friend', used))
+    await stopWith(founder, joinAs('friend', used))
+    await finish(place.start('up', '--resume', '--out', 'run', '--set', 'run.stop.versions=1'))
     rmSync(at('model'), { recursive: true })
   })
   after(() => place.leave())
@@ -90,7 +90,7 @@ describe('A finished fine-tune', function () {
     assert.match(unwanted.stderr, /was revoked/)
     const friend = place.start('join', '--resume', '--out', 'friend')
     await friend.shows('joining stage 2')
-    await finishWith(founder, friend)
+    await stopWith(founder, friend)
 
     const next = genesisIn('run')
     assert.deepEqual([next.continues?.stage, next.data.packing?.conversations], [2, 114])
@@ -99,7 +99,12 @@ describe('A finished fine-tune', function () {
     for (const folder of ['run', 'friend']) assert.deepEqual(genesisIn(join(folder, 'stages', '1')), first)
     await finish(place.start('report', join('run', 'stages', '1'), 'run'))
 
-    await finish(place.start('up', '--resume', '--out', 'run'))
-    assert.equal(existsSync(at('run', 'stages', '2')), false)
+    // This stage is only stopped, so the next one has to be asked for.
+    appendFileSync(at('chats.jsonl'), chats('Swan'))
+    const again = ['up', '--resume', '--out', 'run', '--set', 'run.stop.versions=1']
+    assert.match((await place.run(...again)).stderr, /--new-data/)
+    await finish(place.start(...again, '--new-data'))
+    await finish(place.start(...again))
+    assert.equal(genesisIn('run').continues?.stage, 3)
   })
 })

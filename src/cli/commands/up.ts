@@ -69,6 +69,10 @@ export function addUp(program: Command, context: CommandContext, exit: (code: Ex
       '--private',
       'starts a federated run on private data: each site trains on its own --corpus, which is not sent to the others, and training begins once two sites have joined; members can still infer parts of the data from the model; for a private network, see --psk; example: --corpus my-chats.jsonl --private',
     )
+    .option(
+      '--new-data',
+      'with --resume, continues a stopped fine-tune on a dataset that has changed, as a finished one does anyway; example: --resume --out runs/finetune --new-data',
+    )
     .action(async (file: string | undefined) => exit(await start(context, command, file)))
   addNetworkOptions(
     addTicket(addDeadlineOptions(addRunOptions(addRowOption(command)))),

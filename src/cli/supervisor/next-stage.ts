@@ -1,33 +1,44 @@
 // `skein up --resume` continues a finished fine-tune whose dataset has changed, as a new stage in the same folder.
 
 import { resolve } from 'node:path'
+import { UserError } from '../../base/user-error.js'
 import { isLocalCorpus } from '../../data/corpus-check.js'
 import { withoutRevision } from '../../data/hub/reference.js'
 import { isOwnCorpus, loadGenesis, ownFile } from '../../peer/join/founding.js'
 import { archiveStage, restoreStage, storedLedger } from '../../peer/join/stage-folders.js'
-import { canHaveStages } from '../../peer/join/stages.js'
 import { lockHolder } from '../../peer/store/folder-lock.js'
 import { peerPaths, runPaths, textsBeside } from '../../peer/store/run-paths.js'
 import { readSwarmFile } from '../../peer/swarm-source.js'
+import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import { layoutOf, withoutLayout } from '../../protocol/swarmfile/data-layout.js'
-import { type Genesis, stageOf } from '../../protocol/swarmfile/genesis.js'
+import { canHaveStages, type Genesis, stageOf } from '../../protocol/swarmfile/genesis.js'
+import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { clean } from '../../views/format/format.js'
+import { commandLine } from '../command-line.js'
 import { assignmentsFrom } from '../from-option.js'
 import type { Io } from '../io.js'
 import { logOwnerOf } from '../recovery-target.js'
 import { assignmentsOf, type RunOptions } from '../run-options.js'
 import type { StartOptions } from './resumed-options.js'
 
-/** Whether this is the founder's folder of a finished fine-tune, and the dataset is no longer the run's. */
+/** The founder's ledger; null unless the founder is in this folder, and stopped. */
+async function founderLedger(
+  folder: string,
+  { founder }: Genesis,
+  name: string,
+): Promise<LedgerState | null> {
+  const paths = peerPaths(folder, name)
+  return (await logOwnerOf(paths)) === founder && (await lockHolder(paths.lock)) === null
+    ? storedLedger(paths)
+    : null
+}
+
 async function hasNewData(
   folder: string,
   genesis: Genesis,
-  { file, options }: StartOptions<RunOptions>,
+  run: RunConfig,
+  options: RunOptions,
 ): Promise<boolean> {
-  const { run, peers } = readSwarmFile(file, assignmentsOf(options))
-  const paths = peerPaths(folder, peers[0].name)
-  if ((await logOwnerOf(paths)) !== genesis.founder || (await lockHolder(paths.lock)) !== null) return false
-  if ((await storedLedger(paths))?.finished?.ok !== true) return false
   const corpus = options.corpus ?? run.data.corpus
   const { data } = genesis.run
   if (!isOwnCorpus(corpus)) return options.corpus !== undefined && withoutRevision(corpus) !== data.corpus
@@ -53,25 +64,36 @@ async function hasNewData(
 const ofEarlierModel = /^\s*run\.(warmStart|data\.tokenizer)\s*=/
 
 /**
- * If there is new data, archives the finished stage. The caller has to restore it unless the next one begins.
+ * If there is new data, archives the current stage. The caller has to restore it unless the next one begins.
  *
  * @returns the options that found the next stage; null if the run is simply resumed
  */
-export async function beginNextStage<Options extends RunOptions>(
+export async function beginNextStage<Options extends RunOptions & { readonly newData?: true }>(
   folder: string,
   resumed: StartOptions<Options>,
   io: Io,
 ): Promise<Options | null> {
   const genesis = await loadGenesis(runPaths(folder).genesis)
-  if (genesis === null || !canHaveStages(genesis) || !(await hasNewData(folder, genesis, resumed)))
-    return null
   const { file, options } = resumed
+  const { run, peers } = readSwarmFile(file, assignmentsOf(options))
+  const ledger =
+    genesis && canHaveStages(genesis) ? await founderLedger(folder, genesis, peers[0].name) : null
+  if (genesis === null || ledger === null) {
+    if (options.newData) throw noNextStage(folder)
+    return null
+  }
+  // An unfinished run may be going on elsewhere, so a file that has changed by accident must not end it.
+  if (!options.newData && ledger.finished?.ok !== true) return null
+  if (!(await hasNewData(folder, genesis, run, options))) {
+    if (options.newData) io.stderr.write('the dataset has not changed, so the run is resumed as it is\n')
+    return null
+  }
   const previous = await archiveStage(folder, genesis)
   try {
     const set = options.set.filter((one) => !ofEarlierModel.test(one))
     const model = await assignmentsFrom({ ...options, set, from: resolve(previous) }, file, io)
     io.stderr.write(
-      `the dataset has changed, so the finished run continues from its result as stage ${stageOf(genesis) + 1}; the previous stage moves to ${clean(previous)}\n` +
+      `the dataset has changed, so the run continues from its result as stage ${stageOf(genesis) + 1}; the previous stage moves to ${clean(previous)}\n` +
         'the validation set may now include examples that the model has trained on, so the result will be the last version\n' +
         'members come back with: skein join --resume --out THEIR-FOLDER\n',
     )
@@ -81,3 +103,10 @@ export async function beginNextStage<Options extends RunOptions>(
     throw error
   }
 }
+
+const noNextStage = (folder: string): UserError =>
+  new UserError(
+    'usage',
+    `--new-data: ${folder} is not the founder's folder of a stopped fine-tune that skein trains itself, with tickets, shared data and no hierarchy`,
+    `if it is running, end it with ${commandLine(['stop', folder])}; a federated run takes new data without this option; otherwise start a new run with --from ${folder}`,
+  )

@@ -12,7 +12,7 @@ import { assignmentsOf, type RunOptions } from '../run-options.js'
 import { beginNextStage } from './next-stage.js'
 import { checkStartedByUp, resumedOptions, type StartOptions } from './resumed-options.js'
 
-export type UpOptions = RunOptions & FromOption & { readonly private?: true }
+export type UpOptions = RunOptions & FromOption & { readonly private?: true; readonly newData?: true }
 
 interface UpStart extends StartOptions<UpOptions> {
   /** The folder of a finished run, if its next stage is to be founded there. */
@@ -26,8 +26,14 @@ export async function upOptions(
   named?: string,
 ): Promise<UpStart & { readonly typed: readonly string[] }> {
   const typed = command.optsWithGlobals<UpOptions>()
+  if (typed.newData && !typed.resume)
+    throw new UserError(
+      'usage',
+      '--new-data continues an existing run',
+      'add --resume --out FOLDER, or leave it out',
+    )
   const started = await (typed.resume ? resumed : begun)(context, command, named)
-  const { from: _, private: __, ...options } = started.options
+  const { from: _, private: __, newData: ___, ...options } = started.options
   // A run that is resumed cannot become private, and must not seem to.
   if (typed.private && typed.resume) options.set = [...options.set, atHome]
   return { ...started, options, typed: [...(typed.private ? [atHome] : []), ...assignmentsOf(typed)] }

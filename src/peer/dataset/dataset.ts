@@ -28,6 +28,7 @@ import { someConversations } from '../../protocol/inner/conversations.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import type { TokenSplit } from '../../protocol/ports/trainer.js'
 import type { DataManifest, Genesis, Packing } from '../../protocol/swarmfile/genesis.js'
+import { canHaveStages } from '../../protocol/swarmfile/genesis.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { isOfLanguage, predictionsOf } from '../../training/model/config.js'
 import { loadCustomModel } from '../../training/model/custom/load.js'
@@ -234,12 +235,16 @@ export async function datasetOfTokens(
 }
 
 /** @throws UserError that says how this peer's data differs from the run's */
-export function checkDataset({ manifest, source }: Dataset, { data, run }: Genesis): void {
+export function checkDataset({ manifest, source }: Dataset, genesis: Genesis): void {
+  const { data, run } = genesis
   const difference = manifestDifference(manifest, source, data, run.data.corpus)
   if (difference === null) return
+  const toGoOn = canHaveStages(genesis)
+    ? 'the founder can continue on it with skein up --resume --out RUN-FOLDER --new-data'
+    : "start a new run from this one's model with --from RUN-FOLDER"
   const remedy =
     run.data.corpus === ownFile
-      ? "copy the founder's corpus to this machine, byte for byte, and pass its path with --corpus; if the founder's corpus has changed, start a new run from this one's model with --from RUN-FOLDER"
+      ? `copy the founder's corpus to this machine, byte for byte, and pass its path with --corpus; if the founder's corpus has changed, ${toGoOn}`
       : 'leave --corpus out'
   throw new UserError('data', difference, remedy)
 }

@@ -9,7 +9,7 @@ import type { Mesh } from '../../protocol/ports/mesh.js'
 import { withAggregation } from '../../protocol/recipe/fitting.js'
 import { isExternal, isLoop } from '../../protocol/swarmfile/external.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'
-import { type Genesis, originOf, runIdOf } from '../../protocol/swarmfile/genesis.js'
+import { canHaveStages, type Genesis, originOf, runIdOf } from '../../protocol/swarmfile/genesis.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
@@ -47,7 +47,7 @@ import { localText } from './local-text.js'
 import type { Membership } from './membership.js'
 import { announceCluster, findCluster } from './placement.js'
 import { previousStage, storedLedger } from './stage-folders.js'
-import { canHaveStages, type Inherited, inheritedFrom } from './stages.js'
+import { type Inherited, inheritedFrom } from './stages.js'
 
 export interface JoinedRun {
   readonly run: RunId

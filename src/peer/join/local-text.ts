@@ -6,6 +6,7 @@ import { isLocalCorpus } from '../../data/corpus-check.js'
 import { formatReference, hubReference, withoutRevision } from '../../data/hub/reference.js'
 import { layoutArguments, layoutKeys, layoutOf } from '../../protocol/swarmfile/data-layout.js'
 import type { Genesis } from '../../protocol/swarmfile/genesis.js'
+import { canHaveStages } from '../../protocol/swarmfile/genesis.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
@@ -31,7 +32,6 @@ import type { PeerOptions } from '../options/peer-options.js'
 import type { Reporter } from '../reporter.js'
 import { runPaths, textsBeside } from '../store/run-paths.js'
 import { ownFile } from './founding.js'
-import { canHaveStages } from './stages.js'
 
 interface Entering extends Pick<CorpusFetch, 'mesh' | 'stop'> {
   readonly reporter: Reporter

@@ -33,7 +33,8 @@ export function previousStage(folder: string): string | null {
 
 /** What belongs to one stage, relative to the folder. The genesis is first: while it is missing, a change is incomplete. */
 function filesOfStage(folder: string): readonly string[] {
-  const { genesis, events, history, checkpoints, corpus } = runPaths(folder)
+  // The tokenizer and the model's code move with the checkpoints.
+  const { root, given, page, tokenizer, model, genesis, ...ofRun } = runPaths(folder)
   const ofPeers = peersIn(folder).flatMap((peer) => [
     peer.replica,
     peer.journal,
@@ -43,7 +44,7 @@ function filesOfStage(folder: string): readonly string[] {
     peer.partial,
     peer.orders,
   ])
-  return [genesis, events, history, checkpoints, corpus, ...ofPeers].map((path) => relative(folder, path))
+  return [genesis, ...Object.values(ofRun), ...ofPeers].map((path) => relative(folder, path))
 }
 
 function move(files: readonly string[], from: string, to: string): void {

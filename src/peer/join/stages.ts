@@ -2,9 +2,7 @@
 
 import { sha256 } from '../../base/node/sha256.js'
 import type { LedgerState, Member } from '../../protocol/core/ledger/ledger.js'
-import { isExternal } from '../../protocol/swarmfile/external.js'
 import { type Genesis, genesisText, originOf, stageOf } from '../../protocol/swarmfile/genesis.js'
-import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { Sign } from '../../protocol/wire/certificates.js'
 import { encode } from '../../protocol/wire/codec.js'
 import { verifySignature } from '../tab/stand-ins/signatures.js'
@@ -23,14 +21,6 @@ export const isSignedByFounder = (genesis: Genesis): boolean =>
 const statement = ({ continues, ...genesis }: Genesis): Uint8Array =>
   encode(['skein: next stage', continues?.origin, continues?.stage, genesisText(genesis)])
 
-/** A federated run takes new data without a new stage. */
-export const canHaveStages = ({ run, warmStart }: Genesis): boolean =>
-  warmStart !== undefined &&
-  run.membership === 'ticket' &&
-  run.hierarchy === undefined &&
-  !isPrivate(run) &&
-  !isExternal(run)
-
 export type Inherited = Pick<LedgerState, 'revoked' | 'members'>
 
 /** Revoked peers stay revoked, and a ticket for a limited number of machines stays used. */
@@ -45,5 +35,8 @@ export function inheritedFrom({ revoked, members }: LedgerState): Inherited {
     speeds: [],
     settled: [],
   }
-  return { revoked, members: counted.map(({ batch: _, ...member }): Member => ({ ...member, ...absent })) }
+  return {
+    revoked,
+    members: counted.map(({ batch: _, paused: __, ...member }): Member => ({ ...member, ...absent })),
+  }
 }

@@ -7,8 +7,9 @@ import { isObject } from '../../base/records.js'
 import { UserError } from '../../base/user-error.js'
 import { baseModelSchema, frozenBaseSchema } from './base-model.js'
 import { canonicalJson } from './canonical-json.js'
-import { isLoop } from './external.js'
+import { isExternal, isLoop } from './external.js'
 import { fittedKeys } from './fitted.js'
+import { isPrivate } from './private.js'
 import { runSchema } from './run-schema.js'
 import { clusterSchema } from './schema.js'
 import { stopSchema } from './stop-schema.js'
@@ -152,6 +153,14 @@ export function runIdOf(genesis: Genesis, sha256: Sha256): RunId {
 /** The id that tickets and certificates name, which all stages of a run share. */
 export const originOf = (genesis: Genesis, sha256: Sha256): RunId =>
   genesis.continues === undefined ? runIdOf(genesis, sha256) : runId(genesis.continues.origin)
+
+/** A federated run takes new data without a new stage. */
+export const canHaveStages = ({ run, warmStart }: Genesis): boolean =>
+  warmStart !== undefined &&
+  run.membership === 'ticket' &&
+  run.hierarchy === undefined &&
+  !isPrivate(run) &&
+  !isExternal(run)
 
 export const stageOf = ({ continues }: Pick<Genesis, 'continues'>): number => continues?.stage ?? 1
 
