@@ -5,6 +5,7 @@ import { markedBest } from '../peer/checkpoints/best-checkpoint.js'
 import { loadGenesis } from '../peer/join/founding.js'
 import { reasonOf } from '../peer/runtime/reason.js'
 import { runPaths } from '../peer/store/run-paths.js'
+import { modelName } from '../views/format/model-text.js'
 import { unseenSwarm } from '../views/state/swarm-state.js'
 import { type LocalPeerFolder, peerNames, peersOfFolder } from './local-peers.js'
 import { endOfRun, withPreviousEvents } from './supervisor/previous-events.js'
@@ -82,7 +83,7 @@ async function resultOf(folder: string, peers: readonly LocalPeerFolder[]) {
   const result = best?.isResult ? best : (validation.at(-1) ?? best)
   const exact = answers.after?.exact
   return {
-    model: genesis?.base?.name ?? genesis?.run.model.kind,
+    model: genesis === null ? undefined : modelName(genesis.run, genesis.base?.name),
     version: Math.max(version, ...peers.map(({ status }) => (status?.above ?? status)?.version ?? 0)),
     firstLoss: best?.firstLoss ?? validation.find((one) => one.version === 0)?.loss,
     loss: result?.loss,

@@ -4,6 +4,8 @@ import { UserError } from '../../base/user-error.js'
 import { allStop, type PeerOptions, type PeerOutcome } from '../../peer/options/peer-options.js'
 import { onStopRequest } from '../../peer/status/stop-requests.js'
 import { discardUnstarted } from '../../peer/store/run-folder.js'
+import { runPaths } from '../../peer/store/run-paths.js'
+import { listVersions } from '../../peer/store/versioned-files.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { when } from '../../views/format/clock.js'
 import { unseenSwarm } from '../../views/state/swarm-state.js'
@@ -77,13 +79,13 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
       },
       stop.signal,
     )
+    // A peer that resumes a finished run writes no checkpoint, but has one.
+    const hasModel = display.hasCheckpoint || (await listVersions(runPaths(folder).checkpoints)).length > 0
     if (outcome.kind === 'stopped') display.summarize(folder, [toResume()], outcome.isOnTime && ownTimeIsUp)
     else
-      display.summarize(
-        folder,
-        display.hasCheckpoint ? afterRunCommands(folder, display.model, display.answers) : [],
-        { ended: outcome.reason },
-      )
+      display.summarize(folder, hasModel ? afterRunCommands(folder, display.model, display.answers) : [], {
+        ended: outcome.reason,
+      })
     return exitCode(outcome)
   } finally {
     display.close()
