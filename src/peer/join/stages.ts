@@ -1,11 +1,11 @@
 // A finished fine-tune continues on other data as a new stage: a run of its own that accepts the same certificates.
 
 import { sha256 } from '../../base/node/sha256.js'
+import { verifySignature } from '../../network/admission/signatures.js'
 import type { LedgerState, Member } from '../../protocol/core/ledger/ledger.js'
 import { type Genesis, genesisText, originOf, stageOf } from '../../protocol/swarmfile/genesis.js'
 import type { Sign } from '../../protocol/wire/certificates.js'
 import { encode } from '../../protocol/wire/codec.js'
-import { verifySignature } from '../tab/stand-ins/signatures.js'
 
 /** Turns the genesis of a new run into that of the stage after `previous`. */
 export function asNextStage(genesis: Genesis, previous: Genesis, sign: Sign): Genesis {
