@@ -5,7 +5,7 @@ import { thinned } from '../state/loss-curve.js'
 import { isClusterRecord, peerOf } from '../state/swarm-state.js'
 import type { Curve, History, Reading } from './history.js'
 
-/** Of sites, and of clusters. More could not be told apart. */
+/** Of each kind. More could not be told apart. */
 export const maxCurves = 12
 const maxReadings = 500
 
@@ -36,6 +36,13 @@ export function noteCurves(history: History, record: RunRecord, ms: number): voi
       const reading = { ...now, version: record.version, value: trainingLossOf(record) }
       return addReading(history, { metric: 'training loss', of: 'cluster', name }, reading)
     }
+    case 'contributed':
+      if (record.loss === 0) return
+      return addReading(
+        history,
+        { metric: 'training loss', of: 'machine', name: record.peer },
+        { ...now, value: record.loss },
+      )
     case 'homes':
       for (const [at, site] of record.homes.slice(0, maxCurves).entries()) {
         const isNamesake = record.homes.findIndex(({ name }) => name === site.name) < at

@@ -17,8 +17,8 @@ export interface Reading extends Omit<PlotPoint, 'loss' | 'accuracy'> {
 
 export interface Curve {
   readonly metric: 'validation loss' | 'training loss' | 'accuracy' | 'exact match' | 'learning rate'
-  readonly of: 'run' | 'site' | 'cluster'
-  /** Of the site or cluster. */
+  readonly of: 'run' | 'site' | 'cluster' | 'machine'
+  /** Empty for the run. */
   readonly name: string
   readonly points: readonly Reading[]
 }

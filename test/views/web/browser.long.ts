@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
 import type { Browser, Page, Request } from 'playwright-core'
-import { peerId } from '../../../src/base/ids.js'
+import { assignmentId, peerId } from '../../../src/base/ids.js'
 import type { EventRecord } from '../../../src/protocol/core/reports.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import type { AskModel } from '../../../src/views/questions.js'
@@ -113,6 +113,26 @@ describe('The live page in a browser', () => {
       'Machines',
     ])
     await page.getByRole('row', { name: 'cygnus south 33 % 2000 2' }).waitFor()
+  })
+
+  it('shows a worker its own rounds if it hears of no others', async () => {
+    await page.goto('about:blank')
+    server.close()
+    server = await serve()
+    tell(
+      runRecords(0)[0],
+      at(5, 'anser', {
+        type: 'contributed',
+        assignment: assignmentId(1),
+        bytes: 1,
+        codec: 'int4',
+        norm: 1,
+        loss: 2.5,
+      }),
+    )
+    await page.goto(server.ownUrl)
+    await region('Loss').getByText('anser 2.500').waitFor()
+    await region('Machines').getByText('1 sent').waitFor()
   })
 
   it('smooths the training loss, and downloads it as it was', async () => {

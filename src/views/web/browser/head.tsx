@@ -31,7 +31,9 @@ export function Head({ history, progress, link }: Feed) {
     ...qualityFacts(state),
     ['version', String(version)],
     ['local steps', count(steps)],
-    ...(isRunning && speed > 0 ? [['steps/s, all peers', speed.toFixed(speed < 10 ? 1 : 0)] as const] : []),
+    ...(isRunning && speed > 0 && state.peers.some(({ contributions }) => contributions > 0)
+      ? [['steps/s, all peers', speed.toFixed(speed < 10 ? 1 : 0)] as const]
+      : []),
     ['elapsed', span(nowMs)],
   ]
   const [model, ...how] = config === null ? [] : modelFacts(config, base)

@@ -12,7 +12,7 @@ export function Machines({ history }: { readonly history: History }) {
   if (peers.length === 0) return <p class="none">The peers are starting.</p>
   const known = sum(peers.map(({ batches }) => batches))
   const all = Math.max(steps, known)
-  // A plain worker hears the run's total, but not whose rounds were applied.
+  // A worker in a crowd hears the run's total, but not whose rounds were applied.
   const isPartial = known < 0.95 * all || (known === 0 && history.state.version > 0)
   return (
     <>
@@ -51,7 +51,11 @@ export function Machines({ history }: { readonly history: History }) {
                     {ifKnown(percent(share))}
                   </td>
                   <td>{tokensPerStep === 0 ? '–' : ifKnown(count(peer.batches * tokensPerStep))}</td>
-                  <td>{ifKnown(String(peer.contributions))}</td>
+                  <td>
+                    {peer.contributions === 0 && peer.sent > 0
+                      ? `${peer.sent} sent`
+                      : ifKnown(String(peer.contributions))}
+                  </td>
                   <td class="words doing">{doing(peer, history)}</td>
                 </tr>
               )

@@ -14,7 +14,6 @@ export function Plots({ history }: { readonly history: History }) {
   const [smoothing, setSmoothing] = useState(0)
   const { state } = history
   const all = allCurves(history)
-  const losses = all.slice(0, 2)
   if (all.every(({ points }) => points.length === 0))
     return (
       <Part title="Loss">
@@ -25,7 +24,15 @@ export function Plots({ history }: { readonly history: History }) {
         </p>
       </Part>
     )
-  const [sites, clusters] = ['site', 'cluster'].map((kind) => all.filter(({ of }) => of === kind))
+  const [sites, clusters, machines] = ['site', 'cluster', 'machine'].map((kind) =>
+    all.filter(({ of }) => of === kind),
+  )
+  const [validation, training] = all
+  // A worker in a crowd knows only its own rounds.
+  const losses = [
+    validation,
+    ...(training.points.length === 0 && machines.length > 0 ? machines : [training]),
+  ]
   const measuring = (...metrics: Curve['metric'][]) => all.filter(({ metric }) => metrics.includes(metric))
   const others = [
     { title: 'Accuracy', curves: measuring('accuracy', 'exact match'), words: percent, marks: percent },
