@@ -191,8 +191,7 @@ export class SwarmMemberships {
       ...{ checkpoint, corpus, shutOut, before, fail },
       world: realWorld,
       deltaBase: (name) => first.deltaBase(name),
-      evaluate: async (theta, batches = setup.run.validation.batches) =>
-        (await evaluation.engine()).evaluate(theta, batches),
+      evaluate: (theta, batches = setup.run.validation.batches) => evaluation.evaluate(theta, batches),
       conclude: (say) => {
         account.finish()
         say(account.finalStats(mesh.traffic()))

@@ -122,10 +122,22 @@ export class Evaluation {
   }
 
   async #exactMatch(theta: Vector): Promise<Pick<RecordOf<'answers'>, 'exact'>> {
+    if (!this.#hasShortAnswers) return {}
+    const { exact } = await this.evaluate(theta, this.run.validation.batches)
+    return exact === undefined ? {} : { exact }
+  }
+
+  /** Measures the validation set. The exact match comes from the same forward pass. */
+  async evaluate(theta: Vector, batches: number) {
+    const { answers, ...measured } = await (await this.engine()).evaluate(theta, batches)
+    const exact =
+      answers && this.#hasShortAnswers ? { right: rightOf(answers), of: answers.count } : undefined
+    return { ...measured, exact }
+  }
+
+  get #hasShortAnswers(): boolean {
     const { packing } = this.dataset.tokens
-    if (!packing?.heldOut || packing.answerTokens > SHORT_ANSWER) return {}
-    const { answers } = await (await this.engine()).evaluate(theta, this.run.validation.batches)
-    return answers === undefined ? {} : { exact: { right: rightOf(answers), of: answers.count } }
+    return packing !== undefined && packing.heldOut > 0 && packing.answerTokens <= SHORT_ANSWER
   }
 
   /** Compares the result of a fine-tune with the model that it began with. @throws Error if that cannot be done */

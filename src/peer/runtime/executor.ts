@@ -6,6 +6,7 @@ import type { EffectOf } from '../../protocol/core/events.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import type { FinalStats, Manifest, Message } from '../../protocol/core/messages.js'
 import type { Report } from '../../protocol/core/reports.js'
+import type { ExactMatch } from '../../protocol/inner/exact-match.js'
 import { type BulkContent, type BulkName, NoSubscribers } from '../../protocol/ports/mesh.js'
 import type { Evaluation } from '../../protocol/ports/trainer.js'
 import type { Aggregates } from './aggregates.js'
@@ -46,7 +47,10 @@ export interface ExecutorParts {
   readonly best: BestVersion
   readonly checkpoint: (version: Version, theta: Vector, loss: number | null) => Promise<void>
   /** Evaluates on the validation set while training goes on. @param batches those of a validation by default */
-  readonly evaluate: (theta: Vector, batches?: number) => Promise<Pick<Evaluation, 'loss' | 'accuracy'>>
+  readonly evaluate: (
+    theta: Vector,
+    batches?: number,
+  ) => Promise<Pick<Evaluation, 'loss' | 'accuracy'> & { readonly exact?: ExactMatch }>
   /** Reports what this peer did, once all of it is known. */
   readonly conclude: (say: (account: FinalStats) => void) => void
   /** Serves what this peer trains on to peers that lack it. */
@@ -225,10 +229,16 @@ export class Executor {
       const theta = await held
       if (theta === undefined) throw new Error('this peer no longer has it')
       await whileKept(theta, async () => {
-        const { loss, accuracy } = await evaluate(theta)
+        const { loss, accuracy, exact } = await evaluate(theta)
         if (!Number.isFinite(loss)) throw new Error(`the loss is ${loss}`)
         best.validated(version, theta, () =>
-          dispatch({ type: 'validated', version, loss, ...(accuracy !== undefined && { accuracy }) }),
+          dispatch({
+            type: 'validated',
+            version,
+            loss,
+            ...(accuracy !== undefined && { accuracy }),
+            ...(exact && { exact }),
+          }),
         )
       })
     }

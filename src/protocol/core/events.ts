@@ -2,6 +2,7 @@
 
 import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
+import type { ExactMatch } from '../inner/exact-match.js'
 import type { Gains } from '../outer/harm.js'
 import type { Round } from '../ports/trainer.js'
 import type { Mix, TrainedApart } from './apart/state.js'
@@ -158,6 +159,7 @@ export type NewEvent =
       readonly version: Version
       readonly loss: number
       readonly accuracy?: number
+      readonly exact?: ExactMatch
     }
   | { readonly type: 'validation-failed'; readonly version: Version; readonly reason: string }
   /** The upper swarm assigned a round to this cluster, whose leader this peer is. Its theta is durable here. */

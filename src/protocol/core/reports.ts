@@ -3,6 +3,7 @@
 // concerned), added when it is written.
 
 import type { AssignmentId, Hash, Index, PeerId, RunId, Term, Version } from '../../base/ids.js'
+import type { ExactMatch } from '../inner/exact-match.js'
 import type { CorpusSummary } from '../ports/corpus-summary.js'
 import type { Attempt } from '../ports/paths.js'
 import type { MemoryReport } from '../ports/trainer.js'
@@ -319,6 +320,7 @@ export type Report =
       readonly perplexity: number
       /** Share of held-out samples that were classified correctly, if the data has classes. */
       readonly accuracy?: number
+      readonly exact?: ExactMatch
       /** What all workers had trained up to this version; absent in a hierarchy and in older records. */
       readonly steps?: number
       readonly tokens?: number
@@ -345,8 +347,7 @@ export type Report =
       readonly type: 'answers'
       readonly version: Version
       readonly answers: readonly Answered[]
-      /** Of all answers that a validation reads, if they are short. */
-      readonly exact?: { readonly right: number; readonly of: number }
+      readonly exact?: ExactMatch
     }
   /** How far a fine-tune has moved from the model that it began with, on built-in general conversations. */
   | {

@@ -14,6 +14,12 @@ export interface JudgedAnswers {
   readonly wrong: readonly WrongAnswer[]
 }
 
+/** Of all answers that a validation reads, if they are short. */
+export interface ExactMatch {
+  readonly right: number
+  readonly of: number
+}
+
 export const rightOf = ({ count, wrong }: JudgedAnswers): number => count - wrong.length
 
 /** Where the answers of a conversation begin and end. A piece of plain text has none. */

@@ -31,6 +31,7 @@ export const historyAnswerSchema: z.ZodType<HistoryAnswer> = z.strictObject({
 const [number, string, flag] = [z.number(), z.string(), z.boolean()]
 const [version, assignment, reason] = [whole, assignmentIdSchema, entryText]
 const [nullable, optional] = [number.nullable(), number.optional()]
+const exact = z.object({ right: whole, of: whole }).optional()
 const totals = z.record(string, number)
 const member = { name, id: string, cluster: string }
 const round = { worker: name, assignment, steps: number, batchShare: optional, loss: number, speed }
@@ -77,6 +78,7 @@ const fields = {
     loss: number,
     perplexity: nullable,
     accuracy: optional,
+    exact,
     steps: optional,
     tokens: optional,
   },
@@ -84,7 +86,7 @@ const fields = {
   answers: {
     version,
     answers: z.array(z.object({ question: string, expected: string, answer: string })),
-    exact: z.object({ right: whole, of: whole }).optional(),
+    exact,
   },
   drift: { version, changed: number, example: z.object({ question: string, before: string, after: string }) },
   'run-finished': {

@@ -4,11 +4,11 @@ import type { Answers } from '../state/answers.js'
 import { percent } from './numbers.js'
 
 /** Such as `0 % -> 75 % (9 of 12 held-out answers)`; null if it was not measured. */
-export function exactMatchText({ before, after }: Answers, arrow = '->'): string | null {
+export function exactMatchText({ before, after }: Answers): string | null {
   const measured = [before, after].flatMap((record) => record?.exact ?? [])
   const last = measured.at(-1)
   if (last === undefined) return null
-  const shares = measured.map(({ right, of }) => percent(right / of)).join(` ${arrow} `)
+  const shares = measured.map(({ right, of }) => percent(right / of)).join(' -> ')
   return `${shares} (${last.right} of ${last.of} held-out answers)`
 }
 

@@ -21,10 +21,10 @@ export function noteCurves(history: History, record: RunRecord, ms: number): voi
     addReading(history, { metric, of: 'run', name: '' }, { ...now, version, value })
   switch (record.type) {
     case 'validated':
-      if (record.accuracy !== undefined && record.swarm === undefined)
-        ofRun('accuracy', record.accuracy, record.version)
-      return
     case 'answers':
+      if (record.swarm !== undefined) return
+      if (record.type === 'validated' && record.accuracy !== undefined)
+        ofRun('accuracy', record.accuracy, record.version)
       return record.exact && ofRun('exact match', record.exact.right / record.exact.of, record.version)
     case 'assigned':
       // A user's loop has a schedule of its own.

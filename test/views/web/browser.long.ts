@@ -12,7 +12,17 @@ import { afterRecord } from '../../../src/views/state/fold.js'
 import { type SwarmState, unseenSwarm } from '../../../src/views/state/swarm-state.js'
 import type { LocalPeer } from '../../../src/views/web/connections.js'
 import { PageServer } from '../../../src/views/web/server.js'
-import { applied, at, endRecords, joined, outlook, runRecords, sites, stepLoss } from '../records.js'
+import {
+  applied,
+  at,
+  endRecords,
+  joined,
+  outlook,
+  runRecords,
+  sites,
+  stepLoss,
+  validated,
+} from '../records.js'
 import { openBrowser } from './browsers.js'
 
 describe('The live page in a browser', () => {
@@ -133,6 +143,13 @@ describe('The live page in a browser', () => {
     await page.goto(server.ownUrl)
     await region('Loss').getByText('anser 2.500').waitFor()
     await region('Machines').getByText('1 sent').waitFor()
+  })
+
+  it('shows the exact match of the first and the latest validation', async () => {
+    for (const version of [0, 7, 8])
+      tell({ ...validated(20, version, 1), exact: { right: version, of: 10 } } as EventRecord)
+    await shows('0 % → 80 %')
+    await region('Accuracy').getByText('exact match 80 %').waitFor()
   })
 
   it('smooths the training loss, and downloads it as it was', async () => {

@@ -75,13 +75,13 @@ export function validateIfDue(ctx: StepContext, version = versionToValidate(ctx.
 
 /** This peer measured a loss. On the common set, that is the loss of the run. */
 export function onValidated(ctx: StepContext, event: Extract<NewEvent, { type: 'validated' }>): void {
-  const { version, loss, accuracy } = event
+  const { version, loss, accuracy, exact } = event
   const record = lossReport(ctx.state, version, loss)
   const own = ctx.state.setup.self.home && { own: { version, loss } }
   change(ctx, { validation: { ...ctx.state.validation, running: null, ...own } })
   if (own === undefined) {
     rememberLoss(ctx, version, loss)
-    report(ctx, { ...record, ...(accuracy !== undefined && { accuracy }) })
+    report(ctx, { ...record, ...(accuracy !== undefined && { accuracy }), ...(exact && { exact }) })
   }
   reportLatestLoss(ctx)
 }

@@ -1,20 +1,14 @@
 // Questions with the model's answers before and after training.
 
 import { Fragment } from 'preact'
-import { driftText, exactMatchText } from '../../format/answers-text.js'
+import { driftText } from '../../format/answers-text.js'
 import { type Compared, compared, driftExample } from '../../state/answers.js'
 import { isUnvalidated } from '../../state/held-out.js'
 import type { SwarmState } from '../../state/swarm-state.js'
 
 export function Answers({ answers, config }: Pick<SwarmState, 'answers' | 'config'>) {
-  const exact = exactMatchText(answers, '→')
   return (
     <>
-      {exact !== null && (
-        <p>
-          Exact match: <b>{exact}</b>
-        </p>
-      )}
       <p>
         {isUnvalidated(config) ? 'Training' : 'Held-out'} questions
         {answers.after !== null && `, after version ${answers.after.version}`}

@@ -3,7 +3,6 @@ import { sum } from '../../../base/statistics.js'
 import { dayAndTime, span } from '../../format/clock.js'
 import { modelFacts } from '../../format/model-text.js'
 import { count, loss, percent, progressText, quality, several } from '../../format/numbers.js'
-import type { SwarmState } from '../../state/swarm-state.js'
 import type { History } from '../history.js'
 import type { ProgressUpdate } from '../records.js'
 import { Facts } from './facts.js'
@@ -28,7 +27,7 @@ export function Head({ history, progress, link }: Feed) {
   const isRunning = finished === null && link === 'live'
   const facts: readonly Fact[] = [
     ...(isRunning ? timeFacts(progress) : []),
-    ...qualityFacts(state),
+    ...qualityFacts(history),
     ['version', String(version)],
     ['local steps', count(steps)],
     ...(isRunning && speed > 0 && state.peers.some(({ contributions }) => contributions > 0)
@@ -86,15 +85,18 @@ function timeFacts({ times, remainingMs }: ProgressUpdate): Fact[] {
   return [[`time left, until ${until}`, `${times.isEstimate ? 'about ' : ''}${span(remainingMs)}`]]
 }
 
-/** Each with its value before training, if that is known. */
-function qualityFacts({ validation, training, best, answers: { before, after } }: SwarmState): Fact[] {
-  const ends = validation.filter(({ version }, at) => version === 0 || at === validation.length - 1)
+/** The latest point, after that from before training if it is known. */
+const endsOf = <Point extends { readonly version: number }>(points: readonly Point[] = []): Point[] =>
+  points.filter(({ version }, at) => version === 0 || at === points.length - 1)
+
+function qualityFacts({ state: { validation, training, best }, curves }: History): Fact[] {
+  const ends = endsOf(validation)
   if (ends.length === 0) return training.slice(-1).map((point) => ['training loss', loss(point.loss)])
-  const exact = [before, after].flatMap((record) => record?.exact ?? [])
+  const exact = endsOf(curves.find(({ metric }) => metric === 'exact match')?.points)
   return [
     ['validation loss', ends.map((point) => loss(point.loss)).join(' → ')],
     exact.length > 0
-      ? ['accuracy (exact match)', exact.map(({ right, of }) => percent(right / of)).join(' → ')]
+      ? ['accuracy (exact match)', exact.map(({ value }) => percent(value)).join(' → ')]
       : quality(ends[ends.length - 1]),
     ...(best?.isResult ? [[`best loss, version ${best.version}`, loss(best.loss)] as const] : []),
   ]
