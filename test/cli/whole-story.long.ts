@@ -5,6 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { sum } from '../../src/base/statistics.js'
+import { listedRun } from '../../src/cli/run-listing.js'
 import { readRecords } from '../../src/lab/faults/event-file.js'
 import { writeReport } from '../../src/lab/report/report.js'
 import { readSubjects } from '../../src/lab/report/subjects.js'
@@ -148,9 +149,10 @@ describe('A fine-tune whose founder sleeps, whose next leader is killed, and tha
     assert.deepEqual([rounds.length, sum(rounds)], [4, end.versions])
   })
 
-  it('has finished in every status and event log', async () => {
+  it('has finished in every status, list of runs and event log', async () => {
     for (const name of names) {
       assert.deepEqual([statusOf(name).finished, statusOf(name).version], [end.reason, end.versions], name)
+      assert.equal((await listedRun(at(name))).loss, end.loss, name)
       assert.deepEqual(recordsOf(await events(name), 'run-finished'), [end], name)
     }
     const last = recordsOf(all, 'validated').find(({ version }) => version === end.versions)

@@ -39,7 +39,10 @@ export function statusLines(overview: Overview, width: number): string[] {
     `run ${run.slice(0, 8)}, as reported by ${clean(from)}`,
     ...(clusters.length === 0 ? [] : ['upper swarm']),
     ...facts.map(factLine),
-    ...clusters.flatMap((cluster) => [`cluster ${clean(cluster.cluster)}`, ...clusterLines(cluster, peers)]),
+    ...clusters.flatMap((cluster) => [
+      `cluster ${clean(cluster.cluster)}`,
+      ...clusterLines(cluster, peers, overview.finished !== null),
+    ]),
     '',
     ...(table.length === 0 ? [] : [...table, '']),
     ...tableLines(peers, clusters.length === 0 ? columns : columnsWithUpper, width),
@@ -63,8 +66,9 @@ function apartFacts({ name, up, own }: KnownPeer): string[][] {
 const factLine = ([label, value]: string[]): string => `  ${label.padEnd(12)}${value}`
 
 /** The state of a cluster's own swarm, and its exchange with the upper swarm. */
-function clusterLines(overview: ClusterOverview, peers: readonly KnownPeer[]): string[] {
+function clusterLines(overview: ClusterOverview, peers: readonly KnownPeer[], isOver: boolean): string[] {
   const { cluster, asked, epoch, version, committed, account, parent } = overview
+  if (isOver) return account === null ? [] : [factLine(['reports', appliedText(account)])]
   const here = peers.some((peer) => peer.up && peer.cluster === cluster)
   const ownSwarm = [
     ['leader', leaderText(overview, here)],
@@ -79,12 +83,16 @@ function clusterLines(overview: ClusterOverview, peers: readonly KnownPeer[]): s
   ].map(factLine)
 }
 
-function accountText({ speaker, present, reports, contributions, reported, given }: Account): string {
+function appliedText({ reports, contributions, reported }: Account): string {
   const latest = reported === null ? '' : `, the latest as version ${reported}`
+  return `${reports} applied by the upper swarm, with ${contributions} contributions${latest}`
+}
+
+function accountText(account: Account): string {
+  const { speaker, present, given } = account
   const spoken = speaker === null ? 'no speaker yet' : `the speaker is ${clean(speaker.name)}`
   const round = given === null ? 'between rounds' : `in a round from version ${given}`
-  const applied = `${reports} applied by the upper swarm, with ${contributions} contributions${latest}`
-  return `${applied}; ${present ? `${spoken}, ${round}` : 'the upper swarm has removed this cluster'}`
+  return `${appliedText(account)}; ${present ? `${spoken}, ${round}` : 'the upper swarm has removed this cluster'}`
 }
 
 type Account = NonNullable<ClusterOverview['account']>

@@ -1,23 +1,29 @@
 // Reads the events of earlier sessions, so that a resumed run is shown with its whole loss curve.
+
 import { createReadStream, existsSync } from 'node:fs'
 import { createInterface } from 'node:readline'
+import { HistoryReader } from '../../peer/history/history-reader.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { afterRecord, beforeResuming } from '../../views/state/fold.js'
 import type { SwarmState } from '../../views/state/swarm-state.js'
 
 // Only these matter across sessions. Matching the text avoids parsing every single step of a long run.
-const lasting = /"type":"(applied|validated|best|answers)"/
+const lastingTypes = ['applied', 'validated', 'best', 'answers']
+const lasting = new RegExp(`"type":"(${lastingTypes.join('|')})"`)
 
 /** The state after the earlier records in a run folder; `state` itself if there are none. */
 export async function withPreviousEvents(state: SwarmState, folder: string): Promise<SwarmState> {
-  const { events } = runPaths(folder)
+  const { events, history } = runPaths(folder)
   if (!existsSync(events)) return state
   let reached = state
   for await (const line of createInterface({ input: createReadStream(events) })) {
     const record = lasting.test(line) ? parsed(line) : null
     if (record !== null) reached = afterRecord(reached, record)
   }
+  for (const batch of new HistoryReader(history).batches())
+    for (const record of batch)
+      if (lastingTypes.includes(record.type)) reached = afterRecord(reached, { ...record, fromHistory: true })
   return beforeResuming(reached)
 }
 

@@ -73,15 +73,18 @@ function wordsOfRun(
   const changed = Object.entries(base === undefined ? sizes : {}).map(
     ([size, value]) => `${size} ${typeof value === 'object' ? JSON.stringify(value) : value}`,
   )
+  const batch = isPrivate({ data })
+    ? "a batch of the site's choice"
+    : inner.batch === 1
+      ? '1 sequence or sample'
+      : `${inner.batch} sequences or samples`
   const names = new Set([base ?? kind, modelName(config as RunConfig, base), ...changed])
   return {
     model: `${[...names].join(', ')}: ${count(parameters)} parameters${adapter === undefined ? '' : ' in adapters'}`,
     data: isPrivate({ data })
       ? 'private, a dataset at each site'
       : `${corpusWords(corpus)}, in ${data.shards} shards`,
-    ...(recipe === undefined
-      ? { 'local steps per round': `${localSteps}, with ${inner.batch} sequences or samples each` }
-      : { batch: `${inner.batch} sequences or samples` }),
+    ...(recipe === undefined ? { 'local steps per round': `${localSteps}, with ${batch} each` } : { batch }),
     ends: `after ${stopWords(stop ?? {})}`,
   }
 }

@@ -8,6 +8,7 @@ import { UserError } from '../../base/user-error.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { recordsOf } from '../../protocol/records.js'
 import { checked } from '../../protocol/swarmfile/parse.js'
+import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { rowName } from '../../protocol/swarmfile/sweep.js'
 import { isComplete, isOfRun, type Measures, measuresOf } from '../experiments/measures.js'
@@ -90,8 +91,11 @@ async function subjectOfRow(folder: string, row: Row, name: string): Promise<Sub
 
 /** A single run, as the only row of a table. */
 function subjectOfRun({ records, end, alone }: CompletedRecords, name: string): Subject {
-  const { outer, seed = 1 } = recordsOf(records, 'run-started')[0].config as Partial<RunConfig>
-  const measures = [measuresOf(records, end)]
+  const { outer, data, seed = 1 } = recordsOf(records, 'run-started')[0].config as Partial<RunConfig>
+  const own = measuresOf(records, end)
+  // A site knows only the size of its own dataset; the leader knows an epoch of all.
+  const { pass } = recordsOf(records, 'outlook').at(-1) ?? {}
+  const measures = [data && isPrivate({ data }) ? { ...own, passes: pass && own.updates / pass.steps } : own]
   const setting = { method: outer?.method ?? 'run' }
   const [row] = rowsOf([{ setting, tuned: {}, grid: {}, runs: [], measures }], [seed], null)
   const isOwnAccount = alone.length > 0

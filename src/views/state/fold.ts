@@ -99,8 +99,14 @@ function afterPeerRecord(state: SwarmState, record: RunRecord): SwarmState {
   if (record.type === 'left') return withAway(state, name, { phase: 'left' })
   if (record.type === 'fault' && record.what === 'kill') return withAway(state, name, { phase: 'killed' })
   const change = changeOfPeer(peer, record)
+  if (change?.phase !== undefined && isBeforeResuming(state, record))
+    return withPeer(state, peer, { ...change, phase: isPresent(peer) ? peer.phase : 'absent' })
   return change === null ? state : withPeer(state, peer, change)
 }
+
+/** Whoever trained or led then may not be back. */
+const isBeforeResuming = ({ resumed, startedMs }: SwarmState, record: RunRecord): boolean =>
+  resumed && 'fromHistory' in record && Date.parse(record.time) < (startedMs ?? 0)
 
 /** The peer that a record is about; null if it is about a cluster. */
 function subjectOf(state: SwarmState, record: RunRecord): string | null {
@@ -148,7 +154,7 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
         tokensPerStep: tokensOfStep(record),
         pass: record.pass,
         resumed: state.resumed || record.resumed,
-        isHierarchical: state.isHierarchical || (record.config as RunConfig).hierarchy !== undefined,
+        isHierarchical: state.isHierarchical || (record.config as RunConfig | null)?.hierarchy !== undefined,
       }
     case 'stop-rule':
       return withRule(state, record.stop)
@@ -240,12 +246,15 @@ const withRule = (state: SwarmState, stop: StopConfig): SwarmState =>
 // More than the summary lists; a run of several months may have many more.
 const LED_TERMS = 64
 
-function withLeader(state: SwarmState, { term, leader, fromHistory }: RecordOf<'leader'>): SwarmState {
+function withLeader(state: SwarmState, record: RecordOf<'leader'>): SwarmState {
+  const { term, leader, fromHistory } = record
   const known = state.led.some((one) => one.term === term)
   const led = known
     ? state.led
     : [...state.led, { term, name: leader }].sort((a, b) => a.term - b.term).slice(-LED_TERMS)
-  if (term < state.term) return { ...state, led }
+  // In a flat run, a peer tells whom it follows now.
+  if (term < state.term || (!state.isHierarchical && isBeforeResuming(state, record)))
+    return { ...state, led }
   const peer = peerOf(state, leader)
   return {
     ...withPeer(state, peer, { replica: true }),
@@ -258,12 +267,13 @@ function withLeader(state: SwarmState, { term, leader, fromHistory }: RecordOf<'
 
 /** Of a peer on another machine, only the leader tells that it has ended and what it sent. */
 function afterEnd(peer: PeerState, { sentBy = {} }: RecordOf<'run-finished'>): PeerState {
-  if (peer.isHere || !isPresent(peer)) return peer
+  const sentInAll = Object.hasOwn(sentBy, peer.name) ? sentBy[peer.name] : null
+  if (peer.isHere || (sentInAll === null && !isPresent(peer))) return peer
   return {
     ...peer,
     phase: 'ended',
     news: null,
-    sentInAll: Object.hasOwn(sentBy, peer.name) ? sentBy[peer.name] : null,
+    sentInAll,
   }
 }
 

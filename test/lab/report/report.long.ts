@@ -12,6 +12,7 @@ import { readComparison } from '../../../src/lab/report/comparison.js'
 import { lossLine } from '../../../src/lab/report/losses.js'
 import { labelsOf, writeReport } from '../../../src/lab/report/report.js'
 import { roundsOf, stalenessShares } from '../../../src/lab/report/rounds.js'
+import { readSubjects } from '../../../src/lab/report/subjects.js'
 import { topologyOf } from '../../../src/lab/report/topology.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { at, clusterRecords, stepLoss } from '../../views/records.js'
@@ -222,6 +223,21 @@ describe('A report', () => {
     const html = readFileSync((await writeReport(join(folder, 'own'), folder)).page, 'utf8')
     assert.match(html, /the founder's own data, in 8 shards/)
     assert.doesNotMatch(html, /f{64}/)
+  })
+
+  it('gives the stop rule in force, and the epochs of all sites of a private run', async () => {
+    const run = runSchema.parse({})
+    const [started, ...others] = madeRun({ losses: [5, 4] })
+    const stop = { minutes: 80 / 60 }
+    const pass = { steps: measuresOf([started, ...others]).updates / 3, auto: 4 }
+    write('sites', [
+      { ...started, trainTokens: 1, config: { ...run, data: { ...run.data, at: 'home' } } },
+      at(1, 'anser', { type: 'stop-rule', stop }),
+      at(1, 'anser', { type: 'outlook', stop, pass, elapsedMs: 0, leftMs: 0, isEstimate: false }),
+      ...others,
+    ])
+    const [{ setup, measures }] = (await readSubjects(join(folder, 'sites'))).subjects
+    assert.deepEqual([setup.ends, measures[0].passes], ['after 1 min 20 s', 3])
   })
 
   it('fits on a phone, and shows several plots side by side on a wide screen', async function () {

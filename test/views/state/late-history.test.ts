@@ -60,6 +60,13 @@ describe('A history that arrives late', () => {
     )
   })
 
+  it('does not take a leader of an earlier session for present', () => {
+    const leader = at(1, 'anser', { type: 'leader', term: 1, leader: 'anser', id: peerId('a'), reason: '' })
+    const old = [leader, joined(2, 'anser')].map((record) => ({ ...record, fromHistory: true as const }))
+    const state = stateAfter([{ ...started, resumed: true }, ...old])
+    assert.deepEqual([state.leader, state.led.length, peerOf(state, 'anser').phase], [null, 1, 'absent'])
+  })
+
   it('shows a friend as training, with the loss of its last round', () => {
     const round = {
       assignment: assignmentId(9),
