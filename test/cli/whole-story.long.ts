@@ -81,8 +81,7 @@ describe('A fine-tune whose founder sleeps, whose next leader is killed, and tha
       ...own('anser'),
     )
     await peers.anser.shows('leads term 1')
-    const ticketOf = async (name: string) => (await place.run('ticket', name)).stdout.trim()
-    const ticket = await ticketOf('anser')
+    const ticket = (await place.run('ticket', 'anser')).stdout.trim()
     for (const name of ['branta', 'cygnus']) peers[name] = enter(name, ticket)
     await Promise.all([peers.branta, peers.cygnus].map((peer) => peer.shows(/voters: \w+, \w+, \w+ \(/)))
 
@@ -95,7 +94,8 @@ describe('A fine-tune whose founder sleeps, whose next leader is killed, and tha
 
     peers[second].process.kill('SIGKILL')
     await versions('anser', 6)
-    peers.olor = enter('olor', await ticketOf('anser'), '--web-at', '0')
+    peers[second] = resume(second)
+    peers.olor = enter('olor', ticket, '--web-at', '0')
     const url = await new Promise<string>((resolve) =>
       peers.olor.process.stderr!.on('data', (text) => {
         for (const found of `${text}`.match(/http:[^#\s]+/) ?? []) resolve(found)
@@ -106,7 +106,6 @@ describe('A fine-tune whose founder sleeps, whose next leader is killed, and tha
       page = await historyAt(url)
       return page.plots.training[0]?.version === 1 && page.plots.training[0].ms >= 0
     })
-    peers[second] = resume(second)
     await peers[second].shows(`steps of ${second}`)
 
     peers.anser.process.kill('SIGKILL')

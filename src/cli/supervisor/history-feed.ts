@@ -13,8 +13,8 @@ const EVERY_MS = 500
 /** A record that is older on arrival belongs before others on the page. */
 const LATE_MS = 10_000
 
-/** The share of time that redrawing may take. Every record of a machine whose clock is slow looks late. */
-const REDRAW_SHARE = 0.02
+/** The time that redrawing may take: some at first, then a share. Every record of a machine whose clock is slow looks late. */
+const redrawing = { ms: 30_000, share: 0.02 }
 
 export class HistoryFeed {
   readonly #reader: HistoryReader
@@ -22,7 +22,7 @@ export class HistoryFeed {
   #timer: NodeJS.Timeout | undefined
   #isClosed = false
   #hasLate = false
-  #nextRedrawMs = 0
+  #redrawnMs = 0
 
   constructor(
     private readonly folder: string,
@@ -70,12 +70,12 @@ export class HistoryFeed {
       await setImmediate()
     }
     const began = performance.now()
-    if (this.#hasLate && began >= this.#nextRedrawMs) {
+    if (this.#hasLate && this.#redrawnMs < redrawing.ms + redrawing.share * began) {
       this.#hasLate = false
       await this.page?.redraw?.(async () =>
         (await import('../../lab/report/run-records.js')).recordsOfRun(this.folder),
       )
-      this.#nextRedrawMs = began + (performance.now() - began) / REDRAW_SHARE
+      this.#redrawnMs += performance.now() - began
     }
     if (!this.#isClosed) this.#timer?.refresh()
   }
