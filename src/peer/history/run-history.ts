@@ -88,7 +88,11 @@ export class RunHistory {
     const { lead, setup } = states().at(-1)!
     const members = lead === null || isCrowd(lead.head, setup) ? [] : presentMembers(lead.head)
     const expected = members.flatMap(({ id, role }) => (role === 'worker' ? [] : id))
-    await this.#exchange.finish([...expected, ...(states()[0].lead === null ? [] : replicas)])
+    await this.#exchange.finish([
+      ...expected,
+      ...(lead?.ending.guests ?? []),
+      ...(states()[0].lead === null ? [] : replicas),
+    ])
     if (leader === null ? states()[0].lead !== null : this.#isLocal(leader)) return null
     await this.#read()
     return this.#end

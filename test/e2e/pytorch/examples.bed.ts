@@ -91,7 +91,8 @@ for path in sys.argv[2:]:
     const [first] = recordsOf(recordsIn(restarted), 'applied')
     const last = recordsOf(recordsIn(led), 'applied').at(-1)!
     assert.ok(first.loss > 4 && last.loss < 3.2, `from ${first.loss} to ${last.loss}`)
-    assert.equal(recordsOf(records, 'run-finished').length, 1)
+    const ends = recordsOf(records, 'run-finished')
+    assert.equal(new Set(ends.map(({ peer, time }) => `${peer} ${time}`)).size, 1, 'one leader sums it up')
     assertSaved(
       at('ddp', 'run'),
       ['plain', 'ddp', 'fsdp'].map((name) => at(name, 'model.pt')),
