@@ -77,7 +77,10 @@ export function addLines(history: History, record: PageRecord, ms: number): void
       return event(`${record.peer} refused ${record.what}${from}: ${record.reason}`)
     }
     case 'warning':
-      return problem(`${record.peer}: ${record.message}`)
+      // Notices of a long wait would stay among the warnings after it has ended.
+      return (/^Still .* so far\)\.$/.test(record.message) ? event : problem)(
+        `${record.peer}: ${record.message}`,
+      )
   }
 }
 
