@@ -24,6 +24,7 @@ import type { CheckpointedRun } from './checkpoints/run-checkpoints.js'
 import { CorpusCopy } from './dataset/fetched-corpus.js'
 import { declared, withoutText } from './dataset/home-text.js'
 import { fetchReplay, offeredReplay } from './dataset/shared-replay.js'
+import { loadReplay, saveReplay } from './dataset/stored-replay.js'
 import { tensorBytes } from './external/external-model.js'
 import { openerOf } from './external/open-external.js'
 import { newSession } from './history/history-files.js'
@@ -238,8 +239,14 @@ export class PeerNode {
       ? await withReplaySetup(setup, effectiveGenesis.run, dataset.tokenizer, options.name)
       : setup
     const warn = (message: string) => reporter.warn(message)
+    const { vocabulary } = dataset.tokens
+    // A site's conversations may quote its dataset, which stays out of the run folder.
+    const storable = isPrivate(effectiveGenesis.run) ? undefined : training.replay
+    const stored = storable && (await loadReplay(disk.paths.replay, storable, vocabulary))
     // The download runs while the engine is being prepared.
-    const fetched = fetchReplay(effectiveGenesis, mesh, training.replay, dataset.tokens.vocabulary, warn)
+    const fetched = stored
+      ? Promise.resolve(stored)
+      : fetchReplay(effectiveGenesis, mesh, training.replay, vocabulary, warn)
     const trainer = trains
       ? await withNotices(
           reporter,
@@ -287,7 +294,9 @@ export class PeerNode {
     const speed = trains ? await calibrate(this.parts, trainer, stop) : null
     if (trains) {
       const replayed = fetched.then((given) => prepareReplay(effectiveGenesis, trainer, reporter, given))
-      corpus.replay = offeredReplay(effectiveGenesis, mesh, (await unlessStopped(replayed, stop)) ?? [])
+      const conversations = await unlessStopped(replayed, stop)
+      corpus.replay = offeredReplay(effectiveGenesis, mesh, conversations ?? [])
+      if (storable && conversations && !stored) await saveReplay(disk.paths.replay, storable, conversations)
     }
     stop.throwIfAborted()
     const record = options.resume && trains ? await this.#workerFiles.restore(trainer) : null

@@ -23,12 +23,38 @@ export function offeredReplay(
   replayed: readonly Replayed[],
 ): Uint8Array | null {
   if (!isShared(genesis) || genesis.founder !== self || replayed.length === 0) return null
+  return encodeReplay(replayed)
+}
+
+export function encodeReplay(replayed: readonly Replayed[]): Uint8Array {
   return encode(
     replayed.map(({ tokens, means }) => ({
       tokens: [...tokens],
       means: new Uint8Array(means.buffer, means.byteOffset, means.byteLength),
     })),
   )
+}
+
+export function replayDecoder(replay: NonNullable<TrainerSetup['replay']>, vocabulary: number) {
+  const { width } = replay.row.replay
+  const length = replay.script.start.length + replay.script.length
+  const conversation = z
+    .strictObject({
+      tokens: z.array(z.int().refine((token) => idOf(token) < vocabulary)).max(length),
+      means: z.instanceof(Uint8Array),
+    })
+    .transform(({ tokens, means }) => ({
+      tokens: Int32Array.from(tokens),
+      means: new Float32Array(new Uint8Array(means).buffer),
+    }))
+    .refine(
+      ({ tokens, means }) => means.length === width * targetsIn([tokens]) && means.every(Number.isFinite),
+    )
+  const atMost = MAX_REPLAYED * length * (width + 2) * Float32Array.BYTES_PER_ELEMENT
+  return {
+    atMost,
+    decoded: (bytes: Uint8Array) => decode(bytes, z.array(conversation).max(MAX_REPLAYED), atMost),
+  }
 }
 
 /**
@@ -45,24 +71,10 @@ export async function fetchReplay(
 ): Promise<Replayed[] | undefined> {
   const founder = mesh.peers().filter((peer) => peer === genesis.founder)
   if (replay === undefined || !isShared(genesis) || founder.length === 0) return undefined
-  const { width } = replay.row.replay
-  const length = replay.script.start.length + replay.script.length
-  const conversation = z
-    .strictObject({
-      tokens: z.array(z.int().refine((token) => idOf(token) < vocabulary)).max(length),
-      means: z.instanceof(Uint8Array),
-    })
-    .transform(({ tokens, means }) => ({
-      tokens: Int32Array.from(tokens),
-      means: new Float32Array(new Uint8Array(means).buffer),
-    }))
-    .refine(
-      ({ tokens, means }) => means.length === width * targetsIn([tokens]) && means.every(Number.isFinite),
-    )
-  const atMost = MAX_REPLAYED * length * (width + 2) * Float32Array.BYTES_PER_ELEMENT
+  const { atMost, decoded } = replayDecoder(replay, vocabulary)
   return mesh
     .fetch({ kind: 'replay' }, founder, null, { atMost })
-    .then((bytes) => decode(bytes, z.array(conversation).max(MAX_REPLAYED), atMost))
+    .then(decoded)
     .catch(
       (error) =>
         void warn(

@@ -46,6 +46,8 @@ export interface PeerPaths extends ReplicaPaths {
   readonly siteKey: string
   /** What it stores for the upper swarm. */
   readonly upper: ReplicaPaths
+  /** The conversations for replay. */
+  readonly replay: string
   /** Unfinished downloads. */
   readonly partial: string
   /** Folder of the worker's rounds. */
@@ -97,6 +99,7 @@ export function peerPaths(root: string, peer: string): PeerPaths {
     siteKey: join(own, 'site-key'),
     ...replicaPaths(own),
     upper: replicaPaths(join(own, 'above')),
+    replay: join(own, 'replay'),
     partial: join(own, 'partial'),
     worker: join(own, 'worker'),
     residuals: join(own, 'residuals'),

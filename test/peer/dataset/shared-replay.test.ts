@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict'
+import { appendFileSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import type { PeerId } from '../../../src/base/ids.js'
 import { fetchReplay, offeredReplay } from '../../../src/peer/dataset/shared-replay.js'
+import { loadReplay, saveReplay } from '../../../src/peer/dataset/stored-replay.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 
 describe("The founder's conversations for replay", () => {
@@ -26,6 +30,18 @@ describe("The founder's conversations for replay", () => {
   it('are not offered in a private run, or if they are only a share', () => {
     for (const run of [{ data: { at: 'home' } }, { startPeers: 2 }])
       assert.equal(offeredReplay(genesisOf(run), { self: founder }, [written]), null)
+  })
+
+  it('are stored for a resume, unless the run needs others or the file is damaged', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'skein-replay-'))
+    const path = join(folder, 'replay')
+    assert.equal(await loadReplay(path, setup, 10), undefined)
+    await saveReplay(path, setup, [written])
+    assert.deepEqual(await loadReplay(path, setup, 10), [written])
+    assert.equal(await loadReplay(path, { ...setup, script: { ...setup.script, count: 2 } }, 10), undefined)
+    appendFileSync(path, '!')
+    assert.equal(await loadReplay(path, setup, 10), undefined)
+    rmSync(folder, { recursive: true })
   })
 
   it('are not taken if they do not fit the model', async () => {
