@@ -98,7 +98,10 @@ describe('The status of a run', () => {
     )
     const two = ['anser', 'branta'].map((name) => running(said(name, { voters: ['anser', 'branta'] })))
     assert.match(text(...two), /2 voters: not fault-tolerant/)
-    assert.match(text(...two), /if branta fails: the run has no leader .*, as only anser is left of 2 voters$/m)
+    assert.match(
+      text(...two),
+      /if branta fails: the run has no leader .*, as only anser is left of 2 voters$/m,
+    )
   })
 
   it('counts only voters that are online', () => {
