@@ -6,6 +6,7 @@ import { keyPairOfIdentity } from '../../../src/network/admission/signatures.js'
 import { generateIdentity } from '../../../src/network/identity.js'
 import { loadSiteKey } from '../../../src/peer/join/site-key.js'
 import { peerPaths } from '../../../src/peer/store/run-paths.js'
+import { genesisText } from '../../../src/protocol/swarmfile/genesis.js'
 import { certify, siteInChain } from '../../../src/protocol/wire/certificates.js'
 import { closeAll } from '../../network/raw.js'
 import { coming, enter, founding, joined, knock } from './members.js'
@@ -67,7 +68,13 @@ describe('A ticket for a site', () => {
     ]
     const credential = { chain: [], bearer: null }
     assert.ok(
-      first.membership.accept(id, { genesis: '', leader: null, leaderAddresses: [], credential, membership }),
+      first.membership.accept(id, {
+        genesis: genesisText(host.genesis),
+        leader: null,
+        leaderAddresses: [],
+        credential,
+        membership,
+      }),
     )
     assert.equal(first.membership.invitationOf(first.mesh.self)?.limits, undefined)
   })
