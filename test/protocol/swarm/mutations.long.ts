@@ -8,7 +8,8 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { build, stop } from 'esbuild'
 import { packageRoot } from '../../../src/base/node/package-root.js'
 import { firstSeedWithTeams } from '../../../src/lab/simulator/storms/scenario.js'
-import { lawMutants, type Mutant, mutants, placementMutants } from './mutants.js'
+import { lawMutants, placementMutants } from './law-mutants.js'
+import { type Mutant, mutants } from './mutants.js'
 import { parts } from './parts.js'
 
 /** Most mutants are found within twenty seeds. Without a mutant, none of these seeds breaks a promise. */
