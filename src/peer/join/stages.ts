@@ -1,5 +1,6 @@
 // A finished fine-tune continues on other data as a new stage: a run of its own that accepts the same certificates.
 
+import { fromHex, toHex } from '../../base/hex.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { verifySignature } from '../../network/admission/signatures.js'
 import type { LedgerState, Member } from '../../protocol/core/ledger/ledger.js'
@@ -10,13 +11,13 @@ import { encode } from '../../protocol/wire/codec.js'
 /** Turns the genesis of a new run into that of the stage after `previous`. */
 export function asNextStage(genesis: Genesis, previous: Genesis, sign: Sign): Genesis {
   const continues = { origin: originOf(previous, sha256), stage: stageOf(previous) + 1, signature: '' }
-  const signature = Buffer.from(sign(statement({ ...genesis, continues }))).toString('hex')
+  const signature = toHex(sign(statement({ ...genesis, continues })))
   return { ...genesis, continues: { ...continues, signature } }
 }
 
 /** No ticket has the hash of a later stage, so without a signature any member could make one up. */
 export const isSignedByFounder = (genesis: Genesis): boolean =>
-  verifySignature(genesis.founder, statement(genesis), Buffer.from(genesis.continues?.signature ?? '', 'hex'))
+  verifySignature(genesis.founder, statement(genesis), fromHex(genesis.continues?.signature ?? ''))
 
 const statement = ({ continues, ...genesis }: Genesis): Uint8Array =>
   encode(['skein: next stage', continues?.origin, continues?.stage, genesisText(genesis)])
