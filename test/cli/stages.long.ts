@@ -1,7 +1,7 @@
 // A finished fine-tune continues on more data with one command, and its members come back without new tickets.
 
 import assert from 'node:assert/strict'
-import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseGenesis } from '../../src/protocol/swarmfile/genesis.js'
 import { assistant, jsonLines, user } from '../data/chat/marked.js'
@@ -75,6 +75,16 @@ describe('A finished fine-tune', function () {
     assert.match(stderr, /the dataset has changed.*rank/s)
     assert.deepEqual(genesisIn('run'), before)
     await finish(place.start('sample', 'run', '--chat', 'Bird 1?', '--length', '1'))
+  })
+
+  it('leaves damaged snapshots to its peer, which asks the other members', async () => {
+    cpSync(at('run'), at('damaged'), { recursive: true })
+    const snapshots = at('damaged', 'peers', 'wren', 'snapshots')
+    for (const name of readdirSync(snapshots)) writeFileSync(join(snapshots, name), 'broken')
+    const founder = place.start('up', '--resume', '--out', 'damaged', '--ticket', used)
+    await founder.shows('joins the run as a new peer')
+    founder.process.kill('SIGINT')
+    await founder.ended
   })
 
   it('continues on a dataset that has grown, with the same members and no others', async () => {

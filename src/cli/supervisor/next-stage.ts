@@ -6,8 +6,10 @@ import { isLocalCorpus } from '../../data/corpus-check.js'
 import { withoutRevision } from '../../data/hub/reference.js'
 import { isOwnCorpus, loadGenesis, ownFile } from '../../peer/join/founding.js'
 import { archiveStage, restoreStage, storedLedger } from '../../peer/join/stage-folders.js'
+import { readStatus } from '../../peer/status/last-status.js'
 import { lockHolder } from '../../peer/store/folder-lock.js'
 import { peerPaths, runPaths, textsBeside } from '../../peer/store/run-paths.js'
+import { StoreError } from '../../peer/store/store-error.js'
 import { readSwarmFile } from '../../peer/swarm-source.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
 import { layoutOf, withoutLayout } from '../../protocol/swarmfile/data-layout.js'
@@ -19,9 +21,10 @@ import { assignmentsFrom } from '../from-option.js'
 import type { Io } from '../io.js'
 import { logOwnerOf } from '../recovery-target.js'
 import { assignmentsOf, type RunOptions } from '../run-options.js'
+import { endOfRun } from './previous-events.js'
 import type { StartOptions } from './resumed-options.js'
 
-/** The founder's ledger; null unless the founder is in this folder, and stopped. */
+/** The founder's ledger; null unless the founder is in this folder, and stopped. Damage is left to the peer, which may recover. */
 async function founderLedger(
   folder: string,
   { founder }: Genesis,
@@ -29,7 +32,7 @@ async function founderLedger(
 ): Promise<LedgerState | null> {
   const paths = peerPaths(folder, name)
   return (await logOwnerOf(paths)) === founder && (await lockHolder(paths.lock)) === null
-    ? storedLedger(paths)
+    ? storedLedger(paths).catch((error) => (error instanceof StoreError ? null : Promise.reject(error)))
     : null
 }
 
@@ -76,6 +79,10 @@ export async function beginNextStage<Options extends RunOptions & { readonly new
   const genesis = await loadGenesis(runPaths(folder).genesis)
   const { file, options } = resumed
   const { run, peers } = readSwarmFile(file, assignmentsOf(options))
+  // Reading the ledger takes a pass over the snapshot, which an ordinary resume can do without.
+  const endReason = async () =>
+    readStatus(peerPaths(folder, peers[0].name).status)?.finished ?? endOfRun(folder)
+  if (!options.newData && (await endReason()) === null) return null
   const ledger =
     genesis && canHaveStages(genesis) ? await founderLedger(folder, genesis, peers[0].name) : null
   if (genesis === null || ledger === null) {
