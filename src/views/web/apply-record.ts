@@ -6,12 +6,15 @@ import { type LossPoint, thinned } from '../state/loss-curve.js'
 import { isCluster, knowsRounds } from '../state/swarm-state.js'
 import { noteCurves } from './curves.js'
 import type { Digest, History } from './history.js'
+import { emptyHistory } from './history.js'
 import { addLines } from './record-lines.js'
 import type { PageRecord } from './records.js'
 import { noteRound, stopRounds } from './rounds.js'
 
 /** Adds a record. If several peers report the same fact, it counts once. */
 export function applyRecord(history: History, record: PageRecord): void {
+  // Versions start again from 0, and would pass for repetitions.
+  if (record.type === 'stage') Object.assign(history, emptyHistory())
   const ms = runningMs(history, record)
   if (record.type === 'note') {
     if (record.gone !== null) {

@@ -41,6 +41,12 @@ const assigned = (second: number, id: number, worker: string): EventRecord =>
   })
 
 describe('The history of a run', () => {
+  it('starts again with a new stage', () => {
+    const stage = at(0, 'anser', { type: 'stage', stage: 2 })
+    const { state, plots } = historyOf(...runRecords(12), ...endRecords(), stage, ...runRecords(3))
+    assert.deepEqual([state.version, state.finished, plots.training.length], [3, null, 3])
+  })
+
   it('has its peers, losses, leader and end', () => {
     const history = historyOf(...runRecords(12), ...endRecords())
     assert.deepEqual(history.state.peers.map(({ name }) => name).sort(), ['anser', 'branta', 'cygnus'])
