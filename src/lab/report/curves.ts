@@ -31,10 +31,11 @@ export function curvesOf(
     if (isTrainingLoss) return { ...point, training_loss: loss }
     const length = point.version - (curve[at - 1]?.version ?? 0)
     const rounds = Array.from({ length }, (_, back) => applied.get(point.version - back) ?? []).flat()
+    const { accuracy, exact } = validated.get(point.version) ?? {}
     return {
       ...point,
       validation_loss: loss,
-      accuracy: validated.get(point.version)?.accuracy,
+      accuracy: exact ? exact.right / exact.of : accuracy,
       training_loss: meanLoss(rounds),
     }
   })
