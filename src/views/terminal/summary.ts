@@ -33,7 +33,7 @@ export interface SummaryOptions {
   readonly colors: Colors
   /** Null if nothing was saved. */
   readonly folder: string | null
-  /** Why this peer ended, if another one writes the summary of the run. */
+  /** Why this peer ended. It may have left just before the run finished, and then lacks the last version. */
   readonly ended?: string
   /** Why this peer left a run that goes on, unless its user interrupted it. */
   readonly left?: string
@@ -55,7 +55,7 @@ export function summaryLines(state: SwarmState, options: SummaryOptions): string
     ...(folder === null ? [] : [['run folder', folder]]),
     ...(checkpoint === null ? [] : [['checkpoint', clean(checkpoint)]]),
   ]
-  const reason = state.finished?.reason ?? options.ended
+  const reason = options.ended ?? state.finished?.reason
   const stopped = options.left === undefined ? 'stopped' : `stopped here: ${options.left}`
   const title = reason === undefined ? stopped : `finished: ${clean(reason)}`
   const [header, ...peers] = tableLines(summaryPeers(state), columnsOfPeers, columns)

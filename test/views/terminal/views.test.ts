@@ -198,6 +198,12 @@ describe('The summary', () => {
     next: ['skein sample runs/trio', 'skein eval'],
   }
 
+  it('says why this peer ended, even if the run finished while it was leaving', () => {
+    const state = stateAfter(endRecords(), stateAfter(runRecords(12)))
+    const [, title] = summaryLines(state, { ...options, ended: 'its loop has ended' })
+    assert.equal(title, 'trio finished: its loop has ended')
+  })
+
   it('has losses, versions, peers, traffic, a sample and suggestions for what to do next', () => {
     const text = summaryLines(stateAfter(endRecords(), stateAfter(runRecords(12))), options).join('\n')
     assert.match(text, /^trio finished: 12 versions applied$/m)
