@@ -29,6 +29,7 @@ describe('A member', () => {
     const members = ledger.members.set(other, { ...memberOf(ledger, other), present: false })
     driven.event({ ...installed, ledger: { ...ledger, members } }).timer('rejoin')
     assert.equal(driven.sent(founder, 'join').length, 1)
+    assert.ok(driven.of('report').every(({ report }) => report.type !== 'warning'))
   })
 
   it('asks to rejoin after twenty silent heartbeats, naming its current round', () => {

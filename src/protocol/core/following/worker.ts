@@ -329,10 +329,13 @@ export function onVerdict(
   startNextRound(ctx)
 }
 
-/** A snapshot may show that this peer was evicted while it was away, for which it never received an entry. */
+/**
+ * A snapshot may show that this peer was evicted while it was away, for which it never received an entry. That is no
+ * cause for a warning, as the snapshot may be older than the peer's return.
+ */
 export function rejoinIfEvicted(ctx: StepContext, { members }: LedgerState): void {
   const own = members.get(ctx.state.setup.self.id)
-  if (own?.present === false && isStaying(ctx)) rejoin(ctx, 'while it was away')
+  if (own?.present === false && isStaying(ctx)) askAgain(ctx)
 }
 
 function rejoin(ctx: StepContext, reason: string): void {
