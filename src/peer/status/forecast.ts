@@ -3,7 +3,7 @@
 import { mean, sum } from '../../base/statistics.js'
 import { speedOf } from '../../protocol/core/leading/round-times.js'
 import { passIn, ruleOf, timeLimitOf } from '../../protocol/core/leading/stop.js'
-import { type LedgerState, presentWorkers } from '../../protocol/core/ledger/ledger.js'
+import { type LedgerState, presentMembers, presentWorkers } from '../../protocol/core/ledger/ledger.js'
 import type { Outlook } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
 import { teammatesIn } from '../../protocol/core/teams/grouping.js'
@@ -45,9 +45,10 @@ export class Forecast {
       [stepsOfPasses(stop, pass), steps, pace?.steps],
       [stop.tokens && stop.tokens / setup.tokensPerStep, steps, pace?.steps],
     ]
+    const isHalted = senders <= 0 && presentMembers(lead.head).some(({ paused }) => paused)
     const counted: number[] = []
     for (const [limit, done = 0, perMs] of limits) {
-      if (limit === undefined) continue
+      if (limit === undefined || isHalted) continue
       if (!perMs) return null
       counted.push(Math.max(0, (limit - done) / perMs - underWayMs))
     }
@@ -68,9 +69,10 @@ export class Forecast {
     const workers = presentWorkers(ledger)
     const roster = [term, ...workers.map(({ id }) => id)].join()
     if (this.#since?.roster !== roster) {
-      if (open.size === 0) return null
-      this.#since = { roster, at, version, steps }
+      // Time in which nobody trains must not count, even if the same workers return.
+      this.#since = open.size === 0 ? null : { roster, at, version, steps }
       this.#latest = this.#since
+      if (this.#since === null) return null
     }
     const since = this.#since
     let latest = this.#latest ?? since

@@ -48,6 +48,19 @@ describe('The forecast of a leader', () => {
     driven.pass(10_000, [other])
     assert.equal(outlook()?.leftMs, 75_000)
   })
+
+  it('has no end while everyone is paused, and leaves the pause out of the pace', () => {
+    const driven = leading({ stop: { versions: 20 }, localSteps: 100, grace: 0 }, [])
+    const forecast = new Forecast()
+    const leftMs = () => forecast.outlook(driven.state, driven.at, driven.at)?.leftMs
+    leftMs()
+    driven.event({ type: 'pause-requested', paused: true }).pass(600_000)
+    assert.equal(leftMs(), null)
+    driven.event({ type: 'pause-requested', paused: false }).pass(1_000)
+    leftMs()
+    arrive(driven.pass(10_000), founder)
+    assert.equal(leftMs(), 190_000)
+  })
 })
 
 describe('A peer that does not lead', () => {
