@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { peersOfFolder } from '../../src/cli/local-peers.js'
 import { lockPeer } from '../../src/peer/store/folder-lock.js'
 import { peerPaths } from '../../src/peer/store/run-paths.js'
 import { answer } from './answers.js'
@@ -46,6 +47,16 @@ describe('The runs in a folder', () => {
       /nothing is running in old\n.*--resume --out old\n$/s,
     )
     assert.match((await skein('pause', 'old', '--name', '../x')).stderr, /has no peer named \.\.\/x/)
+  })
+
+  it('are not paused once they have finished, even if a peer has yet to exit', async () => {
+    copy('features/adapters', 'old')
+    const [{ name, status }] = await peersOfFolder(at('old'))
+    const paths = peerPaths(at('old'), name)
+    writeFileSync(paths.status, JSON.stringify({ ...status, pid: process.pid, finished: 'time is up' }))
+    const lock = await lockPeer(paths.lock, name)
+    assert.match((await skein('pause', 'old')).stdout, /^the run has finished; .* stop old\n$/)
+    await lock.release()
   })
 
   it('keep a join from being repeated, unless it differs', async () => {

@@ -77,12 +77,16 @@ async function setPaused(
   paused: boolean,
 ): Promise<readonly string[]> {
   for (const name of names) setRequest(peerPaths(folder, name).paused, paused)
-  let isPreparing = false
+  let [isPreparing, isOver] = [false, false]
   await awaitPeers(folder, names, (paths, { pid }) => {
     const status = readStatus(paths.status)
     isPreparing ||= status?.pid !== pid
-    return status?.pid !== pid || (status.phase === 'paused') === paused
+    if (status?.pid !== pid || (status.phase === 'paused') === paused) return true
+    // It may be busy with its last samples or the user's program for a long time, and takes no more requests.
+    isOver = status.finished !== undefined
+    return isOver
   })
+  if (isOver) return [`the run has finished; to end its peers now: ${commandLine(['stop', folder])}`]
   if (!paused) return [`continued ${names.join(', ')}`]
   return [
     `paused ${names.join(', ')}; to train again: ${commandLine(['continue', folder])}`,
