@@ -95,10 +95,11 @@ export class Membership implements AdmissionPolicy {
   static async ofGuest(
     privateKey: Uint8Array,
     { run, invitation }: Pick<MembershipParts, 'run' | 'invitation'>,
+    superseded?: MembershipParts['superseded'],
   ): Promise<Membership | null> {
     if (invitation === null) return null
     const self = keyPairOfIdentity(privateKey)
-    return Membership.of({ self, run, invitation, chain: null, keep: () => {}, now: Date.now })
+    return Membership.of({ self, run, invitation, chain: null, keep: () => {}, superseded, now: Date.now })
   }
 
   get isIn(): boolean {

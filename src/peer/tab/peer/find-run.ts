@@ -36,7 +36,12 @@ export async function findRun(
 ): Promise<FoundRun> {
   const ticket = readTicket(text)
   const inbox = new Inbox(reporter)
-  const membership = await Membership.ofGuest(privateKey, ticket)
+  const membership = await Membership.ofGuest(privateKey, ticket, () =>
+    reporter.report({
+      type: 'warning',
+      message: 'The run continues on new data. Reload this page to rejoin it.',
+    }),
+  )
   const place = { listen: [], mdns: false, links: [], cluster: '', relays: ticket.addresses.flatMap(relayOn) }
   const mesh = await createMesh({
     ...place,
