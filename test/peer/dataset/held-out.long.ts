@@ -92,7 +92,7 @@ describe('Held-out data', () => {
     assert.equal(code, 0, stderr)
     assert.match(stdout + stderr, /heldOut: 0, keeping the best version is off/)
     assert.match(stdout, /validation +off, as nothing is held out.*training questions.*Bird 0\?/s)
-    assert.doesNotMatch(stdout + stderr, /Could not|NaN/)
+    assert.doesNotMatch(stdout + stderr, /Could not|\bNaN\b/)
     assert.ok(JSON.parse((await place.run('eval', 'run', ...data, '--json')).stdout).loss > 0)
     const { page } = await writeReport(at('run'), at('report'), () => {})
     assert.match(readFileSync(page, 'utf8'), /Training loss against/)
