@@ -266,7 +266,7 @@ export class PeerNode {
       (isHome ? reporter.privately : reporter).report,
       validatesBetweenRounds(engine) ? async () => trainer : open,
     )
-    const { name, run: config, base: pretrained } = effectiveGenesis
+    const { name, run: config, base: pretrained, continues } = effectiveGenesis
     const rules = this.#rules
     const { cluster } = entered
     reporter.report({
@@ -276,6 +276,7 @@ export class PeerNode {
       cluster,
       config: { ...config, stop: rules.requestedStop ?? rules.stop },
       ...(pretrained?.name !== undefined && { base: pretrained.name }),
+      ...(continues && { stage: continues.stage }),
       parameters,
       vocabulary: this.#figures.model.vocabulary,
       ...textLengthOf(effectiveGenesis),

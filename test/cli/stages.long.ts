@@ -113,7 +113,11 @@ describe('A finished fine-tune', function () {
     appendFileSync(at('chats.jsonl'), chats('Swan'))
     const again = ['up', '--resume', '--out', 'run', '--set', 'run.stop.versions=1']
     assert.match((await place.run(...again)).stderr, /--new-data/)
-    await finish(place.start(...again, '--new-data'))
+    const third = place.start(...again, '--new-data')
+    await finish(third)
+    const { stdout: summary } = await third.ended
+    assert.match(summary, /validation +may include examples that an earlier stage trained on/)
+    assert.doesNotMatch(summary, /never trained on/)
     await finish(place.start(...again))
     assert.equal(genesisIn('run').continues?.stage, 3)
   })

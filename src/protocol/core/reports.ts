@@ -70,6 +70,8 @@ export type Report =
       readonly config: unknown
       /** The pretrained model that the run starts from: OWNER/NAME on Hugging Face, or the name of its folder. */
       readonly base?: string
+      /** Absent in the first stage. */
+      readonly stage?: number
       readonly parameters: number
       /** Number of tokens or classes that a prediction chooses from; absent in records of earlier versions. */
       readonly vocabulary?: number

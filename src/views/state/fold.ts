@@ -150,6 +150,7 @@ function afterRunRecord(state: SwarmState, record: RunRecord, ms: number): Swarm
         run: record.run,
         config: record.config as RunConfig,
         base: record.base,
+        ...(record.stage && { stage: record.stage }),
         parameters: record.parameters,
         tokensPerStep: tokensOfStep(record),
         pass: record.pass,

@@ -37,6 +37,8 @@ export interface SwarmState {
   readonly config: RunConfig | null
   /** The name of the pretrained model, if any. */
   readonly base?: string
+  /** Absent in the first stage. */
+  readonly stage?: number
   readonly parameters: number | null
   /** What a local step reads, and how many read all data once. */
   readonly tokensPerStep: number

@@ -325,13 +325,16 @@ function wrapped(line: string, columns: number): string[] {
 }
 
 /** The summary's rows about held-out data: what was never trained on, or that nothing was validated. */
-export function heldOutFacts({ config, neverTrained }: SwarmState): string[][] {
+export function heldOutFacts({ config, stage, neverTrained }: SwarmState): string[][] {
   if (isUnvalidated(config))
     return [['validation', 'off, as nothing is held out; the result is the last version']]
+  const label = stage === undefined ? 'never trained on' : 'not in this stage'
   const parts = Object.entries(neverTrained).map(([home, { heldOut, all, unit }], at) => [
-    at === 0 ? 'never trained on' : '',
+    at === 0 ? label : '',
     `${count(heldOut)} of the ${count(all)} ${unit}${home && ` of ${clean(home)}`}, held out for validation`,
   ])
+  if (stage !== undefined)
+    return [...parts, ['validation', 'may include examples that an earlier stage trained on']]
   return parts.length === 0
     ? []
     : [...parts, ['', 'to include them, start a new run with --set run.data.heldOut=0']]

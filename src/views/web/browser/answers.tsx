@@ -6,12 +6,13 @@ import { type Compared, compared, driftExample } from '../../state/answers.js'
 import { isUnvalidated } from '../../state/held-out.js'
 import type { SwarmState } from '../../state/swarm-state.js'
 
-export function Answers({ answers, config }: Pick<SwarmState, 'answers' | 'config'>) {
+export function Answers({ answers, config, stage }: Pick<SwarmState, 'answers' | 'config' | 'stage'>) {
   return (
     <>
       <p>
         {isUnvalidated(config) ? 'Training' : 'Held-out'} questions
         {answers.after !== null && `, after version ${answers.after.version}`}
+        {stage !== undefined && ' (an earlier stage may have trained on them)'}
       </p>
       {compared(answers).map((one) => (
         <Answered key={one.question} {...one} />

@@ -29,7 +29,7 @@ const kindsWithoutText: readonly string[] = ['resnet', 'mlp', 'quadratic', 'loop
 export function App({ feed }: { readonly feed: Feed }) {
   const [isUnfolded, setUnfolded] = useState(false)
   const { history, link } = feed
-  const { config, answers, sample, isLedElsewhere, homes } = history.state
+  const { config, stage, answers, sample, isLedElsewhere, homes } = history.state
   const writes = !kindsWithoutText.includes(config?.model.kind ?? 'gpt')
   const chats = (config?.data.template ?? history.dataset.conversations) !== undefined
   const problems = history.events.filter(({ isProblem }) => isProblem)
@@ -50,7 +50,7 @@ export function App({ feed }: { readonly feed: Feed }) {
               <Part title="Samples">
                 <Scroll label="samples">
                   {compared(answers).length > 0 ? (
-                    <Answers answers={answers} config={config} />
+                    <Answers answers={answers} config={config} stage={stage} />
                   ) : (
                     <Sample
                       sample={sample}
