@@ -9,6 +9,7 @@ import { apartPath } from './checkpoints/checkpoints.js'
 import { DurableLog, entryCodec } from './durable-log.js'
 import { writeFileAtomically } from './store/atomic.js'
 import { EventLog } from './store/event-log.js'
+import { removeFenced } from './store/fence.js'
 import { type FolderLock, type JoinRequest, lockPeer } from './store/folder-lock.js'
 import { journalOf } from './store/journal-format.js'
 import { PayloadStore } from './store/payloads.js'
@@ -44,12 +45,22 @@ export class PeerDisk {
     this.paths = peerPaths(folder, peer)
   }
 
-  /** Locks the peer's folder for this process. @throws UserError if another process holds it */
-  async lock(joins?: JoinRequest): Promise<void> {
+  /**
+   * Locks the peer's folder for this process.
+   *
+   * @returns a signal that is aborted if another process takes the folder over
+   * @throws UserError if another process holds it
+   */
+  async lock(joins?: JoinRequest): Promise<AbortSignal> {
     this.#isNew = !(await exists(this.paths.root))
     this.#lock = await lockPeer(this.paths.lock, this.peer, joins)
     // A pause ends with its process.
     await rm(this.paths.paused, { force: true })
+    // The previous owner may wake up with its journals still open. It then writes to files that nobody reads.
+    if (this.#lock.wasTakenOver)
+      for (const { journal } of [this.paths, this.paths.upper])
+        if (await exists(journal)) await writeFileAtomically(journal, [await readFile(journal)])
+    return this.#lock.lost
   }
 
   async events(onFailure: (error: UserError) => void): Promise<EventLog> {
@@ -93,7 +104,7 @@ export class PeerDisk {
 
   /** Removes the rounds of a worker that starts afresh, since it has nothing to resend. */
   async forgetRounds(): Promise<void> {
-    await rm(this.paths.worker, { recursive: true, force: true })
+    await removeFenced(this.paths.worker)
     await rm(apartPath(this.run.checkpoints, this.peer), { force: true })
   }
 
@@ -119,8 +130,9 @@ export class PeerDisk {
 
   /** Removes what a peer wrote for a run that never started; other files stay. */
   async discard(): Promise<void> {
+    const isLost = this.#lock?.lost.aborted
     await this.close()
-    if (!this.#isNew) return
+    if (!this.#isNew || isLost) return
     await rm(this.paths.root, { recursive: true, force: true })
     await rm(this.run.events, { force: true })
     for (const folder of [dirname(this.paths.root), this.run.root]) {

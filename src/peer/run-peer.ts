@@ -1,5 +1,6 @@
 // Runs one peer from start to end: its folder, its network, its run, its engine, and the core that decides.
 
+import { once } from 'node:events'
 import type { PeerId } from '../base/ids.js'
 import { sha256 } from '../base/node/sha256.js'
 import { UserError } from '../base/user-error.js'
@@ -103,7 +104,7 @@ async function takePart(
   const closing: (() => Promise<void> | void)[] = [() => disk.close()]
   try {
     if (founder && resume) await checkHoldsRun(disk.run)
-    await disk.lock(options.swarm === null ? joinRequestOf(options) : undefined)
+    const lockLost = await disk.lock(options.swarm === null ? joinRequestOf(options) : undefined)
     // Until there is a run, nothing is worth keeping. But a peer started from a swarm file may share its
     // folder with an existing run.
     if ((founder || options.swarm === null) && !resume) closing[0] = () => disk.discard()
@@ -189,7 +190,10 @@ async function takePart(
     node = started
     closing.push(() => started.close())
     closing[0] = () => disk.close()
-    return await started.run(stop)
+    lockLost.throwIfAborted()
+    // Unlike a stop, this does not announce that the peer leaves: its successor has the same identity.
+    const replaced = once(lockLost, 'abort').then(() => Promise.reject(lockLost.reason))
+    return await Promise.race([started.run(stop), replaced])
   } catch (error) {
     if (stop.aborted && (error as Error).name === 'AbortError')
       return { kind: 'stopped' } satisfies PeerOutcome

@@ -55,11 +55,14 @@ export async function runRelay(options: RelayOptions, shown: RelayShown, stop: A
       shown.counted(count)
     }, COUNT_MS)
     await new Promise<void>((resolve) => {
-      if (stop.aborted) resolve()
-      stop.addEventListener('abort', () => resolve())
+      for (const signal of [stop, lock.lost]) {
+        if (signal.aborted) resolve()
+        signal.addEventListener('abort', () => resolve())
+      }
     })
     clearInterval(timer)
     await relay.close()
+    lock.lost.throwIfAborted()
   } finally {
     await lock.release()
   }

@@ -1,9 +1,10 @@
 // A replica's snapshots on disk, written one at a time.
-import { rm } from 'node:fs/promises'
+
 import type { Version } from '../../base/ids.js'
 import { SerialQueue } from '../../base/serial-queue.js'
 import type { BulkContent } from '../../protocol/ports/mesh.js'
 import type { DurableSnapshots } from '../runtime/replica-duties.js'
+import { removeFenced } from '../store/fence.js'
 import { openSnapshot, type StorableSnapshot, saveSnapshot } from '../store/snapshot.js'
 import { listVersions } from '../store/versioned-files.js'
 
@@ -35,7 +36,7 @@ export class SnapshotFiles implements DurableSnapshots<StorableSnapshot> {
   replaceBy(snapshot: StorableSnapshot): Promise<void> {
     return this.#turns.take(async () => {
       for (const { version, path } of await listVersions(this.folder))
-        if (version > snapshot.ledger.version) await rm(path, { force: true })
+        if (version > snapshot.ledger.version) await removeFenced(path)
       await saveSnapshot(this.folder, snapshot)
     })
   }
@@ -43,7 +44,7 @@ export class SnapshotFiles implements DurableSnapshots<StorableSnapshot> {
   /** Removes all snapshots. @throws StoreError */
   clear(): Promise<void> {
     return this.#turns.take(async () => {
-      for (const { path } of await listVersions(this.folder)) await rm(path, { force: true })
+      for (const { path } of await listVersions(this.folder)) await removeFenced(path)
     })
   }
 

@@ -1,7 +1,9 @@
 // Atomic file writes: write to a temporary file, fsync it, rename it into place, then fsync the folder.
+
 import { type FileHandle, link, open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { retryIfLocked } from '../../base/node/retry-if-locked.js'
+import { checkFence } from './fence.js'
 import { isRunning, pidScope } from './process-identity.js'
 import { errorCode, storeError } from './store-error.js'
 
@@ -66,6 +68,7 @@ async function writeAside(
     } finally {
       await handle.close()
     }
+    await checkFence(path)
     await publish(temporary)
     await syncFolder(dirname(path))
   } catch (error) {

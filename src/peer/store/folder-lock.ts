@@ -6,6 +6,7 @@ import { dirname } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { quoted } from '../../base/node/shell.js'
 import { createFileOnce } from './atomic.js'
+import { fenceFolder } from './fence.js'
 import { isRunning, isSameProcess, pidScope, processIdentity } from './process-identity.js'
 import { errorCode, StoreError, storeError } from './store-error.js'
 import { ensureFolder } from './versioned-files.js'
@@ -18,6 +19,12 @@ const renewMs = 2_000
 export const leaseMs = 60_000
 
 export interface FolderLock {
+  /** Whether it was taken from a process on another machine, which may only be suspended. */
+  readonly wasTakenOver: boolean
+  /** Aborted, with a StoreError as the reason, once another process turns out to have taken the lock over. */
+  readonly lost: AbortSignal
+  /** Reads the lock file again. @throws StoreError if the lock is lost */
+  verify(): Promise<void>
   /** Lets another process use the folder. */
   release(): Promise<void>
 }
@@ -52,7 +59,8 @@ export interface LockHolder {
 }
 
 /**
- * Locks a folder, creating it if necessary. A stale lock left by a dead process is taken over.
+ * Locks a folder, creating it if necessary. A stale lock left by a dead process is taken over. If this
+ * process loses the lock in turn, its changes to the folder are refused.
  *
  * @param refusal the error to report if a running process holds the lock
  * @throws StoreError in that case
@@ -69,7 +77,17 @@ export async function lockFolder(
     await setTimeout(turnMs)
     lock = await tryLock(lockPath, joins)
   }
-  if ('release' in lock) return lock
+  if ('release' in lock) {
+    const { verify, release } = lock
+    const removeFence = fenceFolder(dirname(lockPath), verify)
+    return {
+      ...lock,
+      release() {
+        removeFence()
+        return release()
+      },
+    }
+  }
   const { message, remedy } = refusal(lock)
   throw new StoreError(lockPath, message, remedy)
 }
@@ -89,24 +107,52 @@ export async function tryLock(lockPath: string, joins?: JoinRequest): Promise<Fo
   }
   const text = JSON.stringify(own)
   const bytes = new TextEncoder().encode(text)
+  let wasTakenOver = false
   while (!(await createFileOnce(lockPath, bytes))) {
     const found = await readLock(lockPath)
     if (found === null) continue
     const holder = holderOf(found)
     if (holder !== null) return holder
+    wasTakenOver ||= (ownerOf(found.text)?.scope ?? own.scope) !== own.scope
     await discard(lockPath, found.text, bytes)
   }
+  return { ...keepLease(lockPath, text), wasTakenOver }
+}
+
+/** Renews the lock for as long as its file contains `text`. */
+function keepLease(lockPath: string, text: string): Omit<FolderLock, 'wasTakenOver'> {
+  const lost = new AbortController()
+  let verifiedMs = Date.now()
+  const verify = async () => {
+    const askedMs = Date.now()
+    const found = await readLock(lockPath)
+    // If the file is missing after the lease ran out, a successor has come and gone.
+    if (found === null ? Date.now() - verifiedMs > leaseMs - renewMs : found.text !== text)
+      lost.abort(lostLockError(lockPath, found && ownerOf(found.text)))
+    lost.signal.throwIfAborted()
+    verifiedMs = askedMs
+  }
+  const renew = () => verify().then(() => utimes(lockPath, new Date(), new Date()))
   // A disk that fails is reported by the writes that the lock protects.
-  const renewing = setInterval(
-    () => utimes(lockPath, new Date(), new Date()).catch(() => {}),
-    renewMs,
-  ).unref()
+  const renewing = setInterval(() => renew().catch(() => {}), renewMs).unref()
   return {
+    lost: lost.signal,
+    verify,
     release() {
       clearInterval(renewing)
       return removeIf(lockPath, text)
     },
   }
+}
+
+function lostLockError(lockPath: string, successor: Owner | null): StoreError {
+  const who =
+    successor?.host === undefined ? 'another process' : `process ${successor.pid} on ${successor.host}`
+  return new StoreError(
+    lockPath,
+    `${who} took over ${dirname(lockPath)} while this one was suspended or cut off from the disk, so this one ends without saving`,
+    'let that process continue; once it has ended, you can use the folder here again',
+  )
 }
 
 /**

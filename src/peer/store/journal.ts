@@ -1,7 +1,9 @@
 // An append-only journal with fsync, which appends that arrive while the disk is busy share (group commit).
+
 import { type FileHandle, open, readFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { sweepTemporary, writeAll, writeFileAtomically } from './atomic.js'
+import { checkFence } from './fence.js'
 import { frame, journalOf, readFrames } from './journal-format.js'
 import { errorCode, StoreError, storeError } from './store-error.js'
 import { ensureFolder } from './versioned-files.js'
@@ -127,6 +129,7 @@ export class Journal {
 
   private async write(records: readonly Uint8Array[]): Promise<void> {
     const bytes = Buffer.concat(records.flatMap(frame))
+    await checkFence(this.path)
     try {
       await writeAll(this.handle, bytes, this.durableBytes)
     } catch (error) {
@@ -135,6 +138,8 @@ export class Journal {
     }
     // Never retried: after a failed fsync the system may have dropped the data and cleared the error.
     await this.handle.datasync()
+    // A process that took the folder over meanwhile has its own copy of the file, which lacks these records.
+    await checkFence(this.path)
     this.durableBytes += bytes.length
   }
 

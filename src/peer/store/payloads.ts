@@ -1,10 +1,12 @@
 // Stores payloads of contributions by hash. A ledger entry may refer to one only after `put` has resolved.
-import { access, open, readdir, rename, rm } from 'node:fs/promises'
+
+import { access, open, readdir, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Hash } from '../../base/ids.js'
 import { ContentHasher } from '../../base/node/content-name.js'
 import { retryIfLocked } from '../../base/node/retry-if-locked.js'
 import { sweepTemporary, writeFileAtomically } from './atomic.js'
+import { removeFenced } from './fence.js'
 import { errorCode, storeError } from './store-error.js'
 import { ensureFolder } from './versioned-files.js'
 
@@ -76,12 +78,8 @@ export class PayloadStore {
   delete(hash: Hash): Promise<void> {
     return this.inTurn(hash, async () => {
       const path = this.pathOf(hash)
-      try {
-        await rm(path, { force: true })
-        await rm(damagedPath(path), { force: true })
-      } catch (error) {
-        throw storeError('remove', path, error)
-      }
+      await removeFenced(path)
+      await removeFenced(damagedPath(path))
     })
   }
 

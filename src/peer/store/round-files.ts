@@ -3,12 +3,14 @@
 // file and the newest round at that time: `000012-a345.000014.apply`. It is a separate file because a round's
 // file is several times the size of the model. The newest file stays until a newer one is durable. So does a
 // round that was refused or expired, because the newest one built on what its coding had lost.
-import { readdir, rm } from 'node:fs/promises'
+
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { AssignmentId } from '../../base/ids.js'
 import type { Verdict } from '../../protocol/core/ledger/entries.js'
 import { isSuperseded, type SavedRound } from '../../protocol/inner/worker-record.js'
 import { writeFileAtomically } from './atomic.js'
+import { removeFenced } from './fence.js'
 import { errorCode, storeError } from './store-error.js'
 
 export type Outcome = Verdict['kind']
@@ -55,7 +57,7 @@ export async function removeSuperseded(folder: string): Promise<void> {
   const known = names.filter((name) => fileName.test(name)).map((name) => join(folder, name))
   const strayMarkers = known.filter((path) => !stems.has(stemOf(path)))
   const superseded = all.filter((round, i) => isSuperseded(round, all.slice(i + 1)))
-  for (const path of [...strayMarkers, ...superseded.map(({ path }) => path)]) await remove(path)
+  for (const path of [...strayMarkers, ...superseded.map(({ path }) => path)]) await removeFenced(path)
 }
 
 const padded = (sequence: number): string => String(sequence).padStart(6, '0')
@@ -87,13 +89,5 @@ async function namesIn(folder: string): Promise<string[]> {
   } catch (error) {
     if (errorCode(error) === 'ENOENT') return []
     throw storeError('read', folder, error)
-  }
-}
-
-async function remove(path: string): Promise<void> {
-  try {
-    await rm(path, { force: true })
-  } catch (error) {
-    throw storeError('remove', path, error)
   }
 }

@@ -1,6 +1,8 @@
 // Files in one folder numbered by version, `version-000012.safetensors`: naming, listing, keeping the newest.
-import { mkdir, readdir, rm } from 'node:fs/promises'
+
+import { mkdir, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { removeFenced } from './fence.js'
 import { errorCode, storeError } from './store-error.js'
 
 const versionName = /^version-(\d{6,})\.safetensors$/
@@ -50,12 +52,7 @@ export async function keepNewestVersions(
   const kept = [newest, ...older.filter(({ version }) => version % every === 0)].slice(0, keep)
   for (const file of older) {
     if (kept.includes(file) || spared.includes(file.version)) continue
-    const { path } = file
-    try {
-      await rm(path, { force: true })
-    } catch (error) {
-      throw storeError('remove', path, error)
-    }
+    await removeFenced(file.path)
   }
 }
 

@@ -1,14 +1,19 @@
 // The folders of runs and peers, and who may write to them.
+
 import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
-import { chmod, mkdir, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises'
+import { mkdirSync, mkdtempSync, rmSync, utimesSync } from 'node:fs'
+import { chmod, mkdir, open, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { UserError } from '../../../src/base/user-error.js'
+import { PeerDisk } from '../../../src/peer/peer-disk.js'
+import { writeFileAtomically } from '../../../src/peer/store/atomic.js'
+import { removeFenced } from '../../../src/peer/store/fence.js'
 import { leaseMs, lockHolder, lockPeer } from '../../../src/peer/store/folder-lock.js'
 import { loadOrCreateKey } from '../../../src/peer/store/identity.js'
+import { Journal } from '../../../src/peer/store/journal.js'
 import { processIdentity } from '../../../src/peer/store/process-identity.js'
 import { chooseRunFolder, discardUnstarted, laterRun } from '../../../src/peer/store/run-folder.js'
 import { peerPaths, runPaths } from '../../../src/peer/store/run-paths.js'
@@ -154,15 +159,43 @@ describe("A peer's lock", () => {
   it('held on another machine is respected while it is renewed', () =>
     withFolder(async (folder) => {
       const path = join(folder, 'lock')
-      const renewed = await lockPeer(path, 'bob')
       await writeFile(path, foreign)
-      await assert.rejects(
-        lockPeer(path, 'bob'),
-        says(/as process \d+ on node7 .*stop that process on node7/),
-      )
-      // It is no longer this process's to remove.
-      await renewed.release()
-      assert.equal((await lockHolder(path))?.where, ' on node7')
+      const renewing = setInterval(() => utimesSync(path, new Date(), new Date()), 20)
+      await assert
+        .rejects(lockPeer(path, 'bob'), says(/as process \d+ on node7 .*stop that process on node7/))
+        .finally(() => clearInterval(renewing))
+    }))
+
+  it('that another machine has taken over stops every change by its former owner', () =>
+    withFolder(async (folder) => {
+      const at = (name: string) => join(folder, name)
+      const lock = await lockPeer(at('lock'), 'bob')
+      const { journal } = await Journal.open(at('journal'))
+      const before = await readFile(at('journal'))
+      await writeFile(at('lock'), foreign)
+      const isLost = says(/on node7 took over .* ends without saving/)
+      await assert.rejects(journal.append([Uint8Array.of(1)]), isLost)
+      await assert.rejects(writeFileAtomically(at('journal'), []), isLost)
+      await assert.rejects(removeFenced(at('journal')), isLost)
+      assert.ok(isLost(lock.lost.reason))
+      await journal.close()
+      await lock.release()
+      assert.deepEqual(await readFile(at('journal')), before)
+      assert.equal((await lockHolder(at('lock')))?.where, ' on node7')
+    }))
+
+  it('that is taken over keeps a write that its suspended owner had begun out of the journal', () =>
+    withFolder(async (folder) => {
+      const disk = new PeerDisk(folder, 'bob')
+      const { lock, journal } = disk.paths
+      await (await Journal.open(journal)).journal.close()
+      const [before, suspended] = [await readFile(journal), await open(journal, 'a')]
+      await writeFile(lock, foreign)
+      await utimes(lock, 0, new Date(Date.now() - 2 * leaseMs))
+      await disk.lock()
+      await suspended.write('late')
+      await Promise.all([suspended.close(), disk.close()])
+      assert.deepEqual(await readFile(journal), before)
     }))
 
   it('left by another machine is taken over when its lease ends, or if the clock was reset', () =>
