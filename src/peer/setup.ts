@@ -10,7 +10,7 @@ import type { InvitationUsed } from '../protocol/core/ledger/entries.js'
 import type { HeldState, PeerSetup } from '../protocol/core/state.js'
 import { shardScheduleSteps } from '../protocol/inner/learning-rate.js'
 import { readingOf } from '../protocol/inner/reading.js'
-import { stateBytes } from '../protocol/outer/memory.js'
+import { exchangeBytes, stateBytes } from '../protocol/outer/memory.js'
 import type { Mesh } from '../protocol/ports/mesh.js'
 import type { Beside, TrainerSetup } from '../protocol/ports/trainer.js'
 import { isLastResult, learnsLabels } from '../protocol/recipe/choices.js'
@@ -87,11 +87,12 @@ const programBytes = { fixed: 130e6, perToken: 1_500 }
 
 export const besideTrainer = (
   { layout, vocabulary }: Architecture,
-  { outer }: Genesis['run'],
+  run: Genesis['run'],
   role?: PeerOptions['role'],
 ): Beside => ({
   program: programBytes.fixed + programBytes.perToken * vocabulary,
-  ...(role !== 'worker' && { state: stateBytes(layout.size, outer) }),
+  ...(role !== 'worker' && { state: stateBytes(layout.size, run.outer) }),
+  ...(exchangeBytes(layout.size, run) > 0 && { exchange: exchangeBytes(layout.size, run) }),
 })
 
 /**

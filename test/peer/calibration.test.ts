@@ -1,7 +1,11 @@
 // What a peer says about its memory before it trains.
+
 import assert from 'node:assert/strict'
 import { memoryWarning } from '../../src/peer/calibration.js'
+import { besideTrainer } from '../../src/peer/setup.js'
+import { readSwarmFile } from '../../src/peer/swarm-source.js'
 import { apartBytes } from '../../src/protocol/outer/memory.js'
+import { architectureOf } from '../../src/training/model/kinds.js'
 
 describe('A peer that needs 4 GB for a model of 100M parameters', () => {
   const warning = (available: number | null, apart = apartBytes(100e6)) =>
@@ -28,5 +32,19 @@ describe('A peer that needs 4 GB for a model of 100M parameters', () => {
 
   it('warns first of what it needs with a leader', () => {
     assert.match(warning(3e9) ?? '', /^Training and holding the run's state may need more memory/)
+  })
+})
+
+describe("A peer's memory plan", () => {
+  it('counts the copies of a large model that overlap, rounds ahead and uncompressed updates keep', () => {
+    const copies = (...set: string[]) => {
+      const { run } = readSwarmFile('solo', ['run.model.width=1536', 'run.compression.codec=int4', ...set])
+      const model = architectureOf(run.model, { vocabulary: 256 })
+      return (besideTrainer(model, run).exchange ?? 0) / (4 * model.layout.size)
+    }
+    assert.equal(copies(), 0)
+    assert.equal(copies('run.inner.overlap=true'), 4)
+    assert.equal(copies('run.roundsAhead=1'), 2)
+    assert.equal(copies('run.compression.codec=fp32'), 2)
   })
 })

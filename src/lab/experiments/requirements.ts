@@ -2,7 +2,7 @@
 // conditions come from scaling laws for local SGD across clusters and at the edge.
 
 import type { CodecName } from '../../base/codec-names.js'
-import { roundBytes, stateBytes } from '../../protocol/outer/memory.js'
+import { exchangeBytes, roundBytes, stateBytes } from '../../protocol/outer/memory.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 
 /** Devices that train this share of the time count as busy; the rest is not worth longer rounds. */
@@ -17,9 +17,9 @@ export interface Memory {
   readonly replica: number
 }
 
-export const memoryOf = (parameters: number, { outer }: RunConfig): Memory => ({
-  worker: roundBytes(parameters),
-  replica: stateBytes(parameters, outer),
+export const memoryOf = (parameters: number, run: RunConfig): Memory => ({
+  worker: roundBytes(parameters) + exchangeBytes(parameters, run),
+  replica: stateBytes(parameters, run.outer),
 })
 
 export interface Exchange {

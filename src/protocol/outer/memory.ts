@@ -1,4 +1,6 @@
 // Estimates a peer's memory for vectors as long as the parameters, for a round and for the run's state.
+import type { RunConfig } from '../swarmfile/run-schema.js'
+import { fragmentCount } from './fragments.js'
 import { type OptimizerChoice, optimizerIn } from './optimizer.js'
 
 /** Most versions whose parameters are kept, for workers that start from them. */
@@ -58,4 +60,16 @@ export function roundVectors(
 export function roundBytes(parameters: number): number {
   const { parameters: own, optimizer, gradient } = roundVectors(parameters, true)
   return (own + optimizer + gradient) * Float32Array.BYTES_PER_ELEMENT * parameters
+}
+
+/** The copies of a large model's parameters that each option keeps in memory, beyond `roundVectors`. */
+const COPIES = { overlap: 4, fragmentsOrRoundsAhead: 2, uncompressed: 2 }
+
+/** Additional bytes for exchanging updates with other peers. They matter only for a large model. */
+export function exchangeBytes(parameters: number, run: RunConfig): number {
+  const copies =
+    (run.inner.overlap ? COPIES.overlap : 0) +
+    (fragmentCount(run) > 1 || run.roundsAhead > 0 ? COPIES.fragmentsOrRoundsAhead : 0) +
+    (run.compression.codec === 'fp32' ? COPIES.uncompressed : 0)
+  return isLarge(parameters) ? copies * Float32Array.BYTES_PER_ELEMENT * parameters : 0
 }

@@ -140,6 +140,8 @@ export interface Beside {
   readonly program: number
   /** Set if the peer holds the run's state, and so may have to validate it. */
   readonly state?: number
+  /** Set if overlap, fragments, rounds ahead or uncompressed updates need more copies of the parameters. */
+  readonly exchange?: number
 }
 
 /** A memory plan with the memory that was available when it was made. Except on a GPU, `total` is the whole peer's. */

@@ -296,6 +296,7 @@ function memoryLine(memory: MemoryReport): string {
     'frozen base': memory.base,
     ...{ parameters, optimizer, gradient, activations, runtime },
     "the run's state": state,
+    'exchanging updates': memory.exchange,
     validation: memory.validation,
     program: memory.program,
   })
