@@ -4,12 +4,13 @@ import { UserError } from '../../base/user-error.js'
 import { openTokenizer } from '../../data/open-tokenizer.js'
 import { sameTokens } from '../../data/same-tokens.js'
 import { modelDifference } from '../../peer/checkpoints/warm-start-checks.js'
+import { canGrow } from '../../peer/dataset/packed-text.js'
 import { checkCanFit } from '../../peer/least-memory.js'
 import { decoderOf, foreignTypeIn, isPretrained, sizesIn } from '../../peer/pretrained/pretrained.js'
 import { readSwarmText } from '../../peer/swarm-source.js'
 import { adapterSchema } from '../../protocol/swarmfile/adapter-schema.js'
 import { SwarmDocument } from '../../protocol/swarmfile/document.js'
-import { type ModelChoice, modelSchema } from '../../protocol/swarmfile/model-schema.js'
+import { modelSchema } from '../../protocol/swarmfile/model-schema.js'
 import { requireTransformers } from '../../training/external/launches.js'
 import { predictionsOf } from '../../training/model/config.js'
 import { commandLine } from '../command-line.js'
@@ -45,7 +46,7 @@ export async function warmStartAssignments(
   const { context, hasTemplate, hasTokens, adapter } = await checkAsked(trained, from, asked)
   return [
     `run.warmStart=${JSON.stringify(from)}`,
-    `run.model=${JSON.stringify({ ...model, context: context ?? ownContext(model) })}`,
+    `run.model=${JSON.stringify({ ...model, context: context ?? inheritedContext(trained) })}`,
     `run.data.tokenizer=${JSON.stringify(tokenizerSetting(trained))}`,
     ...(template === null || hasTemplate ? [] : [`run.data.template=${JSON.stringify(template)}`]),
     ...(tokenizer.special === undefined || hasTokens
@@ -80,9 +81,15 @@ export function checkBeforeDownload(
 const wantsTransformers = ({ file, set }: SwarmArguments): boolean =>
   (new SwarmDocument(readSwarmText(file), file, set).value as Written).run?.model?.kind === 'transformers'
 
-/** Undefined if the preset says the same, so that the context can follow the data. */
-const ownContext = ({ context, ...model }: ModelChoice): number | undefined =>
-  ['llama', 'transformers'].includes(model.kind) && context === predictionsOf(model) ? undefined : context
+/**
+ * The context length that the new run keeps; undefined if it follows the new dataset. It does so if the model has its
+ * preset's length, or a longer one that was needed for the conversations of an earlier run.
+ */
+function inheritedContext({ model: { context, ...model }, origin }: DescribedModel): number | undefined {
+  if (context === undefined || !canGrow(model)) return context
+  const usual = predictionsOf(model)
+  return context === usual || (context > usual && origin?.data?.packing !== undefined) ? undefined : context
+}
 
 /** Checks that the request matches the model. @returns the settings that the user may choose freely */
 async function checkAsked(

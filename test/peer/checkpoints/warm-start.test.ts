@@ -69,6 +69,26 @@ describe('A run that starts from a custom model', () => {
     }))
 })
 
+describe('A fine-tune of a fine-tune', () => {
+  it('fits its context to its own conversations, unless the first run was given a short one', () =>
+    withFolder(async (folder) => {
+      const contextAfter = async (context: number) => {
+        const llama = modelSchema.parse({ kind: 'llama', preset: 'nano', context })
+        const { layout, initial } = architectureOf(llama, { vocabulary })
+        const origin = {
+          data: { trainTokens: 9, heldOutTokens: 1, packing: { conversations: 9, heldOut: 1 } },
+        }
+        const model = { ...llama, vocabulary }
+        const metadata = { run: 'x', version: 1, model, tokenizer: 'byte', loss: null, origin }
+        await saveCheckpoint(runPaths(folder).checkpoints, initial(3), layout, metadata, 1)
+        const set = await warmStartAssignments(folder, { file: 'finetune', set: [] })
+        return readSwarmFile('finetune', set).run.model.context
+      }
+      assert.equal(await contextAfter(608), undefined)
+      assert.equal(await contextAfter(8), 8)
+    }))
+})
+
 for (const [what, make] of Object.entries(places))
   describe(`A run that starts from ${what}`, () => {
     const started = async (place: string, model: object, tokenizer: string) => {
