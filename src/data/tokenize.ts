@@ -183,7 +183,7 @@ export function characterStart(text: Text, place: number): number {
   return start
 }
 
-function joined(pieces: readonly TokenArray[]): TokenArray {
+export function joined(pieces: readonly TokenArray[]): TokenArray {
   const length = pieces.reduce((sum, piece) => sum + piece.length, 0)
   const tokens = allocateTokens(pieces.some(hasWideTokens), length)
   let offset = 0

@@ -36,7 +36,7 @@ import type { DataShape } from '../../training/model/kinds.js'
 import { ownFile } from '../join/founding.js'
 import { cachedText } from './cached-text.js'
 import { areLabels } from './labels.js'
-import { fitConversations, withTooLong } from './packed-text.js'
+import { fitConversations, holdOutAnother, withTooLong } from './packed-text.js'
 
 export interface Dataset {
   readonly tokens: TokenSplit
@@ -90,13 +90,21 @@ export async function loadDataset(
     rules,
     texts,
   )
-  const { tokens, manifest, ensureShard } = read
-  if (!tokens.isOfAnswers || rules < 3 || known === 'none') {
+  const { ensureShard } = read
+  if (!read.tokens.isOfAnswers || rules < 3 || known === 'none') {
     for (const look of looks) listener.found?.(look)
     return read
   }
   const model = known === undefined ? run.model : { ...run.model, context: known.context }
-  const fit = fitConversations({ ...run, model }, tokens, ensureShard === undefined)
+  const first = fitConversations({ ...run, model }, read.tokens, ensureShard === undefined)
+  const resplit = ensureShard === undefined ? holdOutAnother(read.tokens, first.packing) : null
+  if (resplit !== null)
+    listener.warn(
+      'No validation conversation fits in the context, so one from the training set is held out instead.',
+    )
+  const tokens = resplit ?? read.tokens
+  const manifest = { ...read.manifest, ...(resplit && dataManifest(resplit, read.tokenizer)) }
+  const fit = resplit === null ? first : fitConversations({ ...run, model }, resplit)
   const look = withTooLong(looks[0], fit, run)
   const hasLabels = () => {
     const part = openTokens(ensureShard === undefined ? tokens.train : tokens.heldOut)

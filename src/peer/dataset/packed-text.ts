@@ -1,7 +1,10 @@
 // Fits rows to the conversations of a corpus, and accounts for those that are too long for the model.
 
 import { openTokens } from '../../base/node/token-file.js'
+import { isStart } from '../../base/tokens.js'
 import { dataError } from '../../data/data-error.js'
+import { joined } from '../../data/tokenize.js'
+import { sequencesIn } from '../../protocol/inner/conversations.js'
 import { type Fit, fitRows } from '../../protocol/inner/row-size.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import type { TokenSplit } from '../../protocol/ports/trainer.js'
@@ -42,6 +45,25 @@ export function fitConversations(
   return fitRows(isRead ? openTokens(train) : { unread: train.length }, openTokens(heldOut), wishes)
 }
 
+/**
+ * Moves one conversation from the training set to the validation set, for a small dataset whose held-out answers all lie
+ * beyond the context. Returns null if that is not needed, or if none can be spared.
+ */
+export function holdOutAnother(tokens: TokenSplit, packing: Packing): TokenSplit | null {
+  const { train, heldOut } = tokens
+  if (packing.heldOut > 0 || heldOut.length === 0 || packing.conversations < 2) return null
+  if (!ArrayBuffer.isView(train) || !ArrayBuffer.isView(heldOut)) return null
+  const all = [...sequencesIn(train, packing.context)].filter(({ begin }) => isStart(train[begin]))
+  const index = all.findLastIndex(({ targets }) => targets > 0)
+  if (index < 1) return null
+  const [begin, end] = [all[index].begin, all[index + 1]?.begin ?? train.length]
+  return {
+    ...tokens,
+    train: joined([train.subarray(0, begin), train.subarray(end)]),
+    heldOut: joined([heldOut, train.subarray(begin, end)]),
+  }
+}
+
 /** Rows for measuring a trained model. @throws UserError if no answer fits in its context */
 export function packingToMeasure(
   model: ModelChoice,
@@ -60,6 +82,11 @@ export function packingToMeasure(
   const problem = tooLongText(fit, 'conversations')
   if (fit.packing.heldOut === 0) throw dataError(`in ${source}, ${problem}; no answer is left`, shorten)
   if (fit.tooLong.cut + fit.tooLong.lost > 0) warn(`${problem}. The tokens beyond it are not evaluated.`)
+  const trained = Math.max(least, model.rope?.positions ?? 0)
+  if (model.kind === 'llama' && fit.packing.context > trained)
+    warn(
+      `The longest conversation has ${fit.tooLong.longest} tokens, but the model was trained with a context of ${trained}. Expect a higher loss beyond that; an export of the model is limited to that context.`,
+    )
   return fit.packing
 }
 

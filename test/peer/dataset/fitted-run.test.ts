@@ -9,6 +9,7 @@ import { silentListener } from '../../../src/data/corpus-source.js'
 import { loadDataset } from '../../../src/peer/dataset/dataset.js'
 import { fittedRun } from '../../../src/peer/dataset/fitted-run.js'
 import { unfitted } from '../../../src/peer/dataset/home-text.js'
+import { packingToMeasure } from '../../../src/peer/dataset/packed-text.js'
 import { checkSameFile, foundRun, withModelOfRun } from '../../../src/peer/join/founding.js'
 import { withOriginalConfig } from '../../../src/peer/join/resuming.js'
 import { prepareReplay } from '../../../src/peer/replay.js'
@@ -111,6 +112,29 @@ describe('A new run', () => {
       founded(chats(4), 'run.data.shards=8'),
       /3 conversations .* are too few for 8 shards/,
     )
+  })
+
+  it('validates on a conversation that fits, wherever in a small dataset the one that is too long stands', async () => {
+    for (let long = 0; long < 6; long++) {
+      const text = chats(6, (i) => `Where is ${i === long ? 'the very '.repeat(20) : ''}bird ${i}?`)
+      const { genesis, dataset } = await founded(text, 'run.model.context=96')
+      const { packing, trainTokens } = genesis.data
+      assert.deepEqual([packing?.conversations, packing?.heldOut], [4, 1])
+      assert.equal(trainTokens, dataset.tokens.train.length)
+    }
+  })
+
+  it('is evaluated beyond its training context with a warning, unless its base was trained on more', async () => {
+    const { model } = (await founded(chats(20))).genesis.run
+    const warnings = async (question: string, rope?: { positions: number }) => {
+      const { tokens } = (await founded(chats(3, () => question))).dataset
+      const said: string[] = []
+      packingToMeasure({ ...model, rope }, tokens.train, 'test.jsonl', (text) => said.push(text))
+      return said.join()
+    }
+    assert.equal(await warnings('Where?'), '')
+    assert.match(await warnings('Where? '.repeat(20)), /trained with a context of 96/)
+    assert.equal(await warnings('Where? '.repeat(20), { positions: 2048 }), '')
   })
 
   it('reads conversations by shards too', async () => {
