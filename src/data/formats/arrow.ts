@@ -1,5 +1,6 @@
 // Reads Arrow, the format in which the `datasets` library saves datasets: each row of one column is a
 // document.
+import { tableFromIPC } from '@uwdata/flechette'
 import { dataError } from '../data-error.js'
 import type { DataFile } from '../data-file.js'
 import { type ArrowHead, arrowHead } from './arrow-head.js'
@@ -21,7 +22,6 @@ const lists: readonly number[] = [12, 21]
  * @throws UserError that lists the columns if none matches
  */
 export async function* textsOfArrow(file: DataFile, records: Records): Rows {
-  const { tableFromIPC } = await import('@uwdata/flechette')
   /** The schema and dictionaries needed to decode the batches. */
   const before: Uint8Array[] = []
   for await (const { message, kind } of messagesOf(file)) {

@@ -49,7 +49,8 @@ export async function readCertificate(files: CertificateFiles, nowMs: number): P
 /** Creates a self-signed certificate, which is enough for peers. */
 export async function makeCertificate(nowMs: number): Promise<Certificate> {
   await import('reflect-metadata')
-  const { PemConverter, X509CertificateGenerator } = await import('@peculiar/x509')
+  // Once bundled, a CommonJS package has only a default export.
+  const { PemConverter, X509CertificateGenerator } = (await import('@peculiar/x509')).default
   const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' }
   const keys = await crypto.subtle.generateKey(algorithm, true, ['sign', 'verify'])
   const certificate = await X509CertificateGenerator.createSelfSigned(
