@@ -26,6 +26,7 @@ const programs = [
   'src/training/engine/threads/thread.ts',
   'src/data/documents/pdf-worker.ts',
   'src/network/bulk/chunk-worker.ts',
+  'src/network/reach/webrtc-port-worker.ts',
   'src/peer/checkpoints/initial-model-worker.ts',
   'src/peer/state/outer-worker.ts',
   'src/lab/simulator/storms/storm-thread.ts',

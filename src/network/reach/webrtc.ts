@@ -6,6 +6,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import { messageOf } from '../errors.js'
 import { ipOf, portOf } from './paths.js'
 import { certificateOf } from './webrtc-certificate.js'
+import { withReusedPorts } from './webrtc-ports.js'
 
 export type WebRtcTransport = ReturnType<typeof webRTC> | ReturnType<typeof webRTCDirect>
 /** The parts of an RTCPeerConnection that are used here. */
@@ -28,13 +29,17 @@ export async function loadWebRtc(
     // An empty list is intentional: libp2p's default is public STUN servers run by third parties.
     const rtcConfiguration = () => ({ iceServers: responders().map((urls) => ({ urls })) })
     const punching = webRTC({ rtcConfiguration })
+    const direct = webRTCDirect({
+      certificate: certificateOf(identity),
+      rtcConfiguration: { iceServers: [] },
+    })
     return {
       transports: [
         (components: Parameters<typeof punching>[0]) => {
           acceptOnlyConnected(components.upgrader)
           return punching(components)
         },
-        webRTCDirect({ certificate: certificateOf(identity), rtcConfiguration: { iceServers: [] } }),
+        (components: Parameters<typeof direct>[0]) => withReusedPorts(direct(components)),
       ],
     }
   } catch (error) {

@@ -12,6 +12,7 @@ export const mochaGlobalSetup = () =>
       here('relay-process.js'),
       // Thread programs are loaded from the folder of the code that starts them.
       here('../../../src/network/bulk/chunk-worker.js'),
+      here('../../../src/network/reach/webrtc-port-worker.js'),
     ],
     // Next to dist/bin, because the bundled UPnP code reads a package.json two folders up.
     outdir: here('../../../bed'),

@@ -1,11 +1,21 @@
 // Peers that accept WebRTC connections on a UDP port, as browsers make them.
 import assert from 'node:assert/strict'
 import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { createSocket } from 'node:dgram'
+import { once } from 'node:events'
 import { generateIdentity } from '../../../src/network/identity.js'
 import { certificateOf } from '../../../src/network/reach/webrtc-certificate.js'
+import { script, start } from '../../cli/processes.js'
 import { closePeers, contributionOf, gossips, payloadOf, startPeer } from '../peers.js'
 
 const reach = { relays: [], relayBytesPerSecond: null, upnp: false }
+
+/** A binding request (RFC 8489): the header, a user name that is too short to be accepted, and a blank checksum. */
+const stunRequest = Buffer.concat([
+  Buffer.from(`000100282112a442${'01'.repeat(12)}`, 'hex'),
+  Buffer.from('\x00\x06\x00\x0ccalled:guest'),
+  Buffer.from(`00080014${'00'.repeat(20)}`, 'hex'),
+])
 
 describe('A peer that listens for WebRTC', () => {
   afterEach(closePeers)
@@ -45,7 +55,34 @@ describe('A peer that listens for WebRTC', () => {
       manifest.payload,
     )
     assert.deepEqual(fetched, payload)
-    // node-datachannel 0.33.4 may leave a stopped listener open, and a caller's next STUN request then crashes the process.
-    await caller.mesh.close()
+  })
+
+  it('accepts callers on the port of a peer that has closed', async () => {
+    const earlier = await startPeer({ listen: ['/ip4/127.0.0.1/udp/0/webrtc-direct'], reach })
+    const [address] = earlier.mesh.addresses()[0].split('/certhash')
+    await earlier.mesh.close()
+    const called = await startPeer({ listen: [address], reach })
+    const caller = await startPeer({ listen: [], reach })
+    assert.equal(await caller.mesh.dial(called.mesh.addresses()[0]), called.mesh.self)
+  })
+
+  it('says so if another program has its port', async () => {
+    const socket = createSocket('udp4').bind(0, '127.0.0.1').unref()
+    await once(socket, 'listening')
+    const listen = [`/ip4/127.0.0.1/udp/${socket.address().port}/webrtc-direct`]
+    await assert.rejects(startPeer({ listen, reach }), /the port is in use/)
+    socket.close()
+  })
+
+  it('lets its program go on and exit while requests keep arriving', async () => {
+    const program = start(script('../network/reach/closing-listener.js'), [], '.')
+    const port = Number.parseInt(await program.shows('\n'), 10)
+    const socket = createSocket('udp4')
+    const calling = setInterval(() => socket.send(stunRequest, port, '127.0.0.1'), 20)
+    const { code, stdout, stderr } = await program.ended
+    clearInterval(calling)
+    socket.close()
+    assert.equal(code, 0, stderr)
+    assert.equal(stdout, `${port}\n`.repeat(5))
   })
 })

@@ -1,0 +1,111 @@
+// Keeps the UDP ports for incoming WebRTC connections open until the process exits, and lends them to peers.
+//
+// A listener of node-datachannel 0.33.4 cannot be stopped safely. Because of an uninitialized flag, its socket usually
+// stays open with a pointer to the freed listener, and a later request from a browser can crash the process. But an
+// open listener keeps its event loop running, so each one lives in a thread that does not keep the process alive.
+import { createSocket } from 'node:dgram'
+import { once } from 'node:events'
+import { isIPv6 } from 'node:net'
+import type { Listener, PeerId, Transport, Upgrader } from '@libp2p/interface'
+import { ServiceThread } from '../../base/node/thread-calls.js'
+import type { PortService } from './webrtc-port-worker.js'
+
+/** How long an exiting process waits for a thread, which is idle unless it has died. */
+const STOP_MS = 1_000
+/** A request's user name also serves as its ICE password (RFC 8445). An invalid one aborts the native library. */
+const ICE_PASSWORD = /^[A-Za-z\d+/]{22,256}$/
+
+interface StunRequest {
+  readonly ufrag: string
+  readonly host: string
+  readonly port: number
+}
+
+interface OpenPort {
+  readonly host: string
+  readonly port: number
+  /** The handler of the peer that uses the port. While this is null, the port is idle and ignores requests. */
+  onRequest: ((request: StunRequest) => void) | null
+}
+
+const openPorts = new Map<OpenPort, ServiceThread<PortService>>()
+
+/** The private members of libp2p's WebRTCDirectListener that are used here. */
+interface DirectListener extends Listener {
+  readonly components: { readonly peerId: PeerId; readonly upgrader: Upgrader }
+  readonly shutdownController: AbortController
+  log(format: string, error: unknown): void
+  startUDPMuxServer(host: string, port: number): object
+  incomingConnection(ufrag: string, host: string, port: number, signal: AbortSignal): Promise<void>
+}
+
+/** Makes libp2p's WebRTC Direct transport borrow its ports instead of opening and closing them. */
+export function withReusedPorts(transport: Transport): Transport {
+  const createListener = transport.createListener.bind(transport)
+  transport.createListener = (options) => {
+    const listener = createListener(options) as DirectListener
+    listener.startUDPMuxServer = (host, port) => ({
+      peerId: listener.components.peerId,
+      owner: listener,
+      port,
+      server: borrowPort(host, port, (request) => accept(listener, request)).then((borrowed) => ({
+        address: () => ({ port: borrowed.port }),
+        close: () => {
+          borrowed.onRequest = null
+        },
+      })),
+    })
+    return listener
+  }
+  return transport
+}
+
+function accept(listener: DirectListener, { ufrag, host, port }: StunRequest): void {
+  if (!ICE_PASSWORD.test(ufrag)) return
+  const signal = listener.components.upgrader.createInboundAbortSignal(listener.shutdownController.signal)
+  listener
+    .incomingConnection(ufrag, host, port, signal)
+    .catch((error) => listener.log('cannot accept a connection: %e', error))
+    .finally(() => signal.clear())
+}
+
+/** Takes an idle port, or opens a new one. @param port 0 for any */
+async function borrowPort(host: string, port: number, onRequest: OpenPort['onRequest']): Promise<OpenPort> {
+  const idle = [...openPorts.keys()].find(
+    (open) => open.onRequest === null && open.host === host && (port === 0 || open.port === port),
+  )
+  if (idle !== undefined) return Object.assign(idle, { onRequest })
+  const opened: OpenPort = { host, port: await findFreePort(host, port), onRequest }
+  const thread = new ServiceThread<PortService>(new URL('./webrtc-port-worker.js', import.meta.url), {
+    onNotice: (request) => opened.onRequest?.(request as StunRequest),
+  })
+  try {
+    await thread.call('listen', [host, opened.port])
+  } catch (error) {
+    await thread.close()
+    throw error
+  }
+  if (openPorts.size === 0) process.once('exit', stopListeners)
+  openPorts.set(opened, thread)
+  return opened
+}
+
+/** The native library neither chooses a port for 0, nor says why it cannot open one. A trial socket does both. */
+async function findFreePort(host: string, port: number): Promise<number> {
+  const socket = createSocket(isIPv6(host) ? 'udp6' : 'udp4')
+  try {
+    await once(socket.bind(port, host), 'listening')
+    return socket.address().port
+  } finally {
+    await once(socket.close(), 'close')
+  }
+}
+
+/** A listener that delivered a request while Node ends its thread would abort the process. */
+function stopListeners(): void {
+  for (const thread of openPorts.values()) {
+    const stopped = new Int32Array(new SharedArrayBuffer(4))
+    void thread.call('stop', [stopped])
+    Atomics.wait(stopped, 0, 0, STOP_MS)
+  }
+}
