@@ -6,9 +6,13 @@ import type { Libp2p } from 'libp2p'
 import { type PeerId, peerId } from '../base/ids.js'
 import { messageOf } from './errors.js'
 
+/** libp2p allows 5 s for each, so together they last as long as a peer may be silent. */
+const IDENTIFY_ATTEMPTS = 4
+
 export class Connections {
   /** The ids of connected peers. Parsing one takes longer than sending a message to it. */
   readonly #parsed = new Map<PeerId, RemoteId>()
+  readonly #identifying = new Set<Connection>()
 
   constructor(
     /** A function, because the node is created after the parts that use its connections. */
@@ -41,12 +45,27 @@ export class Connections {
     return [...new Set(this.all().map(({ remotePeer }) => peerId(remotePeer.toString())))]
   }
 
-  /** Exchanges addresses and protocols over a connection. Gossip with the peer starts once this is done. */
-  identify(connection: Connection): void {
+  /**
+   * Exchanges addresses and protocols over a connection. Gossip with the peer starts once this is done. A failed
+   * attempt is repeated, because it times out if either machine stalls for a few seconds.
+   */
+  async identify(connection: Connection): Promise<void> {
+    if (this.#identifying.has(connection)) return
     const { identify } = this.node().services as { readonly identify: Identify }
-    identify
-      .identify(connection)
-      .catch((error) => this.log(`cannot identify ${connection.remotePeer}: ${messageOf(error)}`))
+    this.#identifying.add(connection)
+    for (let attempt = 0; attempt < IDENTIFY_ATTEMPTS && connection.status === 'open'; attempt++) {
+      try {
+        await identify.identify(connection)
+        break
+      } catch (error) {
+        this.log(`cannot identify ${connection.remotePeer}: ${messageOf(error)}`)
+      }
+    }
+    this.#identifying.delete(connection)
+  }
+
+  isIdentifying(peer: PeerId): boolean {
+    return this.to(peer).some((connection) => this.#identifying.has(connection))
   }
 
   /** Closes all connections to a peer that does not belong here. */

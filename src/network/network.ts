@@ -129,7 +129,7 @@ export class Network {
       handlers,
       heartbeats: {
         sendHeartbeat: (peer) => void this.control.send(peer, new Uint8Array(0)),
-        gossips: (peer) => this.#gossip.reaches(peer),
+        gossips: (peer) => this.#gossip.reaches(peer) || this.#connections.isIdentifying(peer),
       },
       attempted: (attempt) => options.attempted?.(attempt),
       malformed: (from, what, error) => this.inbound.penalize(from, what, error),

@@ -102,9 +102,8 @@ export function libp2pOptions(options: NodeOptions): Libp2pOptions {
     services: {
       // Must come before any service that accepts streams.
       ...(options.admissionControl !== null && { admissionPolicy: options.admissionControl.service }),
-      // Identify reveals addresses, protocols and the version, so with admission control it runs only for
-      // admitted peers.
-      identify: identify({ ...identifySettings, runOnConnectionOpen: options.admissionControl === null }),
+      // Identify reveals addresses, protocols and the version, so ConnectedPeers runs it only for admitted peers.
+      identify: identify({ ...identifySettings, runOnConnectionOpen: false }),
       // Relay reservations come and go. This tells all connected peers, even while there is no leader.
       push: identifyPush(identifySettings),
       gossip: options.gossip.service,

@@ -43,10 +43,9 @@ export class ConnectedPeers {
   /** Called for every new connection. */
   opened(connection: Connection): void {
     const { admissionControl, isRelay, connections } = this.options
-    if (admissionControl === null) return
     const peer = peerId(connection.remotePeer.toString())
-    admissionControl.opened(connection)
-    if (isRelay(peer) || admissionControl.isAdmitted(peer)) connections.identify(connection)
+    admissionControl?.opened(connection)
+    if (isRelay(peer) || this.#isAdmitted(peer)) void connections.identify(connection)
   }
 
   connected(peer: PeerId): void {
@@ -59,8 +58,8 @@ export class ConnectedPeers {
   admitted(peer: PeerId): void {
     const { admissionControl, connections, admitted, isRelay, peerConnected } = this.options
     const open = connections.to(peer)
-    // Without admission control, libp2p has identified the peer already.
-    if (admissionControl !== null) for (const connection of open) connections.identify(connection)
+    // Without admission control, every connection is identified as it opens.
+    if (admissionControl !== null) for (const connection of open) void connections.identify(connection)
     admitted(peer, open)
     if (isRelay(peer)) this.#relaysOnly.add(peer)
     else peerConnected(peer)

@@ -13,7 +13,7 @@ const SILENCE_MS = 20_000
 export interface LivenessOptions {
   peers(): readonly PeerId[]
   sendHeartbeat(peer: PeerId): void
-  /** Whether there is a gossip stream to the peer. */
+  /** Whether there is a gossip stream to the peer, or it is too early for one because identify has not finished. */
   gossips(peer: PeerId): boolean
   drop(peer: PeerId, reason: string): void
 }

@@ -1,6 +1,5 @@
-import { setImmediate } from 'node:timers/promises'
 import type { Libp2p } from 'libp2p'
-import { startPeer } from '../peers.js'
+import { startPeer, until } from '../peers.js'
 import { startBare, startRelay, stopAll } from './relays.js'
 
 describe('A relay', () => {
@@ -13,12 +12,10 @@ describe('A relay', () => {
       reach: { relays: [address], relayBytesPerSecond: null, upnp: false },
     })
     const called: Libp2p[] = []
-    for (let i = 0; i < 66; i++) called.push(await startBare([`${address}/p2p-circuit`]))
-    const missing = () => called.find((node) => !node.getPeers().map(String).includes(caller.mesh.self))
-    // On a busy machine, the caller drops a node that it could not identify in time. A dial beyond the limit throws.
-    for (let node = missing(); node !== undefined; node = missing()) {
-      await caller.mesh.dial(`${address}/p2p-circuit/p2p/${node.peerId}`)
-      await setImmediate()
+    for (let i = 0; i < 66; i++) {
+      called.push(await startBare([`${address}/p2p-circuit`]))
+      await caller.mesh.dial(`${address}/p2p-circuit/p2p/${called[i].peerId}`)
     }
+    await until(() => called.every((node) => node.getPeers().map(String).includes(caller.mesh.self)))
   })
 })
