@@ -202,6 +202,14 @@ class Libp2pMesh implements Mesh {
     this.network.peerExchange.tell(source)
   }
 
+  async askForRelayCandidates(peer: PeerId): Promise<readonly Address[]> {
+    return this.network.relayCandidates.request(this.#connectionTo(peer))
+  }
+
+  tellRelayCandidates(source: () => readonly Address[]): void {
+    this.network.relayCandidates.tell(source)
+  }
+
   close(): Promise<void> {
     return this.network.close()
   }

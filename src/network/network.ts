@@ -15,7 +15,7 @@ import { BULK_PROTOCOL, BULK_STREAMS } from './bulk/donor.js'
 import { Connections } from './connections.js'
 import { CONTROL_PROTOCOL, Control } from './direct/control.js'
 import { HELLO_PROTOCOL } from './direct/hello.js'
-import { PEERS_PROTOCOL, PeerExchange } from './direct/peer-exchange.js'
+import { PEERS_PROTOCOL, PeerExchange, RELAY_CANDIDATES_PROTOCOL } from './direct/peer-exchange.js'
 import { PLACEMENT_PROTOCOL, PlacementProtocol } from './direct/placement.js'
 import { BRIEF_STATUS_PROTOCOL, STATUS_PROTOCOL, StatusProtocol } from './direct/status.js'
 import { messageOf } from './errors.js'
@@ -62,6 +62,7 @@ export class Network {
   readonly history: HistoryProtocol
   readonly placement: PlacementProtocol
   readonly peerExchange: PeerExchange
+  readonly relayCandidates: PeerExchange
   readonly peerManager: PeerManager
   readonly bulk: Bulk
   readonly #gater = new Gater(nowMs)
@@ -111,13 +112,17 @@ export class Network {
     this.placement = new PlacementProtocol(meter, run)
     // Such a peer reaches each of the others through a proxy of its own. Anyone else could use it to bypass a fault.
     const isProxied = options.announce?.length === 0
-    this.peerExchange = new PeerExchange(
-      meter,
-      (peer) => this.#gater.mayDial(peer),
-      (peer, told) =>
-        isProxied ? [] : this.peerManager.reconnectQueue.dialAddresses(peer, told, Infinity).map(String),
-      () => this.peerManager.connectedPeers.peers(),
-    )
+    const createExchange = (protocol: string, connected: () => readonly PeerId[]) =>
+      new PeerExchange(
+        protocol,
+        meter,
+        (peer) => this.#gater.mayDial(peer),
+        (peer, told) =>
+          isProxied ? [] : this.peerManager.reconnectQueue.dialAddresses(peer, told, Infinity).map(String),
+        connected,
+      )
+    this.peerExchange = createExchange(PEERS_PROTOCOL, () => this.peerManager.connectedPeers.peers())
+    this.relayCandidates = createExchange(RELAY_CANDIDATES_PROTOCOL, () => [])
     this.peerManager = new PeerManager({
       self: this.self,
       connections: this.#connections,
@@ -267,6 +272,7 @@ export class Network {
     await node.handle(HISTORY_PROTOCOL, this.history.handle, FEW_STREAMS)
     await node.handle(PLACEMENT_PROTOCOL, this.placement.handle, FEW_STREAMS)
     await node.handle(PEERS_PROTOCOL, this.peerExchange.handle, FEW_STREAMS)
+    await node.handle(RELAY_CANDIDATES_PROTOCOL, this.relayCandidates.handle, FEW_STREAMS)
     await node.handle(CONTROL_PROTOCOL, this.control.handle, FEW_STREAMS)
     await node.handle(BULK_PROTOCOL, this.bulk.donor.handle, {
       maxInboundStreams: 2 * BULK_STREAMS,

@@ -9,6 +9,8 @@ import type { Meter } from '../flow/meter.js'
 import { request, writeFrame } from './request-response.js'
 
 export const PEERS_PROTOCOL = '/skein/peers/1'
+/** The same exchange for the few members at which peers meet again if they lose their relays. */
+export const RELAY_CANDIDATES_PROTOCOL = '/skein/relay-candidates/1'
 /** Peers per answer. With 4 addresses each, the answer stays within the size limit of a control message. */
 const MAX_PEERS = 64
 const MAX_ADDRESSES = 4
@@ -19,6 +21,7 @@ export class PeerExchange {
   #source: (() => readonly Address[]) | null = null
 
   constructor(
+    private readonly protocol: string,
     private readonly meter: Meter,
     /** False for peers of other runs, which are told nothing. */
     private readonly mayDial: (peer: PeerId) => boolean,
@@ -38,7 +41,7 @@ export class PeerExchange {
 
   /** Asks another peer. Rejects if the answer is missing or malformed. */
   request(connection: Connection): Promise<readonly Address[]> {
-    return request(connection, PEERS_PROTOCOL, undefined, peersSchema, this.meter)
+    return request(connection, this.protocol, undefined, peersSchema, this.meter)
   }
 
   readonly handle = async (stream: Stream, connection: Connection): Promise<void> => {

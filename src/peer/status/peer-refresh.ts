@@ -19,7 +19,13 @@ export class PeerRefresh {
   #sinceMs = 0
   /** Peers are asked in turn. */
   #turn = 0
+  #replicaTurn = 0
   #hadRelay = false
+  #ticks = 0
+  /** The relay candidates in this peer's ledgers. They are cached for one tick, as a whole crowd may ask for them. */
+  #ownCandidates: readonly Address[] | null = null
+  /** A plain worker has no ledger, so it keeps the candidates that a replica named last. */
+  #fetchedCandidates: readonly Address[] = []
 
   constructor(
     private readonly mesh: Mesh,
@@ -27,6 +33,7 @@ export class PeerRefresh {
     private readonly states: () => readonly PeerState[],
   ) {
     mesh.tellPeers(() => states().flatMap(known))
+    mesh.tellRelayCandidates(() => this.#candidates())
     this.#timer = setInterval(() => this.#tick(), EVERY_MS_WITHOUT_VOTERS)
     // A peer that has connected to a member of another cluster still has to find its own.
     this.#askIfFew()
@@ -38,20 +45,45 @@ export class PeerRefresh {
 
   #tick(): void {
     this.#sinceMs += EVERY_MS_WITHOUT_VOTERS
+    this.#ownCandidates = null
     const lacksQuorum = this.states().some((state) => missingVoters(state) !== null)
     const hasRelay = this.mesh.relays().length > 0
     this.#hadRelay ||= hasRelay
+    if (hasRelay && this.#ticks++ % (EVERY_MS / EVERY_MS_WITHOUT_VOTERS) === 0) this.#fetchCandidates()
     // Peers that still have a quorum must dial too, or those who were cut off could not reach them.
     if (!hasRelay && (lacksQuorum || this.#hadRelay))
-      for (const { peer, addresses } of this.states().flatMap(relayCandidates))
-        this.mesh.call(peer, addresses)
+      for (const { peer, addresses } of this.#candidates()) this.mesh.call(peer, addresses)
     if (lacksQuorum) this.#ask(ENOUGH)
     else if (this.#sinceMs >= EVERY_MS) this.#askIfFew()
   }
 
+  #candidates(): readonly Address[] {
+    if (this.#isPlainWorker()) return this.#fetchedCandidates
+    this.#ownCandidates ??= this.states().flatMap(relayCandidates)
+    return this.#ownCandidates
+  }
+
+  #fetchCandidates(): void {
+    if (!this.#isPlainWorker()) return
+    const replicas = this.states().flatMap((state) => connectedReplicas(state, this.mesh.peers()))
+    if (replicas.length === 0) return
+    this.mesh.askForRelayCandidates(replicas[this.#replicaTurn++ % replicas.length]).then(
+      (candidates) => {
+        this.#fetchedCandidates = candidates
+      },
+      // The previous answer serves until the next replica is asked.
+      () => {},
+    )
+  }
+
+  #isPlainWorker(): boolean {
+    return this.states().every(({ replica }) => replica === null)
+  }
+
   #askIfFew(): void {
     const peers = this.mesh.peers()
-    if (peers.length < ENOUGH || this.states().some((state) => lacksNeighbours(state, peers))) this.#ask(1)
+    const needsMore = (state: PeerState) => lacksNeighbours(state, peers) || lacksReplicas(state, peers)
+    if (peers.length < ENOUGH || this.states().some(needsMore)) this.#ask(1)
   }
 
   #ask(most: number): void {
@@ -70,6 +102,13 @@ function known({ lead, replica, replicas }: PeerState): readonly Address[] {
   const peers = presentMembers(ledger).filter(({ id }) => clusterOfPeer(id) === null)
   return peers.map(({ id, addresses }) => ({ peer: id, addresses }))
 }
+
+const connectedReplicas = ({ replicas }: PeerState, peers: readonly PeerId[]): readonly PeerId[] =>
+  replicas.map(({ peer }) => peer).filter((peer) => peers.includes(peer))
+
+/** A worker that reaches only other workers needs the replicas' new addresses. */
+const lacksReplicas = (state: PeerState, peers: readonly PeerId[]): boolean =>
+  state.replica === null && connectedReplicas(state, peers).length === 0
 
 /** In a crowd, a worker that knows only the replicas would download everything from them. */
 const lacksNeighbours = ({ worker, replica, replicas }: PeerState, peers: readonly PeerId[]): boolean =>

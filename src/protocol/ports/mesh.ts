@@ -249,6 +249,9 @@ export interface Mesh {
   askForPeers(peer: PeerId): Promise<readonly PeerId[]>
   /** Sets the source of the addresses that members can request. */
   tellPeers(source: () => readonly Address[]): void
+  /** Asks a connected replica for the members at which peers meet again if they lose their relays. Dials none. */
+  askForRelayCandidates(peer: PeerId): Promise<readonly Address[]>
+  tellRelayCandidates(source: () => readonly Address[]): void
   /** Asks a connected peer of the run where this one belongs. */
   askPlacement(peer: PeerId, request: PlacementRequest): Promise<Placement | Referral>
   tellPlacement(source: PlacementSource): void

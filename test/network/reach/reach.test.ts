@@ -221,6 +221,19 @@ describe('Peer exchange', () => {
     assert.deepEqual([call?.by, call?.outcome], ['exchange', 'connected'])
   })
 
+  it('names relay candidates apart from other members', async () => {
+    const [asker, member, third, open] = await Promise.all([
+      startPeer(),
+      startPeer(),
+      startPeer(),
+      startPeer(),
+    ])
+    await Promise.all([join(asker, member), join(third, member)])
+    const candidates = [{ peer: open.mesh.self, addresses: open.mesh.addresses() }]
+    member.mesh.tellRelayCandidates(() => candidates)
+    assert.deepEqual(await asker.mesh.askForRelayCandidates(member.mesh.self), candidates)
+  })
+
   it('names members from which the peer can download before they have connected', async () => {
     const [asker, member, third] = await Promise.all([startPeer(), startPeer(), startPeer()])
     await Promise.all([join(asker, member), join(third, member)])

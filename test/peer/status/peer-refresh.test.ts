@@ -1,9 +1,11 @@
 // Which peers are asked for others, with a mocked clock.
 import assert from 'node:assert/strict'
 import { mock } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { type PeerId, peerId } from '../../../src/base/ids.js'
 import { PeerRefresh } from '../../../src/peer/status/peer-refresh.js'
 import type { EntryBody } from '../../../src/protocol/core/ledger/entries.js'
+import type { Address } from '../../../src/protocol/core/messages.js'
 import type { Mesh } from '../../../src/protocol/ports/mesh.js'
 import { admission, founder, ledgerOf, other, third, voter } from '../../protocol/core/driven.js'
 
@@ -15,7 +17,8 @@ describe('A peer looking for others', () => {
   function askedBy(driven: ReturnType<typeof voter>, peers: readonly PeerId[]) {
     const asked: { second: number; peer: PeerId }[] = []
     let second = 0
-    const mesh: Pick<Mesh, 'peers' | 'tellPeers' | 'askForPeers' | 'relays'> = {
+    const mesh: Partial<Mesh> = {
+      tellRelayCandidates: () => {},
       relays: () => [],
       peers: () => peers,
       tellPeers: () => {},
@@ -77,7 +80,8 @@ describe('A peer looking for others', () => {
     if (!hasQuorum) for (const peer of [founder, third]) driven.event({ type: 'disconnected', peer })
     const dialed: string[] = []
     let check = 0
-    const mesh: Pick<Mesh, 'peers' | 'tellPeers' | 'relays' | 'call'> = {
+    const mesh: Partial<Mesh> = {
+      tellRelayCandidates: () => {},
       peers: () => [],
       tellPeers: () => {},
       relays: () => relays[check],
@@ -95,6 +99,39 @@ describe('A peer looking for others', () => {
     assert.deepEqual(dialedBy(log, [[]], false), ['open'])
     assert.deepEqual(dialedBy(log, [[]], true), [])
     assert.deepEqual(dialedBy(log, [['relay']], false), [])
+  })
+
+  it('meets the replicas at the same worker if it has no ledger, however many neighbours it has', async () => {
+    const log = [{ ...worker('open', open), term: 1, index: ledgerOf([founder]).index + 1 }]
+    const { state } = voter(founder, [founder], { log })
+    const neighbours = ['a', 'b', 'c', 'd'].map(peerId)
+    const sources: (() => readonly Address[])[] = []
+    const dialed: Address[] = []
+    const asked: PeerId[] = []
+    let hasRelay = true
+    const mesh: Partial<Mesh> = {
+      peers: () => (hasRelay ? [...neighbours, founder] : neighbours),
+      relays: () => (hasRelay ? ['relay'] : []),
+      tellPeers: () => {},
+      tellRelayCandidates: (source) => void sources.push(source),
+      askForRelayCandidates: async (peer) => (peer === founder ? sources[0]() : []),
+      askForPeers: async (peer) => {
+        asked.push(peer)
+        return []
+      },
+      call: (peer, addresses) => void dialed.push({ peer, addresses }),
+    }
+    new PeerRefresh(mesh as Mesh, () => [state]).close()
+    const plain = { ...state, replica: null, lead: null, replicas: [{ peer: founder, addresses: [] }] }
+    const refresh = new PeerRefresh(mesh as Mesh, () => [plain])
+    for (let tick = 0; tick < 5; tick++) mock.timers.tick(3_000)
+    await setImmediate()
+    assert.deepEqual([dialed, asked], [[], []])
+    hasRelay = false
+    mock.timers.tick(3_000)
+    refresh.close()
+    assert.deepEqual(dialed, [{ peer: 'id-open', addresses: [open] }])
+    assert.deepEqual(asked, ['a'])
   })
 
   it('prefers present and public workers, skips those that left or cannot be dialed, and dials eight at most', () => {
