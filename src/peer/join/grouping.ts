@@ -34,12 +34,14 @@ export type Resident = PlacedPeer & { readonly machine?: string }
 
 /**
  * @param residents oldest first
- * @param clusters those of the run, with or without members
+ * @param clusters those that count towards the limit
+ * @param usedNames those that a new cluster avoids as well, because absent members may return to them
  */
 export function placeNewcomer(
   newcomer: Newcomer,
   residents: readonly Resident[],
   clusters: readonly string[],
+  usedNames: readonly string[] = [],
 ): Placement {
   if (newcomer.cluster !== null) return { kind: 'granted', cluster: newcomer.cluster }
   const peers = candidatesFor(newcomer, residents)
@@ -48,7 +50,8 @@ export function placeNewcomer(
   if (taken.size >= maxAutomaticClusters) return { kind: 'granted', cluster: ungrouped }
   const stem = `${newcomer.name.match(/[a-z0-9][a-z0-9-]{0,24}/i)?.[0] ?? 'peer'}-lan`
   let cluster = stem
-  for (let number = 2; taken.has(cluster); number++) cluster = `${stem}-${number}`
+  for (let number = 2; taken.has(cluster) || usedNames.includes(cluster); number++)
+    cluster = `${stem}-${number}`
   return { kind: 'granted', cluster }
 }
 

@@ -4,7 +4,7 @@ import { hostname, networkInterfaces } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { PeerId, RunId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
-import { clustersOf, ungrouped } from '../../protocol/core/ledger/crowd.js'
+import { clustersInUse, ungrouped } from '../../protocol/core/ledger/crowd.js'
 import { presentMembers } from '../../protocol/core/ledger/ledger.js'
 import type { PeerState } from '../../protocol/core/state.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
@@ -153,8 +153,13 @@ export function placementAnswers({
     const self = { id: mesh.self, name, cluster, addresses: ownAddresses(mesh), machine: machineIn(run) }
     const members =
       ledger === undefined ? [] : presentMembers(ledger).filter(({ id }) => id !== from && id !== self.id)
-    const clusters = clustersOf({ clusters: genesis.clusters.map((one) => one.name) }, ledger)
-    const placement = placeNewcomer(request, [self, ...members, ...granted.values()], clusters)
+    const clusters = clustersInUse({ clusters: genesis.clusters.map((one) => one.name) }, ledger)
+    const placement = placeNewcomer(
+      request,
+      [self, ...members, ...granted.values()],
+      clusters,
+      ledger?.clusters,
+    )
     if (placement.kind === 'granted') granted.set(from, { ...request, id: from, cluster: placement.cluster })
     return placement
   }

@@ -84,6 +84,11 @@ describe('A newcomer that names no cluster', () => {
     assert.equal(place([], { name: '--' }), 'peer-lan')
   })
 
+  it('gets a cluster with an unused name, however many have become empty', () => {
+    const empty = ['attic-lan', ...Array.from({ length: maxAutomaticClusters }, (_, i) => `lab-${i}`)]
+    assert.deepEqual(placeNewcomer(attic, [], [], empty), { kind: 'granted', cluster: 'attic-lan-2' })
+  })
+
   it('stays ungrouped in a run with many clusters, unless it has a neighbour', () => {
     const clusters = Array.from({ length: maxAutomaticClusters }, (_, i) => `lab-${i}`)
     assert.equal(place([], {}, clusters.slice(1)), 'attic-lan')

@@ -46,6 +46,21 @@ describe('A cluster with a new name', () => {
     assert.match(swarm.of('refused')[0].reason, /at most 40 clusters; with --cluster, choose one of: lab-0, /)
   })
 
+  it('takes the place of clusters whose machines have left', async () => {
+    const clusters = Array.from({ length: maxClusters + 1 }, (_, i) => `lab-${i}`)
+    const swarm = swarmOf(clusters)
+    const last = `peer-${maxClusters}`
+    for (const [i, name] of [...swarm.peers.keys()].entries()) {
+      swarm.start(name)
+      await swarm.run(500 * (i + 1))
+      if (i > 0 && name !== last) swarm.stop(name)
+    }
+    await swarm.run(40_000)
+    assert.ok(swarm.of('applied').some(({ worker }) => worker === last))
+    const hears = (cluster: string) => swarm.peer('peer-0').subscribes({ kind: 'gradients', cluster })
+    assert.deepEqual(['lab-0', 'lab-1', `lab-${maxClusters}`].map(hears), [true, false, true])
+  })
+
   it('is not needed by a peer that stays ungrouped', async () => {
     const known = Array.from({ length: maxClusters }, (_, i) => `lab-${i}`)
     const swarm = await swarmOf(['lab-0', ungrouped], known).startAll().run(2_000)

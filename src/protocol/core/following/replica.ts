@@ -3,7 +3,6 @@
 import { type AssignmentId, type Hash, indexOf, type Version } from '../../../base/ids.js'
 import { tableOf } from '../../../base/table.js'
 import { applyEntry } from '../ledger/apply-entry.js'
-import { clustersOf } from '../ledger/crowd.js'
 import { changesTheta, type Entry, payloadsOf, type Verdict, verdictsOf } from '../ledger/entries.js'
 import { type LedgerState, presentMembers } from '../ledger/ledger.js'
 import { compacted, configurationOf, entriesFrom, lastPoint, termAt } from '../ledger/log.js'
@@ -23,7 +22,7 @@ import { admittedPeer, dialIfReplica, dialKnownReplicas } from './dialing.js'
 import { donorsOf } from './donors.js'
 import { dropPayloads } from './payloads.js'
 import { saveIfBest } from './saving-best.js'
-import { subscribeToGradients } from './subscriptions.js'
+import { followClusters } from './subscriptions.js'
 import { reportTuned } from './tuned.js'
 import { dropRound } from './worker.js'
 
@@ -81,7 +80,7 @@ export function commitToReplica(ctx: StepContext, entry: Entry): void {
   changeReplica(ctx, { ledger })
   for (const verdict of verdictsOf(entry)) settleArrival(ctx, verdict)
   if (entry.kind === 'admit') dialIfReplica(ctx, admittedPeer(entry))
-  if (entry.kind === 'admit') subscribeToNewClusters(ctx, replica.ledger)
+  if (entry.kind === 'admit') followClusters(ctx, replica.ledger)
   if (entry.kind === 'limit') reportRule(ctx, ledger)
   if (entry.kind === 'validate') saveIfBest(ctx, entry.version)
   if (entry.kind === 'tune') reportTuned(ctx)
@@ -94,12 +93,6 @@ export function commitToReplica(ctx: StepContext, entry: Entry): void {
     startNextStep(ctx)
   } else if (replica.applied === ledger.version && replica.healing === null)
     saveIfDue(ctx, ledger.version, ledger, false)
-}
-
-/** A replica needs the contributions of every cluster, also of those that were named after the run began. */
-function subscribeToNewClusters(ctx: StepContext, before?: LedgerState): void {
-  const { setup, replica } = ctx.state
-  subscribeToGradients(ctx, clustersOf(setup, replica?.ledger).slice(clustersOf(setup, before).length))
 }
 
 /** Every replica tells its own user when the run will end, for example for a progress bar. */
@@ -230,7 +223,7 @@ export function installSnapshot(
       commitToReplica(ctx, entry)
   }
   if (ctx.state.replica !== null) dialKnownReplicas(ctx, ctx.state.replica)
-  subscribeToNewClusters(ctx)
+  followClusters(ctx)
   forgetSettled(ctx)
   reportRule(ctx, ledger)
   reportTuned(ctx)

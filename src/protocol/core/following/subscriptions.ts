@@ -1,6 +1,7 @@
 // The gossip topics that a replica subscribes to. Plain workers only publish on them.
 
 import { clustersOf } from '../ledger/crowd.js'
+import type { LedgerState } from '../ledger/ledger.js'
 import { receiverOf } from '../ledger/receivers.js'
 import type { Topic } from '../messages.js'
 import type { PeerState } from '../state.js'
@@ -9,7 +10,7 @@ import { emit, type StepContext } from '../step-context.js'
 const gradientsOf = (cluster: string): Topic => ({ kind: 'gradients', cluster })
 
 /** Without `run.outer.aggregate`, every replica receives every contribution by gossip. */
-export function subscribeToGradients(ctx: StepContext, clusters: readonly string[]): void {
+function subscribeToGradients(ctx: StepContext, clusters: readonly string[]): void {
   if (ctx.state.setup.run.outer.aggregate) return
   for (const cluster of clusters) emit(ctx, { type: 'subscribe', topic: gradientsOf(cluster) })
 }
@@ -19,10 +20,20 @@ export function subscribeAsReplica(ctx: StepContext, clusters: readonly string[]
   subscribeToGradients(ctx, clusters)
 }
 
+/** Subscribes to the clusters that the ledger has gained since `before`, and leaves those that it has forgotten. */
+export function followClusters(ctx: StepContext, before?: LedgerState): void {
+  const { setup, replica } = ctx.state
+  if (!setup.run.outer.aggregate)
+    resubscribe(ctx, clustersOf(setup, before), clustersOf(setup, replica?.ledger))
+}
+
 /** With `run.outer.aggregate`, subscriptions change with the receivers. This runs at the end of every step. */
 export function updateSubscriptions(ctx: StepContext, before: PeerState): void {
   if (!before.setup.run.outer.aggregate) return
-  const [old, now] = [before, ctx.state].map(clustersHeard)
+  resubscribe(ctx, clustersHeard(before), clustersHeard(ctx.state))
+}
+
+function resubscribe(ctx: StepContext, old: readonly string[], now: readonly string[]): void {
   for (const cluster of now)
     if (!old.includes(cluster)) emit(ctx, { type: 'subscribe', topic: gradientsOf(cluster) })
   for (const cluster of old)

@@ -11,7 +11,7 @@ import { announceFinalModel } from '../following/newest.js'
 import { workerOnEntry } from '../following/worker.js'
 import { findSite, homesIn } from '../homes/standing.js'
 import { allVoters } from '../ledger/configuration.js'
-import { clustersOf, maxClusters, maxMembers, ungrouped } from '../ledger/crowd.js'
+import { clustersInUse, maxClusters, maxMembers, ungrouped } from '../ledger/crowd.js'
 import type { Assignment, Entry } from '../ledger/entries.js'
 import {
   type LedgerState,
@@ -132,7 +132,7 @@ function siteProblem(
 
 /** A new name makes a cluster, except in a hierarchy, which has dealt its shards to the clusters of its genesis. */
 function clusterProblem(cluster: string, head: LedgerState, setup: PeerSetup): string | null {
-  const known = clustersOf(setup, head)
+  const known = clustersInUse(setup, head)
   if (known.includes(cluster)) return null
   const choice = `choose one of: ${known.join(', ')}`
   if (setup.isUpper || setup.run.hierarchy !== undefined || !nameSchema.safeParse(cluster).success)

@@ -6,6 +6,7 @@ import { type Interval, intervalsOf, outside, unread } from '../../inner/round-p
 import type { HomeText } from '../../recipe/site-shares.js'
 import { hasSameWorkers } from '../../recipe/tuning.js'
 import { bestAfter } from './best.js'
+import { withCluster } from './crowd.js'
 import {
   type ApplyEntry,
   type Assignment,
@@ -141,7 +142,7 @@ function admit(state: LedgerState, entry: EntryOf<'admit'>): LedgerState {
   const home = entry.home && admittedHome(state, entry, entry.home)
   const changesReplicas = entry.replica || known?.replica === true
   const replicasAt = changesReplicas ? entry.index : state.replicasAt
-  const clusters = [...new Set(state.clusters).add(entry.cluster)]
+  const clusters = withCluster(state, entry.cluster)
   return withMember(
     { ...withOwnShard(state, entry), replicasAt, clusters },
     {

@@ -109,7 +109,7 @@ export interface LedgerState {
   readonly replicasAt: Index
   readonly version: Version
   readonly members: Table<PeerId, Member>
-  /** Every cluster that a member has joined. Snapshots of earlier releases have only those of the genesis. */
+  /** The clusters of members; some may be empty. Snapshots of earlier releases have only those of the genesis. */
   readonly clusters?: readonly string[]
   /** Permanently revoked peers and invitations, with the reason. */
   readonly revoked: Readonly<Record<PeerId, string>>
