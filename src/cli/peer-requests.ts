@@ -11,7 +11,7 @@ import { resumeArguments } from './supervisor/resumed-options.js'
 import { loadSavedOptions } from './supervisor/saved-options.js'
 
 const everyMs = 100
-/** Saving a large model waits for the step in progress. */
+/** How long a peer on a busy machine may take to notice a request. */
 const patienceMs = 120_000
 
 /** Writes or removes such a file. @throws StoreError */
@@ -50,6 +50,12 @@ export async function awaitPeers(
       await setTimeout(everyMs)
     }
   }
+}
+
+/** Waits for peers that are stopping. There is no limit, as each peer has its own, derived from its steps and model. */
+export async function awaitExit(folder: string, names: readonly string[]): Promise<void> {
+  for (const name of names)
+    while ((await lockHolder(peerPaths(folder, name).lock)) !== null) await setTimeout(everyMs)
 }
 
 /** The commands that start these peers again, one per line. */

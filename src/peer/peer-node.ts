@@ -159,7 +159,11 @@ export class PeerNode {
       await this.#keepNewest()
       if (loop !== null) this.#results.keeper.reportNewest()
       await this.#apart.close()
-      await this.#keepInner()
+      await withNotices(
+        this.parts.reporter,
+        "finishing the step and saving the optimizer's state",
+        this.#keepInner(),
+      )
       const evaluation = this.parts.options.role === 'holder' ? null : this.#evaluation
       if (ending.outcome === 'finished' && evaluation !== null)
         await unlessStopped(

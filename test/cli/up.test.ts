@@ -1,5 +1,6 @@
 // `skein up` with fake peers: the order of starting, crashes, and Ctrl-C.
 import assert from 'node:assert/strict'
+import { mock } from 'node:test'
 import { answer, begin } from './answers.js'
 import { fakePeer, start, Workplace, withFakes } from './processes.js'
 
@@ -106,10 +107,13 @@ describe('skein up', () => {
   it('kills a peer that does not stop', async () => {
     const running = begin(given(['begin-a', 'deaf-b']), here)
     await running.shows('listens on /fake/deaf-b')
+    mock.timers.enable({ apis: ['setTimeout'] })
     process.emit('SIGINT')
+    mock.timers.tick(10 * 60_000)
+    mock.timers.reset()
     const { code, stdout } = await running.ended
     assert.equal(code, 130)
-    assert.match(stdout, /killing peer deaf-b/)
+    assert.match(stdout, /killing peer deaf-b; it may not have finished saving/)
   })
 
   it('stops its peers and exits quietly if its output is closed', async () => {

@@ -7,7 +7,7 @@ import { cleanLines } from '../../views/format/format.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { peersOfFolder } from '../local-peers.js'
 import { withProgress } from '../output/progress.js'
-import { awaitPeers, resumeLines, setRequest } from '../peer-requests.js'
+import { awaitExit, awaitPeers, resumeLines, setRequest } from '../peer-requests.js'
 
 export function addStop(program: Command, { io }: CommandContext, exit: (code: ExitCode) => void): void {
   program
@@ -29,7 +29,9 @@ async function stop(folder: string): Promise<string> {
   if (names.length === 0) return `nothing is running in ${folder}`
   const requests = names.map((name) => peerPaths(folder, name).stop)
   for (const path of requests) setRequest(path, true)
-  await awaitPeers(folder, names)
+  // `skein up` stops all its peers at the first request, and may miss the later ones.
+  await awaitPeers(folder, names, () => requests.some((path) => !existsSync(path)))
+  await awaitExit(folder, names)
   for (const path of requests) setRequest(path, false)
   const stopped = `stopped ${names.join(', ')}`
   return existsSync(runPaths(folder).genesis)

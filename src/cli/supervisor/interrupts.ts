@@ -20,6 +20,8 @@ export function onInterrupt(handler: (times: number) => void, sameKeyMs = SAME_K
   let last = Number.NEGATIVE_INFINITY
   const listener = (signal: NodeJS.Signals) => {
     if (signal === 'SIGHUP' && !isWatched()) return
+    // Only another Ctrl-C cuts saving short; closing the terminal or shutting the machine down must not.
+    if (times > 0 && signal !== 'SIGINT') return
     const now = performance.now()
     if (now - last < sameKeyMs) return
     last = now

@@ -18,7 +18,7 @@ import { ASKED_TO_STOP, INTERRUPTED, onInterrupt, STOPPING } from './interrupts.
 import { linkNote, openPage, type WebOptions } from './live-page.js'
 import { afterRunCommands } from './next-commands.js'
 import { withPreviousEvents } from './previous-events.js'
-import { ShutdownTimeout } from './shutdown-timeout.js'
+import { CUT_SHORT, ShutdownTimeout } from './shutdown-timeout.js'
 
 export interface PeerRunOptions {
   readonly peer: PeerOptions
@@ -45,13 +45,14 @@ export async function runAndShow(context: CommandContext, options: PeerRunOption
   const followed = options.follow ? [name] : []
   const display = await Display.open(context.io, { json, verbose, followed }, folder, state, page)
   const log = diagnosticLog(name, verbose ? 'debug' : 'silent')
-  const stop = stopSignal(
-    () => {
+  const stop = stopSignal({
+    interrupted: () => display.note(STOPPING),
+    quitting: (hasStateToSave) => {
+      if (hasStateToSave) display.note(`ending peer ${name} at once; ${CUT_SHORT}`)
       if (!peer.resume) discardUnstarted(folder)
       display.summarize(folder, [toResume()])
     },
-    () => display.note(STOPPING),
-  )
+  })
   const unwatch = onStopRequest(folder, [name], () => {
     display.note(ASKED_TO_STOP)
     stop.abort()
@@ -137,17 +138,25 @@ interface StopSignal {
   done(): void
 }
 
+/** Tells the user how stopping goes. */
+interface StopListener {
+  /** Called on the first Ctrl-C. */
+  interrupted(): void
+  /** Called before the process is ended by force. */
+  quitting(hasStateToSave: boolean): void
+}
+
 /**
- * Aborts on the first Ctrl-C; ends the process on the second, or if stopping takes too long.
+ * Aborts on the first Ctrl-C; ends the process on the second, or if it hangs.
  *
- * @param beforeEnd called before the process is ended
- * @param interrupted called on the first Ctrl-C
+ * @param user absent in a forked process, for which a second signal means nothing: its parent and a service
+ * manager may both ask it to stop
  */
-function stopSignal(beforeEnd = () => {}, interrupted = () => {}): StopSignal {
+function stopSignal(user?: StopListener): StopSignal {
   const controller = new AbortController()
   const timeout = new ShutdownTimeout()
   const endNow = () => {
-    beforeEnd()
+    user?.quitting(timeout.hasStateToSave)
     // Ends the process by the signal itself: a normal exit would wait for the current training step.
     process.removeAllListeners('SIGINT')
     process.kill(process.pid, 'SIGINT')
@@ -158,8 +167,8 @@ function stopSignal(beforeEnd = () => {}, interrupted = () => {}): StopSignal {
     setTimeout(endNow, timeout.ms).unref()
   }
   const done = onInterrupt((times) => {
-    if (times > 1) return endNow()
-    interrupted()
+    if (times > 1 && user !== undefined) return endNow()
+    user?.interrupted()
     abort()
   })
   return { signal: controller.signal, abort, heard: (record) => timeout.heard(record), done }

@@ -1,16 +1,23 @@
-// How long a peer may take to save and exit when asked to stop.
+// How long a peer may take to exit when asked to stop. The limit only ends a peer that hangs, so it is far above
+// the time that saving takes on a busy machine.
 import type { EventRecord } from '../../protocol/core/reports.js'
 
-/** An ordinary run is promised to stop within 2 s; this leaves 0.2 s to kill a peer that does not respond. */
-const usualMs = 1_800
-/** Bytes per second that a busy disk can write. */
-const diskSpeed = 100e6
+/** A peer that has not entered its run has nothing to save, and may be in the middle of a long download. */
+const unstartedMs = 2_000
+/** For handing over the vote, a validation in progress, and a machine that stalls for a while. */
+const allowanceMs = 5 * 60_000
+/** The optimizer's state is saved after the step in progress, which may be this many times slower than the last. */
+const stepFactor = 4
+/** Bytes per second that a memory card or a network disk can write. */
+const diskSpeed = 10e6
 /** Model-sized vectors that a peer writes when it stops: the outer state, the checkpoint, and its current round. */
 const vectors = 6
 
+export const CUT_SHORT = 'it may not have finished saving, so --resume continues from the last complete save'
+
 /** Learns from a run's records how large its model is, and how long its steps take. */
 export class ShutdownTimeout {
-  #parameters = 0
+  #parameters: number | null = null
   readonly #stepMs = new Map<string, number>()
 
   heard(record: EventRecord): void {
@@ -20,9 +27,13 @@ export class ShutdownTimeout {
       this.#stepMs.set(record.peer, 1_000 / record.stepsPerSecond)
   }
 
+  get hasStateToSave(): boolean {
+    return this.#parameters !== null
+  }
+
   get ms(): number {
-    // The optimizer's state can only be saved after the step in progress, which may be slower than the last.
-    const endingMs = Math.max(usualMs, 2 * Math.max(0, ...this.#stepMs.values()))
-    return endingMs + (1_000 * vectors * Float32Array.BYTES_PER_ELEMENT * this.#parameters) / diskSpeed
+    if (this.#parameters === null) return unstartedMs
+    const writingMs = (1_000 * vectors * Float32Array.BYTES_PER_ELEMENT * this.#parameters) / diskSpeed
+    return allowanceMs + stepFactor * Math.max(0, ...this.#stepMs.values()) + writingMs
   }
 }

@@ -8,7 +8,7 @@ import { maxCircle } from '../../protocol/core/ledger/crowd.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { allStopMessage, type ChildMessage } from './child-channel.js'
 import { type Child, type ChildListener, type ProcessEnd, unexpectedEnd } from './child-process.js'
-import { ShutdownTimeout } from './shutdown-timeout.js'
+import { CUT_SHORT, ShutdownTimeout } from './shutdown-timeout.js'
 
 export interface SupervisorOptions {
   readonly peers: readonly string[]
@@ -26,8 +26,6 @@ export interface SupervisorOptions {
   readonly record: (record: EventRecord) => void
   /** Shows a note to the user. `gone` is the peer whose process has ended, if the note is about that. */
   readonly note: (text: string, gone?: string) => void
-  /** Time for a peer to save and exit after it is told to stop. */
-  readonly shutdownTimeoutMs?: number
   /** Time for the others to exit after the leader has finished the run. */
   readonly lingerMs?: number
   /** This machine's by default. */
@@ -70,6 +68,8 @@ export class Supervisor {
   #bootstrap: readonly string[] | null = null
   /** Peers that were started and have no engine yet. */
   readonly #starting = new Set<string>()
+  /** Peers that have entered the run, until they have saved. */
+  readonly #entered = new Set<string>()
   #begun = false
   readonly #shutdown = new ShutdownTimeout()
   #leader: { readonly name: string; readonly term: number } | null = null
@@ -171,6 +171,7 @@ export class Supervisor {
         return this.#onRecord(name, message.record)
       case 'outcome':
         this.#outcomes.set(name, message.outcome)
+        this.#entered.delete(name)
         // From now on, all peers have limited time to exit, including this one.
         if (message.outcome.kind === 'finished' && !hasLoopEnded(message.outcome) && this.#isHead(name))
           this.#linger()
@@ -187,6 +188,9 @@ export class Supervisor {
   #onRecord(name: string, record: EventRecord): void {
     this.#shutdown.heard(record)
     switch (record.type) {
+      case 'run-started':
+        this.#entered.add(name)
+        return
       case 'engine':
         if (this.#starting.delete(name)) this.#startWaiting()
         return
@@ -222,6 +226,8 @@ export class Supervisor {
   #onEnded(name: string, end: ProcessEnd): void {
     this.#running.delete(name)
     this.#paused.delete(name)
+    if (this.#entered.delete(name) && this.#end?.kind === 'stopped' && end.signal === 'SIGINT')
+      this.#options.note(`peer ${name} did not stop in time; ${CUT_SHORT}`)
     if (!this.#killed.has(name) && (this.#end === null || this.#end.kind === 'finished'))
       this.#handleEnd(name, end)
     if (this.#starting.delete(name)) this.#startWaiting()
@@ -328,7 +334,7 @@ export class Supervisor {
       if (together) child.tell(allStopMessage)
       else child.kill('SIGINT')
     this.#resumeAll()
-    this.#timer = setTimeout(() => this.#kill(), this.#options.shutdownTimeoutMs ?? this.#shutdown.ms)
+    this.#timer = setTimeout(() => this.#kill(), this.#shutdown.ms)
     // All peers may have been killed a moment ago.
     this.#settleIfDone()
   }
@@ -340,7 +346,7 @@ export class Supervisor {
 
   #kill(): void {
     for (const [name, child] of this.#running) {
-      this.#options.note(`killing peer ${name}; its last saved state is safe`)
+      this.#options.note(`killing peer ${name}; ${CUT_SHORT}`)
       child.kill('SIGKILL')
     }
   }

@@ -64,9 +64,7 @@ export class Shell {
     for (const running of [...this.#running].reverse()) {
       if (running === this.#namespace) continue
       this.#signal(running, 'SIGINT')
-      const end = await running.ended
-      // A peer that is slow to stop ends itself by SIGINT, which a shell reports like its usual exit code.
-      ended.push(running.process.signalCode === 'SIGINT' ? { ...end, code: 130 } : end)
+      ended.push(await running.ended)
     }
     return ended
   }

@@ -100,9 +100,7 @@ export class Flock {
     })
     createInterface({ input: child.stdout as NodeJS.ReadableStream }).on('line', line)
     const ended = new Promise<End>((resolve) =>
-      child.once('close', (exitCode, signal) => {
-        // A peer that is slow to stop ends itself by SIGINT, which a shell reports like its usual exit code.
-        const code = signal === 'SIGINT' ? 130 : exitCode
+      child.once('close', (code, signal) => {
         if (code !== 0 && signal !== 'SIGKILL')
           this.#lastWords.push(`      ${name} ended with ${signal ?? code}: ${stderr}`)
         resolve({ code, stderr })
