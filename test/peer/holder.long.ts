@@ -11,20 +11,10 @@ describe('A peer whose role is to hold the model', () => {
   const holder = { role: 'holder', corpus: null } as const
 
   it('needs no engine, leads when the others are gone, and provides the model and text to new peers', async () => {
-    const founder = { name: 'anser', founder: true, swarm: tinySwarm(endless) }
-    let anser = nest.start(founder)
+    const anser = nest.start({ name: 'anser', founder: true, swarm: tinySwarm(endless) })
     const keeper = nest.start({ name: 'keeper', ...holder, ...(await ticketOf(anser)) })
-    await keeper.next('digest')
-    // It may vote once it has answered every heartbeat for five seconds, which on a busy machine takes several tries.
-    for (;;) {
-      const since = Date.now()
-      await keeper.next('digest', ({ time }) => Date.parse(time) > since + 6_000)
-      assert.deepEqual(await anser.stop(), { kind: 'stopped' })
-      if ([anser, keeper].some((peer) => peer.of('voters').some(({ voters }) => voters.includes('keeper'))))
-        break
-      anser = nest.start({ ...founder, resume: true })
-      await anser.next('applied')
-    }
+    await keeper.next('digest', ({ version }) => version > 0)
+    assert.deepEqual(await anser.stop(), { kind: 'stopped' })
     await keeper.next('leader', ({ leader }) => leader === 'keeper')
     const held = Math.max(...keeper.of('digest').map(({ version }) => version))
 

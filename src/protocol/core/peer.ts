@@ -10,7 +10,7 @@ import type { Effect, HardState, Outgoing, PeerEvent, TimerName } from './events
 import { compareOwn } from './following/agreement.js'
 import { dialKnownReplicas } from './following/dialing.js'
 import { onPayloadFailed, onPayloadHeld } from './following/following.js'
-import { leave, leaveIfFree, onStopRequested } from './following/leaving.js'
+import { leave, leaveIfFree, leaveIfNoSuccessor, onStopRequested } from './following/leaving.js'
 import { askToJoin, onMoved, onSnapshotFailed, onSnapshotInstalled, watchLeader } from './following/member.js'
 import { onModelFetched } from './following/newest.js'
 import { addPending, forgetApplied, offerSoon, onPublished, onReofferDue } from './following/offering.js'
@@ -340,7 +340,7 @@ function onConnected(ctx: StepContext, peer: PeerId): void {
 function onDisconnected(ctx: StepContext, peer: PeerId): void {
   change(ctx, { connected: ctx.state.connected.filter((other) => other !== peer) })
   onTeammateLost(ctx, peer)
-  if (peer !== ctx.state.leader) return
+  if (peer !== ctx.state.leader) return leaveIfNoSuccessor(ctx)
   if (ctx.state.leaving) return leave(ctx)
   campaignSoon(ctx)
 }

@@ -1,4 +1,4 @@
-// A peer stopped by its user hands over its duties, and waits at most a second for that.
+// A peer stopped by its user hands over its duties, and waits a limited time for that.
 import assert from 'node:assert/strict'
 import { assignmentId, peerId } from '../../../src/base/ids.js'
 import type { Entry } from '../../../src/protocol/core/ledger/entries.js'
@@ -7,6 +7,7 @@ import {
   admission,
   arrive,
   type Driven,
+  elect,
   elected,
   founder,
   leading,
@@ -116,6 +117,47 @@ describe('A leader that is stopped', () => {
     assert.deepEqual(ended(stop(elected(three)).event({ type: 'stop-requested', together: false })), [
       'stopped',
     ])
+  })
+})
+
+describe('The only voter, when it is stopped', () => {
+  const withReplica = () => elected([founder], { learners: [other] })
+  const catchUp = (driven: Driven) => acknowledge(driven, other).pass(1_000, [other])
+
+  it('gives its vote to a replica that has caught up, even if that has just missed heartbeats', () => {
+    const driven = stop(catchUp(catchUp(withReplica()).pass(2_500, [])))
+    acknowledge(acknowledge(driven, other), other)
+    assert.deepEqual(driven.replica.ledger.configuration.voters, [other])
+    assert.equal(driven.sent(other, 'take-over').length, 1)
+  })
+
+  it('waits for a replica that is still catching up', () => {
+    const driven = stop(withReplica())
+    assert.deepEqual([ended(driven), driven.replica.configuration.next], [[], null])
+    assert.deepEqual(catchUp(driven).replica.configuration.next, [other])
+  })
+
+  it('keeps its vote and exits if that replica goes away or takes too long', () => {
+    const gone = stop(withReplica()).event({ type: 'disconnected', peer: other })
+    for (const driven of [gone, stop(withReplica()).timer('leaving')])
+      assert.deepEqual([ended(driven), driven.replica.configuration.next], [['stopped'], null])
+  })
+
+  it('completes a change to three voters, and then hands over', () => {
+    const joint: Entry = {
+      kind: 'configure',
+      voters: [founder],
+      next: three,
+      epoch: 0,
+      reason: '',
+      index: start + 1,
+      term: 1,
+    }
+    const driven = stop(elect(voter(founder, [founder], { learners: [other, third], log: [joint] }), other))
+    for (let round = 0; round < 3 && driven.state.lead !== null; round++)
+      acknowledge(driven.pass(500, [other]), other)
+    assert.deepEqual(driven.replica.ledger.configuration.voters, three)
+    assert.equal(driven.sent(other, 'take-over').length, 1)
   })
 })
 

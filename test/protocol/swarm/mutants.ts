@@ -129,7 +129,7 @@ export const mutants: readonly Mutant[] = [
     rule: 'a voter has caught up before it votes',
     seed: 5,
     file: 'leading/configuring.js',
-    code: 'proved: here && steady && current && knowsAll',
+    code: 'proved: here && steady && hasCaughtUp(ctx, id)',
     instead: 'proved: true',
   },
   {

@@ -1,7 +1,9 @@
 // A peer stopped by its user hands over its duties before it leaves.
-import { leavingMs } from '../deadlines.js'
-import { transferVote } from '../leading/configuring.js'
+import { leavingMs, silenceMs } from '../deadlines.js'
+import { configureIfDue } from '../leading/configuring.js'
 import { successorOf, transferLeadership } from '../leading/leadership-transfer.js'
+import { isMajority } from '../ledger/configuration.js'
+import { presentReplicas } from '../ledger/ledger.js'
 import type { ModelReady, VersionReady } from '../messages.js'
 import { change, emit, type StepContext, toLeader } from '../step-context.js'
 import { isElectable } from '../terms.js'
@@ -19,13 +21,31 @@ export function onStopRequested(ctx: StepContext, together: boolean, reason = st
   stopWork(ctx)
   if (together) return leave(ctx)
   const successor = successorOf(ctx)
+  if (ctx.state.lead !== null && successor === null && canHandOver(ctx)) {
+    // No other voter can take over, so a replica gets the vote as soon as it has caught up.
+    change(ctx, { leaving: reason })
+    emit(ctx, { type: 'set-timer', name: 'leaving', afterMs: silenceMs })
+    return configureIfDue(ctx)
+  }
   const owes = isElectable(ctx.state) || !hasNewestModel(ctx.state)
-  const mustWait = ctx.state.lead === null ? owes && hasLeader(ctx) : successor !== null || transferVote(ctx)
+  const mustWait = ctx.state.lead === null ? owes && hasLeader(ctx) : successor !== null
   change(ctx, { leaving: reason })
   if (ctx.state.lead === null) toLeader(ctx, { type: 'leave', reason })
   else if (successor !== null) transferLeadership(ctx, successor, reason)
   if (!mustWait) return leave(ctx)
   emit(ctx, { type: 'set-timer', name: 'leaving', afterMs: leavingMs })
+}
+
+/** Whether another replica is connected, and so are enough voters to let it take over. */
+function canHandOver({ state: { replica, connected, setup, finishing } }: StepContext): boolean {
+  if (replica === null || finishing !== null) return false
+  if (!isMajority(replica.configuration, [...connected, setup.self.id])) return false
+  return presentReplicas(replica.ledger).some(({ id }) => connected.includes(id))
+}
+
+/** A connection has closed. A leader that is stopping does not wait for successors that have gone themselves. */
+export function leaveIfNoSuccessor(ctx: StepContext): void {
+  if (ctx.state.leaving && !hasLeader(ctx) && !canHandOver(ctx)) leave(ctx)
 }
 
 const hasLeader = ({ state: { leader, connected } }: StepContext): boolean =>

@@ -1,9 +1,10 @@
 // Changes the voters in two steps: first both sets must agree, then the new one alone (Raft, section 6).
 
-import { doubtMs, steadyMs } from '../deadlines.js'
+import type { PeerId } from '../../../base/ids.js'
+import { doubtMs, silenceMs, steadyMs } from '../deadlines.js'
 import { betterVoters, type Candidate } from '../ledger/configuration.js'
 import { type Member, memberList, memberOf } from '../ledger/ledger.js'
-import type { StepContext } from '../step-context.js'
+import { emit, type StepContext } from '../step-context.js'
 import { connectedReplicas } from './connectivity.js'
 import { bestPlaced } from './placement.js'
 import { mayPropose, propose } from './proposals.js'
@@ -17,7 +18,8 @@ export function configureIfDue(ctx: StepContext): void {
   const { lead, replica, setup, epoch, leaving } = ctx.state
   if (lead === null || replica === null || !mayPropose(ctx)) return
   const { voters, next, index } = replica.configuration
-  if (index > replica.ledger.index || (leaving && next === null)) return
+  if (index > replica.ledger.index) return
+  if (leaving && next === null) return transferVote(ctx)
   if (next !== null) {
     const reason = 'both sets of voters have agreed'
     return propose(ctx, { kind: 'configure', voters: next, next: null, epoch, reason })
@@ -59,34 +61,39 @@ function betterPlacedVoters(
 }
 
 /**
- * Before the only voter stops, it transfers its vote to a replica that has everything it has, preferably to a
- * holder. Both of them have to commit the change.
- *
- * @returns whether there is a replica to take over the vote
+ * Before the only voter stops, it transfers its vote to a replica that has caught up, preferably to a holder, or
+ * else to one that has been reliable. Both of them have to commit the change.
  */
-export function transferVote(ctx: StepContext): boolean {
+function transferVote(ctx: StepContext): void {
   const { lead, replica, setup, epoch } = ctx.state
-  if (lead === null || replica === null || !mayPropose(ctx)) return false
-  const { voters, next, index } = replica.configuration
-  const isSettled = next === null && index <= replica.ledger.index && lead.inquiry === null
-  if (!isSettled || voters.length > 1) return false
-  const isOther = ({ id, replica: holds }: Member) => holds && id !== setup.self.id
-  const able = memberList(lead.head.members).filter((one) => isOther(one) && candidate(ctx, one).proved)
-  const heir = able.find(({ role }) => role === 'holder') ?? able[0]
-  if (heir === undefined) return false
+  if (lead === null || replica === null || lead.inquiry !== null) return
+  const { voters } = replica.configuration
+  if (voters.some((voter) => voter !== setup.self.id)) return
+  const able = memberList(lead.head.members).filter(
+    (one) =>
+      one.replica && one.id !== setup.self.id && !candidate(ctx, one).silent && hasCaughtUp(ctx, one.id),
+  )
+  const heir =
+    able.find(({ role }) => role === 'holder') ?? able.find((one) => candidate(ctx, one).proved) ?? able[0]
+  if (heir === undefined) return
   propose(ctx, { kind: 'configure', voters, next: [heir.id], epoch, reason: 'the only voter is leaving' })
-  return true
+  // If this peer left halfway through the change, the run would need both of them.
+  emit(ctx, { type: 'set-timer', name: 'leaving', afterMs: silenceMs })
 }
 
 export function candidate(ctx: StepContext, { id, cluster, present, left }: Member): Candidate {
-  const { lead, replica, connected } = ctx.state
-  const { match, behind: versions, steadySince, beat } = progressOf(ctx, id)
-  const here = present && ctx.at - beat < doubtMs && connected.includes(id)
+  const { steadySince, beat } = progressOf(ctx, id)
+  const here = present && ctx.at - beat < doubtMs && ctx.state.connected.includes(id)
   const steady = ctx.at - steadySince >= steadyMs
+  return { id, cluster, present, left, silent: !here, proved: here && steady && hasCaughtUp(ctx, id) }
+}
+
+function hasCaughtUp(ctx: StepContext, peer: PeerId): boolean {
+  const { lead, replica } = ctx.state
+  const { match, behind: versions } = progressOf(ctx, peer)
   const entries = (replica?.ledger.index ?? 0) - match
   const current = entries <= caughtUp.entries && versions !== null && versions <= caughtUp.versions
   // After a restart, the new voter has to recognize whoever then runs for leader, as no other voter may be
   // left to vouch for them.
-  const knowsAll = match >= (lead?.head.replicasAt ?? 0)
-  return { id, cluster, present, left, silent: !here, proved: here && steady && current && knowsAll }
+  return current && match >= (lead?.head.replicasAt ?? 0)
 }

@@ -47,14 +47,16 @@ export function transferLeadership(ctx: StepContext, successor: PeerId, reason: 
 /**
  * A leader that is being removed as a voter leads until its removal is committed, but no longer (Raft
  * dissertation, section 4.2.2). If the run ends meanwhile, it concludes it, as no one would be elected then.
+ * A leader that was stopped during a change of voters hands over once that change is committed.
  */
 export function transferIfReplaced(ctx: StepContext): void {
-  const { lead, replica, setup } = ctx.state
+  const { lead, replica, setup, leaving } = ctx.state
   if (lead === null || replica === null || lead.head.finished !== null) return
   const { configuration, ledger } = replica
-  if (configuration.index > ledger.index || isVoter(configuration, setup.self.id)) return
-  const reason = 'it is no longer a voter'
+  const votes = isVoter(configuration, setup.self.id)
+  if (configuration.index > ledger.index || (votes && !leaving)) return
+  const reason = votes && leaving ? leaving : 'it is no longer a voter'
   const successor = successorOf(ctx)
-  if (successor === null) stepDown(ctx, reason)
-  else transferLeadership(ctx, successor, reason)
+  if (successor !== null) transferLeadership(ctx, successor, reason)
+  else if (!votes) stepDown(ctx, reason)
 }
