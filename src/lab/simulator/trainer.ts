@@ -91,7 +91,9 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'cutSho
     let due = planned.plan?.forMs === undefined ? maxSteps(planned) : 1
     while (due < maxSteps(planned) && shouldContinue(planned, due, msOf(due))) due++
     const theta = inMemory(planned.theta)
-    const { steps, trainMs } = await this.#passed(due, msOf)
+    const { steps, trainMs } = await this.#passed(due, msOf, planned)
+    if (planned.isTrial)
+      return { gradient: theta, inner: noInner, meanLoss: 0, steps, trainMs, emulatedMs: 0 }
     const round = cutAt(planned, steps)
     this.#sabotage = sabotage(peer.name)
     if (this.#sabotage === 'engine-fails') throw new Error('the engine failed')
@@ -144,16 +146,20 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'cutSho
   }
 
   /** Simulates the duration of local steps. Rejects if they are aborted. */
-  #passed(due: number, msOf: (steps: number) => number): Promise<{ steps: number; trainMs: number }> {
+  #passed(
+    due: number,
+    msOf: (steps: number) => number,
+    { isTrial }: Round,
+  ): Promise<{ steps: number; trainMs: number }> {
     const { clock } = this.parts
-    const { account } = this.peer
+    const account = isTrial ? null : this.peer.account
     const beganAt = clock.now
     return new Promise((resolve, reject) => {
       const endAfter = (steps: number) => {
         const trainMs = msOf(steps)
         return clock.after(Math.max(0, trainMs - (clock.now - beganAt)), () => {
           this.#cancel = null
-          account.trained(trainMs, steps)
+          account?.trained(trainMs, steps)
           this.peer.whenAwake(() => resolve({ steps, trainMs }))
         })
       }
@@ -167,7 +173,7 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'cutSho
       this.#cancel = () => {
         this.#cancel = null
         cancel()
-        account.trained(clock.now - beganAt, 0)
+        account?.trained(clock.now - beganAt, 0)
         if (!this.#closed) reject(new RoundAborted())
       }
     })

@@ -133,7 +133,8 @@ export class Fetcher {
     // A download keeps track of one stream per donor. A second one would stay open, and use up the donor's uploads.
     const nearFirst = [...new Set(donors)].sort((a, b) => Number(crosses(a)) - Number(crosses(b)))
     const request = { run, name, what, expected: expected ?? contentHashOf(name), donors: nearFirst }
-    const download = new Download(this.parts, request, openStore, this.#reporting(what, options))
+    const reported = name.kind === 'filler' ? options : this.#reporting(what, options)
+    const download = new Download(this.parts, request, openStore, reported)
     this.#downloads.add(download)
     try {
       await download.run()
@@ -180,6 +181,8 @@ function describe(name: BulkName): string {
       return 'the tokenizer'
     case 'tensors':
       return "the list of the model's tensors"
+    case 'filler':
+      return 'the data for timing a link'
     case 'base':
       return 'the base model'
     case 'replay':

@@ -135,7 +135,7 @@ export class Aggregates {
 }
 
 function described({ manifest, waitedMs, sketch }: CheckedPart, next: CheckedPart): Part {
-  const { assignment, steps, norm, speed, aheadMs, loss } = manifest
+  const { assignment, steps, norm, speed, aheadMs, busyMs, loss } = manifest
   return {
     assignment,
     steps,
@@ -144,6 +144,7 @@ function described({ manifest, waitedMs, sketch }: CheckedPart, next: CheckedPar
     loss,
     waitedMs,
     ...(aheadMs !== undefined && { aheadMs }),
+    ...(busyMs !== undefined && { busyMs }),
     ...(sketch && next.sketch && { cosine: cosine(sketch, next.sketch) }),
   }
 }

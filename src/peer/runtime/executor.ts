@@ -11,6 +11,7 @@ import { type BulkContent, type BulkName, NoSubscribers } from '../../protocol/p
 import type { Evaluation } from '../../protocol/ports/trainer.js'
 import type { Aggregates } from './aggregates.js'
 import type { ApartWork } from './apart/apart-work.js'
+import type { Benchmarks } from './benchmarks.js'
 import type { BestVersion } from './best-version.js'
 import type { Broadcasts } from './broadcasts.js'
 import type { Contributions } from './contributions.js'
@@ -43,6 +44,7 @@ export interface ExecutorParts {
   readonly fetches: ModelFetches
   readonly broadcasts: Broadcasts
   readonly probes: Probes
+  readonly benchmarks: Benchmarks
   readonly aggregates: Aggregates
   readonly best: BestVersion
   readonly checkpoint: (version: Version, theta: Vector, loss: number | null) => Promise<void>
@@ -122,6 +124,10 @@ export class Executor {
         return rounds.abort()
       case 'cut-round-short':
         return rounds.cutShort?.()
+      case 'time-steps':
+        return this.parts.benchmarks.timeSteps(effect)
+      case 'time-download':
+        return this.parts.benchmarks.timeDownload(effect)
       case 'make-report':
         return duties.makeReport(effect)
       case 'aggregate':
@@ -165,6 +171,8 @@ export class Executor {
       case 'theta':
         await fetches.arrival(name.version)
         return (await states.givenTheta(name.version)) ?? this.parts.best.open(name.version)
+      case 'filler':
+        return new Uint8Array(name.bytes)
       case 'snapshot':
         return duties.encodedSnapshot(name.version)
       case 'payload':

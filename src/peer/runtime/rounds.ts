@@ -8,7 +8,7 @@ import type { Assignment, Verdict } from '../../protocol/core/ledger/entries.js'
 import type { Manifest } from '../../protocol/core/messages.js'
 import type { WorkerRecord, WorkerRecords } from '../../protocol/inner/worker-record.js'
 import { fragmentCount } from '../../protocol/outer/fragments.js'
-import { RoundAborted, type Trainer } from '../../protocol/ports/trainer.js'
+import { type Round, RoundAborted, type RoundResult, type Trainer } from '../../protocol/ports/trainer.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { codecNamed, codecsOf } from '../../protocol/vectors/codec.js'
 import type { Residual } from '../../protocol/vectors/error-feedback.js'
@@ -26,12 +26,14 @@ type KeptRecord = Pick<WorkerRecord, 'contributions' | 'residual'> &
   Partial<Pick<WorkerRecord, 'thetaEnd' | 'drift' | 'takenIn'>>
 
 /** The part of a run's configuration that a worker's rounds depend on. */
-export type RoundRules = Pick<RunConfig, 'compression' | 'fragments'> & Partial<Pick<RunConfig, 'data'>>
+export type RoundRules = Pick<RunConfig, 'compression' | 'fragments'> &
+  Partial<Pick<RunConfig, 'data' | 'inner'>>
 
 /** A round, from its start until it has been reported. */
 export interface Attempt {
   aborted: boolean
   isCutShort?: boolean
+  readonly isTrial?: true
 }
 
 interface PendingContribution {
@@ -118,8 +120,21 @@ export class Rounds implements Work {
     })
   }
 
+  trial(round: Round): Promise<RoundResult> {
+    const attempt: Attempt = { aborted: false, isTrial: true }
+    this.#attempt = attempt
+    const result = this.trainerIsFree().then(async () => {
+      await this.parts.ensureShard(round.shard)
+      if (attempt.aborted) throw new RoundAborted()
+      return this.parts.trainer.train({ ...round, isTrial: true }, () => {})
+    })
+    this.#taken = result.catch(() => {})
+    return result
+  }
+
   /** Begins work that `abort` ends. */
   newAttempt(): Attempt {
+    if (this.#attempt.isTrial) this.abort()
     this.parts.time.begin()
     this.#attempt = { aborted: false }
     return this.#attempt
@@ -181,10 +196,13 @@ export class Rounds implements Work {
     without: readonly AssignmentId[],
     codec: CodecName,
   ): Promise<void> {
+    const beganAt = this.parts.world.now()
     const begun = await this.#start(attempt, assignment, heldAt(assignment.base, theta), without)
     if (begun === null) return
     const result = await begun.result
-    const finished = this.#turns.take(() => this.#finish(attempt, assignment, begun.start, result, codec))
+    const finished = this.#turns.take(() =>
+      this.#finish(attempt, assignment, begun.start, result, codec, beganAt),
+    )
     this.#taken = finished.catch(() => {})
     await finished
   }
@@ -279,6 +297,7 @@ export class Rounds implements Work {
     start: RunningRound['start'],
     result: OverlappedResult,
     codec: CodecName,
+    beganAt: number,
   ) {
     // An earlier contribution for the same assignment was never reported; this one replaces it.
     const before = await this.#residualWithout(this.#kept.get(id)?.residual ?? null)
@@ -335,7 +354,11 @@ export class Rounds implements Work {
     this.#kept.set(id, { manifest, bytes: payload, residual: made })
     this.#failure = null
     this.#overlap.goOn()
-    this.parts.dispatch({ type: 'trained', manifest })
+    const busyMs = Math.max(0, this.parts.world.now() - beganAt - trainMs + (aheadMs ?? 0))
+    this.parts.dispatch({
+      type: 'trained',
+      manifest: this.parts.run.inner?.split ? { ...manifest, busyMs } : manifest,
+    })
   }
 
   /** @param spared a vector that is in use although no round refers to it yet */

@@ -10,6 +10,7 @@ import { isWatched } from '../../protocol/outer/harm.js'
 import { downlinkOf } from '../../protocol/swarmfile/downlink.js'
 import { codecsOf } from '../../protocol/vectors/codec.js'
 import { Aggregates } from './aggregates.js'
+import { Benchmarks } from './benchmarks.js'
 import { type BestStore, BestVersion } from './best-version.js'
 import { Broadcasts } from './broadcasts.js'
 import { digestOf, type NewRoom, roomInMemory } from './contents.js'
@@ -125,6 +126,7 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
         dispatch,
       }),
       best: this.best,
+      benchmarks: new Benchmarks({ mesh, rounds: work.rounds, world, warn, dispatch }),
       ...{ mesh, states, contributions, duties, fetches, broadcasts, probes, report, dispatch },
       ...{ evaluate, checkpoint, conclude, corpus, shutOut },
       ...work,

@@ -5,7 +5,7 @@ import type { AssignmentId, Hash } from '../../base/ids.js'
 import type { Vector } from '../../base/vectors.js'
 import type { Assignment, Verdict } from '../../protocol/core/ledger/entries.js'
 import type { Manifest } from '../../protocol/core/messages.js'
-import type { StepProgress } from '../../protocol/ports/trainer.js'
+import type { Round, RoundResult, StepProgress } from '../../protocol/ports/trainer.js'
 import type { Coding } from './coding.js'
 
 /** Carries out a worker's rounds. */
@@ -27,6 +27,8 @@ export interface Work {
   /** Absent if this worker cannot head a team. */
   readonly coding?: Coding
   cutShort?(): void
+  /** Takes steps only to time them. Rejects with RoundAborted if other work begins. */
+  trial?(round: Round): Promise<RoundResult>
   /** The payload of a finished contribution that has no verdict yet. */
   payload(manifest: Manifest): Uint8Array | null
   /** A finished contribution's payload by its hash, for peers that pull it. */

@@ -4,6 +4,7 @@ import type { PeerId } from '../../base/ids.js'
 import { onBranching } from './apart/branch.js'
 import { onAskVote, onNewerTerm, onTakeOver, onVote } from './election.js'
 import { onDigestOf, onHeal, onVersionAnnounced, onWantDigest } from './following/agreement.js'
+import { startBenchmark } from './following/benchmarking.js'
 import { acceptFromLeader } from './following/leader-claims.js'
 import { fetchModelBeforeLeaving, leaveIfFree } from './following/leaving.js'
 import { onEntries, onEntriesAppended, onHeartbeat, onRedirect, onWelcome } from './following/member.js'
@@ -14,6 +15,7 @@ import { noteSiteMate } from './homes/parts.js'
 import { onHomesTable } from './homes/table.js'
 import { onJoin } from './leading/admission.js'
 import { onGiveUp, onOffer } from './leading/arrivals.js'
+import { resplit } from './leading/assigning.js'
 import {
   afterValidation,
   concludeIfReady,
@@ -23,6 +25,7 @@ import {
 } from './leading/conclusion.js'
 import { onReplicaConnections } from './leading/connectivity.js'
 import { advance, onLeave, onPulse } from './leading/leader.js'
+import { onBenchmarked } from './leading/remeasuring.js'
 import { onAppended } from './leading/replication.js'
 import { onRevokeRequest } from './leading/revoking.js'
 import { onAskLimit } from './leading/stop.js'
@@ -45,6 +48,7 @@ export function onMessage(ctx: StepContext, from: PeerId, message: Message): voi
     case 'best':
     case 'homes':
     case 'dismiss':
+    case 'benchmark':
     case 'want-digest':
     case 'heal':
       if (acceptFromLeader(ctx, from, message)) onLeaderMessage(ctx, from, message)
@@ -102,6 +106,8 @@ function onLeaderMessage(ctx: StepContext, from: PeerId, message: LeaderMessage)
       return onHomesTable(ctx, message)
     case 'dismiss':
       return onDismissed(ctx)
+    case 'benchmark':
+      return startBenchmark(ctx, from, message.of)
     case 'want-digest':
       return onWantDigest(ctx, from, message.version)
     case 'heal':
@@ -125,6 +131,9 @@ function onMemberMessage(ctx: StepContext, from: PeerId, message: MemberMessage)
       return
     case 'digest-of':
       return onDigestOf(ctx, from, message)
+    case 'benchmarked':
+      onBenchmarked(ctx, from, message)
+      return resplit(ctx)
     case 'offer':
       return onOffer(ctx, from, message.manifest)
     case 'give-up':

@@ -3,6 +3,7 @@
 import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
 import type { ExactMatch } from '../inner/exact-match.js'
+import type { BatchShare } from '../inner/round-plan.js'
 import type { Gains } from '../outer/harm.js'
 import type { Round } from '../ports/trainer.js'
 import type { Mix, TrainedApart } from './apart/state.js'
@@ -136,6 +137,9 @@ export type NewEvent =
       readonly loss: number
       readonly ms: number
     }
+  /** The time of a step with a whole batch. */
+  | { readonly type: 'steps-timed'; readonly ms: number }
+  | { readonly type: 'download-timed'; readonly from: PeerId; readonly ms: number }
   /** A round is finished and its contribution is durable. */
   | { readonly type: 'trained'; readonly manifest: Manifest }
   /** A team's average is encoded. If there is none, this is the head's own contribution. */
@@ -335,6 +339,10 @@ export type Effect =
   | { readonly type: 'abort-training' }
   /** End the round after the current step, and contribute what it has learned. */
   | { readonly type: 'cut-round-short' }
+  /** Time a few steps whose result is discarded. */
+  | { readonly type: 'time-steps'; readonly parameters: number; readonly batch?: BatchShare }
+  /** Estimate how long a download of this size takes. */
+  | { readonly type: 'time-download'; readonly from: PeerId; readonly bytes: number }
   /** Encode the cluster's progress since its last report, as its contribution to a round of the upper swarm. */
   | {
       readonly type: 'make-report'

@@ -139,6 +139,20 @@ export interface RoundsState {
   readonly returnedAt: number | null
 }
 
+/** The schedule of a member's benchmarks. */
+export interface BenchmarkState {
+  readonly stepsDueAt?: number
+  /** The current interval between benchmarks of its steps. */
+  readonly intervalMs?: number
+  readonly isStepsPending?: boolean
+  readonly linkAskedAt?: number
+  readonly isLinkPending?: boolean
+  /** The result for one direction of its link, while the leader times the other. */
+  readonly downloadMs?: number
+  /** When a benchmark of its link may next overrule its rounds. */
+  readonly retry?: { readonly at: number; readonly backoffMs: number }
+}
+
 /** How long rounds and transfers take. */
 export interface TimesState {
   /** When this leader made each open assignment. Those of earlier leaders are not included. */
@@ -147,6 +161,9 @@ export interface TimesState {
   readonly overheads: readonly number[]
   /** The overheads of recent rounds in ms, for each worker. */
   readonly ownOverheads: Table<PeerId, readonly number[]>
+  /** Where a batch is split: the same overheads without the time that a busy processor added. */
+  readonly transfers: Table<PeerId, readonly number[]>
+  readonly benchmarks: Table<PeerId, BenchmarkState>
   /** Those of all members when they were last needed. Most are still valid. */
   readonly timings: readonly Timing[]
 }

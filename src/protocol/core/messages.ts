@@ -280,6 +280,18 @@ export interface ReplicaConnections {
   readonly type: 'reaches'
   readonly peers: readonly PeerId[]
 }
+export type BenchmarkKind = 'steps' | 'link'
+/** leader -> member: time a few steps, or a download from me. */
+export interface Benchmark extends Fenced {
+  readonly type: 'benchmark'
+  readonly of: BenchmarkKind
+}
+/** member -> leader: the time of a step with a whole batch, or of a download as large as a contribution. */
+export interface Benchmarked {
+  readonly type: 'benchmarked'
+  readonly of: BenchmarkKind
+  readonly ms: number
+}
 /** replica -> leader: the run should end by this rule. */
 export interface AskLimit {
   readonly type: 'ask-limit'
@@ -323,6 +335,7 @@ export type LeaderMessage =
   | HomesTable
   | Dismiss
   | WantDigest
+  | Benchmark
   | Heal
 /** Messages addressed to a leader. */
 export type MemberMessage =
@@ -330,6 +343,7 @@ export type MemberMessage =
   | Join
   | Appended
   | DigestOf
+  | Benchmarked
   | Offer
   | GiveUp
   | Validated

@@ -44,7 +44,7 @@ import {
   startIfHeld,
 } from './following/worker.js'
 import { onContribution, onOffer, onPullEnded, orderArrived } from './leading/arrivals.js'
-import { assignIfDue, onGatherOver, onGraceOver } from './leading/assigning.js'
+import { assignIfDue, onGatherOver, onGraceOver, resplit } from './leading/assigning.js'
 import { onBroadcastMade } from './leading/broadcasting.js'
 import {
   afterSavingBest,
@@ -55,13 +55,14 @@ import {
 } from './leading/conclusion.js'
 import { onHeartbeatTimer } from './leading/heartbeats.js'
 import { advance, announceVersion, broadcastEntries } from './leading/leader.js'
+import { onUploadTimed } from './leading/remeasuring.js'
 import { noteDurable } from './leading/replication.js'
 import { onRevokeRequested } from './leading/revoking.js'
 import { stopIfDue } from './leading/stop.js'
 import { onProbed } from './leading/watching.js'
 import { clustersOf } from './ledger/crowd.js'
 import type { PeerSetup, PeerState } from './state.js'
-import { change, changeWorker, emit, report, type StepContext } from './step-context.js'
+import { change, changeWorker, emit, report, type StepContext, toLeader } from './step-context.js'
 import { onAggregated } from './teams/heading.js'
 import {
   advanceUpperRound,
@@ -247,6 +248,13 @@ function handle(ctx: StepContext, event: PeerEvent): void {
       return afterSavingBest(ctx)
     case 'stepped':
       return onStepped(ctx, event.assignment, event.step, event.loss, event.ms)
+    case 'steps-timed':
+      return toLeader(ctx, { type: 'benchmarked', of: 'steps', ms: event.ms })
+    case 'download-timed':
+      if (event.from === ctx.state.leader)
+        return toLeader(ctx, { type: 'benchmarked', of: 'link', ms: event.ms })
+      onUploadTimed(ctx, event.from, event.ms)
+      return resplit(ctx)
     case 'trained':
       return onTrained(ctx, event.manifest)
     case 'aggregated':

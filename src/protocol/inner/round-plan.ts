@@ -61,10 +61,6 @@ export const intervalsOf = ({ position, steps, plan }: Omit<Planned, 'shard'>): 
 /** The share of a batch that each step reads. */
 export const batchShareOf = ({ plan }: Pick<Planned, 'plan'>): number => plan?.batch?.share ?? 1
 
-/** Whether a round that counts its steps, as a lone worker's does, ends early now that its worker has this share. */
-export const isCutShort = (round: Pick<Planned, 'plan'>, share = 1): boolean =>
-  round.plan !== undefined && round.plan.forMs === undefined && share !== batchShareOf(round)
-
 /** The most steps that a round may take. */
 export const maxSteps = (round: Planned): number =>
   Math.floor(sum(intervalsOf(round).map(({ steps }) => steps)) / batchShareOf(round)) -

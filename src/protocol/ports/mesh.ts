@@ -33,6 +33,8 @@ export type HelloAnswer =
       readonly later: boolean
     }
 
+export const maxFillerBytes = 4 * 2 ** 20
+
 /** What can be fetched over a direct stream. */
 export type BulkName =
   /** Parameters of a version: fp32, little-endian, flat. */
@@ -50,6 +52,8 @@ export type BulkName =
   | { readonly kind: 'tokenizer' }
   /** The list of an external model's tensors. */
   | { readonly kind: 'tensors' }
+  /** This many zeros, for timing a link. */
+  | { readonly kind: 'filler'; readonly bytes: number }
   /** The frozen weights under the run's adapters. */
   | { readonly kind: 'base' }
   /** The conversations that the founder's base wrote for replay. */

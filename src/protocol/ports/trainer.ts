@@ -174,6 +174,8 @@ export interface Round {
   readonly plan?: RoundPlan
   /** Seed for the order of the data; the run's seed by default. */
   readonly order?: number
+  /** Set if only the time of the steps matters. The inner state then stays as it was. */
+  readonly isTrial?: true
 }
 
 export interface StepProgress {

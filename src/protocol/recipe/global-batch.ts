@@ -30,9 +30,20 @@ export const fewestSteps = 120
 /** Even the shortest run gets this global batch, which has a conversation for each of eight machines. */
 const alwaysAllowed = 1.25
 /** A machine with less than this share of the fastest one's speed adds less than its contributions cost the others. */
-const leastSpeed = 1 / 20
+export const leastSpeed = 1 / 20
 /** Larger parts would often not fit in the rows of a whole batch. */
 const largestPart = 0.8
+
+const leastShareOf = ({ conversations }: Splitting): number =>
+  Math.min(1, shareUnit * Math.ceil(1 / conversations / shareUnit))
+
+function batchOf(part: number, { fixed }: Splitting): BatchShare {
+  const share = part > largestPart ? 1 : part
+  return { share, cost: 1 - (1 - fixed) * (1 - share) }
+}
+
+/** The smallest share that a worker can get, which holds one conversation. */
+export const smallestBatch = (splitting: Splitting): BatchShare => batchOf(leastShareOf(splitting), splitting)
 
 /**
  * Shares in proportion to speed, of at least one conversation. Machines that would not help get 0.
@@ -43,12 +54,9 @@ const largestPart = 0.8
  * @param speeds with whole batches, in any unit, in the order in which machines are wanted
  * @param batches that the run reads in all
  */
-export function batchShares(
-  speeds: readonly number[],
-  batches: number,
-  { fixed, conversations }: Splitting,
-): BatchShare[] {
-  const least = Math.min(1, shareUnit * Math.ceil(1 / conversations / shareUnit))
+export function batchShares(speeds: readonly number[], batches: number, splitting: Splitting): BatchShare[] {
+  const { fixed } = splitting
+  const least = leastShareOf(splitting)
   const largest = Math.max(alwaysAllowed, batches / fewestSteps)
   const fastest = Math.max(...speeds)
   let taken = 0
@@ -60,8 +68,7 @@ export function batchShares(
   const global = Math.min(Math.max(alwaysAllowed, best), largest, machines)
   return useful.map((speed) => {
     const part = Math.max(least, shareUnit * Math.round((global * speed) / machines / shareUnit))
-    const share = speed === 0 ? 0 : part > largestPart ? 1 : part
-    return { share, cost: 1 - (1 - fixed) * (1 - share) }
+    return batchOf(speed === 0 ? 0 : part, splitting)
   })
 }
 

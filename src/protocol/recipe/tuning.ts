@@ -194,12 +194,12 @@ function overlappedSteps(
   usual: number,
 ): number {
   const longest = length / minOfPasses
-  const transfers = workers.map(({ overhead }) => (pause + overhead) / transferShare)
+  const transfers = workers.map(({ overhead, transfer = pause + overhead }) => transfer / transferShare)
   const steps = Math.max(
     // Workers with small batches drift apart sooner.
     run.inner.split ? Math.min(maxSteps, length / enoughRounds) : usual,
     Math.min(Math.max(minSteps, upkeep / upkeepShare), length / epochFactor / leastRounds),
-    Math.min(longest, pause / transferShare),
+    Math.min(longest, ...transfers),
     // Where the batch is split, such workers stand by instead.
     ...transfers.map((needed) => (run.inner.split || needed <= longest ? Math.min(longest, needed) : 0)),
   )

@@ -7,6 +7,8 @@ export interface Measured {
   readonly speed: number
   /** Time per round that it loses to transfers beyond what everyone does, in steps of the fastest worker. */
   readonly overhead: number
+  /** Where a batch is split: the whole time of its transfers in the same unit, without delays from a busy processor. */
+  readonly transfer?: number
   /** Set if it trains on during that time. */
   readonly overlaps?: boolean
   /** Its share of a batch, if workers split one. */

@@ -21,6 +21,7 @@ import type {
   RefuseEntry,
   ReportEntry,
   RevokeEntry,
+  SpeedEntry,
   SplitEntry,
   TuneEntry,
   ValidateEntry,
@@ -276,6 +277,9 @@ const entrySchemas = [
   ),
   exactly<PauseEntry & EntryPosition>()(
     z.strictObject({ ...place, kind: z.literal('pause'), peer: peerIdSchema, paused: z.boolean() }),
+  ),
+  exactly<SpeedEntry & EntryPosition>()(
+    z.strictObject({ ...place, kind: z.literal('speed'), peer: peerIdSchema, speed }),
   ),
   exactly<SplitEntry & EntryPosition>()(
     z.strictObject({ ...place, kind: z.literal('split'), worker: peerIdSchema, batch: batchSchema }),

@@ -14,6 +14,7 @@ const round = {
   norm: z.number().nonnegative(),
   speed,
   aheadMs: z.number().nonnegative().optional(),
+  busyMs: z.number().nonnegative().optional(),
   loss: z.number(),
 }
 const partSchema = z.strictObject({

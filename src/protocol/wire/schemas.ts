@@ -9,6 +9,8 @@ import type {
   AskLimit,
   AskVote,
   BaseReady,
+  Benchmark,
+  Benchmarked,
   BestNamed,
   BestSaved,
   DigestOf,
@@ -39,6 +41,7 @@ import type {
   Welcome,
 } from '../core/messages.js'
 import type { BulkName, Hello, HelloAnswer } from '../ports/mesh.js'
+import { maxFillerBytes } from '../ports/mesh.js'
 import { stopSchema } from '../swarmfile/stop-schema.js'
 import { branchingSchema } from './apart.js'
 import { CONTROL_CAP_BYTES } from './codec.js'
@@ -152,6 +155,16 @@ const leaderMessageSchemas = [
   ),
   homesTableSchema,
   exactly<Dismiss>()(z.strictObject({ type: z.literal('dismiss'), ...fence })),
+  exactly<Benchmark>()(
+    z.strictObject({ type: z.literal('benchmark'), ...fence, of: z.enum(['steps', 'link']) }),
+  ),
+  exactly<Benchmarked>()(
+    z.strictObject({
+      type: z.literal('benchmarked'),
+      of: z.enum(['steps', 'link']),
+      ms: z.number().nonnegative(),
+    }),
+  ),
   exactly<WantDigest>()(z.strictObject({ type: z.literal('want-digest'), ...fence, version: whole })),
   exactly<Heal>()(
     z.strictObject({ type: z.literal('heal'), ...fence, version: whole, stateDigest: hashSchema }),
@@ -308,6 +321,7 @@ export const bulkNameSchema = exactly<BulkName>()(
     z.strictObject({ kind: z.literal('held-out') }),
     z.strictObject({ kind: z.literal('tokenizer') }),
     z.strictObject({ kind: z.literal('tensors') }),
+    z.strictObject({ kind: z.literal('filler'), bytes: z.int().positive().max(maxFillerBytes) }),
     z.strictObject({ kind: z.literal('replay') }),
     z.strictObject({ kind: z.literal('base') }),
   ]),

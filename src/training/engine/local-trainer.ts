@@ -4,7 +4,7 @@ import { openSplit } from '../../base/node/token-file.js'
 import { mean } from '../../base/statistics.js'
 import type { TokenArray } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
-import { copyInto, fill, sliceOf, type Vector } from '../../base/vectors.js'
+import { copyInto, copyOf, fill, sliceOf, type Vector } from '../../base/vectors.js'
 import type { Reading } from '../../protocol/inner/batches.js'
 import { localStep } from '../../protocol/inner/local-step.js'
 import type { Replayed } from '../../protocol/inner/packed-row.js'
@@ -172,7 +172,16 @@ export class LocalTrainer {
    */
   async train(round: Round, control: RoundControl, into?: Float32Array): Promise<RoundResult> {
     this.#checkSize(round.theta, 'theta')
-    await this.prepareReplay()
+    if (!round.isTrial) {
+      await this.prepareReplay()
+      return this.#takeSteps(round, control, into)
+    }
+    const { m, v, updates } = this.inner
+    const before = { m: await copyOf(m), v: await copyOf(v), updates }
+    return this.#takeSteps(round, control, into).finally(() => this.restore(before))
+  }
+
+  #takeSteps(round: Round, control: RoundControl, into?: Float32Array): Promise<RoundResult> {
     const begin = (engine: Engine) => this.#state.begin(engine, round.theta)
     return this.#on('the round', begin, async ({ session, finish, room }) => {
       let sent: Float32Array | null = null

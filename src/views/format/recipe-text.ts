@@ -23,7 +23,7 @@ export function recipeText({ method, innerRate, localSteps, isTimed, outer }: Tu
 
 export function batchShareText({ share, conversations }: RecordOf<'batch-share'>): string {
   if (share === 0)
-    return 'is on standby: this machine would not speed up the run, which has enough machines for its dataset, or ones with much faster steps or links. It takes over if others leave'
+    return 'is on standby: this machine would not speed up the run, which has enough machines for its dataset, or ones with much faster steps or links. It is measured again regularly, and trains once it would help or others leave'
   const size = Number(conversations.toPrecision(2))
   return `trains on about ${size} conversation${size === 1 ? '' : 's'} a step, ${share === 1 ? 'a whole batch' : 'its share of the global batch'}`
 }

@@ -84,6 +84,7 @@ function executorOver(methods: Partial<Mesh>, fragments = 1) {
     rounds,
     duties: {} as ExecutorParts['duties'],
     fetches,
+    benchmarks: {} as ExecutorParts['benchmarks'],
     probes: {} as ExecutorParts['probes'],
     broadcasts: new Broadcasts({ ...tools, theta: (version) => states.theta(version) }),
     best: new BestVersion({

@@ -55,6 +55,19 @@ function changeDataset(swarm: SimulatedSwarm, name: string): void {
 }
 
 describe('A site of several machines', () => {
+  it('gives steps again to a machine that was too slow for any, once it has recovered', async () => {
+    const changes = [
+      { atMs: 0, factor: 100 },
+      { atMs: 5_000, factor: 1 },
+    ]
+    const swarm = await sites({ run: { stop: { epochs: 8 } }, changes: { 'lab-2': { changes } } })
+      .startAll()
+      .run(5_000)
+    assert.equal(stepsOf(swarm, 'lab-2'), 0)
+    await swarm.run(20_000)
+    assert.ok(stepsOf(swarm, 'lab-2') > 0)
+  })
+
   it('has one row, one share and one shard, and divides its steps by speed', async () => {
     const swarm = await sites().startAll().run()
     const { ledger } = swarm.invariants

@@ -210,6 +210,8 @@ export const messages: fc.Arbitrary<Message> = fc.oneof(
     digest: hashes,
     stateDigest: hashes,
   }),
+  record({ type: fc.constant('benchmark' as const), ...fence, of: fc.constantFrom('steps', 'link') }),
+  record({ type: fc.constant('benchmarked' as const), of: fc.constantFrom('steps', 'link'), ms: whole }),
   record({ type: fc.constant('want-digest' as const), ...fence, version: whole }),
   record({ type: fc.constant('heal' as const), ...fence, version: whole, stateDigest: hashes }),
   record({

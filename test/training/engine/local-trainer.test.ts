@@ -52,6 +52,16 @@ describe('A trainer that is closed while it works', () => {
 describe('A round', () => {
   const setup = tinySetup()
 
+  it("leaves the optimizer's state as it was if it is only a trial", async () => {
+    const trainer = await trainerOf(setup)
+    const round = { theta: trainer.initial(), shard: 0, position: 0, steps: 1 }
+    const moments = () => [trainer.inner.m, trainer.inner.v].map((values) => [...inMemory(values)])
+    await trainer.train(round, quiet)
+    const before = moments()
+    assert.equal((await trainer.train({ ...round, isTrial: true }, quiet)).steps, 1)
+    assert.deepEqual([moments(), trainer.inner.updates], [before, 1])
+  })
+
   it('returns theta_start - theta_end, and reports every step with its scheduled learning rate', async () => {
     const trainer = await trainerOf(setup)
     const theta = trainer.initial()

@@ -75,6 +75,10 @@ export class TraceFormatter {
         return event.problem === null
           ? 'the copy has arrived'
           : `the copy could not be fetched: ${event.problem}`
+      case 'steps-timed':
+        return `a step takes ${Math.round(event.ms)} ms`
+      case 'download-timed':
+        return `a download takes ${Math.round(event.ms)} ms`
       case 'merge-declined':
         return "the run's model is better than any merge"
       case 'apart-failed':
@@ -165,6 +169,10 @@ export class TraceFormatter {
         return 'delete the own model'
       case 'abort-training':
         return 'stop training'
+      case 'time-steps':
+        return 'time a few steps'
+      case 'time-download':
+        return 'time a download'
       case 'cut-round-short':
         return 'end the round after this step'
       case 'make-report':
@@ -236,6 +244,8 @@ export class TraceFormatter {
         return `${place} stop at ${JSON.stringify(entry.stop)}`
       case 'pause':
         return `${place} ${entry.paused ? 'pause' : 'continue'} ${this.nameOf(entry.peer)}`
+      case 'speed':
+        return `a benchmark gave ${entry.speed.toPrecision(2)} steps per second`
       case 'split':
         return `${place} split: ${entry.batch.share} of a batch for ${this.nameOf(entry.worker)}`
       case 'tune':
@@ -283,6 +293,10 @@ export class TraceFormatter {
       }
       case 'take-over':
         return 'take over as leader'
+      case 'benchmark':
+        return `benchmark your ${message.of}`
+      case 'benchmarked':
+        return `the benchmark of my ${message.of} gave ${Math.round(message.ms)} ms`
       case 'want-digest':
         return `what is your digest of version ${message.version}?`
       case 'digest-of':

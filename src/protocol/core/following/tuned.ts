@@ -1,10 +1,10 @@
 // How a peer follows the choices of the run's recipe, and tells its user about them.
 
-import { isCutShort } from '../../inner/round-plan.js'
 import { tunesOuter } from '../../recipe/choices.js'
 import { pacingOf } from '../../recipe/pacing.js'
 import { isLoop } from '../../swarmfile/external.js'
 import type { EntryOf } from '../ledger/entries.js'
+import { isCutShort } from '../ledger/ledger.js'
 import type { Tuned } from '../reports.js'
 import type { PeerState } from '../state.js'
 import { changeWorker, emit, report, type StepContext } from '../step-context.js'
@@ -36,6 +36,6 @@ export function takeShare(ctx: StepContext, { index, batch: { share } }: EntryOf
   if (index <= (worker.splitAt ?? 0) || setup.splitting === undefined) return
   changeWorker(ctx, { splitAt: index })
   report(ctx, { type: 'batch-share', share, conversations: share * setup.splitting.conversations })
-  if (worker.now.phase === 'training' && isCutShort(worker.now.assignment, share))
+  if (worker.now.phase === 'training' && isCutShort(worker.now.assignment, { splitAt: index }))
     emit(ctx, { type: 'cut-round-short' })
 }

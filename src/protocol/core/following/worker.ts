@@ -16,7 +16,7 @@ import {
 import { pauseApart } from '../apart/training.js'
 import type { Assignment, Entry, Verdict } from '../ledger/entries.js'
 import { verdictsOf } from '../ledger/entries.js'
-import type { LedgerState } from '../ledger/ledger.js'
+import { isCutShort, type LedgerState } from '../ledger/ledger.js'
 import type { Measured } from '../ledger/manifest.js'
 import type { Manifest } from '../messages.js'
 import type { PeerState } from '../state.js'
@@ -74,6 +74,7 @@ export function workerOnEntry(ctx: StepContext, entry: Entry): void {
     case 'merge':
     case 'limit':
     case 'pause':
+    case 'speed':
     case 'tune':
     case 'finish':
       break
@@ -240,6 +241,7 @@ function startRound(ctx: StepContext, assignment: Assignment, base: Version): vo
     return giveUp(ctx, assignment.id, 'the round has fewer tokens than run.data.leastTokens')
   announceBase(ctx, assignment)
   emit(ctx, { type: 'train', assignment, base, without, codec: codecFor(ctx, assignment) })
+  if (isCutShort(assignment, ctx.state.worker)) emit(ctx, { type: 'cut-round-short' })
   if (assignment.plan?.validates) validateIfDue(ctx, assignment.base)
 }
 
@@ -361,8 +363,9 @@ export function dropRound(ctx: StepContext): void {
 export function stopTraining(ctx: StepContext): void {
   dropRound(ctx)
   pauseApart(ctx)
-  // It may be training between two rounds.
-  if (ctx.state.setup.run.inner.overlap) emit(ctx, { type: 'abort-training' })
+  // It may be training between two rounds, or running a benchmark.
+  const { overlap, split } = ctx.state.setup.run.inner
+  if (overlap || split) emit(ctx, { type: 'abort-training' })
 }
 
 /** Stops all work. Durable contributions stay on disk. */

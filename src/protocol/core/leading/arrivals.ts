@@ -4,6 +4,7 @@ import type { AssignmentId, PeerId, Version } from '../../../base/ids.js'
 import { rateAt } from '../../inner/learning-rate.js'
 import { clampSpeed } from '../../outer/dylu.js'
 import { maxStaleness, stalenessWeight } from '../../outer/staleness.js'
+import { contributingMs } from '../../recipe/round-costs.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import { endTurn, mergedBy, mergeProblem } from '../apart/merge-turns.js'
 import { onPayloadHeld } from '../following/following.js'
@@ -200,7 +201,7 @@ function apply(
   const [own, ...parts] = team.map(({ part, round: { worker }, moved }): AppliedRound => {
     const { assignment, steps, loss } = part
     const { speed, overheadMs } = measure(ctx, part)
-    if (overheadMs !== null) noteOverhead(ctx, worker, overheadMs)
+    if (overheadMs !== null) noteOverhead(ctx, worker, overheadMs, part.busyMs)
     return { assignment, worker, steps, speed, loss, ...(moved && { moved }) }
   })
   const { version } = lead.head
@@ -219,13 +220,19 @@ function apply(
   onRoundSettled(ctx, ...team.map(({ round }) => round.worker))
 }
 
-function noteOverhead(ctx: StepContext, worker: PeerId, ms: number): void {
+function noteOverhead(ctx: StepContext, worker: PeerId, ms: number, busyMs = 0): void {
   const { lead, setup } = ctx.state
   if (lead === null) return
-  const { overheads, ownOverheads } = lead.times
-  const expectedMs = ms * laterTransfersOf(memberOf(lead.head, worker), setup)
-  const withThis = (known: readonly number[] = []) => [...known, expectedMs].slice(-overheadsKept)
+  const { overheads, ownOverheads, transfers } = lead.times
+  const scale = laterTransfersOf(memberOf(lead.head, worker), setup)
+  const withThis = (known: readonly number[] = [], newMs = ms) =>
+    [...known, scale * newMs].slice(-overheadsKept)
   changeTimes(ctx, { overheads: withThis(overheads), ownOverheads: ownOverheads.update(worker, withThis) })
+  if (setup.splitting === undefined) return
+  const delayMs = Math.max(0, busyMs - contributingMs(setup.realParameters ?? setup.parameters))
+  changeTimes(ctx, {
+    transfers: transfers.update(worker, (known) => withThis(known, Math.max(0, ms - delayMs))),
+  })
 }
 
 /**

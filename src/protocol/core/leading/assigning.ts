@@ -138,13 +138,17 @@ export function fail(
   assignIfDue(ctx)
 }
 
+/** Splits the batch again between rounds, for instance after a benchmark, and gives work to those who get a share. */
+export function resplit(ctx: StepContext): void {
+  if (ctx.state.setup.splitting === undefined || !mayAssign(ctx) || !isGathered(ctx)) return
+  splitIfDue(ctx)
+  assignIfDue(ctx)
+}
+
 /** Runs with every heartbeat: gives work to workers whose pause is over, and to those on standby if nobody else is left. */
 export function resumeRested(ctx: StepContext): void {
-  const { lead, setup } = ctx.state
-  if (setup.splitting && lead !== null && presentWorkers(lead.head).length === 0 && mayAssign(ctx)) {
-    splitIfDue(ctx)
-    assignIfDue(ctx)
-  }
+  const { lead } = ctx.state
+  if (lead !== null && presentWorkers(lead.head).length === 0) resplit(ctx)
   for (const [worker, until] of entriesOf(ctx.state.lead?.rounds.resting ?? {})) {
     if (until > ctx.at) continue
     const { [worker]: _, ...resting } = ctx.state.lead?.rounds.resting ?? {}
@@ -205,11 +209,12 @@ export function assignIfDue(ctx: StepContext): void {
   // A synchronous round may have ended the run without an arrival, because its last worker was lost.
   stopIfDue(ctx)
   if (!mayAssign(ctx) || isWindingUp(ctx)) return
-  splitIfDue(ctx)
+  const undecided = splitIfDue(ctx)
   if (awaitsLoneRound(ctx)) return
   const split = ctx.state.lead ?? lead
   const idle = split.rounds.idle.filter((worker) => !lead.rounds.returning.includes(worker))
-  const waiting = awaitingTeam(ctx, split, idle)
+  const held = [...undecided, ...awaitingTeam(ctx, split, idle)]
+  const waiting = idle.filter((worker) => held.includes(worker))
   const workers = idle.filter((worker) => !waiting.includes(worker))
   if (waiting.length > 0 && workers.length === 0) return closeWindow(ctx)
   const teams = teamsAmong(ctx, split, workers)
@@ -222,7 +227,8 @@ export function assignIfDue(ctx: StepContext): void {
   )
     return
   changeTimes(ctx, { timings: timingsOf(lead) })
-  tuneIfDue(ctx)
+  // A link that may not be slow after all must not lengthen everybody's rounds.
+  if (undecided.length === 0) tuneIfDue(ctx)
   const conditions = beginRounds(ctx, ctx.state.lead ?? lead, workers)
   const rests = (worker: PeerId) => conditions.ofHomes !== undefined && !conditions.ofHomes.get(worker)
   changeRounds(ctx, { idle: [...waiting, ...workers.filter(rests)] })

@@ -23,6 +23,7 @@ import { evict } from './evicting.js'
 import { notePause } from './pauses.js'
 import { promoteIfDue } from './promoting.js'
 import { holdsLease } from './proposals.js'
+import { benchmarkIfDue } from './remeasuring.js'
 import { followers, progressOf } from './replication.js'
 import { finishRevocations, requestRevocation } from './revoking.js'
 import { stopIfDue } from './stop.js'
@@ -39,6 +40,7 @@ export function onHeartbeatTimer(ctx: StepContext): void {
   expireOverdue(ctx)
   expireStrandedParts(ctx)
   resumeRested(ctx)
+  benchmarkIfDue(ctx)
   // The round that a suspect's contribution waited for may have been lost.
   if (ctx.state.lead?.watch.suspects.length) orderArrived(ctx)
   // The leader's own worker sends no pulses.
@@ -137,5 +139,9 @@ function forgetDeparted(ctx: StepContext): void {
   const { asked, losses } = lead.sites
   const hasMachine = (site: PeerId) => machinesOf(lead.head, site).some(({ present }) => present)
   changeSites(ctx, { asked: filterKeys(asked, hasMachine), losses: filterKeys(losses, hasMachine) })
-  changeTimes(ctx, { ownOverheads: lead.times.ownOverheads.deleteAll(absent) })
+  changeTimes(ctx, {
+    ownOverheads: lead.times.ownOverheads.deleteAll(absent),
+    transfers: lead.times.transfers.deleteAll(absent),
+    benchmarks: lead.times.benchmarks.deleteAll(absent),
+  })
 }

@@ -129,6 +129,13 @@ export function wholeSpeedOf({ speeds, rehearsed }: Member): number | null {
   return speed !== null && speed > 0 ? speed : null
 }
 
+/** The better of the two latest measurements in whole batches per second, so that a single bad one does not count. */
+export const recentSpeedOf = ({ speeds, rehearsed }: Member): number =>
+  Math.max(...[rehearsed ?? 0, ...speeds].slice(-2))
+
+/** Speeds waver, so only changes by this factor count. */
+export const tolerance = 1.25
+
 /** Steps per second with the worker's share of a batch. */
 export const speedOf = memoized((member: Member): number | null => {
   const speed = wholeSpeedOf(member)
@@ -142,6 +149,24 @@ const fastestAmong = memoized((workers: readonly Member[]) => fastestSpeed(speed
 export const fastestOf = (ledger: LedgerState): number | null => fastestAmong(presentWorkers(ledger))
 
 export const overheadOf = (lead: LeaderState, worker: PeerId): number => median(overheadsOf(lead, worker))
+
+/** A busy machine's scheduler and disk can delay a round by this much, so shorter transfers say nothing about a link. */
+const noiseMs = 500
+
+/** The usual time of a round's transfers where a batch is split; null until it is measured. */
+export function transferOf({ times }: LeaderState, worker: PeerId): number | null {
+  const recent = times.transfers.get(worker)
+  if (recent === undefined) return null
+  // The median of two is their mean, which one stall would decide.
+  const ms = recent.length === 2 ? Math.min(...recent) : median(recent)
+  return ms > noiseMs ? ms : 0
+}
+
+/** The transfer time of the best-placed worker; 0 until one is measured. */
+export function shortestTransferOf(lead: LeaderState): number {
+  const known = presentWorkers(lead.head).flatMap(({ id }) => transferOf(lead, id) ?? [])
+  return known.length === 0 ? 0 : Math.min(...known)
+}
 
 /** A member's timing changes only together with its record in the ledger. */
 export const timingsOf = (lead: LeaderState): readonly Timing[] =>

@@ -3,7 +3,7 @@
 
 import type { PeerId } from '../../../base/ids.js'
 import { median, sum } from '../../../base/statistics.js'
-import { isCutShort, type Rates, type RoundPlan } from '../../inner/round-plan.js'
+import type { Rates, RoundPlan } from '../../inner/round-plan.js'
 import { fastestSpeed } from '../../outer/dylu.js'
 import { isChosen, tunesOuter } from '../../recipe/choices.js'
 import { type Horizon, horizonOf, roundsLeft } from '../../recipe/horizon.js'
@@ -27,12 +27,12 @@ import type { RunConfig } from '../../swarmfile/run-schema.js'
 import { standingOf, tokensPerStepIn } from '../homes/standing.js'
 import type { LeaderState, Timing } from '../leader-state.js'
 import type { ApplyEntry, Assignment } from '../ledger/entries.js'
-import { keepsFailing, type LedgerState, memberOf, mostSteps, siteOf } from '../ledger/ledger.js'
+import { isCutShort, keepsFailing, type LedgerState, memberOf, mostSteps, siteOf } from '../ledger/ledger.js'
 import type { PeerSetup } from '../state.js'
 import { changeRounds, changeTimes, type StepContext } from '../step-context.js'
 import { shareOfTeam, teammatesIn } from '../teams/grouping.js'
 import { propose } from './proposals.js'
-import { fastestOf, pauseOf, speedOf, timingsOf } from './round-times.js'
+import { fastestOf, pauseOf, speedOf, timingsOf, transferOf } from './round-times.js'
 import { passIn, ruleOf, timeLimitOf } from './stop.js'
 
 /** Adds an entry if the settings in force no longer suit the run. The caller makes sure that this leader may. */
@@ -72,6 +72,8 @@ const longestHold = 100
 /** Another N counts at once. Speeds waver all night, so each other change is held twice as long as the one before. */
 function isDue({ tuned, window }: LedgerState, tuning: Tuning): boolean {
   if (tuned === undefined || !hasSameWorkers(tuned.tuning, tuning)) return true
+  // Rounds that were lengthened for a link that has recovered would otherwise cost epochs for the rest of a short run.
+  if (tuned.tuning.epochFactor !== undefined && 2 * tuning.localSteps < tuned.tuning.localSteps) return true
   return (
     window - tuned.window >= Math.min(longestHold, tuned.window - tuned.since) && differ(tuned.tuning, tuning)
   )
@@ -95,6 +97,7 @@ function measured(lead: LeaderState, setup: PeerSetup, except: readonly PeerId[]
   return (delivering.length > 0 ? delivering : workers).map((timing) => ({
     speed: run.dylu ? Math.min(most, speedShare(timing, fastest)) : 1,
     overhead: pacing === 'timed' ? inSteps((timing.overheadMs ?? usualMs) - pauseMs, fastest) : 0,
+    transfer: run.inner.split ? inSteps(transferOf(lead, timing.member.id) ?? 0, fastest) : undefined,
     overlaps: run.inner.overlap,
     batch: run.inner.split ? timing.member.batch?.share : undefined,
   }))
@@ -130,6 +133,17 @@ export function batchesInRun(ctx: StepContext, lead: LeaderState): number {
   if (horizon === null || horizon.by === 'versions') return Number.POSITIVE_INFINITY
   const batches = lengthOf(horizon, defaultSteps) * batchesPerStep(measured(lead, ctx.state.setup))
   return batches / (epochFactorOf(ctx, lead) ?? 1)
+}
+
+/** The expected time until training ends; infinite if it cannot be foreseen. */
+export function msLeft(ctx: StepContext, lead: LeaderState): number {
+  const { setup } = ctx.state
+  const steps = lead.head.tuned?.tuning.localSteps ?? defaultSteps
+  const [horizon, speed] = [horizonAt(ctx, lead, steps), limitingSpeed(lead, setup)]
+  // A run goes on after the end of a schedule that the user gave.
+  if (horizon === null || speed === null || setup.run.inner.scheduleSteps !== undefined)
+    return Number.POSITIVE_INFINITY
+  return roundsLeft(horizon) * beatMs(lead, setup.run, (1000 * steps) / speed)
 }
 
 /** The end of the run, if the fastest worker takes rounds of `steps`. */
@@ -243,7 +257,7 @@ export function outerStepFor(
   if (!isChosen(setup.run, 'outer.bufferSize'))
     return { weight: shareOfTeam(rounds, lead.head, setup.run) / bufferSize, tuned: byCount }
   // Newcomers have no part in a round that was cut short for them.
-  if (bufferSize === 1 && isCutShort({ plan }, memberOf(lead.head, worker).batch?.share))
+  if (bufferSize === 1 && isCutShort(rounds[0], memberOf(lead.head, worker)))
     return { weight: 1, tuned: byCount }
   // A stale update gets less weight.
   const roundsLate = Math.max(0, staleness / bufferSize - 1 - setup.run.roundsAhead)

@@ -114,8 +114,14 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
     }
     case 'split': {
       const member = state.members.get(entry.worker)
-      return member === undefined ? state : withMember(state, { ...member, batch: entry.batch })
+      if (member === undefined) return state
+      const { ahead: _, ...resting } = member
+      // As in a pause, a round that standby takes back is no failure.
+      const kept = entry.batch.share === 0 ? { ...resting, failures: member.refusals } : member
+      return withMember(state, { ...kept, batch: entry.batch, splitAt: entry.index })
     }
+    case 'speed':
+      return withMember(state, { ...memberOf(state, entry.peer), rehearsed: entry.speed, speeds: [] })
     case 'finish':
       return { ...state, finished: { reason: entry.reason, ok: entry.ok } }
   }
@@ -165,6 +171,7 @@ function admit(state: LedgerState, entry: EntryOf<'admit'>): LedgerState {
       ...(home && { home }),
       ...(known?.present && known.paused && { paused: true }),
       ...(known?.present && known.batch && { batch: known.batch }),
+      ...(known?.present && known.splitAt !== undefined && { splitAt: known.splitAt }),
     },
   )
 }

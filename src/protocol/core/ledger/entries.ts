@@ -290,6 +290,12 @@ export interface SplitEntry {
   readonly worker: PeerId
   readonly batch: BatchShare
 }
+/** A benchmark of a member without rounds, in whole batches per second. It replaces all earlier measurements. */
+export interface SpeedEntry {
+  readonly kind: 'speed'
+  readonly peer: PeerId
+  readonly speed: number
+}
 /** A member's user has paused or continued it. A paused member gets no rounds, but keeps its other duties. */
 export interface PauseEntry {
   readonly kind: 'pause'
@@ -321,6 +327,7 @@ export type EntryBody =
   | LimitEntry
   | TuneEntry
   | SplitEntry
+  | SpeedEntry
   | PauseEntry
   | FinishEntry
 export type Entry = EntryBody & { readonly index: Index; readonly term: Term }

@@ -125,6 +125,7 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
     }
     case 'limit':
     case 'tune':
+    case 'speed':
     case 'split':
     case 'validate':
     case 'finish':

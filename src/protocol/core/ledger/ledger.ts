@@ -1,6 +1,14 @@
 // The part of the outer state that is not a vector, computed deterministically from the ledger's entries.
 
-import type { AssignmentId, Epoch, Index, PeerId, Term, Version } from '../../../base/ids.js'
+import {
+  type AssignmentId,
+  type Epoch,
+  type Index,
+  indexOf,
+  type PeerId,
+  type Term,
+  type Version,
+} from '../../../base/ids.js'
 import { memoized } from '../../../base/memoized.js'
 import { type Table, tableOf } from '../../../base/table.js'
 import { type BatchShare, firstSteps, type Interval, outside } from '../../inner/round-plan.js'
@@ -26,12 +34,14 @@ export interface Member {
   readonly paused?: boolean
   /** How it joined, if an invitation was needed. */
   readonly through: InvitationUsed | null
-  /** Steps per second in the calibration before joining, used until a round is measured. */
+  /** Steps per second in the calibration before joining or in a later benchmark, used until a round is measured. */
   readonly rehearsed: number | null
   /** Measured steps per second of the latest rounds, oldest first, converted to whole batches. */
   readonly speeds: readonly number[]
   /** Its share of a batch that is split; all of one by default. */
   readonly batch?: BatchShare
+  /** The index of the entry that gave it this share. */
+  readonly splitAt?: Index
   /** Between its rounds: the data that it trains on meanwhile, which is saved for its next one. */
   readonly ahead?: { readonly shard: number; readonly intervals: readonly Interval[] }
   /** Number of local steps applied. */
@@ -199,6 +209,13 @@ export const withOpen = (state: LedgerState, round: Assignment): LedgerState => 
 export const keepsFailing = ({ failures }: Member): boolean => failures >= 2
 
 export const standsBy = ({ batch, paused = false }: Member): boolean => paused || batch?.share === 0
+
+/** Where a batch is split, only a lone worker's round has a fixed number of steps. */
+export const isLoneRound = ({ plan }: Assignment): boolean => plan !== undefined && plan.forMs === undefined
+
+/** Whether a lone worker's round ends early, because the batch was split after it had been assigned. */
+export const isCutShort = (round: Assignment, { splitAt = 0 }: Pick<Member, 'splitAt'>): boolean =>
+  isLoneRound(round) && splitAt > indexOf(round.id)
 
 export const trains = (member: Member): boolean =>
   member.present && member.role !== 'holder' && !standsBy(member)

@@ -24,6 +24,8 @@ export interface Manifest {
   readonly speed: number
   /** How long it had trained already when the round began, if the run overlaps training with transfers. */
   readonly aheadMs?: number
+  /** Where a batch is split: the time that loading, encoding and saving took beside the steps. */
+  readonly busyMs?: number
   /** Mean training loss over the round, in nats per token. */
   readonly loss: number
   /** Set if this merges a model that was trained without a leader. */
@@ -37,7 +39,8 @@ export interface Manifest {
 }
 
 /** One machine's contribution to the average of its team. */
-export interface Part extends Pick<Manifest, 'assignment' | 'steps' | 'norm' | 'speed' | 'aheadMs' | 'loss'> {
+export interface Part
+  extends Pick<Manifest, 'assignment' | 'steps' | 'norm' | 'speed' | 'aheadMs' | 'busyMs' | 'loss'> {
   /** How long it waited at the head for the others. */
   readonly waitedMs?: number
   /** Its cosine similarity with the next part, or of the last with the first, if the run watches its workers. */

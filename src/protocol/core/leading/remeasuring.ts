@@ -1,0 +1,167 @@
+// Rounds measure a worker's speed and link, so a machine that is judged too slow for rounds could never show that it has
+// recovered. The leader asks such machines for benchmarks instead. These reserve no data, and nobody waits for them.
+
+import type { PeerId } from '../../../base/ids.js'
+import { isLarge } from '../../outer/memory.js'
+import { leastSpeed } from '../../recipe/global-batch.js'
+import { pacingOf } from '../../recipe/pacing.js'
+import { isLoop } from '../../swarmfile/external.js'
+import { doubtMs } from '../deadlines.js'
+import { benchmarkBatch, startBenchmark } from '../following/benchmarking.js'
+import type { BenchmarkState, LeaderState } from '../leader-state.js'
+import {
+  type Member,
+  machinesOf,
+  openAssignmentsOf,
+  presentMembers,
+  presentWorkers,
+  siteOf,
+  standsBy,
+} from '../ledger/ledger.js'
+import type { Benchmarked, BenchmarkKind } from '../messages.js'
+import type { PeerSetup } from '../state.js'
+import { changeTimes, type StepContext, send } from '../step-context.js'
+import { mayPropose, propose } from './proposals.js'
+import {
+  overheadOf,
+  pauseOf,
+  recentSpeedOf,
+  shortestTransferOf,
+  tolerance,
+  transferOf,
+} from './round-times.js'
+import { msLeft } from './tuning.js'
+
+/** A machine is benchmarked at once, and then at intervals that double from this one. */
+const firstIntervalMs = 2_000
+
+/** Leaves a recovered machine time for its benchmark and the next assignment within two minutes or five rounds. */
+const longestIntervalMs = ({ rounds }: LeaderState): number =>
+  Math.max(45_000, 2 * (rounds.cadence?.everyMs ?? 0))
+
+/** A result that is better by this factor outweighs any tolerance. */
+const clearly = tolerance ** 2
+
+/** Runs with every heartbeat. A machine ignores the request for a benchmark that is still running. */
+export function benchmarkIfDue(ctx: StepContext): void {
+  const { lead, setup } = ctx.state
+  if (lead === null || !hasBenchmarks(setup) || !mayPropose(ctx)) return
+  const unused = presentMembers(lead.head).filter((member) => isLeftOut(lead, member))
+  if (unused.length === 0) return
+  const fastest = fastestWorker(lead)
+  const slowestLinkMs = Math.max(0, ...presentWorkers(lead.head).map(({ id }) => transferOf(lead, id) ?? 0))
+  const leftMs = msLeft(ctx, lead)
+  for (const member of unused) {
+    const { id } = member
+    const speed = recentSpeedOf(member)
+    const {
+      stepsDueAt = 0,
+      intervalMs = firstIntervalMs / 2,
+      linkAskedAt = -Infinity,
+    } = benchmarksOf(lead, id)
+    // A step cannot be interrupted, so one that outlasts the run would keep its peer from exiting.
+    const stepMs = (1000 * (benchmarkBatch(setup)?.cost ?? 1)) / speed
+    if (ctx.at >= stepsDueAt && 2 * stepMs < leftMs) {
+      const nextMs = Math.min(2 * intervalMs, longestIntervalMs(lead))
+      note(ctx, id, { stepsDueAt: ctx.at + nextMs, intervalMs: nextMs, isStepsPending: true })
+      ask(ctx, lead, id, 'steps')
+    }
+    const isLinkAtFault = speed >= leastSpeed * fastest && (transferOf(lead, id) ?? 0) > slowestLinkMs
+    if (isLinkAtFault && id !== setup.self.id && ctx.at >= linkAskedAt + longestIntervalMs(lead))
+      ask(ctx, lead, id, 'link')
+  }
+}
+
+/** A user's loop cannot take steps that do not count, and a large model has no memory for a copy of its moments. */
+const hasBenchmarks = ({ splitting, run, parameters }: PeerSetup): boolean =>
+  splitting !== undefined ||
+  (pacingOf(run) === 'quotas' && !isLoop(run) && (run.adapter !== undefined || !isLarge(parameters)))
+
+/** Whether a member is on standby, or rests while a faster machine takes the steps of its site. */
+function isLeftOut({ head }: LeaderState, member: Member): boolean {
+  const hasRound = ({ id }: Member) => openAssignmentsOf(head, id).length > 0
+  if (member.paused || hasRound(member)) return false
+  if (member.home === undefined) return standsBy(member)
+  return machinesOf(head, siteOf(member)).some(
+    (mate) => hasRound(mate) && recentSpeedOf(mate) > tolerance * recentSpeedOf(member),
+  )
+}
+
+/**
+ * Has a link benchmarked that was slow in a round, unless that was done recently. Returns whether the result is still to
+ * come. A benchmark that takes longer than the round's own transfers confirms them.
+ */
+export function awaitsLinkBenchmark(ctx: StepContext, worker: PeerId): boolean {
+  const { lead, setup } = ctx.state
+  const transferMs = lead && transferOf(lead, worker)
+  if (lead === null || !transferMs || worker === setup.self.id) return false
+  const { linkAskedAt = -Infinity, isLinkPending = false } = benchmarksOf(lead, worker)
+  const timeoutAt = linkAskedAt + transferMs + doubtMs
+  if (ctx.at < timeoutAt + longestIntervalMs(lead)) return isLinkPending && ctx.at < timeoutAt
+  ask(ctx, lead, worker, 'link')
+  return true
+}
+
+function ask(ctx: StepContext, { term }: LeaderState, peer: PeerId, of: BenchmarkKind): void {
+  const { setup, epoch } = ctx.state
+  if (of === 'link') note(ctx, peer, { linkAskedAt: ctx.at, isLinkPending: true })
+  if (peer === setup.self.id) startBenchmark(ctx, peer, of)
+  else send(ctx, peer, { type: 'benchmark', epoch, term, of })
+}
+
+/** A member reports a result. After its download, the leader times the other direction, which is often slower. */
+export function onBenchmarked(ctx: StepContext, from: PeerId, { of, ms }: Benchmarked): void {
+  const { lead } = ctx.state
+  const member = lead?.head.members.get(from)
+  if (lead === null || !member?.present || !mayPropose(ctx)) return
+  const { intervalMs, isLinkPending, isStepsPending } = benchmarksOf(lead, from)
+  if (of === 'link' && isLinkPending) {
+    note(ctx, from, { downloadMs: ms })
+    startBenchmark(ctx, from, 'link')
+  }
+  if (of !== 'steps' || !isStepsPending) return
+  note(ctx, from, { isStepsPending: false, stepsDueAt: ctx.at + (intervalMs ?? 0) })
+  const known = recentSpeedOf(member)
+  // The leader cannot check the result. It may win a machine its place back, but not put all others on standby.
+  const speed = Math.min(1000 / ms, Math.max(known, clearly * fastestWorker(lead)))
+  const hasChanged = Math.max(speed, known) > tolerance * Math.min(speed, known)
+  if (hasChanged && openAssignmentsOf(lead.head, from).length === 0)
+    propose(ctx, { kind: 'speed', peer: from, speed })
+}
+
+/** Both directions of a link are timed. If it is clearly faster than in the worker's rounds, those no longer count. */
+export function onUploadTimed(ctx: StepContext, worker: PeerId, uploadMs: number): void {
+  const { lead } = ctx.state
+  if (lead === null) return
+  const { downloadMs, retry } = benchmarksOf(lead, worker)
+  if (downloadMs === undefined) return
+  note(ctx, worker, { isLinkPending: false, downloadMs: undefined })
+  const linkMs = downloadMs + uploadMs
+  if (clearly * linkMs >= (transferOf(lead, worker) ?? 0)) return note(ctx, worker, { retry: undefined })
+  // A link may be fast alone but slow in every round, when others share it. It is then retried less and less often.
+  if (retry !== undefined && ctx.at < retry.at) return
+  const intervalMs = longestIntervalMs(lead)
+  const hasFailedAgain =
+    retry !== undefined && ctx.at < retry.at + 2 * (intervalMs + overheadOf(lead, worker))
+  const backoffMs = hasFailedAgain ? 2 * retry.backoffMs : intervalMs
+  note(ctx, worker, { retry: { at: ctx.at + backoffMs, backoffMs } })
+  changeTimes(ctx, {
+    ownOverheads: lead.times.ownOverheads.set(worker, [pauseOf(lead) + linkMs]),
+    transfers: lead.times.transfers.set(worker, [Math.max(shortestTransferOf(lead), linkMs)]),
+    timings: [],
+  })
+}
+
+const fastestWorker = ({ head }: LeaderState): number =>
+  Math.max(0, ...presentWorkers(head).map(recentSpeedOf))
+
+const benchmarksOf = ({ times }: LeaderState, peer: PeerId): BenchmarkState =>
+  times.benchmarks.get(peer) ?? {}
+
+function note(ctx: StepContext, peer: PeerId, changes: BenchmarkState): void {
+  const { lead } = ctx.state
+  if (lead !== null)
+    changeTimes(ctx, {
+      benchmarks: lead.times.benchmarks.update(peer, (before) => ({ ...before, ...changes })),
+    })
+}
