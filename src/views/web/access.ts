@@ -32,6 +32,12 @@ export function isAllowed(
   return given.some((one) => one != null && isSame(one, token))
 }
 
+/** Whether a request has the owner's key. It may be in the address, because an EventSource cannot set headers. */
+export const hasKey = (
+  { headers, url = '/' }: Pick<IncomingMessage, 'headers' | 'url'>,
+  key: string,
+): boolean => isSame(String(headers[keyHeader] ?? new URL(url, 'http://page').searchParams.get('key')), key)
+
 /**
  * Whether a request comes from the user who started the run: from this machine, from the page itself, and with the key.
  * The address alone would also admit other accounts here, and everyone behind a local proxy.

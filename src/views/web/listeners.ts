@@ -11,6 +11,10 @@ const keepAliveMs = 15_000
 
 export class Listeners {
   readonly #all = new Set<ServerResponse>()
+  /** Clients with the owner's key. Only they get tickets: permission to watch is no permission to join. */
+  readonly #owners = new WeakSet<ServerResponse>()
+  /** The latest `listening` record of each local peer, for owners who connect later. */
+  readonly #listening = new Map<string, PageRecord>()
   /**
    * Browsers that are still receiving, and whether they have missed anything since. If so, they get the history again.
    */
@@ -27,7 +31,8 @@ export class Listeners {
     for (const timer of this.#timers) timer.unref()
   }
 
-  add(response: ServerResponse): void {
+  add(response: ServerResponse, isOwner = false): void {
+    if (isOwner) this.#owners.add(response)
     response.writeHead(200, {
       'content-type': 'text/event-stream',
       'cache-control': 'no-store',
@@ -44,12 +49,13 @@ export class Listeners {
     response.on('drain', () => {
       const missed = this.#busy.get(response)?.missed === true
       this.#busy.delete(response)
-      if (missed) this.#write(response, this.#whole())
+      if (missed) this.#write(response, this.#whole() + this.#ticketsFor(response))
     })
-    this.#write(response, this.#whole())
+    this.#write(response, this.#whole() + this.#ticketsFor(response))
   }
 
   record(record: PageRecord): void {
+    if (record.type === 'listening') this.#listening.set(record.peer, record)
     if (this.#all.size > 0) this.#batch.push(record)
   }
 
@@ -71,7 +77,7 @@ export class Listeners {
     if (this.#batch.length === 0) return
     const batch = latestSteps(this.#batch)
     this.#batch = []
-    this.#send(textOf('records', batch))
+    this.#send(textOf('records', batch.map(withoutTicket)), () => textOf('records', batch))
   }
 
   close(): void {
@@ -81,10 +87,10 @@ export class Listeners {
     this.#all.clear()
   }
 
-  #send(text: string): void {
+  #send(text: string, forOwner = () => text): void {
     for (const response of this.#all) {
       const busy = this.#busy.get(response)
-      if (busy === undefined) this.#write(response, text)
+      if (busy === undefined) this.#write(response, this.#owners.has(response) ? forOwner() : text)
       else busy.missed = true
     }
   }
@@ -92,6 +98,12 @@ export class Listeners {
   /** Everything that a new browser needs. */
   #whole(): string {
     return [textOf('history', this.history()), ...this.#latest.values()].join('')
+  }
+
+  #ticketsFor(response: ServerResponse): string {
+    return this.#owners.has(response) && this.#listening.size > 0
+      ? textOf('records', [...this.#listening.values()])
+      : ''
   }
 
   #write(response: ServerResponse, text: string): void {
@@ -102,6 +114,9 @@ export class Listeners {
     for (const response of this.#all) response.write(': alive\n\n')
   }
 }
+
+const withoutTicket = (record: PageRecord): PageRecord =>
+  record.type === 'listening' ? { ...record, ticket: null } : record
 
 const textOf = (event: string, content: unknown): string =>
   `event: ${event}\ndata: ${JSON.stringify(content)}\n\n`

@@ -17,7 +17,7 @@ import { beforeResuming } from '../state/fold.js'
 import { progressOf, remainingMs } from '../state/progress.js'
 import type { SwarmState } from '../state/swarm-state.js'
 import type { View } from '../view.js'
-import { isAllowed, isLoopback, refuse, rememberToken } from './access.js'
+import { hasKey, isAllowed, isLoopback, refuse, rememberToken } from './access.js'
 import { applyRecord } from './apply-record.js'
 import { connectionsOf, type LocalPeer } from './connections.js'
 import { emptyHistory, type History } from './history.js'
@@ -39,6 +39,9 @@ export interface PageOptions {
   /** By default the page that was built with the program. */
   readonly file?: PageFile
 }
+
+/** All paths that the server answers. */
+export const routes: readonly string[] = ['/', '/events', '/metrics', TabFiles.path, ...OwnerRoutes.paths]
 
 const standingsEveryMs = 1_000
 
@@ -139,8 +142,7 @@ export class PageServer implements View {
   /** The page continues a state of its own: it recalls more than a terminal, and lists no peers in advance. */
   record(_state: SwarmState, record: RunRecord): void {
     if (record.type === 'listening') this.#owner.listening(record)
-    // Permission to watch is no permission to join.
-    this.#take(record.type === 'listening' ? { ...record, ticket: null } : record)
+    this.#take(record)
     // Sent at once, because the program may end before the next tick.
     if (record.type === 'run-finished') this.#sendProgress()
   }
@@ -199,13 +201,13 @@ export class PageServer implements View {
     if (OwnerRoutes.paths.includes(pathname)) return this.#owner.answer(request, response, pathname)
     if (request.method !== 'GET' && request.method !== 'HEAD')
       return refuse(response, 405, 'this page is read-only')
-    if (pathname === '/events') return this.#listeners.add(response)
+    if (pathname === '/events') return this.#listeners.add(response, hasKey(request, this.#owner.key))
     if (pathname === '/metrics') {
       response.writeHead(200, { 'content-type': this.#metrics.type })
       response.end(await this.#metrics.text())
       return
     }
-    if (pathname !== '/') return refuse(response, 404, 'not found; there are /, /events, /metrics and /join/')
+    if (pathname !== '/') return refuse(response, 404, `not found; try one of ${routes.join(' ')}`)
     if (this.#token !== null) response.setHeader('set-cookie', rememberToken(this.#token))
     response.writeHead(200, {
       'content-type': 'text/html; charset=utf-8',

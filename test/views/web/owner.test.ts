@@ -59,15 +59,18 @@ describe('The owner of the live page', () => {
   })
 
   it('gets the ticket, which those who watch do not', async () => {
-    const events = await send('events', '', {}, 'GET')
+    const events = (query = '', headers = {}) => fetch(new URL(`events${query}`, page.urls[0]), { headers })
+    const [watcher, owner] = [await events(), await events('', { [keyHeader]: key })]
     const addresses = ['/ip4/192.0.2.1/tcp/1']
     page.record(
       unseenSwarm(),
       at(1, 'anser', { type: 'listening', id: peerId('p'), addresses, ticket: 'skein1abc' }),
     )
     assert.match(await text(await send('ticket')), /skein join skein1abc/)
+    const [lateWatcher, lateOwner] = [await events('?key=wrong'), await events(`?key=${key}`)]
     page.close()
-    const heard = await text(events)
+    for (const client of [owner, lateOwner]) assert.match(await client.text(), /"ticket":"skein1abc"/)
+    const heard = (await watcher.text()) + (await lateWatcher.text())
     assert.ok(heard.includes('"listening"') && !heard.includes('skein1abc') && !heard.includes(key))
   })
 
