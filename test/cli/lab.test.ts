@@ -49,10 +49,11 @@ describe('skein lab', () => {
       /^\| method \| loss \| vs\. baseline \|.*\n.*\n\| sync \|.*\n\| async \|.*\n\| slow \|/,
     )
     const lines = first.stdout.split('\n\n')[0].split('\n')
-    assert.match(lines[0], /^method +loss +vs\. baseline +time to match +speedup +seconds +at equal time$/)
+    const unpadded = lines.join('\n').replace(/ +/g, ' ').replace(/-{3,}/g, '---')
+    assert.equal(unpadded, readFileSync(join(place.folder, 'runs/toy/table.md'), 'utf8').split('\n\n')[0])
     assert.deepEqual(
       lines.map(({ length }) => length),
-      new Array(4).fill(lines[0].length),
+      new Array(5).fill(lines[0].length),
     )
     // With another learning rate, a run learns something else, whatever its rounds.
     const kept = readdirSync(join(place.folder, 'runs/toy/trials'), { recursive: true, encoding: 'utf8' })

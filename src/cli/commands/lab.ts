@@ -9,7 +9,7 @@ import { corpusCheck } from '../../data/corpus-check.js'
 import { LabFolder } from '../../lab/experiments/folder.js'
 import type { Row } from '../../lab/experiments/row.js'
 import { runSweep } from '../../lab/experiments/run-sweep.js'
-import { terminalTable } from '../../lab/experiments/table.js'
+import { markdownTable, terminalTable } from '../../lab/experiments/table.js'
 import { readSwarmText } from '../../peer/swarm-source.js'
 import { incomparableRun, unattendedChecks } from '../../protocol/swarmfile/checks/unattended-checks.js'
 import { virtualChecks } from '../../protocol/swarmfile/checks/virtual-checks.js'
@@ -157,9 +157,10 @@ function checksFor({ real, corpus }: LabOptions): Checks {
   return (swarm) => checks.flatMap((check) => check(swarm))
 }
 
+/** A terminal gets the main columns. A pipe gets all of them, in Markdown that scripts can parse. */
 const shown = ({ stdout }: Io, rows: readonly Row[], { path }: LabFolder): string =>
   [
-    ...terminalTable(rows, stdout.columns),
+    ...(stdout.isTTY ? terminalTable(rows, stdout.columns) : [markdownTable(rows, true)]),
     `all columns, explained: ${join(path, 'table.md')}`,
     `plots and curves: ${commandLine(['report', path])}`,
   ].join('\n')

@@ -1,7 +1,7 @@
 // The rows of a sweep as a table: fitted to the terminal, or complete in Markdown.
 
 import { settingLabel } from '../../protocol/swarmfile/sweep.js'
-import { bytes, clean, count, loss, percent } from '../../views/format/format.js'
+import { bytes, clean, count, loss, percent, width } from '../../views/format/format.js'
 import { type Column, tableLines } from '../../views/terminal/table.js'
 import type { Row } from './row.js'
 import type { Speedup } from './speedup.js'
@@ -39,18 +39,19 @@ export const tableColumns = (rows: readonly Row[]) =>
     cells: rows.map((row) => clean(text(row))),
   }))
 
-/** All columns, followed by an explanation of the numbers. */
-export function markdownTable(rows: readonly Row[]): string {
-  const columns = tableColumns(rows)
-  const line = (cells: readonly string[]) => `| ${cells.map(escaped).join(' | ')} |`
-  return [
-    line(columns.map(({ title }) => title)),
-    line(columns.map(({ isWords }) => (isWords ? '---' : '---:'))),
-    ...rows.map((_, at) => line(columns.map(({ cells }) => cells[at]))),
-    '',
-    legend(rows),
-    '',
-  ].join('\n')
+/** All columns, followed by an explanation of the numbers. @param isAligned pads the cells, for reading as plain text */
+export function markdownTable(rows: readonly Row[], isAligned = false): string {
+  const columns = tableColumns(rows).map(({ title, isWords, cells }) => {
+    const texts = [title, isWords ? '---' : '---:', ...cells].map(escaped)
+    if (!isAligned) return texts
+    const widest = Math.max(...texts.map(width))
+    return texts.map((text, line) => {
+      const padding = (line === 1 ? '-' : ' ').repeat(widest - width(text))
+      return isWords ? text + padding : padding + text
+    })
+  })
+  const lines = columns[0].map((_, line) => `| ${columns.map((texts) => texts[line]).join(' | ')} |`)
+  return [...lines, '', legend(rows), ''].join('\n')
 }
 
 const escaped = (text: string): string => text.replaceAll('|', '\\|')
