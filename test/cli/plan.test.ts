@@ -72,7 +72,16 @@ describe('skein plan', () => {
 
   it('calculates that a leader receives one contribution for 16 machines of a cluster', async () => {
     const { stdout } = await answer(
-      ['plan', 'recipe.yaml', '--set', 'devices.count=64', '--on-paper', '--json'],
+      [
+        'plan',
+        'recipe.yaml',
+        '--set',
+        'devices.count=64',
+        '--set',
+        'run.outer.aggregate=true',
+        '--on-paper',
+        '--json',
+      ],
       place,
     )
     const { choices }: CrowdPlan = JSON.parse(stdout)
@@ -80,6 +89,18 @@ describe('skein plan', () => {
     assert.deepEqual(
       [two.layout, two.clusters, two.members, two.bytesIn],
       ['aggregated', 2, 64, flat.bytesIn / 16],
+    )
+  })
+
+  it('lists a hierarchy before aggregation in its JSON, unless the file asks for aggregation', async () => {
+    const { stdout } = await answer(
+      ['plan', 'recipe.yaml', '--set', 'devices.count=4', '--on-paper', '--json'],
+      place,
+    )
+    const { choices }: CrowdPlan = JSON.parse(stdout)
+    assert.deepEqual(
+      choices.filter(({ codec }) => codec === 'fp32').map(({ layout, members }) => `${layout} ${members}`),
+      ['flat 4', 'hierarchical 2', 'aggregated 4'],
     )
   })
 

@@ -14,8 +14,10 @@ export const crowdAssumptions = [
 ] as const
 
 export function crowdPlanLines(name: string, plan: CrowdPlan, columns: number): string[] {
-  const { peers, parameters, memory, choices } = plan
-  const isAggregated = choices.some(({ layout }) => layout === 'aggregated')
+  const { peers, parameters, memory } = plan
+  const isAggregated = plan.choices.some(({ layout }) => layout === 'aggregated')
+  // A hierarchy lacks many features, so it is only suggested where clusters cannot aggregate.
+  const choices = plan.choices.filter(({ layout }) => !isAggregated || layout !== 'hierarchical')
   return [
     `${name}: ${peers} peers, ${count(parameters)} parameters, on paper`,
     `  memory  ${bytes(memory.worker)} per device plus activations; replicas need another ${bytes(memory.replica)} for the outer state`,

@@ -73,8 +73,7 @@ export function planCrowd(file: SwarmFile, data: DataShape): CrowdPlan {
   )
   const slow = between.length > 0 ? between : links
   const needsHierarchy = run.hierarchy !== undefined || peers.length > maxMembers || !allowsTeams(file)
-  const choiceOf = (count: number, codec: CodecName): CrowdChoice => {
-    const layout = count === 1 ? 'flat' : needsHierarchy ? 'hierarchical' : 'aggregated'
+  const choiceOf = (layout: Layout, count: number, codec: CodecName): CrowdChoice => {
     const size = Math.ceil(peers.length / count)
     const sizes =
       count === clusters.length
@@ -107,10 +106,19 @@ export function planCrowd(file: SwarmFile, data: DataShape): CrowdPlan {
     }
   }
   const counts = new Set([1, clusters.length, Math.round(Math.sqrt(peers.length))].sort((a, b) => a - b))
+  const choicesOf = (layout: Layout) =>
+    [...counts]
+      .filter((count) => (count === 1) === (layout === 'flat'))
+      .flatMap((count) => codecs.map((codec) => choiceOf(layout, count, codec)))
   return {
     peers: peers.length,
     parameters,
     memory: memoryOf(parameters, run),
-    choices: [...counts].flatMap((count) => codecs.map((codec) => choiceOf(count, codec))),
+    choices: [
+      ...choicesOf('flat'),
+      // Scripts that predate `layout` take the first rows with clusters for a hierarchy. Their files never set `aggregate`.
+      ...(needsHierarchy || !run.outer.aggregate ? choicesOf('hierarchical') : []),
+      ...(needsHierarchy ? [] : choicesOf('aggregated')),
+    ],
   }
 }
