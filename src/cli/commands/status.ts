@@ -42,10 +42,10 @@ export function addStatus(program: Command, context: CommandContext, exit: (code
     })
 }
 
-/** Scripts know the gateways as `heads`. */
-const documentOf = ({ gateways, ...overview }: Overview) => ({
+/** Older scripts know the gateways as `heads`. */
+const documentOf = (overview: Overview) => ({
   ...overview,
-  heads: gateways.map(({ cluster, gateway: head, by }) => ({ cluster, head, by })),
+  heads: overview.gateways.map(({ cluster, gateway: head, by }) => ({ cluster, head, by })),
 })
 
 async function overviewAt({ io }: CommandContext, place: string, key: string | undefined): Promise<Overview> {
