@@ -177,11 +177,12 @@ for path in sys.argv[2:]:
   it("let TRL's GRPOTrainer raise its reward on two peers", async () => {
     runPython([helper('letters.py')], place.folder)
     await pair('grpo', adapters, at('letters'), at('letters.jsonl'), '--steps', '80', '--rate', '3e-3')
-    const rewards = logged('reward', 'grpo')
     assert.notEqual(logged('entropy', 'grpo')[0], logged('entropy', 'grpo-2', 'second')[0])
-    // Untrained, it gets 0.15. The last line of a log may stand for a single step.
-    const late = [rewards, logged('reward', 'grpo-2', 'second')].map((own) => own.at(-2) ?? 0)
-    assert.ok(Math.max(...late) > 1.5 * 0.15, late.join())
+    // `pair` has checked that both peers saved these adapters, and that they equal the run's final checkpoint.
+    const { before, after } = JSON.parse(
+      runPython([helper('letters_reward.py'), at('grpo', 'tuned')], place.folder),
+    )
+    assert.ok(after > 1.5 * before, `the shared model's reward went from ${before} to ${after}`)
   })
 
   it("let TRL's SFTTrainer train on two peers, each on its own order of the data", async () => {
