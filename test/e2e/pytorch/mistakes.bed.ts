@@ -42,11 +42,12 @@ describe('A careless loop', () => {
     for (const pattern of expected) assert.match(warnings.join('\n'), pattern)
   }
 
-  it('is ended if it thaws a layer', async () => {
+  it('trains on if it unfreezes a layer, and is told that the layer is not shared', async () => {
     await start('thaws')
-    await assert.rejects(round(10), RoundAborted)
-    await assert.rejects(trainer.ended, { message: /^0\.bias is trained now, but was frozen/ })
-    assertWarned()
+    await round(10)
+    await round(10)
+    assert.equal(losses.length, 20)
+    assertWarned(/^0\.bias is trained now, but was frozen/, /parameter 0\.bias changes/)
   })
 
   it('shares a layer that it froze inside the block, and is told if its schedule was cut short', async () => {

@@ -15,7 +15,7 @@ from safetensors.torch import save_file
 from skein.order import reseed
 from skein.schedule import follow
 from skein.theta import Theta, digests
-from skein.watch import Mistake, Watch
+from skein.watch import Watch
 from torch import nn
 from torch.optim import lr_scheduler as schedulers
 from torch.utils.data import DataLoader, DistributedSampler
@@ -110,8 +110,16 @@ class Tensors(unittest.TestCase):
     def test_a_replaced_layer_is_named(self) -> None:
         watch = Watch(model := nn.Sequential(nn.Linear(2, 2)))
         model[0] = nn.Linear(2, 2)
-        with self.assertRaisesRegex(Mistake, "0.bias was added or replaced"):
-            list(watch.before_step(torch.optim.SGD(model.parameters(), 1.0)))
+        (warning,) = watch.before_step(torch.optim.SGD(model.parameters(), 1.0))
+        self.assertIn("0.bias was added or replaced", warning)
+
+
+class Attributes(unittest.TestCase):
+    def test_seed_and_progress_can_be_assigned(self) -> None:
+        with skein.join(nn.Linear(2, 2)) as swarm:
+            swarm.seed += 3
+            swarm.progress = 0.5
+            self.assertEqual((swarm.seed, swarm.progress), (3, 0.5))
 
 
 class Checkpoints(unittest.TestCase):

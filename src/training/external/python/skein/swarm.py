@@ -14,7 +14,7 @@ from skein.checkpoint import save
 from skein.link import Message, from_first_rank, is_under_skein
 from skein.order import reseed
 from skein.session import Session, finite
-from skein.watch import Mistake, Watch
+from skein.watch import Watch
 
 # The share of a schedule by which its end may miss the end of training.
 SCHEDULE_SLACK = 0.1
@@ -50,11 +50,19 @@ class Swarm:
         self._was_progress_read = True
         return self._progress
 
+    @progress.setter
+    def progress(self, progress: float) -> None:
+        self._progress = progress
+
     @property
     def seed(self) -> int:
         """For the order of the data. It differs between peers, and after a restart."""
         self._has_own_order = True
         return self._seed
+
+    @seed.setter
+    def seed(self, seed: int) -> None:
+        self._seed = seed
 
     def __enter__(self) -> Self:
         if is_under_skein():
@@ -117,13 +125,8 @@ class Swarm:
             self._follow(self._session)
 
     def _before_step(self, optimizer: Optimizer, *_: Any) -> None:
-        if self._session is None or self.done:
-            return
-        try:
+        if self._session is not None and not self.done:
             self._warn(*self._watch.before_step(optimizer))
-        except Mistake as mistake:
-            self._session.link.send(mistake.message)
-            raise
 
     def _warn(self, *texts: str) -> None:
         for text in texts:
@@ -177,7 +180,7 @@ class Swarm:
     def _end(self, session: Session) -> None:
         if not self.done and self._taken == 0 and from_first_rank(self._watch.has_moved()):
             # Not raised, so that the rest of the program can still save what it has trained.
-            session.link.send({**self._watch.never_counted().message, "ended": True})
+            session.link.send({"mistake": self._watch.never_counted(), "ended": True})
             return
         if not self.done and self._watch.uncounted:
             self._count()

@@ -19,14 +19,6 @@ STILL_STEPS = 20
 HOW_TO_COUNT = "pass the optimizer to skein.join, or call swarm.step() after each step"
 
 
-class Mistake(RuntimeError):
-    """Starting the program again would not help, so it ends the peer."""
-
-    def __init__(self, what: str, remedy: str) -> None:
-        super().__init__(f"{what}: {remedy}")
-        self.message = {"mistake": {"what": what, "remedy": remedy}}
-
-
 def checksum(tensor: Any) -> int:
     """Of this rank's bits. PyTorch's own counter of changes misses those made through `data`."""
     local = (tensor.to_local() if is_sharded(tensor) else tensor).detach()
@@ -59,20 +51,21 @@ class Watch:
         """Since the run's parameters were last loaded."""
         return any(checksum(one) != start for one, start in zip(self.shared.values(), self._start, strict=True))
 
-    def never_counted(self) -> Mistake:
+    def never_counted(self) -> dict[str, str]:
+        """The error that ends the peer, because starting the program again would not help."""
         by = " and ".join(sorted({f"the optimizer {type(one).__name__}" for one in self.uncounted})) or "your loop"
-        return Mistake(f"{by} trained the model, but no step was counted, so the run has none of it", HOW_TO_COUNT)
+        what = f"{by} trained the model, but no step was counted, so the run has none of it"
+        return {"what": what, "remedy": HOW_TO_COUNT}
 
     def before_step(self, optimizer: Optimizer) -> Iterator[str]:
-        """For every optimizer in the process. Raises Mistake if it would make the peers' models differ."""
+        """Checks what an optimizer is about to train. Called for every optimizer in the process."""
         kind = type(optimizer).__name__
         held = (one for group in optimizer.param_groups for one in group["params"])
         trained = {id(one): one for one in held if one.requires_grad or one.grad is not None}
         if new := trained.keys() - self._shared_ids - self._strangers:
-            self._refuse_own(new)
             self._strangers |= new
             shape = next(list(one.shape) for key, one in trained.items() if key in new)
-            yield (
+            yield self._late_parameter_warning(new) or (
                 f"{kind} trains a tensor of shape {shape} that is not in the model, so it is not shared. "
                 "Give skein.join one module with all that you train, such as a ModuleList."
             )
@@ -111,19 +104,22 @@ class Watch:
                 "To keep it, save the model yourself after the block."
             )
 
-    def _refuse_own(self, ids: set[int]) -> None:
+    def _late_parameter_warning(self, ids: set[int]) -> str | None:
+        """Names the first of these tensors that is in the model, but was not trainable at `join`."""
+        effect = "so it is not shared: each peer has its own, and checkpoints lack it"
         for name, one in parameters_of(self._model).items():
             if id(one) not in ids:
                 continue
             if self._parameters.get(name) is one:
-                raise Mistake(
-                    f"{name} is trained now, but was frozen when your program joined, so it is not shared",
-                    "start a new run in which it requires a gradient at skein.join, and freeze it after that",
+                return (
+                    f"{name} is trained now, but was frozen when your program joined, {effect}. "
+                    "To share it, start a new run in which it requires a gradient at skein.join, and freeze it later."
                 )
-            raise Mistake(
-                f"{name} was added or replaced after your program joined, so it is not shared",
-                "finish building, wrapping and sharding the model before skein.join, and start a new run",
+            return (
+                f"{name} was added or replaced after your program joined, {effect}. "
+                "To share it, finish building, wrapping and sharding the model before skein.join, and start a new run."
             )
+        return None
 
     def _shared_checksums(self) -> list[int]:
         return [checksum(one) for one in self.shared.values()]
