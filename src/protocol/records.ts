@@ -58,7 +58,7 @@ export const timeOf = ({ time }: RunRecord): number => Date.parse(time)
 type Applied = RecordOf<'applied'>
 
 /** A record for each round in a contribution. The average of a cluster has several, that of its head first. */
-export function roundsIn({ parts = [], ...own }: Applied): Applied[] {
+export function roundsIn({ parts = [], totalSteps: _total, ...own }: Applied): Applied[] {
   const { batchShare: _, ...common } = own
   return [own, ...parts.map((part) => ({ ...common, ...part }))]
 }
@@ -69,8 +69,8 @@ export const appliedRounds = (records: readonly RunRecord[]): Applied[] =>
 export const localStepsIn = (record: Applied): number => sum(roundsIn(record).map(({ steps }) => steps))
 
 /** Steps on a part of a batch count by their share. */
-export const batchesIn = (record: Applied): number =>
-  sum(roundsIn(record).map(({ steps, batchShare = 1 }) => steps * batchShare))
+export const batchesIn = (record: Pick<Applied, 'steps' | 'batchShare' | 'parts'>): number =>
+  sum([record, ...(record.parts ?? [])].map(({ steps, batchShare = 1 }) => steps * batchShare))
 
 /** The mean over all that a contribution was trained on. */
 export const trainingLossOf = (record: Applied): number =>

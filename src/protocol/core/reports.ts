@@ -265,6 +265,8 @@ export type Report =
         readonly loss: number
         readonly speed: number
       }[]
+      /** What this adds to the run's steps. Set if that is not `steps`, because of `batchShare` or `parts`. */
+      readonly totalSteps?: number
       /** Set for a merge: how many of the steps were taken without a leader. */
       readonly apart?: number
       /** The validation loss before a merge. `loss` is then the one after it. */

@@ -62,6 +62,7 @@ const fields = {
     fragment: optional,
     staleness: whole,
     parts: z.array(z.object(round)).optional(),
+    totalSteps: optional,
     apart: optional,
     lossBefore: optional,
   },

@@ -35,6 +35,10 @@ describe('The records of clusters that aggregate', () => {
   before(async () => {
     own = await predict(true, records)
     assert.ok(recordsOf(records, 'applied').some(({ parts }) => parts?.length === 2))
+    assert.equal(
+      recordsOf(records, 'applied').reduce((total, { steps, totalSteps = steps }) => total + totalSteps, 0),
+      recordsOf(records, 'run-finished')[0].steps,
+    )
   })
 
   it("add up to the ledger's steps", () => {

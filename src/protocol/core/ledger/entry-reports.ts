@@ -1,6 +1,7 @@
 // What a leader reports about each entry once it is committed.
 
 import { rateAt } from '../../inner/learning-rate.js'
+import { batchesIn } from '../../records.js'
 import { findSite } from '../homes/standing.js'
 import { warnOfAbsence } from '../homes/table.js'
 import { nameOf } from '../leading/proposals.js'
@@ -81,7 +82,7 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
       const { term, index, assignment, fragment, staleness, steps, loss, speed, apart } = entry
       const worker = nameOf(ctx, entry.worker)
       const batch = before.open.get(assignment)?.plan?.batch
-      report(ctx, {
+      const applied = {
         type: 'applied',
         version: before.version + 1,
         term,
@@ -97,7 +98,8 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
         ...(entry.parts && { parts: entry.parts.map((part) => partReport(ctx, part, before)) }),
         ...(apart !== undefined && { apart: apart.steps }),
         ...(apart?.lossBefore !== undefined && { lossBefore: apart.lossBefore }),
-      })
+      } as const
+      report(ctx, batch || entry.parts ? { ...applied, totalSteps: batchesIn(applied) } : applied)
       break
     }
     case 'refuse':
