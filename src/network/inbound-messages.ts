@@ -65,8 +65,9 @@ export class InboundMessages {
       opened = openOn(bytes, id, messageSchema, CONTROL_CAP_BYTES)
     } catch (error) {
       if (error instanceof ForeignMessage) {
+        // Reported once, as its heartbeats keep coming.
+        if (!this.gater.isForeign(from)) this.handlers.refused(from, 'control message', error.reason)
         this.gater.setForeign(from, error.reason)
-        this.handlers.refused(from, 'control message', error.reason)
       } else {
         this.penalize(from, 'control message', error)
       }

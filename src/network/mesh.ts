@@ -10,7 +10,7 @@ import type {
   Fetched,
   FetchOptions,
   Hello,
-  HelloAnswer,
+  JoinAnswer,
   Mesh,
   Traffic,
 } from '../protocol/ports/mesh.js'
@@ -79,7 +79,7 @@ class Libp2pMesh implements Mesh {
     this.network.peerManager.admissionControl?.reconsider()
   }
 
-  hello(peer: PeerId, hello: Hello): Promise<HelloAnswer> {
+  hello(peer: PeerId, hello: Hello): Promise<JoinAnswer> {
     return this.network.peerManager.joinProtocol.request(peer, hello)
   }
 

@@ -291,6 +291,7 @@ export class Network {
       connectedPeers.connected(asPeerId(detail.toString())),
     )
     node.addEventListener('peer:disconnect', ({ detail }) => this.#forget(asPeerId(detail.toString())))
+    node.addEventListener('peer:identify', ({ detail }) => this.peerManager.joinProtocol.identified(detail))
     node.addEventListener('connection:open', ({ detail }) => {
       connectedPeers.opened(detail)
       this.#reachability?.opened(detail)

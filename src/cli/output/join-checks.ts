@@ -1,8 +1,10 @@
 // Turns the facts about the connection to a run into checks, with remedies.
+
 import { isoMinute } from '../../base/iso-minute.js'
 import type { FactAbout } from '../../peer/doctor/facts.js'
 import type { AddressProbe, Echo, ObservedAddresses } from '../../protocol/ports/probe.js'
 import { CLOCK_TOLERANCE_MS } from '../../protocol/wire/certificates.js'
+import { versionMismatch } from '../../protocol/wire/envelope.js'
 import { bytes, clean, milliseconds } from '../../views/format/format.js'
 import { type Check, fail, pass, problem, skip, warn } from './doctor-check.js'
 
@@ -113,7 +115,11 @@ export function versionCheck({ own, theirs }: FactAbout<'version'>): Check {
   if (theirs === own) return pass('version', `both sides use protocol version ${own}`)
   return theirs === null
     ? warn('version', `the member does not report its protocol version; this one uses ${own}`, sameVersion)
-    : fail('version', `the member uses protocol version ${theirs}, this program ${own}`, sameVersion)
+    : fail(
+        'version',
+        `the member uses protocol version ${theirs}, this program ${own}`,
+        versionMismatch(theirs, own).remedy,
+      )
 }
 
 const sameVersion = 'use the same version of skein on both sides'

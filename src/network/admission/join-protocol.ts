@@ -1,13 +1,17 @@
 // Both sides of joining a run: asks another peer for admission, and answers peers that ask. Runs that are
 // open to everyone use hello for this; all others use the admission protocol.
-import type { PeerId } from '../../base/ids.js'
-import type { Hello, HelloAnswer, MeshHandlers } from '../../protocol/ports/mesh.js'
+import type { Connection, IdentifyResult } from '@libp2p/interface'
+import { type PeerId, peerId } from '../../base/ids.js'
+import type { Hello, HelloAnswer, JoinAnswer, MeshHandlers } from '../../protocol/ports/mesh.js'
+import { PROTOCOL_VERSION, versionRefusal } from '../../protocol/wire/envelope.js'
 import type { Connections } from '../connections.js'
 import { HelloProtocol } from '../direct/hello.js'
 import type { Meter } from '../flow/meter.js'
+import { versionIn } from '../user-agent.js'
 import type { AdmissionControl } from './admission-control.js'
 import type { ConnectedPeers } from './connected-peers.js'
 import type { Gater } from './connection-gater.js'
+import { PeerVersions } from './peer-versions.js'
 
 export interface JoinProtocolOptions {
   /** Null if the run is open to everyone. */
@@ -23,6 +27,7 @@ export interface JoinProtocolOptions {
 
 export class JoinProtocol {
   readonly #hello: HelloProtocol
+  readonly #versions = new PeerVersions()
 
   constructor(private readonly parts: JoinProtocolOptions) {
     const { meter, malformed } = parts
@@ -35,14 +40,30 @@ export class JoinProtocol {
   }
 
   /** Asks a connected peer to let this one join. Rejects if the answer is missing or malformed. */
-  request(peer: PeerId, hello: Hello): Promise<HelloAnswer> {
+  request(peer: PeerId, hello: Hello): Promise<JoinAnswer> {
     const { admissionControl } = this.parts
     return admissionControl === null
       ? this.#sendHello(peer, hello)
       : this.#requestAdmission(admissionControl, peer)
   }
 
-  async #sendHello(peer: PeerId, hello: Hello): Promise<HelloAnswer> {
+  /** Admission by ticket does not compare protocol versions, so a member with another one is noticed here. */
+  identified({ connection, agentVersion }: IdentifyResult): void {
+    const { admissionControl, gater, handlers } = this.parts
+    const [peer, version] = [peerId(connection.remotePeer.toString()), versionIn(agentVersion)]
+    this.#versions.announced(connection, version)
+    if (version === null || version === PROTOCOL_VERSION) return
+    if (!admissionControl?.isAdmitted(peer) || gater.isForeign(peer)) return
+    gater.setForeign(peer, versionRefusal(version))
+    handlers.refused(peer, 'peer', versionRefusal(version))
+  }
+
+  async #withVersion(answer: HelloAnswer, connection: Connection): Promise<JoinAnswer> {
+    const version = (await this.#versions.waitFor(connection)) ?? PROTOCOL_VERSION
+    return version === PROTOCOL_VERSION ? answer : { ...answer, otherVersion: version }
+  }
+
+  async #sendHello(peer: PeerId, hello: Hello): Promise<JoinAnswer> {
     const { connectedPeers, gater, isRelay, connections } = this.parts
     const connection = connectedPeers.connectionTo(peer)
     if (connection === undefined) throw new Error(`Cannot say hello to ${peer}: it is not connected.`)
@@ -51,13 +72,15 @@ export class JoinProtocol {
       gater.setOurs(peer)
     } else if (!answer.later) {
       gater.setForeign(peer, answer.reason)
+      const refusal = await this.#withVersion(answer, connection)
       // Keep the connection to a relay, which may belong to another run.
       if (!isRelay(peer)) connections.hangUp(peer)
+      return refusal
     }
     return answer
   }
 
-  async #requestAdmission(admissionControl: AdmissionControl, peer: PeerId): Promise<HelloAnswer> {
+  async #requestAdmission(admissionControl: AdmissionControl, peer: PeerId): Promise<JoinAnswer> {
     const [connection] = this.parts.connections.to(peer)
     if (connection === undefined)
       throw new Error(`Cannot request admission from ${peer}: it is not connected.`)
@@ -66,7 +89,7 @@ export class JoinProtocol {
       return { accepted: false, reason: result.words, later: result.refusal.kind === 'later' }
     const { genesis, leader, leaderAddresses, cluster } = result.admitted
     const placement = cluster === undefined ? {} : { cluster }
-    return { accepted: true, genesis, leader, leaderAddresses, ...placement }
+    return this.#withVersion({ accepted: true, genesis, leader, leaderAddresses, ...placement }, connection)
   }
 
   #answerHello(from: PeerId, hello: Hello): HelloAnswer {

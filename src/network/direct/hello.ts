@@ -3,7 +3,7 @@ import type { Connection, Stream } from '@libp2p/interface'
 import { type PeerId, peerId } from '../../base/ids.js'
 import type { Hello, HelloAnswer } from '../../protocol/ports/mesh.js'
 import { checked } from '../../protocol/wire/codec.js'
-import { PROTOCOL_VERSION } from '../../protocol/wire/envelope.js'
+import { PROTOCOL_VERSION, versionRefusal } from '../../protocol/wire/envelope.js'
 import { greetingSchema, helloAnswerSchema, helloSchema } from '../../protocol/wire/schemas.js'
 import { asError } from '../errors.js'
 import type { Meter } from '../flow/meter.js'
@@ -48,8 +48,9 @@ export class HelloProtocol {
   }
 }
 
+/** Worded for the other peer, which prints it. */
 const otherVersion = (theirs: number): HelloAnswer => ({
   accepted: false,
-  reason: `it uses protocol version ${PROTOCOL_VERSION}, but you use version ${theirs}; install the same version of skein on both sides`,
+  reason: versionRefusal(PROTOCOL_VERSION, theirs),
   later: false,
 })

@@ -4,8 +4,9 @@ import type { PeerId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { UserError } from '../../base/user-error.js'
 import { isOnOtherPrivateNetwork } from '../../network/reach/paths.js'
-import type { Hello, HelloAnswer, Mesh } from '../../protocol/ports/mesh.js'
+import type { Hello, JoinAnswer, Mesh } from '../../protocol/ports/mesh.js'
 import { type Genesis, originOf, parseGenesis } from '../../protocol/swarmfile/genesis.js'
+import { versionMismatch } from '../../protocol/wire/envelope.js'
 import type { Problem } from '../doctor/facts.js'
 import type { PeerOptions } from '../options/peer-options.js'
 import type { Reporter } from '../reporter.js'
@@ -122,7 +123,13 @@ export class RunSearch {
     }
   }
 
-  #answered(mesh: Mesh, peer: PeerId, answer: HelloAnswer): void {
+  #answered(mesh: Mesh, peer: PeerId, answer: JoinAnswer): void {
+    if (answer.otherVersion !== undefined) {
+      const { what, remedy } = versionMismatch(answer.otherVersion)
+      // A peer that was only discovered, and did not accept this one, may belong to another run.
+      if (answer.accepted || peer === this.#called)
+        return this.#reject(new UserError('refused', `cannot join through ${peer}: ${what}`, remedy))
+    }
     if (!answer.accepted) {
       if (answer.later) return this.#askAgain(mesh, peer, answer.reason)
       this.#asked.delete(peer)

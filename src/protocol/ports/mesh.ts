@@ -35,6 +35,9 @@ export type HelloAnswer =
 
 export const maxFillerBytes = 4 * 2 ** 20
 
+/** `otherVersion` is the protocol version of the peer that answered, if it differs. Joining is then impossible. */
+export type JoinAnswer = HelloAnswer & { readonly otherVersion?: number }
+
 /** What can be fetched over a direct stream. */
 export type BulkName =
   /** Parameters of a version: fp32, little-endian, flat. */
@@ -175,7 +178,7 @@ export interface Mesh {
    */
   call(peer: PeerId, addresses: readonly string[], by?: AddressSource): void
   /** Asks a connected peer for admission, with credentials if the run is not open to everyone. */
-  hello(peer: PeerId, hello: Hello): Promise<HelloAnswer>
+  hello(peer: PeerId, hello: Hello): Promise<JoinAnswer>
   /** Disconnects peers that no longer belong to the run, after its membership has changed. */
   reconsider(): void
   /** Asks a connected peer for the status of its run, whichever run that is. A brief one has no members or paths. */

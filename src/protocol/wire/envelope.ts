@@ -5,8 +5,25 @@ import { type Channel, mainChannel } from '../core/messages.js'
 import { decode, encode, MalformedMessage } from './codec.js'
 import { name, runIdSchema, whole } from './fields.js'
 
-/** Protocol version; peers with different versions refuse each other. */
-export const PROTOCOL_VERSION = 15
+/** Peers with different protocol versions refuse each other. The package's version is `0.PROTOCOL_VERSION.x`. */
+export const PROTOCOL_VERSION = 16
+
+/** Describes another peer's protocol version, and says which machine to upgrade. @param own that of the reader */
+export function versionMismatch(
+  theirs: number,
+  own = PROTOCOL_VERSION,
+): { readonly what: string; readonly remedy: string } {
+  return {
+    what: `it uses protocol version ${theirs}, and this machine version ${own}`,
+    remedy: `upgrade ${theirs < own ? 'that' : 'this'} machine to skein 0.${Math.max(theirs, own)}`,
+  }
+}
+
+/** The same in one line, as the reason for a refusal. */
+export function versionRefusal(theirs: number, own = PROTOCOL_VERSION): string {
+  const { what, remedy } = versionMismatch(theirs, own)
+  return `${what}; ${remedy}`
+}
 
 /** A valid message for another run or protocol version. */
 export class ForeignMessage extends Error {
@@ -53,9 +70,7 @@ export function openOn<T>(
   capBytes: number,
 ): { readonly message: T; readonly channel: Channel } {
   const envelope = decode(bytes, envelopeSchema, capBytes)
-  if (envelope.skein !== PROTOCOL_VERSION) {
-    throw new ForeignMessage(`protocol version ${envelope.skein}, ours is ${PROTOCOL_VERSION}`)
-  }
+  if (envelope.skein !== PROTOCOL_VERSION) throw new ForeignMessage(versionRefusal(envelope.skein))
   if (envelope.run !== run) throw new ForeignMessage(`run ${envelope.run}, ours is ${run}`)
   const checked = schema.safeParse(envelope.message)
   if (!checked.success) {

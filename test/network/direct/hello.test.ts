@@ -53,7 +53,7 @@ describe('Hello', () => {
     await host.heard('disconnected')
   })
 
-  it('tells a peer with another protocol version to install the same one', async () => {
+  it('tells a peer with another protocol version which machine to upgrade', async () => {
     const host = await startPeer({
       hello: () => assert.fail('a hello of another version must not be interpreted'),
     })
@@ -64,8 +64,21 @@ describe('Hello', () => {
     assert.ok(!answer.accepted)
     assert.match(
       answer.reason,
-      new RegExp(`version ${PROTOCOL_VERSION}, but you use version ${PROTOCOL_VERSION + 1}; install`),
+      new RegExp(
+        `version ${PROTOCOL_VERSION}, and this machine version ${PROTOCOL_VERSION + 1}; upgrade that machine`,
+      ),
     )
+  })
+
+  it('learns the protocol version of an older release that refuses it', async () => {
+    const [guest, older] = [await startPeer(), await startRaw('skein/15')]
+    await older.handle(HELLO_PROTOCOL, async (stream) => {
+      await until(() => older.identifiedPeers() > 0)
+      stream.send(framed(encode({ accepted: false, reason: 'install the same version', later: false })))
+      await stream.close()
+    })
+    const peer = await guest.mesh.dial(older.address.toString())
+    assert.equal((await guest.mesh.hello(peer, { run: null, config: null, name: 'guest' })).otherVersion, 15)
   })
 
   it('keeps the connection if the answer is to try again later', async () => {

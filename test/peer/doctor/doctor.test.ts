@@ -107,7 +107,7 @@ describe('An examination of a swarm', () => {
     const other = PROTOCOL_VERSION + 1
     const raw = await welcoming(`skein/${other}`)
     const checks = await examined({ addresses: [raw.address.toString()] })
-    fails(checks, 'version', new RegExp(`protocol version ${other}, this program`), /the same version/)
+    fails(checks, 'version', new RegExp(`protocol version ${other}, this program`), /^upgrade this machine/)
   })
 
   it('asks for the key of a private network if a port answers in an unknown protocol', async () => {

@@ -11,6 +11,7 @@ import type { EventRecord } from '../../../src/protocol/core/reports.js'
 import type { HelloAnswer, Mesh } from '../../../src/protocol/ports/mesh.js'
 import { type Genesis, genesisText, runIdOf } from '../../../src/protocol/swarmfile/genesis.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
+import { PROTOCOL_VERSION } from '../../../src/protocol/wire/envelope.js'
 import { alice, bob, fakeMesh } from '../fakes.js'
 
 const genesis: Genesis = {
@@ -125,6 +126,17 @@ describe('The search for a run', () => {
       (error) =>
         error instanceof UserError && error.kind === 'refused' && /configurations differ/.test(error.message),
     )
+  })
+
+  it('ends with the machine to upgrade if a member has another protocol version', async () => {
+    for (const [answer, otherVersion, remedy] of [
+      [welcome, PROTOCOL_VERSION - 1, `upgrade that machine to skein 0.${PROTOCOL_VERSION}`],
+      [refusal(false), PROTOCOL_VERSION + 1, `upgrade this machine to skein 0.${PROTOCOL_VERSION + 1}`],
+    ] as const) {
+      const { mesh } = meshOf({ [alice]: () => ({ ...answer, otherVersion }) }, { dial: async () => alice })
+      const search = searchWith({ bootstrap: ['/ip4/127.0.0.1/tcp/4001'] })
+      await assert.rejects(search.run(mesh, running), { kind: 'refused', remedy })
+    }
   })
 
   it('joins the run of its ticket and no other', async () => {

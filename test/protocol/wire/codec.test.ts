@@ -171,7 +171,8 @@ describe('An envelope', () => {
       () => open(bytes, RUN, messageSchema, CONTROL_CAP_BYTES),
       (error) =>
         error instanceof ForeignMessage &&
-        error.reason === `protocol version ${PROTOCOL_VERSION + 1}, ours is ${PROTOCOL_VERSION}`,
+        error.reason ===
+          `it uses protocol version ${PROTOCOL_VERSION + 1}, and this machine version ${PROTOCOL_VERSION}; upgrade this machine to skein 0.${PROTOCOL_VERSION + 1}`,
     )
   })
 

@@ -5,6 +5,7 @@ import { createMesh } from '../../../network/mesh.js'
 import type { Mesh } from '../../../protocol/ports/mesh.js'
 import { isByWebRtc, isForBrowsers, relayOn } from '../../../protocol/ports/paths.js'
 import { type Genesis, parseGenesis } from '../../../protocol/swarmfile/genesis.js'
+import { versionRefusal } from '../../../protocol/wire/envelope.js'
 import { readTicket, type Ticket } from '../../../protocol/wire/ticket.js'
 import type { Architecture } from '../../../training/model/architecture.js'
 import { architectureOf } from '../../../training/model/kinds.js'
@@ -67,6 +68,7 @@ async function firstAnswer(mesh: Mesh, { run, addresses }: Ticket) {
     try {
       const member = await mesh.dial(address)
       const answer = await mesh.hello(member, { run, config: null, name: 'browser' })
+      if (answer.otherVersion !== undefined) throw new Error(versionRefusal(answer.otherVersion))
       if (answer.accepted) {
         const genesis = parseGenesis(answer.genesis)
         return { member, genesis, cluster: answer.cluster ?? defaultCluster(genesis) }
