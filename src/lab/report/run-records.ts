@@ -1,6 +1,7 @@
 // All records of a run folder: the events of its own peers, and the history of the whole run.
 
 import { setImmediate } from 'node:timers/promises'
+import { sessionsIn } from '../../peer/history/history-files.js'
 import { HistoryReader } from '../../peer/history/history-reader.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
@@ -8,15 +9,22 @@ import { type RunRecord, recordsOf, timeOf } from '../../protocol/records.js'
 import { belongsInHistory } from '../../protocol/wire/history.js'
 import { isCluster } from '../../views/state/swarm-state.js'
 import { readRecords } from '../faults/event-file.js'
+import { withoutClockSkew } from './clock-skew.js'
 
 export async function recordsOfRun(folder: string): Promise<readonly RunRecord[]> {
   const paths = runPaths(folder)
   const events = await readRecords(paths.events)
-  const history: RunRecord[] = []
-  for (const batch of new HistoryReader(paths.history).batches()) {
-    history.push(...batch.map((record) => ({ ...record, fromHistory: true as const })))
-    await setImmediate()
+  const reader = new HistoryReader(paths.history)
+  const sessions: EventRecord[][] = []
+  for (const session of sessionsIn(paths.history)) {
+    const records: EventRecord[] = []
+    for (const batch of reader.batchesOf(session)) {
+      records.push(...batch.map((record) => ({ ...record, fromHistory: true as const })))
+      await setImmediate()
+    }
+    sessions.push(records)
   }
+  const history = withoutClockSkew(sessions)
   // Releases without a history may have begun the run.
   const since = events.findIndex((record) => record.type === 'run-started' && record.session !== undefined)
   if (history.length === 0 || since < 0) return events

@@ -20,12 +20,15 @@ export class HistoryReader {
 
   /** The records that were added since the last call, session by session. */
   *batches(): Generator<readonly EventRecord[]> {
-    for (const session of sessionsIn(this.folder))
-      for (let text = this.#lines(session); text !== ''; text = this.#lines(session))
-        yield text
-          .trimEnd()
-          .split('\n')
-          .flatMap((line) => historyRecordOf(line) ?? [])
+    for (const session of sessionsIn(this.folder)) yield* this.batchesOf(session)
+  }
+
+  *batchesOf(session: string): Generator<readonly EventRecord[]> {
+    for (let text = this.#lines(session); text !== ''; text = this.#lines(session))
+      yield text
+        .trimEnd()
+        .split('\n')
+        .flatMap((line) => historyRecordOf(line) ?? [])
   }
 
   #lines(session: string): string {
