@@ -1,7 +1,7 @@
 // Writes the curves of a report for other tools: as CSV, and as a log directory for TensorBoard.
 
-import { mkdir, rm } from 'node:fs/promises'
-import { join } from 'node:path'
+import { mkdir, readdir, rm, rmdir } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
 import Papa from 'papaparse'
 import { glob } from 'tinyglobby'
 import { writeFileAtomically } from '../../peer/store/atomic.js'
@@ -30,7 +30,7 @@ function csvOf(subjects: readonly Subject[]): string {
         ...point,
         run: clean(name),
         seed: row.seeds[at],
-        steps: point.updates,
+        steps: Math.round(point.updates),
         tokens: Math.round(point.tokens),
       })),
     ),
@@ -44,10 +44,16 @@ async function writeEvents(subjects: readonly Subject[], folder: string): Promis
   const fileName = (time: number | '*') => `events.out.tfevents.${time}.skein-report`
   for (const old of await glob(`**/${fileName('*')}`, {
     cwd: folder,
-    absolute: true,
     followSymbolicLinks: false,
-  }))
-    await rm(old)
+  })) {
+    await rm(join(folder, old))
+    for (
+      let run = dirname(old);
+      run !== '.' && (await readdir(join(folder, run))).length === 0;
+      run = dirname(run)
+    )
+      await rmdir(join(folder, run))
+  }
   const taken = new Set<string>()
   for (const [index, { name, row, curves }] of subjects.entries()) {
     let safe = name.replace(/[^\p{L}\p{N},=.-]+|^\.|\.$/gu, '_').slice(0, maxNameLength)

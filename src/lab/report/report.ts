@@ -1,6 +1,6 @@
 // Writes the report of a lab, a run or several: a self-contained page, and its plots and curves as files.
 
-import { mkdir } from 'node:fs/promises'
+import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { writeFileAtomically } from '../../peer/store/atomic.js'
@@ -43,6 +43,8 @@ export async function writeReport(
   const charts = chartsOf(subjects)
   const written = { page: join(out, 'report.html'), plots: join(out, 'plots'), table: join(out, 'table.md') }
   await mkdir(written.plots, { recursive: true })
+  for (const file of await readdir(written.plots))
+    if (plotFile.test(file)) await rm(join(written.plots, file))
   const figures: Figure[] = []
   for (const chart of charts) {
     const svg = await svgOf(chart, printTheme)
@@ -57,6 +59,11 @@ export async function writeReport(
   await write(written.page, pageOf(name, setup, rows, figures, comparison))
   return { ...written, ...(await writeCurves(subjects, out)) }
 }
+
+/** The plots that an earlier report may have left. Other files in their folder are the user's. */
+const plotFile = new RegExp(
+  `^(loss-by-(${amounts.join('|')})|staleness|speedup|(timeline|topology)(-\\d+)?)\\.(svg|png)$`,
+)
 
 /** A comparison has a table for the rest. */
 const sharedSetup = ([first, ...others]: readonly Setup[]): Setup =>

@@ -120,7 +120,7 @@ export function curvesAsCsv(curves: readonly Curve[]): string {
   const rows = curves.flatMap(({ metric, of, name, points }) => {
     const whose = of === 'run' ? of : `"${of} ${name.replaceAll('"', '""')}"`
     return points.map(({ version, ms, steps, value }) =>
-      [metric, whose, version, ms / 1_000, steps, value].join(),
+      [metric, whose, version, ms / 1_000, Math.round(steps), value].join(),
     )
   })
   return `${['metric,of,version,seconds,steps,value', ...rows].join('\n')}\n`

@@ -257,6 +257,20 @@ describe('A report', () => {
     }
   })
 
+  it('replaces the runs and plots of an earlier report, and keeps other files', async () => {
+    const [a, b, c] = ['first', 'second', 'third'].map((name) =>
+      writeRun(join(folder, name), { losses: [5, 4] }),
+    )
+    const { plots, tensorboard } = await writeReport(await readComparison([a, b]), join(folder, 'again'))
+    writeFileSync(join(plots, 'timeline-mine.svg'), '')
+    await writeReport(c, join(folder, 'again'))
+    assert.equal(readdirSync(tensorboard).length, 1)
+    assert.deepEqual(
+      readdirSync(plots).filter((name) => /^timeline.*svg/.test(name)),
+      ['timeline-1.svg', 'timeline-mine.svg'],
+    )
+  })
+
   it('draws several runs in one plot, and shows markup in their names and settings as text', async function () {
     const markup = '<img src=x>'
     const runs = [
