@@ -10,6 +10,7 @@ import type { Row } from '../lab/experiments/row.js'
 import { readSwarmText } from '../peer/swarm-source.js'
 import { SwarmDocument } from '../protocol/swarmfile/document.js'
 import { problemsOf } from '../protocol/swarmfile/issues.js'
+import { fromRow } from '../protocol/swarmfile/overrides.js'
 import { type SweepConfig, sweepSchema } from '../protocol/swarmfile/schema.js'
 import {
   type Change,
@@ -68,7 +69,9 @@ export function rowAssignments(file: string, row: string, options: RowOptions): 
   return [
     'sweep=null',
     assignment('name', `${name}-${rowName(setting)}`.replace(/[^a-z0-9]+/gi, '-').slice(0, 32)),
-    ...changes.flatMap(({ key, wanted }) => (wanted.kind === 'value' ? [assignment(key, wanted.value)] : [])),
+    ...changes.flatMap(({ key, wanted }) =>
+      wanted.kind === 'value' ? [fromRow(assignment(key, wanted.value), rowName(setting))] : [],
+    ),
     ...(isKept('run.seed') ? [assignment('run.seed', sweep.seeds[0])] : []),
     ...own,
   ]

@@ -48,6 +48,16 @@ describe('--row', () => {
     )
   })
 
+  it('names the row if one of its values is wrong, and --set only for its own', () => {
+    const row =
+      'sweep.vary={ method: { own: { run.outer.method: formulas, run.outer.formulas.step: "theta = tanh(g)" } } }'
+    assert.throws(() => swarmOf('own', row), {
+      message: /\n {2}row own: .*tanh/,
+      remedy: /^correct that row/,
+    })
+    assert.throws(() => swarmOf('fast,sync', 'run.stop.steps=-1'), /\n {2}--set: run\.stop\.steps/)
+  })
+
   it('lists the rows if there is none of that name', async () => {
     assert.match((await plan('sync')).stderr, /no row sync\n.*\n {2}--row fast,sync\n {2}--row fast,tuned\n/)
     assert.throws(() => rowAssignments('trio', 'sync', { set: [] }), /trio has no sweep/)

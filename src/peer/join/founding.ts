@@ -118,7 +118,7 @@ export function checkSameRun(genesis: Genesis, run: RunConfig): void {
   if (difference === '') return
   throw new UserError(
     'refused',
-    `the run in this folder was founded with a different configuration: ${difference} (the run's value first, then the file's)`,
+    `the run in this folder was founded with a different configuration: ${difference}`,
     'undo the change to continue the run, or omit --resume to start a new one',
   )
 }
@@ -128,13 +128,18 @@ export function checkSameRun(genesis: Genesis, run: RunConfig): void {
  *
  * @throws UserError that names the differences
  */
-export function checkSameFile(genesis: Genesis, run: RunConfig): void {
+export function checkSameFile(genesis: Genesis, run: RunConfig, name = genesis.name): void {
   const difference = differenceFrom(genesis, run)
   if (difference === '') return
+  // With --row, each name ends with that of the row.
+  const what =
+    name === genesis.name
+      ? "the run's configuration differs from the swarm file's"
+      : `the run is ${genesis.name}, but you gave ${name}`
   throw new UserError(
     'refused',
-    `the run's configuration differs from the swarm file's: ${difference} (the run's value first, then the file's)`,
-    "use that run's swarm file, seed and corpus, or join it without a file: skein join TICKET",
+    `${what}: ${difference}`,
+    "use that run's swarm file, --row, seed and corpus, or join it without a file: skein join TICKET",
   )
 }
 
@@ -160,7 +165,7 @@ export function withModelOfRun(genesis: Genesis, swarm: SwarmFile): SwarmFile {
 function differenceFrom(genesis: Genesis, run: RunConfig): string {
   const { stop: _, ...kept } = withValues(genesis.run, genesis.written)
   const { stop: __, ...asked } = portableRun(run)
-  return genesisDifference(canonicalJson(kept), canonicalJson(asked))
+  return genesisDifference(canonicalJson(kept), canonicalJson(asked), ['in the run', 'on this machine'])
 }
 
 /** The configuration as canonical JSON, which peers compare to tell whether they mean the same run. */
@@ -211,10 +216,9 @@ function refusalReason(genesis: Genesis, inUse: RunConfig, { run, config }: Hell
   const difference = genesisDifference(
     comparableRun({ ...withValues(inUse, genesis.written), stop: ruleOfFile(genesis, inUse.stop) }),
     config,
+    [`in the run ${genesis.name}`, 'on the joining machine'],
   )
-  return difference === ''
-    ? null
-    : `the configurations differ: ${difference} (this run's value first, then that of the peer asking)`
+  return difference === '' ? null : `the configurations differ: ${difference}`
 }
 
 /** The stop rule in use, or that of the swarm file if the founder's `--for` or `--until` stands in its place. */

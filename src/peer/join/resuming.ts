@@ -37,7 +37,7 @@ export function withOriginalConfig(founded: Genesis, swarm: SwarmFile, typed: re
   }
   const { stop: _, ...kept } = genesis.run
   const { stop: __, ...now } = portableRun(withModelOfRun(founded, swarm).run)
-  const difference = genesisDifference(canonicalJson(kept), canonicalJson(now))
+  const difference = genesisDifference(canonicalJson(kept), canonicalJson(now), ['in the run', 'in the file'])
   const isStopTyped = keys.some((key) => key === 'run.stop' || key.startsWith('run.stop.'))
   const run = placed(genesis, swarm.run, isStopTyped ? asked.stop : genesis.run.stop)
   const note =

@@ -15,6 +15,7 @@ export class SwarmDocument {
   readonly #lines = new LineCounter()
   /** Paths that `--set` changed, and messages about assignments that failed. */
   readonly #setPaths: readonly Path[]
+  readonly #setOrigins: readonly string[]
   readonly #setProblems: readonly string[]
 
   /** @throws UserError if the text is not YAML, or does not consist of keys and values */
@@ -25,9 +26,10 @@ export class SwarmDocument {
   ) {
     this.#document = parseDocument(text, { lineCounter: this.#lines, prettyErrors: false })
     this.written = this.#plainValue()
-    const { value, paths, problems } = applyOverrides(this.written, assignments)
+    const { value, paths, origins, problems } = applyOverrides(this.written, assignments)
     this.value = value as Record<string, unknown>
     this.#setPaths = paths
+    this.#setOrigins = origins
     this.#setProblems = problems
   }
 
@@ -36,7 +38,7 @@ export class SwarmDocument {
     const located = problems
       .map((problem) => ({ line: this.#lineOf(problem.path), problem }))
       .sort((a, b) => a.line - b.line)
-      .map(({ line, problem }) => `${this.#isSet(problem.path) ? '--set' : `line ${line}`}: ${problem.text}`)
+      .map(({ line, problem }) => `${this.#originOf(problem.path) ?? `line ${line}`}: ${problem.text}`)
     if (located.length + this.#setProblems.length > 0) throw this.#error([...this.#setProblems, ...located])
   }
 
@@ -80,9 +82,11 @@ export class SwarmDocument {
     return 1
   }
 
-  /** Whether the value at a path came from `--set`. */
-  #isSet(path: Path): boolean {
-    return this.#setPaths.some((set) => set.every((key, at) => key === String(path[at])))
+  /** `--set` or the row that the value at a path came from; undefined if it is as the file has it. */
+  #originOf(path: Path): string | undefined {
+    return this.#setOrigins[
+      this.#setPaths.findLastIndex((set) => set.every((key, at) => key === String(path[at])))
+    ]
   }
 
   #error(problems: readonly string[]): UserError {
@@ -90,7 +94,8 @@ export class SwarmDocument {
     const unique = [...new Set([...(isOfFile ? invisibleCharacters(this.text) : []), ...problems])]
     const [count, lines] =
       unique.length === 1 ? ['a problem', 'this line'] : [`${unique.length} problems`, 'these lines']
-    const what = isOfFile ? lines : 'the values given with --set'
+    const isOfRow = problems.every((line) => line.startsWith('row '))
+    const what = isOfRow ? 'that row of the sweep' : isOfFile ? lines : 'the values given with --set'
     return new UserError(
       'config',
       `${this.source} has ${count}:\n${unique.map((line) => `  ${line}`).join('\n')}`,

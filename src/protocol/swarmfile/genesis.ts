@@ -194,8 +194,10 @@ const unreadable = (why: string): UserError =>
 /**
  * Describes how two run configurations (JSON text) differ, naming each key with both values; empty if they
  * agree. If either is not JSON it says so instead of throwing, because the text may come from any peer.
+ *
+ * @param places the words that follow each of the two values
  */
-export function genesisDifference(mine: string, theirs: string): string {
+export function genesisDifference(mine: string, theirs: string, places: Places = ['here', 'there']): string {
   let here: unknown
   let there: unknown
   try {
@@ -204,16 +206,20 @@ export function genesisDifference(mine: string, theirs: string): string {
   } catch {
     return mine === theirs ? '' : 'the received configuration is not valid JSON'
   }
-  return differences(here, there, '').join('; ')
+  return differences(here, there, '', places).join('; ')
 }
 
-function differences(mine: unknown, theirs: unknown, path: string): readonly string[] {
+type Places = readonly [mine: string, theirs: string]
+
+function differences(mine: unknown, theirs: unknown, path: string, places: Places): readonly string[] {
   if (isObject(mine) && isObject(theirs)) {
     const keys = [...new Set([...Object.keys(mine), ...Object.keys(theirs)])].sort()
-    return keys.flatMap((key) => differences(mine[key], theirs[key], path === '' ? key : `${path}.${key}`))
+    return keys.flatMap((key) =>
+      differences(mine[key], theirs[key], path === '' ? key : `${path}.${key}`, places),
+    )
   }
   if (textOf(mine) === textOf(theirs)) return []
-  return [`${path || 'the configuration'} is ${textOf(mine)} here and ${textOf(theirs)} there`]
+  return [`${path || 'the configuration'} is ${textOf(mine)} ${places[0]} and ${textOf(theirs)} ${places[1]}`]
 }
 
 const textOf = (value: unknown): string => (value === undefined ? 'not set' : canonicalJson(value))

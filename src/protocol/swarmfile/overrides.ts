@@ -7,6 +7,8 @@ export interface Overridden {
   readonly value: unknown
   /** Paths that were set, to tell which wrong values came from `--set`. */
   readonly paths: readonly Path[]
+  /** For each of these paths, `--set` or the row of a sweep that its value came from. */
+  readonly origins: readonly string[]
   /** A message for each assignment that failed. */
   readonly problems: readonly string[]
 }
@@ -17,20 +19,29 @@ interface Change {
   readonly value: unknown
 }
 
+/** Notes in a YAML comment that an assignment comes from a row of a sweep, so that errors can name the row. */
+export const fromRow = (assignment: string, row: string): string => `${assignment}\t# row ${row}`
+
 /**
  * Applies `key=value` assignments in order to a copy of `raw`. Values are YAML; `null` restores the default.
  */
 export function applyOverrides(raw: unknown, assignments: readonly string[]): Overridden {
   const value = structuredClone(raw)
   const paths: Path[] = []
+  const origins: string[] = []
   const problems: string[] = []
-  for (const assignment of assignments) {
+  for (const given of assignments) {
+    const [, assignment = given, row] = /^(.*)\t# (row .*)$/s.exec(given) ?? []
     const change = parseAssignment(assignment)
     const problem = typeof change === 'string' ? change : put(value, change)
-    if (problem !== null) problems.push(`--set ${assignment}: ${problem}`)
-    else paths.push((change as Change).path)
+    if (problem !== null)
+      problems.push(`${row === undefined ? '--set' : `${row}:`} ${assignment}: ${problem}`)
+    else {
+      paths.push((change as Change).path)
+      origins.push(row ?? '--set')
+    }
   }
-  return { value, paths, problems }
+  return { value, paths, origins, problems }
 }
 
 /** Changes a key, named as for `--set`, in place. Returns a message if that is not possible, else null. */

@@ -62,7 +62,7 @@ describe('A new run', () => {
     checkSameFile(genesis, swarm.run)
     assert.throws(
       () => checkSameFile(genesis, readSwarmFile('solo', ['run.inner.batch=1']).run),
-      /inner.batch is 8 here and 1/,
+      /inner.batch is 8 in the run and 1/,
     )
     const resumed = withOriginalConfig(genesis, swarm, [])
     assert.equal(resumed.note, null)
@@ -77,7 +77,7 @@ describe('A new run', () => {
     assert.equal(withOriginalConfig(genesis, readSwarmFile('solo', []), []).note, null)
     assert.deepEqual(joining().stop, { epochs: 'auto' })
     assert.throws(() => checkSameFile(genesis, joining('run.model.layers=7')), /model.layers/)
-    assert.throws(() => checkSameFile(genesis, joining('run.seed=7')), /seed is \d+ here and 7/)
+    assert.throws(() => checkSameFile(genesis, joining('run.seed=7')), /seed is \d+ in the run and 7/)
   })
 
   it('aggregates within clusters if it has a recipe and lists one, unless that is turned off or impossible', () => {

@@ -25,7 +25,10 @@ describe('A resumed run', () => {
       file('{ localSteps: 7, stop: { versions: 20 }, data: { corpus: /there/book.txt } }'),
       [],
     )
-    assert.match(note ?? '', /changed since the run was founded.*localSteps is 5 here and 7 there/)
+    assert.match(
+      note ?? '',
+      /changed since the run was founded.*localSteps is 5 in the run and 7 in the file/,
+    )
     assert.deepEqual([swarm.run.localSteps, swarm.run.stop], [5, { versions: 9 }])
     assert.equal(swarm.run.data.corpus, '/there/book.txt')
     assert.equal(

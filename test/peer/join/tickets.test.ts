@@ -79,8 +79,8 @@ describe('A peer with a ticket', () => {
     const { ticket } = await anser.next('listening')
     const other = tinySwarm({ ...changes, localSteps: 7 }, ['anser', 'branta'])
     await assert.rejects(
-      nest.start({ name: 'branta', swarm: other, ...placeIn(ticket ?? '') }).ended,
-      /localSteps is 3 here and 7 there/,
+      nest.start({ name: 'branta', swarm: { ...other, name: 'exp-dn' }, ...placeIn(ticket ?? '') }).ended,
+      /the run is \S+, but you gave exp-dn: localSteps is 3 in the run and 7 on this machine$/,
     )
   })
 
