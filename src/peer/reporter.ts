@@ -31,6 +31,11 @@ export class Reporter {
     for (const sink of this.sinks) sink(record)
   }
 
+  /** Tells the user about something normal. */
+  note(message: string): void {
+    this.report({ type: 'warning', message, isNote: true })
+  }
+
   warn(message: string): void {
     this.report({ type: 'warning', message })
   }

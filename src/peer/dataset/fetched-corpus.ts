@@ -34,7 +34,7 @@ export interface CorpusFetch {
   readonly manifest: DataManifest
   /** Where to store them for the next start and for other peers in this folder. */
   readonly paths: Pick<RunPaths, 'corpus' | 'tokenizer'>
-  readonly reporter: Pick<Reporter, 'report' | 'warn'>
+  readonly reporter: Pick<Reporter, 'report' | 'note' | 'warn'>
   readonly stop: AbortSignal
 }
 
@@ -66,7 +66,7 @@ export async function corpusFileFromMembers(wanted: CorpusFetch): Promise<TokenS
   const release = await waitForLock(`${path}.lock`, stop)
   try {
     if (!(await isContentAt(path, content, bytes))) {
-      reporter.warn(
+      reporter.note(
         `This machine has no copy of the run's dataset: fetching its ${trainTokens + heldOutTokens} tokens from members. To use a local copy instead, pass its path with --corpus.`,
       )
       const name = { kind: 'corpus' } as const
@@ -99,7 +99,7 @@ export async function storedOrFetched(
   const { paths, reporter, manifest } = wanted
   const kept = await bytesNamed(content, paths.corpus)
   if (kept !== null) return kept
-  reporter.warn(
+  reporter.note(
     `This machine has no copy of the run's dataset: fetching ${what.kind === 'corpus' ? `its ${tokens} tokens` : 'the tokens it needs'} from members. To use a local copy instead, pass its path with --corpus.`,
   )
   const atMost = tokens * bytesOfToken(isWideIn(manifest))

@@ -188,7 +188,8 @@ export async function joinRun(given: PeerOptions, inbox: Inbox, entering: JoinCo
   place.search = null
   const options = { ...given, swarm: given.swarm && withModelOfRun(genesis, given.swarm) }
   // With tickets, members don't compare configurations, because that would reveal another run's.
-  if (membership !== null && options.swarm !== null) checkSameFile(genesis, options.swarm.run)
+  if (membership !== null && options.swarm !== null)
+    checkSameFile(genesis, options.swarm.run, options.swarm.name)
   const cluster = await clusterOfJoiner(options, genesis, member, entering)
   const model = await modelOf(genesis, options)
   const text = await textOf(genesis, model, cluster, options, entering)
@@ -208,7 +209,7 @@ async function clusterOfJoiner(
 ): Promise<string> {
   const cluster = clusterFor(options, genesis, { before: null, member })
   if (cluster === member && isUnplaced(options))
-    entering.reporter.warn(
+    entering.reporter.note(
       `This peer joins cluster ${cluster}, that of the first member to answer. To choose another, use --cluster with one of ${namesOf(genesis)}.`,
     )
   if (!genesis.run.outer.aggregate) return cluster

@@ -27,7 +27,7 @@ const noticeTries = 20
 
 interface Asking {
   readonly mesh: Mesh
-  readonly reporter: Pick<Reporter, 'warn'>
+  readonly reporter: Pick<Reporter, 'note' | 'warn'>
   readonly stop: AbortSignal
 }
 
@@ -47,7 +47,7 @@ const newcomerOf = (run: RunId, name: string, mesh: Mesh): Newcomer => ({
 export async function findCluster(run: RunId, name: string, asking: Asking): Promise<string> {
   const { mesh, reporter, stop } = asking
   const chosen = (cluster: string, what: string) => {
-    reporter.warn(`${what}. To choose its cluster yourself, start it with --cluster NAME.`)
+    reporter.note(`${what}. To choose its cluster yourself, start it with --cluster NAME.`)
     return cluster
   }
   const tried: PeerId[] = []

@@ -371,7 +371,8 @@ export type Report =
     }
   /** A peer without its own copy of the run's text got the tokens from other members. */
   | { readonly type: 'corpus'; readonly bytes: number }
-  | { readonly type: 'warning'; readonly message: string }
+  /** `isNote` is set if nothing is wrong, and the message only says what the peer does. */
+  | { readonly type: 'warning'; readonly message: string; readonly isNote?: true }
   /**
    * A dial whose outcome differs from the previous one at that address. With many addresses, only some are
    * reported.

@@ -57,7 +57,11 @@ export class LiveView implements View {
 
   record(state: SwarmState, record: RunRecord): void {
     this.#state = state
-    if (record.type === 'warning') this.note(cleanLines(`${record.peer}: ${record.message}`))
+    if (record.type === 'warning') {
+      const text = cleanLines(`${record.peer}: ${record.message}`)
+      if (record.isNote) this.#above(text)
+      else this.note(text)
+    }
     if (record.type === 'refused')
       this.#notes.push({ text: `${record.peer} refused ${record.what}: ${record.reason}` })
     if (record.type === 'deposed') this.#notes.push({ text: `${record.peer} stepped down: ${record.reason}` })

@@ -164,7 +164,7 @@ export class PlainView implements View {
       case 'corpus':
         return `received ${bytes(record.bytes)} of the corpus from members`
       case 'warning':
-        return `warning: ${record.message}`
+        return record.isNote ? record.message : `warning: ${record.message}`
       case 'stop-rule': {
         // The outlook names the instant.
         if (Object.keys(record.stop).join() === 'until') return null

@@ -78,7 +78,7 @@ export function addLines(history: History, record: PageRecord, ms: number): void
     }
     case 'warning':
       // Notices of a long wait would stay among the warnings after it has ended.
-      return (/^Still .* so far\)\.$/.test(record.message) ? event : problem)(
+      return (record.isNote || /^Still .* so far\)\.$/.test(record.message) ? event : problem)(
         `${record.peer}: ${record.message}`,
       )
   }

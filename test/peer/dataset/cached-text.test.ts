@@ -103,7 +103,7 @@ describe('A large text', () => {
         },
       })
       const paths = { corpus: join(folder, 'corpus.tokens'), tokenizer: '' }
-      const reporter = { report: () => {}, warn: () => {} }
+      const reporter = { report: () => {}, note: () => {}, warn: () => {} }
       const stop = new AbortController().signal
       const wanted = { mesh, manifest: dataset.manifest, paths, reporter, stop }
       const tokens = await corpusFromMembers(wanted)

@@ -62,7 +62,7 @@ describe('Shards from members', () => {
         },
       })
       const reports: Report[] = []
-      const reporter = { report: (one: Report) => void reports.push(one), warn: () => {} }
+      const reporter = { report: (one: Report) => void reports.push(one), note: () => {}, warn: () => {} }
       const heldOutName = nameOfTokens([heldOut])
       const sizes = { vocabulary: 10, trainTokens: 8, heldOutTokens: 3 }
       const manifest = { content: 'a'.repeat(64), byShards: { heldOut: heldOutName }, ...sizes }

@@ -178,7 +178,8 @@ function scripted(answers: (Placement | Referral)[], near: readonly string[] = [
       return Promise.reject(new Error('gone'))
     },
   })
-  const asking = { mesh, reporter: { warn: (text: string) => void told.push(text) }, stop: stopping.signal }
+  const tell = (text: string) => void told.push(text)
+  const asking = { mesh, reporter: { note: tell, warn: tell }, stop: stopping.signal }
   return { asking, requests, told, calls, stopping, find: () => findCluster(RUN, 'attic', asking) }
 }
 

@@ -106,7 +106,7 @@ function changeBy(visit: Visit, record: EventRecord): Partial<Visit> {
         ...(record.speed !== null && { stepsPerSecond: record.speed }),
       }
     case 'warning':
-      return { warning: record.message }
+      return record.isNote ? {} : { warning: record.message }
     default:
       return {}
   }
