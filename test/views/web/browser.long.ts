@@ -149,6 +149,7 @@ describe('The live page in a browser', () => {
     for (const version of [0, 7, 8])
       tell({ ...validated(20, version, 1), exact: { right: version, of: 10 } } as EventRecord)
     await shows('0 % → 80 %')
+    await shows('accuracy (exact match), version 0 → 8')
     await region('Accuracy').getByText('exact match 80 %').waitFor()
   })
 
@@ -268,6 +269,28 @@ describe('The live page in a browser', () => {
     await last.scrollIntoViewIfNeeded()
     assert.ok(await page.getByRole('rowheader', { name: 'cygnus' }).first().isVisible())
     assert.deepEqual(await widths(), [390, 390])
+  })
+
+  it('shows clusters and machines on a phone without unfolding or scrolling', async () => {
+    await page.setViewportSize({ width: 390, height: 844 })
+    const clusters = ['north', 'south'].map((cluster) => {
+      const machines = [`${cluster}-laptop`, `${cluster}-workstation`]
+      return {
+        cluster,
+        size: 2,
+        machines,
+        voters: machines,
+        heads: machines.slice(1),
+        interClusterBytes: 12e6,
+      }
+    })
+    tell(joined(17, 'north-workstation'), at(18, 'anser', { type: 'clusters', clusters }))
+    await page.reload()
+    for (const name of ['Clusters', 'Machines']) {
+      const table = (await region(name).getByRole('table').boundingBox())!
+      const box = (await region(name).getByRole('group').first().boundingBox())!
+      assert.ok(table.width <= box.width + 1, `${name}: ${table.width} px in ${box.width} px`)
+    }
   })
 
   it('shows details of a round by mouse and by keyboard', async () => {

@@ -50,10 +50,20 @@ for (const [scheme, colours] of Object.entries(schemes))
           assert.ok(contrast(of(text), of(ground)) >= 4.5, String(contrast(of(text), of(ground))))
         })
 
-    for (const line of ['accent', 'training', 'violet', 'way', 'open', 'applied', 'expired'])
+    for (const line of ['accent', 'training', 'green', 'magenta', 'way', 'open', 'applied', 'expired'])
       it(`make a line of --${line} visible`, () => {
         assert.ok(contrast(of(line), of('sheet')) >= 3)
       })
+
+    it('tell the first four curves of a plot apart', () => {
+      const curves = ['accent', 'training', 'green', 'magenta'].map(of)
+      for (const [at, one] of curves.entries())
+        for (const other of curves.slice(0, at))
+          assert.ok(
+            Math.hypot(...one.map((part, channel) => part - other[channel])) > 130,
+            `${one} and ${other}`,
+          )
+    })
 
     it('make a connection visible inside its cluster', () => {
       assert.ok(contrast(of('way'), of('ground')) >= 3)

@@ -29,7 +29,7 @@ const kindsWithoutText: readonly string[] = ['resnet', 'mlp', 'quadratic', 'loop
 export function App({ feed }: { readonly feed: Feed }) {
   const [isUnfolded, setUnfolded] = useState(false)
   const { history, link } = feed
-  const { config, stage, answers, sample, isLedElsewhere, homes } = history.state
+  const { config, stage, answers, sample, isLedElsewhere, homes, byCluster, clusters } = history.state
   const writes = !kindsWithoutText.includes(config?.model.kind ?? 'gpt')
   const chats = (config?.data.template ?? history.dataset.conversations) !== undefined
   const problems = history.events.filter(({ isProblem }) => isProblem)
@@ -69,6 +69,16 @@ export function App({ feed }: { readonly feed: Feed }) {
             <Homes table={homes} />
           </Part>
         )}
+        {byCluster.length > 1 && (
+          <Part title="Clusters">
+            <ClusterRows rows={byCluster} />
+          </Part>
+        )}
+        {clusters.length > 0 && (
+          <Part title="Clusters">
+            <Clusters clusters={clusters} />
+          </Part>
+        )}
         <Part title="Machines">
           <Machines history={history} />
           {link === 'live' && ownerKey() !== null && <Invite />}
@@ -89,7 +99,7 @@ export function App({ feed }: { readonly feed: Feed }) {
 
 function Protocol({ history, standings }: Feed) {
   const { state, leaders, ledger, events, digests } = history
-  const { voters, clusters, tuned, leader, term } = state
+  const { voters, tuned, leader, term } = state
   return (
     <div class="panels">
       {tuned !== null && (
@@ -98,19 +108,9 @@ function Protocol({ history, standings }: Feed) {
           <p>Why: {tuned.reason}</p>
         </Part>
       )}
-      {state.byCluster.length > 1 && (
-        <Part title="Clusters">
-          <ClusterRows rows={state.byCluster} />
-        </Part>
-      )}
       <Part title="Peers">
         <Peers history={history} />
       </Part>
-      {clusters.length > 0 && (
-        <Part title="Clusters">
-          <Clusters clusters={clusters} />
-        </Part>
-      )}
       <Part title="Who trains what">
         <Timeline history={history} />
       </Part>

@@ -89,15 +89,20 @@ function timeFacts({ times, remainingMs }: ProgressUpdate): Fact[] {
 const endsOf = <Point extends { readonly version: number }>(points: readonly Point[] = []): Point[] =>
   points.filter(({ version }, at) => version === 0 || at === points.length - 1)
 
+/** Validation may be many versions behind training, so each figure names its own. */
+const labelAt = (label: string, points: readonly { readonly version: number }[]): string =>
+  `${label}, version ${points.map(({ version }) => version).join(' → ')}`
+
 function qualityFacts({ state: { validation, training, best }, curves }: History): Fact[] {
   const ends = endsOf(validation)
   if (ends.length === 0) return training.slice(-1).map((point) => ['training loss', loss(point.loss)])
   const exact = endsOf(curves.find(({ metric }) => metric === 'exact match')?.points)
+  const [measure, value] = quality(ends[ends.length - 1])
   return [
-    ['validation loss', ends.map((point) => loss(point.loss)).join(' → ')],
+    [labelAt('validation loss', ends), ends.map((point) => loss(point.loss)).join(' → ')],
     exact.length > 0
-      ? ['accuracy (exact match)', exact.map(({ value }) => percent(value)).join(' → ')]
-      : quality(ends[ends.length - 1]),
+      ? [labelAt('accuracy (exact match)', exact), exact.map(({ value }) => percent(value)).join(' → ')]
+      : [labelAt(measure, ends.slice(-1)), value],
     ...(best?.isResult ? [[`best loss, version ${best.version}`, loss(best.loss)] as const] : []),
   ]
 }

@@ -17,7 +17,7 @@ export function Machines({ history }: { readonly history: History }) {
   return (
     <>
       <Scroll label="machines">
-        <table>
+        <table class="machines">
           <thead>
             <tr>
               <th scope="col">machine</th>

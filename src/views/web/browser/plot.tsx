@@ -34,7 +34,7 @@ interface PlotOptions {
   readonly height: number
 }
 
-const palette = ['accent', 'training', 'applied', 'expired', 'violet', 'way']
+const palette = ['accent', 'training', 'green', 'magenta', 'text', 'way']
 const colourAt = (at: number): string => palette[at % palette.length]
 const labelOf = ({ name, metric }: Curve): string => name || metric.replace(' loss', '')
 
