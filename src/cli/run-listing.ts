@@ -30,6 +30,9 @@ export interface ListedRun {
   readonly loss?: number
   /** That of a classifier, or the share of held-out answers that match exactly. */
   readonly accuracy?: number
+  /** The versions at which `loss` and `accuracy` were measured. */
+  readonly lossVersion?: number
+  readonly accuracyVersion?: number
   /** When something last happened, in ISO 8601. */
   readonly updated: string
 }
@@ -82,11 +85,14 @@ async function resultOf(folder: string, peers: readonly LocalPeerFolder[]) {
   const best = await markedBest(paths.checkpoints)
   const result = best?.isResult ? best : (validation.at(-1) ?? best)
   const exact = answers.after?.exact
+  const classified = validation.findLast(({ accuracy }) => accuracy !== undefined)
   return {
     model: genesis === null ? undefined : modelName(genesis.run, genesis.base?.name),
     version: Math.max(version, ...peers.map(({ status }) => (status?.above ?? status)?.version ?? 0)),
     firstLoss: best?.firstLoss ?? validation.find((one) => one.version === 0)?.loss,
     loss: result?.loss,
-    accuracy: exact ? exact.right / exact.of : validation.at(-1)?.accuracy,
+    accuracy: exact ? exact.right / exact.of : classified?.accuracy,
+    lossVersion: result?.version,
+    accuracyVersion: (exact ? answers.after : classified)?.version,
   }
 }

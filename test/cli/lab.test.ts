@@ -50,7 +50,10 @@ describe('skein lab', () => {
     )
     const lines = first.stdout.split('\n\n')[0].split('\n')
     const unpadded = lines.join('\n').replace(/ +/g, ' ').replace(/-{3,}/g, '---')
-    assert.equal(unpadded, readFileSync(join(place.folder, 'runs/toy/table.md'), 'utf8').split('\n\n')[0])
+    assert.equal(
+      unpadded,
+      readFileSync(join(place.folder, 'runs/toy/table.md'), 'utf8').split('\n\n')[0].replace(/ +/g, ' '),
+    )
     assert.deepEqual(
       lines.map(({ length }) => length),
       new Array(5).fill(lines[0].length),

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { peersOfFolder } from '../../src/cli/local-peers.js'
 import { lockPeer } from '../../src/peer/store/folder-lock.js'
 import { peerPaths } from '../../src/peer/store/run-paths.js'
+import { runRecords } from '../views/records.js'
 import { answer } from './answers.js'
 import { script, Workplace } from './processes.js'
 
@@ -33,6 +34,17 @@ describe('The runs in a folder', () => {
     const { stdout } = await skein('runs')
     assert.match(stdout, /^runs.old +stopped /m)
     assert.match(stdout, /^red +unreadable .*^red: .*genesis.json/ms)
+  })
+
+  it('name the version of a loss that is not the latest', async () => {
+    copy('format-1/stopped', 'old')
+    writeFileSync(
+      at('old/events.jsonl'),
+      runRecords(3)
+        .map((record) => `${JSON.stringify(record)}\n`)
+        .join(''),
+    )
+    assert.match((await skein('runs')).stdout, / 5\.500 \(v0\) /)
   })
 
   it('need no stop and cannot be continued once they have stopped', async () => {

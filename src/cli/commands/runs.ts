@@ -18,7 +18,7 @@ export function addRuns(program: Command, { io }: CommandContext, exit: (code: E
     .argument('[folder]', 'where to look', '.')
     .summary('lists the runs here, with their states and results')
     .description(
-      'Lists the runs in a folder and in its runs/, the latest first. The loss is on the validation set; for a fine-tune, it is that of the best version.',
+      'Lists the runs in a folder and in its runs/, the latest first. The loss is on the validation set; for a fine-tune, it is that of the best version. A figure of an earlier version is marked, as in (v12).',
     )
     .option('--json', 'prints one JSON document and nothing else; example: --json > runs.json', false)
     .addHelpText('after', '\nExamples:\n  skein runs\n  skein runs /data/experiments --json')
@@ -55,6 +55,10 @@ function linesOf(runs: readonly ListedRun[], width: number): readonly string[] {
 
 const unknown = '-'
 
+/** Follows a figure that is not of the run's latest version. */
+const measuredAt = (version: number | undefined, run: ListedRun): string =>
+  version === undefined || version === run.version ? '' : ` (v${version})`
+
 const lossText = (run: ListedRun): string =>
   [...new Set([run.firstLoss, run.loss])]
     .flatMap((one) => (typeof one === 'number' ? loss(one) : []))
@@ -70,12 +74,18 @@ const columns: readonly Column<ListedRun>[] = [
     text: ({ model = unknown }) => cut(clean(model).replace(/.*\//, ''), 28),
   },
   { title: 'version', align: 'right', spare: 2, text: ({ version }) => String(version ?? unknown) },
-  { title: 'loss', align: 'right', spare: 0, text: lossText },
+  {
+    title: 'loss',
+    align: 'right',
+    spare: 0,
+    text: (run) => lossText(run) + measuredAt(run.lossVersion, run),
+  },
   {
     title: 'accuracy',
     align: 'right',
     spare: 1,
-    text: ({ accuracy }) => (accuracy === undefined ? unknown : percent(accuracy)),
+    text: (run) =>
+      run.accuracy === undefined ? unknown : percent(run.accuracy) + measuredAt(run.accuracyVersion, run),
   },
   {
     title: 'updated',

@@ -210,15 +210,18 @@ function peerTable({ peers, leader }: SwarmState, columns: number, colors: Color
 function lossLine(state: SwarmState, columns: number, colors: Colors): string[] {
   const training = state.training.at(-1)
   const validation = state.validation.at(-1)
-  const parts = [
-    ...(training === undefined ? [] : [colors.cyan(`training ${loss(training.loss)}`)]),
-    ...(validation === undefined
-      ? []
-      : [colors.green(`validation ${loss(validation.loss)} (${quality(validation).join(' ')})`)]),
-  ]
-  // The longest form takes 70 columns; narrower terminals only get the latest loss.
-  if (parts.length === 0) return [cut('loss: none measured yet', columns)]
-  if (columns >= 70) return [`loss, ${lossUnit(validation)}: ${parts.join(', ')}`]
   const latest = validation ?? training
-  return [cut(`loss ${latest === undefined ? '' : loss(latest.loss)}`, columns)]
+  if (latest === undefined) return [cut('loss: none measured yet', columns)]
+  const figure = `${loss(latest.loss)} at version ${latest.version}`
+  const trained = training ? `training ${loss(training.loss)}${validation ? ', ' : ''}` : ''
+  const validated = validation ? `validation ${figure} (${quality(validation).join(' ')})` : ''
+  // A narrow terminal goes without the unit, and then gets only the latest loss.
+  const label = [`loss, ${lossUnit(validation)}: `, 'loss: '].find(
+    (text) => width(text + trained + validated) <= columns,
+  )
+  return [
+    label === undefined
+      ? cut(`loss ${figure}`, columns)
+      : label + colors.cyan(trained) + colors.green(validated),
+  ]
 }

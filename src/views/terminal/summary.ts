@@ -63,13 +63,19 @@ export function summaryLines(state: SwarmState, options: SummaryOptions): string
     state.resumed || state.peers.some((peer) => peer.hasReturned)
       ? ["time shares and bytes count from each peer's last start"]
       : []
+  const split =
+    knowsRounds(state) && state.peers.some(({ steps, batches }) => batches < steps)
+      ? ['a step on part of a split batch counts by its share, except in step/s']
+      : []
   const homes = homeLines(state.homes?.homes ?? [], columns)
   return [
     '',
     colors.bold(`${clean(state.name ?? 'run')} ${title}`),
     ...facts.map(([label, value]) => `  ${label.padEnd(18)}${value}`),
     '',
-    ...(peers.length === 0 ? [] : [colors.dim(header), ...peers, ...restarted.map(colors.dim), '']),
+    ...(peers.length === 0
+      ? []
+      : [colors.dim(header), ...peers, ...[...split, ...restarted].map(colors.dim), '']),
     ...(homes.length === 0 ? [] : [colors.dim(homes[0]), ...homes.slice(1), '']),
     ...answerLines(state, columns, colors),
     ...sampleLines(state, columns, colors),
@@ -84,7 +90,8 @@ function lossFacts(state: SwarmState, colors: Colors): string[][] {
   const after = result?.loss ?? lastLoss(state)
   if (after === null) return []
   const [measure, reached] = quality({ ...last, loss: after })
-  const unit = lossUnit(last)
+  const version = result?.version ?? state.validation.findLast((point) => point.loss === after)?.version
+  const unit = `${lossUnit(last)}${version === undefined ? '' : `, at version ${version}`}`
   if (before === null || (state.validation.length < 2 && state.finished === null && result === null))
     return [
       ['validation loss', `${loss(after)} ${unit}`],
@@ -100,7 +107,9 @@ function lossFacts(state: SwarmState, colors: Colors): string[][] {
 function answerFacts({ answers }: SwarmState): string[][] {
   const exact = answers.after && exactMatchText(answers)
   return [
-    ...(exact === null ? [] : [['exact match', exact]]),
+    ...(exact === null
+      ? []
+      : [['exact match', `${exact}, at version ${answers.after?.exact ? answers.after.version : 0}`]]),
     ...(answers.drift === null ? [] : [['drift', driftText(answers.drift)]]),
   ]
 }
@@ -228,6 +237,8 @@ function summaryPeers(state: SwarmState): readonly PeerRow[] {
     .filter((peer) => activityOf(peer) !== 'absent' || peer.contributions > 0)
     .map((peer) => ({
       ...peer,
+      // In the unit of the run's total.
+      steps: Math.round(peer.batches),
       meanStaleness: ratio(peer.stalenessSum, peer.contributions),
       // This is a worker's view: only the leader knows what was applied.
       ...(!knowsRounds(state) &&

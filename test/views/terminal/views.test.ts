@@ -29,7 +29,7 @@ describe('The live frame', () => {
     assert.match(text, /█+░+ version 8 of 12, 0:18 elapsed, about 0:05 left, until \d\d:\d\d$/m)
     assert.match(text, /^peer +cluster +role +doing +ver +steps +loss +step\/s +stale +sent/m)
     assert.match(text, /^anser +north +leader +training +8 +7\/12 +4\.500 +8\.00 +1 +1\.23 MB/m)
-    assert.match(text, /training 4\.200, validation 3\.250 \(perplexity 25\.79\)/)
+    assert.match(text, /training 4\.200, validation 3\.250 at version 6 \(perplexity 25\.79\)/)
     assert.match(text, /^ {2}5\.500 ┼╮/m)
   })
 
@@ -118,6 +118,14 @@ describe('The live view', () => {
       assert.equal(screenOf(live).match(/^peer .*doing/gm)?.length, 1)
     }
     live.view.close()
+  })
+
+  it('prints a note once above the frame, and keeps only warnings in it', () => {
+    const live = liveOn(40)
+    const note = at(20, 'anser', { type: 'warning', message: 'fetching tokens', isNote: true })
+    show(live.view, [...runRecords(6), note, at(21, 'anser', { type: 'warning', message: 'disk full' })])
+    live.view.close()
+    assert.match(screenOf(live), /anser: fetching tokens\nskein: trio.*anser: disk full\nCtrl-C/s)
   })
 
   const remedy = `${'Something is wrong. '.repeat(7)}To mend it: skein up --resume`
@@ -220,17 +228,26 @@ describe('The summary', () => {
     assert.match(text, /next: skein sample runs\/trio\n {6}skein eval/)
   })
 
+  it('counts steps on a split batch alike in its total and in its table', () => {
+    const records = runRecords(3).map((one) => (one.type === 'applied' ? { ...one, batchShare: 0.5 } : one))
+    const text = summaryLines(stateAfter(records), options).join('\n')
+    assert.match(text, /local steps +15\n.*\n(\w+ +\w+ +1 +5 [^\n]*\n){3}a step on part of a split batch/s)
+  })
+
   it('has the accuracy of a classifier', () => {
     const measured = (second: number, version: number, accuracy: number) =>
       at(second, 'anser', { type: 'validated', version, loss: 2 - accuracy, perplexity: 1, accuracy })
     const text = summaryLines(stateAfter([measured(1, 0, 0.125), measured(2, 6, 0.96)]), options).join('\n')
-    assert.match(text, /validation loss +1\.875 -> 1\.040 nats per sample\n +accuracy +12\.5 % -> 96\.0 %/)
+    assert.match(
+      text,
+      /validation loss +1\.875 -> 1\.040 nats per sample, at version 6\n +accuracy +12\.5 % -> 96\.0 %/,
+    )
   })
 
   it('leaves out what is unknown after a run was cut short', () => {
     const text = summaryLines(stateAfter(runRecords(3)), options).join('\n')
     assert.match(text, /^trio stopped$/m)
-    assert.match(text, /validation loss +5\.500 nats per token/)
+    assert.match(text, /validation loss +5\.500 nats per token, at version 0/)
     assert.doesNotMatch(text, /->|NaN|undefined|null|Infinity/)
   })
 
