@@ -9,7 +9,7 @@ import type { Hello, MeshHandlers } from '../../../src/protocol/ports/mesh.js'
 import { encode } from '../../../src/protocol/wire/codec.js'
 import { PROTOCOL_VERSION, seal } from '../../../src/protocol/wire/envelope.js'
 import { helloAnswerSchema } from '../../../src/protocol/wire/schemas.js'
-import { join, OTHER_RUN, RUN, startPeer } from '../peers.js'
+import { join, OTHER_RUN, RUN, startPeer, until } from '../peers.js'
 import { closeAll, framed, startRaw } from '../raw.js'
 
 describe('Hello', () => {
