@@ -1,0 +1,59 @@
+// Programs that were written for an earlier release must keep working, so public names are only ever added.
+
+import assert from 'node:assert/strict'
+import { packageVersion } from '../../../src/base/node/program-version.js'
+import { PROTOCOL_VERSION } from '../../../src/protocol/wire/envelope.js'
+import { PageServer, routes } from '../../../src/views/web/server.js'
+import { pages, textOf } from '../docs/pages.js'
+import { currentInterfaces, storedInterfaces } from './interfaces.js'
+
+describe('The public interfaces', () => {
+  const stored = new Set(storedInterfaces())
+  let current: ReadonlySet<string>
+  before(async () => {
+    current = await currentInterfaces()
+  })
+
+  it('still have every name in the stored list', () => {
+    const removed = [...stored].filter((name) => !current.has(name))
+    assert.deepEqual(removed, [], 'programs rely on these names: keep them beside any new ones')
+  })
+
+  it('are all in the stored list', () => {
+    const added = [...current].filter((name) => !stored.has(name))
+    assert.deepEqual(added, [], 'these names are new: run `npm run interfaces`')
+  })
+
+  it('include only routes that the server answers', async () => {
+    const page = await PageServer.open({
+      host: '127.0.0.1',
+      port: 0,
+      peers: async () => [],
+      ask: async () => {},
+    })
+    try {
+      for (const route of routes) {
+        const { status, body } = await fetch(new URL(route, page.urls[0]))
+        await body?.cancel()
+        assert.notEqual(status, 404, route)
+      }
+    } finally {
+      page.close()
+    }
+  })
+})
+
+describe("The package's version", () => {
+  it('rises with the protocol version', () => {
+    assert.match(packageVersion(), new RegExp(`^0\\.${PROTOCOL_VERSION}\\.\\d+$`))
+  })
+
+  it('is the same in the lock file, the Python package and the manual', () => {
+    const versions = [
+      JSON.parse(textOf('package-lock.json')).version,
+      /^version = "(.*)"/m.exec(textOf('src/training/external/python/pyproject.toml'))?.[1],
+      ...pages.flatMap((page) => textOf(page).match(/(?<=skein-)[\d.]+(?=\.tgz)/g) ?? []),
+    ]
+    assert.deepEqual([...new Set(versions)], [packageVersion()])
+  })
+})
