@@ -111,8 +111,17 @@ export interface Gains {
   readonly other: number
 }
 
-/** If the other does not help either, the model is past its best, and that says nothing about the suspect. */
-export const failsProbe = ({ own, other }: Gains): boolean => other > 0 && own < other / 4
+/** In nats. Once the loss has levelled off, honest updates raise or lower it by less than this, at random. */
+const clearGain = 0.002
+
+/**
+ * A probe abstains unless the other worker's update clearly lowers the loss. If the suspect's previous update was refused,
+ * any gain is enough, so that a faulty worker does not return just because training slows down.
+ *
+ * @param refusals the suspect's refusals in a row
+ */
+export const failsProbe = ({ own, other }: Gains, refusals: number): boolean =>
+  other > (refusals > 0 ? 0 : clearGain) && own < other / 4
 
 /** Each refusal doubles the text, as the contributions of an honest worker may all suit a short one badly. */
 export const probeBatches = (refusals: number, { validation }: RunConfig): number =>

@@ -47,11 +47,11 @@ describe('A run that trains a custom model', () => {
     await anser.next('applied')
 
     const copy = await nest.write('copy.mjs', counting)
-    const branta = nest.start({ name: 'branta', bootstrap, model: copy, engine: 'onnx-cpu' })
+    const branta = nest.start({ name: 'branta', bootstrap, model: copy })
     await anser.next('applied', ({ worker }) => worker === 'branta')
     assert.ok(existsSync(runPaths(nest.folder('branta')).model))
     await branta.stop()
-    const again = nest.start({ name: 'branta', bootstrap, resume: true, engine: 'onnx-cpu' })
+    const again = nest.start({ name: 'branta', bootstrap, resume: true })
     await again.next('contributed')
 
     const cygnus = nest.start({ name: 'cygnus', bootstrap })

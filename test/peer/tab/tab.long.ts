@@ -132,8 +132,7 @@ describe('A browser that opened the link of a run', () => {
 
   it('continues when the leader leaves', async () => {
     const names = ['branta', 'cygnus', 'olor']
-    // Without probes: if the tab starts late, the others know the tiny text by heart, and its first updates are refused.
-    const swarm = tinySwarm({ ...paced, data: { shards: 4, heldOut: 0 } }, names)
+    const swarm = tinySwarm(paced, names)
     const founder = nest.start({ name: names[0], founder: true, swarm, link: true, listen })
     const { link = '', ticket } = await founder.next('listening')
     const { run, addresses, invitation } = readTicket(ticket ?? '')

@@ -1,12 +1,15 @@
-// Healthy runs with real gradients, in which updates disagree and the leader has no validation set to probe them on.
+// Healthy runs with real gradients, in which the updates of honest workers disagree.
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { hash32 } from '../../../src/base/random.js'
+import { RealTask } from '../../../src/lab/simulator/real-task.js'
 import { recordsOf } from '../../../src/protocol/records.js'
 import { Workplace } from '../../cli/processes.js'
 import { Trials } from '../../lab/experiments/trials.js'
 import { withOwnCache } from '../../support/own-cache.js'
+import { tinySetup } from '../../training/engine/setup.js'
+import { appliedSince, equals, simulate } from './swarms.js'
 
 const file = `name: healthy
 run:
@@ -44,6 +47,38 @@ describe('Nobody is reported as faulty', () => {
       'run.startPeers=3',
       `peers=${JSON.stringify(peers)}`,
     )
+  })
+
+  it('if a worker joins after the others have learned a tiny dataset by heart', async () => {
+    const scheduleSteps = [5_000, 5_000]
+    const pattern = (length: number) => Uint16Array.from({ length }, (_, at) => at % 7)
+    const tokens = { train: pattern(2_000), heldOut: pattern(500), vocabulary: 16 }
+    const open = new Trials().open ?? assert.fail()
+    const trainer = await open(tinySetup({ scheduleSteps, tokens, engine: 'onnx-cpu' }), assert.fail)
+    const swarm = simulate({
+      task: new RealTask(trainer, await trainer.initial(), 2),
+      devices: equals(4, 0.5),
+      figures: { shardSizes: [100, 100], scheduleSteps, tokensPerStep: 48 },
+      changes: {
+        localSteps: 3,
+        grace: 'all',
+        data: { shards: 2 },
+        inner: { learningRate: 0.01, warmupSteps: 2 },
+        outer: { bufferSize: 3, momentum: 0.5 },
+        validation: { everyVersions: 1_000, batches: 2 },
+        stop: { versions: 300 },
+      },
+    })
+    for (const { name } of equals(3)) swarm.start(name)
+    await swarm.runUntil(() => swarm.invariants.ledger.version >= 180)
+    const joinedAt = swarm.clock.now
+    swarm.start('peer-3')
+    await swarm.run()
+    assert.deepEqual(
+      swarm.of('refused').filter(({ at }) => at > joinedAt),
+      [],
+    )
+    assert.equal(appliedSince(swarm, joinedAt).size, 4)
   })
 
   it('if unequal workers converge on one dataset without a validation set', () =>

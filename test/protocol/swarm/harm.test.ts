@@ -7,7 +7,7 @@ import { statusLines } from '../../../src/cli/output/status-lines.js'
 import type { TraceLine } from '../../../src/lab/simulator/options.js'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import { statusOf } from '../../../src/peer/status/status.js'
-import { isOpposed, isWorthWaiting, standsOut } from '../../../src/protocol/outer/harm.js'
+import { failsProbe, isOpposed, isWorthWaiting, standsOut } from '../../../src/protocol/outer/harm.js'
 import { gotWrong, type Nonsense, nonsense } from './nonsense.js'
 import { equals, record, simulate, toyOf } from './swarms.js'
 
@@ -163,6 +163,16 @@ describe("A suspect's contribution, while another is probed", () => {
 
   it('waits among any number if it points against the others', () => {
     assert.equal(waits(-0.1, 300), true)
+  })
+})
+
+describe('A probe of an update that raises the loss', () => {
+  it("fails only if the other worker's update clearly helps, or the suspect was just refused", () => {
+    const fails = (other: number, refusals: number) => failsProbe({ own: -0.01, other }, refusals)
+    assert.deepEqual(
+      [fails(0.01, 0), fails(0.0005, 0), fails(0.0005, 1), fails(-0.01, 1)],
+      [true, false, true, false],
+    )
   })
 })
 

@@ -164,7 +164,8 @@ export function onProbed(
 ): void {
   const { probe, spentMs = 0 } = ctx.state.lead?.watch ?? {}
   if (probe?.assignment !== assignment) return
-  if (gains !== null && failsProbe(gains))
+  const refusals = ctx.state.lead?.head.members.get(probe.worker)?.refusals ?? 0
+  if (gains !== null && failsProbe(gains, refusals))
     return changeWatch(ctx, { probe: { ...probe, finding: { reason: reasonOf(ctx, gains, probe.other) } } })
   changeWatch(ctx, { probe: { ...probe, finding: 'sound' }, spentMs: spentMs + ctx.at - probe.since })
 }
