@@ -1,14 +1,7 @@
 // Checks from the records of a run whether the protocol kept its promises, and describes every violation.
 
 import { finalStatsMs } from '../../protocol/core/deadlines.js'
-import {
-  appliedRounds,
-  type RecordOf,
-  type RunRecord,
-  recordsOf,
-  roundsIn,
-  timeOf,
-} from '../../protocol/records.js'
+import { appliedRounds, type RecordOf, type RunRecord, recordsOf, timeOf } from '../../protocol/records.js'
 
 export interface Checked {
   readonly promise: string
@@ -137,12 +130,11 @@ function appliedTwice(records: readonly RunRecord[]): string[] {
 
 /**
  * A contribution without a result may still be pending, unless its worker has since received more assignments than it
- * may work ahead. A version that nobody reported as applied, because the leader died at that moment, may account for
- * one, or for those of one team.
+ * may work ahead.
  */
 function lostContributions(records: readonly RunRecord[]): string[] {
   const since = sinceRecovery(records)
-  const settled = new Set([...since, ...appliedRounds(since)].flatMap((record) => settledBy(record) ?? []))
+  const settled = settledIn(since)
   const ahead = roundsAhead(records)
   const given = recordsOf(since, 'assigned')
   const lost = recordsOf(since, 'contributed').filter(({ peer, assignment }) => {
@@ -154,29 +146,33 @@ function lostContributions(records: readonly RunRecord[]): string[] {
     )
     return later.size > ahead
   })
-  const largestTeam = maximum([1, ...recordsOf(since, 'applied').map((record) => roundsIn(record).length)])
-  if (lost.length <= largestTeam * unreportedVersions(since)) return []
   return lost.map(({ peer, assignment }) => `${assignment} of ${peer} was not applied, refused or expired`)
 }
 
 /**
- * The last report of a cluster may still be in flight. A version that nobody reported as applied may account for one.
+ * The last report of a cluster may still be in flight.
  *
  * @param upper the records of the upper swarm
  */
 function lostReports(records: readonly RunRecord[], upper: readonly RunRecord[]): string[] {
-  const settled = new Set(upper.flatMap((record) => settledBy(record) ?? []))
+  const settled = settledIn(upper)
   const roundsOf = new Map<string, Set<string>>()
   for (const { swarm = '', round } of recordsOf(records, 'reported'))
     roundsOf.set(swarm, (roundsOf.get(swarm) ?? new Set()).add(round))
-  const lost = [...roundsOf].flatMap(([cluster, rounds]) =>
+  return [...roundsOf].flatMap(([cluster, rounds]) =>
     [...rounds]
       .slice(0, -1)
       .filter((round) => !settled.has(round))
       .map((round) => `${round} of cluster ${cluster} was not applied, refused or expired`),
   )
-  return lost.length <= unreportedVersions(upper) ? [] : lost
 }
+
+/** The assignments with a verdict. If a leader died before it reported a version, the replicas' digests name its rounds. */
+const settledIn = (records: readonly RunRecord[]): ReadonlySet<string> =>
+  new Set([
+    ...[...records, ...appliedRounds(records)].flatMap((record) => settledBy(record) ?? []),
+    ...recordsOf(records, 'digest').flatMap(({ assignments = [] }) => assignments),
+  ])
 
 /** The assignment on which a record reports the verdict, if it does. */
 export function settledBy(record: RunRecord): string | null {
@@ -193,12 +189,6 @@ function roundsAhead(records: readonly RunRecord[]): number {
     ({ config }) => config as { roundsAhead?: number } | null,
   )
   return maximum(configs.map((config) => config?.roundsAhead ?? 0))
-}
-
-function unreportedVersions(records: readonly RunRecord[]): number {
-  const applied = new Set(recordsOf(records, 'applied').map(({ version }) => version))
-  const made = recordsOf(records, 'digest').map(({ version }) => version)
-  return new Set(made.filter((version) => version > 0 && !applied.has(version))).size
 }
 
 interface LogPosition {

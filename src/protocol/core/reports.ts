@@ -315,6 +315,8 @@ export type Report =
       readonly digest: Hash
       /** Null from a worker, which holds theta alone. */
       readonly stateDigest: Hash | null
+      /** The rounds applied in this version, from a replica that has just computed it. */
+      readonly assignments?: readonly AssignmentId[]
     }
   | {
       readonly type: 'validated'

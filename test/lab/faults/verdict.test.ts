@@ -190,6 +190,15 @@ describe('The verdict on a run', () => {
     assert.deepEqual(violations([...ahead, assigned(12, 4, 'b')]), [])
   })
 
+  it('accepts only the contributions that are in a version whose leader died before reporting it', () => {
+    const withVersionOf = (...rounds: number[]) => {
+      const computed = { ...digest(11, 'a', 3), assignments: rounds.map(assignmentId) }
+      return violations([...sound, computed, assigned(12, 9, 'b')])
+    }
+    assert.deepEqual(withVersionOf(4, 3), [])
+    assert.deepEqual(withVersionOf(4), ['a3 of b was not applied, refused or expired'])
+  })
+
   it('accepts older versions of a peer that restarts or discards its state', () => {
     const healing = at(11, 'b', {
       type: 'refused',

@@ -133,7 +133,7 @@ export function onOuterApplied(ctx: StepContext, version: Version, digest: Hash,
   const { replica } = ctx.state
   if (replica === null || !replica.busy || replica.healing !== null || version !== replica.applied + 1)
     return false
-  const { ledger } = replica.queue[0]
+  const { entry, ledger } = replica.queue[0]
   const made = [...replica.made, { version, stateDigest, steps: ledger.steps }].slice(-digestsKept)
   changeReplica(ctx, {
     applied: version,
@@ -144,7 +144,8 @@ export function onOuterApplied(ctx: StepContext, version: Version, digest: Hash,
     queue: replica.queue.slice(1),
     failures: 0,
   })
-  report(ctx, { type: 'digest', version, digest, stateDigest })
+  const assignments = verdictsOf(entry).map(({ assignment }) => assignment)
+  report(ctx, { type: 'digest', version, digest, stateDigest, assignments })
   saveIfDue(ctx, version, ledger, true)
   startNextStep(ctx)
   return true
