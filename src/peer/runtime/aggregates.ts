@@ -97,14 +97,16 @@ export class Aggregates {
     }
     if (base !== own.base) throw new Error(`${assignment}: it starts from version ${base}`)
     rejectIf(formatProblem(manifest, format))
-    if (own.staysInSite && manifest.norm > maxNormRatio * own.norm * Math.max(1, manifest.steps / own.steps))
-      throw new Error(
-        `${assignment}: it moves the parameters over ${maxNormRatio} times as far as this machine's own`,
-      )
     const payload =
       rounds.payload(manifest) ?? (await mesh.fetch({ kind: 'payload', hash }, [worker], hash, { atMost }))
     const sketcher = format.isWatched ? new Sketcher(format.parameters) : undefined
     rejectIf(await payloadProblem(manifest, payload, format, world, sketcher))
+    // Checked last, so that an invalid part is reported whatever its size.
+    const usualNorm = own.norm * Math.max(1, manifest.steps / own.steps)
+    if (own.staysInSite && manifest.norm > Math.max(maxNormRatio * usualNorm, part.allowedNorm))
+      throw new Error(
+        `${assignment}: it moves the parameters over ${maxNormRatio} times as far as this machine's own`,
+      )
     const values = decoded(payload, format.parameters, codecNamed(format.codecs, manifest.codec))
     return { ...part, values, sketch: sketcher?.sketch() }
   }

@@ -59,6 +59,8 @@ export interface ProbeStep {
 export interface ReadyPart extends TeamRound {
   readonly manifest: Manifest
   readonly waitedMs: number
+  /** The norm that its learning rates allow. */
+  readonly allowedNorm: number
 }
 
 /** An event as its source creates it, without a time. */

@@ -198,6 +198,7 @@ export interface Collecting extends Team {
   readonly assignment: AssignmentId
   readonly ready: readonly { readonly manifest: Manifest; readonly at: number }[]
   readonly isClosed: boolean
+  readonly allowedStepNorm: number
 }
 
 export interface Validation {

@@ -198,7 +198,13 @@ const entrySchemas = [
     }),
   ),
   exactly<RevokeEntry & EntryPosition>()(
-    z.strictObject({ ...place, kind: z.literal('revoke'), who: peerIdSchema, reason: entryText }),
+    z.strictObject({
+      ...place,
+      kind: z.literal('revoke'),
+      who: peerIdSchema,
+      reason: entryText,
+      alone: z.literal(true).optional(),
+    }),
   ),
   exactly<AssignEntry & EntryPosition>()(
     z.strictObject({

@@ -229,7 +229,7 @@ describe('A peer whose contributions are always refused', () => {
 
   it('stays if it is the founder, on whom all certificates depend', () => assert.ok(!revokes(third, founder)))
 
-  it('stays if others have joined through it', () => assert.ok(!revokes(founder, other)))
+  it('keeps its certificate if others have joined through it', () => assert.ok(!revokes(founder, other)))
 
   it('stays while there would be no majority without it', () => assert.ok(!revokes(founder, third, [other])))
 })

@@ -62,7 +62,7 @@ export function workerOnEntry(ctx: StepContext, entry: Entry): void {
       if (entry.peer === self && isStaying(ctx)) rejoin(ctx, entry.reason)
       break
     case 'revoke':
-      emit(ctx, { type: 'shut-out', who: entry.who })
+      if (!entry.alone) emit(ctx, { type: 'shut-out', who: entry.who })
       // The leader itself gives the reason when asked.
       if (entry.who === self && isStaying(ctx)) askAgain(ctx)
       break

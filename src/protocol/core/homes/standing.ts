@@ -1,6 +1,6 @@
 // Where the sites of a private run stand by the ledger: who owes steps, who is waited for, and how far the run is.
 
-import type { PeerId } from '../../../base/ids.js'
+import { indexOf, type PeerId } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
 import type { Pass } from '../../recipe/epochs.js'
 import { pacingOf } from '../../recipe/pacing.js'
@@ -96,8 +96,10 @@ export function passOfHomes(ledger: LedgerState, setup: PeerSetup): Pass | undef
   return { steps: (ledger.steps + left - 0.5) / passes, auto }
 }
 
-/** In every so many rounds, a site divides its steps by speed alone. */
+/** A machine that its site leaves out gets a trial round at most once in this many rounds. */
 const retryEvery = 4
+/** The share of a site's time that trial rounds of its slow machines may add. */
+const trialShare = 0.04
 
 /**
  * The steps of each machine in the next round; none for one that rests.
@@ -116,22 +118,60 @@ export function stepsOfHomes(
   const largest = present[sharesOfLargest(present).indexOf(1)]
   const stride = Math.max(localSteps, largest.leastSteps) / largest.size
   const round = { level, stride, passes, round: ledger.window }
-  // A machine that keeps failing must not take all the steps of a small site, but it needs a chance to recover.
-  const comesLast = (machine: Member) => keepsFailing(machine) && ledger.window % retryEvery > 0
   return new Map(
-    present.flatMap((home) => {
-      const free = home.machines.filter(({ id }) => idle.includes(id))
-      const machines = free.toSorted(
-        (a, b) => Number(comesLast(a)) - Number(comesLast(b)) || (speedOf(b) ?? 0) - (speedOf(a) ?? 0),
-      )
-      const steps = divideSteps(
-        stepsOfHome(home, round),
-        machines.map((one) => speedOf(one) || 1),
-        home.leastSteps,
-      )
-      return steps.map((own, i) => [machines[i].id, own] as const)
+    present.flatMap((site) => {
+      const free = site.machines.filter(({ id }) => idle.includes(id))
+      const parts = partsWithTrial(ledger, free, stepsOfHome(site, round), site.leastSteps)
+      return parts.map(({ machine, steps }) => [machine.id, steps] as const)
     }),
   )
+}
+
+interface MachineSteps {
+  readonly machine: Member
+  readonly steps: number
+}
+
+/** Divides a site's steps by speed. If there are too few for all, machines that keep failing or are slow get none. */
+function partsBySpeed(free: readonly Member[], total: number, least: number): readonly MachineSteps[] {
+  const machines = free.toSorted(
+    (a, b) => Number(keepsFailing(a)) - Number(keepsFailing(b)) || (speedOf(b) ?? 0) - (speedOf(a) ?? 0),
+  )
+  const speeds = machines.map((one) => speedOf(one) || 1)
+  return divideSteps(total, speeds, least).map((steps, i) => ({ machine: machines[i], steps }))
+}
+
+/**
+ * Now and then, a machine that would be left out takes as few steps as it may. Without such a trial, nobody would learn
+ * that it has become faster, has recovered or is faulty.
+ */
+function partsWithTrial(
+  ledger: LedgerState,
+  free: readonly Member[],
+  total: number,
+  least: number,
+): readonly MachineSteps[] {
+  const usual = partsBySpeed(free, total, least)
+  const chosen = usual.map(({ machine }) => machine)
+  const leftOut = free.filter((one) => !chosen.includes(one))
+  const steps = total < 2 * least ? total : least
+  const usualSeconds = total / sum(chosen.map((one) => speedOf(one) || 1))
+  const isDue = (one: Member): boolean => {
+    // The best recent speed counts, because the machine may have been slow only for a while.
+    const addedRounds = steps / Math.max(speedOf(one) || 1, ...one.speeds) / usualSeconds - 1
+    // After a refusal, the growing pauses between failed rounds limit the cost.
+    const interval = one.refusals > 0 ? 0 : (leftOut.length * addedRounds) / trialShare
+    return idleRounds(ledger, one) >= Math.max(retryEvery, interval)
+  }
+  const [machine] = leftOut.filter(isDue).sort((a, b) => idleRounds(ledger, b) - idleRounds(ledger, a))
+  if (machine === undefined) return usual
+  return [{ machine, steps }, ...partsBySpeed(chosen, total - steps, least)]
+}
+
+/** The rounds since a machine's last one, estimated from the share of the ledger that was written since. */
+function idleRounds({ window, index }: LedgerState, { settled }: Member): number {
+  const last = settled.at(-1)
+  return last === undefined ? window : window * (1 - indexOf(last.assignment) / index)
 }
 
 /** Tokens in a step, on average over the steps so far; undefined without sites. */

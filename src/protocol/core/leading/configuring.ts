@@ -14,7 +14,7 @@ import { progressOf } from './replication.js'
 const caughtUp = { entries: 64, versions: 4 }
 
 /** Completes a change of voters that is in progress, or starts one that improves the set. */
-export function configureIfDue(ctx: StepContext): void {
+export function configureIfDue(ctx: StepContext, isBeingRevoked = false): void {
   const { lead, replica, setup, epoch, leaving } = ctx.state
   if (lead === null || replica === null || !mayPropose(ctx)) return
   const { voters, next, index } = replica.configuration
@@ -35,6 +35,8 @@ export function configureIfDue(ctx: StepContext): void {
   const better =
     betterVoters(replica.configuration, setup.self.id, candidates, setup.run.replicas) ??
     betterPlacedVoters(ctx, candidates)
+  // The only voter cannot commit its own revocation, so another replica has to take over first.
+  if (better === null && isBeingRevoked) transferVote(ctx)
   if (better === null) return
   // While voters disagree about the outer state, no replica may join them that might have copied a wrong one.
   const mayJoin = lead.inquiry === null || ctx.at - lead.inquiry.since >= doubtMs
@@ -78,7 +80,7 @@ function transferVote(ctx: StepContext): void {
   if (heir === undefined) return
   propose(ctx, { kind: 'configure', voters, next: [heir.id], epoch, reason: 'the only voter is leaving' })
   // If this peer left halfway through the change, the run would need both of them.
-  emit(ctx, { type: 'set-timer', name: 'leaving', afterMs: silenceMs })
+  if (ctx.state.leaving) emit(ctx, { type: 'set-timer', name: 'leaving', afterMs: silenceMs })
 }
 
 export function candidate(ctx: StepContext, { id, cluster, present, left }: Member): Candidate {

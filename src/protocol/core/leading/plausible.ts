@@ -68,6 +68,12 @@ function allowedFactor(run: PeerSetup['run'], hasMajority: boolean): number {
   return hasMajority ? 1 : HONEST_FACTOR
 }
 
+/** The norm per step that the head of a site accepts from its machines, however small its own update is. */
+export function allowedStepNorm(round: Assignment, setup: PeerSetup): number {
+  const rate = isLoop(setup.run) ? LOOP_RATE : movedBy(0, round, setup).reach / round.steps
+  return setup.run.inner.method === 'gradient' ? 0 : rate * Math.sqrt(setup.parameters)
+}
+
 /** A worker's distances up to its last applied update. Later ones were refused, and must not vouch for each other. */
 function historyOf(worker: PeerId, { members, moved = [] }: LedgerState): typeof moved {
   const verdicts = members.get(worker)?.settled.filter(({ outcome }) => outcome !== 'expire') ?? []

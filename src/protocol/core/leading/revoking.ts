@@ -33,23 +33,26 @@ export function onRevokeRequested(ctx: StepContext, who: PeerId, reason: string)
   requestRevocation(ctx)
 }
 
-/** Repeated with every heartbeat, as the leader may be about to go, or unsure whether it still leads. */
+/**
+ * Repeated with every heartbeat, as the leader may be about to go, or unsure whether it still leads. A replica keeps
+ * asking after it has lost its vote, which the revocation itself may cause.
+ */
 export function requestRevocation(ctx: StepContext): void {
   const { replica, setup, pendingRevocations } = ctx.state
-  const votes = replica !== null && isVoter(replica.configuration, setup.self.id)
   const left = filterKeys(
     pendingRevocations,
-    (who) => votes && notYetRevoked(replica.ledger, who, setup.founder).length > 0,
+    (who) => replica !== null && notYetRevoked(replica.ledger, who, setup.founder).length > 0,
   )
   change(ctx, { pendingRevocations: left })
   for (const [who, reason] of entriesOf(left)) toLeader(ctx, { type: 'shut-out', who, reason })
 }
 
-/** Only voters may ask for this, as they are trusted. A worker could remove everyone else. */
+/** Only replicas may ask for this, as they are trusted. A worker could remove everyone else. */
 export function onRevokeRequest(ctx: StepContext, from: PeerId, { who, reason }: RevokeRequest): void {
   const { lead, replica, setup } = ctx.state
   if (lead === null || replica === null || !lead.ready || lead.head.finished !== null) return
-  if (!isVoter(replica.configuration, from))
+  const asker = lead.head.members.get(from)
+  if (!isVoter(replica.configuration, from) && !(asker?.replica && asker.present))
     return refuse(ctx, 'shut-out', nameOf(ctx, from), 'it is not a voter')
   if (!holdsLease(ctx)) return
   const all = notYetRevoked(lead.head, who, setup.founder)
@@ -57,10 +60,18 @@ export function onRevokeRequest(ctx: StepContext, from: PeerId, { who, reason }:
   if (successor !== null && !isNeeded(ctx, setup.self.id))
     return transferLeadership(ctx, successor, `it is being revoked: ${reason}`)
   for (const peer of all) if (peer !== setup.self.id) shutOut(ctx, peer, reason)
-  configureIfDue(ctx)
+  configureIfDue(ctx, all.includes(setup.self.id))
 }
 
+/** Why a peer may not join, if it was revoked. */
 export const revocationOf = (
+  ledger: LedgerState,
+  peer: PeerId,
+  through: Join['through'],
+): string | undefined =>
+  certificateRevocationOf(ledger, peer, through) ?? ledger.members.get(peer)?.revokedAlone
+
+const certificateRevocationOf = (
   { revoked }: LedgerState,
   peer: PeerId,
   through: Join['through'],
@@ -74,7 +85,7 @@ export function finishRevocations(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   if (lead === null || keysOf(lead.head.revoked).length === 0) return
   for (const { id, through } of memberList(lead.head.members)) {
-    const reason = id in lead.head.revoked ? undefined : revocationOf(lead.head, id, through)
+    const reason = id in lead.head.revoked ? undefined : certificateRevocationOf(lead.head, id, through)
     if (reason !== undefined) onRevokeRequest(ctx, setup.self.id, { type: 'shut-out', who: id, reason })
   }
 }
@@ -85,24 +96,25 @@ export function revokeIfBroken(ctx: StepContext, peer: PeerId, latestReason: str
   if (head === undefined || head.finished !== null) return
   const { refusals } = memberOf(head, peer)
   if (refusals < maxRefusals || !isExpendable(ctx, peer)) return
-  shutOut(ctx, peer, `${refusals} contributions in a row were refused; latest reason: ${latestReason}`)
+  const reason = `${refusals} contributions in a row were refused; latest reason: ${latestReason}`
+  // Faulty updates say nothing against the machines that joined through this one.
+  const hasInvited = head.members.some(
+    (one) => one.id !== peer && [one.through?.by, siteOf(one)].includes(peer),
+  )
+  shutOut(ctx, peer, reason, hasInvited)
 }
 
-/**
- * Whether the leader may revoke a peer of its own accord. That would also void the certificates of all who joined
- * through it, and every chain of certificates starts with the founder.
- */
+/** Whether the leader may revoke a peer of its own accord. The founder has to stay, as it signs the run's later stages. */
 function isExpendable(ctx: StepContext, peer: PeerId): boolean {
   const { lead, setup } = ctx.state
   if (lead === null || peer === setup.self.id || peer === setup.founder) return false
-  const hasInvited = lead.head.members.some(({ through }) => through?.by === peer)
-  return !hasInvited && holdsLease(ctx) && !isNeeded(ctx, peer)
+  return holdsLease(ctx) && !isNeeded(ctx, peer)
 }
 
-function shutOut(ctx: StepContext, peer: PeerId, reason: string): void {
+function shutOut(ctx: StepContext, peer: PeerId, reason: string, alone = false): void {
   if (isNeeded(ctx, peer)) return
   evict(ctx, peer, false, reason)
-  propose(ctx, { kind: 'revoke', who: peer, reason })
+  propose(ctx, { kind: 'revoke', who: peer, reason, ...(alone && { alone }) })
   removeIdleWorker(ctx, peer)
 }
 

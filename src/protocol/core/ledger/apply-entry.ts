@@ -79,7 +79,9 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
       const revoked = { ...state.revoked, [entry.who]: entry.reason }
       const member = state.members.get(entry.who)
       if (member === undefined) return { ...state, revoked }
-      return withMember({ ...state, revoked }, { ...member, present: false, left: true })
+      const gone = { ...member, present: false, left: true }
+      if (entry.alone) return withMember(state, { ...gone, revokedAlone: entry.reason })
+      return withMember({ ...state, revoked }, gone)
     }
     case 'assign':
       return { ...withOpen(reserve(state, entry.assignment), entry.assignment), window: entry.window }

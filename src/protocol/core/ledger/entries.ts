@@ -157,6 +157,8 @@ export interface RevokeEntry {
   /** The peer, or the key that identifies the invitation. */
   readonly who: PeerId
   readonly reason: string
+  /** The peer is not admitted again, but the certificates that it signed stay valid. */
+  readonly alone?: true
 }
 export interface AssignEntry {
   readonly kind: 'assign'

@@ -30,6 +30,8 @@ export interface Member {
   readonly present: boolean
   /** It announced its departure or was revoked, so no one waits for it. */
   readonly left: boolean
+  /** Why it was revoked without the members that it had invited. */
+  readonly revokedAlone?: string
   /** Its user has paused it. */
   readonly paused?: boolean
   /** How it joined, if an invitation was needed. */

@@ -49,7 +49,14 @@ export function aggregateIfDue(ctx: StepContext, isOverdue = false): void {
   )
   const parts = awaited.flatMap((round) => {
     const ready = readyIn(collecting, round.assignment)
-    return ready === undefined ? [] : { ...round, manifest: ready.manifest, waitedMs: ctx.at - ready.at }
+    if (ready === undefined) return []
+    const { manifest, at } = ready
+    return {
+      ...round,
+      manifest,
+      waitedMs: ctx.at - at,
+      allowedNorm: manifest.steps * collecting.allowedStepNorm,
+    }
   })
   if (parts.length < awaited.length && !isOverdue) return
   changeWorker(ctx, { collecting: { ...collecting, isClosed: true } })

@@ -3,6 +3,7 @@
 
 import { type AssignmentId, type Index, indexOf, type PeerId } from '../../../base/ids.js'
 import { headFor, onPublished, publish, sendPart, unsettled } from '../following/offering.js'
+import { allowedStepNorm } from '../leading/plausible.js'
 import type { Assignment } from '../ledger/entries.js'
 import type { Manifest } from '../ledger/manifest.js'
 import type { PeerState } from '../state.js'
@@ -17,7 +18,13 @@ export function joinTeam(ctx: StepContext, round: Assignment): void {
   const { id: assignment, head, headAddresses: addresses, team } = round
   changeWorker(ctx, {
     teamRound: head === undefined ? undefined : { assignment, head },
-    collecting: team && { ...team, assignment, ready: [], isClosed: false },
+    collecting: team && {
+      ...team,
+      assignment,
+      ready: [],
+      isClosed: false,
+      allowedStepNorm: allowedStepNorm(round, ctx.state.setup),
+    },
   })
   if (head === undefined) return
   if (addresses !== undefined && !ctx.state.connected.includes(head))
