@@ -130,7 +130,7 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'cutSho
   /** Encodes the latest round, with the fault that was drawn for it. */
   async code(uncoded: Uncoded, world: Pick<World, 'yieldToEventLoop'>): Promise<Coded> {
     const coded = await code(uncoded, world)
-    if (this.#sabotage === 'wrong-norm') return { ...coded, norm: 2 * coded.norm }
+    if (this.#sabotage === 'wrong-norm') return { ...coded, norm: 2 * coded.norm || 1 }
     if (this.#sabotage !== 'not-finite') return coded
     const { codec: name, density, gradient, fragment = wholeVector(gradient) } = uncoded
     const codec = codecNamed(codecsOf({ codec: name, density }), name)

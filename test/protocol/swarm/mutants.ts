@@ -3,7 +3,7 @@
 export interface Mutant {
   /** The rule that no longer holds. */
   readonly rule: string
-  /** Seed of a storm that detects this quickly, to be tried first. Changes to the code may require another one. */
+  /** Seed of a storm that detects this quickly, to be tried first. `SKEIN_UPDATE_SEEDS=1` replaces outdated ones. */
   readonly seed: number
   /** Compiled file of src/protocol/core, and a piece of code that occurs in it once. */
   readonly file: string
@@ -299,41 +299,6 @@ export const mutants: readonly Mutant[] = [
     file: 'homes/teams.js',
     code: '.some(isBusy)',
     instead: '.some(() => false)',
-  },
-  {
-    rule: 'a worker on standby forgets that it could not train without a leader',
-    seed: 1_001_473,
-    file: 'following/member.js',
-    code: 'resetApartIfUnused(ctx);',
-    instead: '',
-  },
-  {
-    rule: 'the leader finishes the revocation of a site',
-    seed: 1_001_037,
-    file: 'leading/heartbeats.js',
-    code: 'finishRevocations(ctx);',
-    instead: '',
-  },
-  {
-    rule: 'a part that missed its average does not hold up the other sites',
-    seed: 1_001_676,
-    file: 'leading/heartbeats.js',
-    code: 'expireStrandedParts(ctx);',
-    instead: '',
-  },
-  {
-    rule: 'a machine that failed gets another chance in its site',
-    seed: 1_000_876,
-    file: 'homes/standing.js',
-    code: ' && ledger.window % retryEvery > 0',
-    instead: '',
-  },
-  {
-    rule: 'a machine whose parts are invalid is revoked',
-    seed: 1_000_876,
-    file: 'leading/arrivals.js',
-    code: 'refuseInvalidParts(ctx, assignment, manifest)',
-    instead: '',
   },
   {
     rule: 'an average settles every round in it',

@@ -1,19 +1,20 @@
 // Checks that the storms are effective: if any one safety rule is disabled, some seed breaks a promise.
 
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { build, stop } from 'esbuild'
 import { packageRoot } from '../../../src/base/node/package-root.js'
-import { firstSeedWithTeams } from '../../../src/lab/simulator/storms/scenario.js'
+import { scenarioOf } from '../../../src/lab/simulator/storms/scenario.js'
+import { storm as unchangedStorm } from '../../../src/lab/simulator/storms/storm.js'
 import { lawMutants, placementMutants } from './law-mutants.js'
 import { type Mutant, mutants } from './mutants.js'
-import { parts } from './parts.js'
+import { recoveryMutants } from './recovery-mutants.js'
 
-/** Most mutants are found within twenty seeds. Without a mutant, none of these seeds breaks a promise. */
-const mostSeeds = 150
+/** Most mutants are found within twenty seeds, and the rarest within a few hundred. */
+const mostSeeds = 2_000
 
 const compiled = fileURLToPath(new URL('../../../src', import.meta.url))
 
@@ -32,32 +33,54 @@ describe('Storms', () => {
         'lab/simulator/storms/storm.js',
         join(folder, 'storms', `${i}.mjs`),
       )
-      const first = mutant.seed < firstSeedWithTeams ? 0 : firstSeedWithTeams
-      for (const seed of [mutant.seed, ...parts(first + 1, first + mostSeeds)])
-        if ((await storm(seed)).broken !== null) return
+      for (const seed of seedsLike(mutant.seed)) {
+        if ((await storm(seed)).broken === null || !(await passesUnchanged(seed))) continue
+        if (seed !== mutant.seed) replaceSeed(mutant, seed)
+        return
+      }
       assert.fail(`none of ${mostSeeds} seeds broke a promise`)
-    })
+    }).timeout(mostSeeds * 1_000)
 
-  for (const [i, mutant] of lawMutants.entries())
-    it(`leave it to a law of teams to detect that this rule is disabled: ${mutant.rule}`, async () => {
-      const { teamLaws } = await mutated<typeof import('./team-laws.js')>(
-        mutant,
-        '../test/protocol/swarm/team-laws.js',
-        join(folder, 'laws', `${i}.mjs`),
-      )
-      await assert.rejects(teamLaws[mutant.law], assert.AssertionError)
-    })
-
-  for (const [i, mutant] of placementMutants.entries())
-    it(`leave it to a law of placement to detect that this rule is disabled: ${mutant.rule}`, async () => {
-      const { placementLaws } = await mutated<typeof import('./placement-laws.js')>(
-        mutant,
-        '../test/protocol/swarm/placement-laws.js',
-        join(folder, 'placement', `${i}.mjs`),
-      )
-      await assert.rejects(placementLaws[mutant.law], assert.AssertionError)
-    })
+  const lawsOf = { team: lawMutants, placement: placementMutants, recovery: recoveryMutants }
+  for (const [topic, ofTopic] of Object.entries(lawsOf))
+    for (const [i, mutant] of ofTopic.entries())
+      it(`leave it to a ${topic} law to detect that this rule is disabled: ${mutant.rule}`, async () => {
+        const module = await mutated<Record<string, Record<string, () => Promise<void>>>>(
+          mutant,
+          `../test/protocol/swarm/${topic}-laws.js`,
+          join(folder, topic, `${i}.mjs`),
+        )
+        await assert.rejects(module[`${topic}Laws`][mutant.law], assert.AssertionError)
+      })
 })
+
+/** A seed, and then later ones that have its features, since any change to the core changes what a seed does. */
+function* seedsLike(first: number): Generator<number> {
+  const wanted = scenarioOf(first).run
+  for (let seed = first, found = 0; found < mostSeeds; seed++) {
+    const { data, apart } = scenarioOf(seed).run
+    if (wanted.data.at !== data.at || (wanted.apart === 'train' && apart !== 'train')) continue
+    found++
+    yield seed
+  }
+}
+
+const passingSeeds = new Set<number>()
+
+/** A storm that fails anyway says nothing about a mutant. */
+async function passesUnchanged(seed: number): Promise<boolean> {
+  if (!passingSeeds.has(seed) && (await unchangedStorm(seed)).broken === null) passingSeeds.add(seed)
+  return passingSeeds.has(seed)
+}
+
+function replaceSeed({ rule }: Mutant, seed: number): void {
+  console.log(`      the next mutant needs seed ${seed}; SKEIN_UPDATE_SEEDS=1 stores it in mutants.ts`)
+  if (process.env.SKEIN_UPDATE_SEEDS !== '1') return
+  const file = new URL('test/protocol/swarm/mutants.ts', packageRoot)
+  const source = readFileSync(file, 'utf8')
+  const at = source.indexOf(rule)
+  writeFileSync(file, source.slice(0, at) + source.slice(at).replace(/seed: [\d_]+/, `seed: ${seed}`))
+}
 
 /** A compiled module, with one piece replaced in one file of the core. */
 async function mutated<Module>(

@@ -129,6 +129,9 @@ const kinds = {
 export type FaultKind = keyof typeof kinds
 export const faultKinds = Object.keys(kinds) as readonly FaultKind[]
 
+/** The scenario schedules this fault in advance, because a round's duration is computed when it begins. */
+export const slowdownFault = 'machines are slow for a while'
+
 /** Injects a fault. Returns a function that undoes it, or null if the fault is not possible at the moment. */
 export async function inject(kind: FaultKind, storm: StormState): Promise<Undo | null> {
   const fault: Fault = kinds[kind]

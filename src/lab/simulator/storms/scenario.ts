@@ -41,6 +41,7 @@ export const purposes = {
   recipe: 13,
   homes: 14,
   pauses: 15,
+  slowdowns: 16,
 } as const
 
 const clusterNames = ['lake', 'meadow', 'forest'] as const
@@ -53,7 +54,7 @@ export function scenarioOf(seed: number): Scenario {
   const count = dice.whole(5, 9)
   const devices = Array.from({ length: count }, (_, i) => deviceOf(dice, i, clusters))
   const joinsAt = new Map(devices.map(({ name }, i) => [name, i === 0 ? 0 : arrivalMs(dice)]))
-  const { run, ...sites } = withHomes(withTeams(runOf(dice, seed)), devices)
+  const { run, ...sites } = withHomes(withTeams(runOf(dice, seed)), withSlowdowns(seed, devices))
   if (!allows(run, 'downlink')) delete run.compression.downlink
   return {
     seed,
@@ -77,6 +78,20 @@ function deviceOf(dice: Dice, index: number, clusters: readonly string[]): Devic
     clockRate: dice.chance(0.3) ? dice.between(0.9, 1.1) : 1,
     diskSlowness: dice.chance(0.1) ? dice.between(5, 40) : 1,
   }
+}
+
+/** In a quarter of the storms, some machines are 2 to 50 times slower for a while, perhaps already when they join. */
+function withSlowdowns(seed: number, devices: readonly Device[]): readonly Device[] {
+  const dice = new Dice(seed, purposes.slowdowns)
+  if (!dice.chance(0.25)) return devices
+  const certain = dice.pick(devices)
+  return devices.map((device) => {
+    if (device !== certain && !dice.chance(0.15)) return device
+    const atMs = dice.chance(0.25) ? 0 : dice.between(0, 20_000)
+    const slow = { atMs, factor: 2 * 25 ** dice.roll() }
+    const forMs = dice.between(3_000, dice.chance(0.2) ? 60_000 : 20_000)
+    return { ...device, changes: [slow, { atMs: atMs + forMs, factor: 1 }] }
+  })
 }
 
 /** Most peers join at the start, some a little later, and a few in the middle of the storm. */

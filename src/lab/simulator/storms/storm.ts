@@ -1,10 +1,7 @@
 // A storm simulates a whole swarm under faults, all determined by one seed. Invariants are checked after
 // every event, and once the faults stop, the run must finish.
 
-import { keysOf } from '../../../base/records.js'
-import { maxRefusals } from '../../../protocol/core/leading/revoking.js'
 import { isMajority } from '../../../protocol/core/ledger/configuration.js'
-import { siteOf } from '../../../protocol/core/ledger/ledger.js'
 import type { StopConfig } from '../../../protocol/swarmfile/stop-schema.js'
 import { InvariantViolation } from '../invariants/invariant-violation.js'
 import type { TraceLine } from '../options.js'
@@ -14,8 +11,9 @@ import { toyFigures } from '../toy-trainer.js'
 import type { TrainerFault } from '../trainer.js'
 import { Counter, type Coverage } from './coverage.js'
 import { Dice } from './dice.js'
-import { faultKinds, inject, isPlainWorker, type StormState, split } from './faults.js'
+import { faultKinds, inject, isPlainWorker, type StormState, slowdownFault, split } from './faults.js'
 import { lie } from './lies.js'
+import { isRevoked, missingRecovery } from './recovery.js'
 import { firstSeedWithTeams, purposes, type Scenario, scenarioOf } from './scenario.js'
 
 export interface StormResult {
@@ -47,6 +45,8 @@ const versionsAfterRecovery = 3
  * wait for a minute first.
  */
 const maxRecoveryMs = 300_000
+/** Time limit for revoking a faulty worker. A slow one may have to wait for a trial round before it first fails. */
+const maxRevocationMs = 3 * maxRecoveryMs
 /** More events than a storm of this size needs, unless peers keep each other busy for no reason. */
 const maxEvents = 150_000
 
@@ -66,6 +66,8 @@ class Storm {
   readonly #sabotaged = new Map<string, TrainerFault>()
   /** Functions that undo the active faults. */
   readonly #undo = new Set<() => void>()
+  /** When the last slow machine has its usual speed again. */
+  readonly #slowUntilMs: number
   #faults = 0
   /** A worker that fails permanently. */
   #broken: string | null = null
@@ -75,6 +77,7 @@ class Storm {
     trace: (line: TraceLine) => void,
   ) {
     const { seed, run, devices, network } = scenario
+    this.#slowUntilMs = Math.max(...devices.map(({ changes }) => changes?.at(-1)?.atMs ?? 0))
     const sabotage = new Dice(seed, purposes.sabotage)
     this.#swarm = new SimulatedSwarm({
       run,
@@ -98,7 +101,7 @@ class Storm {
       dice: new Dice(seed, purposes.faults),
       liars: new Set(),
       sabotaged: this.#sabotaged,
-      isCalm: () => this.#undo.size === 0,
+      isCalm: () => this.#undo.size === 0 && this.#swarm.clock.now >= this.#slowUntilMs,
     }
   }
 
@@ -108,6 +111,7 @@ class Storm {
       this.#begin()
       await this.#injectFaults()
       this.#undoFaults()
+      await this.#outlastSlowdowns()
       await this.#finish()
     } catch (error) {
       broken =
@@ -215,34 +219,61 @@ class Storm {
     this.#undo.clear()
   }
 
+  async #outlastSlowdowns(): Promise<void> {
+    if (this.#slowUntilMs > 0) this.#counter.count('fault', slowdownFault)
+    if (this.#swarm.clock.now < this.#slowUntilMs) await this.#until(() => false, this.#slowUntilMs)
+  }
+
+  /**
+   * A worker on standby sends no updates that could be refused. So the faulty one becomes the fastest machine if it gets
+   * there, and the leader has to notice that, recall it and then revoke it.
+   */
+  #speedUpOnStandby(peer: SimulatedPeer): void {
+    const { clock, invariants } = this.#swarm
+    if (invariants.ledger.members.get(peer.id)?.batch?.share === 0) {
+      const fastest = Math.min(...this.scenario.devices.map(({ secondsPerStep }) => secondsPerStep))
+      const factor = fastest / 2 / peer.device.secondsPerStep
+      Object.assign(peer.device, { changes: [{ atMs: clock.now, factor }] })
+    } else if (peer.outcome === null) clock.after(1_000, () => this.#speedUpOnStandby(peer))
+  }
+
   /** All peers must recover and rejoin; a few versions later the run must end for all of them. */
   async #finish(): Promise<void> {
     const swarm = this.#swarm
     const peers = [...swarm.peers.values()]
-    // A worker on standby gets no round in which it could fail.
-    const hasShare = ({ id }: SimulatedPeer) => swarm.invariants.ledger.members.get(id)?.batch?.share !== 0
     if (this.scenario.breaksWorker)
-      this.#broken = peers.find((peer) => isPlainWorker(swarm, peer) && hasShare(peer))?.name ?? null
-    const isLong = () => swarm.events >= minEvents && swarm.invariants.ledger.version >= minVersions
+      this.#broken = peers.find((peer) => isPlainWorker(swarm, peer))?.name ?? null
+    if (this.#broken !== null) this.#speedUpOnStandby(swarm.peer(this.#broken))
     await this.#await(
-      () => isLong() && peers.every((peer) => this.#isBack(peer)),
       'not all peers have recovered',
+      () => this.#missingProgress() === null && peers.every((peer) => this.#missingRecovery(peer) === null),
+      () => [this.#missingProgress(), ...this.#ofEachPeer((peer) => this.#missingRecovery(peer))],
+      this.#broken === null ? maxRecoveryMs : maxRevocationMs,
     )
     const versions = swarm.invariants.ledger.version + versionsAfterRecovery
     const repeatRequest = this.#stopAt({ versions })
     const lost = await this.#loseFinishingLeader(repeatRequest)
-    const haveEnded = () => peers.every((peer) => peer.outcome !== null || peer === lost)
-    await this.#await(() => {
-      repeatRequest()
-      return haveEnded()
-    }, 'not all peers have finished')
+    const hasEnded = (peer: SimulatedPeer) => peer.outcome !== null || peer === lost
+    await this.#await(
+      'not all peers have finished',
+      () => {
+        repeatRequest()
+        return peers.every(hasEnded)
+      },
+      () => [
+        this.#missingEnd(),
+        ...this.#ofEachPeer((peer) =>
+          hasEnded(peer) ? null : (missingRecovery(swarm, peer) ?? 'is still running'),
+        ),
+      ],
+    )
     const { finished, version } = swarm.invariants.ledger
     if (finished?.ok !== true)
       throw new InvariantViolation(`the run failed: ${finished?.reason ?? 'no reason given'}`)
     if (version < versions)
       throw new InvariantViolation(`the run ended at version ${version} instead of ${versions}`)
     for (const peer of peers)
-      if (peer.outcome !== 'finished' && peer !== lost && !this.#isRevoked(peer))
+      if (peer.outcome !== 'finished' && peer !== lost && !isRevoked(swarm, peer))
         throw new InvariantViolation(`${peer.name} ended as '${peer.outcome}'`)
     swarm.invariants.checkAgreement()
     swarm.invariants.work.checkIntervals(swarm.invariants.ledger)
@@ -275,10 +306,14 @@ class Storm {
   async #loseFinishingLeader(repeatRequest: () => void): Promise<SimulatedPeer | null> {
     const swarm = this.#swarm
     if (!this.#state.dice.chance(0.3)) return null
-    await this.#await(() => {
-      repeatRequest()
-      return swarm.invariants.ledger.finished !== null
-    }, 'the run does not finish')
+    await this.#await(
+      'the run does not finish',
+      () => {
+        repeatRequest()
+        return swarm.invariants.ledger.finished !== null
+      },
+      () => [this.#missingEnd()],
+    )
     const leader = swarm.leader()
     if (leader === null) return null
     const others = [...swarm.peers.values()].flatMap((peer) =>
@@ -291,54 +326,45 @@ class Storm {
     return swarm.peer(leader)
   }
 
-  #isBack(peer: SimulatedPeer): boolean {
-    const { memory, id, name } = peer
-    if (this.#isRevoked(peer)) return true
-    if (name === this.#broken && !this.#isSpared(peer)) return false
-    if (this.#swarm.invariants.ledger.members.get(id)?.paused) return false
-    // Everything that it trained apart must have been merged.
-    if (memory?.driver.state.worker.apart != null) return false
-    // All revocations requested by its user must be complete.
-    if (keysOf(memory?.driver.state.pendingRevocations ?? {}).length > 0) return false
-    if (memory === null || !memory.driver.state.joined) return memory?.driver.state.lead != null
-    const { replica, installing, leader, connected } = memory.driver.state
-    // Connections return a while after a partition. A run that ended before could not tell this peer.
-    if (leader === null || (leader !== id && !connected.includes(leader))) return false
-    const isHealthy = replica === null || (replica.healing === null && replica.queue.length < 2)
-    return isHealthy && !installing && this.#swarm.invariants.ledger.members.get(id)?.present === true
+  #missingRecovery(peer: SimulatedPeer): string | null {
+    return missingRecovery(this.#swarm, peer, peer.name === this.#broken)
   }
 
-  /** The founder is never revoked, however often it fails. */
-  #isSpared({ id, memory }: SimulatedPeer): boolean {
-    const refusals = this.#swarm.invariants.ledger.members.get(id)?.refusals ?? 0
-    return id === memory?.driver.state.setup.founder && refusals >= maxRefusals
+  #missingProgress(): string | null {
+    const { events, invariants } = this.#swarm
+    const { version } = invariants.ledger
+    if (version < minVersions) return `the run has made only ${version} of ${minVersions} versions`
+    return events < minEvents ? `there were only ${events} of ${minEvents} events` : null
   }
 
-  /** A machine that first comes after its site was revoked never gets into the ledger. */
-  #isRevoked({ id, outcome, memory }: SimulatedPeer): boolean {
-    const { members, revoked } = this.#swarm.invariants.ledger
-    const who = members.has(id) || memory === null ? id : siteOf(memory.driver.state.setup.self)
-    return outcome === 'turned-away' && (id in revoked || who in revoked)
+  #missingEnd(): string | null {
+    const { finished, version, open } = this.#swarm.invariants.ledger
+    return finished === null
+      ? `the ledger has no finish entry at version ${version}, with ${open.size} open rounds`
+      : null
   }
 
-  async #await(condition: () => boolean, otherwise: string): Promise<void> {
-    const { clock, peers } = this.#swarm
-    await this.#until(condition, clock.now + maxRecoveryMs)
-    if (condition()) return
-    const states = [...peers.values()].map(({ name, outcome, memory }) => {
-      const at =
-        memory === null
-          ? 'down'
-          : memory.driver.state.lead !== null
-            ? 'leads'
-            : memory.driver.state.joined
-              ? 'in'
-              : 'out'
-      return `${name} ${outcome ?? at}`
+  #ofEachPeer(describe: (peer: SimulatedPeer) => string | null): readonly string[] {
+    return [...this.#swarm.peers.values()].flatMap((peer) => {
+      const text = describe(peer)
+      return text === null ? [] : `${peer.name} ${text}`
     })
-    throw new InvariantViolation(
-      `${otherwise} ${maxRecoveryMs / 1000} s after the last fault: ${states.join(', ')}`,
-    )
+  }
+
+  /** Waits for a condition, and fails with a list of what is missing if it does not hold in time. */
+  async #await(
+    failure: string,
+    condition: () => boolean,
+    missing: () => readonly (string | null)[],
+    limitMs = maxRecoveryMs,
+  ): Promise<void> {
+    const swarm = this.#swarm
+    await swarm.runUntil(() => condition() || swarm.events > maxEvents, swarm.clock.now + limitMs)
+    if (condition()) return
+    const when =
+      swarm.events > maxEvents ? `within ${maxEvents} events` : `${limitMs / 1000} s after the last fault`
+    const facts = [...missing().filter((fact) => fact !== null), `${swarm.leader() ?? 'nobody'} leads`]
+    throw new InvariantViolation(`${failure} ${when}: ${facts.join('; ')}`)
   }
 
   #lieSoon(dice: Dice): void {
