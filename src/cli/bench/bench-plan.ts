@@ -77,7 +77,9 @@ async function measureSwarms(
     if (measures === null) throw new Error(`the run ${run.words} did not record its end`)
     progress.ended(run, measures)
     const { peers } = run.swarm
-    const plan = planFigures(await forecast(run.swarm, byteTokenizer))
+    const predicted = await forecast(run.swarm, byteTokenizer)
+    // The measured time ends with the last version.
+    const plan = planFigures({ ...predicted, seconds: predicted.seconds - predicted.endingSeconds })
     rows.push({ swarm: run.words, peers: peers.length, plan, real: planFigures(measures) })
   }
   return rows

@@ -31,8 +31,10 @@ import { reportFinalAccounts, startAll, virtualSwarm } from './virtual/virtual-s
 export type PlannedData = DataShape & { readonly figures?: RunFigures }
 
 export interface Forecast {
-  /** From the first assignment to the last version. */
+  /** From the first assignment to the end of the run. */
   readonly seconds: number
+  /** The part of that time after the last version: the final validation, and the transfer of the result to all peers. */
+  readonly endingSeconds: number
   readonly tokens: number
   /** Mean share of time that peers spend in local steps. */
   readonly utilisation: number
@@ -137,8 +139,10 @@ function forecastOf(
     (run.inner.split
       ? workOf(appliedRounds(records), ({ assignment }) => assignment).length
       : updates / meanSteps) / accounts.length
+  const endingSeconds = endingSecondsOf(records)
   return {
-    seconds: seconds * factor,
+    seconds: seconds * factor + endingSeconds,
+    endingSeconds,
     tokens: tokens * factor,
     utilisation: mean(accounts.map(({ utilisation }) => utilisation)),
     roundSeconds: seconds / rounds,
@@ -151,6 +155,13 @@ function forecastOf(
     bytesUp: measures.bytesUp * factor,
     bytesDown: measures.bytesDown * factor,
   }
+}
+
+/** From the last version to the summary of the run. */
+export function endingSecondsOf(records: readonly EventRecord[]): number {
+  const last = recordsOf(records, 'applied').at(-1)
+  const end = recordsOf(records, 'run-finished').findLast(isOfRun)
+  return last === undefined || end === undefined ? 0 : Math.max(0, timeOf(end) - timeOf(last)) / 1000
 }
 
 /**

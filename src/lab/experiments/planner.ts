@@ -198,11 +198,11 @@ function changed(file: SwarmFile, { layout, codec }: Variant, localSteps: number
 
 function forTokens(rate: Forecast, tokens: number): Forecast {
   const times = tokens / rate.tokens
-  const { seconds, bytes, interClusterBytes, bytesUp, bytesDown } = rate
+  const { seconds, endingSeconds, bytes, interClusterBytes, bytesUp, bytesDown } = rate
   return {
     ...rate,
     tokens,
-    seconds: seconds * times,
+    seconds: (seconds - endingSeconds) * times + endingSeconds,
     bytes: bytes * times,
     interClusterBytes: interClusterBytes * times,
     bytesUp: bytesUp * times,

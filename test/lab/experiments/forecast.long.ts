@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { isDeepStrictEqual } from 'node:util'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
-import { forecast } from '../../../src/lab/experiments/forecast.js'
+import { endingSecondsOf, type Forecast, forecast } from '../../../src/lab/experiments/forecast.js'
 import { measuresOf } from '../../../src/lab/experiments/measures.js'
 import { planRun } from '../../../src/lab/experiments/planner.js'
 import { dataShape } from '../../../src/peer/dataset/dataset.js'
@@ -19,6 +19,8 @@ const read = (...changes: string[]) => parseSwarmFile(four, 'test.yaml', [quick,
 /** Relative error. */
 const difference = (told: number, was: number): number => Math.abs(told / was - 1)
 
+const trainingSeconds = ({ seconds, endingSeconds }: Forecast): number => seconds - endingSeconds
+
 const slow = 'links=[{between: [north, south], bytesPerSecond: 200000, latencyMs: 10}]'
 
 describe('The forecast of a run', () => {
@@ -29,7 +31,8 @@ describe('The forecast of a run', () => {
       const told = await forecast(read(...changes), byteTokenizer)
       const records = (await trials.records(four, [quick, ...changes])) as EventRecord[]
       const was = measuresOf(records)
-      assert.ok(difference(told.seconds, was.seconds) < 0.1, `${told.seconds} s for ${was.seconds}`)
+      const seconds = was.seconds + endingSecondsOf(records)
+      assert.ok(difference(told.seconds, seconds) < 0.1, `${told.seconds} s for ${seconds}`)
       const bytes = records.flatMap((record) =>
         record.type === 'peer-finished' ? Object.values(record.bytesSent) : [],
       )
@@ -49,6 +52,15 @@ describe('The forecast of a run', () => {
       const most = 2 * 50 * (seconds + 30)
       assert.ok(interClusterBytes > 0 && interClusterBytes < most, `${interClusterBytes} of ${most} bytes`)
     }
+  })
+
+  it('includes the final validation, once', async () => {
+    const told = await forecast(
+      read('devices.overheads=true', 'run.validation.batches=300', 'run.stop.versions=1000'),
+      byteTokenizer,
+    )
+    // A validation takes 100 steps of 0.1 s, and an earlier one may still be running.
+    assert.ok(told.endingSeconds >= 10 && told.endingSeconds < 21, `${told.endingSeconds} s`)
   })
 
   it('uses the model and data of the run', async () => {
@@ -72,7 +84,7 @@ describe('The forecast of a run', () => {
     const changes = ['run.stop.versions=64', 'devices.failures={everyMinutes: 0.05, forSeconds: 2}']
     const told = await forecast(read(...changes), byteTokenizer)
     const was = measuresOf((await trials.records(four, [quick, ...changes])) as EventRecord[])
-    assert.ok(difference(told.seconds, was.seconds) < 0.1, `${told.seconds} s for ${was.seconds}`)
+    assert.ok(difference(trainingSeconds(told), was.seconds) < 0.1, `${told.seconds} s for ${was.seconds}`)
     const { seconds } = await forecast(read('run.stop.versions=64'), byteTokenizer)
     assert.ok(told.seconds > 1.2 * seconds, `${told.seconds} s, and ${seconds} s without failures`)
   })
