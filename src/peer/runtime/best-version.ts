@@ -1,9 +1,13 @@
-// Gets the best version of a run onto the disk, and from there to peers that lack it.
+// Gets the best version of a run onto the disk of every replica, and from there to peers that lack it.
 
-import type { Hash, Version } from '../../base/ids.js'
+import type { Hash, PeerId, Version } from '../../base/ids.js'
 import { keep, type Vector, whileKept } from '../../base/vectors.js'
 import type { EffectOf } from '../../protocol/core/events.js'
+import { donorsOf } from '../../protocol/core/following/donors.js'
 import type { Candidate } from '../../protocol/core/ledger/best.js'
+import { awaitsLoss } from '../../protocol/core/needed-versions.js'
+import type { PeerState } from '../../protocol/core/state.js'
+import { isValidator } from '../../protocol/core/validation/measuring.js'
 import type { BulkContent } from '../../protocol/ports/mesh.js'
 import { decoded, release } from './contents.js'
 import type { Dispatch } from './driver.js'
@@ -39,7 +43,70 @@ export class BestVersion {
   #validated: { readonly version: Version; readonly theta: Vector; readonly release: () => void } | null =
     null
 
+  #state: PeerState | null = null
+  /** The latest best version that is on this peer's disk. */
+  #saved: Version | null = null
+  /** Saves and downloads that are in progress. */
+  #pending = 0
+  /** A missing best version is requested once per validation. This is the version validated before the latest request. */
+  #requestedAfter: Version | null = null
+  #warnedOf: Version | null = null
+
   constructor(private readonly parts: BestParts) {}
+
+  /** Called after every event, so that the best version does not depend on the validator's disk. */
+  stepped(before: PeerState, state: PeerState): void {
+    this.#state = state
+    const { replica, finishing } = state
+    if (this.parts.store === undefined || replica === null || replica.healing !== null || finishing !== null)
+      return
+    if (replica.applied === before.replica?.applied) return
+    const { best, last, initial: firstLoss = null } = replica.ledger.validation
+    const isJudged = (this.#validated?.version ?? Infinity) <= (last?.version ?? 0)
+    if (isJudged && this.#pending === 0) this.#forget()
+    if (last !== null && !isValidator(state) && awaitsLoss(state, replica, replica.applied))
+      // If the version is gone already, it is fetched once it turns out to be the best.
+      this.#holdUntilJudged(replica.applied).catch(() => {})
+    if (best === undefined || last === null || best.version === this.#saved || best.version > replica.applied)
+      return
+    // A replica that is catching up needs its link for that, and may soon compute a better version.
+    const isBehind = replica.queue.length > 0 || replica.waiting !== null
+    if (isBehind || this.#pending > 0 || last.version === this.#requestedAfter) return
+    this.#requestedAfter = last.version
+    this.#pending++
+    this.#copyFromReplicas({ type: 'keep-best', best, firstLoss, donors: null }, donorsOf({ state }, null))
+      .catch((error) => {
+        // The validator may not have saved its latest version yet.
+        if (best.version === last.version || best.version === this.#warnedOf || !this.#isWanted(best)) return
+        this.#warnedOf = best.version
+        this.parts.warn(
+          `Could not copy version ${best.version}, the best so far: ${reasonOf(error)}. Trying again after each validation.`,
+        )
+      })
+      .finally(() => this.#pending--)
+  }
+
+  /** Keeps the version that another replica is validating, which saves a download if it becomes the best. */
+  async #holdUntilJudged(version: Version): Promise<void> {
+    const theta = this.#validated === null ? await this.parts.held(version) : undefined
+    if (theta !== undefined) this.#validated ??= { version, theta, release: keep(theta) }
+  }
+
+  async #copyFromReplicas(effect: EffectOf<'keep-best'>, donors: readonly PeerId[]): Promise<void> {
+    const { best } = effect
+    const stored = await this.open(best.version)
+    if (stored !== null) release(stored)
+    const fetched = stored === null ? await this.#fetch(best, donors) : undefined
+    if (this.#isWanted(best) && (await this.parts.store?.keepBest(effect, async () => fetched)))
+      this.#saved = best.version
+  }
+
+  #isWanted({ version }: Candidate): boolean {
+    const state = this.#state
+    return (
+      state?.replica?.ledger.validation.best?.version === version && state.result === null && !state.ended
+    )
+  }
 
   /** Holds on to a validated version while `tell` makes its loss known, and until it is saved if it may be the best. */
   validated(version: Version, theta: Vector, tell: () => void): void {
@@ -67,10 +134,12 @@ export class BestVersion {
     const { dispatch, warn } = this.parts
     const { version } = effect.best
     const done = (problem: string | null) => {
+      this.#pending--
       if (this.#validated?.version === version) this.#forget()
       if (effect.donors !== null) dispatch({ type: 'best-kept', version, problem })
       else if (problem !== null) warn(`Could not save version ${version}, the best so far: ${problem}`)
     }
+    this.#pending++
     this.#keep(effect).then(
       () => done(null),
       (error) => done(reasonOf(error)),
@@ -78,10 +147,10 @@ export class BestVersion {
   }
 
   async #keep(effect: EffectOf<'keep-best'>): Promise<void> {
-    const { store, mesh, parameters } = this.parts
+    const { store } = this.parts
     if (store === undefined) return
     const { best, donors } = effect
-    const { version, digest } = best
+    const { version } = best
     // Kept at once, as the outer state drops a version whose loss is in the ledger.
     const own = await this.theta(version)
     const save = async () => {
@@ -89,12 +158,20 @@ export class BestVersion {
       if (donors !== null && !(await this.#isExact(best, own))) return false
       return store.keepBest(effect, async () => own)
     }
-    if ((await (own === undefined ? save() : whileKept(own, save))) || donors === null) return
+    if (await (own === undefined ? save() : whileKept(own, save))) this.#saved = version
+    else if (donors !== null) {
+      const fetched = await this.#fetch(best, donors)
+      await store.keepBest(effect, async () => fetched)
+    }
+  }
+
+  async #fetch({ version, digest }: Candidate, donors: readonly PeerId[]): Promise<Float32Array> {
+    const { mesh, parameters } = this.parts
     const atMost = vectorBytes({ parameters })
     const bytes = await mesh.fetch({ kind: 'theta', version }, donors, digest, { atMost })
     const { buffer, byteOffset } =
       bytes.byteOffset % Float32Array.BYTES_PER_ELEMENT === 0 ? bytes : new Uint8Array(bytes)
-    await store.keepBest(effect, async () => new Float32Array(buffer, byteOffset, parameters))
+    return new Float32Array(buffer, byteOffset, parameters)
   }
 
   /** Whether the vector or, without one, anything that is stored for the version has the right digest. */

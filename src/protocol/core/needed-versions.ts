@@ -36,7 +36,7 @@ function needsTheta(state: PeerState, version: Version): boolean {
 }
 
 /** Whether the ledger may yet get the loss of a version, which may make it the best. */
-function awaitsLoss({ setup, validation }: PeerState, replica: Replica, version: Version): boolean {
+export function awaitsLoss({ setup, validation }: PeerState, replica: Replica, version: Version): boolean {
   if (version === validation.running) return true
   if (version <= (replica.ledger.validation.last?.version ?? -1)) return false
   if (isPrivate(setup.run) || version <= (validation.measured?.version ?? -1)) return true

@@ -12,7 +12,7 @@ import type { StepContext } from '../step-context.js'
  * Possible sources of a payload named by the ledger: the leader, the other replicas, then the worker that
  * made it.
  */
-export function donorsOf({ state }: StepContext, worker: PeerId | null): readonly PeerId[] {
+export function donorsOf({ state }: Pick<StepContext, 'state'>, worker: PeerId | null): readonly PeerId[] {
   const { leader, replicas, replica, setup } = state
   const known =
     replica === null ? replicas.map(({ peer }) => peer) : presentReplicas(replica.ledger).map(({ id }) => id)

@@ -8,7 +8,7 @@ import type { PeerState } from '../state.js'
 import { change, emit, type StepContext, toLeader, warn } from '../step-context.js'
 import { donorsOf } from './donors.js'
 
-/** Saves a version that was just validated or computed, if it is the best. It is not worth a transfer yet. */
+/** Saves a version that was just validated or computed, if it is the best. A replica that lacks it fetches it later. */
 export function saveIfBest(ctx: StepContext, version: Version): void {
   const { replica, result } = ctx.state
   if (replica === null || replica.healing !== null || replica.applied < version || result !== null) return
