@@ -48,6 +48,8 @@ export interface RunFacts extends ModelFacts {
   readonly workers: readonly Measured[]
   /** In each round; by default one from each worker. */
   readonly contributions?: number
+  /** Whether even a lone worker has to send its contributions to other machines, because they vote. */
+  readonly commitsOverNetwork?: boolean
   /** Time per round that every worker loses, in steps of the fastest. */
   readonly pause: number
   /** Processor time that a round costs a replica, in the same unit. */
@@ -165,6 +167,8 @@ function roundSteps(facts: RunFacts): number {
   const fewest = horizon?.by === 'passes' ? ofPasses : usualFewest
   const shortest = isCounted ? defaultSteps : Math.round(within(length / enoughRounds, fewest, maxSteps))
   if (run.inner.overlap && !isAlone && !isCounted) return overlappedSteps(facts, length, shortest)
+  if (run.inner.overlap && facts.commitsOverNetwork && !isCounted)
+    return Math.max(shortest, loneSteps(facts, length))
   // A seed then gives the same model whatever the clock says. But a GPU would spend most of its time on the exchange.
   if (isAlone && horizon?.by !== 'time' && !isExternal(run)) return shortest
   const kept = isAlone ? afterDoubling.alone : afterDoubling.together
@@ -205,6 +209,13 @@ function overlappedSteps(
   )
   return Math.ceil(steps)
 }
+
+/**
+ * A lone worker drifts apart from nobody. So if other machines vote, its rounds grow until the exchange with them hardly
+ * matters, as long as enough versions are left to validate.
+ */
+const loneSteps = ({ pause, upkeep = 0 }: RunFacts, length: number): number =>
+  Math.floor(Math.min((pause + upkeep) / upkeepShare, length / minValidations, maxSteps))
 
 /** The mean of more machines has less noise, so momentum can carry it further. Alone, the step is the worker's own. */
 function outerStep(machines: number): { rate: number; momentum: number } {

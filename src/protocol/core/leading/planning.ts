@@ -11,6 +11,7 @@ import { stepsOfHomes } from '../homes/standing.js'
 import type { LeaderState } from '../leader-state.js'
 import type { Assignment } from '../ledger/entries.js'
 import {
+  commitsOverNetwork,
   type Member,
   memberOf,
   nextInterval,
@@ -124,7 +125,7 @@ export function planRound(
   const expected = timed?.steps ?? (pacingOf(run) === 'timed' ? localSteps : counted)
   const most = timed === null ? expected : Math.min(limit, Math.ceil(reserve * expected))
   const steps = Math.min(expected, most)
-  const ahead = run.inner.overlap && timed !== null && presentWorkers(head).length > 1 ? most - 1 : 0
+  const ahead = run.inner.overlap && cadence !== null && commitsOverNetwork(head) ? most - 1 : 0
   const begunBy = (one: Member) => (one.ahead?.shard === shardIndex ? one.ahead.intervals : [])
   const others = run.inner.overlap
     ? presentWorkers(head)

@@ -27,7 +27,15 @@ import type { RunConfig } from '../../swarmfile/run-schema.js'
 import { standingOf, tokensPerStepIn } from '../homes/standing.js'
 import type { LeaderState, Timing } from '../leader-state.js'
 import type { ApplyEntry, Assignment } from '../ledger/entries.js'
-import { isCutShort, keepsFailing, type LedgerState, memberOf, mostSteps, siteOf } from '../ledger/ledger.js'
+import {
+  commitsOverNetwork,
+  isCutShort,
+  keepsFailing,
+  type LedgerState,
+  memberOf,
+  mostSteps,
+  siteOf,
+} from '../ledger/ledger.js'
 import type { PeerSetup } from '../state.js'
 import { changeRounds, changeTimes, type StepContext } from '../step-context.js'
 import { shareOfTeam, teammatesIn } from '../teams/grouping.js'
@@ -47,6 +55,7 @@ export function tuneIfDue(ctx: StepContext): void {
     ...setup,
     workers,
     contributions,
+    commitsOverNetwork: commitsOverNetwork(lead.head),
     pause: inSteps(pauseOf(lead), speed),
     upkeep: inSteps(contributingMs(realParameters) + contributions * outerStepMs(realParameters), speed),
     epochFactor: epochFactorOf(ctx, lead),

@@ -257,6 +257,12 @@ export const presentMembers = ({ members }: LedgerState) => memberList(members, 
 export const presentWorkers = ({ members }: LedgerState) => memberList(members, 'workers')
 export const presentReplicas = ({ members }: LedgerState) => memberList(members, 'replicas')
 
+/** Whether a contribution has to reach another machine before its worker can start the next round. */
+export function commitsOverNetwork(ledger: LedgerState): boolean {
+  const workers = presentWorkers(ledger)
+  return workers.length > 1 || ledger.configuration.voters.some((voter) => voter !== workers[0]?.id)
+}
+
 /** The most steps that one member has taken. */
 export const mostSteps = ({ members }: LedgerState): number => mostStepsOf(members)
 
