@@ -1,5 +1,6 @@
 // A peer in its run: the core's driver with all its adapters, from the first event to the last byte saved.
 
+import type { PeerId } from '../base/ids.js'
 import { programVersion } from '../base/node/program-version.js'
 import { lacksNewestModel } from '../protocol/core/following/newest.js'
 import type { HeldState, PeerState } from '../protocol/core/state.js'
@@ -23,7 +24,7 @@ import { Results } from './checkpoints/results.js'
 import type { CheckpointedRun } from './checkpoints/run-checkpoints.js'
 import { CorpusCopy } from './dataset/fetched-corpus.js'
 import { declared, withoutText } from './dataset/home-text.js'
-import { fetchReplay, offeredReplay } from './dataset/shared-replay.js'
+import { fetchFinishedReplay, fetchReplay, offeredReplay } from './dataset/shared-replay.js'
 import { loadReplay, saveReplay } from './dataset/stored-replay.js'
 import { tensorBytes } from './external/external-model.js'
 import { openerOf } from './external/open-external.js'
@@ -298,9 +299,13 @@ export class PeerNode {
     if (options.resume && trains) await this.#apart.restore()
     const speed = trains ? await calibrate(this.parts, trainer, stop) : null
     if (trains) {
-      const replayed = fetched.then((given) => prepareReplay(effectiveGenesis, trainer, reporter, given))
+      const askOthers =
+        storable && (() => fetchFinishedReplay(mesh, this.#trustedPeers(), storable, vocabulary))
+      const replayed = fetched.then((given) =>
+        prepareReplay(effectiveGenesis, trainer, reporter, given, askOthers),
+      )
       const conversations = await unlessStopped(replayed, stop)
-      corpus.replay = offeredReplay(effectiveGenesis, mesh, conversations ?? [])
+      corpus.replay = offeredReplay(effectiveGenesis, conversations ?? [])
       if (storable && conversations && !stored) await saveReplay(disk.paths.replay, storable, conversations)
     }
     stop.throwIfAborted()
@@ -310,6 +315,12 @@ export class PeerNode {
     const home = isHome && trains ? await this.#ownText(this.#evaluation) : undefined
     if (speed !== null) this.#evaluation.holdBack(1000 / speed)
     this.#connect(trainer, this.#evaluation, corpus, { held, record, speed, hasUpperLog, home })
+  }
+
+  /** The connected peers whose tickets let them hold the run's state. */
+  #trustedPeers(): readonly PeerId[] {
+    const { mesh, membership } = this.parts
+    return mesh.peers().filter((peer) => membership?.invitationOf(peer)?.limits?.role !== 'worker')
   }
 
   /** Every machine tells its user how the run ended, and where its copy of the model is. */
@@ -368,6 +379,7 @@ export class PeerNode {
       setup: {
         ...peerSetup(genesis, this.#rules, this.#figures, options, self, held),
         validatesBetweenRounds: validatesBetweenRounds(trainer.info.name),
+        knowsInitialModel: this.#ownStates.knowsInitialModel,
         finishedBefore: lastEnd(disk.paths.status, run),
       },
       ownStates: this.#ownStates,

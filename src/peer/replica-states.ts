@@ -148,6 +148,19 @@ export class ReplicaStates {
     throw new Error('this machine has no copy of it')
   }
 
+  /** Whether version 0 needs no download: it is drawn from the seed, or has untrained adapters. */
+  get knowsInitialModel(): boolean {
+    const { genesis, external } = this.parts.entered
+    if (genesis.warmStart === undefined) return external === undefined
+    return genesis.run.adapter !== undefined && genesis.base !== undefined && !genesis.base.isIndirect
+  }
+
+  /** Parameters with the loss of version 0, given `knowsInitialModel`. Untrained adapters act like zeros. */
+  async initialModel(trainer: Trainer): Promise<Float32Array> {
+    const { adapter } = this.parts.entered.genesis.run
+    return adapter === undefined ? trainer.initial() : new Float32Array(this.figures.model.layout.size)
+  }
+
   /** The run's initial parameters, for a peer that joins it. */
   firstVersion(trainer: Trainer): InitialVersion {
     const { options, entered, reporter } = this.parts

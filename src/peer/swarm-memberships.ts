@@ -192,6 +192,7 @@ export class SwarmMemberships {
       world: realWorld,
       deltaBase: (name) => first.deltaBase(name),
       evaluate: (theta, batches = setup.run.validation.batches) => evaluation.evaluate(theta, batches),
+      initialModel: () => ownStates.initialModel(trainer),
       conclude: (say) => {
         account.finish()
         say(account.finalStats(mesh.traffic()))

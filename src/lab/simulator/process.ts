@@ -70,6 +70,7 @@ export const openProcess: OpenPeer = (parts, peer, setup, snapshots) => {
   const own: SwarmPeer<Snapshot> = new SwarmPeer<Snapshot>({
     ...{ ...common, ...storeOf(parts, peer, snapshots, work), setup, mesh },
     bestStore: bestStoreOf(peer),
+    initialModel: async () => parts.task.initial(),
     work: takeRounds,
     upperModel: isCluster
       ? async ({ digest, donors }) => void (await own.contributions.payload(digest, donors))

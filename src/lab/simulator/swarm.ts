@@ -270,6 +270,7 @@ export class SimulatedSwarm {
       parameters: this.task.dimensions,
       isWarm: run.warmStart !== undefined,
       isUpper: this.options.open !== undefined,
+      knowsInitialModel: true,
       held: null,
     }
   }

@@ -4,6 +4,7 @@ import type { Version } from '../../base/ids.js'
 import { type Vector, whileKept } from '../../base/vectors.js'
 import type { Report } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
+import { delegateOf } from '../../protocol/core/validation/delegating.js'
 import { RoundAborted } from '../../protocol/ports/trainer.js'
 import { isFineTune, isLastResult } from '../../protocol/recipe/choices.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
@@ -57,17 +58,16 @@ export class Results {
   }
 
   /**
-   * Writes a sample from the run's result, on the peer that leads at the end or on every site.
+   * Writes a sample from the run's result, on every site, or else on the leader or the peer that validates for it.
    *
    * @param start gives the model that the run began with, to which a fine-tune is compared
    */
-  async writeSample(
-    evaluation: Evaluation,
-    { setup, lead, replica, result }: PeerState,
-    start: () => Promise<Vector>,
-  ): Promise<void> {
+  async writeSample(evaluation: Evaluation, state: PeerState, start: () => Promise<Vector>): Promise<void> {
+    const { setup, lead, replica, result } = state
+    const delegate = delegateOf(state)
+    const isWriter = delegate === null ? lead !== null : delegate === setup.self.id
     const version = (this.#isBestResult ? result?.version : undefined) ?? replica?.applied
-    if (version === undefined || (lead === null && setup.self.home === undefined)) return
+    if (version === undefined || (!isWriter && setup.self.home === undefined)) return
     const theta = (await this.held()?.theta(version)) ?? (await this.keeper.read(version))
     if (theta === undefined) return
     await whileKept(theta, async () => {

@@ -1,6 +1,7 @@
-// The founder passes its conversations for replay on to joiners, as they take far longer to write than to download.
+// Peers pass their conversations for replay on to each other, as they take far longer to write than to download.
 
 import { z } from 'zod'
+import type { PeerId } from '../../base/ids.js'
 import { idOf } from '../../base/tokens.js'
 import { type Replayed, targetsIn } from '../../protocol/inner/packed-row.js'
 import { MAX_REPLAYED } from '../../protocol/inner/replay.js'
@@ -17,14 +18,8 @@ type Run = Pick<Genesis, 'run' | 'founder'>
 const isShared = ({ run }: Run): boolean => !isPrivate(run) && run.startPeers === 1
 
 /** What this peer serves; null if nothing. */
-export function offeredReplay(
-  genesis: Run,
-  { self }: Pick<Mesh, 'self'>,
-  replayed: readonly Replayed[],
-): Uint8Array | null {
-  if (!isShared(genesis) || genesis.founder !== self || replayed.length === 0) return null
-  return encodeReplay(replayed)
-}
+export const offeredReplay = ({ run }: Run, replayed: readonly Replayed[]): Uint8Array | null =>
+  isPrivate(run) || replayed.length === 0 ? null : encodeReplay(replayed)
 
 export function encodeReplay(replayed: readonly Replayed[]): Uint8Array {
   return encode(
@@ -58,7 +53,7 @@ export function replayDecoder(replay: NonNullable<TrainerSetup['replay']>, vocab
 }
 
 /**
- * Only the founder is asked, as no hash vouches for them.
+ * A joiner asks the founder first, because the others may have generated only a share.
  *
  * @returns undefined if this peer has to write its own, as when the founder is away or still writing
  */
@@ -81,4 +76,29 @@ export async function fetchReplay(
           `The founder's samples for replay are not available (${reasonOf(error)}), so this peer writes its own.`,
         ),
     )
+}
+
+/** In a crowd, asking every peer would take too long. */
+const maxDonors = 16
+
+/**
+ * The conversations of the first donor that has finished generating; undefined if none has.
+ *
+ * @param donors peers that may hold the run's state, as no hash vouches for the conversations
+ */
+export async function fetchFinishedReplay(
+  mesh: Pick<Mesh, 'fetch'>,
+  donors: readonly PeerId[],
+  replay: NonNullable<TrainerSetup['replay']>,
+  vocabulary: number,
+): Promise<Replayed[] | undefined> {
+  const { atMost, decoded } = replayDecoder(replay, vocabulary)
+  for (const donor of donors.slice(0, maxDonors)) {
+    const found = await mesh
+      .fetch({ kind: 'replay' }, [donor], null, { atMost })
+      .then(decoded)
+      .catch(() => [])
+    if (found.length > 0) return found
+  }
+  return undefined
 }

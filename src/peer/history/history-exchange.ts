@@ -56,20 +56,17 @@ export class HistoryExchange {
    * At the end of the run, gets the rest of the history and waits until those who copy from here have it too.
    *
    * @param expected peers that will ask, even if they have not yet
+   * @param sampler the follower that writes the final samples in place of a slow leader, which waits for them
    */
-  async finish(expected: readonly PeerId[]): Promise<void> {
+  async finish(expected: readonly PeerId[], sampler: PeerId | 'self' | null = null): Promise<void> {
     const { donors, isLocal } = this.parts
     const { leader, replicas } = donors()
     for (const peer of expected) this.#readers.add(peer)
     const hasReaders = () => this.#remote([...this.#readers]).length > 0
-    let failures = 0
+    if (sampler === 'self') this.#isFinal = true
+    else if (sampler !== null && leader === null) await this.#copyUntilFinal(sampler)
     // A leader in this folder writes the end here by itself.
-    if (leader !== null && (!isLocal(leader) || hasReaders()))
-      await this.#until(patienceMs.leader, async () => {
-        const outcome = await this.#copy(leader)
-        failures = outcome === 'failed' ? failures + 1 : 0
-        return outcome === 'final' || failures === 2
-      })
+    if (leader !== null && (!isLocal(leader) || hasReaders())) await this.#copyUntilFinal(leader)
     await Promise.all(this.#remote(replicas).map((peer) => this.#copy(peer)))
     this.#isFinal = true
     await this.#until(patienceMs.others, async () => !hasReaders())
@@ -79,6 +76,15 @@ export class HistoryExchange {
     this.#isClosed = true
     clearInterval(this.#timer)
     await this.#saving
+  }
+
+  #copyUntilFinal(peer: PeerId): Promise<void> {
+    let failures = 0
+    return this.#until(patienceMs.leader, async () => {
+      const outcome = await this.#copy(peer)
+      failures = outcome === 'failed' ? failures + 1 : 0
+      return outcome === 'final' || failures === 2
+    })
   }
 
   async #until(ms: number, isDone: () => Promise<boolean>): Promise<void> {

@@ -8,6 +8,7 @@ import { isCrowd } from '../../protocol/core/ledger/crowd.js'
 import { presentMembers, presentReplicas } from '../../protocol/core/ledger/ledger.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
+import { delegateOf } from '../../protocol/core/validation/delegating.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
 import type { RecordOf } from '../../protocol/records.js'
 import { belongsInHistory } from '../../protocol/wire/history.js'
@@ -88,11 +89,11 @@ export class RunHistory {
     const { lead, setup } = states().at(-1)!
     const members = lead === null || isCrowd(lead.head, setup) ? [] : presentMembers(lead.head)
     const expected = members.flatMap(({ id, role }) => (role === 'worker' ? [] : id))
-    await this.#exchange.finish([
-      ...expected,
-      ...(lead?.ending.guests ?? []),
-      ...(states()[0].lead === null ? [] : replicas),
-    ])
+    const delegate = delegateOf(states()[0])
+    await this.#exchange.finish(
+      [...expected, ...(lead?.ending.guests ?? []), ...(states()[0].lead === null ? [] : replicas)],
+      delegate === setup.self.id ? 'self' : delegate,
+    )
     if (leader === null ? states()[0].lead !== null : this.#isLocal(leader)) return null
     await this.#read()
     return this.#end

@@ -53,6 +53,8 @@ export interface ExecutorParts {
     theta: Vector,
     batches?: number,
   ) => Promise<Pick<Evaluation, 'loss' | 'accuracy'> & { readonly exact?: ExactMatch }>
+  /** Computes version 0, for a validator that joined later. Set if the peer's setup has `knowsInitialModel`. */
+  readonly initialModel?: () => Promise<Vector>
   /** Reports what this peer did, once all of it is known. */
   readonly conclude: (say: (account: FinalStats) => void) => void
   /** Serves what this peer trains on to peers that lack it. */
@@ -234,7 +236,7 @@ export class Executor {
     const { states, evaluate, best, dispatch } = this.parts
     const held = states.theta(version)
     const validate = async () => {
-      const theta = await held
+      const theta = (await held) ?? (version === 0 ? await this.parts.initialModel?.() : undefined)
       if (theta === undefined) throw new Error('this peer no longer has it')
       await whileKept(theta, async () => {
         const { loss, accuracy, exact } = await evaluate(theta)

@@ -39,7 +39,7 @@ export interface ReplicaStore<Whole> {
 
 export interface SwarmPeerParts<Whole>
   extends ReplicaStore<Whole>,
-    Pick<ExecutorParts, 'evaluate' | 'checkpoint' | 'conclude' | 'corpus' | 'shutOut'> {
+    Pick<ExecutorParts, 'evaluate' | 'initialModel' | 'checkpoint' | 'conclude' | 'corpus' | 'shutOut'> {
   readonly setup: PeerSetup
   readonly world: World
   readonly mesh: Omit<SwarmMesh, 'traffic'>
@@ -98,7 +98,7 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
       send: (to, message) => this.#executor.send(to, message),
     })
     const { fragments } = format
-    const { upperModel, evaluate, checkpoint, conclude, corpus, shutOut } = parts
+    const { upperModel, evaluate, initialModel, checkpoint, conclude, corpus, shutOut } = parts
     const codecs = codecsOf({ ...run.compression, codec: 'auto' })
     const tools = { codecs, newRoom: parts.newRoom ?? roomInMemory, world, dispatch }
     const fetches = new ModelFetches({ ...tools, mesh, states, deltaBase, parameters, fragments, upperModel })
@@ -128,7 +128,7 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
       best: this.best,
       benchmarks: new Benchmarks({ mesh, rounds: work.rounds, world, warn, dispatch }),
       ...{ mesh, states, contributions, duties, fetches, broadcasts, probes, report, dispatch },
-      ...{ evaluate, checkpoint, conclude, corpus, shutOut },
+      ...{ evaluate, initialModel, checkpoint, conclude, corpus, shutOut },
       ...work,
     })
     const carryOut = (effect: OutwardEffect): void => {
@@ -137,6 +137,7 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
     }
     const stepped = (before: PeerState, after: PeerState): void => {
       parts.witness.stepped?.(before, after)
+      this.best.stepped(before, after)
       if (after.replica !== before.replica) states.keepOnly?.(neededVersions(after))
       if (before.lead !== null && (after.lead === null || after.ended))
         for (const ofLeader of [broadcasts, probes]) ofLeader.clear()

@@ -52,6 +52,8 @@ export interface PeerSetup {
   readonly realParameters?: number
   /** Set if a validation delays this peer's next round. */
   readonly validatesBetweenRounds?: boolean
+  /** Whether this peer can compute version 0 by itself, so that it can validate it after joining late. */
+  readonly knowsInitialModel?: boolean
   /** Set if workers split a global batch. */
   readonly splitting?: Splitting
   /** Number of parameters in the model. */
@@ -205,6 +207,10 @@ export interface Validation {
   /** The first loss known to this peer, followed by the latest measurement. */
   readonly first: number | null
   readonly measured: { readonly version: Version; readonly loss: number } | null
+  /** The loss of version 0, which in a short run may come too late for the ledger. */
+  readonly initial?: number
+  /** This leader validates the final version itself, because its delegate did not. */
+  readonly standsIn?: true
   readonly running: Version | null
   /** The run's local steps up to the running version, which may have left `made` before its loss is known. */
   readonly steps?: number

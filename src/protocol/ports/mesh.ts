@@ -59,7 +59,7 @@ export type BulkName =
   | { readonly kind: 'filler'; readonly bytes: number }
   /** The frozen weights under the run's adapters. */
   | { readonly kind: 'base' }
-  /** The conversations that the founder's base wrote for replay. */
+  /** The conversations that a peer's base wrote for replay. */
   | { readonly kind: 'replay' }
 
 /** Content that a donor provides. It must not change during a transfer; the receiver would notice. */

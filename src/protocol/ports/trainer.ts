@@ -250,7 +250,7 @@ export interface Trainer {
    */
   calibrate(theta?: Float32Array): Promise<number>
   /**
-   * Lets the base write the conversations to replay, which the first round does otherwise.
+   * Lets the base write the conversations to replay, which the first round does otherwise. `cutShort` ends it early.
    *
    * @param given are taken instead
    */

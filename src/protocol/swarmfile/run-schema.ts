@@ -97,7 +97,11 @@ export const hierarchySchema = z.strictObject({
 })
 
 const validationSchema = z.strictObject({
-  by: name.optional().describe('Name of the peer that validates; the leader by default.'),
+  by: name
+    .optional()
+    .describe(
+      'Name of the peer that validates; by default the leader or, with the recipe, a much faster replica.',
+    ),
   everyVersions: count
     .default(6)
     .describe('Validate at versions divisible by this number, and at the first and last.'),

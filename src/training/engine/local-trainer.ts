@@ -148,16 +148,23 @@ export class LocalTrainer {
   async prepareReplay(
     onShare: (done: number) => void = () => {},
     given?: readonly Replayed[],
+    isCutShort?: () => boolean,
   ): Promise<readonly Replayed[]> {
     const { replay } = this.setup
     if (replay === undefined) return []
-    this.#replayed ??=
+    this.#replayed =
       given ??
+      this.#replayed ??
       (await this.engine.do('the conversations for replay', (engine) =>
-        writeReplay(engine, replay.script, (done) => {
-          this.#refuseWhenClosing()
-          onShare(done)
-        }),
+        writeReplay(
+          engine,
+          replay.script,
+          (done) => {
+            this.#refuseWhenClosing()
+            onShare(done)
+          },
+          isCutShort,
+        ),
       ))
     return this.#replayed
   }

@@ -2,12 +2,15 @@ import assert from 'node:assert/strict'
 import { appendFileSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
 import type { PeerId } from '../../../src/base/ids.js'
-import { fetchReplay, offeredReplay } from '../../../src/peer/dataset/shared-replay.js'
+import { fetchFinishedReplay, fetchReplay, offeredReplay } from '../../../src/peer/dataset/shared-replay.js'
 import { loadReplay, saveReplay } from '../../../src/peer/dataset/stored-replay.js'
+import { generateUntilOvertaken } from '../../../src/peer/replay.js'
+import type { Replayed } from '../../../src/protocol/inner/packed-row.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 
-describe("The founder's conversations for replay", () => {
+describe('The conversations for replay', () => {
   const [founder, worker] = ['founder', 'worker'] as PeerId[]
   const genesisOf = (run = {}) => ({ founder, run: runSchema.parse(run) })
   const setup = {
@@ -17,8 +20,7 @@ describe("The founder's conversations for replay", () => {
   }
   const written = { tokens: Int32Array.of(-1, -5, 7, 9), means: Float32Array.of(0.1, 0.2, 0.3, 0.4) }
   function fetched(conversation = written, peers = [worker, founder]) {
-    const fetch = async (_: unknown, donors: readonly PeerId[]) =>
-      offeredReplay(genesisOf(), { self: donors[0] }, [conversation]) ?? assert.fail()
+    const fetch = async () => offeredReplay(genesisOf(), [conversation]) ?? assert.fail()
     return fetchReplay(genesisOf(), { peers: () => peers, fetch }, setup, 10)
   }
 
@@ -27,9 +29,47 @@ describe("The founder's conversations for replay", () => {
     assert.equal(await fetched(written, [worker]), undefined)
   })
 
-  it('are not offered in a private run, or if they are only a share', () => {
-    for (const run of [{ data: { at: 'home' } }, { startPeers: 2 }])
-      assert.equal(offeredReplay(genesisOf(run), { self: founder }, [written]), null)
+  it('are not offered in a private run', () => {
+    assert.equal(offeredReplay(genesisOf({ data: { at: 'home' } }), [written]), null)
+  })
+
+  it('are not fetched at the start by peers that each generate a share', async () => {
+    const mesh = { peers: () => [founder], fetch: () => assert.fail() }
+    assert.equal(await fetchReplay(genesisOf({ startPeers: 2 }), mesh, setup, 10), undefined)
+  })
+
+  /** Generates in 100 forward passes, while the second of two other peers finishes after 10 of them. */
+  async function race(msPerPass: number) {
+    const own = { ...written, tokens: Int32Array.of(-1, -5, 7, 8) }
+    let passes = 0
+    let isCutShort = false
+    let inUse: readonly Replayed[] = []
+    const trainer = {
+      cutShort: () => {
+        isCutShort = true
+      },
+      prepareReplay: async (onShare: (done: number) => void, given?: readonly Replayed[]) => {
+        while (given === undefined && passes < 100 && !isCutShort) await setImmediate(onShare(++passes / 100))
+        inUse = given ?? [own]
+        return inUse
+      },
+    }
+    const fetch = async (_: unknown, [donor]: readonly PeerId[]) =>
+      offeredReplay(genesisOf(), donor === worker && passes >= 10 ? [written, own] : []) ?? assert.fail()
+    const ask = () => fetchFinishedReplay({ fetch }, [founder, worker], setup, 10)
+    const result = await generateUntilOvertaken(
+      trainer,
+      () => {},
+      ask,
+      () => passes * msPerPass,
+    )
+    assert.deepEqual(result, inUse)
+    return { passes, conversations: result.length }
+  }
+
+  it('come from the first machine to finish, unless this one is nearly done', async () => {
+    assert.deepEqual(await race(10_000), { passes: 10, conversations: 2 })
+    assert.deepEqual(await race(200), { passes: 100, conversations: 1 })
   })
 
   it('are stored for a resume, unless the run needs others or the file is damaged', async () => {

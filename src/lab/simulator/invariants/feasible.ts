@@ -12,6 +12,8 @@ export function checkFeasible(peer: SimulatedPeer, { self, isUpper }: PeerSetup,
     violated(`${name} is asked to ${effect.type}, but has no engine`)
   // A site validates the version that it trains from, which like that round may fail.
   if (effect.type === 'validate' && self.home !== undefined) return
+  // Every simulated peer can compute the initial model.
+  if (effect.type === 'validate' && effect.version === 0) return
   switch (effect.type) {
     case 'validate':
     case 'save-snapshot':

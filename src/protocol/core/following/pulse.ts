@@ -4,6 +4,8 @@ import type { AssignmentId } from '../../../base/ids.js'
 import { turnRequest } from '../apart/returning.js'
 import type { Pulse } from '../messages.js'
 import type { PeerState } from '../state.js'
+import { delegateOf } from '../validation/delegating.js'
+import { awaitsValidation } from '../validation/measuring.js'
 import { isFetchingModel } from './newest.js'
 import { unsettled } from './offering.js'
 import { isSavingResult } from './saving-best.js'
@@ -22,9 +24,9 @@ export function assignmentsOf(state: PeerState): readonly AssignmentId[] {
 const isBusyEnding = (state: PeerState): boolean =>
   state.installing || isFetchingModel(state) || isSavingResult(state) || isJudging(state)
 
-/** Whether a validation is running that decides which version is the best. */
-export const isJudging = ({ setup, validation }: PeerState): boolean =>
-  setup.examples !== undefined && validation.running !== null
+/** Whether a validation is running that decides which version is the best, or that the leader has delegated. */
+export const isJudging = (state: PeerState): boolean =>
+  awaitsValidation(state) && (state.setup.examples !== undefined || delegateOf(state) !== null)
 
 export function phaseOf(state: PeerState): Pulse['phase'] {
   if (state.finishing !== null && isBusyEnding(state)) return 'fetching'

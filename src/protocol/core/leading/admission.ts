@@ -25,6 +25,7 @@ import type { Address, Join, LogPoint } from '../messages.js'
 import type { PeerSetup } from '../state.js'
 import { changeEnding, changeLead, refuse, report, type StepContext, send } from '../step-context.js'
 import { isStillReplica } from '../terms.js'
+import { isNeededToValidate } from '../validation/delegating.js'
 import { resendVerdict } from './arrivals.js'
 import { addIdleWorker } from './assigning.js'
 import { evict } from './evicting.js'
@@ -265,6 +266,7 @@ function admit(ctx: StepContext, peer: PeerId, join: Join): void {
   const replica =
     isNeeded ||
     onlyHolds ||
+    (role !== 'worker' && isNeededToValidate(setup, lead.head, join.speed)) ||
     (role !== 'worker' &&
       !trainsFirst &&
       hasReplicaSlotFor(ctx, { id: peer, cluster, replica: false }, replicas))

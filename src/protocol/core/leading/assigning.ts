@@ -40,6 +40,7 @@ import type { Moved } from '../ledger/manifest.js'
 import type { PeerState } from '../state.js'
 import { changeRounds, changeTimes, emit, type StepContext } from '../step-context.js'
 import { awaitingTeam, servedByReplica, teamRoundOf, teamsAmong, teamWaitMs } from '../teams/forming.js'
+import { delegateOf } from '../validation/delegating.js'
 import { broadcastFor, readyBroadcast } from './broadcasting.js'
 import {
   beginRounds,
@@ -339,7 +340,10 @@ function assign(
         : 0,
     failures,
   }
-  const mayPause = isExternal(run) || (worker === setup.self.id && setup.validatesBetweenRounds)
+  const mayPause =
+    isExternal(run) ||
+    worker === delegateOf(ctx.state) ||
+    (worker === setup.self.id && setup.validatesBetweenRounds)
   const id = assignmentId(index)
   const assignment = inTeam({
     id,

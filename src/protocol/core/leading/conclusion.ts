@@ -25,7 +25,14 @@ import {
   warn,
 } from '../step-context.js'
 import { enterMeanLoss, finalValidations } from '../validation/collecting.js'
-import { isValidator, latestLoss, validateIfDue, versionToValidate } from '../validation/measuring.js'
+import { delegateOf } from '../validation/delegating.js'
+import {
+  awaitsValidation,
+  isValidator,
+  latestLoss,
+  validateIfDue,
+  versionToValidate,
+} from '../validation/measuring.js'
 import { propose } from './proposals.js'
 import { nameResult, warnOfRise } from './result.js'
 import { stopIfDue } from './stop.js'
@@ -50,6 +57,8 @@ export function concludeIfReady(ctx: StepContext): void {
   // Another leader may still be needed, so everyone stays until one has summed up the run.
   if (state.lead === null) return isCluster(state.setup) || state.dismissed ? end(ctx) : undefined
   const { finalStats, kept } = state.lead.ending
+  const delegate = delegateOf(state)
+  if (delegate !== null && finalStats.has(delegate) && standInForDelegate(ctx)) return
   const peers = remainingPeers(state.lead)
   // A validator sends its totals last, so by then the final loss has arrived, or it never will.
   const haveAll = peers.every((id) => finalStats.get(id) !== undefined)
@@ -58,6 +67,17 @@ export function concludeIfReady(ctx: StepContext): void {
   if (!haveAll || isSavingResult(ctx.state)) return
   const best = ctx.state.lead?.ending.named?.best.version
   if (peers.every((id) => id === state.setup.self.id || kept.get(id) === best)) conclude(ctx)
+}
+
+/** The leader validates the final version if its delegate has not reported that loss. @returns whether it does */
+function standInForDelegate(ctx: StepContext): boolean {
+  const { lead, replica, setup, validation } = ctx.state
+  if (lead === null || setup.self.role === 'holder' || delegateOf(ctx.state) === null) return false
+  if (replica?.broken !== null || latestLoss(ctx.state)?.version === replica.applied) return false
+  warn(ctx, 'The machine that validates did not report the final loss, so this slower one computes it.')
+  change(ctx, { validation: { ...validation, standsIn: true } })
+  validateIfDue(ctx)
+  return true
 }
 
 /** The leader settles on the best version. It saves it first, so that the others can fetch it. */
@@ -126,7 +146,10 @@ export function restartConclusion(ctx: StepContext): void {
 /** A member is still fetching the final version. The leader waits as long as a slow link needs, within limits. */
 export function extendFinish(ctx: StepContext): void {
   const { finishing, setup } = ctx.state
-  if (finishing === null || ctx.at - finishing.since > finalStatsMs + slowestTransferMs(setup.parameters))
+  if (
+    finishing === null ||
+    ctx.at - finishing.since > finalStatsMs + slowestTransferMs(setup.realParameters ?? setup.parameters)
+  )
     return
   emit(ctx, { type: 'set-timer', name: 'farewell', afterMs: finalStatsMs })
 }
@@ -134,7 +157,7 @@ export function extendFinish(ctx: StepContext): void {
 /** Stops waiting for members that disappeared without notice. */
 export function onFinishTimeout(ctx: StepContext): void {
   if (ctx.state.finishing === null || ctx.state.ended) return
-  if (isComputingResult(ctx.state))
+  if (isComputingResult(ctx.state) || standInForDelegate(ctx))
     return emit(ctx, { type: 'set-timer', name: 'farewell', afterMs: finalStatsMs })
   enterMeanLoss(ctx, true)
   if (ctx.state.lead !== null) chooseResult(ctx)
@@ -150,8 +173,8 @@ export function onFinishTimeout(ctx: StepContext): void {
 }
 
 /** With a large model, the leader's own last outer step and validation may take longer than it waits for others. */
-const isComputingResult = ({ lead, replica, validation }: PeerState): boolean =>
-  lead !== null && (replica?.busy === true || validation.running !== null)
+const isComputingResult = (state: PeerState): boolean =>
+  state.lead !== null && (state.replica?.busy === true || awaitsValidation(state))
 
 /** Validating and saving a large model may take longer than anyone waits for a silent peer. */
 function awaitsResult({ state, at }: StepContext): boolean {
@@ -190,8 +213,7 @@ const remainingPeers = ({ head, ending: { guests } }: LeaderState): readonly Pee
 
 function isSettled({ state }: StepContext): boolean {
   const { replica, validation, installing } = state
-  if (validation.running !== null || installing || !hasNewestModel(state) || awaitsFinalModel(state))
-    return false
+  if (awaitsValidation(state) || installing || !hasNewestModel(state) || awaitsFinalModel(state)) return false
   if (isSavingResult(state)) return false
   if (replica?.broken != null) return true
   if (versionToValidate(state) !== null) return false
@@ -261,7 +283,7 @@ function summarise(
     versions: applied,
     steps,
     tokens: Math.round(steps * tokensPerStepIn(ctx.state)),
-    lossBefore: ledger.validation.first ?? ctx.state.validation.first,
+    lossBefore: ctx.state.validation.initial ?? ledger.validation.first ?? ctx.state.validation.first,
     loss,
     perplexity: loss === null ? null : Math.exp(loss),
     seconds: (ctx.at - beganAt) / 1000,

@@ -7,11 +7,13 @@ import { isVoter } from '../ledger/configuration.js'
 import type { AdmitEntry } from '../ledger/entries.js'
 import { type Member, presentMembers, presentReplicas } from '../ledger/ledger.js'
 import type { StepContext } from '../step-context.js'
+import { delegateOf, isNeededToValidate } from '../validation/delegating.js'
 import { isGathered } from './assigning.js'
 import { candidate } from './configuring.js'
 import { bestPlaced, type Placeable } from './placement.js'
 import { mayPropose, propose } from './proposals.js'
 import { mayFetchSnapshot } from './quick-join.js'
+import { wholeSpeedOf } from './round-times.js'
 
 /**
  * Whether a cluster may have one more replica. If most replicas were far from the leader, every contribution
@@ -47,6 +49,10 @@ export function promoteIfDue(ctx: StepContext): void {
   // A pending change of replicas has to be committed first: it may be the very one that was missing.
   if (lead.head.replicasAt > replica.ledger.index) return
   const members = presentMembers(lead.head)
+  const validator = members.find(
+    (one) => !one.paused && isNeededToValidate(setup, lead.head, wholeSpeedOf(one)) && mayHold(ctx, one),
+  )
+  if (validator !== undefined) return toggleReplica(ctx, validator)
   const replicas = members.filter((member) => member.replica)
   const isFar = ({ cluster }: Member) => Number(cluster !== setup.self.cluster)
   const { aggregate } = setup.run.outer
@@ -62,8 +68,17 @@ export function promoteIfDue(ctx: StepContext): void {
     )
   const wanted = aggregate ? bestPlaced(lead, setup.self, [...replicas, ...able], setup.run.replicas) : able
   const next = wanted.find((member) => !member.replica) ?? (aggregate ? replacedBy(ctx, wanted) : undefined)
-  if (next === undefined) return
-  proposeAdmission(ctx, next.id, { ...next, speed: next.rehearsed, home: next.home?.text }, !next.replica)
+  if (next !== undefined) toggleReplica(ctx, next)
+}
+
+/** Promotes a plain worker, or demotes a replica. */
+function toggleReplica(ctx: StepContext, member: Member): void {
+  proposeAdmission(
+    ctx,
+    member.id,
+    { ...member, speed: member.rehearsed, home: member.home?.text },
+    !member.replica,
+  )
 }
 
 /**
@@ -78,6 +93,7 @@ function replacedBy(ctx: StepContext, wanted: readonly Member[]): Member | undef
     isVoter(lead.head.configuration, id) ||
     role === 'holder' ||
     name === setup.run.validation.by ||
+    id === delegateOf(ctx.state) ||
     id === setup.founder
   return presentReplicas(lead.head).find((one) => !wanted.includes(one) && !staysReplica(one))
 }

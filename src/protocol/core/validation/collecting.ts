@@ -151,11 +151,12 @@ function validateEntry(state: PeerState, { version, loss }: Loss): ValidateEntry
   }
 }
 
-/** The ledger's validations with the final one, which comes too late for an entry. */
+/** The ledger's validations with those that came too late for an entry: the final one, and in a short run the first. */
 export function finalValidations(state: PeerState): LedgerState['validation'] | null {
   const { replica } = state
   if (replica === null) return null
-  const { validation } = replica.ledger
+  const { initial = state.validation.initial } = replica.ledger.validation
+  const validation = { ...replica.ledger.validation, ...(initial !== undefined && { initial }) }
   const latest = latestLoss(state)
   return latest?.version === replica.applied
     ? withValidation(validation, validateEntry(state, latest))

@@ -1,6 +1,7 @@
 // A member's part in validation: whether it can validate, at which versions it does, and how it reports the loss.
 
 import type { Version } from '../../../base/ids.js'
+import { isChosen } from '../../recipe/choices.js'
 import { hasHeldOut } from '../../swarmfile/data-schema.js'
 import { isLoop } from '../../swarmfile/external.js'
 import { isPrivate } from '../../swarmfile/private.js'
@@ -12,6 +13,7 @@ import type { Validated } from '../messages.js'
 import type { Report } from '../reports.js'
 import type { PeerSetup, PeerState, Replica } from '../state.js'
 import { change, emit, report, type StepContext, toLeader, warn } from '../step-context.js'
+import { delegateOf, isSlowAtValidating } from './delegating.js'
 
 /** The data that a member can validate on. A user's loop validates by itself. */
 export function validationSetOf(
@@ -23,14 +25,17 @@ export function validationSetOf(
 }
 
 /**
- * One member validates on the common set: the configured peer, or else the leader. If the leader only holds the
- * model, it is the first replica that trains.
+ * One member validates on the common set: the configured peer, a much faster delegate, or else the leader. If the
+ * leader only holds the model, it is the first replica that trains.
  */
-export function isValidator({ setup, lead, leader, replica }: PeerState): boolean {
+export function isValidator(state: PeerState): boolean {
+  const { setup, lead, leader, replica } = state
   const { self, run, isUpper } = setup
   if (validationSetOf(self, run) !== 'common') return false
   if (run.validation.by !== undefined) return run.validation.by === self.name
   if (isUpper || replica === null) return lead !== null
+  const delegate = delegateOf(state)
+  if (delegate !== null) return delegate === self.id
   const { members } = replica.ledger
   const leads = lead === null ? leader && members.get(leader)?.role : self.role
   if (leads !== 'holder') return lead !== null
@@ -43,7 +48,27 @@ export function isDue({ ledger, returned }: Replica, { run }: PeerSetup, version
   // After work trained without a leader was merged, comparing the loss before and after shows its effect.
   const hasReturned = version >= returned && returned > (last?.version ?? 0)
   const every = ledger.tuned?.tuning.validateEvery ?? run.validation.everyVersions
-  return hasReturned || version % every === 0 || first === null
+  return hasReturned || version % every === 0 || first === null || isEarlyCheck(ledger, run, version)
+}
+
+/**
+ * The recipe validates once more after a quarter of the first interval, so that users soon see whether the model learns.
+ * If the validator is busy then, it takes the next quarter.
+ */
+function isEarlyCheck({ tuned, validation }: Replica['ledger'], run: RunConfig, version: Version): boolean {
+  if (tuned === undefined || validation.last?.version !== 0 || !isChosen(run, 'validation.everyVersions'))
+    return false
+  const { validateEvery, bufferSize } = tuned.tuning
+  const early = bufferSize * Math.floor(validateEvery / bufferSize / 4)
+  return early > 0 && version % early === 0
+}
+
+/** Whether a validation is running that the end of the run has to wait for. A slow machine's is abandoned. */
+export function awaitsValidation(state: PeerState): boolean {
+  const { setup, replica, validation } = state
+  if (validation.running === null) return false
+  if (validation.standsIn) return latestLoss(state)?.version !== replica?.applied
+  return !isSlowAtValidating(state, setup.self.id)
 }
 
 /** The run's last version, once this peer holds it. */
@@ -61,9 +86,17 @@ export function versionToValidate(state: PeerState): Version | null {
   if (validationSetOf(setup.self, setup.run) === 'own')
     return finishing !== null && version > 0 && validation.own?.version !== version ? final : null
   if (replica === null || !isValidator(state) || validation.measured?.version === version) return null
+  if (lacksInitialLoss(state)) return 0
   const isNew = version > (replica.ledger.validation.last?.version ?? -1)
   return isNew && (final !== null || isDue(replica, setup, version)) ? version : null
 }
+
+/** A delegate begins with version 0, as the slow founder may not be done with it before the run ends. */
+const lacksInitialLoss = (state: PeerState): boolean =>
+  state.setup.knowsInitialModel === true &&
+  latestLoss(state) === null &&
+  state.validation.failed === null &&
+  delegateOf(state) !== null
 
 /** @param version one that the leader asked for. It is left out if the previous validation is still running. */
 export function validateIfDue(ctx: StepContext, version = versionToValidate(ctx.state)): void {
@@ -80,8 +113,12 @@ export function onValidated(ctx: StepContext, event: Extract<NewEvent, { type: '
   const own = ctx.state.setup.self.home && { own: { version, loss } }
   change(ctx, { validation: { ...ctx.state.validation, running: null, ...own } })
   if (own === undefined) {
+    const isOutdated =
+      isSlowAtValidating(ctx.state, ctx.state.setup.self.id) &&
+      version <= (latestLoss(ctx.state)?.version ?? -1)
     rememberLoss(ctx, version, loss)
-    report(ctx, { ...record, ...(accuracy !== undefined && { accuracy }), ...(exact && { exact }) })
+    if (!isOutdated)
+      report(ctx, { ...record, ...(accuracy !== undefined && { accuracy }), ...(exact && { exact }) })
   }
   reportLatestLoss(ctx)
 }
@@ -90,7 +127,7 @@ export function onValidated(ctx: StepContext, event: Extract<NewEvent, { type: '
 function stepsUntil({ setup, replica, validation }: PeerState, version: Version): number | undefined {
   if (setup.isUpper) return undefined
   if (validation.running === version) return validation.steps
-  return replica?.made.find((one) => one.version === version)?.steps
+  return replica?.made.find((one) => one.version === version)?.steps ?? (version === 0 ? 0 : undefined)
 }
 
 export function lossReport(
@@ -107,7 +144,8 @@ export function rememberLoss(ctx: StepContext, version: Version, loss: number): 
   const { validation } = ctx.state
   const { first, measured } = validation
   const newest = measured === null || version > measured.version ? { version, loss } : measured
-  change(ctx, { validation: { ...validation, first: first ?? loss, measured: newest } })
+  const initial = version === 0 && { initial: loss }
+  change(ctx, { validation: { ...validation, ...initial, first: first ?? loss, measured: newest } })
 }
 
 /** The newest loss known to this peer, committed or not. */

@@ -14,11 +14,15 @@ const COMMON = 4
 /** Tokens are drawn among those whose logit is within this of the largest (min-p sampling). */
 const LOGIT_RANGE = 4
 
-/** @param onShare receives the progress before every forward pass; may throw to stop */
+/**
+ * @param onShare receives the progress before every forward pass; may throw to stop
+ * @param isCutShort whether to return at once, with the conversations that are complete
+ */
 export function writeReplay(
   engine: Engine,
   script: ReplayScript,
   onShare: (done: number) => void,
+  isCutShort: () => boolean = () => false,
 ): Promise<Replayed[]> {
   const { count, start, length, seed, chat } = script
   const known = new Set(chat?.questions.flatMap(pairsIn))
@@ -26,12 +30,13 @@ export function writeReplay(
   const shared = start.slice(0, -1)
   return Lanes.with(engine, shared, length, async (lanes) => {
     const written: Draft[] = []
-    while (written.length < count) {
+    while (written.length < count && !isCutShort()) {
       const drafts = Array.from(
         { length: Math.min(LANES, count - written.length) },
         (_, lane) => new Draft(script, openings, randomStream(seed, written.length + lane)),
       )
       for (let index = 0; index < length && drafts.some(({ isOver }) => !isOver); index++) {
+        if (isCutShort()) break
         onShare((written.length + (drafts.length * index) / length) / count)
         const predictions = await lanes.read(
           drafts.map(({ last }) => last),
@@ -39,7 +44,7 @@ export function writeReplay(
         )
         for (const [lane, draft] of drafts.entries()) draft.continue(predictions[lane])
       }
-      written.push(...drafts)
+      written.push(...(isCutShort() ? drafts.filter(({ isOver }) => isOver) : drafts))
     }
     // On a question of the dataset itself, the base would contradict what is to be learned.
     const isNew = ({ question }: Draft) =>

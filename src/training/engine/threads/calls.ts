@@ -45,7 +45,7 @@ export interface TrainingService extends Pick<LocalTrainer, 'initial' | 'calibra
   /** Of the first engine. */
   info(): EngineInfo
   train(round: Omit<Round, 'theta'> & { readonly theta: Passed }, id: number): Promise<ReturnedRound>
-  prepareReplay(given?: readonly Replayed[]): Promise<readonly Replayed[]>
+  prepareReplay(id: number, given?: readonly Replayed[]): Promise<readonly Replayed[]>
   restore(inner: InnerOf<Passed>): Promise<void>
   /** Nested, so that its arrays are not handed over. */
   inner(): Pick<ReturnedRound, 'inner'>

@@ -70,7 +70,7 @@ async function openService(openEngine: OpenEngine): Promise<TrainingService> {
     info: () => info,
     initial: () => trainer.initial(),
     calibrate: (theta) => trainer.calibrate(theta),
-    prepareReplay: (given) => trainer.prepareReplay(report, given),
+    prepareReplay: (id, given) => trainer.prepareReplay(report, given, controlOf(id).isCutShort),
     train: async ({ theta, ...round }, id) => {
       // The result overwrites theta, which nobody needs after the round.
       const into = isHandle(theta) ? undefined : theta

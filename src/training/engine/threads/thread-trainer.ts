@@ -93,7 +93,8 @@ class ThreadTrainer implements Trainer {
   }
 
   prepareReplay(onShare: (done: number) => void, given?: readonly Replayed[]): Promise<readonly Replayed[]> {
-    return this.#thread.callInTurn('prepareReplay', async () => [given], onShare)
+    const id = ++this.#rounds
+    return this.#thread.callInTurn('prepareReplay', async () => [id, given], onShare)
   }
 
   async train({ theta, ...round }: Round, onStep: (report: StepProgress) => void): Promise<RoundResult> {
