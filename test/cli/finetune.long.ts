@@ -1,8 +1,11 @@
 // `skein up finetune` as people use it: train adapters, talk to them, and hand them on.
+
 import assert from 'node:assert/strict'
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gguf } from '@huggingface/gguf'
+import { HistoryReader } from '../../src/peer/history/history-reader.js'
+import { runPaths } from '../../src/peer/store/run-paths.js'
 import { type RunRecord, recordsOf } from '../../src/protocol/records.js'
 import { assistant, jsonLines, user } from '../data/chat/marked.js'
 import { chatModel, saveModel } from '../peer/pretrained/model-folder.js'
@@ -128,6 +131,26 @@ describe('A fine-tune with adapters', () => {
       peer.process.kill('SIGINT')
       await peer.ended
     }
+  })
+
+  it('is validated and sampled by a much faster joiner, whose results reach the founder', async () => {
+    const local = ['--listen', '127.0.0.1']
+    const slow = ['--set', 'devices.secondsPerStep=[8]', '--set', 'run.stop.epochs=2', '--out', 'slow']
+    const founder = place.start('up', 'finetune', '--from', 'model', ...quick, ...slow, ...local)
+    await founder.shows('leads term 1')
+    const ticket = (await skein('ticket', 'slow')).stdout.trim()
+    await skein('join', ticket, '--name', 'swift', '--out', 'fast', '--threads', '1', ...local)
+    const { code, stdout } = await founder.ended
+    assert.equal(code, 0)
+    assert.match(stdout, /drift/)
+    const { history } = runPaths(at('slow'))
+    const records = [...new HistoryReader(history).batches()].flat()
+    const [{ versions }] = recordsOf(records, 'run-finished')
+    const final = recordsOf(records, 'validated').filter(({ version }) => version === versions)
+    assert.deepEqual(
+      [...final, ...recordsOf(records, 'drift')].map(({ peer }) => peer),
+      ['swift', 'swift'],
+    )
   })
 
   it('can be simulated, planned and started as one peer, from the same model', async () => {

@@ -41,6 +41,19 @@ describe('The base writes', () => {
     assert.deepEqual(await written({}, [4, 31]), ['1 2 3 30 [31]'])
   })
 
+  it('only complete conversations if it is cut short', async () => {
+    let done = 0
+    const script = { count: 96, seed: 1, start: [1], length: 6, ends: [] }
+    const onShare = (share: number) => {
+      done = share
+    }
+    const all = await writeReplay(counting as Engine, script, onShare, () => done >= 0.5)
+    assert.deepEqual(
+      all.map(({ tokens }) => tokens.length),
+      new Array(32).fill(7),
+    )
+  })
+
   it('questions that begin like those of the dataset, but none that the dataset answers', async () => {
     assert.deepEqual(await written({ questions: [[10, 20]] }), [
       '1 10 11 12 30 [31] [32]',

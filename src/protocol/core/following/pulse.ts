@@ -22,7 +22,11 @@ export function assignmentsOf(state: PeerState): readonly AssignmentId[] {
 
 /** Whether this peer has work left that the leader of a finished run should wait for. */
 const isBusyEnding = (state: PeerState): boolean =>
-  state.installing || isFetchingModel(state) || isSavingResult(state) || isJudging(state)
+  state.installing ||
+  isFetchingModel(state) ||
+  isSavingResult(state) ||
+  isJudging(state) ||
+  (!state.sentFinalStats && delegateOf(state) === state.setup.self.id)
 
 /** Whether a validation is running that decides which version is the best, or that the leader has delegated. */
 export const isJudging = (state: PeerState): boolean =>
