@@ -85,7 +85,7 @@ describe('Standby', () => {
   })
 
   it('does not follow from one stalled transfer, which a benchmark of the link disproves', async () => {
-    const { swarm } = pair({ friend: { secondsPerStep: 5 } }, firstUploadTakes(85))
+    const { swarm } = pair({ friend: { secondsPerStep: 18 } }, firstUploadTakes(85))
     await swarm.startAll().run(twoMinutes)
     const { times } = swarm.peer('founder').memory!.driver.state.lead!
     assert.ok(times.benchmarks.get(swarm.peer('friend').id)?.retry)
