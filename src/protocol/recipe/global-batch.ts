@@ -111,8 +111,8 @@ const usual = innerSchema.parse({})
 /** The outer momentum already averages over rounds. With the usual beta1 as well, a gradient would act far too late. */
 const splitBeta1 = 0.5
 
-/** beta2 keeps its half-life in tokens (arXiv 2507.07101). Any value but the default is the user's. */
-export const betasFor = ({ inner: { beta1, beta2 } }: RunConfig, share: number) => ({
-  beta1: beta1 === usual.beta1 ? splitBeta1 : beta1,
-  beta2: beta2 === usual.beta2 ? beta2 ** share : beta2,
+/** beta2 keeps its half-life in tokens (arXiv 2507.07101). A value that is listed as given or is not the default stays. */
+export const betasFor = ({ inner: { beta1, beta2 }, given = [] }: RunConfig, share: number) => ({
+  beta1: beta1 === usual.beta1 && !given.includes('inner.beta1') ? splitBeta1 : beta1,
+  beta2: beta2 === usual.beta2 && !given.includes('inner.beta2') ? beta2 ** share : beta2,
 })

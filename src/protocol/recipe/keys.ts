@@ -1,9 +1,13 @@
 // The keys of `run` whose defaults the recipe replaces.
 
+/** A run of an earlier release does not list these in `run.given`, even if its file sets them. */
+export const laterRecipeKeys = ['inner.beta1', 'inner.beta2'] as const
+
 export const recipeKeys = [
   'align',
   'data.shards',
   'inner.batch',
+  ...laterRecipeKeys,
   'inner.learningRate',
   'inner.method',
   'inner.minLearningRate',

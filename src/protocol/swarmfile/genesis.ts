@@ -5,6 +5,7 @@ import * as z from 'zod'
 import { type PeerId, type RunId, runId, type Sha256 } from '../../base/ids.js'
 import { isObject } from '../../base/records.js'
 import { UserError } from '../../base/user-error.js'
+import { laterRecipeKeys } from '../recipe/keys.js'
 import { baseModelSchema, frozenBaseSchema } from './base-model.js'
 import { canonicalJson } from './canonical-json.js'
 import { isExternal, isLoop } from './external.js'
@@ -219,7 +220,11 @@ function differences(mine: unknown, theirs: unknown, path: string, places: Place
     )
   }
   if (textOf(mine) === textOf(theirs)) return []
+  if (path === 'given' && textOf(withoutLaterKeys(mine)) === textOf(withoutLaterKeys(theirs))) return []
   return [`${path || 'the configuration'} is ${textOf(mine)} ${places[0]} and ${textOf(theirs)} ${places[1]}`]
 }
+
+const withoutLaterKeys = (given: unknown): unknown =>
+  Array.isArray(given) ? given.filter((key) => !laterRecipeKeys.includes(key)) : given
 
 const textOf = (value: unknown): string => (value === undefined ? 'not set' : canonicalJson(value))

@@ -3,8 +3,10 @@
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { sum } from '../../../src/base/statistics.js'
+import { withRecipe } from '../../../src/protocol/recipe/choices.js'
 import { batchShares, betasFor } from '../../../src/protocol/recipe/global-batch.js'
 import { defaultSteps, tuningFor } from '../../../src/protocol/recipe/tuning.js'
+import { genesisDifference } from '../../../src/protocol/swarmfile/genesis.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 
 const data = { fixed: 0.2, conversations: 8 }
@@ -46,6 +48,15 @@ describe('The global batch', () => {
     const inner = { beta1: 0.8, beta2: 0.99 }
     assert.equal(betasFor(runSchema.parse({}), 1 / 4).beta1, 0.5)
     assert.deepEqual(betasFor(runSchema.parse({ inner }), 1 / 4), inner)
+  })
+
+  it('keeps betas that a user has set to their defaults, and still recognises a stored run of that file', () => {
+    const written = { recipe: 'auto', inner: { beta1: 0.9, beta2: 0.95 } }
+    const run = withRecipe(runSchema.parse(written), written)
+    const stored = { ...run, given: [] }
+    assert.deepEqual(betasFor(run, 1 / 4), written.inner)
+    assert.equal(betasFor(stored, 1 / 4).beta1, 0.5)
+    assert.equal(genesisDifference(JSON.stringify(stored), JSON.stringify(run)), '')
   })
 })
 

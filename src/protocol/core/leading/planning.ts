@@ -149,7 +149,10 @@ export function planRound(
       share: steps / localSteps,
       ...(batchShare < 1 && { batch: member.batch }),
       ...(split && { adamw: { ...betasFor(run, batchShare), weightDecay: split.weightDecay } }),
-      ...(stride > 1 && { adamw: { beta1: run.inner.beta1 ** stride, beta2: run.inner.beta2 } }),
+      ...(stride > 1 &&
+        isChosen(run, 'inner.beta1') && {
+          adamw: { beta1: run.inner.beta1 ** stride, beta2: run.inner.beta2 },
+        }),
       ...(ahead > 0 && { ahead }),
       ...(timed !== null && { forMs: timed.forMs }),
       ...(hasWindows(pacingOf(run)) && (timed?.isDue ?? true) && { window }),
