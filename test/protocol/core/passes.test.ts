@@ -33,6 +33,12 @@ describe('An end in passes', () => {
     assert.deepEqual([autoAfter(), autoAfter(founder, other), autoAfter(founder)], [7, 7, 5])
   })
 
+  it('is no later if workers take turns', () => {
+    const driven = leading({ stop: { versions: 99 }, localSteps: 100, grace: 0 }, [other])
+    for (const worker of [founder, other]) for (let round = 0; round < 8; round++) arrive(driven, worker)
+    assert.equal(passIn({ ...driven.state, setup: { ...driven.state.setup, pass } })?.auto, pass.auto)
+  })
+
   it('leaves each worker the steps of a short run of adapters, but shares a long one', () => {
     const [short, long] = [pass, { steps: 900, auto: 1 }]
     assert.deepEqual([passesTogether(short, 4, true), passesTogether(short, 4, false)], [20, 10])

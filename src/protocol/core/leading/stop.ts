@@ -9,7 +9,7 @@ import { isPrivate } from '../../swarmfile/private.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import { awaitsMerges } from '../apart/merge-turns.js'
 import { passOfHomes, standingOf, tokensPerStepIn, unreachableSites } from '../homes/standing.js'
-import { type LedgerState, mostSteps, presentWorkers } from '../ledger/ledger.js'
+import { type LedgerState, presentWorkers, sequentialSteps } from '../ledger/ledger.js'
 import type { AskLimit } from '../messages.js'
 import type { PeerState } from '../state.js'
 import { change, emit, refuse, type StepContext, toLeader, warn } from '../step-context.js'
@@ -68,7 +68,7 @@ export function passIn({ setup, lead, replica }: PeerState): Pass | undefined {
   if (run.inner.split)
     return { ...pass, auto: Math.round(pass.auto * (ledger.tuned?.tuning.epochFactor ?? 1)) }
   const workers =
-    (ledger.steps + assumedSteps * presentWorkers(ledger).length) / (mostSteps(ledger) + assumedSteps)
+    (ledger.steps + assumedSteps * presentWorkers(ledger).length) / (sequentialSteps(ledger) + assumedSteps)
   return { ...pass, auto: passesTogether(pass, Math.max(1, workers), run.adapter !== undefined) }
 }
 

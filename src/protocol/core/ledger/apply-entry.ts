@@ -26,6 +26,7 @@ import {
   openAssignmentsOf,
   type Settlement,
   type Shard,
+  sequentialSteps,
   shardsFor,
   siteOf,
   type UpperPosition,
@@ -166,6 +167,7 @@ function admit(state: LedgerState, entry: EntryOf<'admit'>): LedgerState {
       rehearsed: entry.speed ?? known?.rehearsed ?? null,
       speeds: known === undefined || isOtherDevice(known, entry.speed) ? [] : known.speeds,
       steps: known?.steps ?? 0,
+      ...(known?.inheritedSteps !== undefined && { inheritedSteps: known.inheritedSteps }),
       contributions: known?.contributions ?? 0,
       failures: 0,
       refusals: 0,
@@ -215,7 +217,7 @@ function withoutAhead(state: LedgerState, { worker }: Assignment): LedgerState {
 
 function applyContribution(before: LedgerState, entry: EntryOf<'apply'>): LedgerState {
   checkVersion(before, entry)
-  let state = before
+  let state = withInheritedSteps(before, entry)
   for (const one of [entry, ...(entry.parts ?? []).map((part) => ({ ...entry, ...part }))]) {
     const credited = credit(withMerged(withHomeSteps(withMoved(state, one), one), one), one)
     state = giveBack(credited, openRound(state, one.assignment), one.steps)
@@ -229,6 +231,16 @@ function applyContribution(before: LedgerState, entry: EntryOf<'apply'>): Ledger
     },
     parent: state.parent === null ? null : collected(state.parent, entry.loss),
   }
+}
+
+/** A round that started from the newest version continues the longest chain of steps, whoever took them. */
+function withInheritedSteps(state: LedgerState, { worker, staleness, apart }: ApplyEntry): LedgerState {
+  const member = state.members.get(worker)
+  if (member === undefined || staleness > 0 || apart !== undefined) return state
+  const inheritedSteps = sequentialSteps(state) - member.steps
+  return inheritedSteps > (member.inheritedSteps ?? 0)
+    ? withMember(state, { ...member, inheritedSteps })
+    : state
 }
 
 function credit(state: LedgerState, entry: EntryOf<'apply'>): LedgerState {

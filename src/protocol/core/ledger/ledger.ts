@@ -48,6 +48,8 @@ export interface Member {
   readonly ahead?: { readonly shard: number; readonly intervals: readonly Interval[] }
   /** Number of local steps applied. */
   readonly steps: number
+  /** Steps of others that its rounds have built on beyond its own, for instance from before it joined. */
+  readonly inheritedSteps?: number
   readonly contributions: number
   /** Consecutive failed assignments, whether expired or refused. */
   readonly failures: number
@@ -268,6 +270,16 @@ export const mostSteps = ({ members }: LedgerState): number => mostStepsOf(membe
 
 const mostStepsOf = memoized((members: LedgerState['members']) =>
   memberList(members).reduce((most, { steps }) => Math.max(most, steps), 0),
+)
+
+/** The longest chain of steps that each built on the one before. Peers that take turns add to the same chain. */
+export const sequentialSteps = ({ members }: LedgerState): number => sequentialStepsOf(members)
+
+const sequentialStepsOf = memoized((members: LedgerState['members']) =>
+  memberList(members).reduce(
+    (most, { steps, inheritedSteps = 0 }) => Math.max(most, steps + inheritedSteps),
+    0,
+  ),
 )
 
 /** A site has the id of its first machine. The others name it in their tickets. */
