@@ -25,16 +25,23 @@ export async function loadCommonText(
   listener?: CorpusListener,
   texts?: string,
   corpus = written.data.corpus,
+  isTimed = false,
 ): Promise<FittedText> {
   const dataset = await loadDataset(written, corpus, listener, { texts })
-  return { dataset, run: fittedRun(written, dataset) }
+  return { dataset, run: fittedRun(written, dataset, isTimed) }
 }
 
 /** @throws UserError if the settings contradict each other, or the data is too little for them */
-export function fittedRun(written: RunConfig, dataset: Dataset): RunConfig {
+export function fittedRun(written: RunConfig, dataset: Dataset, isTimed = false): RunConfig {
   const { tokens, rowsPerStep, ensureShard } = dataset
   const isSmall = tokens.train.length < smallText && ensureShard === undefined
-  const run = fitToDataset(written, { tokens, rowsPerStep, isSmall, context: predictionsOf(written.model) })
+  const run = fitToDataset(written, {
+    tokens,
+    rowsPerStep,
+    isSmall,
+    isTimed,
+    context: predictionsOf(written.model),
+  })
   if (isSmall) checkShards(dataset, run.data.shards)
   const { pass, model, tokensPerStep } = runFigures({ run }, dataset)
   return fitToLength({ run, parameters: model.layout.size, tokensPerStep }, pass, tokens.packing)

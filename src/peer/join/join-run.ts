@@ -99,7 +99,7 @@ export async function foundNewRun(
   const load = (written: RunConfig) =>
     isPrivate(written)
       ? loadOwnText(written, corpusReports(reporter.privately, stop), texts)
-      : loadCommonText(written, listener, texts)
+      : loadCommonText(written, listener, texts, written.data.corpus, initialStopRule(options) !== null)
   const { dataset, run } = isLoop(swarm.run)
     ? { dataset: unknownData, run: withValues(swarm.run, { 'inner.split': null, 'inner.overlap': null }) }
     : await withWritableEnd(swarm.run, load, listener)

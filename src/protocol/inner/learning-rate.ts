@@ -49,8 +49,8 @@ export function scheduledRate(
 export function rateAt(schedules: Schedules, round: Planned, step: number): number {
   const { shard, position, steps, plan } = round
   if (plan === undefined) return scheduledRate(schedules, { shard, position: position + step - 1 })
-  const { from, to, warmed } = plan.rates
-  const warm = Math.min(1, (warmed + step) / Math.max(1, schedules.inner.warmupSteps))
+  const { from, to, warmed, warmupSteps = schedules.inner.warmupSteps } = plan.rates
+  const warm = Math.min(1, (warmed + step) / Math.max(1, warmupSteps))
   return warm * (from + (to - from) * Math.min(1, (step - 1) / steps))
 }
 

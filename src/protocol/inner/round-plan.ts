@@ -14,6 +14,8 @@ export interface Rates {
   readonly to: number
   /** Steps that the run has taken, one after the other. The warm-up continues from there. */
   readonly warmed: number
+  /** The length of the warm-up, in place of `inner.warmupSteps`. */
+  readonly warmupSteps?: number
 }
 
 /** A worker's part of a batch that is split. */
@@ -110,7 +112,11 @@ export function restOf(round: Planned & { readonly plan: RoundPlan }, taken: num
   const { shard, steps, plan } = round
   const { from, to, warmed } = plan.rates
   const intervals = unread(round, taken)
-  const rates = { from: from + (to - from) * Math.min(1, taken / steps), to, warmed: warmed + taken }
+  const rates = {
+    ...plan.rates,
+    from: from + (to - from) * Math.min(1, taken / steps),
+    warmed: warmed + taken,
+  }
   return {
     shard,
     position: intervals[0].position,

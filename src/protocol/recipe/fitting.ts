@@ -13,8 +13,13 @@ import { adapterWeightDecay, type ModelFacts, promptDropoutFor } from './tuning.
 
 /** Steps that an epoch over plain text should have. */
 const minStepsPerPass = 25
-/** The warm-up takes at most this share of a run that counts epochs. */
+/** The warm-up takes at most this share of a run. */
 const warmupShare = 0.1
+const usual = innerSchema.parse({})
+
+/** The length of the warm-up in a run of so many steps. */
+export const warmupFor = (steps: number, most = usual.warmupSteps): number =>
+  Math.min(most, Math.ceil(warmupShare * steps))
 
 interface DatasetFacts {
   readonly tokens: TokenSplit
@@ -22,17 +27,19 @@ interface DatasetFacts {
   readonly isSmall: boolean
   /** The model's context length. */
   readonly context: number
+  /** Set if `--for` or `--until` replaces the stop rule, so that epochs do not limit the steps. */
+  readonly isTimed?: boolean
 }
 
 /** @throws UserError if the settings contradict each other */
 export function fitToDataset(
   written: RunConfig,
-  { tokens, rowsPerStep, isSmall, context }: DatasetFacts,
+  { tokens, rowsPerStep, isSmall, context, isTimed }: DatasetFacts,
 ): RunConfig {
   const { packing } = tokens
   // A round stays in its shard, so in small shards it would read the same rows again and again.
   const isOne = isSmall && isChosen(written, 'data.shards') && (packing ?? written.stop.epochs) !== undefined
-  const batch = rowsPerStep ?? rowsOfText(written, tokens, context)
+  const batch = rowsPerStep ?? (isTimed ? written.inner.batch : rowsOfText(written, tokens, context))
   return withValues(written, {
     'inner.minLearningRate': minRateOf(written),
     ...(isOne && { 'data.shards': 1 }),
@@ -55,7 +62,7 @@ export function fitToLength(model: ModelFacts, pass?: Pass, packing?: Packing): 
         'inner.promptDropout': run.inner.promptDropout ?? promptDropoutFor(passesOf(run.stop, pass) ?? 1),
       }),
     ...(isChosen(run, 'inner.warmupSteps') && {
-      'inner.warmupSteps': Math.min(run.inner.warmupSteps, Math.ceil(warmupShare * steps)),
+      'inner.warmupSteps': warmupFor(steps, run.inner.warmupSteps),
     }),
     ...(run.adapter !== undefined &&
       isChosen(run, 'inner.weightDecay') && {
@@ -109,7 +116,6 @@ function rowsOfText(run: RunConfig, tokens: TokenSplit, context: number): number
 function minRateOf(run: RunConfig): number {
   const { learningRate: peak, minLearningRate: least } = run.inner
   if (least <= peak || isChosen(run, 'inner.learningRate')) return least
-  const usual = innerSchema.parse({})
   // Only a run with a recipe records which keys were written.
   const isDefault = least === usual.minLearningRate && !run.given?.includes('inner.minLearningRate')
   if (isDefault) return Number((peak * (least / usual.learningRate)).toPrecision(6))

@@ -64,7 +64,7 @@ const planSchema = z.strictObject({
     .min(1)
     .max(maxReturnedIntervals + 1)
     .readonly(),
-  rates: z.strictObject({ from: rate, to: rate, warmed: whole }),
+  rates: z.strictObject({ from: rate, to: rate, warmed: whole, warmupSteps: whole.optional() }),
   forMs: z.number().positive().optional(),
   batch: batchSchema.extend({ share: batches.positive().lt(1) }).optional(),
   adamw: z

@@ -2,7 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { passIn, stopReason } from '../../../src/protocol/core/leading/stop.js'
+import { rateAt } from '../../../src/protocol/inner/learning-rate.js'
 import { passesTogether } from '../../../src/protocol/recipe/epochs.js'
+import { equals, runConfig, withRecipe } from '../swarm/swarms.js'
 import { arrive, founder, leading, other } from './driven.js'
 
 describe('An end in passes', () => {
@@ -43,5 +45,21 @@ describe('An end in passes', () => {
     const [short, long] = [pass, { steps: 900, auto: 1 }]
     assert.deepEqual([passesTogether(short, 4, true), passesTogether(short, 4, false)], [20, 10])
     assert.deepEqual([passesTogether(long, 4, true), passesTogether(short, 1, true)], [2, 5])
+  })
+})
+
+describe('The warm-up of a fine-tune', () => {
+  it('follows a limit in time or versions instead of the epochs, unless the user has set it', async () => {
+    const warmupOf = async (stop: object, given: string[] = []) => {
+      const run = { stop, given, startPeers: 1, warmStart: 'model', inner: { warmupSteps: 3 } }
+      const { swarm, entries } = withRecipe(run, { devices: equals(1, 1) })
+      await swarm.startAll().run(1_000)
+      const [{ assignment }] = entries('assign')
+      const first = rateAt({ inner: runConfig(run).inner, scheduleSteps: [] }, assignment, 1)
+      return Math.round(assignment.plan!.rates.from / first)
+    }
+    assert.equal(await warmupOf({ minutes: 60 }), 20)
+    assert.equal(await warmupOf({ versions: 2 }), 6)
+    assert.equal(await warmupOf({ minutes: 60 }, ['inner.warmupSteps']), 3)
   })
 })

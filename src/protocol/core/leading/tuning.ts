@@ -6,6 +6,7 @@ import { median, sum } from '../../../base/statistics.js'
 import type { Rates, RoundPlan } from '../../inner/round-plan.js'
 import { fastestSpeed } from '../../outer/dylu.js'
 import { isChosen, tunesOuter } from '../../recipe/choices.js'
+import { warmupFor } from '../../recipe/fitting.js'
 import { type Horizon, horizonOf, roundsLeft } from '../../recipe/horizon.js'
 import { hasWindows, pacingOf } from '../../recipe/pacing.js'
 import { contributingMs, outerStepMs } from '../../recipe/round-costs.js'
@@ -227,9 +228,15 @@ export function ratesFor(
   const { localSteps } = tuning
   const innerRate = tuning.innerRate * rateFactorOf(text, setup) * stride
   const rounds = [before, before + span / localSteps] as const
+  // The founder fitted a fine-tune's warm-up to its epochs, but another limit may end it.
+  const fitsWarmup =
+    setup.isWarm &&
+    isChosen(setup.run, 'inner.warmupSteps') &&
+    (horizon?.by === 'time' || horizon?.by === 'versions')
   return {
     ...ratesBetween(horizon, rounds, innerRate, setup.run),
     warmed: mostSteps(head) + before * localSteps,
+    ...(fitsWarmup && { warmupSteps: warmupFor(localSteps / horizon.perRound) }),
   }
 }
 
