@@ -269,6 +269,7 @@ export class SimulatedSwarm {
       ...this.#figures,
       parameters: this.task.dimensions,
       isWarm: run.warmStart !== undefined,
+      isUnattended: true,
       isUpper: this.options.open !== undefined,
       knowsInitialModel: true,
       held: null,

@@ -33,7 +33,7 @@ export const silenceMs = 20 * heartbeatMs
 /** A worker without a leader for this long trains on its own. An election or the leader's restart takes less. */
 export const apartMs = 2 * silenceMs
 /**
- * Wait for `startPeers` workers before those present begin. Starting a process and discovering peers take
+ * Usual time for `startPeers` workers to join. Starting a process and discovering peers take
  * seconds.
  */
 export const gatherMs = 30_000

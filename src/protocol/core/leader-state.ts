@@ -126,6 +126,8 @@ export interface RoundsState {
   /** The window has closed, and assignments wait only for the outer step. */
   readonly closing: boolean
   readonly gatherOver: boolean
+  /** How many of `startPeers` were present when the user was last told. */
+  readonly reportedPresent?: number
   /** The latest window that has had its step of momentum. */
   readonly milestone: number | null
   /** Null unless rounds end at a time, and until this leader has assigned one. */

@@ -70,6 +70,8 @@ export interface PeerSetup {
   readonly isLastResult?: boolean
   /** True in an upper swarm, whose workers are whole clusters. */
   readonly isUpper?: boolean
+  /** True if nobody could start a peer that is missing, as in a simulation. The wait for `startPeers` is then limited. */
+  readonly isUnattended?: boolean
   /** What a replica holds before its first event: the initial state of a new run, or what was on disk. */
   readonly held: HeldState | null
 }

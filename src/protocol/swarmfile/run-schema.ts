@@ -252,7 +252,7 @@ export const runSchema = z.strictObject({
   startPeers: count
     .default(1)
     .describe(
-      'Number of workers to wait for before training starts: 30 s, or up to 10 minutes for those that are connected and getting ready. A federated run waits without limit.',
+      'Number of workers to wait for before training starts, without a time limit. A simulation begins after 30 s with those present, unless it is federated. A hierarchy waits that long for its clusters instead.',
     ),
   replicas: count
     .default(3)

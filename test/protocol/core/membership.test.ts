@@ -202,8 +202,22 @@ describe('A member', () => {
     assert.ok(holds(alone, third), 'no closer peer joined')
   })
 
-  it('is awaited among the first workers while it is connected and gets ready, but not for ever', () => {
+  it('is awaited without limit if the user asked for it, who is told how many are here', () => {
+    const driven = leading({ startPeers: 3, replicas: 1 })
+    driven.pass(gatherMs).timer('gather').pass(2_000)
+    join(driven, other)
+    assert.equal(driven.pass(2_000, [other]).openOf(founder), undefined)
+    assert.deepEqual(
+      driven.reports('warning').flatMap(({ message }) => /\d of \d \w+ here/.exec(message) ?? []),
+      ['1 of 3 is here', '2 of 3 are here'],
+    )
+    join(driven, third)
+    assert.notEqual(driven.openOf(founder), undefined)
+  })
+
+  it('is awaited among the first workers while it is connected and gets ready, but not for ever in a simulation', () => {
     const driven = leading({ startPeers: 2 })
+    driven.state = { ...driven.state, setup: { ...driven.state.setup, isUnattended: true } }
     driven.event({ type: 'connected', peer: peerId('id-loading') })
     assert.equal(driven.pass(gatherMs).timer('gather').openOf(founder), undefined)
     assert.notEqual(driven.pass(maxGatherMs).timer('gather').openOf(founder), undefined)

@@ -38,7 +38,7 @@ import {
 } from '../ledger/ledger.js'
 import type { Moved } from '../ledger/manifest.js'
 import type { PeerState } from '../state.js'
-import { changeRounds, changeTimes, emit, type StepContext } from '../step-context.js'
+import { changeRounds, changeTimes, emit, type StepContext, warn } from '../step-context.js'
 import { awaitingTeam, servedByReplica, teamRoundOf, teamsAmong, teamWaitMs } from '../teams/forming.js'
 import { delegateOf } from '../validation/delegating.js'
 import { broadcastFor, readyBroadcast } from './broadcasting.js'
@@ -141,7 +141,7 @@ export function fail(
 
 /** Splits the batch again between rounds, for instance after a benchmark, and gives work to those who get a share. */
 export function resplit(ctx: StepContext): void {
-  if (ctx.state.setup.splitting === undefined || !mayAssign(ctx) || !isGathered(ctx)) return
+  if (ctx.state.setup.splitting === undefined || !mayAssign(ctx) || !mayBegin(ctx)) return
   splitIfDue(ctx)
   assignIfDue(ctx)
 }
@@ -165,7 +165,7 @@ export function onGraceOver(ctx: StepContext): void {
   assignIfDue(ctx)
 }
 
-/** Fewer than `startPeers` workers joined in time, so those present begin, unless others are getting ready. */
+/** Fewer than `startPeers` workers joined in the usual time, which is extended while others are getting ready. */
 export function onGatherOver(ctx: StepContext): void {
   const { lead, connected, setup } = ctx.state
   if (lead === null) return
@@ -178,20 +178,43 @@ export function onGatherOver(ctx: StepContext): void {
   assignIfDue(ctx)
 }
 
-/** Whether enough workers have joined to begin the run, or the wait for them is over. */
+/** Whether enough workers have joined to begin the run, or the usual time for that is over. */
 export function isGathered({ state: { lead, setup } }: StepContext): boolean {
   if (lead === null) return false
   const { head } = lead
   const { gatherOver } = lead.rounds
   // Friends may take hours, and nobody else can train on their texts.
   return (
-    (gatherOver && !isPrivate(setup.run)) ||
-    head.version > 0 ||
-    new Set(
-      presentMembers(head)
-        .filter(({ role }) => role !== 'holder')
-        .map(siteOf),
-    ).size >= setup.run.startPeers
+    (gatherOver && !isPrivate(setup.run)) || head.version > 0 || sitesPresent(head) >= setup.run.startPeers
+  )
+}
+
+const sitesPresent = (head: LedgerState): number =>
+  new Set(
+    presentMembers(head)
+      .filter(({ role }) => role !== 'holder')
+      .map(siteOf),
+  ).size
+
+/** The workers that a user asked for are awaited without limit. An upper swarm's number is only that of its clusters. */
+function awaitsStartPeers({ state: { lead, setup } }: StepContext): boolean {
+  if (lead === null || setup.isUpper || setup.isUnattended) return false
+  return lead.head.window === 0 && sitesPresent(lead.head) < setup.run.startPeers
+}
+
+const mayBegin = (ctx: StepContext): boolean => isGathered(ctx) && !awaitsStartPeers(ctx)
+
+/** Once the wait is longer than starting peers takes, tells the user whenever their number changes. Sites have a table. */
+export function reportStartPeers(ctx: StepContext): void {
+  const { lead, setup } = ctx.state
+  const { startPeers } = setup.run
+  if (!lead?.rounds.gatherOver || startPeers === 1 || isPrivate(setup.run) || !awaitsStartPeers(ctx)) return
+  const present = sitesPresent(lead.head)
+  if (present === lead.rounds.reportedPresent) return
+  changeRounds(ctx, { reportedPresent: present })
+  warn(
+    ctx,
+    `Waiting for workers: ${present} of ${startPeers} ${present === 1 ? 'is' : 'are'} here. Start the others, or start a new run with a lower run.startPeers.`,
   )
 }
 
@@ -203,7 +226,7 @@ export function assignIfDue(ctx: StepContext): void {
   if (ctx.state.lead?.rounds.returning.length !== 0 && mayAssign(ctx)) giveTurnIfDue(ctx)
   const { lead, replica, setup } = ctx.state
   if (lead === null || replica === null || lead.rounds.idle.length === 0 || !mayAssign(ctx)) return
-  if (!isGathered(ctx)) return
+  if (!mayBegin(ctx)) return
   if (!lead.rounds.closing && (isWindowAwaited(lead, setup.run) ?? othersMayArrive(lead, ctx.at))) return
   if (!lead.rounds.closing) changeRounds(ctx, { closing: true })
   if (replica.applied < lead.head.version) return

@@ -17,7 +17,7 @@ import { stepDown } from '../terms.js'
 import { advanceUpperRound } from '../upper/rounds.js'
 import { welcome } from './admission.js'
 import { expireStrandedParts, orderArrived } from './arrivals.js'
-import { assignIfDue, expireOverdue, resumeRested } from './assigning.js'
+import { assignIfDue, expireOverdue, reportStartPeers, resumeRested } from './assigning.js'
 import { configureIfDue } from './configuring.js'
 import { evict } from './evicting.js'
 import { notePause } from './pauses.js'
@@ -39,6 +39,7 @@ export function onHeartbeatTimer(ctx: StepContext): void {
   evictSilent(ctx)
   expireOverdue(ctx)
   expireStrandedParts(ctx)
+  reportStartPeers(ctx)
   resumeRested(ctx)
   benchmarkIfDue(ctx)
   // The round that a suspect's contribution waited for may have been lost.
