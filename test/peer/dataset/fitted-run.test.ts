@@ -57,6 +57,16 @@ describe('A new run', () => {
     assert.deepEqual(look.warnings, [])
   })
 
+  it('takes smaller batches for a few epochs over a short text, but not if a time limit replaces them', async () => {
+    const { run } = readSwarmFile('solo', ['run.stop={epochs: 2}', 'run.data.tokenizer=byte'])
+    const text = Array.from({ length: 300 }, (_, i) => `Bird ${i} is at the mill.`).join('\n')
+    await withFiles({ 'birds.txt': text }, async (folder) => {
+      const dataset = await loadDataset(run, join(folder, 'birds.txt'))
+      assert.ok(fittedRun(run, dataset).inner.batch < run.inner.batch)
+      assert.equal(fittedRun(run, dataset, true).inner.batch, run.inner.batch)
+    })
+  })
+
   it('is still the run of its swarm file, for peers that join and when it is resumed', async () => {
     const { genesis, swarm } = await founded(chats(20))
     checkSameFile(genesis, swarm.run)

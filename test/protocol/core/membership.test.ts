@@ -207,10 +207,10 @@ describe('A member', () => {
     driven.pass(gatherMs).timer('gather').pass(2_000)
     join(driven, other)
     assert.equal(driven.pass(2_000, [other]).openOf(founder), undefined)
-    assert.deepEqual(
-      driven.reports('warning').flatMap(({ message }) => /\d of \d \w+ here/.exec(message) ?? []),
-      ['1 of 3 is here', '2 of 3 are here'],
-    )
+    assert.deepEqual(JSON.stringify(driven.of('report')).match(/\d of \d \w+ here/g), [
+      '1 of 3 is here',
+      '2 of 3 are here',
+    ])
     join(driven, third)
     assert.notEqual(driven.openOf(founder), undefined)
   })

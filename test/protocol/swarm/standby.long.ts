@@ -85,12 +85,15 @@ describe('Standby', () => {
   })
 
   it('does not follow from one stalled transfer, which a benchmark of the link disproves', async () => {
-    const { swarm } = pair({ friend: { secondsPerStep: 18 } }, firstUploadTakes(85))
+    const { swarm } = pair(
+      { friend: { secondsPerStep: 10 } },
+      { ...firstUploadTakes(170), figures: { ...figures, realParameters: 8e6 } },
+    )
     await swarm.startAll().run(twoMinutes)
     const { times } = swarm.peer('founder').memory!.driver.state.lead!
     assert.ok(times.benchmarks.get(swarm.peer('friend').id)?.retry)
     assert.deepEqual(standbys(swarm), [])
-    assert.ok(appliedSince(swarm, twoMinutes / 2).has('friend'))
+    assert.ok(appliedSince(swarm, 90_000).has('friend'))
   })
 
   for (const name of ['founder', 'friend'])
