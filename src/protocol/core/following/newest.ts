@@ -113,11 +113,13 @@ function mayFetch({ state, at }: StepContext): boolean {
 
 /** @param problem why the version is unavailable; null if it has arrived */
 export function onModelFetched(ctx: StepContext, version: Version, problem: string | null): void {
-  const { newest, setup } = ctx.state
+  const { newest, setup, replica, installing } = ctx.state
   if (newest?.phase !== 'fetching' || newest.version !== version) return
   const restsUntil = ctx.at + restFactor * (ctx.at - newest.askedAt)
   change(ctx, { newest: { ...newest, phase: problem === null ? 'held' : 'missed', restsUntil } })
-  if (problem === null && !isInCluster(ctx.state) && !isCluster(setup))
+  // A peer that has become a replica meanwhile reports each version as it computes it, beginning with an earlier one.
+  const isReplica = replica !== null || installing
+  if (problem === null && !isReplica && !isInCluster(ctx.state) && !isCluster(setup))
     report(ctx, { type: 'digest', version, digest: newest.digest, stateDigest: null })
   if (problem !== null && newest.isLast)
     warn(
