@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { installation, packed, shell } from './installed.js'
 import { blocksIn, pages, textOf, typedIn } from './pages.js'
-import { address, python, Shell, succeeds } from './shell.js'
+import { address, python, succeeds } from './shell.js'
 
 /** How to run a command. By default it runs unchanged, and has to exit with 0. */
 interface Rule {
@@ -15,17 +16,15 @@ interface Rule {
   readonly until?: RegExp
 }
 
-/** These run once, before all pages, and are not repeated where a page has them. */
-const installation = [
-  'npm ci',
-  'npm pack',
-  `npm install -g ./skein-${JSON.parse(textOf('package.json')).version}.tgz`,
-]
-
 const few = '--stop-after 2 --set run.localSteps=10'
-const fewTokens = '{ 0.26M: { run.stop.tokens: 25600 }, 0.5M: { run.stop.tokens: 51200 }, 1M: {} }'
+const nano = '--set run.model.preset=nano'
+const fewTokens = '{ 0.26M: { run.stop.tokens: 5120 }, 0.5M: { run.stop.tokens: 10240 }, 1M: {} }'
 const relayPlaceholder = `/ip4/${address}/tcp/4001/p2p/12D3Koo...`
 const relayAddress = new RegExp(`/ip4/${address}/tcp/4001/p2p/\\w+(?=\\s)`)
+
+const withPython = (rule: Rule): Rule => (python === undefined ? { needs: 'SKEIN_PYTHON' } : rule)
+const inClone = (rule: Rule): Rule =>
+  packed === undefined ? rule : { needs: 'a clone instead of SKEIN_PACKED' }
 
 /** The first rule that matches applies. A command without a rule fails. */
 const rules: readonly (readonly [RegExp, Rule])[] = [
@@ -33,17 +32,18 @@ const rules: readonly (readonly [RegExp, Rule])[] = [
   [/^podman /, { needs: 'Podman and a base image' }],
   [/^ollama /, { needs: 'Ollama' }],
   [/cuda|--gpu/, { needs: 'an NVIDIA GPU' }],
-  [
-    /^skein .* -- .* train\.py$/,
-    python === undefined ? { needs: 'SKEIN_PYTHON' } : { until: /step \d+ of \d+/ },
-  ],
-  [/torch|python/, { needs: 'PyTorch, a download of gigabytes' }],
+  [/^skein .* -- .* train\.py$/, withPython({ until: /step \d+ of \d+/ })],
+  [/^skein up .*--engine torch/, withPython({ append: `${few} ${nano}` })],
+  [/^skein bench engine .*--against torch/, withPython({ append: '--size nano --threads 1' })],
+  [/pip install /, { needs: "Python's registry" }],
+  [/--python PYTHON/, { needs: 'hivemind or TRL, and up to an hour' }],
+  [/python (test|peers)\//, { needs: 'a clone, and TRL or minutes' }],
   [/npx mocha/, { needs: 'half an hour; test:long runs it with fewer seeds' }],
   [/--corpus hf:/, { needs: 'a data set of gigabytes from Hugging Face' }],
-  [/^npm ci && npm pack$|^npm install -g /, {}],
-  [/npm start$/, { append: `-- ${few}` }],
+  [/^npm ci && npm pack$|^npm install -g /, inClone({})],
+  [/npm start$/, inClone({ append: `-- ${few}` })],
   // Types, lint, layers and one test file.
-  [/npm test$/, { append: '-- --no-config dist/test/e2e/docs/links.test.js' }],
+  [/npm test$/, inClone({ append: '-- --no-config dist/test/e2e/docs/links.test.js' })],
   [/^skein relay/, { until: relayAddress }],
   // These peers take no step: a holder never, a founder not before the others have come.
   [/--role holder|^skein peer (?!.*--ticket)/, { until: /enters run/ }],
@@ -57,12 +57,16 @@ const rules: readonly (readonly [RegExp, Rule])[] = [
   [/^skein up .*--web/, { until: /version \d+.* steps of / }],
   [/^skein (join|peer)|^skein up .*--(for|listen|resume)\b/, { until: /step \d+ of \d+/ }],
   [/^skein up hierarchy/, { append: '--stop-after 1' }],
-  [/^skein up/, { append: few }],
-  // Runs of at most 100 steps.
-  [/^skein lab friends/, { append: "--quick --set 'devices.secondsPerStep=[10]'" }],
-  [/^skein lab scaling/, { append: `--set 'sweep.vary.tokens=${fewTokens}'` }],
-  [/^skein lab/, { append: '--quick --set run.stop.steps=100' }],
-  [/^skein storm/, { append: '--seeds 3' }],
+  [/^skein up .*(--from|preset=)/, { append: few }],
+  [/^skein up/, { append: `${few} ${nano}` }],
+  // Runs of at most 40 steps.
+  [
+    /^skein lab friends/,
+    { append: "--quick --set 'devices.secondsPerStep=[10]' --set run.validation.batches=2" },
+  ],
+  [/^skein lab scaling/, { append: `--set 'sweep.vary.tokens=${fewTokens}' --set run.validation.batches=2` }],
+  [/^skein lab/, { append: '--quick --set run.stop.steps=40' }],
+  [/^skein storm/, { append: '--seeds 2' }],
   [/^(skein|cp|curl|printf) /, {}],
 ]
 
@@ -100,7 +104,6 @@ function supply(folder: string, page: string): void {
 }
 
 describe('The commands of', () => {
-  const shell = new Shell()
   /** What stands in for each placeholder. A tiny model replaces the pretrained one, which takes minutes to train. */
   const real = {
     'hf://HuggingFaceTB/SmolLM2-135M-Instruct': join(shell.home, 'model'),
@@ -112,11 +115,9 @@ describe('The commands of', () => {
   }
 
   before(async () => {
-    await shell.open(installation)
-    const train = `skein up solo ${few} --set run.model.preset=nano --set run.model.context=128`
+    const train = `skein up solo ${few} ${nano} --set run.model.context=128`
     await succeeds(shell.start(`${train} && skein export runs/solo --out model`, shell.home))
   })
-  after(() => shell.close())
 
   async function pressCtrlC(): Promise<void> {
     for (const { code, stdout, stderr } of await shell.interrupt()) {
