@@ -3,7 +3,7 @@ passed=0
 failed=0
 declare -A started
 rm -f .ci/*.log
-touch .ci/skipped.log .ci/failures.log
+touch .ci/skipped.log .ci/failures.log .ci/suites.log
 
 fail() { # fail NAME [DETAILS]: the summary repeats both
   failed=$((failed + 1))
@@ -33,9 +33,8 @@ finish_installing() { # finish_installing NAME
 run_logged() { # run_logged NAME COMMAND...: the command has to pass further options to mocha
   local began=$SECONDS
   "${@:2}" --reporter ./.ci/reporter.cjs --no-color 2>&1 | tee ".ci/test-$1.log"
-  local status=${PIPESTATUS[0]}
-  echo "$1 took $((SECONDS - began)) s"
-  return "$status"
+  # In a file, because a lane in the background cannot change this shell's counts.
+  echo "$1 ${PIPESTATUS[0]} $((SECONDS - began))" >>.ci/suites.log
 }
 
 sum_of() { # sum_of WORD LOG: the number that mocha prints before this word
@@ -55,13 +54,26 @@ count_tests() { # count_tests NAME STATUS: adds what mocha has counted, and a fa
   fi
 }
 
-run_suite() { # run_suite SUITE OPTION...
-  run_logged "$1" npm run --silent test:suite -- "$@"
-  count_tests "$1" $?
+run_suite() { # run_suite SUITE OPTION...: uses the build that `npm test` has made
+  run_logged "$1" node dist/test/support/run-suites.js "$@"
+}
+
+start_lane() { # start_lane NAME COMMAND...: runs suites in the background
+  "${@:2}" >".ci/lane-$1.log" 2>&1 &
+  started[$1]=$!
+}
+
+finish_lane() { # finish_lane NAME: waits for its suites, and shows their output
+  wait "${started[$1]}" || fail "the lane $1 ended early"
+  cat ".ci/lane-$1.log"
 }
 
 summarize() { # repeats every failure, for whoever reads only the last lines
-  local unexpected
+  local unexpected suite status seconds
+  while read -r suite status seconds; do
+    echo "$suite took $seconds s"
+    count_tests "$suite" "$status"
+  done <.ci/suites.log
   sed 's/^/skipped: /' .ci/skipped.log
   cat .ci/failures.log
   unexpected=$(grep -vFf <(grep '^[^#]' .ci/allowed-skips) .ci/skipped.log)
