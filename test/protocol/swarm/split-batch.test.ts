@@ -96,6 +96,30 @@ describe('A split batch', () => {
     swarm.invariants.work.checkIntervals(swarm.invariants.ledger)
   })
 
+  it('adapts the outer step as soon as the shares even out, if the founder was busy when its friend came', async () => {
+    for (const busyMs of [15_000, 25_000, 35_000, 45_000]) {
+      const [founder, friend] = equals(2, 1)
+      const changes = [
+        { atMs: 1_000, factor: 4 },
+        { atMs: busyMs, factor: 1 },
+      ]
+      const { swarm, entries } = splitting(
+        2,
+        { startPeers: 1 },
+        { devices: [{ ...founder, changes }, friend] },
+      )
+      swarm.start('peer-0')
+      await swarm.run(5_000)
+      swarm.start('peer-1')
+      await swarm.run()
+      const evenFrom = entries('split').at(-1)!.index
+      const momenta = entries('apply').flatMap(({ index, tuned }) =>
+        index > evenFrom ? tuned!.momentum : [],
+      )
+      assert.ok(momenta.length > 10 && Math.min(...momenta.slice(2)) > 0.3, `after ${busyMs} ms: ${momenta}`)
+    }
+  })
+
   it('tells a machine that would not help to stand by, until the other leaves', async () => {
     const devices = equals(2).map((device, i) => ({ ...device, secondsPerStep: [3, 0.1][i] }))
     const { swarm } = splitting(2, { replicas: 1, stop: { steps: 120 } }, { devices })

@@ -63,7 +63,8 @@ export function tuneIfDue(ctx: StepContext): void {
     horizon: horizonAt(ctx, lead, defaultSteps),
   }
   const tuning = tuningFor(facts)
-  if (isDue(lead.head, tuning)) propose(ctx, { kind: 'tune', tuning, reason: reasonFor(tuning, facts) })
+  if (isDue(lead.head, tuning, facts.horizon))
+    propose(ctx, { kind: 'tune', tuning, reason: reasonFor(tuning, facts) })
 }
 
 /** In each round. With quotas, a site is measured as one worker already. */
@@ -78,15 +79,24 @@ const epochFactorOf = (ctx: StepContext, { head }: LeaderState): number | undefi
 
 /** Most windows for which settings are kept although they no longer suit. */
 const longestHold = 100
+/**
+ * With a split batch, unsuitable learning rates and momentum are kept for at most this share of the run, which may have
+ * only two dozen rounds. They depend on the workers' shares. The first shares are often uneven, because a
+ * founder is measured while it validates and serves the joiner; settings chosen for them are too timid afterwards.
+ */
+const longestHoldOfRun = 1 / 20
 
 /** Another N counts at once. Speeds waver all night, so each other change is held twice as long as the one before. */
-function isDue({ tuned, window }: LedgerState, tuning: Tuning): boolean {
+function isDue({ tuned, window }: LedgerState, tuning: Tuning, horizon: Horizon | null): boolean {
   if (tuned === undefined || !hasSameWorkers(tuned.tuning, tuning)) return true
   // Rounds that were lengthened for a link that has recovered would otherwise cost epochs for the rest of a short run.
   if (tuned.tuning.epochFactor !== undefined && 2 * tuning.localSteps < tuned.tuning.localSteps) return true
-  return (
-    window - tuned.window >= Math.min(longestHold, tuned.window - tuned.since) && differ(tuned.tuning, tuning)
-  )
+  const rounds = lengthOf(horizon, tuned.tuning.localSteps) / tuned.tuning.localSteps
+  const { innerRate, outerRate, momentum } = tuning
+  const isUrgent = tuning.split && differ(tuned.tuning, { ...tuned.tuning, innerRate, outerRate, momentum })
+  const limit = isUrgent ? Math.floor(longestHoldOfRun * rounds) : longestHold
+  const hold = Math.min(longestHold, limit, tuned.window - tuned.since)
+  return window - tuned.window >= hold && differ(tuned.tuning, tuning)
 }
 
 /** The workers as the recipe sees them. Only timed rounds lose steps to a slow link. */
