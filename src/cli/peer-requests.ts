@@ -33,7 +33,7 @@ export function setRequest(path: string, isWanted: boolean): void {
 export async function awaitPeers(
   folder: string,
   names: readonly string[],
-  hasActed: (paths: PeerPaths, holder: LockHolder) => boolean = () => false,
+  hasActed: (paths: PeerPaths, holder: LockHolder) => boolean,
 ): Promise<void> {
   const deadline = performance.now() + patienceMs
   for (const name of names) {

@@ -21,8 +21,10 @@ export interface ListedRun {
     | 'finished'
     | 'failed'
     | 'unreadable'
-  /** Why it has ended, or cannot be read. */
+  /** Why it waits, has ended, or cannot be read. */
   readonly reason?: string
+  /** The absent voters, if no leader can be elected without them. */
+  readonly waitsFor?: readonly string[]
   readonly model?: string
   readonly version?: number
   readonly firstLoss?: number
@@ -62,7 +64,7 @@ export async function endIn(
 async function stateOf(
   folder: string,
   peers: readonly LocalPeerFolder[],
-): Promise<Pick<ListedRun, 'state' | 'reason'>> {
+): Promise<Pick<ListedRun, 'state' | 'reason' | 'waitsFor'>> {
   if (!peers.some(({ running }) => running)) {
     const end = await endIn(folder, peers)
     return end === null
@@ -73,9 +75,15 @@ async function stateOf(
   const ready = peers.flatMap(({ pid, status }) => (status !== null && status.pid === pid ? status : []))
   if (ready.length === 0) return { state: 'starting' }
   if (ready.every(({ phase }) => phase === 'paused')) return { state: 'paused' }
-  return {
-    state: ready.some(({ leader, phase }) => leader !== null || phase === 'apart') ? 'running' : 'waiting',
-  }
+  if (ready.some(({ leader, waitsFor }) => leader !== null && waitsFor === undefined))
+    return { state: 'running' }
+  const waitsFor = ready.find((status) => status.waitsFor !== undefined)?.waitsFor
+  const reason = [
+    'there is no leader',
+    ...(waitsFor === undefined ? [] : [`the run waits for ${waitsFor.join(', ')}`]),
+    ...(ready.some(({ phase }) => phase === 'apart') ? ['this machine trains on meanwhile'] : []),
+  ].join('; ')
+  return { state: 'waiting', reason, waitsFor }
 }
 
 async function resultOf(folder: string, peers: readonly LocalPeerFolder[]) {

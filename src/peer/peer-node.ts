@@ -58,6 +58,7 @@ import { AddressWatch } from './status/address-watch.js'
 import { lastEnd } from './status/last-status.js'
 import { Monitor } from './status/monitor.js'
 import { PeerRefresh } from './status/peer-refresh.js'
+import { RunStop } from './status/run-stop.js'
 import { stopRules } from './stop-rules.js'
 import { WorkerFiles } from './store/worker-files.js'
 import { type SavedRounds, SwarmMemberships } from './swarm-memberships.js'
@@ -95,6 +96,9 @@ export class PeerNode {
   #swarms: SwarmMemberships | null = null
   #watch: Monitor | null = null
   #peerRefresh: PeerRefresh | null = null
+  #runStop: RunStop | null = null
+  /** Whether a user has stopped the run on all machines. */
+  #isRunStopped = false
   #keepsGenesis: boolean
   /** Set if this peer leaves because its run had finished, and nobody has continued it. */
   #deserted: PeerOutcome | null = null
@@ -175,8 +179,9 @@ export class PeerNode {
       this.parts.reporter.report(this.#account.report(this.parts.mesh.traffic()))
       const outcome = this.#deserted ?? outcomeOf(ending, swarms.failure)
       const isOver = outcome.kind === 'finished'
+      if (!isOver) this.#watch?.noticeIfNeeded()
       // Ctrl-C ends the user's program, as it would without skein.
-      if (loop !== null && (!stop.aborted || stop.reason === timeIsUp)) {
+      if (loop !== null && !this.#isRunStopped && (!stop.aborted || stop.reason === timeIsUp)) {
         void this.#watch?.close()
         const isBehind = lacksNewestModel(driver.state)
         if (isBehind)
@@ -211,6 +216,7 @@ export class PeerNode {
   async close(): Promise<void> {
     const statusWritten = this.#watch?.close()
     this.#peerRefresh?.close()
+    await this.#runStop?.close()
     await this.#swarms?.upper?.close()
     this.#swarms?.driver.close()
     await this.#history?.close()
@@ -408,6 +414,7 @@ export class PeerNode {
         const write = swarm === null ? reporter.report : reporter.of(swarm)
         const isUpper = swarm === null && effectiveGenesis.run.hierarchy !== undefined
         return (record) => {
+          if (record.type === 'run-stopped') return this.#onRunStopped(record.by)
           watch.heard(record, isUpper)
           write(record)
           if (swarm === null && record.type === 'validated') this.#results.validated(evaluation, record)
@@ -453,7 +460,29 @@ export class PeerNode {
     mesh.serve((name) => serveFrom(swarms.stages, name))
     // A peer that has voted in the upper swarm does so again, even if it is no longer one of its cluster's voters.
     swarms.start(speed, entered.founds || hasUpperLog)
-    inbox.open(routingHandlers(swarms.stages))
+    const runStop = new RunStop({
+      paths: disk.paths,
+      states: swarms.states,
+      connected: inbox.connectedPeers,
+      stopRun: () => swarms.stopRun(options.name),
+    })
+    this.#runStop = runStop
+    const handlers = routingHandlers(swarms.stages)
+    inbox.open({
+      ...handlers,
+      message: (from, message, channel) => {
+        runStop.heard(from, message)
+        handlers.message(from, message, channel)
+      },
+    })
+  }
+
+  /** In a hierarchical run, the order arrives in one of this peer's swarms, and goes on through the other. */
+  #onRunStopped(by: string): void {
+    if (this.#isRunStopped) return
+    this.#isRunStopped = true
+    this.#swarms?.stopRun(by)
+    this.parts.reporter.report({ type: 'run-stopped', by })
   }
 
   /** Saves the genesis once the peer has been admitted, so that it can return without the others' help. */

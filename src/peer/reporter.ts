@@ -1,7 +1,13 @@
 // Adds the time and the peer's name to its reports, and passes them to the event log and any other listeners.
 import type { EventRecord, Report } from '../protocol/core/reports.js'
 
+/** Messages that a peer repeats several times a second for as long as it disagrees about who leads or votes. */
+const repeatedMessages = new Set(['candidate', 'vote', 'term', 'heartbeat', 'welcome', 'append'])
+const maxRemembered = 1_000
+
 export class Reporter {
+  readonly #refusals = new Set<string>()
+
   constructor(
     private readonly peer: string,
     private sinks: readonly ((record: EventRecord) => void)[],
@@ -25,6 +31,7 @@ export class Reporter {
   }
 
   #write(report: Report, about: Pick<EventRecord, 'swarm' | 'isPrivate'>): void {
+    if (this.#isRepeatedRefusal(report, about.swarm)) return
     // The leader writes these records, but they are about the peer that joined or left.
     const peer = report.type === 'joined' || report.type === 'left' ? report.name : this.peer
     const record: EventRecord = { time: new Date().toISOString(), peer, ...about, ...report }
@@ -34,6 +41,16 @@ export class Reporter {
   /** Tells the user about something normal. */
   note(message: string): void {
     this.report({ type: 'warning', message, isNote: true })
+  }
+
+  /** Such a refusal is reported once. The peer's status still counts every one. */
+  #isRepeatedRefusal(report: Report, swarm?: string): boolean {
+    if (report.type !== 'refused' || !repeatedMessages.has(report.what)) return false
+    const key = JSON.stringify([swarm, report])
+    if (this.#refusals.has(key)) return true
+    if (this.#refusals.size === maxRemembered) this.#refusals.clear()
+    this.#refusals.add(key)
+    return false
   }
 
   warn(message: string): void {

@@ -154,6 +154,13 @@ export class SwarmMemberships {
     this.driver.dispatch({ type: 'stop-requested', together, reason })
   }
 
+  /** Stops the run on all machines, through each swarm of this peer that has not stopped yet. */
+  stopRun(by: string): void {
+    this.driver.dispatch({ type: 'run-stop-requested', by })
+    this.upper?.holder?.driver.dispatch({ type: 'run-stop-requested', by })
+    this.upper?.requestStop(true)
+  }
+
   /** This peer's user revokes another peer. */
   requestShutOut(who: PeerId, reason: string): void {
     // The upper swarm passes this on to the cluster, whose report then tells the user about both.

@@ -46,7 +46,7 @@ async function runsIn(parent: string): Promise<readonly ListedRun[]> {
 function linesOf(runs: readonly ListedRun[], width: number): readonly string[] {
   if (runs.length === 0) return [`There are no runs here. To start one: ${commandLine(['up'])}`]
   const filled = columns.filter(({ text }) => runs.some((run) => text(run) !== unknown))
-  const troubled = runs.filter(({ state }) => state === 'failed' || state === 'unreadable')
+  const troubled = runs.filter(({ state }) => ['waiting', 'failed', 'unreadable'].includes(state))
   return [
     ...tableLines(runs, filled, width),
     ...troubled.map(({ folder, reason }) => clean(`${folder}: ${reason}`)),

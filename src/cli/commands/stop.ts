@@ -1,11 +1,14 @@
-// `skein stop RUN-FOLDER`: saves and stops the peers of a folder, from another terminal.
+// `skein stop RUN-FOLDER`: saves and stops the peers of a folder, or all peers of their run.
 
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
-import { peerPaths, runPaths } from '../../peer/store/run-paths.js'
+import { UserError } from '../../base/user-error.js'
+import { readStopRunAnswer, type StopRunAnswer } from '../../peer/status/stop-requests.js'
+import { type PeerPaths, peerPaths, runPaths } from '../../peer/store/run-paths.js'
 import { cleanLines } from '../../views/format/format.js'
+import { commandLine } from '../command-line.js'
 import type { CommandContext, ExitCode } from '../context.js'
-import { peersOfFolder } from '../local-peers.js'
+import { awaitStart, type LocalPeerFolder, peerNames, peersOfFolder } from '../local-peers.js'
 import { withProgress } from '../output/progress.js'
 import { awaitExit, awaitPeers, resumeLines, setRequest } from '../peer-requests.js'
 
@@ -13,28 +16,89 @@ export function addStop(program: Command, { io }: CommandContext, exit: (code: E
   program
     .command('stop')
     .argument('<run-folder>', 'folder of the run, as listed by `skein runs`')
-    .summary('saves and stops a run on this machine, from another terminal')
+    .summary('saves and stops a run, on this machine or on all')
     .description(
-      'Saves and stops the peers of a run folder, like Ctrl-C in their terminal, and waits until they have ended. Peers on other machines are not stopped.',
+      'Saves and stops the peers of a run folder, like Ctrl-C in their terminal, and waits until they have ended. Peers on other machines go on, unless you give --everywhere.',
     )
-    .addHelpText('after', '\nExample:\n  skein stop runs/finetune')
-    .action(async (folder: string) => {
-      io.stdout.write(`${cleanLines(await withProgress(io, 'saving and stopping', () => stop(folder)))}\n`)
+    .option(
+      '--everywhere',
+      'stops all machines and keeps the voters; for the founder and replicas; example: --everywhere',
+      false,
+    )
+    .addHelpText('after', '\nExamples:\n  skein stop runs/finetune\n  skein stop runs/finetune --everywhere')
+    .action(async (folder: string, { everywhere }: { everywhere: boolean }) => {
+      const text = await withProgress(io, 'saving and stopping', () => stop(folder, everywhere))
+      io.stdout.write(`${cleanLines(text)}\n`)
       exit(0)
     })
 }
 
-async function stop(folder: string): Promise<string> {
-  const names = (await peersOfFolder(folder)).flatMap(({ name, running }) => (running ? name : []))
+async function stop(folder: string, everywhere: boolean): Promise<string> {
+  const running = (await peersOfFolder(folder)).filter((peer) => peer.running)
+  const names = running.map(({ name }) => name)
+  const elsewhere = everywhere ? await stopOtherMachines(folder, running) : []
   if (names.length === 0) return `nothing is running in ${folder}`
-  const requests = names.map((name) => peerPaths(folder, name).stop)
-  for (const path of requests) setRequest(path, true)
-  // `skein up` stops all its peers at the first request, and may miss the later ones.
-  await awaitPeers(folder, names, () => requests.some((path) => !existsSync(path)))
+  await request(folder, names, 'stop', (paths) => !existsSync(paths.stop))
   await awaitExit(folder, names)
-  for (const path of requests) setRequest(path, false)
   const stopped = `stopped ${names.join(', ')}`
   return existsSync(runPaths(folder).genesis)
-    ? `${stopped}; to resume:\n${resumeLines(folder, names)}`
+    ? [`${stopped}; to resume:`, resumeLines(folder, names), ...elsewhere].join('\n')
     : `${stopped} before training had begun`
+}
+
+async function request(
+  folder: string,
+  names: readonly string[],
+  kind: 'stop' | 'stopRun',
+  hasActed: (paths: PeerPaths) => boolean,
+): Promise<void> {
+  const files = names.map((name) => peerPaths(folder, name)[kind])
+  for (const file of files) setRequest(file, true)
+  await awaitPeers(folder, names, hasActed)
+  for (const file of files) setRequest(file, false)
+}
+
+/**
+ * Asks the local peers in turn, until one of them may stop the run.
+ *
+ * @returns lines about the other machines
+ * @throws UserError if none of them can
+ */
+async function stopOtherMachines(
+  folder: string,
+  running: readonly LocalPeerFolder[],
+): Promise<readonly string[]> {
+  // A resumed peer has the status of its previous process until it is ready.
+  const ready = running.filter(({ pid, status }) => status?.pid === pid)
+  let isRefused = false
+  for (const { name } of ready) {
+    const { stopRunAnswer } = peerPaths(folder, name)
+    setRequest(stopRunAnswer, false)
+    await request(folder, [name], 'stopRun', () => existsSync(stopRunAnswer))
+    const answer = readStopRunAnswer(stopRunAnswer)
+    setRequest(stopRunAnswer, false)
+    if (answer === 'refused') isRefused = true
+    else if (answer !== null) return answerLines(answer, peerNames(folder))
+  }
+  if (isRefused)
+    throw new UserError(
+      'refused',
+      `only the founder or a replica may stop the whole run, and ${folder} runs neither`,
+      `give this command on the leader's machine, which \`${commandLine(['status', folder])}\` names, or leave out --everywhere to stop only this one`,
+    )
+  throw new UserError(
+    'usage',
+    `no peer in ${folder} is taking part in the run, so the other machines cannot be told to stop`,
+    ready.length < running.length ? awaitStart : 'give this command on a machine that is still running',
+  )
+}
+
+function answerLines(answer: Exclude<StopRunAnswer, 'refused'>, local: readonly string[]): readonly string[] {
+  const [confirmed, unconfirmed] = [answer.confirmed, answer.unconfirmed].map((names) =>
+    names.filter((name) => !local.includes(name)).join(', '),
+  )
+  return [
+    confirmed && `saving and stopping on other machines: ${confirmed}; each prints its own command to resume`,
+    unconfirmed && `no answer from ${unconfirmed}; use \`skein stop\` on any machine that is still running`,
+  ].filter(Boolean)
 }

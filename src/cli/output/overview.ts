@@ -80,6 +80,8 @@ export interface Overview extends SwarmOverview {
   /** The run folder or address that was asked. */
   readonly from: string
   readonly run: string
+  /** The absent voters, if no leader can be elected without them. */
+  readonly waitsFor?: readonly string[]
   /** What the run's recipe chose, and why; null without one. */
   readonly recipe: Tuned | null
   /** Empty in a flat run. */
@@ -106,7 +108,7 @@ export interface ReportedStatus {
 /** @param told at least one status; for facts about a whole swarm, the best-informed peer is believed */
 export function overviewOf(from: string, told: readonly ReportedStatus[], now: Date): Overview {
   const groups = bySwarm(told)
-  const { status: best } = bestInformed(told, ofRun)
+  const { status: best, running } = bestInformed(told, ofRun)
   const peers = groups.flatMap((group) => knownPeers(group, best.above, now))
   const here = peers.flatMap(({ up, id }) => (up ? [id] : []))
   const members = groups.flatMap((group) => bestInformed(group, own).status.members)
@@ -118,6 +120,7 @@ export function overviewOf(from: string, told: readonly ReportedStatus[], now: D
     from,
     run: best.run,
     ...swarmOverview(best.above ?? best, here),
+    ...(running && best.waitsFor && { waitsFor: best.waitsFor }),
     recipe: best.tuned ?? null,
     clusters: best.above === null ? [] : clusterOverviews(groups, best.above, here),
     revoked: best.revoked.map(named),
@@ -233,9 +236,9 @@ function knownPeers(told: readonly ReportedStatus[], bestUpper: UpperStatus | nu
     ...others.map(({ name, id, cluster, replica, present, paused }): KnownPeer => {
       const role = roleOf(id, best, replica)
       const above = upperRole(id, bestUpper, null)
-      // Without a leader, nobody writes into the ledger that a member is gone.
-      const up =
-        present && (isCurrent ? best.leader !== null || pathTo(id) !== null : best.finished === undefined)
+      // Without a leader, nobody writes into the ledger that a member is gone, or back.
+      const isLeaderless = isCurrent && (best.leader === null || best.waitsFor !== undefined)
+      const up = isLeaderless ? pathTo(id) !== null : present && (isCurrent || best.finished === undefined)
       return {
         name,
         id,

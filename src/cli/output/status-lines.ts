@@ -21,7 +21,7 @@ export function statusLines(overview: Overview, width: number): string[] {
   const voters = overview.voters === null && table.length > 0 ? [] : voterFacts(overview, 'the run', isApart)
   const facts = [
     ...(overview.finished === null
-      ? [['leader', leaderText(overview, here)], ...voters]
+      ? [['leader', leaderText(overview, here)], ...waitingFacts(overview), ...voters]
       : [['finished', clean(overview.finished)]]),
     ['version', `${version}; ${committed} ledger entries committed`],
     ...(epoch === 0 ? [] : [['recovered', `${epoch === 1 ? 'once' : `${epoch} times`} by force`]]),
@@ -49,6 +49,9 @@ export function statusLines(overview: Overview, width: number): string[] {
     ...remarks(peers),
   ]
 }
+
+const waitingFacts = ({ waitsFor }: Overview): string[][] =>
+  waitsFor === undefined ? [] : [['waits for', `${waitsFor.map(clean).join(', ')}, to elect a leader`]]
 
 function recipeFacts({ recipe }: Overview): string[][] {
   if (recipe === null) return []

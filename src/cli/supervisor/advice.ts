@@ -5,7 +5,7 @@ import type { EventRecord } from '../../protocol/core/reports.js'
 import type { RecordOf } from '../../protocol/records.js'
 import { clean } from '../../views/format/format.js'
 import { commandLine } from '../command-line.js'
-import { lostQuorumText } from './lost-quorum.js'
+import { lostQuorumText, neededText } from './lost-quorum.js'
 
 export interface AdviceContext {
   readonly folder: string
@@ -21,6 +21,9 @@ export function adviceOn(record: EventRecord, context: AdviceContext): string | 
   const { folder, local, toResume } = context
   if (record.type === 'stranded') return lostQuorumText(record, folder, toResume())
   if (record.type === 'already-finished') return finishedText(record, context)
+  if (record.type === 'run-stopped' && record.peer === local[0])
+    return `saving and stopping, as ${clean(record.by)} has stopped the run on all machines`
+  if (record.type === 'needed') return neededText(record)
   if (record.type !== 'paused') return null
   const isLocal = local.includes(record.member)
   if (isLocal && record.peer !== record.member) return null

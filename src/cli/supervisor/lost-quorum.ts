@@ -5,7 +5,7 @@ import { commandLine } from '../command-line.js'
 
 /** @param toResume the command that resumes the run on this machine */
 export function lostQuorumText(
-  { peer, swarm, missing, apart }: RecordOf<'stranded'>,
+  { peer, swarm, missing, apart, isWorker }: RecordOf<'stranded'>,
   folder: string,
   toResume: string,
 ): string {
@@ -13,8 +13,18 @@ export function lostQuorumText(
   const recover = commandLine(['recover', folder, '--name', peer, '--force'])
   return [
     `Cannot reach ${names}. Without them, nobody can lead ${swarm === undefined ? 'the run' : `cluster ${clean(swarm)}`}. ${apart === true ? 'Until they are back, the peers train without a leader; their work is merged then' : 'It continues automatically once they are back'}.`,
-    'Ask them whether the run has finished meanwhile. If not, and they are gone for good, press Ctrl-C and continue without them:',
-    `  ${recover}`,
-    `  ${toResume}`,
+    ...(isWorker
+      ? ['If they are gone for good, a replica can continue the run without them; its output says how.']
+      : [
+          'Ask them whether the run has finished meanwhile. If not, and they are gone for good, press Ctrl-C and continue without them:',
+          `  ${recover}`,
+          `  ${toResume}`,
+        ]),
   ].join('\n')
 }
+
+export const neededText = ({ peer }: RecordOf<'needed'>): string =>
+  [
+    `The run needs the vote of ${clean(peer)}: the other machines have no leader until this one is resumed.`,
+    'A run with three or more voters keeps them all if you stop it with `skein stop RUN --everywhere`.',
+  ].join('\n')

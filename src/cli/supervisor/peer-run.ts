@@ -132,7 +132,7 @@ interface StopSignal {
   readonly signal: AbortSignal
   /** @param reason as defined by `RunPeer` */
   abort(reason?: DOMException): void
-  /** The records tell how long stopping may take. */
+  /** The records tell how long stopping may take, and whether another machine has stopped the run. */
   heard(record: EventRecord): void
   /** Stops listening for signals. */
   done(): void
@@ -171,5 +171,9 @@ function stopSignal(user?: StopListener): StopSignal {
     user?.interrupted()
     abort()
   })
-  return { signal: controller.signal, abort, heard: (record) => timeout.heard(record), done }
+  const heard = (record: EventRecord) => {
+    timeout.heard(record)
+    if (record.type === 'run-stopped') abort(allStop)
+  }
+  return { signal: controller.signal, abort, heard, done }
 }

@@ -4,6 +4,7 @@
 import { availableParallelism } from 'node:os'
 import { UserError } from '../../base/user-error.js'
 import { loopEnded, type PeerOutcome } from '../../peer/options/peer-options.js'
+import { silenceMs } from '../../protocol/core/deadlines.js'
 import { maxCircle } from '../../protocol/core/ledger/crowd.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { allStopMessage, type ChildMessage } from './child-channel.js'
@@ -191,6 +192,8 @@ export class Supervisor {
       case 'run-started':
         this.#entered.add(name)
         return
+      case 'run-stopped':
+        return this.#onRunStopped()
       case 'engine':
         if (this.#starting.delete(name)) this.#startWaiting()
         return
@@ -323,6 +326,14 @@ export class Supervisor {
       this.#options.note(`the run is finished, but ${names} did not exit; stopping now`)
       this.#stopAll({ kind: 'finished' })
     }, this.#options.lingerMs ?? LINGER_MS)
+  }
+
+  /** The peers stop by themselves, after passing the order on. Only one that misses it has to be told. */
+  #onRunStopped(): void {
+    if (this.#end !== null) return
+    this.#end = { kind: 'stopped' }
+    this.#resumeAll()
+    this.#timer = setTimeout(() => this.#stopAll({ kind: 'stopped' }), silenceMs)
   }
 
   #stopAll(end: SwarmEnd): void {

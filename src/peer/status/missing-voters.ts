@@ -1,14 +1,58 @@
-// Determines which voters are missing for a quorum.
-import { allVoters, isMajority } from '../../protocol/core/ledger/configuration.js'
-import type { PeerState } from '../../protocol/core/state.js'
+// Determines which voters a run without a leader waits for. A peer's own log may be out of date, as the others can
+// have changed the voters after it stopped, so peers compare what they know. This only informs users: elections go
+// by the log alone.
+import type { PeerId } from '../../base/ids.js'
+import { applyEntry } from '../../protocol/core/ledger/apply-entry.js'
+import { isMajority } from '../../protocol/core/ledger/configuration.js'
+import type { Member } from '../../protocol/core/ledger/ledger.js'
+import { atLeastAsComplete, entriesFrom, lastPoint } from '../../protocol/core/ledger/log.js'
+import type { PeerState, Replica } from '../../protocol/core/state.js'
+import type { KnownVoters, NamedPeer, PeerStatus } from '../../protocol/ports/status.js'
 
-/** The names of the absent voters if there is no quorum, as seen by a replica; null if there is one. */
-export function missingVoters({ replica, connected, finishing, setup }: PeerState): readonly string[] | null {
-  if (replica === null || finishing !== null) return null
-  const { configuration, ledger } = replica
-  const here = [...connected, setup.self.id]
-  if (isMajority(configuration, here)) return null
-  return allVoters(configuration).flatMap((id) =>
-    here.includes(id) ? [] : (ledger.members.get(id)?.name ?? id),
-  )
+/** The members according to the whole log. After a restart, the committed ledger is only as new as the snapshot. */
+export const latestMembers = (replica: Replica): readonly Member[] => [
+  ...entriesFrom(replica, replica.ledger.index + 1)
+    .reduce(applyEntry, replica.ledger)
+    .members.values(),
+]
+
+export const reachesLeader = ({ lead, leader, connected }: PeerState): boolean =>
+  lead !== null || (leader !== null && connected.includes(leader))
+
+/** The newer of what a peer's log says and what it has heard; null if it has neither. */
+export function knownVoters({ replica }: PeerState, heard: KnownVoters | null): KnownVoters | null {
+  if (replica === null) return heard
+  const members = latestMembers(replica)
+  const named = (id: PeerId) => ({ id, name: members.find((member) => member.id === id)?.name ?? id })
+  const { epoch, voters, next } = replica.configuration
+  const { term, index } = lastPoint(replica)
+  return newerVoters({ epoch, term, index, voters: voters.map(named), next: next?.map(named) ?? null }, heard)
+}
+
+export function newerVoters(one: KnownVoters | null, other: KnownVoters | null): KnownVoters | null {
+  if (one === null || other === null) return one ?? other
+  const isCurrent = one.epoch === other.epoch ? atLeastAsComplete(one, other) : one.epoch > other.epoch
+  return isCurrent ? one : other
+}
+
+/** What another peer's status says about the voters. */
+export const votersIn = ({
+  knownVoters,
+  epoch,
+  term,
+  committed,
+  voters,
+  next,
+}: PeerStatus): KnownVoters | null =>
+  knownVoters ?? (voters && { epoch, term, index: committed, voters, next })
+
+/** The names of the absent voters; empty if there is a leader, or a quorum that can elect one. */
+export function missingVoters(state: PeerState, heard: KnownVoters | null = null): readonly string[] {
+  const known = state.finishing !== null || reachesLeader(state) ? null : knownVoters(state, heard)
+  if (known === null) return []
+  const { voters, next } = known
+  const here = [...state.connected, state.setup.self.id]
+  const ids = (set: readonly NamedPeer[]) => set.map(({ id }) => id)
+  const short = [voters, next ?? voters].filter((set) => !isMajority({ voters: ids(set), next: null }, here))
+  return [...new Set(short.flat().flatMap(({ id, name }) => (here.includes(id) ? [] : name)))]
 }

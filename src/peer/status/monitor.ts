@@ -7,13 +7,20 @@ import type { PeerId, RunId } from '../../base/ids.js'
 import { tunedOf } from '../../protocol/core/following/tuned.js'
 import { replicasOf } from '../../protocol/core/leading/admission.js'
 import { gatewaysOf, unreachable } from '../../protocol/core/leading/gateways.js'
+import { allVoters, isIndispensable, toleranceOf } from '../../protocol/core/ledger/configuration.js'
 import { presentMembers } from '../../protocol/core/ledger/ledger.js'
 import type { Address } from '../../protocol/core/messages.js'
 import type { ClusterRow, Report } from '../../protocol/core/reports.js'
 import type { PeerState, RunEnd } from '../../protocol/core/state.js'
 import type { Traffic } from '../../protocol/ports/mesh.js'
 import type { PeerPath } from '../../protocol/ports/paths.js'
-import type { BriefRequest, NamedPeer, PeerStatus, UpperStatus } from '../../protocol/ports/status.js'
+import type {
+  BriefRequest,
+  KnownVoters,
+  NamedPeer,
+  PeerStatus,
+  UpperStatus,
+} from '../../protocol/ports/status.js'
 import { isOfLanguage } from '../../training/model/config.js'
 import { Contacts } from '../join/contacts.js'
 import { realWorld } from '../real-world.js'
@@ -21,14 +28,24 @@ import { clusterOfPeer } from '../runtime/upper/speakers.js'
 import type { PeerPaths } from '../store/run-paths.js'
 import { ClusterTable } from './cluster-table.js'
 import { EndWatch } from './end-watch.js'
-import { missingVoters } from './missing-voters.js'
+import { readStatus } from './last-status.js'
+import {
+  knownVoters,
+  latestMembers,
+  missingVoters,
+  newerVoters,
+  reachesLeader,
+  votersIn,
+} from './missing-voters.js'
 import { ReplacedFile } from './replace-file.js'
 import { type RevokeRequest, takeRevokeRequest } from './revoke-requests.js'
 import { pulseReport, statusOf } from './status.js'
 
 const everyMs = 1_000
-/** How often, in ticks, a peer that has not been admitted yet reports it. */
+/** Ticks after which a peer without a leader first says so. */
 const noticeTicks = 10
+/** Most elections take fewer ticks than this. */
+const electionTicks = 3
 /** Ticks for which a member of a finished run looks for others, who may have continued it. */
 const patienceTicks = 60
 /** Ticks that a cluster must be unreachable before this is reported, so that members can find relays. */
@@ -78,7 +95,13 @@ export class Monitor {
   #reported = { clusters: this.#clusters, ticksAgo: 0 }
   #following: Following | null = null
   #ticksAlone = 0
-  #ticksStranded = 0
+  /** The newest voters that other peers have named. */
+  #heardVoters: KnownVoters | null
+  /** Peers that were asked about the voters and have not answered yet. */
+  readonly #asking = new Set<PeerId>()
+  #ticksLeaderless = 0
+  #stranded = { missing: '', ticks: 0 }
+  #hasNoticedTime = false
   #ticksLone = 0
   #ticksFinished = 0
   /** Clusters that others cannot reach, with the number of ticks since then. */
@@ -86,6 +109,8 @@ export class Monitor {
 
   constructor(private readonly watched: MonitorParts) {
     this.#contacts = new Contacts(watched.paths.contacts)
+    const last = readStatus(watched.paths.status)
+    this.#heardVoters = last?.run === watched.run ? (last.knownVoters ?? null) : null
     this.#file = new ReplacedFile(watched.paths.status)
     this.#end = new EndWatch(realWorld, (peer) => this.#askLeader(peer), watched.report)
     this.#timer = setInterval(() => this.#tick(), everyMs)
@@ -121,11 +146,24 @@ export class Monitor {
     })
     return {
       ...status,
+      ...this.#voterStatus(),
       ...(isBrief && { members: [] }),
       ...(outlook !== null && { outlook }),
       ...(tuned !== null && { tuned }),
       ...(this.#clusters.length > 1 && { byCluster: this.#clusters }),
     }
+  }
+
+  /** Tells the user of a peer that has stopped if other machines cannot go on without it. */
+  noticeIfNeeded(): void {
+    const isNeeded = ({ replica, setup: { self }, finishing, finishedBefore }: PeerState) =>
+      replica !== null &&
+      (finishing ?? finishedBefore) === null &&
+      isIndispensable(replica.configuration, self.id, allVoters(replica.configuration)) &&
+      latestMembers(replica).some(
+        (one) => one.id !== self.id && clusterOfPeer(one.id) === null && this.#isElsewhere(one),
+      )
+    if (this.watched.states().some(isNeeded)) this.watched.report({ type: 'needed' })
   }
 
   /** Resolves once the status file is up to date. */
@@ -144,6 +182,7 @@ export class Monitor {
     if (isPaused !== this.watched.state().paused) this.watched.pause(isPaused)
     this.watched.look()
     this.#learnNames()
+    this.#askAboutVoters()
     this.#end.look(this.watched.states()[0])
     this.#countClusters()
     const status = this.status()
@@ -153,17 +192,65 @@ export class Monitor {
     this.#reportClusters(status)
     const over = this.watched.states().find(({ finishedBefore }) => finishedBefore !== null)
     if (over?.finishedBefore) return this.#noticeFinished(over, over.finishedBefore)
-    this.#noticeIfAlone()
+    this.#noticeIfAlone(status)
     this.#noticeUnreachable(status)
-    this.#noticeVoters()
+    this.#noticeVoters(status)
+    this.#noticeIfTimeIsUp()
   }
 
   async #askLeader(leader: PeerId): Promise<PeerStatus> {
-    const answer = await this.watched.ask(leader, {
-      interClusterBytes: this.watched.traffic().interClusterSent,
-    })
+    const answer = await this.#askBriefly(leader)
     this.#clusters = answer.byCluster ?? []
     return answer
+  }
+
+  async #askBriefly(peer: PeerId): Promise<PeerStatus> {
+    const answer = await this.watched.ask(peer, {
+      interClusterBytes: this.watched.traffic().interClusterSent,
+    })
+    const { setup, leader } = this.watched.state()
+    // In a hierarchical run, each cluster has its own voters.
+    if (setup.run.hierarchy === undefined || answer.cluster === setup.self.cluster)
+      this.#heardVoters = newerVoters(votersIn(answer), peer === leader ? null : this.#heardVoters)
+    return answer
+  }
+
+  /** Once an election is overdue, asks one connected peer on each tick. Those that may never be replicas are not trusted. */
+  #askAboutVoters(): void {
+    const state = this.watched.state()
+    const { connected, replica, lead } = state
+    if (lead !== null) this.#heardVoters = null
+    this.#ticksLeaderless = reachesLeader(state) ? 0 : this.#ticksLeaderless + 1
+    if (this.#ticksLeaderless < electionTicks || state.finishing !== null) return
+    const members = replica === null ? [] : latestMembers(replica)
+    const untrusted = new Set(members.flatMap(({ id, role }) => (role === 'worker' ? id : [])))
+    const peers = connected.filter((id) => !untrusted.has(id) && !this.#asking.has(id))
+    if (peers.length === 0) return
+    const peer = peers[this.#ticksLeaderless % peers.length]
+    this.#asking.add(peer)
+    // A peer that is still starting gives no answer, and is asked again in its turn.
+    const done = () => this.#asking.delete(peer)
+    this.#askBriefly(peer).then(done, done)
+  }
+
+  /** The parts of the status that depend on what other peers know about the voters. */
+  #voterStatus(): Partial<PeerStatus> {
+    const own = this.watched.state()
+    const heard = this.#heardVoters
+    const missing = this.watched
+      .states()
+      .flatMap((state) => missingVoters(state, state === own ? heard : null))
+    const known = own.replica !== null && reachesLeader(own) ? null : knownVoters(own, heard)
+    return {
+      ...(missing.length > 0 && { waitsFor: [...new Set(missing)] }),
+      ...(known && { knownVoters: known }),
+      ...(known &&
+        own.replica && {
+          voters: known.voters,
+          next: known.next,
+          tolerance: toleranceOf(known.voters.length),
+        }),
+    }
   }
 
   #countClusters(): void {
@@ -221,19 +308,20 @@ export class Monitor {
   /** The voters of a finished run have left on purpose, so there is nothing to recover. */
   #noticeFinished(state: PeerState, end: RunEnd): void {
     if (++this.#ticksFinished === noticeTicks)
-      this.watched.report({ type: 'already-finished', ...end, missing: missingVoters(state) ?? [] })
+      this.watched.report({ type: 'already-finished', ...end, missing: missingVoters(state) })
     if (this.#ticksFinished >= patienceTicks && state.connected.length === 0) this.watched.deserted(end)
   }
 
-  #noticeIfAlone(): void {
+  #noticeIfAlone({ waitsFor }: PeerStatus): void {
     const { joined, lead, finishing, connected, worker, setup, term } = this.watched.state()
-    // A peer that trains by itself reports that elsewhere.
-    if (joined || lead !== null || finishing !== null || worker.apart !== null) {
+    // A peer that trains by itself, or knows whom it waits for, reports that elsewhere.
+    if (joined || lead !== null || finishing !== null || worker.apart !== null || waitsFor !== undefined) {
       this.#ticksAlone = 0
       return
     }
     this.#ticksAlone++
-    if (this.#ticksAlone % noticeTicks !== 0) return
+    // The intervals double, so that a long wait does not fill the output.
+    if (this.#ticksAlone < noticeTicks || !Number.isInteger(Math.log2(this.#ticksAlone / noticeTicks))) return
     const count = connected.length === 1 ? 'one peer is' : `${connected.length} peers are`
     const { clusterFounder: founder } = this.watched
     const { name, cluster } = setup.self
@@ -245,17 +333,33 @@ export class Monitor {
   }
 
   /** Warns if the run depends on a single voter, and reports when there is no quorum. */
-  #noticeVoters(): void {
+  #noticeVoters({ waitsFor: missing = [] }: PeerStatus): void {
     const state = this.watched.state()
-    const missing = missingVoters(state)
-    this.#ticksStranded = missing === null ? 0 : this.#ticksStranded + 1
-    if (missing !== null && this.#ticksStranded === noticeTicks)
-      this.watched.report({ type: 'stranded', missing, ...(trainsApart(state) && { apart: true }) })
-    const lone = loneVoter(state)
+    if (missing.join() !== this.#stranded.missing) this.#stranded = { missing: missing.join(), ticks: 0 }
+    if (missing.length > 0 && ++this.#stranded.ticks === noticeTicks)
+      this.watched.report({
+        type: 'stranded',
+        missing,
+        ...(trainsApart(state) && { apart: true }),
+        ...(state.replica === null && { isWorker: true }),
+      })
+    const lone = missing.length > 0 ? null : loneVoter(state)
     this.#ticksLone = lone === null ? 0 : this.#ticksLone + 1
     if (lone === null || this.#ticksLone !== settlingTicks) return
     const who = lone === state.setup.self.name ? 'This peer' : lone
     const message = `${who} is the run's only voter, because fewer than three replicas keep up with the run and can reach one another. While it is away, ${trainsApart(state) ? 'the others train without a leader' : 'the run pauses'}.`
+    this.watched.report({ type: 'warning', message })
+  }
+
+  /** Explains why a peer does not exit at the time that its user has set. */
+  #noticeIfTimeIsUp(): void {
+    const { requestedStop, replica, setup, finishing } = this.watched.state()
+    const { until } = requestedStop ?? replica?.ledger.stop ?? setup.stop
+    if (this.#hasNoticedTime || this.#ticksLeaderless < noticeTicks || finishing !== null) return
+    if (until === undefined || Date.now() < Date.parse(until)) return
+    this.#hasNoticedTime = true
+    const message =
+      "The run's time is up, but only a leader can finish it. This peer waits for one; press Ctrl-C to save and stop."
     this.watched.report({ type: 'warning', message })
   }
 

@@ -1,28 +1,50 @@
 // How `skein stop` reaches running peers: by a file, which unlike a signal also works on Windows and on a shared disk.
 
-import { rm, type Stats, unwatchFile, watchFile } from 'node:fs'
+import { readFileSync, rm, type Stats, unwatchFile, watchFile } from 'node:fs'
+import * as z from 'zod'
 import { peerPaths } from '../store/run-paths.js'
 
 const everyMs = 250
 
 /**
- * Calls `stop` once, when any of these peers is asked to. A request from before this call does not count.
- * Removing the files tells the command that its request has arrived.
+ * Calls `act` whenever the file is written from now on, and removes it to show that the request has arrived.
  *
  * @returns a function to stop watching
  */
-export function onStopRequest(folder: string, peers: readonly string[], stop: () => void): () => void {
-  const paths = peers.map((peer) => peerPaths(folder, peer).stop)
-  const done = () => {
-    for (const path of paths) unwatchFile(path, changed)
-  }
+export function onRequest(path: string, act: () => void): () => void {
   const changed = (now: Stats) => {
     if (!now.isFile()) return
-    done()
-    // If this fails, the command still sees the peers end.
-    for (const path of paths) rm(path, { force: true }, () => {})
-    stop()
+    act()
+    // If this fails, the command still sees the peer end.
+    rm(path, { force: true }, () => {})
   }
-  for (const path of paths) watchFile(path, { interval: everyMs, persistent: false }, changed)
-  return done
+  watchFile(path, { interval: everyMs, persistent: false }, changed)
+  return () => unwatchFile(path, changed)
+}
+
+/** Calls `stop` once, when any of these peers is asked to. @returns a function to stop watching */
+export function onStopRequest(folder: string, peers: readonly string[], stop: () => void): () => void {
+  const asked = new AbortController()
+  asked.signal.addEventListener('abort', stop)
+  const watches = peers.map((peer) => onRequest(peerPaths(folder, peer).stop, () => asked.abort()))
+  return () => {
+    for (const unwatch of watches) unwatch()
+  }
+}
+
+const answerSchema = z.union([
+  z.literal('refused'),
+  z.object({ confirmed: z.array(z.string()), unconfirmed: z.array(z.string()) }),
+])
+
+/** A peer's answer to `skein stop --everywhere`: the names of the other members, unless it may not stop them. */
+export type StopRunAnswer = z.infer<typeof answerSchema>
+
+/** Null if the peer has not answered. */
+export function readStopRunAnswer(path: string): StopRunAnswer | null {
+  try {
+    return answerSchema.parse(JSON.parse(readFileSync(path, 'utf8')))
+  } catch {
+    return null
+  }
 }

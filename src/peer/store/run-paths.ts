@@ -64,6 +64,9 @@ export interface PeerPaths extends ReplicaPaths {
   readonly paused: string
   /** The running peer stops when this file is written. */
   readonly stop: string
+  /** The running peer stops the run on all machines when this file is written, and then answers in the next. */
+  readonly stopRun: string
+  readonly stopRunAnswer: string
   /** The peer's current state, written once a second for other programs. */
   readonly status: string
 }
@@ -108,6 +111,8 @@ export function peerPaths(root: string, peer: string): PeerPaths {
     orders: join(own, 'orders.json'),
     paused: join(own, 'paused'),
     stop: join(own, 'stop'),
+    stopRun: join(own, 'stop-run'),
+    stopRunAnswer: join(own, 'stop-run.json'),
     status: join(own, 'status.json'),
   }
 }

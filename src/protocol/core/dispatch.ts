@@ -6,10 +6,11 @@ import { onAskVote, onNewerTerm, onTakeOver, onVote } from './election.js'
 import { onDigestOf, onHeal, onVersionAnnounced, onWantDigest } from './following/agreement.js'
 import { startBenchmark } from './following/benchmarking.js'
 import { acceptFromLeader } from './following/leader-claims.js'
-import { fetchModelBeforeLeaving, leaveIfFree } from './following/leaving.js'
+import { fetchModelBeforeLeaving, leave, leaveIfFree } from './following/leaving.js'
 import { onEntries, onEntriesAppended, onHeartbeat, onRedirect, onWelcome } from './following/member.js'
 import { isUnsettled, publish } from './following/offering.js'
 import { onBestNamed } from './following/saving-best.js'
+import { onStopRun } from './following/stopping-run.js'
 import { getBaseVersion, onVerdict } from './following/worker.js'
 import { noteSiteMate } from './homes/parts.js'
 import { onHomesTable } from './homes/table.js'
@@ -65,6 +66,11 @@ export function onMessage(ctx: StepContext, from: PeerId, message: Message): voi
       return getBaseVersion(ctx)
     case 'part-ready':
       return onPartReady(ctx, from, message.manifest)
+    case 'stop-run':
+      return onStopRun(ctx, from, message)
+    case 'stopping':
+      // Whoever waits for this confirmation has ended already, and counts it outside the core.
+      return
     case 'branching':
       return onBranching(ctx, from, message)
     default:
@@ -87,7 +93,8 @@ function onLeaderMessage(ctx: StepContext, from: PeerId, message: LeaderMessage)
       onEntriesAppended(ctx, from, message)
       break
     case 'take-over':
-      return onTakeOver(ctx, from)
+      // If both are stopping, neither can take over from the other.
+      return ctx.state.leaving ? leave(ctx) : onTakeOver(ctx, from)
     case 'entries':
       return onEntries(ctx, message)
     case 'settled':

@@ -185,6 +185,8 @@ export type NewEvent =
   | { readonly type: 'pause-requested'; readonly paused: boolean }
   /** With `together`, peers that could go on without this one stop as well. */
   | { readonly type: 'stop-requested'; readonly together: boolean; readonly reason?: string }
+  /** The user of the peer named `by` stops the run on all machines. */
+  | { readonly type: 'run-stop-requested'; readonly by: string }
   /** This peer's user wants to shut out a peer, or everyone who joined by an invitation. */
   | { readonly type: 'shut-out-requested'; readonly who: PeerId; readonly reason: string }
 

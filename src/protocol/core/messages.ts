@@ -320,6 +320,17 @@ export interface Branching {
   readonly through: InvitationUsed | null
 }
 
+/** founder or replica -> all that it can reach: save and stop without handing anything over, as I do. */
+export interface StopRun {
+  readonly type: 'stop-run'
+  /** The name of the peer whose user has asked for it. */
+  readonly by: string
+}
+/** any other peer -> all that it can reach: I have received `stop-run`. */
+export interface Stopping {
+  readonly type: 'stopping'
+}
+
 /** Messages that only a leader sends. Each one names its term. */
 export type LeaderMessage =
   | Heartbeat
@@ -361,6 +372,8 @@ export type Message =
   | ElectionMessage
   | Redirect
   | Branching
+  | StopRun
+  | Stopping
   | BaseReady
   | PartReady
 

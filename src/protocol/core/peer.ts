@@ -30,6 +30,7 @@ import {
   startNextStep,
 } from './following/replica.js'
 import { onBestStored, saveIfBest } from './following/saving-best.js'
+import { stopWithRun } from './following/stopping-run.js'
 import { subscribeAsReplica, updateSubscriptions } from './following/subscriptions.js'
 import { reportTuned } from './following/tuned.js'
 import {
@@ -292,6 +293,8 @@ function handle(ctx: StepContext, event: PeerEvent): void {
       return onPauseRequested(ctx, event.paused)
     case 'stop-requested':
       return onStopRequested(ctx, event.together, event.reason)
+    case 'run-stop-requested':
+      return stopWithRun(ctx, event.by)
     case 'shut-out-requested':
       return onRevokeRequested(ctx, event.who, event.reason)
     default:

@@ -210,13 +210,19 @@ export type Report =
     }
   /** The clusters of a run without a hierarchy. */
   | { readonly type: 'clusters'; readonly clusters: readonly ClusterRow[] }
+  /** This peer stops because the user of the peer named `by` has stopped the run on all machines. */
+  | { readonly type: 'run-stopped'; readonly by: string }
   /** So many voters are unreachable that no leader can be elected. The run pauses until they are back. */
   | {
       readonly type: 'stranded'
       readonly missing: readonly string[]
       /** Set if peers go on training by themselves meanwhile. */
       readonly apart?: true
+      /** Set if this peer is no replica, so that the run cannot be recovered from its folder. */
+      readonly isWorker?: true
     }
+  /** This peer has stopped, and the members on other machines cannot elect a leader without it. */
+  | { readonly type: 'needed' }
   /** This peer has resumed a finished run, and finds no leader. `missing` has the voters that it cannot reach. */
   | {
       readonly type: 'already-finished'

@@ -49,6 +49,15 @@ export interface Revoked {
   readonly reason: string
 }
 
+/** The voters according to a log that ends at this entry. */
+export interface KnownVoters {
+  readonly epoch: Epoch
+  readonly term: Term
+  readonly index: Index
+  readonly voters: readonly NamedPeer[]
+  readonly next: readonly NamedPeer[] | null
+}
+
 /** The state of one swarm, as known to a peer. */
 export interface SwarmStatus {
   readonly epoch: Epoch
@@ -152,6 +161,10 @@ export interface PeerStatus extends NamedPeer, SwarmStatus {
     readonly peers?: number
     readonly of?: number
   }
+  /** The newest voters that it has heard of; absent from replicas with a leader, whose own are current. */
+  readonly knownVoters?: KnownVoters
+  /** The names of the absent voters, if no leader can be elected without them. */
+  readonly waitsFor?: readonly string[]
   /** How its latest time without a leader ended. */
   readonly rejoined?: Rejoined
   /** When the run will end; absent until this peer knows. */

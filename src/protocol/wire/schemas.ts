@@ -33,6 +33,8 @@ import type {
   ReplicaConnections,
   RevokeRequest,
   Settled,
+  Stopping,
+  StopRun,
   TakeOver,
   Validated,
   VersionReady,
@@ -288,6 +290,8 @@ export const messageSchema = exactly<Message>()(
     ...electionMessageSchemas,
     redirectSchema,
     branchingSchema,
+    exactly<StopRun>()(z.strictObject({ type: z.literal('stop-run'), by: name })),
+    exactly<Stopping>()(z.strictObject({ type: z.literal('stopping') })),
   ]),
 )
 

@@ -161,6 +161,16 @@ export const peerStatusSchema = exactly<PeerStatus>()(
     apart: z
       .strictObject({ since: whole, steps: whole, peers: whole.optional(), of: whole.optional() })
       .optional(),
+    knownVoters: z
+      .strictObject({
+        epoch: whole,
+        term: whole,
+        index: whole,
+        voters: votersSchema,
+        next: votersSchema.nullable(),
+      })
+      .optional(),
+    waitsFor: names.optional(),
     rejoined: z.strictObject({ since: whole, steps: whole, measured: measuredSchema.nullable() }).optional(),
     outlook: z
       .strictObject({

@@ -211,6 +211,8 @@ export class PlainView implements View {
       case 'already-finished':
       case 'paused':
       case 'stage':
+      case 'needed':
+      case 'run-stopped':
       case 'stranded':
       case 'text':
         return null

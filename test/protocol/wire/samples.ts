@@ -263,6 +263,8 @@ export const messages: fc.Arbitrary<Message> = fc.oneof(
   record({ type: fc.constant('part-ready' as const), manifest: manifests }),
   record({ type: fc.constant('give-up' as const), assignment: assignments, reason: text }),
   record({ type: fc.constant('validated' as const), version: whole, loss: number }),
+  record({ type: fc.constant('stop-run' as const), by: names }),
+  record({ type: fc.constant('stopping' as const) }),
   record({ type: fc.constant('leave' as const), reason: text }),
   record({
     type: fc.constant('farewell' as const),

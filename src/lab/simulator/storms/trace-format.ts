@@ -101,6 +101,8 @@ export class TraceFormatter {
         return `the report for upper round ${event.manifest.assignment} is ready and durable`
       case 'report-failed':
         return `the report for upper round ${event.round} failed: ${event.reason}`
+      case 'run-stop-requested':
+        return 'asked to stop the whole run'
       case 'stop-requested':
         return 'stopped by its user'
       default:
@@ -331,6 +333,10 @@ export class TraceFormatter {
         return `leaving: ${message.reason}`
       case 'shut-out':
         return `revoke ${this.nameOf(message.who)}: ${message.reason}`
+      case 'stop-run':
+        return `${message.by} stops the whole run`
+      case 'stopping':
+        return 'stopping with the run'
       case 'ask-limit':
         return `stop the run at ${JSON.stringify(message.stop)}`
       case 'branching':

@@ -2,7 +2,7 @@
 import { leavingMs, silenceMs } from '../deadlines.js'
 import { configureIfDue } from '../leading/configuring.js'
 import { successorOf, transferLeadership } from '../leading/leadership-transfer.js'
-import { isMajority } from '../ledger/configuration.js'
+import { isIndispensable, isMajority } from '../ledger/configuration.js'
 import { presentReplicas } from '../ledger/ledger.js'
 import type { ModelReady, VersionReady } from '../messages.js'
 import { change, emit, type StepContext, toLeader } from '../step-context.js'
@@ -33,8 +33,12 @@ export function onStopRequested(ctx: StepContext, together: boolean, reason = st
   if (ctx.state.lead === null) toLeader(ctx, { type: 'leave', reason })
   else if (successor !== null) transferLeadership(ctx, successor, reason)
   if (!mustWait) return leave(ctx)
-  emit(ctx, { type: 'set-timer', name: 'leaving', afterMs: leavingMs })
+  emit(ctx, { type: 'set-timer', name: 'leaving', afterMs: isVoteNeeded(ctx) ? silenceMs : leavingMs })
 }
+
+/** Whether the voters that stay need this one even to remove it, because others are absent. */
+const isVoteNeeded = ({ state: { replica, setup, connected } }: StepContext): boolean =>
+  replica !== null && isIndispensable(replica.configuration, setup.self.id, connected)
 
 /** Whether another replica is connected, and so are enough voters to let it take over. */
 function canHandOver({ state: { replica, connected, setup, finishing } }: StepContext): boolean {
@@ -62,7 +66,10 @@ export function leaveIfFree(ctx: StepContext): void {
   const { leaving, replica, setup } = ctx.state
   if (!leaving || !hasNewestModel(ctx.state)) return
   const isMember = replica?.ledger.members.get(setup.self.id)?.present === true
-  if (!isMember) leave(ctx)
+  if (!isVoteNeeded(ctx)) return isMember ? undefined : leave(ctx)
+  // Nobody tells a voter that its removal is committed; the leader just stops sending to it.
+  if (replica?.configuration.next?.includes(setup.self.id) === false)
+    emit(ctx, { type: 'set-timer', name: 'leaving', afterMs: leavingMs })
 }
 
 /** Tells a new leader that this peer is leaving. */

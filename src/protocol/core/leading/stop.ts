@@ -72,9 +72,9 @@ export function passIn({ setup, lead, replica }: PeerState): Pass | undefined {
   return { ...pass, auto: passesTogether(pass, Math.max(1, workers), run.adapter !== undefined) }
 }
 
-/** The stop rule in the newest entry, committed or not. */
-export const ruleOf = ({ state: { lead, replica, setup } }: StepContext): StopConfig =>
-  (lead?.head ?? replica?.ledger)?.stop ?? setup.stop
+/** The stop rule in the newest entry, committed or not. Without a leader, a peer goes by what its user asks for. */
+export const ruleOf = ({ state: { lead, leader, requestedStop, replica, setup } }: StepContext): StopConfig =>
+  (leader === null ? requestedStop : null) ?? (lead?.head ?? replica?.ledger)?.stop ?? setup.stop
 
 const isInForce = (ctx: StepContext, stop: StopConfig): boolean =>
   canonicalJson(ruleOf(ctx)) === canonicalJson(stop)

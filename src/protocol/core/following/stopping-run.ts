@@ -1,0 +1,34 @@
+// Stops a run on all machines. Nobody hands over a vote, so the same voters are there when it is resumed.
+// The order passes from peer to peer instead of through the ledger, so that it also works without a leader.
+
+import type { PeerId } from '../../../base/ids.js'
+import { nameOf } from '../leading/proposals.js'
+import type { StopRun } from '../messages.js'
+import type { PeerState } from '../state.js'
+import { refuse, report, type StepContext, send } from '../step-context.js'
+import { mayLead } from '../terms.js'
+import { onStopRequested } from './leaving.js'
+import { isCluster } from './newest.js'
+
+/** Plain workers are not trusted, so they can stop only themselves. */
+export const mayStopRun = ({ replica, setup }: PeerState): boolean =>
+  replica !== null || setup.self.id === setup.founder
+
+export function onStopRun(ctx: StepContext, from: PeerId, { by }: StopRun): void {
+  const { setup, joined, lead } = ctx.state
+  // A cluster's speaker stops with the peer that runs it.
+  if (isCluster(setup)) return
+  if (from !== setup.founder && !mayLead(ctx, from))
+    return refuse(ctx, 'stop', nameOf(ctx, from), 'it is neither the founder nor a replica')
+  // A peer that was still starting reads the order minutes late, when the others may have been resumed.
+  stopWithRun(ctx, by, joined || lead !== null)
+}
+
+/** @param passesOn whether to repeat the order, for peers that its sender does not reach */
+export function stopWithRun(ctx: StepContext, by: string, passesOn = true): void {
+  const orders = passesOn && mayStopRun(ctx.state)
+  for (const peer of ctx.state.connected)
+    send(ctx, peer, orders ? { type: 'stop-run', by } : { type: 'stopping' })
+  report(ctx, { type: 'run-stopped', by })
+  onStopRequested(ctx, true)
+}

@@ -1,0 +1,46 @@
+// Who may stop a run on all machines, and who passes the order on.
+import assert from 'node:assert/strict'
+import { peerId } from '../../../src/base/ids.js'
+import { apartMs } from '../../../src/protocol/core/deadlines.js'
+import { three } from './ballots.js'
+import { elected, founder, join, other, third, voter } from './driven.js'
+
+const order = { type: 'stop-run', by: 'other' } as const
+
+describe('The order to stop the whole run', () => {
+  it('stops a leader, which passes it on and hands nothing over', () => {
+    const driven = elected(three).clear().from(other, order)
+    assert.deepEqual(
+      driven.left,
+      [other, third].map((to) => ({ to, message: order })),
+    )
+    assert.deepEqual([driven.state.ended, driven.entries()], [true, []])
+  })
+
+  it('is refused if it comes from a plain worker', () => {
+    const [driven, worker] = [elected(three), peerId('id-worker')]
+    join(driven, worker, { role: 'worker' })
+    driven.clear().from(worker, order).from(worker, { type: 'stopping' })
+    assert.deepEqual([driven.state.ended, driven.refused().map(({ what }) => what)], [false, ['stop']])
+  })
+
+  it('is only confirmed by a peer that was still starting, as the others may be back by then', () => {
+    const driven = voter(third, three).from(other, order)
+    assert.deepEqual(
+      driven.left,
+      [founder, other].map((to) => ({ to, message: { type: 'stopping' } })),
+    )
+    assert.ok(driven.state.ended)
+  })
+})
+
+describe('A peer that is resumed with a time limit and finds no leader', () => {
+  const roundsBegun = (untilMs: number) => {
+    const driven = voter(other, three, { changes: { apart: 'train' } })
+    driven.state = { ...driven.state, requestedStop: { until: new Date(untilMs).toISOString() } }
+    driven.at += apartMs
+    return driven.timer('rejoin').of('train-apart').length
+  }
+
+  it('trains only until then', () => assert.deepEqual([2 * apartMs, apartMs].map(roundsBegun), [1, 0]))
+})
