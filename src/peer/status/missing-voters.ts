@@ -2,18 +2,15 @@
 // have changed the voters after it stopped, so peers compare what they know. This only informs users: elections go
 // by the log alone.
 import type { PeerId } from '../../base/ids.js'
-import { applyEntry } from '../../protocol/core/ledger/apply-entry.js'
+import { wholeLedger } from '../../protocol/core/following/member.js'
 import { isMajority } from '../../protocol/core/ledger/configuration.js'
 import type { Member } from '../../protocol/core/ledger/ledger.js'
-import { atLeastAsComplete, entriesFrom, lastPoint } from '../../protocol/core/ledger/log.js'
+import { atLeastAsComplete, lastPoint } from '../../protocol/core/ledger/log.js'
 import type { PeerState, Replica } from '../../protocol/core/state.js'
 import type { KnownVoters, NamedPeer, PeerStatus } from '../../protocol/ports/status.js'
 
-/** The members according to the whole log. After a restart, the committed ledger is only as new as the snapshot. */
 export const latestMembers = (replica: Replica): readonly Member[] => [
-  ...entriesFrom(replica, replica.ledger.index + 1)
-    .reduce(applyEntry, replica.ledger)
-    .members.values(),
+  ...wholeLedger(replica).members.values(),
 ]
 
 export const reachesLeader = ({ lead, leader, connected }: PeerState): boolean =>

@@ -103,6 +103,8 @@ export interface Welcome extends Fenced {
   readonly snapshot: { readonly version: Version; readonly stateDigest: Hash } | null
   /** In a repeated offer: where the leader's log begins. A replica that has got this far since needs no snapshot. */
   readonly logBase?: Index
+  /** Filled in by the receiver, as for `Join`. A sender that leaves it out has proved nothing about its ticket. */
+  readonly through?: InvitationUsed | null
 }
 /** leader -> peer: you are not admitted, for this reason. */
 export interface JoinRefused extends Fenced {

@@ -112,6 +112,7 @@ const leaderMessageSchemas = [
       revoked: z.array(peerIdSchema).max(MAX_REVOKED).readonly(),
       snapshot: heldSchema.nullable(),
       logBase: whole.optional(),
+      through: invitationUsedSchema.optional(),
     }),
   ),
   exactly<JoinRefused>()(z.strictObject({ type: z.literal('turned-away'), ...fence, reason: text })),

@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict'
 import { peerId } from '../../../src/base/ids.js'
 import { apartMs, silenceMs } from '../../../src/protocol/core/deadlines.js'
+import { unwitnessedMs } from '../../../src/protocol/core/following/member.js'
 import type { Entry, Role } from '../../../src/protocol/core/ledger/entries.js'
+import type { Welcome } from '../../../src/protocol/core/messages.js'
 import { admission, Driven, founder, heldAfter, ledgerOf, other, setupOf, third, voter } from './driven.js'
 import { heartbeat, welcome } from './joined.js'
 
@@ -90,5 +92,37 @@ describe('A voter that returns after all replicas it knew were replaced', () => 
   it('believes nobody who may only ever be a worker', () => {
     assert.equal(followed({ roles: ['worker', 'replica'] }), null)
     assert.equal(followed({ roles: ['replica', 'worker'] }), null)
+  })
+})
+
+describe('A voter that knows nobody who is still in the run', () => {
+  const through = { invitation: peerId('ticket'), by: founder }
+
+  function followed(
+    claim: Partial<Welcome>,
+    { afterMs = unwitnessedMs + 1, gone = [founder, third], log = [] as Entry[] } = {},
+  ) {
+    const driven = voter(other, [founder, other, third], { log }).event({ type: 'connected', peer: newcomer })
+    for (const peer of gone) driven.event({ type: 'disconnected', peer })
+    driven.at += afterMs
+    const replicas = [{ peer: newcomer, addresses: [] }]
+    return driven.from(newcomer, welcome({ term: 5, replicas, through, ...claim })).state.leader
+  }
+
+  it('follows a leader whose ticket allows it to be a replica', () => assert.equal(followed({}), newcomer))
+
+  it('first waits for the voters that it knows, and relies on them if they are a majority', () => {
+    assert.equal(followed({}, { afterMs: unwitnessedMs }), null)
+    assert.equal(followed({}, { gone: [founder] }), null)
+  })
+
+  it('believes no worker, and nobody who hides their ticket', () => {
+    assert.equal(followed({ through: { ...through, limits: { role: 'worker' } } }), null)
+    assert.equal(followed({ through: undefined }), null)
+    const index = ledgerOf([founder, other, third]).index + 1
+    assert.equal(
+      followed({}, { log: [{ ...admission(newcomer, false), role: 'worker', index, term: 1 }] }),
+      null,
+    )
   })
 })

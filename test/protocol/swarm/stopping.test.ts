@@ -1,6 +1,6 @@
 // Voters that are stopped one by one leave a run that can go on.
 import assert from 'node:assert/strict'
-import { appliedSince, simulate, votersOf } from './swarms.js'
+import { appliedSince, equals, simulate, votersOf } from './swarms.js'
 
 describe('With one of three voters lost', () => {
   for (const [role, stopped, last] of [
@@ -19,4 +19,25 @@ describe('With one of three voters lost', () => {
       await swarm.run(30_000)
       assert.deepEqual([...appliedSince(swarm, 16_000)], [last])
     })
+})
+
+describe('A voter that was away while all peers that it knew left', () => {
+  it('trains again under a leader that it has never met', async () => {
+    const swarm = simulate({ devices: equals(4, 0.5), changes: { stop: { versions: 1_000 } } })
+    for (const name of ['peer-0', 'peer-1', 'peer-2']) swarm.start(name)
+    await swarm.run(10_000)
+    assert.ok(votersOf(swarm).includes('peer-2'))
+    swarm.crash('peer-2')
+    await swarm.run(22_000)
+    swarm.start('peer-3')
+    await swarm.run(32_000)
+    swarm.stop('peer-0')
+    await swarm.run(36_000)
+    swarm.stop('peer-1')
+    await swarm.run(40_000)
+    assert.deepEqual(votersOf(swarm), ['peer-3'])
+    swarm.start('peer-2')
+    await swarm.run(90_000)
+    assert.ok(appliedSince(swarm, 40_000).has('peer-2'))
+  })
 })

@@ -11,7 +11,7 @@ import { change, refuse, type StepContext, send } from '../step-context.js'
 import { beginTerm, forgetTerm, leaderIsAlive, mayLead, persistTerm, restartElectionTimer } from '../terms.js'
 import { reportLatestLoss } from '../validation/measuring.js'
 import { announceLeaving } from './leaving.js'
-import { askToJoin, continueAsWorker, giveUpReplica } from './member.js'
+import { askToJoin, continueAsWorker, giveUpReplica, trustIfCertified } from './member.js'
 import { offerSoon } from './offering.js'
 import { abandonReplica } from './replica.js'
 
@@ -23,6 +23,7 @@ const gapsKept = 16
  * are refused. The sender's identity comes from the connection, the current term from earlier messages.
  */
 export function acceptFromLeader(ctx: StepContext, from: PeerId, message: LeaderMessage): boolean {
+  if (message.type === 'welcome') trustIfCertified(ctx, from, message)
   if (isLeftBehind(ctx, from, message)) {
     if (message.type === 'welcome') continueAsWorker(ctx)
     else giveUpReplica(ctx)

@@ -8,15 +8,15 @@ import { beatsPerCrowdBeat, heartbeatMs, silenceMs } from '../deadlines.js'
 import { beginFinish, concludeIfReady } from '../leading/conclusion.js'
 import { reportConnections } from '../leading/connectivity.js'
 import { nameOf } from '../leading/proposals.js'
-import { requestRevocation } from '../leading/revoking.js'
+import { requestRevocation, revocationOf } from '../leading/revoking.js'
 import { askForRule, dropRule } from '../leading/stop.js'
 import { applyEntry } from '../ledger/apply-entry.js'
-import { isVoter } from '../ledger/configuration.js'
+import { isMajority, isVoter } from '../ledger/configuration.js'
 import type { Entry } from '../ledger/entries.js'
 import type { LedgerState } from '../ledger/ledger.js'
 import { entriesFrom, lastPoint } from '../ledger/log.js'
 import type { Address, Append, Entries, Heartbeat, Join, Redirect, Welcome } from '../messages.js'
-import type { PeerState } from '../state.js'
+import type { PeerState, Replica } from '../state.js'
 import { change, emit, refuse, type StepContext, send, toLeader, warn } from '../step-context.js'
 import { forgetTerm, mayLead, persistTerm, restartElectionTimer } from '../terms.js'
 import { validateIfDue } from '../validation/measuring.js'
@@ -30,6 +30,8 @@ import { getBaseVersion, rejoinIfEvicted, workerOnEntry } from './worker.js'
 
 /** Most replicas kept from what others reported. */
 const maxReplicas = 64
+/** How long a voter waits for a leader that it knows, or for a witness, before a certificate is enough. */
+export const unwitnessedMs = 3 * silenceMs
 
 /**
  * Asks the leader for admission, or other peers who the leader is, and repeats this until admitted.
@@ -108,7 +110,7 @@ export function watchLeader(ctx: StepContext): void {
 /**
  * Whether this peer's knowledge is out of date: no known replica has led for a while, but another peer claims
  * to. All known replicas may have been replaced while this peer was away. A voter needs more than
- * such a claim (`isVouchedFor`), as the run may need its vote and its data.
+ * such a claim (`isVouchedFor`, `trustIfCertified`), as the run may need its vote and its data.
  */
 function isOutdated({ state, at }: StepContext): boolean {
   const { heardLeaderAt, replica, setup } = state
@@ -166,14 +168,44 @@ function isVouchedFor({ state, at }: StepContext, claimant: PeerId, witness: Pee
   const { replica, unverifiedLeader, heardLeaderAt } = state
   if (replica === null || claimant !== unverifiedLeader || claimant === witness) return false
   if (at - heardLeaderAt <= silenceMs) return false
-  const { members, revoked } = entriesFrom(replica, replica.ledger.index + 1).reduce(
-    applyEntry,
-    replica.ledger,
-  )
+  const { members, revoked } = wholeLedger(replica)
   return [claimant, witness].every(
     (id) => members.has(id) && members.get(id)?.role !== 'worker' && !(id in revoked),
   )
 }
+
+/**
+ * The last resort of a voter that knows nobody who is still in the run: it believes a peer that claims to lead a
+ * later term, if that peer's certificates allow it to be a replica. Such a peer gains nothing by lying, as it could
+ * join as a holder and be trusted at once. A voter that could still help to elect a leader believes nobody.
+ */
+export function trustIfCertified(
+  ctx: StepContext,
+  from: PeerId,
+  { epoch, term, through, replicas }: Welcome,
+): void {
+  const { replica, lead, heardLeaderAt, connected, setup } = ctx.state
+  if (replica === null || lead !== null || ctx.at - heardLeaderAt <= unwitnessedMs || mayLead(ctx, from))
+    return
+  if (through === undefined || through?.limits?.role === 'worker') return
+  if (isMajority(replica.configuration, [...connected, setup.self.id])) return
+  const ledger = wholeLedger(replica)
+  const isLater = epoch === ctx.state.epoch ? term > ledger.term : epoch > ctx.state.epoch
+  if (
+    !isLater ||
+    ledger.members.get(from)?.role === 'worker' ||
+    revocationOf(ledger, from, through) !== undefined
+  )
+    return
+  learnReplicas(
+    ctx,
+    replicas.filter(({ peer }) => peer === from),
+  )
+}
+
+/** The ledger after all entries of the log, committed or not. After a restart, only the snapshot is known to be. */
+export const wholeLedger = (replica: Replica): LedgerState =>
+  entriesFrom(replica, replica.ledger.index + 1).reduce(applyEntry, replica.ledger)
 
 /**
  * A known replica names others that may lead: they became voters while this peer was away.

@@ -306,6 +306,7 @@ export function welcome(
     replicasAt: replica.ledger.replicasAt,
     revoked: keysOf(replica.ledger.revoked).reverse().slice(0, maxRevoked),
     snapshot,
+    through: setup.self.through ?? null,
     ...(isRepeated && { logBase: replica.base.index }),
   })
 }
