@@ -24,6 +24,12 @@ describe('The order to stop the whole run', () => {
     assert.deepEqual([driven.state.ended, driven.refused().map(({ what }) => what)], [false, ['stop']])
   })
 
+  it('is passed on by a replica without a leader', () => {
+    const driven = voter(third, three)
+    driven.at += apartMs
+    assert.deepEqual(driven.from(other, order).sent(founder, 'stop-run'), [order])
+  })
+
   it('is only confirmed by a peer that was still starting, as the others may be back by then', () => {
     const driven = voter(third, three).from(other, order)
     assert.deepEqual(

@@ -2,6 +2,7 @@
 // The order passes from peer to peer instead of through the ledger, so that it also works without a leader.
 
 import type { PeerId } from '../../../base/ids.js'
+import { doubtMs } from '../deadlines.js'
 import { nameOf } from '../leading/proposals.js'
 import type { StopRun } from '../messages.js'
 import type { PeerState } from '../state.js'
@@ -15,13 +16,14 @@ export const mayStopRun = ({ replica, setup }: PeerState): boolean =>
   replica !== null || setup.self.id === setup.founder
 
 export function onStopRun(ctx: StepContext, from: PeerId, { by }: StopRun): void {
-  const { setup, joined, lead } = ctx.state
+  const { setup, joined, lead, heardLeaderAt } = ctx.state
   // A cluster's speaker stops with the peer that runs it.
   if (isCluster(setup)) return
   if (from !== setup.founder && !mayLead(ctx, from))
     return refuse(ctx, 'stop', nameOf(ctx, from), 'it is neither the founder nor a replica')
   // A peer that was still starting reads the order minutes late, when the others may have been resumed.
-  stopWithRun(ctx, by, joined || lead !== null)
+  const hasJustStarted = !joined && lead === null && ctx.at - heardLeaderAt < doubtMs
+  stopWithRun(ctx, by, !hasJustStarted)
 }
 
 /** @param passesOn whether to repeat the order, for peers that its sender does not reach */
