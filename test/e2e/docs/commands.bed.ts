@@ -57,7 +57,7 @@ const rules: readonly (readonly [RegExp, Rule])[] = [
   [/^skein up .*--web/, { until: /version \d+.* steps of / }],
   [/^skein (join|peer)|^skein up .*--(for|listen|resume)\b/, { until: /step \d+ of \d+/ }],
   [/^skein up hierarchy/, { append: '--stop-after 1' }],
-  [/^skein up .*(--from|preset=)/, { append: few }],
+  [/^skein up .*--from/, { append: few }],
   [/^skein up/, { append: `${few} ${nano}` }],
   // Runs of at most 40 steps.
   [
