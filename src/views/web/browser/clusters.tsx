@@ -5,7 +5,7 @@ import { Scroll } from './scroll.js'
 
 const columns = [
   ['machines', 'words names', 'those that are present'],
-  ['voters', 'words names', 'the run continues as long as a majority of all voters is present'],
+  ['voters', 'words names spare', 'the run continues as long as a majority of all voters is present'],
   ['head', 'words names', "averages the contributions of the cluster's machines, and sends the result"],
   ['sent to others', 'names', 'all bytes that its machines have sent to other clusters'],
 ] as const

@@ -28,7 +28,9 @@ export function Machines({ history }: { readonly history: History }) {
                 share of the training
               </th>
               <th scope="col">{validation[0]?.accuracy === undefined ? 'tokens' : 'samples'}</th>
-              <th scope="col">rounds</th>
+              <th scope="col" class="spare">
+                rounds
+              </th>
               <th scope="col" class="words">
                 activity
               </th>
@@ -51,7 +53,7 @@ export function Machines({ history }: { readonly history: History }) {
                     {ifKnown(percent(share))}
                   </td>
                   <td>{tokensPerStep === 0 ? '–' : ifKnown(count(peer.batches * tokensPerStep))}</td>
-                  <td>
+                  <td class="spare">
                     {peer.contributions === 0 && peer.sent > 0
                       ? `${peer.sent} sent`
                       : ifKnown(String(peer.contributions))}
