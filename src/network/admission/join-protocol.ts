@@ -55,7 +55,10 @@ export class JoinProtocol {
     if (version === null || version === PROTOCOL_VERSION) return
     if (!admissionControl?.isAdmitted(peer) || gater.isForeign(peer)) return
     gater.setForeign(peer, versionRefusal(version))
-    handlers.refused(peer, 'peer', versionRefusal(version))
+    // It has not told its name, so its address has to show which machine to upgrade.
+    const address = connection.remoteAddr.toString()
+    const place = /p2p-circuit|^\/webrtc/.test(address) ? 'behind a relay' : `at ${address.split('/')[2]}`
+    handlers.refused(peer, 'peer', `it is ${place}; ${versionRefusal(version)}`)
   }
 
   async #withVersion(answer: HelloAnswer, connection: Connection): Promise<JoinAnswer> {

@@ -1,6 +1,7 @@
 // Hello: which peers may join, and what the others are told.
 import assert from 'node:assert/strict'
 import { type PeerId, peerId, type RunId } from '../../../src/base/ids.js'
+import { CONTROL_PROTOCOL } from '../../../src/network/direct/control.js'
 import { HELLO_PROTOCOL } from '../../../src/network/direct/hello.js'
 import { readFrame } from '../../../src/network/direct/request-response.js'
 import { InboundMessages } from '../../../src/network/inbound-messages.js'
@@ -132,6 +133,24 @@ describe('Hello', () => {
       peer.mesh.hello(other.mesh.self, { run: RUN, config: null, name: 'bee' }),
       /it is not connected/,
     )
+  })
+})
+
+describe('A message from an older release', () => {
+  afterEach(closeAll)
+
+  it('is reported with the machine to upgrade, and answered so that the sender sees the mismatch too', async () => {
+    const [peer, older] = [await startPeer(), await startRaw('skein/15')]
+    let heard = Buffer.alloc(0)
+    await older.handle(CONTROL_PROTOCOL, async (stream) => {
+      stream.addEventListener('message', ({ data }) => {
+        heard = Buffer.concat([heard, data.subarray()])
+      })
+    })
+    const stream = await older.open(peer, CONTROL_PROTOCOL)
+    stream.send(framed(encode({ skein: 15, run: RUN, message: {} })))
+    assert.match((await peer.heard('refused')).reason, /version 15, .*; upgrade that machine/)
+    await until(() => heard.includes(Buffer.from(seal(RUN, null))))
   })
 })
 
