@@ -141,12 +141,15 @@ describe('A browser that opened the link of a run', () => {
       .map((name) => nest.start({ name, swarm, listen, run, invitation, bootstrap: addresses }))
     await founder.next('voters', ({ voters }) => voters.length === 3)
     const page = await trainBy(link)
-    await founder.next('applied', isHers)
-    await founder.stop()
-    const { time } = await Promise.race(others.map((peer) => peer.next('leader', ({ term }) => term > 1)))
-    await Promise.race(others.map((peer) => peer.next('applied', (one) => isHers(one) && one.time > time)))
+    const all = [founder, ...others]
+    // On a busy machine, another peer may have been elected while the tab was starting.
+    const { peer: leader, term } = await Promise.race(all.map((peer) => peer.next('applied', isHers)))
+    const [leaving] = all.splice(names.indexOf(leader), 1)
+    await leaving.stop()
+    const { time } = await Promise.race(all.map((peer) => peer.next('leader', (one) => one.term > term)))
+    await Promise.race(all.map((peer) => peer.next('applied', (one) => isHers(one) && one.time > time)))
     await page.close()
-    await Promise.all(others.map((peer) => peer.stop()))
+    await Promise.all(all.map((peer) => peer.stop()))
   })
 
   it('continues when its machine wakes up from sleep', async function () {
