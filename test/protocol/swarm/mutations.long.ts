@@ -58,7 +58,10 @@ describe('Storms', () => {
 function* seedsLike(first: number): Generator<number> {
   const wanted = scenarioOf(first).run
   for (let seed = first, found = 0; found < mostSeeds; seed++) {
-    const { data, apart } = scenarioOf(seed).run
+    const { run, breaksWorker } = scenarioOf(seed)
+    const { data, apart } = run
+    // Those storms take several times as long.
+    if (breaksWorker) continue
     if (wanted.data.at !== data.at || (wanted.apart === 'train' && apart !== 'train')) continue
     found++
     yield seed

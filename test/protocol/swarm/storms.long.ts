@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { coverageLines } from '../../../src/cli/commands/storm.js'
-import { type Coverage, entryKinds, roleChanges } from '../../../src/lab/simulator/storms/coverage.js'
+import { added, type Coverage, entryKinds, roleChanges } from '../../../src/lab/simulator/storms/coverage.js'
 import { faultKinds, slowdownFault } from '../../../src/lab/simulator/storms/faults.js'
 import { lieKinds } from '../../../src/lab/simulator/storms/lies.js'
 import { replay } from '../../../src/lab/simulator/storms/replay.js'
@@ -13,58 +13,47 @@ import { type StormsResult, storms } from '../../../src/lab/simulator/storms/sto
 /** Storms in each half. */
 const count = 900
 
-const halves = [
-  { what: 'each machine is one worker', first: 1, applied: ['all at once', 'fragment 0', 'fragment 1'] },
-  {
-    what: 'each cluster is one worker',
-    first: firstSeedWithTeams,
-    applied: ['as an average', 'without its head'],
-  },
-]
-
-for (const { what, first, applied } of halves)
-  describe(`${count} storms in which ${what}`, function () {
-    // Five times what a storm takes on a slow machine.
-    this.timeout(count * 2_000)
-    let result: StormsResult
-    before(async () => {
+describe(`${2 * count} storms, in half of which each cluster is one worker`, function () {
+  // Five times what a storm takes on a slow machine.
+  this.timeout(2 * count * 2_000)
+  const halves: StormsResult[] = []
+  const coverage = () => halves.map((half) => half.coverage).reduce(added)
+  before(async () => {
+    for (const first of [1, firstSeedWithTeams]) {
       const began = performance.now()
-      result = await storms({ first, count, threads: 2 })
+      const half = await storms({ first, count, threads: 2 })
       const seconds = (performance.now() - began) / 1000
-      const { events, coverage, least } = result
-      console.log(coverageLines(coverage).join('\n'))
-      console.log(
-        `${events} events in ${seconds.toFixed(0)} s, ${(events / seconds).toFixed(0)} events/s on 2 threads;`,
-        `at least ${least.peers} peers, ${least.events} events, ${least.versions} versions and ${least.faults} faults each`,
-      )
-    })
-
-    it('break no promise', async () => {
-      const [worst] = result.broken
-      if (worst === undefined) return
-      const again = `npx skein storm --seeds 1 --from ${worst.seed} --transcript`
-      const others = `broken: ${result.broken.length} of ${count}`
-      assert.fail(
-        `${worst.what}\n${others}; the first again with: ${again}\n${(await replay(worst.seed)).end}`,
-      )
-    })
-
-    it('are severe: each has at least 5 peers, 1,000 events, 20 versions and 5 faults', () => {
-      const { peers, events, versions, faults } = result.least
-      assert.ok(peers >= 5 && events >= 1_000 && versions >= 20 && faults >= 5, JSON.stringify(result.least))
-    })
-
-    const all: readonly [string, readonly string[]][] = [
-      ['entry', entryKinds],
-      ['fault', [...faultKinds, slowdownFault]],
-      ['lie', lieKinds],
-      ['role', roleChanges],
-      ['applied', applied],
-    ]
-    for (const [group, kinds] of all)
-      it(`exercise every kind of ${group}`, () =>
-        assert.deepEqual(missing(result.coverage, group, kinds), []))
+      console.log(`from seed ${first}: ${half.events} events in ${seconds.toFixed(0)} s on 2 threads`)
+      halves.push(half)
+    }
+    console.log(coverageLines(coverage()).join('\n'))
   })
+
+  it('break no promise', async () => {
+    const broken = halves.flatMap((half) => half.broken)
+    if (broken.length === 0) return
+    const all = broken.map(({ seed, what }) => `seed ${seed}: ${what}`).join('\n')
+    const again = `npx skein storm --seeds 1 --from ${broken[0].seed} --transcript`
+    assert.fail(`${all}\nto replay the first: ${again}\n${(await replay(broken[0].seed)).end}`)
+  })
+
+  it('are severe: each has at least 5 peers, 1,000 events, 20 versions and 5 faults', () => {
+    for (const { least } of halves) {
+      const { peers, events, versions, faults } = least
+      assert.ok(peers >= 5 && events >= 1_000 && versions >= 20 && faults >= 5, JSON.stringify(least))
+    }
+  })
+
+  const all: readonly [string, readonly string[]][] = [
+    ['entry', entryKinds],
+    ['fault', [...faultKinds, slowdownFault]],
+    ['lie', lieKinds],
+    ['role', roleChanges],
+    ['applied', ['all at once', 'fragment 0', 'fragment 1', 'as an average', 'without its head']],
+  ]
+  for (const [group, kinds] of all)
+    it(`exercise every kind of ${group}`, () => assert.deepEqual(missing(coverage(), group, kinds), []))
+})
 
 describe('Storms in which users pause their peers', () => {
   for (const first of [firstSeedWithPauses, firstSeedWithTeams + firstSeedWithPauses])

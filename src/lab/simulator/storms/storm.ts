@@ -2,6 +2,7 @@
 // every event, and once the faults stop, the run must finish.
 
 import { isMajority } from '../../../protocol/core/ledger/configuration.js'
+import { isPrivate } from '../../../protocol/swarmfile/private.js'
 import type { StopConfig } from '../../../protocol/swarmfile/stop-schema.js'
 import { InvariantViolation } from '../invariants/invariant-violation.js'
 import type { TraceLine } from '../options.js'
@@ -45,7 +46,7 @@ const versionsAfterRecovery = 3
  * wait for a minute first.
  */
 const maxRecoveryMs = 300_000
-/** Time limit for revoking a faulty worker. A slow one may have to wait for a trial round before it first fails. */
+/** Time limit for revoking a site's faulty machine. A slow one may have to wait for a trial round before it first fails. */
 const maxRevocationMs = 3 * maxRecoveryMs
 /** More events than a storm of this size needs, unless peers keep each other busy for no reason. */
 const maxEvents = 150_000
@@ -248,7 +249,7 @@ class Storm {
       'not all peers have recovered',
       () => this.#missingProgress() === null && peers.every((peer) => this.#missingRecovery(peer) === null),
       () => [this.#missingProgress(), ...this.#ofEachPeer((peer) => this.#missingRecovery(peer))],
-      this.#broken === null ? maxRecoveryMs : maxRevocationMs,
+      this.#broken !== null && isPrivate(this.scenario.run) ? maxRevocationMs : maxRecoveryMs,
     )
     const versions = swarm.invariants.ledger.version + versionsAfterRecovery
     const repeatRequest = this.#stopAt({ versions })
