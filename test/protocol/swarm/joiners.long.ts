@@ -19,6 +19,14 @@ describe('A run with slower machines', () => {
     assert.ok(seconds <= 1.05 * alone, `${seconds} s, and ${alone} s alone`)
   })
 
+  it('sends only the result to those that join shortly before its end', async () => {
+    const late = { secondsPerStep: 300, joinsAt: 1_100 }
+    const swarm = fineTune([...together(1), late, late], 10)
+    const seconds = await secondsToEnd(swarm)
+    assert.deepEqual([swarm.of('catching-up'), swarm.of('warning')], [[], []])
+    assert.ok(seconds <= alone + downloadSeconds(10), `${seconds} s, and ${alone} s alone`)
+  })
+
   it("ends on all peers within 1.05 times the fastest machine's time, plus one download", async () => {
     // Each factor in speed is equally likely.
     const speed = fc.integer({ min: 0, max: 20 }).map((power) => 300 ** (power / 20))

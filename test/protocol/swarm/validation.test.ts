@@ -13,7 +13,7 @@ describe('A much faster joiner', () => {
   const slow = { secondsPerStep: 8, joinsAt: 0 }
   const fast = { secondsPerStep: 0.5, joinsAt: 20 }
 
-  it('validates from version 0 to the last, although all places for replicas were taken', async () => {
+  it('validates from version 0 to the last, while the founder is still busy with version 0', async () => {
     const swarm = fineTune([slow, slow, slow, { ...fast, joinsAt: 45 }], 10_000, 60)
     await secondsToEnd(swarm)
     const all = validations(swarm)

@@ -59,7 +59,7 @@ export function promoteIfDue(ctx: StepContext): void {
   if (!aggregate && replicas.length >= setup.run.replicas) return
   const able = members
     .filter((member) => mayHold(ctx, member) && mayGrow(ctx, member.cluster, replicas))
-    .filter((member) => mayFetchSnapshot(lead, member, setup))
+    .filter((member) => mayFetchSnapshot(ctx, lead, member))
     .sort(
       (a, b) =>
         held(replicas, a.cluster) - held(replicas, b.cluster) ||

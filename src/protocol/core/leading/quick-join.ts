@@ -1,6 +1,9 @@
 // A snapshot takes 12 bytes a parameter, which is minutes on a home connection. So a joiner first trains as a plain worker, from
 // a broadcast in 8 bits, and becomes a replica once its work has paid for the download.
 
+import { firstTransferMs } from '../deadlines.js'
+import type { StepContext } from '../step-context.js'
+import { msLeft } from './tuning.js'
 import { downlinkOf } from '../../swarmfile/downlink.js'
 import type { LeaderState } from '../leader-state.js'
 import { type Member, mostSteps, standsBy } from '../ledger/ledger.js'
@@ -18,14 +21,28 @@ const transfersToPay = 5 * 12
 /** However slow its link, the run should not depend on one machine for longer. */
 const longestMs = 10 * 60_000
 
-export function mayFetchSnapshot(lead: LeaderState, member: Member, setup: PeerSetup): boolean {
+/** Two snapshots may share the donor's link, and their replicas then have to catch up. */
+const transfersToCatchUp = 3 * 12
+
+/** Whether a new replica would be up to date before training ends. Otherwise the end of the run would wait for it. */
+function catchesUpInTime(ctx: StepContext, lead: LeaderState, { id }: Member): boolean {
+  const { parameters, realParameters = parameters } = ctx.state.setup
+  // A link that was never measured counts as a home connection, with 4 bits per parameter instead of 32.
+  const transferMs = lead.times.ownOverheads.has(id)
+    ? overheadOf(lead, id) - pauseOf(lead)
+    : firstTransferMs(realParameters) / 8
+  return msLeft(ctx, lead) >= transfersToCatchUp * transferMs
+}
+
+export function mayFetchSnapshot(ctx: StepContext, lead: LeaderState, member: Member): boolean {
+  const { setup } = ctx.state
   if (!joinsQuickly(setup)) return true
   // One that stands by has time, but its download would hold up the others on the donor's link.
   const [steps, speed] = standsBy(member)
     ? [mostSteps(lead.head), fastestOf(lead.head)]
     : [member.steps, speedOf(member)]
   const dueMs = Math.min(longestMs, transfersToPay * (overheadOf(lead, member.id) - pauseOf(lead)))
-  return steps > 0 && (1000 * steps) / (speed ?? 1) >= dueMs
+  return steps > 0 && (1000 * steps) / (speed ?? 1) >= dueMs && catchesUpInTime(ctx, lead, member)
 }
 
 /** What later transfers will take, as a share of this round's. The first moves 8 + 4 bits a parameter instead of 4 + 4. */
