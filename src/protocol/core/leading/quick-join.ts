@@ -1,14 +1,14 @@
 // A snapshot takes 12 bytes a parameter, which is minutes on a home connection. So a joiner first trains as a plain worker, from
 // a broadcast in 8 bits, and becomes a replica once its work has paid for the download.
 
-import { firstTransferMs } from '../deadlines.js'
-import type { StepContext } from '../step-context.js'
-import { msLeft } from './tuning.js'
 import { downlinkOf } from '../../swarmfile/downlink.js'
+import { firstTransferMs } from '../deadlines.js'
 import type { LeaderState } from '../leader-state.js'
 import { type Member, mostSteps, standsBy } from '../ledger/ledger.js'
 import type { PeerSetup } from '../state.js'
+import type { StepContext } from '../step-context.js'
 import { fastestOf, overheadOf, pauseOf, speedOf } from './round-times.js'
+import { msLeft } from './tuning.js'
 
 /** The snapshot of a smaller model arrives within ten seconds at 10 Mbit/s. */
 const leastParameters = 1e6
