@@ -99,11 +99,7 @@ describe('A fine-tune with adapters', () => {
   })
 
   it('is split between two peers, who read the data as often as one', async () => {
-    // Beside steps this short, a busy machine would count as a slow link, and get long rounds and more epochs.
-    const two = ['peers=null', 'devices.count=2', 'run.startPeers=2', 'run.localSteps=3'].flatMap((one) => [
-      '--set',
-      one,
-    ])
+    const two = ['peers=null', 'devices.count=2', 'run.startPeers=2'].flatMap((one) => ['--set', one])
     const records = recordsIn(
       (await skein('up', 'finetune', '--from', 'model', ...quick, ...two, '--out', 'two', '--json')).stdout,
     )

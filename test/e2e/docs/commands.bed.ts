@@ -48,11 +48,8 @@ const rules: readonly (readonly [RegExp, Rule])[] = [
   // These peers take no step: a holder never, a founder not before the others have come.
   [/--role holder|^skein peer (?!.*--ticket)/, { until: /enters run/ }],
   [/^skein up .*--private/, { until: /waits for 1 more site/ }],
-  // The tiny fine-tune would be over before the second lab has come, or leave it on standby.
-  [
-    /^skein up finetune .*--cluster/,
-    { append: '--for 8h --set run.inner.split=false', until: /step \d+ of \d+/ },
-  ],
+  // The tiny fine-tune would be over before the second lab has come.
+  [/^skein up finetune .*--cluster/, { append: '--for 8h', until: /step \d+ of \d+/ }],
   // A report needs a finished round.
   [/^skein up .*--web/, { until: /version \d+.* steps of / }],
   [/^skein (join|peer)|^skein up .*--(for|listen|resume)\b/, { until: /step \d+ of \d+/ }],

@@ -54,9 +54,6 @@ export class Labs {
       'run.validation.batches=1',
       // A model with random weights has nothing to forget.
       'run.inner.replay=0',
-      // With a split batch, peers that happen to measure a low speed would stand by.
-      'run.inner.split=false',
-
       ...settings,
     ]
     return this.up('--from', from, '--corpus', corpus, ...set.flatMap((text) => ['--set', text]))

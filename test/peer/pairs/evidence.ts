@@ -132,11 +132,6 @@ export class Evidence {
     return this.#entries.filter((entry): entry is EntryOf<Kind> => entry.kind === kind)
   }
 
-  /** Whether a split batch has left a peer without a share. */
-  get hasStandby(): boolean {
-    return this.entries('split').some(({ batch }) => batch.share === 0)
-  }
-
   /** The worker's contributions that were applied, each once. */
   get applied(): readonly EntryOf<'apply'>[] {
     const id = this.idOf('worker')

@@ -63,18 +63,12 @@ export async function runReal(
   evidence.parameters = (await founder.next('run-started')).parameters
   const seen = new Set(founder.records)
   for (let round = 0; round < mostRounds; round++) {
-    seen.add(
-      await founder.next(
-        'applied',
-        (record) => (isWorkers(record) || evidence.hasStandby) && !seen.has(record),
-      ),
-    )
+    seen.add(await founder.next('applied', (record) => isWorkers(record) && !seen.has(record)))
     evidence.reports = [...peers, ...joined, worker].flatMap(({ records }) => records)
     for (const record of worker.records) {
       if (record.type === 'engine') evidence.engine = `${record.engine} ${record.reason}`
       if (record.type === 'replay') evidence.hasReplayed = record.conversations > 0
     }
-    if (evidence.hasStandby && round >= 12) return
     // What is off gets the time in which it would have acted.
     if ((round >= 12 || !evidence.ids.some(evidence.isOff)) && evidence.lacking().length === 0) return
   }

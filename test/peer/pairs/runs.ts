@@ -23,8 +23,6 @@ function canShare(pairs: readonly Features[]): boolean {
   const changing = (pair: Features, run: Features) =>
     rulesAmong(completed(run), 'disables', 'reduces').filter(({ of }) => pair.includes(of))
   const all = pairs.flat()
-  // Real speeds decide whom a split batch puts on standby, and such a peer shows no other feature.
-  if (all.includes('tabs') && all.includes('split')) return false
   // With aggregation, these need other teams, which only the toy's runs have.
   if (all.includes('aggregate') && (all.includes('downlink') || all.includes('private'))) return false
   return (
@@ -47,21 +45,13 @@ export function itRunsPairs(
   for (const pairs of groups) {
     const ids = completed(pairs.flat())
     describe(`in a run with ${ids.join(', ')}`, () => {
-      let [nest, evidence] = [new Nest(), new Evidence(ids)]
-      const close = () => nest.close().finally(evidence.close)
+      const [nest, evidence] = [new Nest(), new Evidence(ids)]
       before(async () => {
-        for (let attempt = 1; ; attempt++) {
-          await nest.open()
-          evidence.watch()
-          await run(await fileWith(ids, nest), evidence, nest)
-          // On a busy machine, one stalled round can put a real peer on standby before it has shown anything.
-          if (attempt === 4 || !evidence.hasStandby || evidence.lacking().length === 0) return
-          await close()
-          nest = new Nest()
-          evidence = new Evidence(ids)
-        }
+        await nest.open()
+        evidence.watch()
+        await run(await fileWith(ids, nest), evidence, nest)
       })
-      after(close)
+      after(() => nest.close().finally(evidence.close))
       for (const pair of pairs)
         it(`${pair.join(' + ')}: ${verdictOn(pair)}`, () => assert.deepEqual(evidence.lacking(pair), []))
     })
@@ -92,7 +82,6 @@ async function fileWith(ids: Features, nest: Nest): Promise<SwarmFile> {
     messages: [user(`Bird ${i}`), assistant(`Goose ${i}.`)],
   }))
   nest.corpus = await nest.write('chats.jsonl', jsonLines(...chats))
-  if (ids.includes('tabs') && !ids.includes('split')) set.push('run.inner.split=false')
   const base = await saveModel(nest.folder('base'), chatModel)
   return readSwarmFile(file, [...set, ...(await warmStartAssignments(base, { file, set }))])
 }
