@@ -75,6 +75,8 @@ export class Executor {
     const { mesh, rounds, duties, report } = this.parts
     switch (effect.type) {
       case 'send':
+        if (effect.message.type === 'welcome' && effect.message.snapshot !== null)
+          duties.keepOffered(effect.message.snapshot.version)
         return this.send(effect.to, effect.message)
       case 'publish':
         return mesh.publish(effect.topic, effect.message)

@@ -117,8 +117,17 @@ const maxSnapshotBytes = (parameters: number): number => 8 * vectorBytes({ param
 /** Encoded snapshots to cache, since several joining peers may ask for the same one. */
 const encodedKept = 2
 
+/**
+ * Snapshots to encode as they are offered, once a replica has asked too late. Offers come with every heartbeat, so
+ * twenty last as long as a member may be silent. Larger models get fewer, but also make their versions more slowly.
+ */
+const offersKept = (parameters: number): number => Math.min(20, Math.ceil(16e6 / vectorBytes({ parameters })))
+
 export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
   readonly #encoded = new Map<Version, Promise<Uint8Array | null>>()
+  /** Snapshots that were encoded when they were offered, and how many more will be. */
+  readonly #offered = new Map<Version, Promise<Uint8Array | null>>()
+  #offersToKeep = 0
   /** How many times the state has been replaced; results of work that started earlier are discarded. */
   #installs = 0
   /** Resolves once the latest snapshot has been installed. */
@@ -217,14 +226,30 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
     )
   }
 
+  /** The leader has offered this version to a replica. In a fast run, it may be gone before the request arrives. */
+  keepOffered(version: Version): void {
+    if (this.#offersToKeep === 0 || this.#offered.has(version)) return
+    const { states, parameters } = this.parts
+    this.#offersToKeep--
+    const encoded = states.encoded(version).then((bytes) => bytes ?? null)
+    // A request for it then encodes it again, and gets the error.
+    encoded.catch(() => this.#offered.delete(version))
+    this.#offered.set(version, encoded)
+    for (const old of [...this.#offered.keys()].slice(0, -offersKept(parameters))) this.#offered.delete(old)
+  }
+
   /** A version for a replica to start from, encoded once for everyone; a large one comes from a file. */
   encodedSnapshot(version: Version): Promise<Uint8Array | BulkContent | null> {
     if (this.parts.states.isOnDisk) return this.#snapshotFromFile(version)
-    const known = this.#encoded.get(version)
+    const known = this.#encoded.get(version) ?? this.#offered.get(version)
     if (known !== undefined) return known
     const encoded = this.parts.states.encoded(version).then((bytes) => bytes ?? null)
     const forget = () => this.#encoded.get(version) === encoded && this.#encoded.delete(version)
-    encoded.then((bytes) => bytes === null && forget(), forget)
+    encoded.then((bytes) => {
+      if (bytes !== null) return
+      forget()
+      this.#offersToKeep = offersKept(this.parts.parameters)
+    }, forget)
     this.#encoded.set(version, encoded)
     for (const old of this.#encoded.keys()) {
       if (this.#encoded.size <= encodedKept) break
@@ -299,5 +324,6 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
   #supersede(): void {
     this.#installs++
     this.#encoded.clear()
+    this.#offered.clear()
   }
 }

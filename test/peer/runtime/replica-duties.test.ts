@@ -134,6 +134,20 @@ describe('A replica', () => {
     for (const states of open.values()) await states.close()
   })
 
+  it('keeps the snapshots that the leader offers, once a replica has asked too late for one', async () => {
+    const { duties, states } = await dutiesOver({})
+    async function askedTenVersionsLater(offered: number) {
+      for (let version = offered + 1; version <= offered + 10; version++) {
+        duties.keepOffered(version - 1)
+        await states.apply({ ...applied, version }, ledgerAt(version), made.payload)
+      }
+      return duties.encodedSnapshot(offered)
+    }
+    assert.equal(await askedTenVersionsLater(0), null)
+    const expected = (await states.encoded(10)) ?? assert.fail()
+    assert.deepEqual(await askedTenVersionsLater(10), expected)
+  })
+
   it('sends messages, and reports an entry as persisted, only once they are on disk', async () => {
     const { duties, events, sent, log } = await dutiesOver({})
     let durable = () => {}
