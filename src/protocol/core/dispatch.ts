@@ -6,7 +6,7 @@ import { onAskVote, onNewerTerm, onTakeOver, onVote } from './election.js'
 import { onDigestOf, onHeal, onVersionAnnounced, onWantDigest } from './following/agreement.js'
 import { startBenchmark } from './following/benchmarking.js'
 import { acceptFromLeader } from './following/leader-claims.js'
-import { fetchModelBeforeLeaving, leave, leaveIfFree } from './following/leaving.js'
+import { fetchModelBeforeLeaving, leave, leaveIfFree, leaveIfNoSuccessor } from './following/leaving.js'
 import { onEntries, onEntriesAppended, onHeartbeat, onRedirect, onWelcome } from './following/member.js'
 import { isUnsettled, publish } from './following/offering.js'
 import { onBestNamed } from './following/saving-best.js'
@@ -149,7 +149,8 @@ function onMemberMessage(ctx: StepContext, from: PeerId, message: MemberMessage)
       onRemoteValidation(ctx, from, message)
       return afterValidation(ctx)
     case 'leave':
-      return onLeave(ctx, from, message.reason)
+      onLeave(ctx, from, message.reason)
+      return leaveIfNoSuccessor(ctx)
     case 'shut-out':
       return onRevokeRequest(ctx, from, message)
     case 'ask-limit':

@@ -102,6 +102,8 @@ describe('A run that is stopped and resumed', () => {
         const swarm = await simulate({ changes: short }).startAll().run(atMs)
         swarm.stop(name)
         await swarm.run(atMs + 500)
+        // The only voter hands over its vote, and may need two heartbeats to learn that a replica has caught up.
+        if (name === 'alice') await swarm.runUntil(() => swarm.peer(name).outcome !== null, atMs + 1_500)
         assert.equal(swarm.peers.get(name)?.outcome, 'stopped')
         swarm.start(name)
         await swarm.run(120_000)

@@ -2,7 +2,7 @@
 import { leavingMs, silenceMs } from '../deadlines.js'
 import { configureIfDue } from '../leading/configuring.js'
 import { successorOf, transferLeadership } from '../leading/leadership-transfer.js'
-import { isIndispensable, isMajority } from '../ledger/configuration.js'
+import { isIndispensable, isMajority, isVoter } from '../ledger/configuration.js'
 import { presentReplicas } from '../ledger/ledger.js'
 import type { ModelReady, VersionReady } from '../messages.js'
 import { change, emit, type StepContext, toLeader } from '../step-context.js'
@@ -41,13 +41,13 @@ const isVoteNeeded = ({ state: { replica, setup, connected } }: StepContext): bo
   replica !== null && isIndispensable(replica.configuration, setup.self.id, connected)
 
 /** Whether another replica is connected, and so are enough voters to let it take over. */
-function canHandOver({ state: { replica, connected, setup, finishing } }: StepContext): boolean {
+function canHandOver({ state: { replica, lead, connected, setup, finishing } }: StepContext): boolean {
   if (replica === null || finishing !== null) return false
   if (!isMajority(replica.configuration, [...connected, setup.self.id])) return false
-  return presentReplicas(replica.ledger).some(({ id }) => connected.includes(id))
+  return presentReplicas(lead?.head ?? replica.ledger).some(({ id }) => connected.includes(id))
 }
 
-/** A connection has closed. A leader that is stopping does not wait for successors that have gone themselves. */
+/** A leader that is stopping does not wait for successors that have gone themselves. */
 export function leaveIfNoSuccessor(ctx: StepContext): void {
   if (ctx.state.leaving && !hasLeader(ctx) && !canHandOver(ctx)) leave(ctx)
 }
@@ -74,7 +74,12 @@ export function leaveIfFree(ctx: StepContext): void {
 
 /** Tells a new leader that this peer is leaving. */
 export function announceLeaving(ctx: StepContext): void {
-  if (ctx.state.leaving) toLeader(ctx, { type: 'leave', reason: ctx.state.leaving })
+  const { leaving, replica, setup } = ctx.state
+  if (!leaving) return
+  toLeader(ctx, { type: 'leave', reason: leaving })
+  if (replica === null || isVoter(replica.configuration, setup.self.id)) return
+  // The vote is handed over, and only voters are told of their eviction, so there is no point in waiting for that.
+  emit(ctx, { type: 'set-timer', name: 'leaving', afterMs: hasNewestModel(ctx.state) ? 0 : leavingMs })
 }
 
 export function leave(ctx: StepContext): void {
