@@ -2,7 +2,16 @@
 import type { EventRecord, Report } from '../protocol/core/reports.js'
 
 /** Messages that a peer repeats several times a second for as long as it disagrees about who leads or votes. */
-const repeatedMessages = new Set(['candidate', 'vote', 'term', 'heartbeat', 'welcome', 'append'])
+const repeatedMessages = new Set([
+  'candidate',
+  'vote',
+  'term',
+  'heartbeat',
+  'welcome',
+  'append',
+  'entries',
+  'version',
+])
 const maxRemembered = 1_000
 
 export class Reporter {

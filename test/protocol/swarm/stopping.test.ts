@@ -36,7 +36,11 @@ describe('A voter that was away while all peers that it knew left', () => {
     swarm.stop('peer-1')
     await swarm.run(40_000)
     assert.deepEqual(votersOf(swarm), ['peer-3'])
+    // A simulated peer keeps its connections until its process is gone.
+    for (const name of ['peer-0', 'peer-1']) swarm.crash(name)
     swarm.start('peer-2')
+    await swarm.run(60_000)
+    assert.equal(swarm.state('peer-2').leader, null, 'nobody has vouched for the leader')
     await swarm.run(90_000)
     assert.ok(appliedSince(swarm, 40_000).has('peer-2'))
   })
