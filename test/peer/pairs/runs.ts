@@ -73,7 +73,7 @@ peers:
   - { name: branta, cluster: south }
 `
 
-async function fileWith(ids: Features, nest: Nest): Promise<SwarmFile> {
+export async function fileWith(ids: Features, nest: Nest): Promise<SwarmFile> {
   const file = await nest.write('pair.yaml', usual)
   const set = ids.flatMap((id) => settings[id] ?? []).map((one) => `run.${one}`)
   if (!ids.includes('adapters') && !ids.includes('transformers'))
