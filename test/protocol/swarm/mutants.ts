@@ -220,7 +220,7 @@ export const mutants: readonly Mutant[] = [
     rule: 'a home keeps its text when it becomes a replica',
     seed: 56,
     file: 'leading/promoting.js',
-    code: 'next.home?.text',
+    code: 'member.home?.text',
     instead: 'undefined',
   },
   {
@@ -241,8 +241,8 @@ export const mutants: readonly Mutant[] = [
     rule: 'a small text rests instead of taking short rounds',
     seed: 56,
     file: 'homes/standing.js',
-    code: 'stepsOfHome(home, round)',
-    instead: 'stepsOfHome({ ...home, leastSteps: 1 }, round)',
+    code: 'stepsOfHome(site, round)',
+    instead: 'stepsOfHome({ ...site, leastSteps: 1 }, round)',
   },
   {
     rule: 'a home that returns goes on where it was in its text',
@@ -262,7 +262,7 @@ export const mutants: readonly Mutant[] = [
     rule: 'each machine of a site takes the least tokens',
     seed: 1_000_029,
     file: 'homes/standing.js',
-    code: 'home.leastSteps)',
+    code: 'site.leastSteps)',
     instead: '1)',
   },
   {
