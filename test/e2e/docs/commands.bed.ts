@@ -47,11 +47,11 @@ const rules: readonly (readonly [RegExp, Rule])[] = [
   [/^skein relay/, { until: relayAddress }],
   // These peers take no step: a holder never, a founder not before the others have come.
   [/--role holder|^skein peer (?!.*--ticket)/, { until: /enters run/ }],
-  [/^skein up .*--private/, { until: /waits for 1 more site/ }],
+  [/^skein up .*--private/, { append: '--for 8h', until: /waits for 1 more site/ }],
   // The tiny fine-tune would be over before the second lab has come.
   [/^skein up finetune .*--cluster/, { append: '--for 8h', until: /step \d+ of \d+/ }],
   // A report needs a finished round.
-  [/^skein up .*--web/, { until: /version \d+.* steps of / }],
+  [/^skein up .*--web/, { append: `${nano} --set run.localSteps=10`, until: /version \d+.* steps of / }],
   [/^skein (join|peer)|^skein up .*--(for|listen|resume)\b/, { until: /step \d+ of \d+/ }],
   [/^skein up hierarchy/, { append: '--stop-after 1' }],
   [/^skein up .*--from/, { append: few }],
