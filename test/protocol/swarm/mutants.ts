@@ -49,7 +49,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     rule: 'a leader of an older term is refused',
-    seed: 274,
+    seed: 446,
     file: 'following/leader-claims.js',
     code: 'if (epoch === state.epoch && term < state.term)',
     instead: 'if (false)',
@@ -63,7 +63,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     rule: 'entries of earlier terms are only committed together with one of the current term',
-    seed: 33,
+    seed: 42,
     file: 'leading/replication.js',
     code: 'termAt(replica, reached) === lead.term ? reached : replica.ledger.index',
     instead: 'reached',
