@@ -46,7 +46,7 @@ export class PeerRefresh {
   #tick(): void {
     this.#sinceMs += EVERY_MS_WITHOUT_VOTERS
     this.#ownCandidates = null
-    const lacksQuorum = this.states().some((state) => missingVoters(state) !== null)
+    const lacksQuorum = this.states().some((state) => missingVoters(state).length > 0)
     const hasRelay = this.mesh.relays().length > 0
     this.#hadRelay ||= hasRelay
     if (hasRelay && this.#ticks++ % (EVERY_MS / EVERY_MS_WITHOUT_VOTERS) === 0) this.#fetchCandidates()
