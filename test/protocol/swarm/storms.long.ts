@@ -7,7 +7,7 @@ import { faultKinds, slowdownFault } from '../../../src/lab/simulator/storms/fau
 import { lieKinds } from '../../../src/lab/simulator/storms/lies.js'
 import { replay } from '../../../src/lab/simulator/storms/replay.js'
 import { firstSeedWithTeams } from '../../../src/lab/simulator/storms/scenario.js'
-import { firstSeedWithPauses } from '../../../src/lab/simulator/storms/storm.js'
+import { firstSeedWithPauses, storm } from '../../../src/lab/simulator/storms/storm.js'
 import { type StormsResult, storms } from '../../../src/lab/simulator/storms/storm-pool.js'
 
 /** Storms in each half. */
@@ -62,6 +62,12 @@ describe('Storms in which users pause their peers', () => {
       assert.deepEqual(broken, [])
       assert.deepEqual(missing(coverage, 'entry', ['pause']), [])
     })
+})
+
+describe('Storms that reach rare states of clusters and sites', () => {
+  const seeds = [1_001_037, 1_001_145, 1_001_473, 1_001_676, 20_818_000_233, 20_818_001_326, 20_818_002_897]
+  for (const seed of seeds)
+    it(`break no promise with seed ${seed}`, async () => assert.equal((await storm(seed)).broken, null))
 })
 
 const missing = (coverage: Coverage, group: string, kinds: readonly string[]): readonly string[] =>
