@@ -36,7 +36,7 @@ const suites = {
     timeout: 60 * minutes,
   },
   real: {
-    files: ['peer/tab/*.long.ts', '**/*.long.ts'],
+    files: ['peer/tab/*.long.ts', 'peer/{large-model,private}.long.ts', '**/*.long.ts'],
     except: [simulated],
     require: inRealTime,
     jobs: 4,
