@@ -37,7 +37,9 @@ sweep: { seeds: [3], vary: { method: { usual: {}, own: ${JSON.stringify(own)} } 
     for (const { version, stateDigest } of states) assert.equal(stateDigest, byVersion.get(version))
     assert.ok(byVersion.has(30))
 
-    const { rows } = JSON.parse(await skein('lab', 'exp.yaml', '--json', '--jobs', '1')) as { rows: Row[] }
+    const lab = await place.run('lab', 'exp.yaml', '--json', '--jobs', '1')
+    assert.equal(lab.code, 0, lab.stderr)
+    const { rows } = JSON.parse(lab.stdout) as { rows: Row[] }
     assert.deepEqual(rows[1].loss, rows[0].loss ?? assert.fail('diverged'))
     assert.match(
       await skein('report', 'runs/exp', 'runs/exp-own'),

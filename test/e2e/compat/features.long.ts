@@ -75,7 +75,9 @@ for (const { folder, dataset, last, chosen, loss } of runs)
       }
 
       const [finished] = recordsIn(log, 'run-finished')
-      assert.equal(finished.versions, end)
+      // Sites complete a round together. If one missed a round as it started late, their last begins a version later.
+      const lastRound = recordsIn(log, 'assigned').filter(({ version }) => version === end - 1)
+      assert.equal(finished.versions, folder === 'private' && lastRound.length === 2 ? end + 1 : end)
       assert.ok(finished.loss !== null && finished.loss < (finished.lossBefore ?? 0), `loss ${finished.loss}`)
     })
   })
