@@ -103,7 +103,7 @@ describe('The operations around int8 products', () => {
       const [x, head, ids] = [normal([5, 6], 1), normal([9, 6], 2), tf.tensor1d([0, 3, 4, 8, 3], 'int32')]
       const parts = tf.split(head, [4, 4, 1]).map((rows) => ({
         logits_Nv: tf.matMul<tf.Tensor2D>(x, rows, false, true),
-        mixed: (y: tf.Tensor2D) => tf.matMul<tf.Tensor2D>(y, rows),
+        rows_vD: rows as tf.Tensor2D,
       }))
       const { losses_N1, dx_ND } = lossesByParts(parts, ids, tf.gather(head, ids))
       const { value, grad } = tf.valueAndGrad((x: tf.Tensor2D) => tiedCrossEntropy(x, head, ids))(x)

@@ -9,12 +9,14 @@ import { profileGradient } from '../../../src/lab/bench/finetune/step-profile.js
 import { packedRow } from '../../../src/protocol/inner/packed-row.js'
 import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
 import { type Engine, freshInner } from '../../../src/training/engine/engine.js'
+import { Lanes } from '../../../src/training/engine/generation/lanes.js'
 import { writeReplay } from '../../../src/training/engine/generation/replay-writer.js'
 import { int8Checks, openWithInt8 } from '../../../src/training/engine/int8/choice.js'
 import { ensureWritten, int8FileOf } from '../../../src/training/engine/int8/int8-file.js'
 import { int8Layout } from '../../../src/training/engine/int8/layout.js'
 import { exactRange, type Multiply } from '../../../src/training/engine/int8/processor-check.js'
 import { withOwnTargets } from '../../../src/training/engine/int8/replay-targets.js'
+import { runOnce } from '../../../src/training/engine/int8/run-once.js'
 import { footprintsOf } from '../../../src/training/engine/memory/footprints.js'
 import { bestPlan } from '../../../src/training/engine/memory/memory-plan.js'
 import { hostEngine } from '../../../src/training/engine/onnx/host-engine.js'
@@ -24,11 +26,14 @@ import { segmentsOf } from '../../../src/training/engine/onnx/segments.js'
 import { openPlanned, type Work } from '../../../src/training/engine/open-engine.js'
 import type { Graph } from '../../../src/training/engine/trace/graph.js'
 import { storedOf } from '../../../src/training/engine/trace/stored.js'
+import { trace } from '../../../src/training/engine/trace/trace.js'
 import { resolveModel } from '../../../src/training/model/config.js'
 import { gpt } from '../../../src/training/model/gpt.js'
 import { llama } from '../../../src/training/model/llama.js'
 import { resolveLlama } from '../../../src/training/model/llama-sizes.js'
 import type { Int8File, Model } from '../../../src/training/model/model.js'
+import { stored } from '../../../src/training/model/operations/frozen.js'
+import { tf } from '../../../src/training/model/tensorflow.js'
 import { withOwnCache } from '../../support/own-cache.js'
 import { relativeDifference } from '../model/backend.js'
 import { withAdapters } from '../model/with-adapters.js'
@@ -78,6 +83,18 @@ describe('Int8 products', () => {
     const batch = batchWith([])
     assertRounded(await gradientOn(fast, theta, batch), await gradientOn(exact, theta, batch))
     assert.deepEqual(await fast.infer(theta).evaluate(batch), await exact.infer(theta).evaluate(batch))
+  })
+
+  it('do not round the probabilities that the head is multiplied by', async () => {
+    const [{ logits, means }] = await Lanes.with(fast, [], 1, (lanes) => lanes.read([3], 0))
+    const { path, tensors } = model.base!
+    const head = tensors.find(({ ours }) => ours.name === 'embedding.head')!
+    const { expected } = await runOnce(
+      await trace({}, () => ({
+        expected: tf.matMul(tf.softmax(tf.tensor2d([[...logits]])), stored(path, head)),
+      })),
+    )
+    assert.ok(relativeDifference(means, expected) < 1e-5)
   })
 
   it('have a profile that tells the kinds of products apart', async () => {
@@ -217,7 +234,9 @@ describe('Int8 products', () => {
       const bytes = new Int8Array(readFileSync(file.path))
       const layers = [...int8Layout(model.base!).groups.values()].flatMap((group) => group.layers)
       let largest = 0
-      for (const { inputs, outputs, weightsAt } of layers.flatMap((one) => [one.forward, one.backward]))
+      for (const { inputs, outputs, weightsAt } of layers.flatMap((one) =>
+        [one.forward, one.backward ?? []].flat(),
+      ))
         for (let k = 0; k + 1 < inputs; k += 2)
           for (let at = weightsAt + k * outputs; at < weightsAt + (k + 1) * outputs; at++)
             largest = Math.max(largest, Math.abs(bytes[at] + bytes[at + outputs]))

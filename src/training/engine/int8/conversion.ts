@@ -42,7 +42,7 @@ export async function convert(model: Model, range: Int8Range, path: string, thre
     for (const { source, forward, backward } of layers) {
       await quantizer.load(base.path, source, meanAt === undefined ? undefined : vectors[meanAt])
       await store(forward, source.transposed, vectors[smoothingAt])
-      await store(backward, !source.transposed)
+      if (backward !== undefined) await store(backward, !source.transposed)
     }
 
   const { rounded } = await runOnce(

@@ -1,5 +1,5 @@
 // A model that multiplies by its frozen base in int8, forward and backward. Embeddings and norms stay as they are.
-// Shapes: N rows, D width, V vocabulary.
+// Shapes: N rows, D width, v tokens in a part of the vocabulary.
 import type { Model } from '../../model/model.js'
 import { withGradient } from '../../model/operations/custom-gradient.js'
 import { FrozenInInt8, stored, type TargetLosses } from '../../model/operations/frozen.js'
@@ -14,7 +14,6 @@ export function withInt8(model: Model, path = model.int8?.path): Model {
   const { groups } = int8Layout(model.base)
   const times = (x: tf.Tensor2D, matrices: readonly Int8Matrix[]) =>
     runKernel('Int8Products', { x }, { path, matrices } as unknown as tf.NamedAttrMap) as tf.Tensor2D[]
-  const vector = (offset: number, length: number) => stored(path, { shape: [length], bits: 32, offset })
 
   class FromFile extends FrozenInInt8 {
     readonly #group = groups.get(this.layers[0].weight.offset)!
@@ -40,7 +39,7 @@ export function withInt8(model: Model, path = model.int8?.path): Model {
         withGradient(
           [x],
           () => ({ value: tf.clone(products[layer]), saved: [] }),
-          (dy) => times(dy, [this.#group.layers[layer].backward]),
+          (dy) => times(dy, [this.#group.layers[layer].backward!]),
         )
     }
 
@@ -49,26 +48,22 @@ export function withInt8(model: Model, path = model.int8?.path): Model {
       return tf.concat(this.#forward(x_ND), 1)
     }
 
-    override mixed(y_NV: tf.Tensor2D): tf.Tensor2D {
-      const { layers, meanAt, inputs } = this.#group
-      const sizes = layers.map(({ backward }) => backward.inputs)
-      const parts = tf.split<tf.Tensor2D>(y_NV, sizes, 1).flatMap((y, i) => times(y, [layers[i].backward]))
-      return tf.addN([...parts, tf.mul<tf.Tensor2D>(tf.sum(y_NV, 1, true), vector(meanAt!, inputs))])
-    }
-
+    /**
+     * Probabilities are multiplied in float32, here and in `mixed`. Rounding would set those of most tokens to 0, which
+     * biases the gradient in the same way at every step.
+     */
     override losses(x_ND: tf.Tensor2D, ids_N: tf.Tensor1D): TargetLosses {
-      const { layers, meanAt, inputs } = this.#group
       const parts = this.#forward(x_ND).map((logits_Nv, i) => ({
         logits_Nv,
-        mixed: (y_Nv: tf.Tensor2D) => times(y_Nv, [layers[i].backward])[0],
+        rows_vD: stored(this.path, this.#group.layers[i].source),
       }))
-      return lossesByParts(parts, ids_N, tf.sub(this.rows(ids_N), vector(meanAt!, inputs)))
+      return lossesByParts(parts, ids_N, this.rows(ids_N))
     }
 
     #forward(x: tf.Tensor2D): tf.Tensor2D[] {
       const { layers, smoothingAt, inputs } = this.#group
       const matrices = layers.map(({ forward }) => forward)
-      return times(tf.mul(x, vector(smoothingAt, inputs)), matrices)
+      return times(tf.mul(x, stored(path!, { shape: [inputs], bits: 32, offset: smoothingAt })), matrices)
     }
   }
   return { ...model, ...model.base.computedBy(FromFile) }

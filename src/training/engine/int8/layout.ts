@@ -5,7 +5,7 @@ import type { FrozenLayer } from '../../model/operations/frozen.js'
 
 /** Sizes of the Hadamard blocks. Nearly all of the gradient's error comes from the forward pass. */
 export const ROTATION = { forward: 64, backward: 16 }
-/** Each part of the head scales its probabilities separately, so that the unlikely tokens are not rounded to 0. */
+/** The logits of one part of the head are in memory at a time, and so are its rows in float32. */
 const HEAD_PARTS = 12
 const ALIGNMENT = 64
 /**
@@ -30,7 +30,8 @@ export interface Int8Matrix {
 export interface Int8Layer {
   readonly source: FrozenLayer['weight']
   readonly forward: Int8Matrix
-  readonly backward: Int8Matrix
+  /** The head has none. */
+  readonly backward?: Int8Matrix
 }
 
 /** Layers that have the same input. */
@@ -68,13 +69,13 @@ export function int8Layout({ tensors }: Pick<Base, 'tensors'>): Int8Layout {
     weightsAt: reserve(inputs * outputs),
     scalesAt: floats(outputs),
   })
-  const group = (sources: readonly Int8Layer['source'][]): Int8Group => {
+  const group = (sources: readonly Int8Layer['source'][], isHead = false): Int8Group => {
     const layers = sources.map((source) => {
       const [inputs, outputs] = source.transposed ? source.shape.toReversed() : source.shape
       return {
         source,
         forward: matrix(inputs, outputs, ROTATION.forward),
-        backward: matrix(outputs, inputs, ROTATION.backward),
+        ...(!isHead && { backward: matrix(outputs, inputs, ROTATION.backward) }),
       }
     })
     const { inputs } = layers[0].forward
@@ -88,7 +89,7 @@ export function int8Layout({ tensors }: Pick<Base, 'tensors'>): Int8Layout {
   const parts = rowRanges(head, rows).map((part) => ({ ...part, transposed: true }))
   const groups = [
     ...Array.from(linear, (name) => group(named(name))),
-    { ...group(parts), meanAt: floats(head.shape[1]) },
+    { ...group(parts, true), meanAt: floats(head.shape[1]) },
   ]
   return {
     groups: new Map(groups.map((one) => [one.layers[0].source.offset, one])),
