@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { fillNormal } from '../../../src/base/random-stream.js'
 import { listsOf, packedRow } from '../../../src/protocol/inner/packed-row.js'
+import { registerGradients } from '../../../src/training/engine/gradients.js'
 import { lossesByParts } from '../../../src/training/engine/int8/head.js'
 import { runOnce } from '../../../src/training/engine/int8/run-once.js'
 import { recomputedInputs } from '../../../src/training/engine/int8/tuning.js'
@@ -41,6 +42,8 @@ async function assertSame(record: () => tf.Tensor[][]): Promise<void> {
 }
 
 describe('The operations around int8 products', () => {
+  before(() => registerGradients())
+
   for (const [T, B, heads, window] of [
     [23, 2, 2, 6],
     [771, 1, 1, 771],
