@@ -1,9 +1,11 @@
 // The special tokens of an exported model, and what other programs will do differently with its tokens.
+
 import { templateOf } from '../../data/chat/template.js'
 import { singleToken } from '../../data/special-tokens.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
 import { splitsLikeQwen } from '../../data/tokenizers/gguf.js'
 import type { SpecialTokens } from '../../protocol/swarmfile/data-schema.js'
+import { familyOf } from '../../training/model/families/families.js'
 import type { Decoder } from '../../training/model/pretrained/decoder.js'
 
 /** How a model reads and ends texts. */
@@ -41,8 +43,8 @@ export function tokenWarnings(
 ): readonly string[] {
   const { template, tokenizer } = speech
   const ending = template == null ? '' : templateOf(template).ending
-  const variant = decoder?.kind === 'llama' ? decoder.config.variant : 'gpt'
-  const isOverridden = variant === (format === 'gguf' ? 'qwen3' : 'qwen2') && !splitsLikeQwen(tokenizer)
+  const family = decoder?.kind === 'llama' ? familyOf(decoder.config) : null
+  const isOverridden = family?.assumesQwenTokenizer === format && !splitsLikeQwen(tokenizer)
   const warnings = [
     ending !== '' &&
       endOfAnswers(speech) === null &&

@@ -1,16 +1,11 @@
 // The layers of a GPT, applied to rows of its residual stream, whichever tokens they belong to.
-// Shapes: N rows, D residual width, A attention width, V vocabulary.
+// Shapes: N rows, D residual width.
 
 import type { Weights } from './model.js'
-import { logitsOf, type Matrix, times } from './operations/frozen.js'
+import { type Matrix, times } from './operations/frozen.js'
 import { gelu } from './operations/gelu.js'
 import { layerNorm } from './operations/layer-norm.js'
 import { tf } from './tensorflow.js'
-
-/** Logits of the next token from rows of the decoder's output: [N, D] to [N, V]. */
-export function head(p: Weights, x_ND: tf.Tensor2D): tf.Tensor2D {
-  return logitsOf(x_ND, p['embedding.tokens'] as Matrix)
-}
 
 /** Some layers of GPT-Neo have no bias. */
 export function linear(p: Weights, name: string, x_ND: tf.Tensor2D): tf.Tensor2D {
@@ -22,11 +17,19 @@ export function linear(p: Weights, name: string, x_ND: tf.Tensor2D): tf.Tensor2D
 /** Hidden values of an MLP computed at a time, in bytes, so that they fit in the processor's caches. */
 const HIDDEN_BYTES = 8 * 2 ** 20
 
-/** The MLP, applied to as many rows at a time as the hidden layer allows. */
 export function expand(p: Weights, name: string, x_ND: tf.Tensor2D): tf.Tensor2D {
-  const N = x_ND.shape[0]
-  const hiddenBytes = N * p[`${name}.in.bias`].shape[0] * Float32Array.BYTES_PER_ELEMENT
   const mlp = (x_nD: tf.Tensor2D) => linear(p, `${name}.out`, gelu(linear(p, `${name}.in`, x_nD)))
+  return inParts(mlp, x_ND, p[`${name}.in.bias`].shape[0])
+}
+
+/** Applies an MLP to as many rows at a time as its hidden layer allows. */
+export function inParts(
+  mlp: (x: tf.Tensor2D) => tf.Tensor2D,
+  x_ND: tf.Tensor2D,
+  hidden: number,
+): tf.Tensor2D {
+  const N = x_ND.shape[0]
+  const hiddenBytes = N * hidden * Float32Array.BYTES_PER_ELEMENT
   if (hiddenBytes <= HIDDEN_BYTES) return mlp(x_ND)
   const size = Math.ceil(N / Math.ceil(hiddenBytes / HIDDEN_BYTES))
   const sizes = Array.from({ length: Math.ceil(N / size) }, (_, i) => Math.min(size, N - i * size))

@@ -1,62 +1,19 @@
-// The sizes and parameters of a decoder like Llama: Llama itself, SmolLM, Qwen2 and Qwen3.
+// The sizes and parameters of a decoder like Llama, of any family.
+import { sum } from '../../base/statistics.js'
 import { UserError } from '../../base/user-error.js'
 import type { RowSize } from '../../protocol/inner/packed-row.js'
 import { llamaPresets, unfittingHeads } from '../../protocol/swarmfile/llama-presets.js'
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
-import { type Layout, layOut, type TensorSpec } from '../../protocol/vectors/layout.js'
+import { type Layout, layOut } from '../../protocol/vectors/layout.js'
 import { type Architecture, textRows } from './architecture.js'
+import { familyOf } from './families/families.js'
+import type { LlamaConfig } from './families/family.js'
+import { type Entry, embedding, norm } from './families/table.js'
 import { initialOf } from './parameters.js'
 import { presetOf } from './preset.js'
+import { type Names, sideBySide } from './pretrained/decoder.js'
 
-/** How Llama 3 slows down slow rotations, for texts longer than those it was first trained on. */
-export interface RopeScaling {
-  readonly factor: number
-  /**
-   * Rotations within the earlier context above which one is left unchanged, and below which it is slowed by
-   * the full factor.
-   */
-  readonly highFrequency: number
-  readonly lowFrequency: number
-  readonly earlierContext: number
-}
-
-export interface LlamaConfig {
-  /** Qwen2 has biases on queries, keys and values, Qwen3 norms on each head's queries and keys. */
-  readonly variant: 'llama' | 'qwen2' | 'qwen3'
-  readonly vocabulary: number
-  readonly width: number
-  readonly layers: number
-  readonly heads: number
-  readonly keyHeads: number
-  readonly headSize: number
-  readonly hidden: number
-  readonly context: number
-  /** Longest text it is meant for: the context, or more if it was trained on longer texts before. */
-  readonly positions: number
-  /** Base of the wavelengths of the rotations. */
-  readonly theta: number
-  readonly scaling: RopeScaling | null
-  readonly epsilon: number
-  /** Whether its head has a matrix of its own instead of the token embedding. */
-  readonly ownHead: boolean
-}
-
-/** The part of a swarm file's choice that concerns it. */
-export type LlamaChoice = Pick<
-  ModelChoice,
-  | 'preset'
-  | 'width'
-  | 'layers'
-  | 'heads'
-  | 'headSize'
-  | 'context'
-  | 'keyHeads'
-  | 'hidden'
-  | 'variant'
-  | 'rope'
-  | 'normEpsilon'
-  | 'ownHead'
->
+export type LlamaChoice = Omit<ModelChoice, 'kind'>
 
 /** @throws UserError if the numbers and sizes of heads do not fit together */
 export function resolveLlama(choice: LlamaChoice, vocabulary: number): LlamaConfig {
@@ -90,42 +47,45 @@ export function llamaArchitecture(config: LlamaConfig, packed?: RowSize): Archit
   }
 }
 
-/** Weight decay applies only to matrices. */
-export function llamaLayout(config: LlamaConfig): Layout {
-  const {
-    variant,
-    vocabulary: V,
-    width: D,
-    layers,
-    heads,
-    keyHeads,
-    headSize: k,
-    hidden: M,
-    ownHead,
-  } = config
-  const [A, K] = [heads * k, keyHeads * k]
-  const matrix = (name: string, ...shape: number[]): TensorSpec => ({ name, shape, decayed: true })
-  const vector = (name: string, size: number): TensorSpec => ({ name, shape: [size], decayed: false })
-  const blocks = Array.from({ length: layers }, (_, layer) => {
-    const [attention, mlp] = [`block.${layer}.attention`, `block.${layer}.mlp`]
-    return [
-      vector(`${attention}.norm.gain`, D),
-      // Queries, keys and values are side by side, and so are the two halves of an MLP.
-      matrix(`${attention}.in.weight`, D, A + 2 * K),
-      ...(variant === 'qwen2' ? [vector(`${attention}.in.bias`, A + 2 * K)] : []),
-      ...(variant === 'qwen3'
-        ? [vector(`${attention}.query.gain`, k), vector(`${attention}.key.gain`, k)]
-        : []),
-      matrix(`${attention}.out.weight`, A, D),
-      vector(`${mlp}.norm.gain`, D),
-      matrix(`${mlp}.in.weight`, D, 2 * M),
-      matrix(`${mlp}.out.weight`, M, D),
-    ]
-  })
-  return layOut([
-    matrix('embedding.tokens', V, D),
+export const finalNorm = ({ width }: LlamaConfig): Entry => norm('norm', 'norm', 'output_norm', width)
+
+/** The tensors of the whole model. */
+export function entriesOf(config: LlamaConfig): Entry[] {
+  const { vocabulary, width, layers, ownHead } = config
+  const blocks = Array.from({ length: layers }, (_, layer) =>
+    Object.values(familyOf(config).tensors(config, layer)).map((entry) => ({
+      ...entry,
+      parameter: `block.${layer}.${entry.parameter}`,
+      name: `layers.${layer}.${entry.name}`,
+      gguf: `blk.${layer}.${entry.gguf}`,
+    })),
+  )
+  return [
+    embedding('embedding.tokens', 'embed_tokens', 'token_embd', vocabulary, width),
     ...blocks.flat(),
-    vector('norm.gain', D),
-    ...(ownHead ? [matrix('embedding.head', V, D)] : []),
-  ])
+    finalNorm(config),
+    ...(ownHead ? [embedding('embedding.head', 'lm_head', 'output', vocabulary, width)] : []),
+  ]
 }
+
+/** Linear layers are stored as [in, out]. Weight decay applies only to matrices. */
+export function llamaNames(config: LlamaConfig): Names {
+  const partsOf = new Map<string, Entry[]>()
+  for (const one of entriesOf(config))
+    partsOf.set(one.parameter, [...(partsOf.get(one.parameter) ?? []), one])
+  const shapeOf = ({ shape, isLinear }: Entry) => (isLinear ? shape.toReversed() : shape)
+  const columnsOf = (entry: Entry) => shapeOf(entry).at(-1)!
+  const layout = layOut(
+    Array.from(partsOf, ([name, parts]) => {
+      const shape = shapeOf(parts[0]).with(-1, sum(parts.map(columnsOf)))
+      return { name, shape, decayed: shape.length === 2 }
+    }),
+  )
+  const counterparts = layout.tensors.flatMap((ours) => {
+    const parts = partsOf.get(ours.name)!.map((part) => ({ ...part, columns: columnsOf(part) }))
+    return sideBySide(ours, parts, parts[0].isLinear === true)
+  })
+  return { layout, prefix: 'model.', embedding: counterparts[0].name, counterparts }
+}
+
+export const llamaLayout = (config: LlamaConfig): Layout => llamaNames(config).layout

@@ -70,10 +70,18 @@ export interface Model<Given = Parameters> extends Architecture {
   readonly text: TextModel<Given> | null
 }
 
+/** How the tokens of packed rows belong together (inner/packed-row.ts). */
+export interface Tree {
+  readonly positions_TB: tf.Tensor2D
+  readonly reaches_TB: tf.Tensor2D
+}
+
 /** A model that can have adapters. */
 export interface DecoderModel extends Model<Weights> {
   readonly decoder: Decoder
   readonly text: TextModel<Weights>
+  /** Maps token ids to the inputs of the head, [T B, D], by position first. T may be below the context. */
+  decode(p: Weights, tokens_TB: tf.Tensor2D, tree?: Tree): tf.Tensor2D
   shallow(): DecoderModel
 }
 

@@ -2,7 +2,7 @@
 // Shapes: B rows, T tokens in each, K targets, R replayed ones, D residual width. Everything is ordered by position first.
 
 import { type RowSize, type RowUse, replayUnits } from '../../protocol/inner/packed-row.js'
-import type { Model, Trim, Weights } from './model.js'
+import type { DecoderModel, Model, Trim, Weights } from './model.js'
 import { embed } from './operations/embedding.js'
 import type { FrozenMatrix, Matrix } from './operations/frozen.js'
 import { replayDivergence } from './operations/replay-divergence.js'
@@ -10,19 +10,10 @@ import { idsOf, sharesOf } from './operations/targets.js'
 import { tiedCrossEntropy, tiedEvaluation } from './operations/tied-cross-entropy.js'
 import { tf } from './tensorflow.js'
 
-/** How the tokens of packed rows belong together (inner/packed-row.ts). */
-export interface Tree {
-  readonly positions_TB: tf.Tensor2D
-  readonly reaches_TB: tf.Tensor2D
-}
-
-/** Maps token ids to the normalised residual stream after the last block, [T B, D]. */
-type Decode = (p: Weights, tokens_TB: tf.Tensor2D, tree?: Tree) => tf.Tensor2D
-
 /** @param size of packed rows; without it, a row is T + 1 tokens of one text */
 export function nextTokenLoss(
   size: RowSize | undefined,
-  decode: Decode,
+  decode: DecoderModel['decode'],
   headOf: (p: Weights) => Matrix,
 ): Pick<Model<Weights>, 'loss' | 'evaluate'> {
   /** The inputs of the head, and the token that it has to predict from each; negative ones do not count. */

@@ -5,10 +5,9 @@ import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
 import { openBackend } from '../../../src/training/engine/eager/backends.js'
 import { eagerEngine } from '../../../src/training/engine/eager/eager.js'
 import { type ModelConfig, resolveModel } from '../../../src/training/model/config.js'
-import { decode, gpt } from '../../../src/training/model/gpt.js'
-import { head } from '../../../src/training/model/gpt-layers.js'
+import { headOf } from '../../../src/training/model/decoder-model.js'
+import { gpt } from '../../../src/training/model/gpt.js'
 import * as llamas from '../../../src/training/model/llama.js'
-import { headOf } from '../../../src/training/model/llama-layers.js'
 import { type LlamaChoice, resolveLlama } from '../../../src/training/model/llama-sizes.js'
 import { type Model, type Parameters, unpack } from '../../../src/training/model/model.js'
 import { made, onBackend, relativeDifference } from '../model/backend.js'
@@ -23,13 +22,17 @@ interface Read {
 
 function ofGpt(config: ModelConfig): Read {
   const { context } = config
-  return { model: gpt(config), context, logits: (p, ids) => head(p, decode(p, ids, config)) }
+  return {
+    model: gpt(config),
+    context,
+    logits: (p, ids) => tf.matMul(gpt(config).decode(p, ids), headOf(p) as tf.Tensor2D, false, true),
+  }
 }
 
 function ofLlama(choice: LlamaChoice): Read {
   const config = resolveLlama(choice, 23)
   const logits: Read['logits'] = (p, ids) =>
-    tf.matMul(llamas.decode(p, ids, config), headOf(p) as tf.Tensor2D, false, true)
+    tf.matMul(llamas.llama(config).decode(p, ids), headOf(p) as tf.Tensor2D, false, true)
   return { model: llamas.llama(config), context: config.context, logits }
 }
 

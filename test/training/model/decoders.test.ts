@@ -3,10 +3,9 @@ import assert from 'node:assert/strict'
 import * as tf from '@tensorflow/tfjs-core'
 import { viewOf } from '../../../src/protocol/vectors/layout.js'
 import { resolveModel } from '../../../src/training/model/config.js'
-import { decode, gpt } from '../../../src/training/model/gpt.js'
-import { head } from '../../../src/training/model/gpt-layers.js'
+import { headOf } from '../../../src/training/model/decoder-model.js'
+import { gpt } from '../../../src/training/model/gpt.js'
 import * as llamas from '../../../src/training/model/llama.js'
-import { headOf } from '../../../src/training/model/llama-layers.js'
 import { type LlamaChoice, resolveLlama } from '../../../src/training/model/llama-sizes.js'
 import { type Model, type Parameters, unpack } from '../../../src/training/model/model.js'
 import { initialParameters, layoutOf } from '../../../src/training/model/parameters.js'
@@ -25,13 +24,16 @@ function likeLlama(choice: Partial<LlamaChoice>): Decoder {
   const config = resolveLlama({ preset: 'nano', width: 16, context: 8, ...choice }, V)
   return {
     model: llamas.llama(config),
-    logits: (p, ids) => tf.matMul(llamas.decode(p, ids, config), headOf(p) as tf.Tensor2D, false, true),
+    logits: (p, ids) => tf.matMul(llamas.llama(config).decode(p, ids), headOf(p) as tf.Tensor2D, false, true),
   }
 }
 
 const config = resolveModel({ preset: 'nano', width: 16, context: 8, headSize: 12 }, V)
 const decoders: Readonly<Record<string, Decoder>> = {
-  'A GPT': { model: gpt(config), logits: (p, ids) => head(p, decode(p, ids, config)) },
+  'A GPT': {
+    model: gpt(config),
+    logits: (p, ids) => tf.matMul(gpt(config).decode(p, ids), headOf(p) as tf.Tensor2D, false, true),
+  },
   'A Llama with a head of its own and stretched positions': likeLlama({
     ownHead: true,
     headSize: 12,

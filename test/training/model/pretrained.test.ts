@@ -8,10 +8,9 @@ import { packageRoot } from '../../../src/base/node/package-root.js'
 import { UserError } from '../../../src/base/user-error.js'
 import { decodeSafetensors } from '../../../src/peer/store/safetensors.js'
 import { resolveModel } from '../../../src/training/model/config.js'
+import { headOf } from '../../../src/training/model/decoder-model.js'
 import * as gpts from '../../../src/training/model/gpt.js'
-import { head } from '../../../src/training/model/gpt-layers.js'
 import * as llamas from '../../../src/training/model/llama.js'
-import { headOf } from '../../../src/training/model/llama-layers.js'
 import { llamaLayout, resolveLlama } from '../../../src/training/model/llama-sizes.js'
 import { type Parameters, unpack } from '../../../src/training/model/model.js'
 import { layoutOf } from '../../../src/training/model/parameters.js'
@@ -47,8 +46,8 @@ const layoutFor = ({ kind, config }: Decoder) => (kind === 'llama' ? llamaLayout
 
 const logitsOf = (p: Parameters, tokens: tf.Tensor2D, { kind, config }: Decoder): tf.Tensor2D =>
   kind === 'llama'
-    ? tf.matMul(llamas.decode(p, tokens, config), headOf(p) as tf.Tensor2D, false, true)
-    : head(p, gpts.decode(p, tokens, config))
+    ? tf.matMul(llamas.llama(config).decode(p, tokens), headOf(p) as tf.Tensor2D, false, true)
+    : tf.matMul(gpts.gpt(config).decode(p, tokens), headOf(p) as tf.Tensor2D, false, true)
 
 for (const model of ['gpt2', 'gpt-neo', 'llama', 'qwen2', 'qwen3']) {
   describe(`A ${model} saved by transformers`, () => {
@@ -157,7 +156,10 @@ describe('A config.json of transformers', () => {
       positions: 64,
       scaling: { factor: 32, lowFrequency: 1, highFrequency: 4, earlierContext: 8192 },
     })
-    refused({ ...older, rope_scaling: { type: 'linear', factor: 2 } }, /rope_scaling: expected positions/)
+    refused(
+      { ...older, rope_scaling: { type: 'linear', factor: 2 } },
+      /rope_scaling.rope_type: expected positions/,
+    )
     refused({ ...older, attention_bias: true }, /attention_bias/)
   })
 

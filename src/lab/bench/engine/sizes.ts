@@ -1,10 +1,12 @@
 // The models for measuring engines, by name, and the number of operations in their training steps.
+
 import { UserError } from '../../../base/user-error.js'
 import { gptPresets } from '../../../protocol/swarmfile/gpt-presets.js'
 import type { ModelChoice } from '../../../protocol/swarmfile/model-schema.js'
 import { nearest } from '../../../protocol/swarmfile/nearest.js'
 import { type ModelConfig, resolveModel, type SizesChoice } from '../../../training/model/config.js'
-import { type LlamaConfig, llamaLayout, resolveLlama } from '../../../training/model/llama-sizes.js'
+import type { LlamaConfig } from '../../../training/model/families/family.js'
+import { llamaLayout, resolveLlama } from '../../../training/model/llama-sizes.js'
 import { layoutOf } from '../../../training/model/parameters.js'
 
 export interface Size {

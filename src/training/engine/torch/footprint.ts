@@ -4,6 +4,7 @@ import { sum } from '../../../base/statistics.js'
 import { blockWeights } from '../../../protocol/inner/muon-work.js'
 import { roundVectors } from '../../../protocol/outer/memory.js'
 import type { Architecture } from '../../model/architecture.js'
+import { familyOf } from '../../model/families/families.js'
 import type { Model } from '../../model/model.js'
 import type { MuonPart } from '../../model/muon.js'
 import type { Decoder } from '../../model/pretrained/decoder.js'
@@ -51,7 +52,8 @@ export function decoderFootprints(
   const slots = packed?.slots ?? predictions
   const narrow = device.hasBf16 ? 2 : FLOAT
 
-  const normalized = 2 * width + (kind === 'llama' && config.variant === 'qwen3' ? queries + keys : 0)
+  const normalized =
+    2 * width + (kind === 'llama' && 'qNorm' in familyOf(config).tensors(config, 0) ? queries + keys : 0)
   const scores = device.fusesAttention ? 0 : FLOAT * heads * slots
   const ofToken = sum(
     Object.values({

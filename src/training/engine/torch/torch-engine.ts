@@ -9,7 +9,7 @@ import { scaleOf, targetsOf } from '../../model/adapters/lora.js'
 import { NEO_WINDOW, NORM_EPSILON } from '../../model/config.js'
 import type { Base, Model } from '../../model/model.js'
 import { type InnerOptions, muonPart } from '../../model/muon.js'
-import { scaledFrequency } from '../../model/operations/rope-frequencies.js'
+import { frequenciesOf } from '../../model/operations/rope-frequencies.js'
 import type { Decoder } from '../../model/pretrained/decoder.js'
 import type { MakeEngine } from '../checks/self-check.js'
 import { UnusableEngine } from '../unusable.js'
@@ -147,9 +147,6 @@ function sizesOf({ kind, config }: Decoder): object {
     const attention = { keyHeads: heads, frequencies: null, scale: isNeo ? 1 : scale }
     return { ...common, ...attention, window: isNeo ? NEO_WINDOW : null, epsilon: NORM_EPSILON }
   }
-  const { keyHeads, theta, scaling, epsilon } = config
-  const frequencies = Array.from({ length: headSize / 2 }, (_, i) =>
-    scaledFrequency(theta ** ((-2 * i) / headSize), scaling),
-  )
-  return { ...common, keyHeads, frequencies, scale, window: null, epsilon }
+  const { keyHeads, epsilon } = config
+  return { ...common, keyHeads, frequencies: frequenciesOf(config), scale, window: null, epsilon }
 }

@@ -1,7 +1,7 @@
 // A decoder whose own weights are frozen in a file, and whose parameters are adapters.
 
 import type { Adapted } from '../../../protocol/ports/trainer.js'
-import { headOf } from '../llama-layers.js'
+import { headOf } from '../decoder-model.js'
 import type { Base, DecoderModel, Model, Parameters, Weights } from '../model.js'
 import { type FrozenLayer, FrozenMatrix, stored } from '../operations/frozen.js'
 import { FrozenOnGpu } from '../operations/frozen-on-gpu.js'

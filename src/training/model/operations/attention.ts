@@ -2,8 +2,9 @@
 // Shapes: T positions, B sequences, h heads of size k for keys and values, each shared by r heads for queries; G = B h.
 // Rows are ordered by position first: [T B, h k] is [T, G, k] without moving anything, and a block of queries is a range
 // of rows. Queries that share keys are further rows of one matrix, so keys and values are never repeated.
+
+import type { Tree } from '../model.js'
 import { tf } from '../tensorflow.js'
-import type { Tree } from '../text-rows.js'
 import { withGradient } from './custom-gradient.js'
 
 /** Added to the scores of future positions: its exponential is 0 next to that of any real score. */

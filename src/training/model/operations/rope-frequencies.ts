@@ -1,8 +1,28 @@
 // The frequencies of rotary position embeddings.
-import type { RopeScaling } from '../llama-sizes.js'
+
+/** How Llama 3 slows down slow rotations, for texts longer than those it was first trained on. */
+export interface RopeScaling {
+  readonly factor: number
+  /**
+   * Rotations within the earlier context above which one is left unchanged, and below which it is slowed by
+   * the full factor.
+   */
+  readonly highFrequency: number
+  readonly lowFrequency: number
+  readonly earlierContext: number
+}
+
+export interface Rope {
+  readonly headSize: number
+  readonly theta: number
+  readonly scaling: RopeScaling | null
+}
+
+export const frequenciesOf = ({ headSize, theta, scaling }: Rope): number[] =>
+  Array.from({ length: headSize / 2 }, (_, i) => scaledFrequency(theta ** ((-2 * i) / headSize), scaling))
 
 /** Llama 3 slows down slow rotations by a factor, keeps fast ones, and interpolates between them. */
-export function scaledFrequency(frequency: number, scaling: RopeScaling | null): number {
+function scaledFrequency(frequency: number, scaling: RopeScaling | null): number {
   if (scaling === null) return frequency
   const { factor, lowFrequency, highFrequency, earlierContext } = scaling
   const turns = (earlierContext * frequency) / (2 * Math.PI)

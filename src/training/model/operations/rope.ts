@@ -1,11 +1,10 @@
 // Rotary position embeddings: pairs of a head's values are rotated by angles proportional to the position
 // (arXiv 2104.09864).
 // Shapes: T positions, G pairs of sequence and head, k size of a head.
-import type { LlamaConfig } from '../llama-sizes.js'
 import { tf } from '../tensorflow.js'
 import { withGradient } from './custom-gradient.js'
 import { runKernel } from './kernel.js'
-import { scaledFrequency } from './rope-frequencies.js'
+import { frequenciesOf, type Rope } from './rope-frequencies.js'
 
 /** Cosines and sines for every position, [T, k / 2]. */
 export interface Angles {
@@ -13,15 +12,9 @@ export interface Angles {
   readonly sin: tf.Tensor2D
 }
 
-export function angles({
-  context: T,
-  headSize: k,
-  theta,
-  scaling,
-}: Pick<LlamaConfig, 'context' | 'headSize' | 'theta' | 'scaling'>): Angles {
-  const frequencies = Array.from({ length: k / 2 }, (_, i) =>
-    scaledFrequency(theta ** ((-2 * i) / k), scaling),
-  )
+export function angles(rope: Rope & { readonly context: number }): Angles {
+  const { context: T, headSize: k } = rope
+  const frequencies = frequenciesOf(rope)
   const table = (of: (angle: number) => number) =>
     tf.tensor2d(
       Float32Array.from({ length: (T * k) / 2 }, (_, at) =>

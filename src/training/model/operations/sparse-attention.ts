@@ -1,8 +1,9 @@
 // Attention in packed rows, where most keys belong to other conversations. Each block of queries is multiplied only by the
 // keys that one of its queries sees. Shapes are as in attention.ts, with q queries and s keys in a block.
 // s is known only when the graph runs. Traced shapes hold its upper bound, so no tensor with that axis may be reshaped.
+
+import type { Tree } from '../model.js'
 import { tf } from '../tensorflow.js'
-import type { Tree } from '../text-rows.js'
 import { type AttentionShape, LONGEST_KEPT, MASKED, scaleOf, treeMask } from './attention.js'
 import { withGradient } from './custom-gradient.js'
 import { runKernel } from './kernel.js'

@@ -1,9 +1,11 @@
 // Converts between skein's model sizes and a config.json of Hugging Face's transformers.
 import * as z from 'zod'
 import { UserError } from '../../../base/user-error.js'
+import { families } from '../families/families.js'
+import type { Json, LlamaConfig } from '../families/family.js'
 import type { Decoder } from './decoder.js'
 import { gpt2Schema, gptJson, neoSchema } from './gpt-config.js'
-import { llamaJson, llamaSchema, qwen2Schema, qwen3Schema } from './llama-config.js'
+import { llamaJson, llamaSizes } from './llama-config.js'
 import type { PretrainedSizes } from './sizes.js'
 
 /** Without the special tokens. @throws UserError for a model that transformers has no architecture for */
@@ -15,18 +17,18 @@ export const configJson = (decoder: Decoder): Readonly<Record<string, unknown>> 
   torch_dtype: 'float32',
 })
 
-const schemas: Readonly<Record<string, z.ZodType<PretrainedSizes>>> = {
-  gpt2: gpt2Schema,
-  gpt_neo: neoSchema,
-  llama: llamaSchema,
-  qwen2: qwen2Schema,
-  qwen3: qwen3Schema,
+/** By `model_type`. They throw a ZodError for a value that is not implemented. */
+const readers: Record<string, (json: Json) => PretrainedSizes> = {
+  gpt2: (json) => gpt2Schema.parse(json),
+  gpt_neo: (json) => neoSchema.parse(json),
 }
+for (const variant of Object.keys(families) as LlamaConfig['variant'][])
+  readers[variant] = (json) => llamaSizes(variant, json)
 
 /** The architecture that a config.json names, if skein does not have it. */
 export function foreignType(config: unknown): string | null {
   const type = typeIn(config)
-  return type === undefined || Object.hasOwn(schemas, type) ? null : type
+  return type === undefined || Object.hasOwn(readers, type) ? null : type
 }
 
 const typeIn = (config: unknown) =>
@@ -39,24 +41,18 @@ const typeIn = (config: unknown) =>
 export function sizesOf(config: unknown, path: string): PretrainedSizes {
   const type = typeIn(config)
   const remedy = 'give the folder of a Llama, Qwen2, Qwen3, GPT-2 or GPT-Neo that was saved by transformers'
-  if (type === undefined)
-    throw new UserError(
-      'config',
-      `${path} does not say which kind of model it describes (model_type)`,
-      remedy,
+  const refused = (what: string, more = '') => new UserError('config', `${path} ${what}`, remedy + more)
+  if (type === undefined) throw refused('does not say which kind of model it describes (model_type)')
+  if (!Object.hasOwn(readers, type))
+    throw refused(`describes the architecture ${type}, which skein does not train`)
+  try {
+    return readers[type](config as Json)
+  } catch (error) {
+    if (!(error instanceof z.ZodError)) throw error
+    const [{ path: key, message }] = error.issues
+    throw refused(
+      `describes a ${type} that skein does not train: ${key.join('.')}: ${message}`,
+      `, with the usual ${(key[0] ?? 'sizes').toString()}; or let transformers train it, with --set run.model.kind=transformers`,
     )
-  if (!Object.hasOwn(schemas, type))
-    throw new UserError(
-      'config',
-      `${path} describes the architecture ${type}, which skein does not train`,
-      remedy,
-    )
-  const parsed = schemas[type].safeParse(config)
-  if (parsed.success) return parsed.data
-  const [{ path: key, message }] = parsed.error.issues
-  throw new UserError(
-    'config',
-    `${path} describes a ${type} that skein does not train: ${key.join('.')}: ${message}`,
-    `${remedy}, with the usual ${(key[0] ?? 'sizes').toString()}; or let transformers train it, with --set run.model.kind=transformers`,
-  )
+  }
 }

@@ -1,7 +1,7 @@
 // Decoders that Hugging Face's transformers has an architecture for, and how it names their parameters.
 import type { Layout, PlacedTensor } from '../../../protocol/vectors/layout.js'
 import type { ModelConfig } from '../config.js'
-import type { LlamaConfig } from '../llama-sizes.js'
+import type { LlamaConfig } from '../families/family.js'
 
 /** The kinds of models that transformers supports, with their sizes. */
 export type Decoder =

@@ -1,14 +1,17 @@
 // Converts a decoder for llama.cpp and programs built on it: their names, order of rotary pairs, and terms
 // for sizes.
+
 import { UserError } from '../../../base/user-error.js'
 import type { AdapterConfig } from '../../../protocol/swarmfile/adapter-schema.js'
 import type { LazyTensor } from '../../../protocol/vectors/layout.js'
 import { viewOf } from '../../../protocol/vectors/layout.js'
 import { loraLayout, targetsOf } from '../adapters/lora.js'
 import { NORM_EPSILON } from '../config.js'
-import { scaledFrequency } from '../operations/rope-frequencies.js'
+import type { Entry } from '../families/table.js'
+import { entriesOf } from '../llama-sizes.js'
+import { frequenciesOf, type Rope } from '../operations/rope-frequencies.js'
 import type { Decoder } from './decoder.js'
-import { lazy, namesOf, slicesOf, transposed, whole } from './tensors.js'
+import { lazy, slicesOf, transposed, whole } from './tensors.js'
 
 export interface GgufModel {
   readonly architecture: string
@@ -23,33 +26,50 @@ export interface GgufTensor extends Omit<LazyTensor, 'read'> {
   slices(): AsyncIterable<Float32Array> | Iterable<Float32Array>
 }
 
-const names: readonly (readonly [theirs: RegExp, name: string])[] = [
-  [/^transformer\.wte\.|^model\.embed_tokens\./, 'token_embd.'],
-  [/^transformer\.wpe\./, 'position_embd.'],
-  [/^transformer\.ln_f\.|^model\.norm\./, 'output_norm.'],
-  [/^lm_head\./, 'output.'],
-  [/^(?:transformer\.h|model\.layers)\.(\d+)\./, 'blk.$1.'],
-  [/ln_1\.|input_layernorm\./, 'attn_norm.'],
-  [/ln_2\.|post_attention_layernorm\./, 'ffn_norm.'],
-  [/attn\.c_attn\./, 'attn_qkv.'],
-  [/(?<!self_)attn\.c_proj\.|self_attn\.o_proj\./, 'attn_output.'],
-  [/self_attn\.([qkv])_proj\./, 'attn_$1.'],
-  [/self_attn\.([qk])_norm\./, 'attn_$1_norm.'],
-  [/mlp\.c_fc\.|mlp\.up_proj\./, 'ffn_up.'],
-  [/mlp\.c_proj\.|mlp\.down_proj\./, 'ffn_down.'],
-  [/mlp\.gate_proj\./, 'ffn_gate.'],
-]
+const gptNames: Readonly<Record<string, string>> = {
+  wte: 'token_embd',
+  wpe: 'position_embd',
+  ln_f: 'output_norm',
+  ln_1: 'attn_norm',
+  ln_2: 'ffn_norm',
+  'attn.c_attn': 'attn_qkv',
+  'attn.c_proj': 'attn_output',
+  'mlp.c_fc': 'ffn_up',
+  'mlp.c_proj': 'ffn_down',
+}
+
+type Conversion = Pick<Entry, 'gguf' | 'ggufRow'>
+
+/** Looks a tensor up by its name in transformers. */
+function conversionsOf({ kind, config }: Decoder): (name: string) => Conversion {
+  if (kind === 'llama') {
+    const entries = new Map(entriesOf(config).map((entry) => [entry.name, entry]))
+    return (name) => entries.get(name.replace(/^model\./, ''))!
+  }
+  return (name) => {
+    const [, block, layer, role] = /^(?:transformer\.)?(?:h\.(\d+)\.)?(.+)\.(\w+)$/.exec(name)!
+    return { gguf: `${block ? `blk.${block}.` : ''}${gptNames[layer]}.${role}` }
+  }
+}
 
 /** @throws UserError for an architecture that llama.cpp does not support */
 export function ggufModel(tensors: readonly LazyTensor[], decoder: Decoder): GgufModel {
-  const named = tensors.map(renamed)
-  return decoder.kind === 'gpt' ? ofGpt(named, decoder.config) : ofLlama(named, decoder.config)
+  const conversionOf = conversionsOf(decoder)
+  const rename = (tensor: LazyTensor) => ({ ...tensor, name: conversionOf(tensor.name).gguf })
+  const convert = (tensor: LazyTensor) => converted(tensor, conversionOf(tensor.name))
+  const { kind, config } = decoder
+  return kind === 'gpt' ? ofGpt(tensors.map(rename), config) : ofLlama(tensors.map(convert), config)
 }
 
-const renamed = (tensor: LazyTensor): LazyTensor => ({
-  ...tensor,
-  name: names.reduce((name, [theirs, own]) => name.replace(theirs, own), tensor.name),
-})
+function converted(tensor: LazyTensor, { gguf: name, ggufRow }: Conversion): GgufTensor {
+  if (ggufRow === undefined) return unchanged({ ...tensor, name })
+  const [, columns = 1] = tensor.shape
+  async function* slices() {
+    const values = await whole(tensor)
+    yield values.map((_, at) => values[ggufRow!(Math.floor(at / columns)) * columns + (at % columns)])
+  }
+  return { name, shape: tensor.shape, slices }
+}
 
 const unchanged = (tensor: LazyTensor): GgufTensor => ({
   ...tensor,
@@ -64,17 +84,14 @@ export function ggufAdapters(
   decoder: Decoder,
   adapter: AdapterConfig,
 ): Pick<GgufModel, 'architecture' | 'tensors'> {
-  const { prefix } = namesOf(decoder)
-  const placed = new Map(loraLayout(decoder, adapter).tensors.map((tensor) => [tensor.name, tensor]))
-  const tensorOf = (own: string, name: string) => {
-    const tensor = placed.get(own)!
-    return renamed(lazy({ name, shape: tensor.shape, data: viewOf(theta, tensor) }))
-  }
-  const tensors = targetsOf(decoder, adapter).flatMap(({ weight: { name }, a, b }) => {
-    const up = tensorOf(b, `${prefix}${name}.lora_b`)
+  const conversionOf = conversionsOf(decoder)
+  const { tensors: placed } = loraLayout(decoder, adapter)
+  const factors = new Map(placed.map((one) => [one.name, lazy({ ...one, data: viewOf(theta, one) })]))
+  const tensors = targetsOf(decoder, adapter).flatMap(({ weight, a, b }) => {
+    const { gguf, ggufRow } = conversionOf(weight.name)
     return [
-      unchanged(tensorOf(a, `${prefix}${name}.lora_a`)),
-      decoder.kind === 'llama' ? paired(up, decoder.config) : unchanged(up),
+      converted(factors.get(a)!, { gguf: `${gguf}.lora_a` }),
+      converted(factors.get(b)!, { gguf: `${gguf}.lora_b`, ggufRow }),
     ]
   })
   return { architecture: ggufModel([], decoder).architecture, tensors }
@@ -116,7 +133,7 @@ function transposedTensor(tensor: LazyTensor): GgufTensor {
   return { name: tensor.name, shape: [columns, rows], slices }
 }
 
-function ofLlama(named: readonly LazyTensor[], config: ConfigOf<'llama'>): GgufModel {
+function ofLlama(tensors: readonly GgufTensor[], config: ConfigOf<'llama'>): GgufModel {
   const { variant, heads, keyHeads, headSize } = config
   return {
     architecture: variant,
@@ -133,36 +150,14 @@ function ofLlama(named: readonly LazyTensor[], config: ConfigOf<'llama'>): GgufM
       'rope.dimension_count': headSize,
     },
     floats: { 'attention.layer_norm_rms_epsilon': config.epsilon, 'rope.freq_base': config.theta },
-    tensors: [...named.map((tensor) => paired(tensor, config)), ...slowedDown(config)],
+    tensors: [...tensors, ...slowedDown(config)],
   }
-}
-
-/**
- * In a Llama, the two values that are rotated together are adjacent in llama.cpp, and half a head apart in
- * transformers.
- */
-function paired(tensor: LazyTensor, { variant, headSize }: ConfigOf<'llama'>): GgufTensor {
-  if (variant !== 'llama' || !/\.attn_[qk]\./.test(tensor.name)) return unchanged(tensor)
-  const [rows, columns = 1] = tensor.shape
-  async function* slices() {
-    const apart = await whole(tensor)
-    const data = new Float32Array(apart.length)
-    for (let row = 0; row < rows; row++) {
-      const place = row % headSize
-      const from = row - place + ((place % 2) * headSize) / 2 + Math.floor(place / 2)
-      data.set(apart.subarray(from * columns, (from + 1) * columns), row * columns)
-    }
-    yield data
-  }
-  return { ...tensor, slices }
 }
 
 /** The factor by which each rotation is slowed down; empty if none is. */
-function slowedDown({ scaling, headSize, theta }: ConfigOf<'llama'>): GgufTensor[] {
-  if (scaling === null) return []
-  const data = Float32Array.from({ length: headSize / 2 }, (_, i) => {
-    const frequency = theta ** ((-2 * i) / headSize)
-    return frequency / scaledFrequency(frequency, scaling)
-  })
+function slowedDown(rope: Rope): GgufTensor[] {
+  if (rope.scaling === null) return []
+  const unscaled = frequenciesOf({ ...rope, scaling: null })
+  const data = Float32Array.from(frequenciesOf(rope), (frequency, i) => unscaled[i] / frequency)
   return [{ name: 'rope_freqs.weight', shape: [data.length], slices: () => [data] }]
 }

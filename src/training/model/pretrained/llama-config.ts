@@ -1,19 +1,14 @@
-// Converts Llama, Qwen2 and Qwen3 from and to a config.json of Hugging Face's transformers.
+// Converts the sizes of any family from and to a config.json of Hugging Face's transformers.
 import * as z from 'zod'
-import type { LlamaConfig, RopeScaling } from '../llama-sizes.js'
+import { families, familyOf } from '../families/families.js'
+import type { Json, LlamaConfig } from '../families/family.js'
+import type { RopeScaling } from '../operations/rope-frequencies.js'
 import { type PretrainedSizes, size } from './sizes.js'
 
-type Variant = LlamaConfig['variant']
-
-const architectures: Readonly<Record<Variant, string>> = {
-  llama: 'LlamaForCausalLM',
-  qwen2: 'Qwen2ForCausalLM',
-  qwen3: 'Qwen3ForCausalLM',
-}
-
 /** Rotary positions in the format of versions before 5, which later versions and other programs also read. */
-export const llamaJson = (model: LlamaConfig): Readonly<Record<string, unknown>> => ({
-  architectures: [architectures[model.variant]],
+export const llamaJson = (model: LlamaConfig): Json => ({
+  ...familyOf(model).fixed,
+  architectures: [familyOf(model).architecture],
   model_type: model.variant,
   max_position_embeddings: model.positions,
   hidden_size: model.width,
@@ -28,8 +23,6 @@ export const llamaJson = (model: LlamaConfig): Readonly<Record<string, unknown>>
   rope_scaling: model.scaling && scalingJson(model.scaling),
   tie_word_embeddings: !model.ownHead,
   attention_dropout: 0,
-  ...(model.variant === 'llama' ? { mlp_bias: false } : { use_sliding_window: false }),
-  ...(model.variant !== 'qwen2' && { attention_bias: false }),
 })
 
 const scalingJson = ({ factor, lowFrequency, highFrequency, earlierContext }: RopeScaling) => ({
@@ -40,31 +33,28 @@ const scalingJson = ({ factor, lowFrequency, highFrequency, earlierContext }: Ro
   original_max_position_embeddings: earlierContext,
 })
 
-const unstretched = z.object({ rope_type: z.literal('default').default('default') })
 const stretched = z.object({
-  rope_type: z.literal('llama3'),
+  rope_type: z.literal('llama3', { error: 'expected positions as they are or stretched as by llama3' }),
   factor: z.number().positive(),
   low_freq_factor: z.number().positive(),
   high_freq_factor: z.number().positive(),
   original_max_position_embeddings: size,
 })
-/** Versions before 5 store theta separately. In their oldest files, the key of the type is `type`. */
-const rope = z.preprocess(
-  (given) =>
-    given !== null && typeof given === 'object' && 'type' in given
-      ? { rope_type: given.type, ...given }
-      : given,
-  z.intersection(
-    z.object({
-      rope_theta: z.number().positive().optional(),
-      partial_rotary_factor: z.literal(1).optional(),
-    }),
-    z.union([stretched, unstretched], { error: 'expected positions as they are or stretched as by llama3' }),
-  ),
-)
+
+/** Version 5 of transformers has all settings of the rotation in one object. In the oldest files, its type is `type`. */
+function withFlatRope(json: Json): Json {
+  const given = (json.rope_scaling ?? json.rope_parameters ?? {}) as Json
+  const rope_type = given.rope_type ?? given.type ?? 'default'
+  return {
+    ...json,
+    rope_theta: given.rope_theta ?? json.rope_theta,
+    partial_rotary_factor: given.partial_rotary_factor ?? json.partial_rotary_factor,
+    rope_scaling: rope_type === 'default' ? null : { ...given, rope_type },
+  }
+}
 
 /** Other values would mean a different model. A missing key has the default value of transformers. */
-const common = {
+const common = z.object({
   vocab_size: size,
   max_position_embeddings: size,
   hidden_size: size,
@@ -76,15 +66,10 @@ const common = {
   hidden_act: z.literal('silu').default('silu'),
   rms_norm_eps: z.number().positive().default(1e-6),
   rope_theta: z.number().positive().nullish(),
-  rope_scaling: rope.nullish(),
-  rope_parameters: rope.nullish(),
+  rope_scaling: stretched.nullable(),
   partial_rotary_factor: z.literal(1).nullish(),
   tie_word_embeddings: z.boolean().default(false),
-  attention_bias: z.literal(false).default(false),
-  mlp_bias: z.literal(false).default(false),
-  use_sliding_window: z.literal(false).default(false),
-}
-const commonSchema = z.object(common)
+})
 
 /**
  * Sequence length in training, unless `run.model.context` says otherwise. These models accept long texts,
@@ -92,38 +77,32 @@ const commonSchema = z.object(common)
  */
 export const USUAL_CONTEXT = 512
 
-const schemaOf = (variant: Variant, usualHeadSize?: number) =>
-  commonSchema.transform((theirs): PretrainedSizes => {
-    const { hidden_size: width, num_attention_heads: heads, max_position_embeddings: positions } = theirs
-    const scaled = theirs.rope_scaling ?? theirs.rope_parameters
-    return {
-      vocabulary: theirs.vocab_size,
-      choice: {
-        ...{ kind: 'llama', preset: 'smol-135m', variant, width, heads },
-        layers: theirs.num_hidden_layers,
-        keyHeads: theirs.num_key_value_heads ?? heads,
-        headSize: theirs.head_dim ?? usualHeadSize ?? width / heads,
-        hidden: theirs.intermediate_size,
-        context: Math.min(positions, USUAL_CONTEXT),
-        rope: {
-          theta: scaled?.rope_theta ?? theirs.rope_theta ?? 10_000,
-          positions,
-          ...(scaled?.rope_type === 'llama3' && {
-            scaling: {
-              factor: scaled.factor,
-              lowFrequency: scaled.low_freq_factor,
-              highFrequency: scaled.high_freq_factor,
-              earlierContext: scaled.original_max_position_embeddings,
-            },
-          }),
-        },
-        normEpsilon: theirs.rms_norm_eps,
-        ownHead: !theirs.tie_word_embeddings,
-      },
-    }
-  })
-
-export const llamaSchema = schemaOf('llama')
-export const qwen2Schema = schemaOf('qwen2')
-/** Its heads have a fixed default size, whatever its width (transformers: Qwen3Config). */
-export const qwen3Schema = schemaOf('qwen3', 128)
+/** @throws ZodError for a value that is not implemented */
+export function llamaSizes(variant: LlamaConfig['variant'], given: Json): PretrainedSizes {
+  const { defaults, fixed = {} } = families[variant]
+  const json = withFlatRope({ ...defaults, ...given })
+  for (const [key, value] of Object.entries(fixed))
+    z.object({ [key]: z.literal(value).optional() }).parse(json)
+  const theirs = common.parse(json)
+  const { hidden_size: width, num_attention_heads: heads, max_position_embeddings: positions } = theirs
+  const scaling = theirs.rope_scaling && {
+    factor: theirs.rope_scaling.factor,
+    lowFrequency: theirs.rope_scaling.low_freq_factor,
+    highFrequency: theirs.rope_scaling.high_freq_factor,
+    earlierContext: theirs.rope_scaling.original_max_position_embeddings,
+  }
+  return {
+    vocabulary: theirs.vocab_size,
+    choice: {
+      ...{ kind: 'llama', preset: 'smol-135m', variant, width, heads },
+      layers: theirs.num_hidden_layers,
+      keyHeads: theirs.num_key_value_heads ?? heads,
+      headSize: theirs.head_dim ?? width / heads,
+      hidden: theirs.intermediate_size,
+      context: Math.min(positions, USUAL_CONTEXT),
+      rope: { theta: theirs.rope_theta ?? 10_000, positions, ...(scaling && { scaling }) },
+      normEpsilon: theirs.rms_norm_eps,
+      ownHead: !theirs.tie_word_embeddings,
+    },
+  }
+}

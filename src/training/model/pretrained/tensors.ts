@@ -1,9 +1,9 @@
 // Converts a decoder's parameters to the names and layouts of Hugging Face's transformers and back, without
 // changing a number.
 import { elements, type LazyTensor, viewOf } from '../../../protocol/vectors/layout.js'
+import { llamaNames } from '../llama-sizes.js'
 import { type Counterpart, type Decoder, HEAD, type Names } from './decoder.js'
 import { gptNames } from './gpt-names.js'
-import { llamaNames } from './llama-names.js'
 
 export interface NamedTensor {
   readonly name: string
