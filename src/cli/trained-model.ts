@@ -24,7 +24,8 @@ import {
 } from '../peer/external/trained-transformers.js'
 import { describeTransformers } from '../peer/external/transformers-model.js'
 import { cachedBase } from '../peer/pretrained/base-file.js'
-import { needsTransformers, thetaOf } from '../peer/pretrained/pretrained.js'
+import { cachedTokenizer } from '../peer/pretrained/image-token.js'
+import { thetaOf, whyTransformers } from '../peer/pretrained/pretrained.js'
 import { pretrainedTemplate } from '../peer/pretrained/pretrained-template.js'
 import { runPaths } from '../peer/store/run-paths.js'
 import type { Adapted, TokenSplit, Trainer, TrainerSetup } from '../protocol/ports/trainer.js'
@@ -66,15 +67,17 @@ export interface TrainedModel extends DescribedModel {
 }
 
 /** The value of `run.data.tokenizer` for a run that starts from the model. */
-export const tokenizerSetting = ({ path, tokenizer }: DescribedModel): string =>
-  isBuiltinTokenizer(tokenizer.name) ? tokenizer.name : join(dirname(path), 'tokenizer.json')
+export function tokenizerSetting({ path, tokenizer: { name } }: DescribedModel): string {
+  if (isBuiltinTokenizer(name)) return name
+  return existsSync(cachedTokenizer(name)) ? cachedTokenizer(name) : join(dirname(path), 'tokenizer.json')
+}
 
 /**
  * Finds a checkpoint of a run folder, a given checkpoint, or a model saved by transformers or PEFT.
  *
  * @param read gets more of it. A run in progress deletes old checkpoints; it is then called again with a newer one
  * @param choice which one of a run folder; see `chooseCheckpoint`
- * @param say told why it is that one, unless that is obvious
+ * @param say told why it is that one, unless that is obvious, and why it needs transformers
  * @throws UserError if there is none
  */
 export async function withModel<Result>(
@@ -89,7 +92,7 @@ export async function withModel<Result>(
       `${place} is a single model, not a run with several checkpoints`,
       'leave out --checkpoint',
     )
-  if (isForeign(place)) return read(await ofFolder(place))
+  if (isForeign(place)) return read(await ofFolder(place, say))
   const { path, note } = await checkpointPath(place, choice)
   try {
     const described = await ofCheckpoint(path)
@@ -172,8 +175,12 @@ export async function ofTransformers(place: string): Promise<DescribedModel> {
   }
 }
 
-async function ofFolder(place: string): Promise<DescribedModel> {
-  if (await needsTransformers(place)) return ofTransformers(place)
+async function ofFolder(place: string, say: (note: string) => void): Promise<DescribedModel> {
+  const why = await whyTransformers(place)
+  if (why !== null) {
+    say(`transformers computes the model, as ${why}`)
+    return ofTransformers(place)
+  }
   const { path, model, vocabulary, tokenizer, adapters, baseFolder = place } = await openStoredModel(place)
   if (tokenizer === null)
     throw new UserError(

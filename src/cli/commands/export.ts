@@ -43,7 +43,7 @@ export function addExport(program: Command, context: CommandContext, exit: (code
     .argument('<run-folder>', MODEL_ARGUMENT_HELP)
     .summary('exports the model of a run for Hugging Face transformers, or for llama.cpp and Ollama')
     .description(
-      'Writes the model of a run, with its tokenizer and a model card, as a folder that Hugging Face transformers can load as a GPT-2, GPT-Neo, Llama, Qwen2 or Qwen3. `skein up FILE --from FOLDER` starts from exactly the same parameters. Adapters are merged into their base, and the result is rounded to 16 bits.',
+      'Writes the model of a run, with its tokenizer and a model card, as a folder that Hugging Face transformers can load. `skein up FILE --from FOLDER` starts from exactly the same parameters. Adapters are merged into their base, and the result is rounded to 16 bits.',
     )
     .option(
       '--out <dir>',

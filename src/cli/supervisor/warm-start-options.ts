@@ -6,7 +6,7 @@ import { sameTokens } from '../../data/same-tokens.js'
 import { modelDifference } from '../../peer/checkpoints/warm-start-checks.js'
 import { canGrow } from '../../peer/dataset/packed-text.js'
 import { checkCanFit } from '../../peer/least-memory.js'
-import { decoderOf, foreignTypeIn, isPretrained, sizesIn } from '../../peer/pretrained/pretrained.js'
+import { decoderOf, isPretrained, sizesIn, whyTransformersIn } from '../../peer/pretrained/pretrained.js'
 import { readSwarmText } from '../../peer/swarm-source.js'
 import { adapterSchema } from '../../protocol/swarmfile/adapter-schema.js'
 import { SwarmDocument } from '../../protocol/swarmfile/document.js'
@@ -66,11 +66,9 @@ export function checkBeforeDownload(
   { file, set }: SwarmArguments,
   maxMemory: number | null,
 ): void {
-  const type = foreignTypeIn(config, from)
-  if (type !== null || wantsTransformers({ file, set }))
-    return requireTransformers(
-      `${from} is to be trained by transformers${type === null ? '' : `, as skein does not implement the architecture ${type}`}`,
-    )
+  const why = whyTransformersIn(config, from)
+  if (why !== null || wantsTransformers({ file, set }))
+    return requireTransformers(`${from} is to be trained by transformers${why === null ? '' : `, as ${why}`}`)
   const { choice, vocabulary } = sizesIn(config, from)
   const { run } = new SwarmDocument(readSwarmText(file), file, set).value as Written
   const adapter = adapterSchema.optional().safeParse(run?.adapter ?? undefined)

@@ -1,4 +1,4 @@
-// Converts a tokenizer for llama.cpp: byte-level BPE that splits words like GPT-2, SmolLM, Qwen or Llama 3.
+// Converts a tokenizer for llama.cpp: byte-level BPE with a pattern that it knows, or BPE in the style of SentencePiece.
 import * as z from 'zod'
 import { dataError } from '../data-error.js'
 import type { Tokenizer } from '../tokenizer.js'
@@ -9,15 +9,35 @@ export interface GgufTokenizer {
   readonly tokens: readonly string[]
   readonly kinds: readonly number[]
   readonly merges: readonly string[]
+  /** Set for that style, in which llama.cpp merges the pair whose result has the highest score. */
+  readonly sentencePiece?: { readonly scores: readonly number[]; readonly addsSpace: boolean }
+  /** Says for which texts llama.cpp may give other tokens. */
+  readonly warning?: string
 }
 
 /** llama.cpp's numbers for kinds of tokens. */
-const kind = { normal: 1, control: 3, userDefined: 4, unused: 5 } as const
+const kind = { normal: 1, unknown: 2, control: 3, userDefined: 4, unused: 5, byte: 6 } as const
 
-/** Patterns for words. They differ in how many digits may form one. */
-const words = (digits: string): string =>
-  `(?i:'s|'t|'re|'ve|'m|'ll|'d)|[^\\r\\n\\p{L}\\p{N}]?\\p{L}+|\\p{N}${digits}| ?[^\\s\\p{L}\\p{N}]+[\\r\\n]*|\\s*[\\r\\n]+|\\s+(?!\\S)|\\s+`
-const patterns: Readonly<Record<string, string>> = { [words('')]: 'qwen2', [words('{1,3}')]: 'llama-bpe' }
+const contractions = "(?i:'s|'t|'re|'ve|'m|'ll|'d)"
+const leading = '[^\\r\\n\\p{L}\\p{N}]?'
+const spaces = '\\s*[\\r\\n]+|\\s+(?!\\S)|\\s+'
+const [upper, lower] = ['\\p{Lu}\\p{Lt}', '\\p{Ll}'].map((own) => `[${own}\\p{Lm}\\p{Lo}\\p{M}]`)
+
+/** Patterns for words. They differ in how many digits may form one, and in whether combining marks count as letters. */
+const words = (digits: string, marks = ''): string =>
+  `${contractions}|${leading}${marks ? `[\\p{L}${marks}]` : '\\p{L}'}+|\\p{N}${digits}| ?[^\\s\\p{L}${marks}\\p{N}]+[\\r\\n]*|${spaces}`
+/** In these, a capital letter begins a new word. */
+const wordsByCase = (digits: string, ending = ''): string =>
+  `${leading}${upper}*${lower}+${ending}|${leading}${upper}+${lower}*${ending}|\\p{N}${digits}| ?[^\\s\\p{L}\\p{N}]+[\\r\\n/]*|${spaces}`
+
+/** llama.cpp's names for the patterns. */
+export const patterns: Readonly<Record<string, string>> = {
+  [words('')]: 'qwen2',
+  [words('', '\\p{M}')]: 'qwen35',
+  [words('{1,3}')]: 'llama-bpe',
+  [wordsByCase('')]: 'tekken',
+  [wordsByCase('{1,3}', `${contractions}?`)]: 'gpt-4o',
+}
 
 const byteLevel = z.object({ type: z.literal('ByteLevel'), add_prefix_space: z.literal(false) })
 const cuts = z.union([
@@ -35,27 +55,74 @@ const cuts = z.union([
     .object({
       type: z.literal('Sequence'),
       pretokenizers: z.tuple([
-        z.object({
-          type: z.literal('Split'),
-          pattern: z.object({ Regex: z.string().refine((pattern) => pattern in patterns) }),
-          behavior: z.literal('Isolated'),
-          invert: z.literal(false),
-        }),
+        z
+          .object({
+            type: z.literal('Split'),
+            pattern: z.object({ Regex: z.string().refine((pattern) => pattern in patterns) }),
+            behavior: z.enum(['Isolated', 'Removed']),
+            invert: z.boolean(),
+          })
+          // The patterns match every character, so keeping only the matches is the same as isolating them.
+          .refine(({ behavior, invert }) => invert === (behavior === 'Removed')),
         byteLevel,
       ]),
     })
     .transform(({ pretokenizers: [{ pattern }] }) => patterns[pattern.Regex]),
 ])
 
-const schema = z.object({
+const byteLevelStyle = z.object({
   // Harmless, because keyboards already produce composed letters.
   normalizer: z.object({ type: z.literal('NFC') }).nullish(),
   pre_tokenizer: cuts,
+})
+
+const SPACE = '▁'
+const ofSpace = z.object({ String: z.literal(' ') })
+const replacing = z.object({ type: z.literal('Replace'), pattern: ofSpace, content: z.literal(SPACE) })
+const prepending = z.object({ type: z.literal('Prepend'), prepend: z.literal(SPACE) })
+
+/** Tells where a space is inserted: nowhere, at the start of a text, or after every special token too. */
+const sentencePieceStyle = z.union([
+  z
+    .object({
+      normalizer: replacing,
+      pre_tokenizer: z.object({ type: z.literal('Split'), pattern: ofSpace }).nullish(),
+    })
+    .transform(() => 'never'),
+  z
+    .object({
+      normalizer: z.object({ normalizers: z.tuple([prepending, replacing]) }),
+      pre_tokenizer: z.null().optional(),
+    })
+    .transform(() => 'always'),
+  z
+    .object({
+      normalizer: z.null().optional(),
+      pre_tokenizer: z.object({
+        replacement: z.literal(SPACE),
+        split: z.literal(false),
+        prepend_scheme: z.string(),
+      }),
+    })
+    .transform(({ pre_tokenizer }) => (pre_tokenizer.prepend_scheme === 'never' ? 'never' : 'first')),
+])
+
+const schema = z.object({
   added_tokens: z
-    .array(z.object({ id: z.number(), content: z.string(), special: z.boolean().default(false) }))
+    .array(
+      z.object({
+        id: z.number(),
+        content: z.string(),
+        special: z.boolean().default(false),
+        rstrip: z.boolean().optional(),
+      }),
+    )
     .default([]),
   model: z.object({
     type: z.literal('BPE').default('BPE'),
+    byte_fallback: z.boolean().nullish(),
+    ignore_merges: z.boolean().nullish(),
+    unk_token: z.string().nullish(),
     vocab: z.record(z.string(), z.number()),
     merges: z.array(
       z.union([z.string(), z.tuple([z.string(), z.string()]).transform((pair) => pair.join(' '))]),
@@ -71,12 +138,8 @@ const looksSpecial = /^<[|｜].*[|｜]>$|^<(pad|mask|2mass|unused.*)>$|^\[@BOS@\
 
 /** @throws UserError if llama.cpp would split texts differently */
 export function ggufTokenizer(tokenizer: Tokenizer): GgufTokenizer {
-  const { data, error } = schema.safeParse(JSON.parse(tokenizer.json()))
-  if (data === undefined)
-    throw dataError(
-      `llama.cpp does not support the tokenizer of this model (${error.issues[0].path.join('.')})`,
-      'export the model for transformers, without --gguf',
-    )
+  const json: unknown = JSON.parse(tokenizer.json())
+  const data = supported(schema, json)
   const { vocabulary } = tokenizer
   const withRole = Object.values(tokenizer.special ?? {}).flat()
   const tokens = Array.from({ length: vocabulary }, (_, id) => `[unused${id}]`)
@@ -91,5 +154,56 @@ export function ggufTokenizer(tokenizer: Tokenizer): GgufTokenizer {
     kinds[id] =
       special || withRole.includes(id) || looksSpecial.test(content) ? kind.control : kind.userDefined
   }
-  return { cut: data.pre_tokenizer, tokens, kinds, merges: data.model.merges }
+  const { merges, byte_fallback, ignore_merges } = data.model
+  if (byte_fallback && !byteLevelStyle.safeParse(json).success)
+    return asSentencePiece(tokens, kinds, data, supported(sentencePieceStyle, json))
+  const cut = supported(byteLevelStyle, json).pre_tokenizer
+  return {
+    // These two have the same pattern. With Llama 3's, a word that is in the vocabulary needs no merges.
+    cut: cut === 'llama-bpe' && ignore_merges === false ? 'dbrx' : cut,
+    ...{ tokens, kinds, merges },
+    ...(['tekken', 'gpt-4o'].includes(cut) && {
+      warning:
+        "llama.cpp approximates this tokenizer's pattern, so words with combining marks or with capitals outside ASCII may get other tokens there.",
+    }),
+  }
+}
+
+function asSentencePiece(
+  tokens: readonly string[],
+  kinds: readonly number[],
+  { model: { merges, unk_token }, added_tokens }: z.infer<typeof schema>,
+  prefix: string,
+): GgufTokenizer {
+  // A token ranks as the first merge that yields it.
+  const ranks = new Map(merges.map((merge, rank) => [merge.replace(' ', ''), rank] as const).reverse())
+  const kindOf = (token: string, id: number) => {
+    if (/^<0x[0-9A-F]{2}>$/.test(token)) return kind.byte
+    return token === unk_token ? kind.unknown : kinds[id]
+  }
+  return {
+    cut: 'default',
+    tokens: tokens.map((token, id) =>
+      kinds[id] === kind.userDefined ? token.replaceAll(SPACE, ' ') : token,
+    ),
+    kinds: tokens.map(kindOf),
+    merges: [],
+    sentencePiece: {
+      scores: tokens.map((token) => -(ranks.get(token) ?? merges.length)),
+      addsSpace: prefix !== 'never',
+    },
+    ...((prefix === 'first' || added_tokens.some(({ rstrip }) => rstrip)) && {
+      warning:
+        'llama.cpp treats whitespace after special tokens differently from this tokenizer, so a message may begin with other tokens there.',
+    }),
+  }
+}
+
+function supported<Data>(style: z.ZodType<Data>, json: unknown): Data {
+  const { data, error } = style.safeParse(json)
+  if (error === undefined) return data
+  throw dataError(
+    `llama.cpp does not support the tokenizer of this model (${error.issues[0].path.join('.') || 'pre_tokenizer'})`,
+    'export the model for transformers, without --gguf',
+  )
 }

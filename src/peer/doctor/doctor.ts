@@ -33,7 +33,7 @@ import { customModelAmong } from '../checkpoints/custom-model.js'
 import { fittingBits, usableMemory } from '../least-memory.js'
 import { cachedBase, writeBase } from '../pretrained/base-file.js'
 import { configOf } from '../pretrained/hub-model.js'
-import { decoderOf, foreignTypeIn, sizesIn } from '../pretrained/pretrained.js'
+import { decoderOf, sizesIn, whyTransformersIn } from '../pretrained/pretrained.js'
 import { type OnFact, problemOf, type WithProgress } from './facts.js'
 import { examineSwarm } from './swarm.js'
 import { examineTraining } from './training.js'
@@ -108,9 +108,9 @@ async function examineTrained(
 ): Promise<void> {
   const sizes = await watch(`looking for ${place}`, async () => {
     const config = await configOf(place)
-    const type = foreignTypeIn(config, place)
-    if (type === null) return sizesIn(config, place)
-    requireTransformers(`skein does not implement the architecture ${type}, so transformers has to train it`)
+    const why = whyTransformersIn(config, place)
+    if (why === null) return sizesIn(config, place)
+    requireTransformers(`${why}, so transformers has to train it`)
     return tellExternal(tell)
   }).catch((error) =>
     tell({ about: 'unreadable', name: 'model', problem: problemOf(error, 'check the name') }),

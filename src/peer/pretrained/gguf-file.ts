@@ -15,6 +15,7 @@ type Known =
   | boolean
   | readonly string[]
   | readonly number[]
+  | { readonly floats: readonly number[] }
 
 export interface GgufContent {
   /** Lists of numbers contain integers. */
@@ -37,8 +38,8 @@ const types = {
 } as const
 
 /** Only matrices are narrowed. Position embeddings stay F32 because llama.cpp requires it. */
-function typeOf({ name, shape }: GgufTensor, precision: GgufPrecision): keyof typeof types {
-  if (shape.length < 2 || name.startsWith('position_embd.')) return 'f32'
+function typeOf({ name, shape, isExact }: GgufTensor, precision: GgufPrecision): keyof typeof types {
+  if (shape.length < 2 || isExact || name.startsWith('position_embd.')) return 'f32'
   return precision === 'q8_0' && shape[shape.length - 1] % BLOCK === 0 ? 'q8_0' : 'f16'
 }
 
@@ -82,6 +83,8 @@ function entryOf(value: Known) {
   if (typeof value === 'boolean') return { value, type: GGUFValueType.BOOL }
   if ('integer' in value) return { value: value.integer, type: GGUFValueType.UINT32 }
   if ('float' in value) return { value: value.float, type: GGUFValueType.FLOAT32 }
+  if ('floats' in value)
+    return { value: value.floats, type: GGUFValueType.ARRAY, subType: GGUFValueType.FLOAT32 }
   const subType = typeof value[0] === 'number' ? GGUFValueType.INT32 : GGUFValueType.STRING
   return { value, type: GGUFValueType.ARRAY, subType }
 }

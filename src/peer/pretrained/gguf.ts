@@ -32,8 +32,8 @@ export async function writeGgufModel(
   const { tokenizer, template = null } = speech
   const { startOfText } = tokenizer
   const decoder = decoderOf(model, vocabulary)
-  const { architecture, integers, floats, tensors } = ggufModel(own, decoder)
-  const { cut, tokens, kinds, merges } = ggufTokenizer(tokenizer)
+  const { architecture, integers, floats, strings = {}, tensors } = ggufModel(own, decoder)
+  const { cut, tokens, kinds, merges, sentencePiece, warning } = ggufTokenizer(tokenizer)
   const { bos, configBos, eos, pad, unk } = exportedTokens(speech)
   const ids = {
     // Without one, llama.cpp takes token 11.
@@ -49,26 +49,38 @@ export async function writeGgufModel(
     integer == null ? [] : [[`tokenizer.ggml.${role}_token_id`, { integer }] as const],
   )
   const sizes = [
-    ...Object.entries(integers).map(([key, integer]) => [`${architecture}.${key}`, { integer }] as const),
+    ...Object.entries(integers).map(
+      ([key, integer]) =>
+        [`${architecture}.${key}`, typeof integer === 'number' ? { integer } : integer] as const,
+    ),
     ...Object.entries(floats).map(([key, float]) => [`${architecture}.${key}`, { float }] as const),
+    ...Object.entries(strings).map(([key, text]) => [`${architecture}.${key}`, text] as const),
   ]
   const known = {
     'general.architecture': architecture,
     'general.name': 'skein',
     'general.file_type': { integer: fileTypes[precision] },
     ...Object.fromEntries(sizes),
-    'tokenizer.ggml.model': 'gpt2',
+    'tokenizer.ggml.model': sentencePiece ? 'llama' : 'gpt2',
     'tokenizer.ggml.pre': cut,
     'tokenizer.ggml.tokens': tokens,
     'tokenizer.ggml.token_type': kinds,
-    'tokenizer.ggml.merges': merges,
+    ...(!sentencePiece && { 'tokenizer.ggml.merges': merges }),
+    ...(sentencePiece && {
+      'tokenizer.ggml.scores': { floats: sentencePiece.scores },
+      'tokenizer.ggml.add_space_prefix': sentencePiece.addsSpace,
+    }),
     'tokenizer.ggml.add_bos_token': startOfText !== undefined,
     ...Object.fromEntries(roles),
     ...(template !== null && { 'tokenizer.chat_template': template }),
   }
   const name = ggufName(precision)
   const ollama = modelfile(name, template, startOfText === undefined ? '' : tokens[startOfText])
-  const warnings = [...tokenWarnings(speech, decoder, 'gguf'), ...ollama.warnings]
+  const warnings = [
+    ...tokenWarnings(speech, decoder, 'gguf'),
+    ...(warning ? [warning] : []),
+    ...ollama.warnings,
+  ]
   await ensureFolder(folder)
   await writeGguf(join(folder, name), { known, tensors }, precision)
   await writeFileAtomically(join(folder, 'Modelfile'), [new TextEncoder().encode(ollama.text)])

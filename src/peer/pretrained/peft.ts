@@ -1,4 +1,5 @@
 // Reads and writes LoRA adapters as folders in the format of Hugging Face's PEFT.
+
 import { existsSync, readdirSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import * as z from 'zod'
@@ -9,8 +10,9 @@ import { asAdapter, isPeftAmong, isWhole, peftFiles } from '../../data/model-for
 import { type AdapterConfig, adapterSchema, linearLayers } from '../../protocol/swarmfile/adapter-schema.js'
 import { viewOf } from '../../protocol/vectors/layout.js'
 import { layerOf, loraLayout, targetsOf } from '../../training/model/adapters/lora.js'
+import { familyOf } from '../../training/model/families/families.js'
 import type { Decoder } from '../../training/model/pretrained/decoder.js'
-import { whole } from '../../training/model/pretrained/tensors.js'
+import { inTextModel, whole } from '../../training/model/pretrained/tensors.js'
 import { openSafetensors, writeSafetensors } from '../store/safetensors-file.js'
 import { ensureFolder, namesIn } from '../store/versioned-files.js'
 import type { TokenConventions } from './exported-tokens.js'
@@ -43,7 +45,13 @@ export async function writePeft(
   speech: TokenConventions,
 ): Promise<readonly string[]> {
   const weights = targetsOf(decoder, adapter).map(({ weight }) => weight)
-  const tensors = loraLayout(decoder, adapter).tensors.map((one) => ({ ...one, data: viewOf(theta, one) }))
+  const layers = [...new Set(weights.map(layerOf))]
+  const prefix = decoder.kind === 'llama' && familyOf(decoder.config).peftPrefix?.(decoder.config)
+  const tensors = loraLayout(decoder, adapter).tensors.map((one) => ({
+    ...one,
+    name: prefix ? one.name.replace('model.layers.', `${prefix}layers.`) : one.name,
+    data: viewOf(theta, one),
+  }))
   await ensureFolder(folder)
   await writeSafetensors(join(folder, WEIGHTS), tensors, { format: 'pt' })
   const warnings = await writeTokenizer(folder, decoder, speech)
@@ -56,7 +64,8 @@ export async function writePeft(
     lora_alpha: adapter.alpha,
     lora_dropout: 0,
     bias: 'none',
-    target_modules: [...new Set(weights.map(layerOf))],
+    // The vision model has layers of the same names.
+    target_modules: prefix ? `${prefix}*[.](${layers.join('|')})` : layers,
     fan_in_fan_out: !weights[0].transposed,
     inference_mode: true,
   })
@@ -108,7 +117,9 @@ export async function fetchPeftBase(
 export async function openPeft(folder: string, listener?: HubListener): Promise<PeftModel> {
   const { baseFolder, config } = await fetchPeftBase(folder, listener)
   const base = await openPretrained(baseFolder)
-  const given = new Map((await openSafetensors(join(folder, WEIGHTS))).map((tensor) => [tensor.name, tensor]))
+  const given = new Map(
+    (await openSafetensors(join(folder, WEIGHTS))).map((tensor) => [inTextModel(tensor.name), tensor]),
+  )
   const decoder = decoderOf(base.model, base.vocabulary)
   const { r: rank, lora_alpha: alpha, use_rslora } = config
   const all = { rank, alpha: use_rslora ? alpha * Math.sqrt(rank) : alpha, baseBits: 16 } as const

@@ -1,4 +1,5 @@
 // Reads and writes models as folders in the format of Hugging Face's transformers.
+
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -14,7 +15,7 @@ import { elements } from '../../protocol/vectors/layout.js'
 import { quantize } from '../../training/model/adapters/quantize.js'
 import { resolveModel } from '../../training/model/config.js'
 import { resolveLlama } from '../../training/model/llama-sizes.js'
-import { configJson, foreignType, sizesOf } from '../../training/model/pretrained/config.js'
+import { configJson, sizesOf, unimplementedIn } from '../../training/model/pretrained/config.js'
 import type { Decoder } from '../../training/model/pretrained/decoder.js'
 import type { PretrainedSizes } from '../../training/model/pretrained/sizes.js'
 import { fromPretrained, tensorMismatch, tensorsFor } from '../../training/model/pretrained/tensors.js'
@@ -24,6 +25,7 @@ import { openSafetensors, writeSafetensors } from '../store/safetensors-file.js'
 import { storeError } from '../store/store-error.js'
 import { ensureFolder } from '../store/versioned-files.js'
 import { exportedTokens, type TokenConventions, tokenWarnings } from './exported-tokens.js'
+import { withoutImageToken } from './image-token.js'
 import { pretrainedTokens } from './pretrained-tokens.js'
 
 export interface WholeModel {
@@ -67,7 +69,7 @@ export async function writePretrained(
   const most = maxContextOf(decoder)
   await ensureFolder(folder)
   // config.json is written last, so if it exists, the other files do too.
-  const stored = tensors.map((tensor) => storable(tensor, tensor.shape.length > 1 ? bits : 32))
+  const stored = tensors.map((tensor) => storable(tensor, tensor.shape.length === 2 ? bits : 32))
   await writeSafetensors(join(folder, WEIGHTS), stored, { format: 'pt' })
   const warnings = await writeTokenizer(folder, decoder, speech)
   await writeJson(join(folder, 'generation_config.json'), {
@@ -232,12 +234,17 @@ export const sizesIn = (config: string, place: string): PretrainedSizes => {
   return sizesOf(parseJson(config, path), path)
 }
 
-/** The architecture that the text of a config.json names, if only transformers has it. */
-export const foreignTypeIn = (config: string, place: string): string | null =>
-  foreignType(parseJson(config, `${place}/${CONFIG}`))
+/** Why only transformers can compute the model, given the text of its config.json; null if skein can. */
+export const whyTransformersIn = (config: string, place: string): string | null =>
+  reasonFor(parseJson(config, `${place}/${CONFIG}`))
 
-export const needsTransformers = async (place: string): Promise<boolean> =>
-  isPretrained(place) && foreignType(await readJson(join(place, CONFIG))) !== null
+export const whyTransformers = async (place: string): Promise<string | null> =>
+  isPretrained(place) ? reasonFor(await readJson(join(place, CONFIG))) : null
+
+function reasonFor(config: unknown): string | null {
+  const what = unimplementedIn(config)
+  return what && `skein does not implement ${what}`
+}
 
 function parseJson(text: string, path: string): unknown {
   try {
@@ -259,7 +266,7 @@ const MAX_UNUSED = 1_024
 async function tokenizerOf(folder: string, vocabulary?: number): Promise<Tokenizer | null> {
   const path = join(folder, TOKENIZER)
   if (!existsSync(path)) return null
-  const tokenizer = await openTokenizer(path)
+  const tokenizer = await withoutImageToken(await openTokenizer(path), vocabulary)
   const unused = (vocabulary ?? tokenizer.vocabulary) - tokenizer.vocabulary
   if (unused < 0 || unused > MAX_UNUSED)
     throw new UserError(

@@ -2,10 +2,12 @@
 import * as z from 'zod'
 import { count, positive } from './values.js'
 
-/** The names that transformers gives the linear layers in the blocks of a Llama or Qwen, of GPT-2 and of GPT-Neo. */
+/** The names that transformers gives the linear layers in the blocks of the architectures that skein implements. */
 export const linearLayers = [
   ...['q_proj', 'k_proj', 'v_proj', 'o_proj', 'gate_proj', 'up_proj', 'down_proj'],
   ...['c_attn', 'c_proj', 'c_fc', 'out_proj'],
+  ...['qkv_proj', 'gate_up_proj', 'input_linear', 'output_linear', 'in_proj', 'w1', 'w2', 'w3'],
+  ...['in_proj_qkv', 'in_proj_z', 'in_proj_b', 'in_proj_a'],
 ] as const
 
 export const adapterSchema = z.strictObject({

@@ -14,6 +14,10 @@ export const presetNames = {
   loop: ['mini'],
 } as const
 
+/** The most values in an option of a family, which may have one for each layer. */
+export const MAX_LIST = 1024
+const word = z.string().regex(/^\w{1,64}$/)
+
 /** The model: a preset, and any sizes that differ from it. */
 export const modelSchema = z.strictObject({
   kind: z
@@ -43,10 +47,26 @@ export const modelSchema = z.strictObject({
     .describe('For a llama: number of key and value heads, each shared by several query heads.'),
   hidden: count.optional().describe('For a llama: hidden units of each MLP.'),
   variant: z
-    .enum(['llama', 'qwen2', 'qwen3'])
+    .enum([
+      'llama',
+      'qwen2',
+      'qwen3',
+      'qwen3_5_text',
+      'granite',
+      'granitemoehybrid',
+      'gemma3_text',
+      'lfm2',
+      'mistral',
+      'smollm3',
+      'phi3',
+    ])
+    .optional()
+    .describe('For a llama: the family, by its `model_type` in transformers.'),
+  options: z
+    .record(word, z.union([z.number(), z.boolean(), z.array(z.union([z.number(), word])).max(MAX_LIST)]))
     .optional()
     .describe(
-      'For a llama: architecture variant. Qwen2 adds biases to queries, keys and values; Qwen3 normalizes queries and keys.',
+      "For a llama: the settings that only its family has, such as `sliding_window`. `--from` takes them from the model's config.json.",
     ),
   rope: z
     .strictObject({

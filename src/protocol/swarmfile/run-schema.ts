@@ -177,7 +177,7 @@ export const runSchema = z.strictObject({
     .string()
     .optional()
     .describe(
-      'Model to start from: a run folder, a safetensors file, a folder in which transformers saved a Llama, Qwen2, Qwen3, GPT-2 or GPT-Neo, one in which PEFT saved adapters for such a model, or hf://OWNER/NAME for a Hugging Face model. Other architectures need `model.kind: transformers`, which `--from` sets.',
+      'Model to start from: a run folder, a safetensors file, a folder in which transformers saved a language model, one in which PEFT saved adapters for such a model, or hf://OWNER/NAME for a Hugging Face model. Other architectures need `model.kind: transformers`, which `--from` sets.',
     ),
   adapter: adapterSchema
     .optional()

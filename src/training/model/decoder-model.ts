@@ -1,5 +1,7 @@
 // The one forward pass of all decoders. Training runs it on the rows of a batch, and generation on a KV cache.
+
 import type { Architecture } from './architecture.js'
+import type { CacheShapes } from './families/family.js'
 import { KvCache } from './kv-cache.js'
 import type { DecoderModel, Weights } from './model.js'
 import { boundary } from './operations/boundary.js'
@@ -18,6 +20,8 @@ interface Stack {
   input(p: Weights, x: tf.Tensor2D, sequence: Sequence): tf.Tensor2D
   block(p: Weights, x: tf.Tensor2D, sequence: Sequence, layer: number): tf.Tensor2D
   output(p: Weights, x: tf.Tensor2D): tf.Tensor2D
+  /** Null for a layer with attention. */
+  cache?(layer: number): CacheShapes | null
   withLayers(layers: number): DecoderModel
 }
 
@@ -26,7 +30,7 @@ export const headOf = (p: Weights): Matrix => (p['embedding.head'] ?? p['embeddi
 
 export function decoderModel(decoder: Decoder, architecture: Architecture, stack: Stack): DecoderModel {
   const { packed, layout } = architecture
-  const sizes = { keyHeads: decoder.config.heads, ...decoder.config }
+  const sizes = { keyHeads: decoder.config.heads, ...decoder.config, slots: packed?.slots }
   const { context, layers, keyHeads, headSize } = sizes
   const forward = (p: Weights, tokens: tf.Tensor, sequence: Sequence) => {
     let x = stack.input(p, embed(p['embedding.tokens'] as Matrix, tf.reshape(tokens, [-1])), sequence)
@@ -35,8 +39,12 @@ export function decoderModel(decoder: Decoder, architecture: Architecture, stack
   }
   const decode: DecoderModel['decode'] = (p, tokens, tree) =>
     forward(p, tokens, new Rows(sizes, tokens.shape, headOf(p), tree))
+  const ofAttention: CacheShapes = { keys: [keyHeads, headSize], values: [keyHeads, headSize] }
   const cached = Array.from({ length: layers }, (_, layer) =>
-    ['keys', 'values'].map((name) => [`${name}.${layer}`, [keyHeads, context, headSize]]),
+    Object.entries(stack.cache?.(layer) ?? ofAttention).map(([name, [heads, size]]) => [
+      `${name}.${layer}`,
+      [heads, context, size],
+    ]),
   )
   return {
     ...architecture,

@@ -1,9 +1,11 @@
 // New tokens that continue one or several texts, and what was kept of the tokens before them.
 // Shapes: n new tokens; h heads of size k for keys and values, each shared by r heads for queries; c tokens that a new one
 // is compared with. These are T kept ones, the new ones, and, if each continues another text, L that only its lane has.
-import type { AttentionOptions, Tensor } from './families/family.js'
+
+import type { AttentionOptions, DeltaInputs, Tensor } from './families/family.js'
 import type { TextPiece } from './model.js'
 import { MASKED } from './operations/attention.js'
+import { decaysOf, limited, unitInverse } from './operations/delta-rule.js'
 import { Sequence, type Sizes } from './sequence.js'
 import { tf } from './tensorflow.js'
 
@@ -38,6 +40,40 @@ export class KvCache extends Sequence {
     const scores = dotProducts(scaled, this.#update(`keys.${layer}`, keys))
     const masked = tf.reshape(tf.add(tf.reshape(scores, [-1, ...mask_nc.shape]), mask_nc), scores.shape)
     return byToken(weightedSums(tf.softmax(masked), this.#update(`values.${layer}`, values)), this.length)
+  }
+
+  earlier(layer: number, x: Tensor, count: number): Tensor[] {
+    const chosen = this.shared(`earlier ${count}`, () => {
+      const isBack = tf.equal(this.#distances_nc, tf.reshape(tf.range(1, count + 1), [count, 1, 1]))
+      return tf.reshape(tf.mul(tf.cast(isBack, 'float32'), this.#seen_1nc), [1, count * this.length, -1])
+    })
+    const rows = weightedSums(chosen, this.#update(`inputs.${layer}`, tf.expandDims(x)))
+    return tf.split(tf.reshape(rows, [-1, x.shape[1]]), count)
+  }
+
+  /**
+   * The formulas are those of training. Keeping each token's key and update in place of the state lets texts share their
+   * start, and lets a text go back to any earlier token.
+   */
+  deltaRule(layer: number, inputs: DeltaInputs): Tensor {
+    const [n, h] = inputs[3].shape
+    const [Q, K, V, beta] = inputs.slice(0, 4).map((x) => byHead(x, x.shape[1] / h))
+    const decays = this.#update(`decays.${layer}`, tf.expandDims(limited(inputs[4])))
+    const G = byHead(tf.reshape(weightedSums(this.#seen_1nc, decays), [n, h]), 1)
+    const before = dotProducts(tf.ones([h, n, 1]), this.#update(`totals.${layer}`, G))
+    const D = decaysOf(tf.sub(G, before), this.#seen_1nc)
+    const keys = this.#update(`keys.${layer}`, K)
+    const A = tf.mul(tf.mul(dotProducts(K, keys), D), beta)
+    const ofKept = weightedSums(A, this.#update(`updates.${layer}`, tf.zerosLike(V)))
+    const amongNew = tf.slice(A, [0, 0, keys[0].shape[1]!], [h, n, n])
+    const U = tf.matMul(unitInverse(amongNew, n), tf.sub(tf.mul(V, beta), ofKept))
+    return byToken(weightedSums(tf.mul(dotProducts(Q, keys), D), this.#update(`updates.${layer}`, U)), n)
+  }
+
+  get #seen_1nc(): tf.Tensor {
+    return this.shared('seen', () =>
+      tf.expandDims(tf.cast(tf.less(this.#distances_nc, this.sizes.context), 'float32')),
+    )
   }
 
   #update(name: string, x_hnk: tf.Tensor): Cached {

@@ -6,8 +6,8 @@ import { llamaPresets, unfittingHeads } from '../../protocol/swarmfile/llama-pre
 import type { ModelChoice } from '../../protocol/swarmfile/model-schema.js'
 import { type Layout, layOut } from '../../protocol/vectors/layout.js'
 import { type Architecture, textRows } from './architecture.js'
-import { familyOf } from './families/families.js'
-import type { LlamaConfig } from './families/family.js'
+import { families, familyOf } from './families/families.js'
+import type { Json, LlamaConfig } from './families/family.js'
 import { type Entry, embedding, norm } from './families/table.js'
 import { initialOf } from './parameters.js'
 import { presetOf } from './preset.js'
@@ -15,7 +15,7 @@ import { type Names, sideBySide } from './pretrained/decoder.js'
 
 export type LlamaChoice = Omit<ModelChoice, 'kind'>
 
-/** @throws UserError if the numbers and sizes of heads do not fit together */
+/** @throws UserError if the sizes do not fit together, or the options do not fit the family */
 export function resolveLlama(choice: LlamaChoice, vocabulary: number): LlamaConfig {
   const preset = presetOf(llamaPresets, choice.preset, 'llama')
   const { width = preset.width, heads = preset.heads, keyHeads = preset.keyHeads, rope } = choice
@@ -23,7 +23,7 @@ export function resolveLlama(choice: LlamaChoice, vocabulary: number): LlamaConf
   const problem = unfittingHeads(choice)
   if (problem !== null) throw new UserError('config', `the model's ${problem.text}`, problem.remedy)
   const context = choice.context ?? preset.context
-  return {
+  const config: LlamaConfig = {
     ...{ variant: choice.variant ?? 'llama', vocabulary, width, heads, keyHeads, headSize },
     layers: choice.layers ?? preset.layers,
     hidden: choice.hidden ?? preset.hidden,
@@ -33,7 +33,23 @@ export function resolveLlama(choice: LlamaChoice, vocabulary: number): LlamaConf
     scaling: rope?.scaling ?? null,
     epsilon: choice.normEpsilon ?? 1e-5,
     ownHead: choice.ownHead ?? false,
+    options: optionsOf(choice),
   }
+  const longest = familyOf(config).maxContext?.(config) ?? context
+  if (context <= longest) return config
+  throw new UserError(
+    'config',
+    `this ${config.variant} encodes positions differently beyond ${longest} tokens, which skein does not implement`,
+    `use --set run.model.context=${longest}; or let transformers train it, with --set run.model.kind=transformers`,
+  )
+}
+
+function optionsOf({ variant = 'llama', options: given = {} }: LlamaChoice): Json {
+  const { data = {}, error } = families[variant].options?.safeParse(given) ?? {}
+  const key = error?.issues[0].path[0] ?? Object.keys(given).find((key) => !Object.hasOwn(data, key))
+  if (key === undefined) return data
+  const why = error?.issues[0].message ?? `the variant ${variant} has no such option`
+  throw new UserError('config', `run.model.options.${String(key)}: ${why}`, 'correct it, or leave it out')
 }
 
 export function llamaArchitecture(config: LlamaConfig, packed?: RowSize): Architecture {
@@ -47,7 +63,10 @@ export function llamaArchitecture(config: LlamaConfig, packed?: RowSize): Archit
   }
 }
 
-export const finalNorm = ({ width }: LlamaConfig): Entry => norm('norm', 'norm', 'output_norm', width)
+export function finalNorm(config: LlamaConfig): Entry {
+  const usual = norm('norm', 'norm', 'output_norm', config.width)
+  return familyOf(config).finalNorm?.(usual) ?? usual
+}
 
 /** The tensors of the whole model. */
 export function entriesOf(config: LlamaConfig): Entry[] {
@@ -57,7 +76,7 @@ export function entriesOf(config: LlamaConfig): Entry[] {
       ...entry,
       parameter: `block.${layer}.${entry.parameter}`,
       name: `layers.${layer}.${entry.name}`,
-      gguf: `blk.${layer}.${entry.gguf}`,
+      gguf: entry.gguf.map((name) => `blk.${layer}.${name}`),
     })),
   )
   return [

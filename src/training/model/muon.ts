@@ -1,12 +1,16 @@
 // Muon for the matrices in a decoder's blocks: Nesterov momentum, orthogonalized, with decoupled weight decay. It is
 // the rule of torch.optim.Muon with adjust_lr_fn="match_rms_adamw", in float32. AdamW updates all other parameters.
+
 import { UserError } from '../../base/user-error.js'
 import { blockWeights, type SideBySide } from '../../protocol/inner/muon-work.js'
 import type { InnerConfig } from '../../protocol/swarmfile/inner-schema.js'
 import type { PlacedTensor } from '../../protocol/vectors/layout.js'
 import type { AdamwOptions } from './adamw.js'
+import { outputsOf } from './families/table.js'
+import { entriesOf } from './llama-sizes.js'
 import type { Model } from './model.js'
 import { orthogonalized } from './newton-schulz.js'
+import type { Decoder } from './pretrained/decoder.js'
 import { tf } from './tensorflow.js'
 
 /** The options of the inner optimizer, which is AdamW unless `method` is `muon`. */
@@ -29,12 +33,19 @@ export function muonPart({ decoder, kind, layout }: Model, { method }: InnerOpti
     const what = `Muon cannot train a model of the kind ${kind}: it knows only the blocks of gpt and llama`
     throw new UserError('config', what, 'set run.inner.method: adamw')
   }
-  const weights = blockWeights(decoder.config)
+  const columnsOf = columnsIn(decoder)
   const tensors = layout.tensors
     .filter(({ name, decayed }) => decayed && name.startsWith('block.'))
-    .map((tensor) => ({ ...tensor, ...weights[tensor.name.replace(/^block\.\d+\./, '')] }))
+    .map((tensor) => ({ ...tensor, rows: tensor.shape[0], columns: columnsOf(tensor.name) }))
   const last = tensors[tensors.length - 1]
   return { tensors, first: tensors[0].offset, end: last.offset + last.size }
+}
+
+/** Gives the columns of each matrix in a parameter. */
+function columnsIn({ kind, config }: Decoder): (parameter: string) => readonly number[] {
+  if (kind === 'gpt') return (name) => blockWeights(config)[name.replace(/^block\.\d+\./, '')].columns
+  const entries = entriesOf(config)
+  return (name) => entries.filter(({ parameter }) => parameter === name).flatMap(outputsOf)
 }
 
 /** The direction of the update for each tensor of the part, from its momentum. Fused matrices are taken apart. */

@@ -71,6 +71,7 @@ export function initialOf(layout: Layout, layers: number, seed: number): Float32
   for (const [index, tensor] of layout.tensors.entries()) {
     const values = viewOf(theta, tensor)
     if (tensor.name.endsWith('.gain')) values.fill(1)
+    if (tensor.name.endsWith('.taps')) fillNormal(values, 1 / tensor.shape[2], seed, index)
     if (!tensor.decayed) continue
     const toResidual = tensor.name.endsWith('.out.weight')
     const deviation = toResidual ? WEIGHT_DEVIATION / Math.sqrt(2 * layers) : WEIGHT_DEVIATION

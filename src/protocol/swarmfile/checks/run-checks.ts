@@ -53,6 +53,7 @@ const kindsWith: Readonly<Record<string, readonly string[]>> = {
   keyHeads: ['llama'],
   hidden: ['llama'],
   variant: ['llama'],
+  options: ['llama'],
   rope: ['llama', 'transformers'],
   normEpsilon: ['llama'],
   ownHead: ['llama'],

@@ -1,6 +1,8 @@
 // The gradient of adapters as one program that skips the padding of packed rows, so a step costs what its tokens cost.
 // A program for each length would take a second to compile, and keep memory of its own.
+
 import { type RowSize, usedIn } from '../../../protocol/inner/packed-row.js'
+import { familyOf } from '../../model/families/families.js'
 import type { Model } from '../../model/model.js'
 import { LONGEST_KEPT, QUERY_BLOCKS } from '../../model/operations/attention.js'
 import { LONGEST_KEPT_SPARSE, sparseBlocks } from '../../model/operations/sparse-attention.js'
@@ -32,12 +34,15 @@ export async function traceTrimmedGradient(
   size: RowSize,
   rows: number,
 ): Promise<TrimmedGradient> {
-  const blocks = model.int8
-    ? { slots: sparseBlocks(size.slots), targets: 1, replayed: 1 }
-    : { slots: QUERY_BLOCKS, targets: frozenBlocks(rows * size.targets, model.vocabulary), replayed: 1 }
-  const [longestKept, short] = model.int8
-    ? [LONGEST_KEPT_SPARSE, primes.sparse]
-    : [LONGEST_KEPT, primes.short]
+  const { int8, decoder } = model
+  const hasChunks = int8 || (decoder?.kind === 'llama' && familyOf(decoder.config).hasChunks)
+  const blocks = {
+    slots: hasChunks ? sparseBlocks(size.slots) : QUERY_BLOCKS,
+    targets: int8 ? 1 : frozenBlocks(rows * size.targets, model.vocabulary),
+    replayed: 1,
+  }
+  const longestKept = int8 ? LONGEST_KEPT_SPARSE : LONGEST_KEPT
+  const short = hasChunks ? primes.sparse : primes.short
   const lengths = { ...primes, slots: size.slots <= longestKept ? short : primes.long }
   const record = async (turn: number): Promise<Recorded> => {
     const sizes = kinds.map((kind) => lengths[kind][turn])

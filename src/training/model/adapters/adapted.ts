@@ -29,7 +29,7 @@ export function adapted(
     return { weight, adapter: { a, b, scale: scaleOf(adapter) } }
   }
   const weightOf = (p: Parameters | null, name: string, parts: readonly BaseTensor[]) =>
-    parts[0].shape.length === 1 || name === 'embedding.positions'
+    parts[0].shape.length !== 2 || name === 'embedding.positions'
       ? tf.concat(parts.map((part) => stored(path, part)))
       : new Frozen(
           path,

@@ -46,10 +46,10 @@ export function baseLayout(decoder: Decoder, baseBits: BaseBits): readonly BaseT
     })
 }
 
-/** Embeddings and head suffer most from quantization, and vectors are too small to matter. */
+/** Embeddings and head suffer most from quantization, and vectors and convolutions are too small to matter. */
 function bitsOf(counterpart: Counterpart, baseBits: BaseBits): StoredTensor['bits'] {
   const { shape } = counterpart
-  if (shape.length === 1) return 32
+  if (shape.length !== 2) return 32
   return isLinear(counterpart) && shape[1] % BLOCK === 0 ? baseBits : 16
 }
 

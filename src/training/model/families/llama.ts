@@ -17,6 +17,10 @@ export const mlpTensors = ({ width, hidden }: LlamaConfig): Table => ({
   downProj: linear('mlp.out', 'mlp.down_proj', 'ffn_down', width, hidden),
 })
 
+/** How many values of a head rotate, in families that rotate only a part. */
+export const rotatedOf = ({ headSize, options }: LlamaConfig<{ partial_rotary_factor: number }>): number =>
+  2 * Math.max(1, Math.floor((headSize * options.partial_rotary_factor) / 2))
+
 export const qkv = (nn: Layers, x: Tensor): Tensor[] =>
   nn.linear(nn.norm(x, 'inputNorm'), 'qProj', 'kProj', 'vProj')
 
@@ -28,6 +32,7 @@ export function finishBlock(nn: Layers, x: Tensor, attended: Tensor): Tensor {
 
 export const llama: Family = {
   architecture: 'LlamaForCausalLM',
+  isInDecoderPy: true,
   fixed: { attention_bias: false, mlp_bias: false },
 
   tensors(config) {

@@ -5,6 +5,7 @@ import { bias } from './table.js'
 
 export const qwen2: Family = {
   architecture: 'Qwen2ForCausalLM',
+  isInDecoderPy: true,
   fixed: { use_sliding_window: false },
   assumesQwenTokenizer: 'folder',
 

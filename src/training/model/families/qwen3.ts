@@ -5,6 +5,7 @@ import { norm } from './table.js'
 
 export const qwen3: Family = {
   architecture: 'Qwen3ForCausalLM',
+  isInDecoderPy: true,
   defaults: { head_dim: 128 },
   fixed: { attention_bias: false, use_sliding_window: false },
   assumesQwenTokenizer: 'gguf',

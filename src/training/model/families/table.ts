@@ -8,9 +8,16 @@ export interface Entry {
   readonly shape: readonly number[]
   /** Set for the matrix [out, in] of a linear layer. */
   readonly isLinear?: boolean
-  readonly gguf: string
-  /** For each row in GGUF, its index in transformers. */
+  /** For a linear layer that fuses several, the outputs of each. */
+  readonly outputs?: readonly number[]
+  /** Set for a norm that multiplies by 1 plus its weight. */
+  readonly isZeroCentered?: boolean
+  /** With several names, GGUF has its rows in as many equal tensors. */
+  readonly gguf: readonly string[]
+  /** For each row or column in GGUF, its index in transformers. */
   readonly ggufRow?: (row: number) => number
+  readonly ggufColumn?: (column: number) => number
+  readonly ggufValue?: (value: number) => number
 }
 
 export type Table = Readonly<Record<string, Entry>>
@@ -20,7 +27,7 @@ const entry =
   (parameter: string, name: string, gguf: string, ...shape: number[]): Entry => ({
     parameter: parameter + role,
     name: name + suffix,
-    gguf: gguf + suffix,
+    gguf: [gguf + suffix],
     shape,
     ...rest,
   })
@@ -29,3 +36,24 @@ export const linear = entry('.weight', '.weight', { isLinear: true })
 export const bias = entry('.bias', '.bias')
 export const norm = entry('.gain', '.weight')
 export const embedding = entry('', '.weight')
+/** Of a convolution: [channels, 1, taps]. */
+export const taps = entry('.taps', '.weight')
+export const vector = entry('', '')
+
+export const outputsOf = ({ outputs, shape }: Entry): readonly number[] => outputs ?? [shape[0]]
+
+/** Its parameter is not named a gain, as those are initialized to 1. */
+export const zeroCentered = (usual: Entry): Entry => ({
+  ...usual,
+  parameter: usual.parameter.replace(/gain$/, 'delta'),
+  isZeroCentered: true,
+  ggufValue: (value) => value + 1,
+})
+
+export const withZeroCenteredNorms = (table: Table): Table =>
+  Object.fromEntries(
+    Object.entries(table).map(([key, one]) => [
+      key,
+      one.parameter.endsWith('.gain') ? zeroCentered(one) : one,
+    ]),
+  )

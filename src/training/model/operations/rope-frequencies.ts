@@ -16,10 +16,17 @@ export interface Rope {
   readonly headSize: number
   readonly theta: number
   readonly scaling: RopeScaling | null
+  /** Divisors of the frequencies: one for each, or one for all. */
+  readonly factors?: readonly number[]
+  /** The factor of cosines and sines. */
+  readonly amplitude?: number
 }
 
-export const frequenciesOf = ({ headSize, theta, scaling }: Rope): number[] =>
-  Array.from({ length: headSize / 2 }, (_, i) => scaledFrequency(theta ** ((-2 * i) / headSize), scaling))
+export const frequenciesOf = ({ headSize, theta, scaling, factors = [1] }: Rope): number[] =>
+  Array.from(
+    { length: headSize / 2 },
+    (_, i) => scaledFrequency(theta ** ((-2 * i) / headSize), scaling) / factors[i % factors.length],
+  )
 
 /** Llama 3 slows down slow rotations by a factor, keeps fast ones, and interpolates between them. */
 function scaledFrequency(frequency: number, scaling: RopeScaling | null): number {

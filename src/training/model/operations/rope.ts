@@ -13,12 +13,13 @@ export interface Angles {
 }
 
 export function angles(rope: Rope & { readonly context: number }): Angles {
-  const { context: T, headSize: k } = rope
+  const { context: T, headSize: k, amplitude = 1 } = rope
   const frequencies = frequenciesOf(rope)
   const table = (of: (angle: number) => number) =>
     tf.tensor2d(
-      Float32Array.from({ length: (T * k) / 2 }, (_, at) =>
-        of(Math.floor(at / (k / 2)) * frequencies[at % (k / 2)]),
+      Float32Array.from(
+        { length: (T * k) / 2 },
+        (_, at) => amplitude * of(Math.floor(at / (k / 2)) * frequencies[at % (k / 2)]),
       ),
       [T, k / 2],
     )

@@ -17,6 +17,15 @@ export function swiglu(a: tf.Tensor2D, b: tf.Tensor2D): tf.Tensor2D {
   })
 }
 
+/** a sigmoid(a), which keeps only a for its gradient. */
+export function silu(a: tf.Tensor2D): tf.Tensor2D {
+  const forward = () => ({ value: tf.mul<tf.Tensor2D>(a, tf.sigmoid(a)), saved: [a] })
+  return withGradient([a], forward, (dy, [a]) => {
+    const s = tf.sigmoid(a)
+    return [tf.mul(tf.mul(dy, s), tf.add(tf.mul(a, tf.sub(1, s)), 1))]
+  })
+}
+
 /** Equals swiglu in fewer passes, with a kernel of the tracer. Here da = b (dy s + db - db s). */
 export function fusedSwiglu(a: tf.Tensor2D, b: tf.Tensor2D): tf.Tensor2D {
   const forward = () => ({ value: tf.mul<tf.Tensor2D>(runKernel('Silu', { x: a })![0], b), saved: [a, b] })

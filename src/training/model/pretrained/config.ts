@@ -5,7 +5,7 @@ import { families } from '../families/families.js'
 import type { Json, LlamaConfig } from '../families/family.js'
 import type { Decoder } from './decoder.js'
 import { gpt2Schema, gptJson, neoSchema } from './gpt-config.js'
-import { llamaJson, llamaSizes } from './llama-config.js'
+import { llamaJson, llamaSizes, textConfigOf } from './llama-config.js'
 import type { PretrainedSizes } from './sizes.js'
 
 /** Without the special tokens. @throws UserError for a model that transformers has no architecture for */
@@ -22,13 +22,26 @@ const readers: Record<string, (json: Json) => PretrainedSizes> = {
   gpt2: (json) => gpt2Schema.parse(json),
   gpt_neo: (json) => neoSchema.parse(json),
 }
-for (const variant of Object.keys(families) as LlamaConfig['variant'][])
+for (const variant of Object.keys(families) as LlamaConfig['variant'][]) {
+  const { multimodal } = families[variant]
   readers[variant] = (json) => llamaSizes(variant, json)
+  if (multimodal !== undefined) readers[multimodal] = (json) => llamaSizes(variant, textConfigOf(json))
+}
 
-/** The architecture that a config.json names, if skein does not have it. */
-export function foreignType(config: unknown): string | null {
+/** The architecture or setting in a config.json that only transformers implements; null if there is none. */
+export function unimplementedIn(config: unknown): string | null {
   const type = typeIn(config)
-  return type === undefined || Object.hasOwn(readers, type) ? null : type
+  if (type === undefined) return null
+  if (!Object.hasOwn(readers, type)) return `the architecture ${type}`
+  try {
+    readers[type](config as Json)
+    return null
+  } catch (error) {
+    if (!(error instanceof z.ZodError)) throw error
+    // Missing or mistyped values are mistakes, which `sizesOf` reports.
+    const issue = error.issues.find(({ code }) => code === 'invalid_value')
+    return issue === undefined ? null : `the ${String(issue.path[0])} of this ${type}`
+  }
 }
 
 const typeIn = (config: unknown) =>
@@ -40,7 +53,7 @@ const typeIn = (config: unknown) =>
  */
 export function sizesOf(config: unknown, path: string): PretrainedSizes {
   const type = typeIn(config)
-  const remedy = 'give the folder of a Llama, Qwen2, Qwen3, GPT-2 or GPT-Neo that was saved by transformers'
+  const remedy = `give a model that transformers saved, of one of the types ${Object.keys(readers).join(', ')}`
   const refused = (what: string, more = '') => new UserError('config', `${path} ${what}`, remedy + more)
   if (type === undefined) throw refused('does not say which kind of model it describes (model_type)')
   if (!Object.hasOwn(readers, type))

@@ -7,21 +7,22 @@ import type { LazyTensor } from '../../../protocol/vectors/layout.js'
 import { viewOf } from '../../../protocol/vectors/layout.js'
 import { loraLayout, targetsOf } from '../adapters/lora.js'
 import { NORM_EPSILON } from '../config.js'
+import { familyOf } from '../families/families.js'
+import type { GgufSettings } from '../families/family.js'
 import type { Entry } from '../families/table.js'
 import { entriesOf } from '../llama-sizes.js'
 import { frequenciesOf, type Rope } from '../operations/rope-frequencies.js'
 import type { Decoder } from './decoder.js'
 import { lazy, slicesOf, transposed, whole } from './tensors.js'
 
-export interface GgufModel {
-  readonly architecture: string
-  /** Keyed without the architecture's prefix. */
-  readonly integers: Readonly<Record<string, number>>
-  readonly floats: Readonly<Record<string, number>>
+export interface GgufModel extends Required<Pick<GgufSettings, 'architecture' | 'integers' | 'floats'>> {
+  readonly strings?: GgufSettings['strings']
   readonly tensors: readonly GgufTensor[]
 }
 
 export interface GgufTensor extends Omit<LazyTensor, 'read'> {
+  /** Set if llama.cpp needs it in float32 although it is a matrix. */
+  readonly isExact?: boolean
   /** Its values in order. All slices but the last are multiples of any block's size. */
   slices(): AsyncIterable<Float32Array> | Iterable<Float32Array>
 }
@@ -38,7 +39,7 @@ const gptNames: Readonly<Record<string, string>> = {
   'mlp.c_proj': 'ffn_down',
 }
 
-type Conversion = Pick<Entry, 'gguf' | 'ggufRow'>
+type Conversion = Pick<Entry, 'gguf' | 'ggufRow' | 'ggufColumn' | 'ggufValue'>
 
 /** Looks a tensor up by its name in transformers. */
 function conversionsOf({ kind, config }: Decoder): (name: string) => Conversion {
@@ -48,27 +49,42 @@ function conversionsOf({ kind, config }: Decoder): (name: string) => Conversion 
   }
   return (name) => {
     const [, block, layer, role] = /^(?:transformer\.)?(?:h\.(\d+)\.)?(.+)\.(\w+)$/.exec(name)!
-    return { gguf: `${block ? `blk.${block}.` : ''}${gptNames[layer]}.${role}` }
+    return { gguf: [`${block ? `blk.${block}.` : ''}${gptNames[layer]}.${role}`] }
   }
 }
 
 /** @throws UserError for an architecture that llama.cpp does not support */
 export function ggufModel(tensors: readonly LazyTensor[], decoder: Decoder): GgufModel {
   const conversionOf = conversionsOf(decoder)
-  const rename = (tensor: LazyTensor) => ({ ...tensor, name: conversionOf(tensor.name).gguf })
+  const rename = (tensor: LazyTensor) => ({ ...tensor, name: conversionOf(tensor.name).gguf[0] })
   const convert = (tensor: LazyTensor) => converted(tensor, conversionOf(tensor.name))
   const { kind, config } = decoder
-  return kind === 'gpt' ? ofGpt(tensors.map(rename), config) : ofLlama(tensors.map(convert), config)
+  return kind === 'gpt' ? ofGpt(tensors.map(rename), config) : ofLlama(tensors.flatMap(convert), config)
 }
 
-function converted(tensor: LazyTensor, { gguf: name, ggufRow }: Conversion): GgufTensor {
-  if (ggufRow === undefined) return unchanged({ ...tensor, name })
-  const [, columns = 1] = tensor.shape
-  async function* slices() {
-    const values = await whole(tensor)
-    yield values.map((_, at) => values[ggufRow!(Math.floor(at / columns)) * columns + (at % columns)])
-  }
-  return { name, shape: tensor.shape, slices }
+const same = (value: number): number => value
+
+function converted(tensor: LazyTensor, conversion: Conversion): GgufTensor[] {
+  const { gguf: names, ggufRow = same, ggufColumn = same, ggufValue = same } = conversion
+  // A convolution is [channels, 1, taps] in transformers.
+  const isExact = tensor.shape.length === 3
+  const shape = [tensor.shape[0] / names.length, ...tensor.shape.slice(isExact ? 2 : 1)]
+  const [rows, columns = 1] = shape
+  return names.map((name, i) => {
+    const first = i * rows * columns
+    const part: LazyTensor = { name, shape, read: (begin, end) => tensor.read(first + begin, first + end) }
+    if ([ggufRow, ggufColumn, ggufValue].every((change) => change === same))
+      return { ...unchanged(part), isExact }
+    async function* slices() {
+      const values = await whole(part)
+      const data = new Float32Array(values.length)
+      for (let row = 0; row < rows; row++)
+        for (let column = 0, from = ggufRow(row) * columns; column < columns; column++)
+          data[row * columns + column] = ggufValue(values[from + ggufColumn(column)])
+      yield data
+    }
+    return { name, shape, slices, isExact }
+  })
 }
 
 const unchanged = (tensor: LazyTensor): GgufTensor => ({
@@ -88,10 +104,10 @@ export function ggufAdapters(
   const { tensors: placed } = loraLayout(decoder, adapter)
   const factors = new Map(placed.map((one) => [one.name, lazy({ ...one, data: viewOf(theta, one) })]))
   const tensors = targetsOf(decoder, adapter).flatMap(({ weight, a, b }) => {
-    const { gguf, ggufRow } = conversionOf(weight.name)
+    const { gguf: names, ggufRow, ggufColumn } = conversionOf(weight.name)
     return [
-      converted(factors.get(a)!, { gguf: `${gguf}.lora_a` }),
-      converted(factors.get(b)!, { gguf: `${gguf}.lora_b`, ggufRow }),
+      ...names.flatMap((name) => converted(factors.get(a)!, { gguf: [`${name}.lora_a`], ggufColumn })),
+      ...converted(factors.get(b)!, { gguf: names.map((name) => `${name}.lora_b`), ggufRow }),
     ]
   })
   return { architecture: ggufModel([], decoder).architecture, tensors }
@@ -135,8 +151,19 @@ function transposedTensor(tensor: LazyTensor): GgufTensor {
 
 function ofLlama(tensors: readonly GgufTensor[], config: ConfigOf<'llama'>): GgufModel {
   const { variant, heads, keyHeads, headSize } = config
+  const own = familyOf(config).gguf?.(config) ?? {}
+  if (own.unsupported)
+    throw new UserError(
+      'usage',
+      `llama.cpp does not support the ${own.unsupported} of this ${variant}`,
+      'export it for transformers, without --gguf',
+    )
+  const vectors = Object.entries({ ...slowedDown(config), ...own.vectors }).map(([name, values]) =>
+    unchanged(lazy({ name: `${name}.weight`, shape: [values.length], data: Float32Array.from(values) })),
+  )
   return {
-    architecture: variant,
+    architecture: own.architecture ?? variant,
+    strings: own.strings,
     integers: {
       context_length: config.positions,
       embedding_length: config.width,
@@ -148,16 +175,20 @@ function ofLlama(tensors: readonly GgufTensor[], config: ConfigOf<'llama'>): Ggu
       'attention.key_length': headSize,
       'attention.value_length': headSize,
       'rope.dimension_count': headSize,
+      ...own.integers,
     },
-    floats: { 'attention.layer_norm_rms_epsilon': config.epsilon, 'rope.freq_base': config.theta },
-    tensors: [...tensors, ...slowedDown(config)],
+    floats: {
+      'attention.layer_norm_rms_epsilon': config.epsilon,
+      'rope.freq_base': config.theta,
+      ...own.floats,
+    },
+    tensors: [...tensors, ...vectors],
   }
 }
 
 /** The factor by which each rotation is slowed down; empty if none is. */
-function slowedDown(rope: Rope): GgufTensor[] {
-  if (rope.scaling === null) return []
+function slowedDown(rope: Rope): GgufSettings['vectors'] {
+  if (rope.scaling === null) return {}
   const unscaled = frequenciesOf({ ...rope, scaling: null })
-  const data = Float32Array.from(frequenciesOf(rope), (frequency, i) => unscaled[i] / frequency)
-  return [{ name: 'rope_freqs.weight', shape: [data.length], slices: () => [data] }]
+  return { rope_freqs: frequenciesOf(rope).map((frequency, i) => unscaled[i] / frequency) }
 }

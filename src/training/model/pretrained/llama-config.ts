@@ -1,5 +1,7 @@
 // Converts the sizes of any family from and to a config.json of Hugging Face's transformers.
+
 import * as z from 'zod'
+import type { ModelChoice } from '../../../protocol/swarmfile/model-schema.js'
 import { families, familyOf } from '../families/families.js'
 import type { Json, LlamaConfig } from '../families/family.js'
 import type { RopeScaling } from '../operations/rope-frequencies.js'
@@ -23,6 +25,7 @@ export const llamaJson = (model: LlamaConfig): Json => ({
   rope_scaling: model.scaling && scalingJson(model.scaling),
   tie_word_embeddings: !model.ownHead,
   attention_dropout: 0,
+  ...(familyOf(model).toJson?.(model) ?? model.options),
 })
 
 const scalingJson = ({ factor, lowFrequency, highFrequency, earlierContext }: RopeScaling) => ({
@@ -79,11 +82,15 @@ export const USUAL_CONTEXT = 512
 
 /** @throws ZodError for a value that is not implemented */
 export function llamaSizes(variant: LlamaConfig['variant'], given: Json): PretrainedSizes {
-  const { defaults, fixed = {} } = families[variant]
-  const json = withFlatRope({ ...defaults, ...given })
-  for (const [key, value] of Object.entries(fixed))
-    z.object({ [key]: z.literal(value).optional() }).parse(json)
-  const theirs = common.parse(json)
+  const family = families[variant]
+  const flat = withFlatRope({ ...family.defaults, ...given })
+  for (const [key, value] of Object.entries(family.fixed ?? {}))
+    z.object({ [key]: z.literal(value ? [value] : [value, null]).optional() }).parse(flat)
+  const json = { ...flat, ...family.fromJson?.(flat) }
+  const options = family.options?.parse(
+    entriesIf(json, (_, value) => value != null),
+  ) as ModelChoice['options']
+  const theirs = common.parse(entriesIf(json, (key) => options?.[key] === undefined))
   const { hidden_size: width, num_attention_heads: heads, max_position_embeddings: positions } = theirs
   const scaling = theirs.rope_scaling && {
     factor: theirs.rope_scaling.factor,
@@ -103,6 +110,17 @@ export function llamaSizes(variant: LlamaConfig['variant'], given: Json): Pretra
       rope: { theta: theirs.rope_theta ?? 10_000, positions, ...(scaling && { scaling }) },
       normEpsilon: theirs.rms_norm_eps,
       ownHead: !theirs.tie_word_embeddings,
+      ...(options && { options }),
     },
   }
 }
+
+const entriesIf = (json: Json, keeps: (key: string, value: unknown) => boolean): Json =>
+  Object.fromEntries(Object.entries(json).filter((entry) => keeps(...entry)))
+
+/** The text model of a multimodal checkpoint. */
+export const textConfigOf = ({ text_config, tie_word_embeddings }: Json): Json => ({
+  ...(text_config as Json),
+  ...(tie_word_embeddings != null && { tie_word_embeddings }),
+  is_multimodal: true,
+})

@@ -136,12 +136,20 @@ export async function fromPretrained(
   return theta
 }
 
+/** The parts of a checkpoint for images, and for predicting several tokens at once. */
+const besideText = /^(model\.)?(vision_tower|multi_modal_projector|visual|mtp)\./
+
+/** The name that a tensor of a multimodal checkpoint has in its text model. */
+export const inTextModel = (name: string): string => name.replace('language_model.', '')
+
 const byBareName = (tensors: readonly LazyTensor[], { prefix }: Names): Map<string, LazyTensor> =>
   new Map(
-    tensors.map((tensor) => [
-      tensor.name.startsWith(prefix) ? tensor.name.slice(prefix.length) : tensor.name,
-      tensor,
-    ]),
+    tensors
+      .filter(({ name }) => !besideText.test(name))
+      .map((tensor) => {
+        const name = inTextModel(tensor.name)
+        return [name.startsWith(prefix) ? name.slice(prefix.length) : name, tensor]
+      }),
   )
 
 /** Calls back with every index of theirs, [column, row], and the matching one of ours, [row, column]. */
