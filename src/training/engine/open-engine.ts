@@ -3,9 +3,11 @@
 import { shipped } from '../../base/shipped-files.js'
 import { UserError } from '../../base/user-error.js'
 import type { IdleGpu, TrainerSetup } from '../../protocol/ports/trainer.js'
+import { requirePython } from '../external/launches.js'
+import { usesTransformers } from '../model/families/families.js'
 import type { Int8File, Model } from '../model/model.js'
 import type { InnerOptions } from '../model/muon.js'
-import { type MakeEngine, selfCheck } from './checks/self-check.js'
+import { familyCheck, type MakeEngine, selfCheck } from './checks/self-check.js'
 import { isLargeModel, stepTime } from './checks/trial.js'
 import { type BackendName, openBackend } from './eager/backends.js'
 import { eagerEngine } from './eager/eager.js'
@@ -161,7 +163,14 @@ async function checked(
 ): Promise<MakeEngine> {
   const make = await load[name](choice)
   try {
-    await selfCheck(name, make, model.kind, options.method, model.packed !== undefined)
+    const { decoder, packed } = model
+    await selfCheck(name, make, model.kind, options.method, packed !== undefined)
+    if (name !== 'onnx-cpu' && decoder?.kind === 'llama' && usesTransformers(decoder)) {
+      const { variant } = decoder.config
+      if (name === 'torch')
+        requirePython(`the engine torch needs transformers for a ${variant}`, ['transformers'])
+      await familyCheck(name, make, await load.wasm({ ...choice, threads: 1 }), variant, packed !== undefined)
+    }
     return make
   } catch (error) {
     make.discard?.()

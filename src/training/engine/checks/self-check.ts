@@ -5,7 +5,7 @@ import { flatBatch, listsOf, packedRow, type RowSize } from '../../../protocol/i
 import { resolveModel } from '../../model/config.js'
 import { gpt } from '../../model/gpt.js'
 import { llama } from '../../model/llama.js'
-import { resolveLlama } from '../../model/llama-sizes.js'
+import { type LlamaChoice, resolveLlama } from '../../model/llama-sizes.js'
 import { mlp } from '../../model/mlp.js'
 import type { Model } from '../../model/model.js'
 import type { InnerOptions } from '../../model/muon.js'
@@ -91,6 +91,8 @@ export const expectedSteps: Readonly<Record<Check, readonly StepMetrics[]>> = {
 
 /** Largest relative difference of loss and gradient norm: far above float32 rounding, far below an error. */
 const TOLERANCE = 1e-4
+/** Convolutions on a GPU may round their inputs to 11 bits. */
+const FAMILY_TOLERANCE = 5e-3
 /** Largest relative difference with products in bfloat16, which keeps 8 bits. */
 const ROUNDED_TOLERANCE = 2e-2
 
@@ -104,25 +106,48 @@ export async function selfCheck(
 ): Promise<void> {
   const check = checkFor(of, method)
   const { rounding } = make
-  await compare(stepsOf(rounding?.exact ?? make, check, isPacked), check, TOLERANCE, (how) =>
+  await compare(stepsOf(rounding?.exact ?? make, check, isPacked), expectedSteps[check], TOLERANCE, (how) =>
     failed(name, how),
   )
   if (rounding !== undefined)
-    await compare(stepsOf(make, check, isPacked), check, ROUNDED_TOLERANCE, (how) =>
+    await compare(stepsOf(make, check, isPacked), expectedSteps[check], ROUNDED_TOLERANCE, (how) =>
       failed(name, how, rounding.remedy),
     )
 }
 
+/**
+ * A family has operators that a Llama lacks, and on `torch` its blocks come from whichever transformers is installed.
+ *
+ * @throws UnusableEngine unless the engine trains a tiny model of the family as the reference does
+ */
+export async function familyCheck(
+  name: string,
+  make: MakeEngine,
+  reference: MakeEngine,
+  variant: LlamaChoice['variant'],
+  isPacked: boolean,
+): Promise<void> {
+  // Four layers include every kind that a family has.
+  const tiny = (packed?: RowSize) =>
+    llama(resolveLlama({ preset: 'nano', context: 8, layers: 4, variant }, 64), packed)
+  const expected = await stepsOf(reference, 'llama', isPacked, tiny)
+  const tolerance = make.rounding === undefined ? FAMILY_TOLERANCE : ROUNDED_TOLERANCE
+  // The update is the same for all families, so only the first gradient is compared.
+  await compare(stepsOf(make, 'llama', isPacked, tiny), expected.slice(0, 1), tolerance, (how) =>
+    failed(name, `for ${variant}, ${how}`),
+  )
+}
+
 async function compare(
   steps: Promise<readonly StepMetrics[]>,
-  check: Check,
+  expected: readonly StepMetrics[],
   tolerance: number,
   failure: (how: string) => Error,
 ): Promise<void> {
   const actual = await steps.catch((error: Error) => {
     throw error instanceof UnusableEngine ? error : failure(error.message)
   })
-  for (const [step, metrics] of expectedSteps[check].entries()) {
+  for (const [step, metrics] of expected.entries()) {
     for (const quantity of ['loss', 'norm'] as const) {
       const difference = Math.abs(actual[step][quantity] / metrics[quantity] - 1)
       if (difference <= tolerance) continue
@@ -142,15 +167,15 @@ export async function stepsOf(
   make: MakeEngine,
   check: Check,
   isPacked = false,
+  modelFor = models[check.replace(' with Muon', '') as CheckedKind],
 ): Promise<readonly StepMetrics[]> {
-  const kind = check.replace(' with Muon', '') as CheckedKind
-  const plain = models[kind]()
-  const model = isPacked ? models[kind](PACKED) : plain
+  const plain = modelFor()
+  const model = isPacked ? modelFor(PACKED) : plain
   const rows = syntheticTokens(plain, ROWS)
   const tokens = isPacked
     ? packedRow([rows.subarray(0, plain.rowLength), rows.subarray(plain.rowLength)], PACKED)
     : rows
-  const engine = await make(model, { ...options, method: kind === check ? 'adamw' : 'muon' })
+  const engine = await make(model, { ...options, method: check.endsWith('Muon') ? 'muon' : 'adamw' })
   const theta = model.initial(1)
   const session = engine.train(theta, freshInner(theta.length))
   try {

@@ -7,13 +7,17 @@ import { TrainerProgram } from '../../external/program.js'
 import { temporaryFolder } from '../../external/temporary-files.js'
 import { scaleOf, targetsOf } from '../../model/adapters/lora.js'
 import { NEO_WINDOW, NORM_EPSILON } from '../../model/config.js'
+import { familyOf, usesTransformers } from '../../model/families/families.js'
+import type { LlamaConfig } from '../../model/families/family.js'
+import { llamaNames } from '../../model/llama-sizes.js'
 import type { Base, Model } from '../../model/model.js'
 import { type InnerOptions, muonPart } from '../../model/muon.js'
 import { frequenciesOf } from '../../model/operations/rope-frequencies.js'
-import type { Decoder } from '../../model/pretrained/decoder.js'
+import { configJson } from '../../model/pretrained/config.js'
+import { type Decoder, HEAD } from '../../model/pretrained/decoder.js'
 import type { MakeEngine } from '../checks/self-check.js'
 import { UnusableEngine } from '../unusable.js'
-import { decoderFootprints, headTokens } from './footprint.js'
+import { decoderFootprints, headTokens, UNPACKING } from './footprint.js'
 import { otherBuilds } from './installation.js'
 import { type TorchDevice, TorchProcess } from './process.js'
 import { sessionsOf } from './sessions.js'
@@ -138,7 +142,19 @@ const describeAdapters = ({ adapter }: Base, decoder: Decoder): object =>
     targetsOf(decoder, adapter).map(({ weight, a, b }) => [weight.name, { a, b, scale: scaleOf(adapter) }]),
   )
 
-function sizesOf({ kind, config }: Decoder): object {
+/** For python/skein/trainer/family.py. */
+function describeFamily(config: LlamaConfig): object {
+  const tensors = llamaNames(config).counterparts.filter(({ name }) => name !== HEAD)
+  return {
+    config: configJson({ kind: 'llama', config }),
+    tensors: tensors.map(({ ours, ...tensor }) => ({ ...tensor, parameter: ours.name })),
+    logitScale: familyOf(config).scales?.(config).logits ?? 1,
+    unpacking: UNPACKING,
+  }
+}
+
+function sizesOf(decoder: Decoder): object {
+  const { kind, config } = decoder
   const { layers, heads, headSize, context } = config
   const common = { layers, heads, headSize, context }
   const scale = 1 / Math.sqrt(headSize)
@@ -147,6 +163,7 @@ function sizesOf({ kind, config }: Decoder): object {
     const attention = { keyHeads: heads, frequencies: null, scale: isNeo ? 1 : scale }
     return { ...common, ...attention, window: isNeo ? NEO_WINDOW : null, epsilon: NORM_EPSILON }
   }
+  if (usesTransformers(decoder)) return { context, family: describeFamily(config) }
   const { keyHeads, epsilon } = config
   return { ...common, keyHeads, frequencies: frequenciesOf(config), scale, window: null, epsilon }
 }

@@ -66,7 +66,7 @@ class Base:
             rest = file[tensor["offset"] :]
             kind = {32: torch.float32, 16: torch.float16}.get(bits, torch.int8)
             values = rest[: count * bits // 8].view(kind).view(*shape[:-1], -1)
-            if len(shape) == 1 or name == "embedding.positions":
+            if len(shape) != 2 or name == "embedding.positions":
                 values = values.to(device)
                 self.others[name] = torch.cat([self.others[name], values]) if name in self.others else values.float()
                 continue
@@ -76,9 +76,9 @@ class Base:
                 scales = rest[count * bits // 8 :][: count // 16].view(torch.float16).view(shape[0], -1).to(device)
             self.matrices.setdefault(name, []).append({**tensor, "values": values, "scales": scales})
 
-    def products(self, name: str, x: Tensor, adapters: Message, parameters: Parameters) -> list[Tensor]:
+    def products(self, matrices: list[Message], x: Tensor, adapters: Message, parameters: Parameters) -> list[Tensor]:
         """The outputs of the layers that share this input, such as queries, keys and values, with their adapters."""
-        matrices, flat = self.matrices[name], x.flatten(0, -2)
+        flat = x.flatten(0, -2)
         ys = FrozenProducts.apply(flat, matrices)
         adapted = [(y, adapters[one["part"]]) for y, one in zip(ys, matrices, strict=True) if one["part"] in adapters]
         if adapted:

@@ -1,4 +1,4 @@
-"""Loads any causal language model of transformers. Nothing else in the trainer needs that library."""
+"""Loads any causal language model of transformers."""
 
 from contextlib import nullcontext
 from typing import Any

@@ -4,7 +4,7 @@ Weights are [in, out]. Shapes: B sequences, n tokens, D residual width.
 src/training/engine/torch/footprint.ts counts the tensors that a block keeps for the backward pass.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
 import torch
 import torch.nn.functional as F
@@ -14,7 +14,8 @@ from torch.utils.checkpoint import checkpoint
 from skein.link import Message
 from skein.trainer.base import Base
 from skein.trainer.device import upload
-from skein.trainer.model import Parameters, concatenated, inputs_of, split, summed_loss
+from skein.trainer.language_model import LanguageModel
+from skein.trainer.model import Parameters, concatenated, split
 from skein.trainer.packing import Masks, PackedBatch
 
 
@@ -40,21 +41,16 @@ class KeyValueCache:
         return k, v
 
 
-class Decoder:
-    """GPT-2, GPT-Neo and the Llama family. Their parameters are defined in src/training/model/gpt.ts and llama.ts."""
+class Decoder(LanguageModel):
+    """GPT-2, GPT-Neo, Llama, Qwen2 and Qwen3, which need no transformers. See src/training/model/."""
 
     def __init__(self, sizes: Message, parameters: Parameters, base: Base | None = None) -> None:
-        self.p = parameters if base is None else {**parameters, **base.others}
-        self.base, self.recomputes = base, sizes.get("recomputes", False)
-        self.adapters = sizes.get("adapters", {}) if parameters else {}
+        super().__init__(sizes, parameters, base)
         self.layers, self.epsilon, self.scale = sizes["layers"], sizes["epsilon"], sizes["scale"]
         self.heads, self.key_heads, self.head_size = sizes["heads"], sizes["keyHeads"], sizes["headSize"]
         # The number of positions that the layers see, in turn. Only every second layer of GPT-Neo has a limit.
         self.windows = [None] if sizes["window"] is None else [None, sizes["window"]]
-        self.sizes, self.device = sizes, self.p["norm.gain"].device
-        self.context, self.head_tokens, self.text = sizes["context"], sizes["headTokens"], KeyValueCache()
-        # Norms and the residual stream stay in float32.
-        self.dtype = torch.bfloat16 if sizes.get("bf16") else torch.float32
+        self.text = KeyValueCache()
         self.turns = None
         if sizes["frequencies"] is not None:
             frequencies = torch.tensor(sizes["frequencies"], dtype=torch.float64)
@@ -71,9 +67,7 @@ class Decoder:
 
     def decode(self, tokens: Tensor, places: slice | Tensor, masks: list[Masks], text: KeyValueCache | None) -> Tensor:
         """`masks` has an entry for each of `windows`."""
-        x = F.embedding(
-            tokens, self.base.table("embedding.tokens") if self.base else self.p["embedding.tokens"]
-        ).float()
+        x = self.embed(tokens)
         if "embedding.positions" in self.p:
             x = x + self.p["embedding.positions"][places]
         turns = [turn[places] for turn in self.turns or []]
@@ -86,11 +80,6 @@ class Decoder:
     def block(self, name: str, x: Tensor, turns: list[Tensor], masks: Masks, text: KeyValueCache | None) -> Tensor:
         x = x + self.attend(f"{name}.attention", x, turns, masks, text)
         return x + self.expand(f"{name}.mlp", x)
-
-    def logits(self, x: Tensor) -> Tensor:
-        if self.base:
-            return self.base.logits(x.to(self.dtype))
-        return x.to(self.dtype) @ self.p.get("embedding.head", self.p["embedding.tokens"]).to(self.dtype).T
 
     def attend(self, name: str, x: Tensor, turns: list[Tensor], masks: Masks, text: KeyValueCache | None) -> Tensor:
         parts = self.linear(f"{name}.in", self.norm(f"{name}.norm", x), (self.heads, self.key_heads, self.key_heads))
@@ -120,7 +109,10 @@ class Decoder:
     def linear(self, name: str, x: Tensor, ratios: Sequence[int] = (1,)) -> Sequence[Tensor]:
         """Returns the output in parts whose widths have these ratios. A base may have a matrix for each part."""
         x, weight = x.to(self.dtype), f"{name}.weight"
-        ys = self.base.products(weight, x, self.adapters, self.p) if self.base else [x @ self.p[weight].to(self.dtype)]
+        if self.base:
+            ys = self.base.products(self.base.matrices[weight], x, self.adapters, self.p)
+        else:
+            ys = [x @ self.p[weight].to(self.dtype)]
         widths = [y.shape[-1] for y in ys]
         if (bias := self.p.get(f"{name}.bias")) is not None:
             ys = [y + part for y, part in zip(ys, split(bias.to(self.dtype), widths, 0), strict=True)]
@@ -135,53 +127,10 @@ class Decoder:
             return F.rms_norm(x, list(gain.shape), gain, self.epsilon)
         return x * torch.rsqrt(x.square().mean(-1, keepdim=True) + self.epsilon) * gain
 
-    def hidden(self, rows: Tensor) -> tuple[Tensor, Tensor, PackedBatch | None]:
-        """The residual stream [n, D] that predicts each target and then each token of replay, and the targets."""
-        if self.sizes["slots"] is None:
-            batch, following = None, rows[:, 1:].flatten().long()
-            sources, targets = (following >= 0).nonzero().flatten(), following[following >= 0]
-            x = self.read(upload(inputs_of(rows), self.device))
-        else:
-            batch = PackedBatch(rows, self.sizes)
-            sources, targets = batch.sources, batch.targets
-            ids, positions = upload(torch.stack([batch.ids, batch.positions]), self.device)
-            x = self.decode(ids[None], positions, [batch.masks(one, self.device) for one in self.windows], None)
-        return x.flatten(0, 1).index_select(0, upload(sources, self.device)), upload(targets, self.device), batch
-
-    def blocks(self, x: Tensor, targets: Tensor) -> Iterator[tuple[Tensor, Tensor]]:
-        """The logits of all tokens at once would take more memory than many layers."""
-        return zip(x.detach()[: len(targets)].split(self.head_tokens), targets.split(self.head_tokens), strict=True)
-
-    def backward(self, rows: Tensor, weight: float) -> Tensor:
-        x, targets, batch = self.hidden(rows)
-        total, gradients = x.new_zeros(()), []
-        for block, wanted in self.blocks(x, targets):
-            loss = summed_loss(self.logits(block.requires_grad_()), wanted)
-            (loss * weight).backward()
-            total += loss.detach()
-            assert block.grad is not None
-            gradients.append(block.grad)
-        if batch is not None and len(batch.weights) > 0:
-            gradients.append(self.replay_gradient(x.detach()[len(targets) :], batch, weight))
-        x.backward(concatenated(gradients, 0))
-        return total
-
-    def replay_gradient(self, x: Tensor, batch: PackedBatch, weight: float) -> Tensor:
-        """Replay adds only a gradient, as in src/training/model/operations/replay-divergence.ts."""
-        assert self.base is not None
-        units: dict[str, float] = self.sizes["replay"]["units"]
-        own = concatenated([self.base.mean_embedding(self.logits(block)) for block in x.split(self.head_tokens)], 0)
-        dx = own - upload(batch.means, self.device).view_as(own) * units["mean"]
-        return dx * upload(batch.weights[:, None] * (units["weight"] * weight), self.device)
-
-    def predict(self, rows: Tensor) -> tuple[Tensor, Tensor]:
-        x, targets, _ = self.hidden(rows)
-        total, likeliest = x.new_zeros(()), []
-        for block, wanted in self.blocks(x, targets):
-            logits = self.logits(block)
-            total += summed_loss(logits, wanted)
-            likeliest.append(logits.argmax(-1))
-        return total, torch.cat(likeliest)
+    def read_packed(self, batch: PackedBatch) -> tuple[Tensor, Tensor]:
+        ids, positions = upload(torch.stack([batch.ids, batch.positions]), self.device)
+        x = self.decode(ids[None], positions, [batch.masks(one, self.device) for one in self.windows], None)
+        return x.flatten(0, 1), batch.sources
 
     def next_logits(self, tokens: list[int]) -> Tensor:
         known = [one == other for one, other in zip(tokens, self.text.tokens, strict=False)] + [False]

@@ -42,6 +42,12 @@ class PackedRow:
         # The last slot that attends to each slot.
         self.ends = torch.arange(self.length) + reaches
 
+    def conversations(self) -> Iterator[Tensor]:
+        """The slots on the path from the root to each leaf."""
+        leaves = ((self.positions.diff() != 1).nonzero().flatten()).tolist()
+        for leaf in [*leaves, self.length - 1]:
+            yield (self.ends[: leaf + 1] >= leaf).nonzero().flatten()
+
     def segments(self) -> Iterator[tuple[Tensor, Tensor]]:
         """For each segment, the earlier slots that it needs a copy of, and its own slots."""
         branches = ((self.positions.diff() != 1).nonzero().flatten() + 1).tolist()

@@ -55,13 +55,18 @@ class Server:
             self.pretrained = Pretrained(device, pretrained)
             self.causal_lm = partial(CausalLM, self.pretrained)
 
-    def _decoder(self, sizes: Message, base: Message | None, parameters: Parameters) -> Decoder:
+    def _decoder(self, sizes: Message, base: Message | None, parameters: Parameters) -> Network:
         """All models share one upload of their base, which waits until a session needs it."""
-        if base is None:
-            return Decoder(sizes, parameters)
-        if self.base is None or self.base[0] != base:
-            self.base = base, Base(self.device, **base)
-        return Decoder(sizes, parameters, self.base[1])
+        frozen = None
+        if base is not None:
+            if self.base is None or self.base[0] != base:
+                self.base = base, Base(self.device, **base)
+            frozen = self.base[1]
+        if "family" not in sizes:
+            return Decoder(sizes, parameters, frozen)
+        from skein.trainer.family import Family
+
+        return Family(sizes, parameters, frozen)
 
     def describe(self) -> Message:
         return describe(self.device)

@@ -70,18 +70,15 @@ class Training:
         self.theta[part].addcdiv_(self.m[part], deviation, value=-o["rate"] / (1 - o["beta1"] ** o["update"]))
 
     def muon(self, part: slice, tensors: list[Message], rate: float) -> None:
-        """All blocks have the same layout, so each matrix is processed together with its like in the other blocks."""
-        layers = self.model.sizes["layers"]
-        block = tensors[: len(tensors) // layers]
-
-        def matrices(flat: Tensor) -> list[Tensor]:
-            fused = flat.view(layers, -1).split([tensor["size"] for tensor in block], 1)
-            return [
-                matrix
-                for values, tensor in zip(fused, block, strict=True)
-                for matrix in values.unflatten(1, tensor["shape"]).split(tensor["columns"], 2)
-            ]
-
-        ahead = self.gradient[part].lerp_(self.m[part], self.model.options["beta1"])
-        for weights, momenta in zip(matrices(self.theta[part]), matrices(ahead), strict=True):
-            weights.sub_(orthogonalized(momenta), alpha=rate * 0.2 * math.sqrt(max(weights.shape[1:])))
+        """Each matrix is processed together with its like in the other blocks."""
+        self.gradient[part].lerp_(self.m[part], self.model.options["beta1"])
+        views = self.model.tensors(self.theta), self.model.tensors(self.gradient)
+        groups: dict[tuple[str, int], list[tuple[Tensor, ...]]] = {}
+        for tensor in tensors:
+            name = tensor["name"]
+            for index, pair in enumerate(zip(*(one[name].split(tensor["columns"], 1) for one in views), strict=True)):
+                groups.setdefault((name.split(".", 2)[2], index), []).append(pair)
+        for pairs in groups.values():
+            weights, momenta = zip(*pairs, strict=True)
+            directions = orthogonalized(torch.stack(momenta)).unbind()
+            torch._foreach_sub_(weights, directions, alpha=rate * 0.2 * math.sqrt(max(weights[0].shape)))
