@@ -69,6 +69,7 @@ const suites = {
     invert: true,
   }),
   'llama.cpp': bed(['e2e/reference/gguf-adapters.bed.ts']),
+  families: bed(['e2e/reference/{families,vocabularies}.bed.ts']),
   manual: bed(['e2e/docs/*.bed.ts']),
   windows: bed(['e2e/windows/*.bed.ts']),
   friends: bed(['e2e/friends/*.bed.ts'], { require: ['./dist/test/network/bed/bundle.js'] }),

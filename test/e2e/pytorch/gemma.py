@@ -1,4 +1,7 @@
-"""`make FOLDER` turns a tiny Llama into a random Gemma. `answer FOLDER...` prints what each model there answers."""
+"""`make FOLDER...` turns tiny Llamas into random Gemmas, the first with a soft cap, which skein does not implement.
+
+`answer FOLDER...` prints what each model there answers.
+"""
 
 import sys
 from pathlib import Path
@@ -18,6 +21,7 @@ for folder in folders:
         # As in a base model, its eos is not the end of answers.
         tokens = {"vocab_size": len(tokenizer), "bos_token_id": 258, "eos_token_id": 257, "pad_token_id": 257}
         config: dict[str, Any] = {**sizes, **heads, **tokens}
+        config["final_logit_softcapping"] = 100.0 if folder == folders[0] else None
         Gemma3ForCausalLM(Gemma3TextConfig(**config)).save_pretrained(folder)
         continue
     is_adapter = (Path(folder) / "adapter_config.json").exists()

@@ -29,12 +29,12 @@ describe('A model of transformers', () => {
       ...(chatModel.files['tokenizer_config.json'] as object),
       tokenizer_class: 'PreTrainedTokenizerFast',
     }
-    for (const name of ['gemma', 'llama'])
+    for (const name of ['gemma', 'native', 'llama'])
       await saveModel(at(name), {
         ...chatModel,
         files: { ...chatModel.files, 'tokenizer_config.json': config },
       })
-    runPython([helper('gemma.py'), 'make', at('gemma')])
+    runPython([helper('gemma.py'), 'make', at('gemma'), at('native')])
     const chats = Array.from({ length: 200 }, (_, i) => ({
       messages: [user(`Bird ${i}?`), assistant('Geese.')],
     }))
@@ -67,6 +67,21 @@ describe('A model of transformers', () => {
       'Geese.<|im_end|>\n'.repeat(2),
     )
     assert.match((await place.run('export', 'run', '--gguf')).stderr, /exports it for transformers only/)
+  })
+
+  it('is trained on torch beside a peer without Python, if skein has its family', async () => {
+    const here = ['--threads', '1', '--listen', '127.0.0.1', '--json']
+    const asked = ['--from', 'native', '--corpus', 'chats.jsonl', '--set', 'run.startPeers=2']
+    const founder = place.start('up', 'finetune', ...asked, '--engine', 'onnx-cpu', '--out', 'mixed', ...here)
+    const [, ticket] = /"ticket":"(\w+)"/.exec(await founder.shows('"type":"engine"')) ?? []
+    const joined = recordsIn(await skein('join', ticket, '--engine', 'torch', '--out', 'with-torch', ...here))
+    const records = recordsIn((await founder.ended).stdout)
+    assert.deepEqual(
+      [records, joined].map((own) => recordsOf(own, 'engine')[0].engine),
+      ['onnx-cpu', 'torch'],
+    )
+    assert.equal(new Set(recordsOf(records, 'applied').map(({ worker }) => worker)).size, 2)
+    assert.equal(recordsOf(records, 'answers').at(-1)?.answers[0].answer, 'Geese.')
   })
 
   it("trains all weights if asked, and measures the loss that skein's own engine does (extended)", async () => {

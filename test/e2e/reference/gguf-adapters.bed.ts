@@ -11,7 +11,7 @@ import { architectureOf } from '../../../src/training/model/kinds.js'
 import { Workplace } from '../../cli/processes.js'
 import { baseModel, saveModel, wholeModel } from '../../peer/pretrained/model-folder.js'
 import { shaken } from '../../training/model/with-adapters.js'
-import { programOf, serveGguf, whyNoProgram } from './programs.js'
+import { logProbabilitiesAfter, programOf, serveGguf, whyNoProgram } from './programs.js'
 
 const sizes = { preset: 'nano', width: 64, layers: 2, heads: 4, context: 64 }
 const llama = { ...sizes, kind: 'llama', keyHeads: 2, hidden: 96 }
@@ -27,12 +27,6 @@ const adapter = adapterSchema.parse({ rank: 32, alpha: 24 })
 
 /** In nats: the largest difference that rounding explains. */
 const tolerances = { f16: 0.02, q8_0: 0.25 }
-
-interface Completion {
-  readonly completion_probabilities: readonly {
-    readonly top_logprobs: readonly { readonly id: number; readonly logprob: number }[]
-  }[]
-}
 
 describe('Adapters for llama.cpp', function () {
   this.timeout(600_000)
@@ -75,16 +69,7 @@ describe('Adapters for llama.cpp', function () {
   async function logProbabilities(file: string, ...options: string[]): Promise<number[]> {
     const server = await serveGguf(file, ...options)
     try {
-      const asked = {
-        prompt: 'The wren is on the moor.',
-        n_predict: 1,
-        n_probs: vocabulary,
-        grammar: 'root ::= "a"',
-      }
-      const [{ top_logprobs: all }] = (await server.post<Completion>('/completion', asked))
-        .completion_probabilities
-      assert.equal(all.length, vocabulary)
-      return all.toSorted((a, b) => a.id - b.id).map(({ logprob }) => logprob)
+      return await logProbabilitiesAfter(server, 'The wren is on the moor.', vocabulary)
     } finally {
       await server.stop()
     }

@@ -1,4 +1,5 @@
 // Ollama and llama.cpp as conda-forge builds them. They are installed once, and serve on loopback.
+import assert from 'node:assert/strict'
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
@@ -86,6 +87,25 @@ export const serveGguf = (file: string, ...options: readonly string[]): Promise<
     '1',
     ...options,
   ])
+
+interface Completion {
+  readonly completion_probabilities: readonly {
+    readonly top_logprobs: readonly { readonly id: number; readonly logprob: number }[]
+  }[]
+}
+
+/** Of every token, by id, in llama.cpp's server. */
+export async function logProbabilitiesAfter(
+  server: Server,
+  prompt: string | readonly number[],
+  vocabulary: number,
+): Promise<number[]> {
+  const asked = { prompt, n_predict: 1, n_probs: vocabulary, grammar: 'root ::= "a"', cache_prompt: false }
+  const [{ top_logprobs: all }] = (await server.post<Completion>('/completion', asked))
+    .completion_probabilities
+  assert.equal(all.length, vocabulary)
+  return all.toSorted((a, b) => a.id - b.id).map(({ logprob }) => logprob)
+}
 
 /** Keeps Ollama's keys and models in `home`, and keeps it off the internet. */
 export const ollamaIn = (home: string, address = '127.0.0.1:0'): NodeJS.ProcessEnv => ({

@@ -6,14 +6,17 @@ import type { Browser, Page } from 'playwright-core'
 import { inMemory } from '../../../src/lab/simulator/task.js'
 import type { Adapted, Round, RoundResult } from '../../../src/protocol/ports/trainer.js'
 import type { BaseBits } from '../../../src/protocol/swarmfile/adapter-schema.js'
+import type { ModelChoice } from '../../../src/protocol/swarmfile/model-schema.js'
 import { openTrainer } from '../../../src/training/engine/threads/thread-trainer.js'
 import { BLOCK } from '../../../src/training/model/adapters/base-layout.js'
 import { llama } from '../../../src/training/model/llama.js'
 import { resolveLlama } from '../../../src/training/model/llama-sizes.js'
+import { sizesOf } from '../../../src/training/model/pretrained/config.js'
 import { PageServer } from '../../../src/views/web/server.js'
 import { withOwnCache } from '../../support/own-cache.js'
 import { tinySetup } from '../../training/engine/setup.js'
 import { relativeDifference } from '../../training/model/backend.js'
+import { tinyFamilies } from '../../training/model/tiny-families.js'
 import { withAdapters } from '../../training/model/with-adapters.js'
 import { openBrowser } from '../../views/web/browsers.js'
 
@@ -55,10 +58,10 @@ const blobIn = (page: Page, path: string): Promise<string> =>
 const blockWide = { width: BLOCK }
 
 /** Adapters for the Llama of the tiny setup. */
-async function adaptersOver(baseBits: BaseBits): Promise<Adapted> {
+async function adaptersOver(baseBits: BaseBits, family: Partial<ModelChoice> = {}): Promise<Adapted> {
   const { model: sizes, tokens } = tinySetup()
   const { model, adapter } = await withAdapters(
-    llama(resolveLlama({ ...sizes, ...blockWide }, tokens.vocabulary)),
+    llama(resolveLlama({ ...sizes, ...blockWide, ...family }, tokens.vocabulary)),
     { baseBits },
   )
   assert.ok(model.base!.tensors.some(({ bits }) => bits === baseBits))
@@ -87,11 +90,12 @@ describe('The engine of a tab', () => {
     kind: 'gpt' | 'llama' = 'gpt',
     method: 'adamw' | 'muon' = 'adamw',
     adapted?: Adapted,
+    family: Partial<ModelChoice> = {},
   ): Promise<void> {
     const usual = tinySetup({ engine, adapted })
     const setup = {
       ...usual,
-      model: { ...usual.model, kind, ...(adapted && blockWide) },
+      model: { ...usual.model, kind, ...(adapted && blockWide), ...family },
       inner: { ...usual.inner, method },
     }
     const own = await openTrainer({ ...setup, engine: 'onnx-cpu' }, () => {})
@@ -123,6 +127,14 @@ describe('The engine of a tab', () => {
   // Pages loaded from another machine get neither threads nor the GPU.
   it('gets them with a page from another machine, too', async () =>
     trainsAsNode(await browser.newPage(), 'friend.test', 'auto'))
+
+  // Together they have every operation of the families.
+  for (const name of ['Gemma 3', 'Qwen3.5'])
+    it(`gets them for adapters of a ${name}`, async () => {
+      const { context: _, preset: __, ...family } = sizesOf(tinyFamilies[name], 'config.json').choice
+      const adapted = await adaptersOver(16, family)
+      await trainsAsNode(await browser.newPage(), '127.0.0.1', 'auto', 'llama', 'adamw', adapted, family)
+    })
 
   // The two hosts get different builds of the runtime.
   for (const host of ['127.0.0.1', 'friend.test'])

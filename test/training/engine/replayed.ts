@@ -75,7 +75,7 @@ export async function assertReplays(
   session.dispose()
   assert.ok(Math.abs(both.loss - plain.loss) < 1e-5, 'the reported loss is that of the data')
 
-  const [norm, step] = [Math.hypot(...ofReplay), 5e-3]
+  const [norm, step] = [Math.hypot(...ofReplay), 1e-3]
   const divergenceAt = async (distance: number) => {
     const tuned = await predictions(theta.map((value, i) => value + (distance * ofReplay[i]) / norm))
     return (

@@ -77,6 +77,10 @@ describe('Adapters on WebGPU', () => {
     await assert.rejects(agreesWithCpu(make, await packedAdapters(16)), /gradient: .* apart/)
   })
 
+  // Together they have every operation of the families.
+  for (const family of ['Gemma 3', 'Qwen3.5'])
+    it(`train a ${family} as on the CPU`, async () => agreesWithCpu(make, await packedAdapters(16, family)))
+
   it('replay what the base wrote', () => assertReplays(make, smallDecoders['a Qwen3']))
 
   it('pass the self-check, and compute plain rows of a GPT-2 as on the CPU', async () =>

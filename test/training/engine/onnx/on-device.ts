@@ -1,4 +1,5 @@
 // Adapters on a GPU's engine: their comparison with the CPU, and what they put on the device.
+
 import assert from 'node:assert/strict'
 import type { InferenceSession, Tensor } from 'onnxruntime-node'
 import { packedRow } from '../../../../src/protocol/inner/packed-row.js'
@@ -14,6 +15,7 @@ import { gpt } from '../../../../src/training/model/gpt.js'
 import { llama } from '../../../../src/training/model/llama.js'
 import { atOnceOnGpu } from '../../../../src/training/model/operations/frozen-on-gpu.js'
 import { relativeDifference } from '../../model/backend.js'
+import { tinyModel } from '../../model/tiny-families.js'
 import { smallDecoders, withAdapters } from '../../model/with-adapters.js'
 import { conversationsOf, flatOf, rowFor } from '../packed-rows.js'
 import { script } from '../replayed.js'
@@ -29,7 +31,7 @@ export function inSmallParts(): void {
 
 /** With a batch of three rows. */
 export async function packedAdapters(baseBits: BaseBits, name = 'a Qwen3') {
-  const [{ decoder }, size] = [smallDecoders[name], rowFor(3)]
+  const [{ decoder }, size] = [smallDecoders[name] ?? tinyModel(name), rowFor(3)]
   const whole = decoder.kind === 'gpt' ? gpt(decoder.config, size) : llama(decoder.config, size)
   const { model, theta } = await withAdapters(whole, { baseBits })
   const rows = conversationsOf(3, model.vocabulary)
