@@ -27,6 +27,7 @@ import { cachedBase } from '../peer/pretrained/base-file.js'
 import { cachedTokenizer } from '../peer/pretrained/image-token.js'
 import { thetaOf, whyTransformers } from '../peer/pretrained/pretrained.js'
 import { pretrainedTemplate } from '../peer/pretrained/pretrained-template.js'
+import { objectsIn } from '../peer/pretrained/pretrained-tokens.js'
 import { runPaths } from '../peer/store/run-paths.js'
 import type { Adapted, TokenSplit, Trainer, TrainerSetup } from '../protocol/ports/trainer.js'
 import type { AdapterConfig } from '../protocol/swarmfile/adapter-schema.js'
@@ -77,7 +78,7 @@ export function tokenizerSetting({ path, tokenizer: { name } }: DescribedModel):
  *
  * @param read gets more of it. A run in progress deletes old checkpoints; it is then called again with a newer one
  * @param choice which one of a run folder; see `chooseCheckpoint`
- * @param say told why it is that one, unless that is obvious, and why it needs transformers
+ * @param say told why it is that one, unless that is obvious, and what skein does not implement of it
  * @throws UserError if there is none
  */
 export async function withModel<Result>(
@@ -188,6 +189,8 @@ async function ofFolder(place: string, say: (note: string) => void): Promise<Des
       `${baseFolder} has no tokenizer.json`,
       'save the tokenizer there too, with transformers: tokenizer.save_pretrained(FOLDER)',
     )
+  const [config] = await objectsIn(baseFolder, 'config.json')
+  if ('vision_config' in config) say('only the text model is used, so a merged export will not read images')
   return {
     place,
     path,

@@ -256,7 +256,7 @@ function parseJson(text: string, path: string): unknown {
 }
 
 /** Models are often padded to a round number of tokens. This is the most that the tokenizer may lack. */
-const MAX_UNUSED = 1_024
+const maxUnused = (tokens: number): number => Math.max(1_024, tokens / 20)
 
 /**
  * The folder's tokenizer, or the built-in one if it has the same tokens.
@@ -268,7 +268,7 @@ async function tokenizerOf(folder: string, vocabulary?: number): Promise<Tokeniz
   if (!existsSync(path)) return null
   const tokenizer = await withoutImageToken(await openTokenizer(path), vocabulary)
   const unused = (vocabulary ?? tokenizer.vocabulary) - tokenizer.vocabulary
-  if (unused < 0 || unused > MAX_UNUSED)
+  if (unused < 0 || unused > maxUnused(tokenizer.vocabulary))
     throw new UserError(
       'data',
       `${path} has ${tokenizer.vocabulary} tokens, but the model beside it has ${vocabulary}`,
