@@ -3,6 +3,7 @@
 import { statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { type Command, Option } from 'commander'
+import { sum } from '../../base/statistics.js'
 import { UserError } from '../../base/user-error.js'
 import { hubModel, isHubReference } from '../../data/hub/reference.js'
 import { baseModelIn, type Origin } from '../../peer/checkpoints/origin.js'
@@ -13,6 +14,7 @@ import { writePeft } from '../../peer/pretrained/peft.js'
 import { decoderOf, writePretrained } from '../../peer/pretrained/pretrained.js'
 import { writeFileAtomically } from '../../peer/store/atomic.js'
 import { namesIn } from '../../peer/store/versioned-files.js'
+import { elements } from '../../protocol/vectors/layout.js'
 import { architectureOf } from '../../training/model/kinds.js'
 import { type CheckpointOption, checkpointNote, checkpointOption } from '../checkpoint-option.js'
 import type { CommandContext, ExitCode } from '../context.js'
@@ -25,7 +27,7 @@ import {
 } from '../model-argument.js'
 import { adapterUsage, folderUsage, ggufUsage } from '../output/export-usage.js'
 import { modelCard } from '../output/model-card.js'
-import { warningOn, withProgress } from '../output/progress.js'
+import { type OnProgress, warningOn, withProgress } from '../output/progress.js'
 import { type DescribedModel, withModel } from '../trained-model.js'
 
 interface ExportOptions extends CheckpointOption {
@@ -109,8 +111,10 @@ async function write({ io }: CommandContext, place: string, options: ExportOptio
       `--${part}: ${what} has no adapters, as all of its weights were trained`,
       `leave out --${part}`,
     )
-  const job = { place, trained, stored, origin, speech, folder, gguf, what }
-  const { lines, warnings } = await withProgress(io, `writing ${folder}`, () => writers[part](job))
+  const job = { place, trained, origin, speech, folder, gguf, what }
+  const { lines, warnings } = await withProgress(io, `writing ${folder}`, (progress) =>
+    writers[part]({ ...job, stored: { ...stored, tensors: counted(stored.tensors, progress) } }),
+  )
   const parameters = architectureOf(trained.model, trained.data).layout.size
   const library = gguf !== undefined ? 'gguf' : part === 'adapter' ? 'peft' : 'transformers'
   const card =
@@ -120,6 +124,21 @@ async function write({ io }: CommandContext, place: string, options: ExportOptio
   await writeFileAtomically(join(folder, 'README.md'), [new TextEncoder().encode(card)])
   warnings.forEach(warningOn(io))
   io.stdout.write([...lines, ''].join('\n'))
+}
+
+/** Reports the share of all values that has been read. */
+function counted(tensors: StoredModel['tensors'], progress: OnProgress): StoredModel['tensors'] {
+  const total = sum(tensors.map(({ shape }) => elements(shape)))
+  let done = 0
+  return tensors.map(({ name, shape, read }) => ({
+    name,
+    shape,
+    read: (begin, end) => {
+      done += end - begin
+      progress(done / total)
+      return read(begin, end)
+    },
+  }))
 }
 
 type Part = 'whole' | 'adapter' | 'base'

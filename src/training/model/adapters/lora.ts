@@ -91,9 +91,9 @@ export function merged(
     const read = async (begin: number, end: number) => {
       const sum = (await tensor.read(begin, end)).slice()
       const [a, b] = [values.get(target.a)!, values.get(target.b)!]
-      const inputs = a.length / adapter.rank
-      const aT = transposed(a, inputs)
-      const [left, right] = target.weight.transposed ? [b, aT] : [aT, b]
+      const [left, right] = target.weight.transposed
+        ? [b, a]
+        : [transposed(a, a.length / adapter.rank), transposed(b, adapter.rank)]
       addProducts(sum, begin, left, right, adapter)
       return sum
     }
@@ -101,7 +101,7 @@ export function merged(
   })
 }
 
-/** Adds the elements from `begin` on of (alpha / r) left right^T. Both have r columns. */
+/** Adds the elements from `begin` on of (alpha / r) left right, for left [rows, r] and right [r, columns]. */
 function addProducts(
   sum: Float32Array,
   begin: number,
@@ -112,11 +112,23 @@ function addProducts(
   const { rank } = adapter
   const scale = scaleOf(adapter)
   const columns = right.length / rank
-  for (let i = 0; i < sum.length; i++) {
-    const row = Math.floor((begin + i) / columns)
-    const column = begin + i - row * columns
-    let product = 0
-    for (let k = 0; k < rank; k++) product += left[row * rank + k] * right[column * rank + k]
-    sum[i] += scale * product
+  const products = new Float64Array(columns)
+  for (let row = Math.floor(begin / columns); row * columns < begin + sum.length; row++) {
+    combineRows(products.fill(0), left.subarray(row * rank, (row + 1) * rank), right)
+    const first = row * columns - begin
+    const end = Math.min(sum.length, first + columns)
+    for (let i = Math.max(0, first); i < end; i++) sum[i] += scale * products[i - first]
   }
+}
+
+/** Adds the rows, each times its weight. This takes most of an export's time, and is faster for four rows at once. */
+function combineRows(sum: Float64Array, weights: Float32Array, rows: Float32Array): void {
+  const n = sum.length
+  let k = 0
+  for (; k + 4 <= weights.length; k += 4) {
+    const [a, b, c, d] = weights.subarray(k)
+    for (let i = 0, at = k * n; i < n; i++, at++)
+      sum[i] = sum[i] + a * rows[at] + b * rows[at + n] + c * rows[at + 2 * n] + d * rows[at + 3 * n]
+  }
+  for (; k < weights.length; k++) for (let i = 0; i < n; i++) sum[i] += weights[k] * rows[k * n + i]
 }
