@@ -103,6 +103,7 @@ describe('Int8 products', () => {
     const parts = profile.map(({ part }) => part)
     for (const part of [
       'int8 products',
+      'float32 products of the head',
       'products of adapters',
       'products of attention',
       'Hadamard rotations',

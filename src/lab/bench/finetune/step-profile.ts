@@ -1,10 +1,12 @@
 // Shows where the time of a gradient goes on the CPU, with the profiler of ONNX Runtime.
+
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { sum } from '../../../base/statistics.js'
 import { viewOf } from '../../../protocol/vectors/layout.js'
 import { registerGradients } from '../../../training/engine/gradients.js'
+import { int8Layout } from '../../../training/engine/int8/layout.js'
 import { INT8_PRODUCT } from '../../../training/engine/int8/operators.js'
 import { HostPrograms } from '../../../training/engine/onnx/host-programs.js'
 import { modelFile } from '../../../training/engine/onnx/model-file.js'
@@ -49,17 +51,19 @@ export async function profileGradient(
     const [name] = await readdir(folder)
     const events: ProfileEvent[] = JSON.parse(await readFile(join(folder, name), 'utf8'))
     const operators = events.filter(({ cat }) => cat === 'Node')
-    return sharesOf(operators.slice(operators.length / RUNS))
+    return sharesOf(operators.slice(operators.length / RUNS), model)
   } finally {
     await rm(folder, { recursive: true, force: true })
   }
 }
 
-function sharesOf(events: readonly ProfileEvent[]): ProfileRow[] {
+function sharesOf(events: readonly ProfileEvent[], model: Model): ProfileRow[] {
   const total = sum(events.map(({ dur }) => dur))
+  const head = [...int8Layout(model.base!).groups.values()].at(-1)!
+  const ofHead = head.layers.map(({ source }) => source.shape.join())
   const shares = new Map<string, number>()
   for (const event of events) {
-    const part = partOf(event)
+    const part = partOf(event, ofHead)
     shares.set(part, (shares.get(part) ?? 0) + event.dur / total)
   }
   return Array.from(shares, ([part, share]) => ({ part, share })).sort((a, b) => b.share - a.share)
@@ -81,11 +85,16 @@ const operatorsOf = {
   ],
 }
 
-function partOf({ args: { op_name: operator, input_type_shape: inputs } }: ProfileEvent): string {
+/** @param ofHead the shapes of the head's parts */
+function partOf(
+  { args: { op_name: operator, input_type_shape: inputs } }: ProfileEvent,
+  ofHead: readonly string[],
+): string {
   if (operator === 'MatMul' || operator === 'FusedMatMul') {
     // Only attention has a batch of matrices, and a Hadamard matrix is square.
     const [right] = Object.values(inputs[1])
     if (right.length > 2) return 'products of attention'
+    if (ofHead.includes(right.join())) return 'float32 products of the head'
     return right[0] === right[1] ? 'Hadamard rotations' : 'products of adapters'
   }
   const listed = Object.entries(operatorsOf).find(([, operators]) => operators.includes(operator))
