@@ -109,6 +109,8 @@ export const gemma3: Family<z.infer<typeof options>> = {
     integers: { 'attention.sliding_window': options.sliding_window },
     floats: {
       'rope.freq_base_swa': options.rope_local_base_freq,
+      // Ollama's name for the same value.
+      'rope.local.freq_base': options.rope_local_base_freq,
       'rope.scaling.factor': options.rope_factor,
     },
     strings: { 'rope.scaling.type': 'linear' },
