@@ -7,6 +7,7 @@ import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 
 /** A smaller model's buffers hardly cause collections. Its peer would only pile up garbage, about 100 MB in 15 minutes. */
 const leastParameters = 100_000
+const leastStepsPerSecond = 0.25
 
 /**
  * V8 counts buffers towards the growth of its heap. A peer's heap is small and a model's buffers are large, so by
@@ -15,6 +16,9 @@ const leastParameters = 100_000
  * tenth of a peer's memory. The library leaves the flags of its host's process alone.
  */
 export function tuneGarbageCollector(record: EventRecord): void {
+  // Adapters with slow steps send few contributions even if they split a batch. 0 restores V8's own rule.
+  if (record.type === 'engine' && record.memory?.base && (record.stepsPerSecond ?? 1) < leastStepsPerSecond)
+    setFlagsFromString('--heap-growing-percent=0')
   if (record.type !== 'run-started' || record.parameters < leastParameters) return
   const { adapter, inner } = record.config as RunConfig
   if (adapter === undefined || inner.split) setFlagsFromString('--heap-growing-percent=400')
