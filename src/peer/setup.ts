@@ -41,6 +41,7 @@ export interface RunFigures {
   /** Unknown for a user's loop. */
   readonly pass?: Pass
   readonly newData?: PeerSetup['newData']
+  readonly weightGain?: number
   readonly splitting?: Splitting
   /** About as many as the held-out data fills. */
   readonly heldOutBatches?: number
@@ -48,7 +49,12 @@ export interface RunFigures {
 
 /** @param tensors those of an external model, once they are known */
 export function runFigures(
-  { run, warmStart, nothingToForget }: Pick<Genesis, 'run' | 'warmStart' | 'nothingToForget'>,
+  {
+    run,
+    warmStart,
+    nothingToForget,
+    weightGain,
+  }: Pick<Genesis, 'run' | 'warmStart' | 'nothingToForget' | 'weightGain'>,
   { tokens }: Pick<Dataset, 'tokens'>,
   tensors?: Tensors,
 ): RunFigures {
@@ -75,6 +81,7 @@ export function runFigures(
     scheduleSteps,
     tokensPerStep: tokensPerStep(run.inner, inRow),
     pass,
+    ...(weightGain && { weightGain }),
     heldOutBatches: Math.ceil((steps * tokens.heldOut.length) / tokens.train.length),
     ...(run.inner.split && tokens.packing && { splitting: splittingOf(tokens.packing, run.inner.batch) }),
     ...(warmStart !== undefined &&
@@ -191,7 +198,7 @@ export function peerSetup(
   self: Pick<PeerSetup['self'], 'id' | 'cluster' | 'addresses' | 'home' | 'through'>,
   held: HeldState | null,
 ): PeerSetup {
-  const { shardSizes: sizes, scheduleSteps, tokensPerStep, pass, newData, splitting } = figures
+  const { shardSizes: sizes, scheduleSteps, tokensPerStep, pass, newData, splitting, weightGain } = figures
   return {
     self: { ...self, name: options.name, role: options.role },
     run,
@@ -203,6 +210,7 @@ export function peerSetup(
     tokensPerStep,
     pass,
     ...(splitting && { splitting }),
+    ...(weightGain && { weightGain }),
     // The same on every home, whatever its own text is.
     newData: newData && (data.packing === undefined ? 'text' : 'answers'),
     parameters: figures.model.layout.size,

@@ -16,6 +16,7 @@ export type SwarmFigures = Pick<
   | 'isLastResult'
   | 'pass'
   | 'newData'
+  | 'weightGain'
   | 'splitting'
   | 'realParameters'
 >

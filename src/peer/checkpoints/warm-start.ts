@@ -18,10 +18,11 @@ import { digestVector } from '../../protocol/vectors/digest.js'
 import { type Layout, viewOf, withFewerRows } from '../../protocol/vectors/layout.js'
 import type { Architecture } from '../../training/model/architecture.js'
 import { architectureOf } from '../../training/model/kinds.js'
+import { weightGainOf } from '../../training/model/pretrained/weight-gain.js'
 import type { Dataset } from '../dataset/dataset.js'
 import { cachedBase } from '../pretrained/base-file.js'
 import { ensureLocalModel, publicAddress } from '../pretrained/hub-model.js'
-import { thetaOf } from '../pretrained/pretrained.js'
+import { decoderOf, thetaOf } from '../pretrained/pretrained.js'
 import { checkpointMetadata, loadCheckpoint } from './checkpoints.js'
 import { type BaseListener, baseOf } from './frozen-base.js'
 import { baseModelIn, type Origin, originIn } from './origin.js'
@@ -91,10 +92,13 @@ export async function warmStartOf(
   const { layout } = architectureOf(run.model, dataset.tokens, run.adapter)
   const isSameData = !isPrivate(run) && origin?.data?.content === dataset.manifest.content
   const nothingToForget = isSameData || isUntrained(theta, layout)
+  const weightGain =
+    run.adapter && (await weightGainOf(stored!.tensors, decoderOf(stored!.model, stored!.vocabulary)))
   return {
     warmStart: digestVector(theta, sha256),
     base: await baseModelOf(start, origin),
     ...(nothingToForget && { nothingToForget }),
+    ...(weightGain && { weightGain }),
     ...(run.adapter === undefined
       ? await addressOf(run.warmStart!, listener)
       : { frozen: await frozenOf(stored!, run.adapter, listener), allowsInt8: true }),
@@ -131,8 +135,11 @@ async function frozenOf(
 
 /** People save a new model with transformers to choose its sizes. The first step moves every gain from 1. */
 function isUntrained(theta: Float32Array, { tensors }: Layout): boolean {
-  const gains = tensors.filter(({ name }) => name.endsWith('.gain'))
-  return gains.length > 0 && gains.every((gain) => viewOf(theta, gain).every((value) => value === 1))
+  const gains = tensors.filter(({ name }) => /\.(gain|delta)$/.test(name))
+  // Some families store the difference from 1.
+  const isInitial = (gain: (typeof gains)[number]) =>
+    viewOf(theta, gain).every((value) => value === (gain.name.endsWith('.gain') ? 1 : 0))
+  return gains.length > 0 && gains.every(isInitial)
 }
 
 /**

@@ -63,6 +63,8 @@ export interface PeerSetup {
   readonly isWarm?: boolean
   /** What that model is taught; undefined if it has nothing to forget. */
   readonly newData?: 'answers' | 'text'
+  /** As in the genesis. */
+  readonly weightGain?: number
   /** Undefined if the size of the data is not known. */
   readonly pass?: Pass
   /** Held-out examples that a validation measures; absent if the run does not look for its best version. */

@@ -42,6 +42,8 @@ export interface ModelFacts {
   readonly isWarm?: boolean
   /** What that model is taught; undefined if it has nothing to forget. */
   readonly newData?: 'answers' | 'text'
+  /** How much the frozen linear layers amplify a random input; undefined if the founder has not measured it. */
+  readonly weightGain?: number
 }
 
 export interface RunFacts extends ModelFacts {
@@ -238,6 +240,13 @@ const fineTune = { rates: { answers: 1e-3, text: 3.5e-4 }, parameters: -1 / 3, l
 /** The rate of adapters, at the width that it was chosen for. */
 const adapters = { rates: { answers: 1e-3, text: 3.5e-4 }, width: 576, power: -0.5 }
 
+/** That rate suits SmolLM2, whose weights are unusually large: all its sizes have at least this gain. */
+const gains = { fitted: 4, least: 0.25 }
+
+/** An update should be in proportion to the weights that it is added to. It is a product of two trained matrices, hence the root. */
+const byWeights = ({ weightGain = gains.fitted }: ModelFacts): number =>
+  Math.sqrt(within(weightGain, gains.least, gains.fitted) / gains.fitted)
+
 /**
  * The inner learning rate between warm-up and decay.
  *
@@ -260,7 +269,7 @@ export function innerRate(subject: ModelFacts, length: number, machines = 1): nu
     const alone =
       run.adapter === undefined
         ? fineTune.rates[newData] * size ** fineTune.parameters
-        : adapters.rates[newData] * (widthOf(run) / adapters.width) ** adapters.power
+        : adapters.rates[newData] * (widthOf(run) / adapters.width) ** adapters.power * byWeights(subject)
     return rounded(alone * byLength * together)
   }
   const rate = rounded(

@@ -132,6 +132,11 @@ const genesisSchema = z.strictObject({
     .describe('Where every peer can get these parameters: a Hugging Face model at a commit.'),
   base: baseModelSchema.optional().describe('The name and licence of that model, for the cards of exports.'),
   frozen: frozenBaseSchema.optional().describe('The weights of that model, if the parameters are adapters.'),
+  weightGain: z
+    .number()
+    .positive()
+    .optional()
+    .describe('How much the linear layers of that model amplify a random input, for the learning rate.'),
   allowsInt8: z
     .literal(true)
     .optional()
@@ -163,7 +168,14 @@ export type Genesis = z.infer<typeof genesisSchema>
 /** What it says about the model that the run starts from. */
 export type Start = Pick<
   Genesis,
-  'warmStart' | 'warmStartFrom' | 'base' | 'frozen' | 'allowsInt8' | 'nothingToForget' | 'tensors'
+  | 'warmStart'
+  | 'warmStartFrom'
+  | 'base'
+  | 'frozen'
+  | 'weightGain'
+  | 'allowsInt8'
+  | 'nothingToForget'
+  | 'tensors'
 >
 
 /** The length of a run's training text, for records. Samples are not counted in tokens. */

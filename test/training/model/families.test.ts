@@ -1,18 +1,23 @@
 // The families, as far as they can be tested without Python. test/e2e/reference/families.bed.ts compares their results.
+
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describeModel, tokenizerSetting } from '../../../src/cli/trained-model.js'
 import { openTokenizer } from '../../../src/data/open-tokenizer.js'
+import { innerRate } from '../../../src/protocol/recipe/tuning.js'
 import { modelSchema } from '../../../src/protocol/swarmfile/model-schema.js'
+import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { runOnce } from '../../../src/training/engine/int8/run-once.js'
 import { trace } from '../../../src/training/engine/trace/trace.js'
 import { families } from '../../../src/training/model/families/families.js'
 import { architectureOf } from '../../../src/training/model/kinds.js'
-import { resolveLlama } from '../../../src/training/model/llama-sizes.js'
+import { llamaLayout, resolveLlama } from '../../../src/training/model/llama-sizes.js'
 import { deltaRule } from '../../../src/training/model/operations/delta-rule.js'
 import { configJson, sizesOf, unimplementedIn } from '../../../src/training/model/pretrained/config.js'
 import { ggufModel } from '../../../src/training/model/pretrained/gguf.js'
+import { lazy, toPretrained } from '../../../src/training/model/pretrained/tensors.js'
+import { weightGainOf } from '../../../src/training/model/pretrained/weight-gain.js'
 import { tf } from '../../../src/training/model/tensorflow.js'
 import { baseModel, saveModel } from '../../peer/pretrained/model-folder.js'
 import { withOwnCache } from '../../support/own-cache.js'
@@ -97,6 +102,18 @@ describe('A family', () => {
     assert.throws(resolve('Phi-4-mini', { context: 81 }), /beyond 80 tokens/)
     const config = resolveLlama(choiceOf('Gemma 3', { sliding_window_pattern: 2 }), 9)
     assert.throws(() => ggufModel([], { kind: 'llama', config }), /does not support the layer_types/)
+  })
+
+  it('gets a lower learning rate for adapters if its weights are small', async () => {
+    const model = choiceOf('Llama', { hidden_size: 576, intermediate_size: 576, num_hidden_layers: 1 })
+    const decoder = { kind: 'llama', config: resolveLlama(model, 9) } as const
+    const run = runSchema.parse({ model, adapter: {}, recipe: 'auto' })
+    const rateFor = async (weight: number) => {
+      const theta = new Float32Array(llamaLayout(decoder.config).size).fill(weight)
+      const weightGain = await weightGainOf(toPretrained(theta, decoder).map(lazy), decoder)
+      return innerRate({ run, parameters: 1, tokensPerStep: 1, newData: 'answers', weightGain }, 150)
+    }
+    assert.deepEqual([await rateFor(0.2), await rateFor(1 / 24), await rateFor(1e-4)], [1e-3, 5e-4, 2.5e-4])
   })
 
   it('does without an image token that the text model has no embedding for', async () => {
