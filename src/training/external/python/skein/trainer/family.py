@@ -30,7 +30,7 @@ def without_weights(config: Message) -> Any:
         return nn.Parameter(parameter.to("meta"))
 
     with register_module_parameter_registration_hook(on_meta):
-        no_tokens = {f"{role}_token_id": None for role in ("bos", "eos", "pad")}
+        no_tokens: Message = {f"{role}_token_id": None for role in ("bos", "eos", "pad")}
         return AutoModel.from_config(AutoConfig.for_model(**config, **no_tokens)).eval()
 
 
