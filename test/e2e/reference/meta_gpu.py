@@ -73,7 +73,7 @@ class Server(server.Server):
         if given.get("mistake") == "a base for each session":
             self.base = None
         made = super()._decoder(*args, **kwargs)
-        assert isinstance(made, Decoder)
+        assert isinstance(made, decoder.Decoder)
         if given.get("mistake") == "rotations on the CPU" and made.turns and self.device == META:
             made.turns = [torch.zeros(turn.shape) for turn in made.turns]
         if given.get("mistake") == "all logits at once":
