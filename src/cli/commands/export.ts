@@ -10,7 +10,7 @@ import { baseModelIn, type Origin } from '../../peer/checkpoints/origin.js'
 import { mergedTensors, openStoredModel, type StoredModel } from '../../peer/checkpoints/stored-model.js'
 import type { TokenConventions } from '../../peer/pretrained/exported-tokens.js'
 import type { GgufPrecision } from '../../peer/pretrained/gguf-file.js'
-import { writePeft } from '../../peer/pretrained/peft.js'
+import { multimodalPrefix, writePeft } from '../../peer/pretrained/peft.js'
 import { decoderOf, writePretrained } from '../../peer/pretrained/pretrained.js'
 import { writeFileAtomically } from '../../peer/store/atomic.js'
 import { namesIn } from '../../peer/store/versioned-files.js'
@@ -25,7 +25,7 @@ import {
   MODEL_ARGUMENT_HELP,
   withModelProgress,
 } from '../model-argument.js'
-import { adapterUsage, folderUsage, ggufUsage } from '../output/export-usage.js'
+import { adapterUsage, folderUsage, ggufUsage, multimodalAdapterUsage } from '../output/export-usage.js'
 import { modelCard } from '../output/model-card.js'
 import { type OnProgress, warningOn, withProgress } from '../output/progress.js'
 import { type DescribedModel, withModel } from '../trained-model.js'
@@ -226,7 +226,12 @@ async function writeAdapters({
   const baseFolder = usualFolder(place, 'base')
   if (gguf === undefined) {
     const warnings = await writePeft(folder, adapters!, decoder, base, speech)
-    return { lines: adapterUsage(about, folder, baseFolder), warnings: [...warnings, ...rounded] }
+    return {
+      lines: multimodalPrefix(decoder)
+        ? multimodalAdapterUsage(about, folder)
+        : adapterUsage(about, folder, baseFolder),
+      warnings: [...warnings, ...rounded],
+    }
   }
   const { writeGgufAdapters, ggufName } = await ggufWriter()
   const path = await writeGgufAdapters(folder, adapters!, decoder, gguf)

@@ -68,13 +68,24 @@ export const adapterUsage = (
   `${path} holds the adapters of ${what}, for ${baseName ?? 'the model that the run started from'}. To write that model too:`,
   `  ${commandLine(['export', place, '--base', ...(gguf === undefined ? [] : ['--gguf', gguf])])}`,
   ...(gguf === undefined
-    ? [
-        'To use both in Python:',
-        '  from peft import PeftModel',
-        '  from transformers import AutoModelForCausalLM',
-        `  model = PeftModel.from_pretrained(AutoModelForCausalLM.from_pretrained(${JSON.stringify(basePath)}), ${JSON.stringify(path)})`,
-      ]
+    ? peftUsage(basePath, path)
     : ['To use both with llama.cpp:', `  ${llamaCommand(trained, ['-m', basePath, '--lora', path])}`]),
+]
+
+/** `--base` would write only the text model, so these adapters need the original checkpoint. */
+export const multimodalAdapterUsage = (
+  { what, baseName = 'MODEL' }: ExportedAdapters,
+  path: string,
+): readonly string[] => [
+  `${path} holds the adapters of ${what}, for the multimodal model that it started from. If that was a folder, replace ${baseName} with its path below.`,
+  ...peftUsage(baseName, path),
+]
+
+const peftUsage = (base: string, adapters: string): readonly string[] => [
+  'To use both in Python:',
+  '  from peft import PeftModel',
+  '  from transformers import AutoModelForCausalLM',
+  `  model = PeftModel.from_pretrained(AutoModelForCausalLM.from_pretrained(${JSON.stringify(base)}), ${JSON.stringify(adapters)})`,
 ]
 
 /** @param files the options that name the model */

@@ -38,9 +38,14 @@ const types = {
 } as const
 
 /** Only matrices are narrowed. Position embeddings stay F32 because llama.cpp requires it. */
-function typeOf({ name, shape, isExact }: GgufTensor, precision: GgufPrecision): keyof typeof types {
+function typeOf(
+  { name, shape, isExact, hasLargeInputs }: GgufTensor,
+  precision: GgufPrecision,
+): keyof typeof types {
   if (shape.length < 2 || isExact || name.startsWith('position_embd.')) return 'f32'
-  return precision === 'q8_0' && shape[shape.length - 1] % BLOCK === 0 ? 'q8_0' : 'f16'
+  if (precision === 'q8_0' && shape[shape.length - 1] % BLOCK === 0) return 'q8_0'
+  // llama.cpp converts the inputs of a product to the type of its matrix.
+  return hasLargeInputs ? 'f32' : 'f16'
 }
 
 /** @throws StoreError */

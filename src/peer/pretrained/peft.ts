@@ -36,6 +36,10 @@ export interface Adapters {
   readonly theta: Float32Array
 }
 
+/** Defined if PEFT loads the whole multimodal checkpoint, so that the adapters do not fit its text model alone. */
+export const multimodalPrefix = ({ kind, config }: Decoder): string | undefined =>
+  kind === 'llama' ? familyOf(config).peftPrefix?.(config) : undefined
+
 /** @returns what will work differently in transformers */
 export async function writePeft(
   folder: string,
@@ -46,7 +50,7 @@ export async function writePeft(
 ): Promise<readonly string[]> {
   const weights = targetsOf(decoder, adapter).map(({ weight }) => weight)
   const layers = [...new Set(weights.map(layerOf))]
-  const prefix = decoder.kind === 'llama' && familyOf(decoder.config).peftPrefix?.(decoder.config)
+  const prefix = multimodalPrefix(decoder)
   const tensors = loraLayout(decoder, adapter).tensors.map((one) => ({
     ...one,
     name: prefix ? one.name.replace('model.layers.', `${prefix}layers.`) : one.name,

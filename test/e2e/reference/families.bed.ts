@@ -1,4 +1,5 @@
 // Every family against transformers, PEFT and llama.cpp, on tiny models that transformers writes.
+
 import assert from 'node:assert/strict'
 import { copyFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -22,7 +23,14 @@ import type { Model } from '../../../src/training/model/model.js'
 import { modelOf } from '../../../src/training/model/models.js'
 import { configJson, sizesOf } from '../../../src/training/model/pretrained/config.js'
 import { ggufModel } from '../../../src/training/model/pretrained/gguf.js'
-import { fromPretrained, inTextModel, whole } from '../../../src/training/model/pretrained/tensors.js'
+import {
+  fromPretrained,
+  inTextModel,
+  lazy,
+  toPretrained,
+  whole,
+} from '../../../src/training/model/pretrained/tensors.js'
+import { Workplace } from '../../cli/processes.js'
 import { baseModel, saveModel } from '../../peer/pretrained/model-folder.js'
 import { withOwnCache } from '../../support/own-cache.js'
 import { assertReplays } from '../../training/engine/replayed.js'
@@ -120,6 +128,37 @@ describe('The family', () => {
     engines.torch = await openTorch({ ...choice, gpuOnly: false }, env)
   })
   after(() => engines.torch?.discard?.())
+
+  for (const name of ['Granite 3', 'Granite 4', 'Gemma 3'])
+    it(`${name} stays finite in llama.cpp if the activations of its MLP exceed float16`, async () => {
+      const { base, decoder, full } = models[name]
+      const theta = await thetaOf(base)
+      const weights = viewOf(
+        theta,
+        full().layout.tensors.find((one) => one.name === 'block.0.mlp.in.weight')!,
+      )
+      weights.set(weights.map((value) => 1000 * value))
+      const large = { ...base, tensors: toPretrained(theta, decoder).map(lazy) }
+      const { path } = await writeGgufModel(
+        join(root(), 'large'),
+        large,
+        { tokenizer: base.tokenizer! },
+        'f16',
+      )
+      const server = await serveGguf(path)
+      const predicted = await logProbabilitiesAfter(server, text, 258).finally(() => server.stop())
+      assert.ok(predicted.every(Number.isFinite))
+    })
+
+  it('Gemma 3 with vision is told to load its adapters on the original checkpoint', async () => {
+    const place = new Workplace()
+    const adapters = join(root(), 'Gemma 3 with vision', 'adapter')
+    const { stdout } = await place
+      .run('export', adapters, '--adapter', '--out', 'out')
+      .finally(() => place.remove())
+    assert.match(stdout, /from_pretrained\("base"\)/)
+    assert.doesNotMatch(stdout, /--base/)
+  })
 
   for (const [name, config] of Object.entries(tinyFamilies))
     describe(name, () => {

@@ -85,7 +85,11 @@ export const gemma3: Family<z.infer<typeof options>> = {
     // llama.cpp derives the scale of the scores from the sizes, so the queries have to make up any difference.
     const assumed = layers === LAYERS_OF_27B ? width / heads : headSize
     const factor = Math.sqrt(assumed / options.query_pre_attn_scalar)
-    return { ...table, qNorm: { ...table.qNorm, ggufValue: (value) => (value + 1) * factor } }
+    return {
+      ...table,
+      downProj: { ...table.downProj, hasLargeInputs: true },
+      qNorm: { ...table.qNorm, ggufValue: (value) => (value + 1) * factor },
+    }
   },
   finalNorm: zeroCentered,
   scales: ({ width }) => ({ embedding: Math.sqrt(width) }),

@@ -16,7 +16,10 @@ export const granite: Family<z.infer<typeof options>> = {
   architecture: 'GraniteForCausalLM',
   fixed: llama.fixed,
   options,
-  tensors: llama.tensors,
+  tensors(config, layer) {
+    const table = llama.tensors(config, layer)
+    return { ...table, downProj: { ...table.downProj, hasLargeInputs: true } }
+  },
   scales: ({ options }) => ({ embedding: options.embedding_multiplier, logits: 1 / options.logits_scaling }),
 
   block(nn, x, { options }) {
@@ -60,7 +63,7 @@ export const granite4: typeof granite = {
 
   tensors(config, layer) {
     const { width, hidden } = config
-    const { gateProj, upProj, downProj, ...others } = llama.tensors(config, layer)
+    const { gateProj, upProj, downProj, ...others } = granite.tensors(config, layer)
     return {
       ...others,
       inputLinear: {

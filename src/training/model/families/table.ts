@@ -12,6 +12,8 @@ export interface Entry {
   readonly outputs?: readonly number[]
   /** Set for a norm that multiplies by 1 plus its weight. */
   readonly isZeroCentered?: boolean
+  /** Set for a linear layer whose inputs may exceed the range of float16. */
+  readonly hasLargeInputs?: boolean
   /** With several names, GGUF has its rows in as many equal tensors. */
   readonly gguf: readonly string[]
   /** For each row or column in GGUF, its index in transformers. */

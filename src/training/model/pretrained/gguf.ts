@@ -20,7 +20,7 @@ export interface GgufModel extends Required<Pick<GgufSettings, 'architecture' | 
   readonly tensors: readonly GgufTensor[]
 }
 
-export interface GgufTensor extends Omit<LazyTensor, 'read'> {
+export interface GgufTensor extends Omit<LazyTensor, 'read'>, Pick<Entry, 'hasLargeInputs'> {
   /** Set if llama.cpp needs it in float32 although it is a matrix. */
   readonly isExact?: boolean
   /** Its values in order. All slices but the last are multiples of any block's size. */
@@ -39,7 +39,7 @@ const gptNames: Readonly<Record<string, string>> = {
   'mlp.c_proj': 'ffn_down',
 }
 
-type Conversion = Pick<Entry, 'gguf' | 'ggufRow' | 'ggufColumn' | 'ggufValue'>
+type Conversion = Pick<Entry, 'gguf' | 'ggufRow' | 'ggufColumn' | 'ggufValue' | 'hasLargeInputs'>
 
 /** Looks a tensor up by its name in transformers. */
 function conversionsOf({ kind, config }: Decoder): (name: string) => Conversion {
@@ -65,7 +65,7 @@ export function ggufModel(tensors: readonly LazyTensor[], decoder: Decoder): Ggu
 const same = (value: number): number => value
 
 function converted(tensor: LazyTensor, conversion: Conversion): GgufTensor[] {
-  const { gguf: names, ggufRow = same, ggufColumn = same, ggufValue = same } = conversion
+  const { gguf: names, ggufRow = same, ggufColumn = same, ggufValue = same, hasLargeInputs } = conversion
   // A convolution is [channels, 1, taps] in transformers.
   const isExact = tensor.shape.length === 3
   const shape = [tensor.shape[0] / names.length, ...tensor.shape.slice(isExact ? 2 : 1)]
@@ -74,7 +74,7 @@ function converted(tensor: LazyTensor, conversion: Conversion): GgufTensor[] {
     const first = i * rows * columns
     const part: LazyTensor = { name, shape, read: (begin, end) => tensor.read(first + begin, first + end) }
     if ([ggufRow, ggufColumn, ggufValue].every((change) => change === same))
-      return { ...unchanged(part), isExact }
+      return { ...unchanged(part), isExact, hasLargeInputs }
     async function* slices() {
       const values = await whole(part)
       const data = new Float32Array(values.length)
@@ -83,7 +83,7 @@ function converted(tensor: LazyTensor, conversion: Conversion): GgufTensor[] {
           data[row * columns + column] = ggufValue(values[from + ggufColumn(column)])
       yield data
     }
-    return { name, shape, slices, isExact }
+    return { name, shape, slices, isExact, hasLargeInputs }
   })
 }
 
@@ -104,10 +104,12 @@ export function ggufAdapters(
   const { tensors: placed } = loraLayout(decoder, adapter)
   const factors = new Map(placed.map((one) => [one.name, lazy({ ...one, data: viewOf(theta, one) })]))
   const tensors = targetsOf(decoder, adapter).flatMap(({ weight, a, b }) => {
-    const { gguf: names, ggufRow, ggufColumn } = conversionOf(weight.name)
+    const { gguf: names, ggufRow, ggufColumn, hasLargeInputs } = conversionOf(weight.name)
     return [
-      ...names.flatMap((name) => converted(factors.get(a)!, { gguf: [`${name}.lora_a`], ggufColumn })),
-      ...converted(factors.get(b)!, { gguf: names.map((name) => `${name}.lora_b`), ggufRow }),
+      ...names.flatMap((name) =>
+        converted(factors.get(a)!, { gguf: [`${name}.lora_a`], ggufColumn, hasLargeInputs }),
+      ),
+      ...converted(factors.get(b)!, { gguf: names.map((name) => `${name}.lora_b`), ggufRow, hasLargeInputs }),
     ]
   })
   return { architecture: ggufModel([], decoder).architecture, tensors }
