@@ -9,7 +9,7 @@ export interface GgufTokenizer {
   readonly tokens: readonly string[]
   readonly kinds: readonly number[]
   readonly merges: readonly string[]
-  /** Set for that style, in which llama.cpp merges the pair whose result has the highest score. */
+  /** Set for SentencePiece vocabularies, in which llama.cpp merges the pair whose result has the highest score. */
   readonly sentencePiece?: { readonly scores: readonly number[]; readonly addsSpace: boolean }
   /** Says for which texts llama.cpp may give other tokens. */
   readonly warning?: string

@@ -63,7 +63,7 @@ export interface PeerSetup {
   readonly isWarm?: boolean
   /** What that model is taught; undefined if it has nothing to forget. */
   readonly newData?: 'answers' | 'text'
-  /** As in the genesis. */
+  /** How much the base model's linear layers amplify a random input. It scales the learning rate of adapters. */
   readonly weightGain?: number
   /** Undefined if the size of the data is not known. */
   readonly pass?: Pass

@@ -14,7 +14,7 @@ import { sparseAttention } from './operations/sparse-attention.js'
 import { tf } from './tensorflow.js'
 
 export type Sizes = Pick<LlamaConfig, 'context' | 'heads' | 'keyHeads' | 'headSize'> & {
-  /** Of a packed row. */
+  /** The most tokens that a packed row holds. */
   readonly slots?: number
 }
 

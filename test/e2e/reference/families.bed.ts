@@ -103,6 +103,7 @@ describe('The family', () => {
   const root = withOwnCache()
   const engines: Record<string, MakeEngine> = {}
   const models: Record<string, Awaited<ReturnType<typeof opened>>> = {}
+  let inBf16: MakeEngine
   let exported: Record<string, number[][]>
 
   before(async function () {
@@ -124,10 +125,11 @@ describe('The family', () => {
     const choice = { device: null, threads: 1 }
     for (const engine of ['onnx-cpu', 'wasm'] as const)
       engines[engine] = await loaders[engine]({ ...choice, engine })
-    const env = { ...process.env, SKEIN_PYTHON: python, SKEIN_TORCH_PRECISION: 'fp32' }
-    engines.torch = await openTorch({ ...choice, gpuOnly: false }, env)
+    const env = { ...process.env, SKEIN_PYTHON: python, SKEIN_TORCH_PRECISION: 'bf16' }
+    inBf16 = await openTorch({ ...choice, gpuOnly: false }, env)
+    engines.torch = inBf16.rounding!.exact
   })
-  after(() => engines.torch?.discard?.())
+  after(() => inBf16?.discard?.())
 
   for (const name of ['Granite 3', 'Granite 4', 'Gemma 3'])
     it(`${name} stays finite in llama.cpp if the activations of its MLP exceed float16`, async () => {
@@ -273,7 +275,10 @@ describe('The family', () => {
         for (const update of updates.slice(1)) assertClose(update, updates[0], 'the update', 2e-3)
       })
 
-      it('passes its self-check on torch', () =>
-        familyCheck('torch', engines.torch, engines.wasm, models[name].base.model.variant, true))
+      it('passes its self-check on torch, in float32 and in bfloat16', async () => {
+        for (const make of [engines.torch, inBf16])
+          for (const isPacked of [false, true])
+            await familyCheck('torch', make, engines.wasm, models[name].base.model.variant, isPacked)
+      })
     })
 })

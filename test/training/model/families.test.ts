@@ -100,8 +100,16 @@ describe('A family', () => {
     )
     assert.throws(resolve('Mistral', { options: { sliding_window: 0 } }), /run.model.options.sliding_window/)
     assert.throws(resolve('Phi-4-mini', { context: 81 }), /beyond 80 tokens/)
-    const config = resolveLlama(choiceOf('Gemma 3', { sliding_window_pattern: 2 }), 9)
-    assert.throws(() => ggufModel([], { kind: 'llama', config }), /does not support the layer_types/)
+    const cases: [string, object][] = [
+      ['Gemma 3', { sliding_window_pattern: 2 }],
+      ['Gemma 3', { num_hidden_layers: 1 }],
+      ['LFM2', { num_hidden_layers: 1 }],
+      ['Qwen3.5', { layer_types: ['full_attention'] }],
+    ]
+    for (const [name, changed] of cases) {
+      const config = resolveLlama(choiceOf(name, changed), 9)
+      assert.throws(() => ggufModel([], { kind: 'llama', config }), /does not support the layer_types/)
+    }
   })
 
   it('gets a lower learning rate for adapters if its weights are small', async () => {

@@ -127,9 +127,9 @@ export async function familyCheck(
   variant: LlamaChoice['variant'],
   isPacked: boolean,
 ): Promise<void> {
-  // Four layers include every kind that a family has.
+  // Six layers include every type of layer: Gemma's first global one is its sixth.
   const tiny = (packed?: RowSize) =>
-    llama(resolveLlama({ preset: 'nano', context: 8, layers: 4, variant }, 64), packed)
+    llama(resolveLlama({ preset: 'nano', context: 8, layers: 6, variant }, 64), packed)
   const expected = await stepsOf(reference, 'llama', isPacked, tiny)
   const tolerance = make.rounding === undefined ? FAMILY_TOLERANCE : ROUNDED_TOLERANCE
   // The update is the same for all families, so only the first gradient is compared.

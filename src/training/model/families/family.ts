@@ -40,7 +40,7 @@ export interface AttentionOptions {
   readonly scale?: number
 }
 
-/** Of the gated delta rule. Each head has one beta, and one g, the logarithm of its decay. */
+/** The inputs of the gated delta rule. Each head has one beta, and one g, the logarithm of its decay. */
 export type DeltaInputs = readonly [q: Tensor, k: Tensor, v: Tensor, beta: Tensor, g: Tensor]
 
 /** What a layer keeps of each token during generation. */
@@ -86,7 +86,7 @@ export interface Layers {
   attention(q: Tensor, k: Tensor, v: Tensor, options?: AttentionOptions): Tensor
   /** A causal convolution of each channel. It caches its `inputs`. */
   convolution(x: Tensor, name: string): Tensor
-  /** It caches `keys`, `updates`, `decays` and their `totals`. */
+  /** Gated linear attention (operations/delta-rule.ts). It caches `keys`, `updates`, `decays` and their `totals`. */
   deltaRule(inputs: DeltaInputs): Tensor
 }
 
@@ -138,3 +138,7 @@ export const isSamePattern = <Value>(
   other: readonly Value[],
   layers: number,
 ): boolean => perLayer(one, layers).join() === perLayer(other, layers).join()
+
+/** llama.cpp fails on a family with two types of layer if a model has only one of them. */
+export const hasOneType = (pattern: readonly string[], layers: number): boolean =>
+  new Set(perLayer(pattern, layers)).size === 1

@@ -1,7 +1,7 @@
 // Gemma 3. It normalizes both ends of each branch, and most of its layers attend only to a window.
 import * as z from 'zod'
 import { count, positive } from '../../../protocol/swarmfile/values.js'
-import { everyNth, type Family, isSamePattern, perLayer } from './family.js'
+import { everyNth, type Family, hasOneType, isSamePattern, perLayer } from './family.js'
 import { qkv } from './llama.js'
 import { qwen3 } from './qwen3.js'
 import { norm, withZeroCenteredNorms, zeroCentered } from './table.js'
@@ -118,6 +118,9 @@ export const gemma3: Family<z.infer<typeof options>> = {
       'rope.scaling.factor': options.rope_factor,
     },
     strings: { 'rope.scaling.type': 'linear' },
-    unsupported: !isSamePattern(options.layer_types, usualPattern, layers) && 'layer_types',
+    unsupported:
+      (hasOneType(options.layer_types, layers) ||
+        !isSamePattern(options.layer_types, usualPattern, layers)) &&
+      'layer_types',
   }),
 }

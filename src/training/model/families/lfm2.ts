@@ -2,7 +2,7 @@
 import * as z from 'zod'
 import { MAX_LIST } from '../../../protocol/swarmfile/model-schema.js'
 import { count, positive } from '../../../protocol/swarmfile/values.js'
-import { type Family, type LlamaConfig, perLayer } from './family.js'
+import { type Family, hasOneType, type LlamaConfig, perLayer } from './family.js'
 import { finishBlock } from './llama.js'
 import { qwen3 } from './qwen3.js'
 import { linear, norm, type Table, taps } from './table.js'
@@ -102,5 +102,6 @@ export const lfm2: Family<Options> = {
       ),
       'shortconv.l_cache': options.conv_L_cache,
     },
+    unsupported: hasOneType(options.layer_types, layers) && 'layer_types',
   }),
 }

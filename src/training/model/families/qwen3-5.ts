@@ -4,6 +4,7 @@ import { count, positive } from '../../../protocol/swarmfile/values.js'
 import {
   everyNth,
   type Family,
+  hasOneType,
   isSamePattern,
   type Layers,
   type LlamaConfig,
@@ -137,7 +138,7 @@ export const qwen35: Family<Config['options']> = {
   gguf(config) {
     const { options, layers } = config
     const { keyHeads, heads, keySize, valueSize, values } = deltaSizes(config)
-    const interval = options.layer_types.indexOf('full_attention') + 1 || layers + 1
+    const interval = options.layer_types.indexOf('full_attention') + 1
     const pairs = rotatedOf(config) / 2
     return {
       architecture: 'qwen35',
@@ -152,9 +153,11 @@ export const qwen35: Family<Config['options']> = {
         'ssm.time_step_rank': heads,
         'ssm.inner_size': values,
       },
-      unsupported: isSamePattern(options.layer_types, everyNth(interval, ...layerTypes), layers)
-        ? keySize !== valueSize && 'linear_value_head_dim'
-        : 'layer_types',
+      unsupported:
+        !hasOneType(options.layer_types, layers) &&
+        isSamePattern(options.layer_types, everyNth(interval, ...layerTypes), layers)
+          ? keySize !== valueSize && 'linear_value_head_dim'
+          : 'layer_types',
     }
   },
 }

@@ -14,7 +14,7 @@ export interface Entry {
   readonly isZeroCentered?: boolean
   /** Set for a linear layer whose inputs may exceed the range of float16. */
   readonly hasLargeInputs?: boolean
-  /** With several names, GGUF has its rows in as many equal tensors. */
+  /** Its name in GGUF. If there are several, its rows are split evenly among them. */
   readonly gguf: readonly string[]
   /** For each row or column in GGUF, its index in transformers. */
   readonly ggufRow?: (row: number) => number
@@ -38,13 +38,13 @@ export const linear = entry('.weight', '.weight', { isLinear: true })
 export const bias = entry('.bias', '.bias')
 export const norm = entry('.gain', '.weight')
 export const embedding = entry('', '.weight')
-/** Of a convolution: [channels, 1, taps]. */
+/** The kernel of a depthwise convolution: [channels, 1, taps]. */
 export const taps = entry('.taps', '.weight')
 export const vector = entry('', '')
 
 export const outputsOf = ({ outputs, shape }: Entry): readonly number[] => outputs ?? [shape[0]]
 
-/** Its parameter is not named a gain, as those are initialized to 1. */
+/** Makes a norm multiply by 1 + weight. The parameter is renamed, since a `.gain` would be initialized to 1. */
 export const zeroCentered = (usual: Entry): Entry => ({
   ...usual,
   parameter: usual.parameter.replace(/gain$/, 'delta'),

@@ -58,12 +58,10 @@ export function deltaRule(inputs: DeltaInputs, seen_BTT: tf.Tensor, longest: num
     const dO = byHead(dy)
     const R = solve(A, inverses, chunks, tf.matMul(P, dO, true), true)
     const dP = tf.matMul(dO, U, false, true)
-    const offDiagonal = tf.sub(1, sameBlock(T, 1))
-    const dA = tf.mul(tf.matMul(R, U, false, true), tf.neg(offDiagonal))
+    const dA = tf.mul(tf.matMul(R, U, false, true), tf.sub(sameBlock(T, 1), 1))
     const [dQK, dKK] = [tf.mul(dP, D), tf.mul(tf.mul(dA, D), beta)]
     const dBetas = tf.mul(dA, similar)
-    // The diagonal would cancel in dG, but its rounding errors would swamp the gradient of a strong decay.
-    const dLogD = tf.add(tf.mul(tf.mul(dP, P), offDiagonal), tf.mul(dBetas, beta))
+    const dLogD = tf.add(tf.mul(dP, P), tf.mul(dBetas, beta))
     const dG = tf.sub(rowSums(dLogD), columnSums(dLogD))
     return [
       tf.matMul(dQK, K),

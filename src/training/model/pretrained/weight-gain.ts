@@ -7,7 +7,7 @@ import { fullName, namesOf } from './tensors.js'
 
 /** Values read from each matrix. */
 const SAMPLED = 2 ** 14
-/** Narrower models are toys. They have a small gain because they are hardly trained, and need no lower learning rate. */
+/** Narrower models keep the usual learning rate, as the correction was not measured at their sizes. */
 const MIN_WIDTH = 512
 
 /** The median, over the linear layers, of the weights' root mean square times the root of the number of inputs. */
