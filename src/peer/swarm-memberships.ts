@@ -222,7 +222,8 @@ export class SwarmMemberships {
       records: workerFiles,
       newVector: workerFiles.newVector,
       run: setup.run,
-      ...(hasSlowHost(setup) && { hasSlowHost: true, arithmetic: simdArithmetic() }),
+      ...(hasSlowHost(setup) && { hasSlowHost: true }),
+      ...((hasSlowHost(setup) || setup.splitting) && { arithmetic: simdArithmetic() }),
     })
     if (record !== null) rounds.restore(record)
     this.#rounds = rounds
