@@ -4,8 +4,8 @@
 import { type RowSize, type RowUse, replayUnits } from '../../protocol/inner/packed-row.js'
 import type { DecoderModel, Model, Trim, Weights } from './model.js'
 import { embed } from './operations/embedding.js'
-import type { FrozenMatrix, Matrix } from './operations/frozen.js'
-import { replayDivergence } from './operations/replay-divergence.js'
+import { type FrozenMatrix, isInt8, type Matrix } from './operations/frozen.js'
+import { crossEntropyWithReplay, replayDivergence } from './operations/replay-divergence.js'
 import { idsOf, sharesOf } from './operations/targets.js'
 import { tiedCrossEntropy, tiedEvaluation } from './operations/tied-cross-entropy.js'
 import { tf } from './tensorflow.js'
@@ -36,7 +36,7 @@ export function nextTokenLoss(
     const at = (slots: tf.Tensor2D) =>
       embed(x_ND, flat(tf.add(tf.mul(slots, tf.scalar(B, 'int32')), tf.range(0, B, 1, 'int32'))))
     const targets_K = flat(used(list(length - K, K), 'targets', -1))
-    const divergence =
+    const readReplay =
       replay &&
       (() => {
         const { targets: R, width: D } = replay
@@ -44,20 +44,21 @@ export function nextTokenLoss(
           used(tf.reshape(list(3 * T + first, R * values), [R, -1]), 'replayed')
         const weights_RB = tf.mul(real(replayed(R), replayUnits.weight), tf.max(sharesOf(targets_K)))
         const means_RDB = tf.reshape(real(replayed(2 * R, D), replayUnits.mean), [-1, D, B])
-        return replayDivergence(
-          at(replayed(0)),
-          headOf(p) as FrozenMatrix,
-          tf.reshape(tf.transpose(means_RDB, [0, 2, 1]), [-1, D]),
-          tf.reshape(weights_RB, [-1, 1]),
-        )
+        return {
+          x_RD: at(replayed(0)),
+          baseMeans_RD: tf.reshape<tf.Rank.R2>(tf.transpose(means_RDB, [0, 2, 1]), [-1, D]),
+          weights_R1: tf.reshape<tf.Rank.R2>(weights_RB, [-1, 1]),
+        }
       })
-    return { x_KD: at(used(list(length - 2 * K, K), 'targets')), targets_K, divergence }
+    return { x_KD: at(used(list(length - 2 * K, K), 'targets')), targets_K, readReplay }
   }
   return {
     loss: (p, rows, trim) => {
-      const { x_KD, targets_K, divergence } = predicting(p, rows, trim)
-      const loss = tiedCrossEntropy(x_KD, headOf(p), targets_K, trim?.blocks.targets)
-      return divergence === undefined ? loss : tf.add(loss, divergence())
+      const { x_KD, targets_K, readReplay } = predicting(p, rows, trim)
+      const head = headOf(p)
+      if (readReplay && isInt8(head)) return crossEntropyWithReplay(x_KD, head, targets_K, readReplay())
+      const loss = tiedCrossEntropy(x_KD, head, targets_K, trim?.blocks.targets)
+      return readReplay ? tf.add(loss, replayDivergence(readReplay(), head as FrozenMatrix)) : loss
     },
     evaluate: (p, rows) => {
       const { x_KD, targets_K } = predicting(p, rows)

@@ -8,6 +8,7 @@ import { mean, sum } from '../../../src/base/statistics.js'
 import { profileGradient } from '../../../src/lab/bench/finetune/step-profile.js'
 import { packedRow } from '../../../src/protocol/inner/packed-row.js'
 import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
+import { subtract } from '../../../src/protocol/vectors/vector.js'
 import { type Engine, freshInner } from '../../../src/training/engine/engine.js'
 import { Lanes } from '../../../src/training/engine/generation/lanes.js'
 import { writeReplay } from '../../../src/training/engine/generation/replay-writer.js'
@@ -160,6 +161,13 @@ describe('Int8 products', () => {
     const expected = await resultsOf(model)
     for (const [i, actual] of (await resultsOf({ ...model, int8 })).entries())
       assertRounded(actual, expected[i])
+  })
+
+  it('give the gradient of replay in the same pass over the head as that of the data', async () => {
+    const batch = batchWith((await writeReplay(exact, script, () => {})).slice(-1))
+    const ofReplay = async (engine: typeof fast) =>
+      subtract(await gradientOn(engine, theta, batch), await gradientOn(engine, theta, batchWith([])))
+    assertRounded(await ofReplay(fast), await ofReplay(exact))
   })
 
   it('are not counted as drift when conversations of a peer in float32 are replayed', async () => {

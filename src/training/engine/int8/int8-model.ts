@@ -52,12 +52,12 @@ export function withInt8(model: Model, path = model.int8?.path): Model {
      * Probabilities are multiplied in float32, here and in `mixed`. Rounding would set those of most tokens to 0, which
      * biases the gradient in the same way at every step.
      */
-    override losses(x_ND: tf.Tensor2D, ids_N: tf.Tensor1D): TargetLosses {
+    override losses(x_ND: tf.Tensor2D, ids_N: tf.Tensor1D, wanted_ND = this.rows(ids_N)): TargetLosses {
       const parts = this.#forward(x_ND).map((logits_Nv, i) => ({
         logits_Nv,
         rows_vD: stored(this.path, this.#group.layers[i].source),
       }))
-      return lossesByParts(parts, ids_N, this.rows(ids_N))
+      return lossesByParts(parts, ids_N, wanted_ND)
     }
 
     #forward(x: tf.Tensor2D): tf.Tensor2D[] {

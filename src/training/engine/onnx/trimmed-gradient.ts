@@ -13,7 +13,10 @@ import { rewrite } from '../trace/rewrite.js'
 import { scatterByProduct } from '../trace/scatter.js'
 import { traceGradient } from './programs.js'
 
-/** The lengths of a block in the two recordings. With those for slots, attention takes the same form as for the whole row. */
+/**
+ * The graph is traced twice, with these two block lengths. They are distinct primes, so comparing the traces shows which
+ * size each number depends on. The pair for slots is chosen so that attention takes the same form as for the whole row.
+ */
 const primes = {
   short: [107, 109],
   sparse: [59, 61],
@@ -22,6 +25,14 @@ const primes = {
   replayed: [1091, 1093],
 }
 const kinds = ['slots', 'targets', 'replayed'] as const
+
+/** Adds the number of rows that a head in int8 takes at once. */
+const withHeadRows = ([slots, targets, replayed]: readonly number[]) => [
+  slots,
+  targets,
+  replayed,
+  targets + replayed,
+]
 
 export interface TrimmedGradient {
   readonly graph: Graph
@@ -50,13 +61,13 @@ export async function traceTrimmedGradient(
     const trim = { used: { slots, targets, replayed }, blocks }
     const graph = await traceGradient({ ...model, loss: (p, batch) => model.loss(p, batch, trim) }, rows)
     // Lowered here already, as it adds constants that depend on the sizes.
-    return { graph: rewrite(graph, [scatterByProduct]), sizes }
+    return { graph: rewrite(graph, [scatterByProduct]), sizes: withHeadRows(sizes) }
   }
   return {
     graph: resizable(await record(0), await record(1)),
     sizesFor: (tokens) => {
       const used = usedIn(tokens, size)
-      return productsOf(kinds.map((kind) => Math.max(1, Math.ceil(used[kind] / blocks[kind]))))
+      return productsOf(withHeadRows(kinds.map((kind) => Math.max(1, Math.ceil(used[kind] / blocks[kind])))))
     },
   }
 }

@@ -110,8 +110,12 @@ export type TargetLosses = Readonly<Record<'losses_N1' | 'dx_ND', tf.Tensor2D>>
 
 /** A matrix whose products are in int8. The CPU engine implements it. */
 export abstract class FrozenInInt8 extends FrozenMatrix {
-  /** Under the logits x E^T of a table E. */
-  abstract losses(x_ND: tf.Tensor2D, ids_N: tf.Tensor1D): TargetLosses
+  /**
+   * Under the logits x E^T of a table E.
+   *
+   * @param wanted_ND the gradient moves the mean row of E towards these; by default the targets' rows
+   */
+  abstract losses(x_ND: tf.Tensor2D, ids_N: tf.Tensor1D, wanted_ND?: tf.Tensor2D): TargetLosses
 }
 
 /**
