@@ -8,7 +8,7 @@ import { type Entry, outputsOf } from './families/table.js'
 import { inParts } from './gpt-layers.js'
 import type { Weights } from './model.js'
 import { FrozenMatrix, isInt8, type Matrix, times } from './operations/frozen.js'
-import { gelu } from './operations/gelu.js'
+import { fusedGeglu, geglu } from './operations/gelu.js'
 import { fusedRmsNorm, rmsNorm } from './operations/rms-norm.js'
 import { rotate } from './operations/rope.js'
 import { fusedSwiglu, silu, swiglu } from './operations/swiglu.js'
@@ -23,7 +23,7 @@ export function layersOf(p: Weights, sequence: Sequence, config: LlamaConfig, la
   const table = familyOf(config).tensors(config, layer)
   const own = (parameter: string) => p[`block.${layer}.${parameter}`]
   const weight = (name: string) => own(table[name].parameter) as tf.Tensor
-  const gated = isInt8(headOf(p)) ? fusedSwiglu : swiglu
+  const gated = isInt8(headOf(p)) ? { silu: fusedSwiglu, gelu: fusedGeglu } : { silu: swiglu, gelu: geglu }
   return {
     add: (a, b) => tf.add(a, b),
     mul: (a, b) => tf.mul(a, b),
@@ -31,7 +31,7 @@ export function layersOf(p: Weights, sequence: Sequence, config: LlamaConfig, la
     sigmoid: tf.sigmoid,
     softplus: tf.softplus,
     silu,
-    swiglu: gated,
+    swiglu: gated.silu,
     weight,
     split: (x, ...sizes) =>
       tf.split(tf.reshape(x, [-1, sum(sizes)]), sizes, 1).map((part) => tf.reshape(part, [x.shape[0], -1])),
@@ -54,7 +54,7 @@ export function layersOf(p: Weights, sequence: Sequence, config: LlamaConfig, la
       const gateAndUp = sideBySide(first, [hidden, hidden], x_ND.shape[0])
       const mlp = (x: tf.Tensor2D): tf.Tensor2D => {
         const [gate, up] = gateAndUp(x)
-        return times(activation === 'gelu' ? tf.mul(gelu(gate), up) : gated(gate, up), second)
+        return times(gated[activation ?? 'silu'](gate, up), second)
       }
       // A frozen matrix would be widened again for every part.
       return first instanceof FrozenMatrix ? mlp(x_ND) : inParts(mlp, x_ND, hidden)

@@ -11,6 +11,7 @@ import { atOnceOnGpu, FrozenOnGpu } from './operations/frozen-on-gpu.js'
 import { type Angles, angles, anglesAt } from './operations/rope.js'
 import type { Rope } from './operations/rope-frequencies.js'
 import { sparseAttention } from './operations/sparse-attention.js'
+import { sparseGather } from './operations/sparse-gather.js'
 import { tf } from './tensorflow.js'
 
 export type Sizes = Pick<LlamaConfig, 'context' | 'heads' | 'keyHeads' | 'headSize'> & {
@@ -86,6 +87,7 @@ export class Rows extends Sequence {
       if (tree === undefined)
         return tf.slice(tf.concat([tf.zeros<tf.Rank.R2>([back * B, x.shape[1]]), x]), 0, T * B)
       const { rows_N, exists_N1 } = this.shared(`ancestors ${back}`, () => this.#ancestors(tree, back))
+      if (isInt8(this.head)) return this.shared(`gather ${back}`, () => sparseGather(rows_N, exists_N1))(x)
       return tf.mul(embed(x, rows_N), exists_N1)
     })
   }

@@ -11,8 +11,11 @@ import { sizeOf } from '../../../src/training/engine/trace/graph.js'
 import { rewrite } from '../../../src/training/engine/trace/rewrite.js'
 import { trace } from '../../../src/training/engine/trace/trace.js'
 import { causalAttention, queryBlocks } from '../../../src/training/model/operations/attention.js'
+import { plainEmbed } from '../../../src/training/model/operations/embedding.js'
+import { fusedGeglu, geglu } from '../../../src/training/model/operations/gelu.js'
 import { fusedRmsNorm, rmsNorm } from '../../../src/training/model/operations/rms-norm.js'
 import { sparseAttention } from '../../../src/training/model/operations/sparse-attention.js'
+import { sparseGather } from '../../../src/training/model/operations/sparse-gather.js'
 import { fusedSwiglu, swiglu } from '../../../src/training/model/operations/swiglu.js'
 import { tiedCrossEntropy } from '../../../src/training/model/operations/tied-cross-entropy.js'
 import { tf } from '../../../src/training/model/tensorflow.js'
@@ -85,7 +88,16 @@ describe('The operations around int8 products', () => {
       [fusedRmsNorm, rmsNorm].map((norm) => withGradients((x) => norm(x, gain(), 0.1), [shape])),
     )
     await assertSame(() => [fusedSwiglu, swiglu].map((gated) => withGradients(gated, [shape, shape])))
+    await assertSame(() => [fusedGeglu, geglu].map((gated) => withGradients(gated, [shape, shape])))
   })
+
+  it('gather the parents of tokens in a tree with a branch, two roots and leaves', () =>
+    assertSame(() => {
+      const parents = tf.tensor1d([0, 0, 1, 1, 3, 0, 5], 'int32')
+      const exists = tf.tensor2d([0, 1, 1, 1, 1, 0, 1], [7, 1])
+      const plain = (x: tf.Tensor2D) => tf.mul(plainEmbed(x, parents), exists)
+      return [sparseGather(parents, exists), plain].map((gather) => withGradients(gather, [[7, 3]]))
+    }))
 
   it('compute the input of an adapter again for its gradient', async () => {
     const x = { shape: [5, 8], dtype: 'float32' } as const

@@ -15,7 +15,7 @@ import { convert } from './conversion.js'
 import { int8Layout } from './layout.js'
 
 /** Raise it with every change to the layout or to the meaning of the values. */
-const FORMAT = 3
+const FORMAT = 4
 const int8Name = /^(.+)\.(?:full|reduced)-[0-9a-f]{8}\.int8$/
 /** Disk space that has to remain for the run itself. */
 const SPARE_BYTES = 1e9

@@ -6,7 +6,7 @@ import type { FrozenLayer } from '../../model/operations/frozen.js'
 /** Sizes of the Hadamard blocks. Nearly all of the gradient's error comes from the forward pass. */
 export const ROTATION = { forward: 64, backward: 16 }
 /** The logits of one part of the head are in memory at a time, and so are its rows in float32. */
-const HEAD_PARTS = 12
+const HEAD = { minParts: 12, maxRows: 4096 }
 const ALIGNMENT = 64
 /**
  * ONNX Runtime multiplies by 256 columns at a time. If those are stored together, it reads them in one sweep and their
@@ -85,7 +85,7 @@ export function int8Layout({ tensors }: Pick<Base, 'tensors'>): Int8Layout {
   const named = (name: string) => tensors.filter(({ ours }) => ours.name === name)
   const linear = new Set(tensors.filter(isLinear).map(({ ours }) => ours.name))
   const [head] = [...named('embedding.head'), ...named('embedding.tokens')]
-  const rows = ALIGNMENT * Math.ceil(head.shape[0] / HEAD_PARTS / ALIGNMENT)
+  const rows = Math.min(HEAD.maxRows, ALIGNMENT * Math.ceil(head.shape[0] / HEAD.minParts / ALIGNMENT))
   const parts = rowRanges(head, rows).map((part) => ({ ...part, transposed: true }))
   const groups = [
     ...Array.from(linear, (name) => group(named(name))),

@@ -18,7 +18,7 @@ export const recomputedInputs: Rule = (node, { record }) => {
     return copyOf(record, node, [dy, copyOf(record, made)[0]])
   if (made?.operator !== 'Mul') return null
   const gate = producer(made.inputs[0])
-  if (gate?.operator !== 'QuickGelu') return null
+  if (gate?.operator !== 'QuickGelu' && gate?.operator !== 'Gelu') return null
   return copyOf(record, node, [dy, record.binary('Mul', copyOf(record, gate)[0], made.inputs[1])])
 }
 

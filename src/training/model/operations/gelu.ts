@@ -20,6 +20,21 @@ export function gelu(x: tf.Tensor2D): tf.Tensor2D {
   return withGradient([x], () => oneKernel(x) ?? severalKernels(x), geluGradient)
 }
 
+/** Equals gelu(a) b, with a kernel of the tracer. It keeps only a and b for its gradient. */
+export function fusedGeglu(a: tf.Tensor2D, b: tf.Tensor2D): tf.Tensor2D {
+  const forward = () => ({ value: tf.mul<tf.Tensor2D>(oneKernel(a)!.value, b), saved: [a, b] })
+  return withGradient([a, b], forward, (dy, [a, b]) => {
+    const square = tf.square(a as tf.Tensor2D)
+    const s = gate(a as tf.Tensor2D, square)
+    const open = tf.mul(dy, s)
+    const db = tf.mul(open, a)
+    const slope = tf.add(tf.mul(square, 3 * CUBIC), LINEAR)
+    return [tf.mul(tf.add(tf.mul(tf.sub(db, tf.mul(db, s)), slope), open), b), db]
+  })
+}
+
+export const geglu = (a: tf.Tensor2D, b: tf.Tensor2D): tf.Tensor2D => tf.mul(gelu(a), b)
+
 /** If the value takes a single pass, keeping more than x for the gradient would only cost memory. */
 function oneKernel(x: tf.Tensor2D) {
   const value = runKernel('Gelu', { x })
