@@ -33,7 +33,9 @@ export function settingsOf(name: ContestantName, line: LineName): Settings {
     case 'ddp':
       return { args: 'ddp --rate 0.016', length: 140 }
     case 'hivemind':
-      return { args: 'hivemind --rate 0.008 --target-batch 900 --matchmaking 1', length: 400 }
+      return line === 'slow'
+        ? { args: 'hivemind --rate 0.008 --target-batch 1800 --matchmaking 1', length: 400 }
+        : { args: 'hivemind --rate 0.008 --target-batch 900 --matchmaking 1', length: 400 }
     case 'diloco':
       return line === 'slow'
         ? { args: 'diloco --rate 0.008 --local-steps 20', length: 220 }
