@@ -1,4 +1,8 @@
 // The state that only a leader keeps.
+//
+// None of it is stored or replicated. A new leader computes the proposed ledger from its log, and learns the rest from
+// the members' messages and its own measurements. Anything that has to survive a change of leader belongs in the
+// ledger. Times are in ms on the leader's own clock.
 
 import type { AssignmentId, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
 import type { Table } from '../../base/table.js'
@@ -15,44 +19,50 @@ export interface ReplicaProgress {
   readonly next: Index
   /** Highest index known to be durable on the replica. */
   readonly match: Index
-  /** When entries were last sent to it. */
+  /** When entries were last sent to the replica; -1 if none have been sent in this term. */
   readonly sentAt: number
-  /** Send time of the latest heartbeat that it answered. */
+  /** The send time of the latest heartbeat that the replica answered. The leader's lease is computed from it. */
   readonly beat: number
-  /** Start of its current streak of answered heartbeats. */
+  /** When the replica's current streak of answered heartbeats began. It needs a long streak to become a voter. */
   readonly steadySince: number
-  /** How many versions its outer state lagged when it last reported; null if it holds none. */
+  /** How many versions the replica's outer state lagged in its latest pulse; null if it has reported no state. */
   readonly behind: number | null
-  /** How it was told to catch up; null once it has confirmed entries. */
+  /** How the replica was told to catch up. It is reset to null once the replica acknowledges entries. */
   readonly catchingUp: 'entries' | 'snapshot' | null
 }
 
-/** Two voters computed different states for one version, so the leader asks all of them for their digest. */
+/**
+ * A poll of the voters, which the leader starts when a replica's state digest differs from its own. No rounds are
+ * assigned while it is open.
+ */
 export interface Inquiry {
   readonly version: Version
+  /** The state digest that each peer has reported for the version; null if the peer does not know that version. */
   readonly answers: Readonly<Record<PeerId, Hash | null>>
   readonly since: number
 }
 
-/** Total number of contributions at a point in time. */
+/** A sample of a cluster's progress: the number of contributions that it had reported up to a point in time. */
 export interface Milestone {
   readonly at: number
   readonly contributions: number
 }
 
+/** The state of the broadcast, the compressed copy of theta from which plain workers train. */
 export interface Broadcasting {
-  /** The version that the latest broadcast was made for, also if that failed. */
+  /** The version of the latest attempt to update the broadcast, even if it failed; null before the first attempt. */
   readonly version: Version | null
+  /** True while an update is being encoded. Plain workers get no rounds meanwhile. */
   readonly isMaking: boolean
-  /** The digest of that version's theta, and the window whose rounds start from it. */
+  /** The digest of the theta that the latest update was requested for, and the window whose rounds start from it. */
   readonly madeFor?: { readonly digest: Hash; readonly window: number }
   /** The latest broadcasts, oldest first. */
   readonly chain: readonly Link[]
-  /** The one that each worker was last assigned. */
+  /** The digest of the broadcast that each worker was last assigned. Its next deltas start from there. */
   readonly given: Table<PeerId, Hash>
 }
 
-/** A contribution that was applied, and the version that it produced. */
+/** An applied contribution, with a sample of its values (the sketch) and the version that it produced. */
 export interface Sketched {
   readonly worker: PeerId
   readonly manifest: Manifest
@@ -60,20 +70,25 @@ export interface Sketched {
   readonly version: Version
 }
 
-/** Whether a contribution may be applied, has to wait, or why it is refused. A copy may be an accident. */
+/**
+ * The result of checking a contribution for harm. It may be applied (`sound`), has to wait for a probe (`undecided`),
+ * or is refused for a reason. A duplicate (`isCopy`) may be an accident, so it does not count against its worker.
+ */
 export type Finding = 'sound' | 'undecided' | { readonly reason: string; readonly isCopy?: true }
 
 /** What the leader knows about workers that may harm the run. */
 export interface Watch {
+  /** The latest applied contributions, oldest first. New contributions are compared with them. */
   readonly recent: readonly Sketched[]
+  /** The latest cosine similarities between each worker's contributions and those of others, oldest first. */
   readonly comparisons: Table<PeerId, readonly Comparison[]>
-  /** Workers whose latest contribution is waiting for a probe, has failed it or was a copy. */
+  /** The workers whose latest contribution is waiting for a probe, has failed one, or was refused as a duplicate. */
   readonly suspects: readonly PeerId[]
-  /** Those whose latest contribution was the same as an earlier one. */
+  /** The workers whose latest contribution duplicated an earlier one. A second duplicate in a row is refused. */
   readonly repeating: readonly PeerId[]
-  /** Those that the user was told about, where there are no probes. */
+  /** The workers that the user has been warned about, which a leader does only if it cannot probe. */
   readonly warned: readonly PeerId[]
-  /** The latest probe, and the `other` worker that it compares with. */
+  /** The latest probe; at most one runs at a time. `other` is the worker whose contribution serves as the control. */
   readonly probe: {
     readonly assignment: AssignmentId
     readonly worker: PeerId
@@ -81,11 +96,11 @@ export interface Watch {
     readonly since: number
     readonly finding: Finding
   } | null
-  /** Time taken by probes that were passed. */
+  /** The total duration of the probes that found no fault. It is limited to a small share of the leader's time. */
   readonly spentMs: number
 }
 
-/** A member's steps per second, and the ms that it usually loses in a round; null until they are measured. */
+/** A member's speed in steps per second, and its median overhead per round. Each is null until it is measured. */
 export interface Timing {
   readonly member: Member
   readonly trains: boolean
@@ -96,14 +111,17 @@ export interface Timing {
 /** What Raft needs: replication, the lease and the agreement on digests. */
 interface Consensus {
   readonly term: Term
-  /** Ledger state after all entries of the leader's log, committed or not. */
+  /**
+   * The proposed ledger: the state after all entries of the leader's log, committed or not. The leader decides by this
+   * state, so that each new entry is consistent with those before it. The committed state is `replica.ledger`.
+   */
   readonly head: LedgerState
-  /** The no-op entry of this term is committed, so the leader may change the voters. */
+  /** True once this term's no-op entry is committed. Until then, the leader assigns no rounds and changes no voters. */
   readonly ready: boolean
   /** The leader's own log is durable up to this index. */
   readonly durable: Index
   readonly progress: Readonly<Record<PeerId, ReplicaProgress>>
-  /** The other replicas that each replica is connected to. Peers of earlier versions do not report this. */
+  /** The other replicas that each replica reports being connected to. Earlier releases do not report this. */
   readonly reaches: Readonly<Record<PeerId, readonly PeerId[]>>
   readonly inquiry: Inquiry | null
   /** The latest version whose state a majority of voters confirmed; null before the first. */
@@ -114,44 +132,54 @@ interface Consensus {
   readonly beatAt: number
   /** Heartbeats sent in this term. */
   readonly beats: number
-  /** For each member, the send time of the latest heartbeat it answered. */
+  /** When each member was last heard from, rounded down to a heartbeat. Silence is measured from this time. */
   readonly heardAt: Table<PeerId, number>
 }
 
-/** Who waits for a round, and when. */
+/** The state of round scheduling: which workers wait for a round, and when they will get one. */
 export interface RoundsState {
   /** Workers waiting for an assignment, in the order they became idle. */
   readonly idle: readonly PeerId[]
+  /** The current grace window; null if there is none. `closesAt` is infinite if the window waits for all workers. */
   readonly window: { readonly closesAt: number } | null
-  /** The window has closed, and assignments wait only for the outer step. */
+  /**
+   * True once the leader no longer waits for more arrivals. Assignments may still wait for outer steps or the
+   * broadcast.
+   */
   readonly closing: boolean
+  /** True once the usual time for `startPeers` workers to join has passed. */
   readonly gatherOver: boolean
   /** How many of `startPeers` were present when the user was last told. */
   readonly reportedPresent?: number
-  /** The latest window that has had its step of momentum. */
+  /** The latest window that ended with a momentum update, so that no window gets two; null before the first. */
   readonly milestone: number | null
-  /** Null unless rounds end at a time, and until this leader has assigned one. */
+  /** The schedule of timed rounds. It is null with any other pacing, and until this leader sets its first deadline. */
   readonly cadence: Cadence | null
-  /** Workers whose latest rounds failed, and the time until which they get no new one. */
+  /** The workers that are backing off after repeated failures, and the time until which each gets no round. */
   readonly resting: Readonly<Record<PeerId, number>>
   /** Assignments whose payload is being pulled from the worker. */
   readonly pulling: readonly AssignmentId[]
-  /** Workers with a model to merge, in the order in which they asked, and when the latest did; null if none has. */
+  /** The workers that wait to merge a model that they trained without a leader, in the order in which they asked. */
   readonly returning: readonly PeerId[]
+  /** When a worker last asked to merge; null if none has. The run does not end right afterwards, as more may follow. */
   readonly returnedAt: number | null
 }
 
-/** The schedule of a member's benchmarks. */
+/** The schedule of a member's benchmarks, which measure its training speed (`steps`) or its link. */
 export interface BenchmarkState {
+  /** When the next speed benchmark is due. */
   readonly stepsDueAt?: number
-  /** The current interval between benchmarks of its steps. */
+  /** The current interval between speed benchmarks. It doubles with each request, up to a limit. */
   readonly intervalMs?: number
+  /** True while a speed benchmark is unanswered. A result that was not requested is ignored. */
   readonly isStepsPending?: boolean
+  /** When a link benchmark was last requested. */
   readonly linkAskedAt?: number
+  /** True from that request until both directions of the link have been timed. */
   readonly isLinkPending?: boolean
-  /** The result for one direction of its link, while the leader times the other. */
+  /** The member's download time. It is set only while the leader times the upload. */
   readonly downloadMs?: number
-  /** When a benchmark of its link may next overrule its rounds. */
+  /** The earliest time at which a link benchmark may again replace the times measured in rounds, and the backoff. */
   readonly retry?: { readonly at: number; readonly backoffMs: number }
 }
 
@@ -159,50 +187,59 @@ export interface BenchmarkState {
 export interface TimesState {
   /** When this leader made each open assignment. Those of earlier leaders are not included. */
   readonly assignedAt: Table<AssignmentId, number>
-  /** ms of recent rounds spent on neither training nor waiting, that is, on transfers and checks. */
+  /**
+   * The overheads of the latest rounds of all workers, oldest first. A round's overhead is the time from assignment to
+   * arrival that was spent neither on training nor on waiting for a team, so it consists of transfers and checks.
+   */
   readonly overheads: readonly number[]
-  /** The overheads of recent rounds in ms, for each worker. */
+  /** The same overheads, by worker. A worker has no entry until this leader has timed one of its rounds. */
   readonly ownOverheads: Table<PeerId, readonly number[]>
-  /** Where a batch is split: the same overheads without the time that a busy processor added. */
+  /**
+   * Each worker's overheads without the delay that a busy processor caused. They are kept only if the batch is split.
+   */
   readonly transfers: Table<PeerId, readonly number[]>
   readonly benchmarks: Table<PeerId, BenchmarkState>
-  /** Those of all members when they were last needed. Most are still valid. */
+  /**
+   * A cache for `timingsOf`, in member order. An element is valid as long as the ledger has the same `member` object.
+   */
   readonly timings: readonly Timing[]
 }
 
-/** The validation of sites. */
+/** What the leader of a federated run tracks about the sites. The records are keyed by site id. */
 export interface SitesState {
-  /** The version that each site was last asked to validate, its latest answer, and what all were last told. */
+  /** The version that each site was last asked to validate. */
   readonly asked: Readonly<Record<PeerId, Version>>
+  /** The latest validation loss that each site has reported to this leader. */
   readonly losses: Readonly<Record<PeerId, HomeLoss>>
+  /** The latest table of sites and its recipients, as JSON. The table is sent again only if this value changes. */
   readonly toldHomes: string
 }
 
-/** A cluster's part in the upper swarm. */
+/** What a cluster's leader tracks as a worker of the upper swarm. */
 export interface UpperState {
-  /** A round offered by the upper swarm, and the round whose report is being made. */
+  /** A round that the upper swarm has offered and the cluster has not started yet. */
   readonly offer: UpperOffer | null
+  /** The round of the upper swarm whose report is being computed, if any. */
   readonly reporting: AssignmentId | null
-  /**
-   * Contributions reported by the cluster over time, oldest first, to compute its speed as a worker; empty
-   * before this leader's first report.
-   */
+  /** Samples of the cluster's progress, oldest first, from which its speed as a worker is computed. */
   readonly reported: readonly Milestone[]
-  /** Why the upper swarm ended and its final model, once it has ended. */
+  /** Why the upper swarm ended, and its final model; null while it is running. */
   readonly over: { readonly reason: string; readonly ok: boolean; readonly model: Model | null } | null
 }
 
-/** The end of the run. */
+/** What the leader collects between the `finish` entry and the summary of the run. */
 export interface EndingState {
+  /** The totals that each peer has reported. A peer sends them when it has finished its remaining work. */
   readonly finalStats: Table<PeerId, FinalStats>
-  /** The best version of a run that has ended, once it is certain, and the one that each peer has dealt with. */
+  /** The best version, which the leader announces as the result; null until it is chosen. */
   readonly named: Pick<BestNamed, 'best' | 'firstLoss'> | null
+  /** The best version that each peer has acknowledged, after it saved that version or failed to get it. */
   readonly kept: Table<PeerId, Version>
   /** Peers that joined after the run ended, to fetch the model. */
   readonly guests: readonly PeerId[]
 }
 
-/** Consensus, and one group for each concern of training. A new leader rebuilds it from the ledger. */
+/** The leader's consensus state, and one group of fields for each aspect of training. */
 export interface LeaderState extends Consensus {
   readonly broadcast: Broadcasting
   readonly watch: Watch
@@ -213,9 +250,12 @@ export interface LeaderState extends Consensus {
   readonly ending: EndingState
 }
 
-/** When the rounds of the current window are due, and how long they are, in ms and in steps of the fastest worker. */
+/** The schedule of timed rounds, which end at deadlines that all workers share. */
 export interface Cadence {
+  /** The deadline at which the contributions of the current window should arrive. */
   readonly dueAt: number
+  /** The time from one deadline to the next. */
   readonly everyMs: number
+  /** The number of steps that the fastest worker takes between two deadlines. */
   readonly steps: number
 }

@@ -1,4 +1,4 @@
-// The machines of a site are a team whose parts stay inside it. Only their average leaves.
+// Keeps the updates of a site's machines private. The machines form a team, and only their average leaves the site.
 
 import type { PeerId } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
@@ -8,7 +8,9 @@ import type { Manifest, Part } from '../ledger/manifest.js'
 import type { BaseReady } from '../messages.js'
 import { changeWorker, type StepContext } from '../step-context.js'
 
-/** A part that was finished before its head had shown its certificates is sent now. */
+/**
+ * Accepts a team head whose certificates show that it belongs to this site, and sends it the parts that are waiting.
+ */
 export function noteSiteMate(ctx: StepContext, from: PeerId, { through }: BaseReady): void {
   if (siteOf({ id: from, through }) !== siteOf(ctx.state.setup.self)) return
   changeWorker(ctx, { headInSite: from })
@@ -16,7 +18,10 @@ export function noteSiteMate(ctx: StepContext, from: PeerId, { through }: BaseRe
     if (headFor(ctx.state, manifest.assignment) === from) sendPart(ctx, from, manifest)
 }
 
-/** The manifest of a site's average. All that it says of a part's loss and norm follows from the average and the steps. */
+/**
+ * Redacts the manifest of a site's average before it leaves the site. Each part's loss and norm are replaced by values
+ * that follow from the average and the step counts.
+ */
 export function leavingSite({ staysInSite: _, ...manifest }: Manifest): Manifest {
   const { parts, norm } = manifest
   if (parts === undefined) return manifest

@@ -1,4 +1,7 @@
-// Where the sites of a private run stand by the ledger: who owes steps, who is waited for, and how far the run is.
+// Derives the progress of a federated run's sites from the ledger, and divides each site's steps among its machines.
+//
+// Each site has a quota of steps per epoch, and all sites work through their quotas at the same pace. A site that was
+// absent catches up when it returns. The formulas are in recipe/site-shares.ts.
 
 import { indexOf, type PeerId } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
@@ -26,15 +29,16 @@ import {
 } from '../ledger/ledger.js'
 import type { PeerSetup, PeerState } from '../state.js'
 
+/** The machines that share a private dataset. The site counts as present while `machines` is not empty. */
 export interface Site
   extends Pick<HomeMember, 'id' | 'name' | 'home' | 'present' | 'left' | 'failures' | 'steps'> {
-  /** Those that are present, are not paused and have its dataset. */
+  /** The machines that can train: they are present, are not paused and have the site's current dataset. */
   readonly machines: readonly HomeMember[]
-  /** Those that are present, but still have an earlier dataset. They get no rounds. */
+  /** The machines that are present, but still have an earlier dataset. They get no rounds. */
   readonly outdated: readonly HomeMember[]
 }
 
-/** Those that are away too, but not those that were revoked. */
+/** All sites of the run, including absent ones. Machines whose certificates were revoked are left out. */
 export function homesIn({ members, revoked }: LedgerState): readonly Site[] {
   const bySite = new Map<PeerId, HomeMember[]>()
   const counts = (member: Member): member is HomeMember =>
@@ -62,12 +66,15 @@ export function homesIn({ members, revoked }: LedgerState): readonly Site[] {
 export const findSite = (ledger: LedgerState, id: PeerId): Site | undefined =>
   homesIn(ledger).find((site) => site.id === id)
 
+/** The sites with their quotas and their progress. */
 export interface Standing {
   readonly homes: readonly (Site & Quota)[]
   readonly present: Standing['homes']
+  /** The number of epochs that `epochs: auto` stands for. */
   readonly auto: number
+  /** The number of epochs after which the run ends; infinite if the stop rule does not count epochs. */
   readonly passes: number
-  /** The epochs of the present site that is furthest behind; null if all are through. */
+  /** The epochs completed by the present site that is furthest behind; null if no such site has steps left. */
   readonly level: number | null
 }
 
@@ -77,16 +84,19 @@ export function standingOf(ledger: LedgerState, { run, stop }: PeerSetup): Stand
   const { quotas, auto, passes } = quotasOf(own, run, ledger.stop ?? stop)
   const homes = members.map((member, i) => ({ ...member, ...quotas[i] }))
   const present = homes.filter((home) => home.present)
-  // One whose rounds keep failing would hold up the others for ever.
+  // A site whose rounds keep failing does not set the pace, because it would hold up the others forever.
   const working = present.filter(({ failures }) => failures < failuresInARow)
   return { homes, present, auto, passes, level: levelOf(working.length > 0 ? working : present, passes) }
 }
 
-/** Sites that fell silent or paused before they were through. A run that counts epochs does not end without them. */
+/** The sites that fell silent or paused before completing their quota. A run that counts epochs waits for them. */
 export const unreachableSites = ({ homes, passes }: Standing): Standing['homes'] =>
   Number.isFinite(passes) ? homes.filter((home) => !home.present && !home.left && owes(home, passes)) : []
 
-/** An epoch of such a length that the run's steps reach its end when the last present site is through. */
+/**
+ * The length of an epoch in a federated run. With quotas, it is adjusted so that the run's step count reaches the epoch
+ * limit exactly when the last present site completes its quota.
+ */
 export function passOfHomes(ledger: LedgerState, setup: PeerSetup): Pass | undefined {
   const { present, auto, passes, level } = standingOf(ledger, setup)
   if (present.length === 0) return undefined
@@ -102,9 +112,9 @@ export const retryEvery = 4
 export const trialShare = 0.04
 
 /**
- * The steps of each machine in the next round; none for one that rests.
+ * The steps of each machine in the next round. A machine that skips the round has 0 or no entry.
  *
- * @param localSteps those of the largest dataset
+ * @param localSteps the steps of the site with the largest quota
  * @param idle the machines that can begin a round
  */
 export function stepsOfHomes(
@@ -120,8 +130,8 @@ export function stepsOfHomes(
   const round = { level, stride, passes, round: ledger.window }
   return new Map(
     present.flatMap((site) => {
-      const free = site.machines.filter(({ id }) => idle.includes(id))
-      const parts = partsWithTrial(ledger, free, stepsOfHome(site, round), site.leastSteps)
+      const available = site.machines.filter(({ id }) => idle.includes(id))
+      const parts = partsWithTrial(ledger, available, stepsOfHome(site, round), site.leastSteps)
       return parts.map(({ machine, steps }) => [machine.id, steps] as const)
     }),
   )
@@ -133,39 +143,43 @@ interface MachineSteps {
 }
 
 /** Divides a site's steps by speed. If there are too few for all, machines that keep failing or are slow get none. */
-function partsBySpeed(free: readonly Member[], total: number, least: number): readonly MachineSteps[] {
-  const machines = free.toSorted(
+function partsBySpeed(
+  available: readonly Member[],
+  total: number,
+  minSteps: number,
+): readonly MachineSteps[] {
+  const machines = available.toSorted(
     (a, b) => Number(keepsFailing(a)) - Number(keepsFailing(b)) || (speedOf(b) ?? 0) - (speedOf(a) ?? 0),
   )
   const speeds = machines.map((one) => speedOf(one) || 1)
-  return divideSteps(total, speeds, least).map((steps, i) => ({ machine: machines[i], steps }))
+  return divideSteps(total, speeds, minSteps).map((steps, i) => ({ machine: machines[i], steps }))
 }
 
 /**
- * Now and then, a machine that would be left out takes as few steps as it may. Without such a trial, nobody would learn
- * that it has become faster, has recovered or is faulty.
+ * Divides a site's steps by speed, but occasionally gives a minimal trial round to a machine that would be left out.
+ * The trial shows whether the machine has become faster, has recovered or is faulty.
  */
 function partsWithTrial(
   ledger: LedgerState,
-  free: readonly Member[],
+  available: readonly Member[],
   total: number,
-  least: number,
+  minSteps: number,
 ): readonly MachineSteps[] {
-  const usual = partsBySpeed(free, total, least)
+  const usual = partsBySpeed(available, total, minSteps)
   const chosen = usual.map(({ machine }) => machine)
-  const leftOut = free.filter((one) => !chosen.includes(one))
-  const steps = total < 2 * least ? total : least
+  const leftOut = available.filter((one) => !chosen.includes(one))
+  const steps = total < 2 * minSteps ? total : minSteps
   const usualSeconds = total / sum(chosen.map((one) => speedOf(one) || 1))
   const isDue = (one: Member): boolean => {
     // The best recent speed counts, because the machine may have been slow only for a while.
     const addedRounds = steps / Math.max(speedOf(one) || 1, ...one.speeds) / usualSeconds - 1
-    // After a refusal, the growing pauses between failed rounds limit the cost.
+    // After a refusal, the backoff between failed rounds already limits the cost.
     const interval = one.refusals > 0 ? 0 : (leftOut.length * addedRounds) / trialShare
     return idleRounds(ledger, one) >= Math.max(retryEvery, interval)
   }
   const [machine] = leftOut.filter(isDue).sort((a, b) => idleRounds(ledger, b) - idleRounds(ledger, a))
   if (machine === undefined) return usual
-  return [{ machine, steps }, ...partsBySpeed(chosen, total - steps, least)]
+  return [{ machine, steps }, ...partsBySpeed(chosen, total - steps, minSteps)]
 }
 
 /** The rounds since a machine's last one, estimated from the share of the ledger that was written since. */
@@ -182,7 +196,10 @@ function tokensPerHomeStep(ledger: LedgerState): number | undefined {
   return sum(homes.map(({ home: { text } }, i) => (weights[i] * text.tokens) / text.passSteps)) / sum(weights)
 }
 
-/** Each site has steps of its own size. */
+/**
+ * The average number of tokens in a local step. In a federated run, it differs by site, so the leader averages over
+ * them.
+ */
 export function tokensPerStepIn({ setup, lead }: PeerState): number {
   return (
     (lead !== null && isPrivate(setup.run) ? tokensPerHomeStep(lead.head) : undefined) ?? setup.tokensPerStep

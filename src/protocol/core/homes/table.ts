@@ -1,4 +1,5 @@
-// The leader of a private run tells all members how each site is doing, as workers have no ledger to look it up in.
+// The status table of a federated run's sites, and the warnings about them. The leader sends the table to all members,
+// because plain workers have no ledger to derive it from.
 
 import { sum } from '../../../base/statistics.js'
 import { pacingOf } from '../../recipe/pacing.js'
@@ -14,6 +15,7 @@ import { change, changeSites, report, type StepContext, send, warn } from '../st
 import { latestLossOf } from '../validation/collecting.js'
 import { type Site, standingOf, unreachableSites } from './standing.js'
 
+/** Builds the table. `awaited` is the number of sites that the start waits for, or the names that the end waits for. */
 function sitesTable(lead: LeaderState, setup: PeerSetup): Pick<HomesTable, 'homes' | 'awaited'> {
   const { head } = lead
   const standing = standingOf(head, setup)
@@ -22,7 +24,7 @@ function sitesTable(lead: LeaderState, setup: PeerSetup): Pick<HomesTable, 'home
   const rows = homes.slice(-maxHomes).map((site) => {
     const { id, name, present: isPresent, home, machines, outdated } = site
     const latest = latestLossOf(lead, site)
-    const twin = homes.slice(0, homes.indexOf(site)).find((other) => areTwins(site, other))
+    const twin = homes.slice(0, homes.indexOf(site)).find((other) => mayShareDataset(site, other))
     return {
       name,
       ...(machines.some((one) => one.id !== id) && { machines: machines.map((one) => one.name) }),
@@ -36,40 +38,46 @@ function sitesTable(lead: LeaderState, setup: PeerSetup): Pick<HomesTable, 'home
       loss: latest?.loss ?? home.loss ?? null,
     }
   })
-  const isThrough = pacingOf(setup.run) === 'quotas' && level === null && head.finished === null
+  const areQuotasDone = pacingOf(setup.run) === 'quotas' && level === null && head.finished === null
   const missing = head.window === 0 ? setup.run.startPeers - present.length : 0
-  const names = isThrough ? unreachableSites(standing).map(({ name }) => name) : []
+  const names = areQuotasDone ? unreachableSites(standing).map(({ name }) => name) : []
   return { homes: rows, awaited: missing > 0 ? missing : names.length > 0 ? names.slice(0, maxHomes) : null }
 }
 
-/** Sites hash their datasets with different keys, so only the size can suggest that they have the same one. */
-const areTwins = (a: Site, b: Site): boolean =>
+/**
+ * Whether two sites are in one cluster and seem to have the same dataset. Only the sizes can be compared, because sites
+ * hash their datasets with different keys.
+ */
+const mayShareDataset = (a: Site, b: Site): boolean =>
   a.home.text.tokens === b.home.text.tokens &&
   a.machines.some(({ cluster }) => b.machines.some((other) => other.cluster === cluster))
 
-/** Runs with every heartbeat, and at the end. */
+/** Sends the table to all members if it or the members have changed. It runs with every heartbeat, and at the end. */
 export function tellHomes(ctx: StepContext): void {
   const { lead, setup, epoch } = ctx.state
   if (lead === null || !isPrivate(setup.run)) return
   const table = sitesTable(lead, setup)
   const others = presentMembers(lead.head).flatMap(({ id }) => (id === setup.self.id ? [] : [id]))
-  const told = JSON.stringify([table, others])
-  if (told === lead.sites.toldHomes || table.homes.length === 0) return
-  changeSites(ctx, { toldHomes: told })
+  const tableKey = JSON.stringify([table, others])
+  if (tableKey === lead.sites.toldHomes || table.homes.length === 0) return
+  changeSites(ctx, { toldHomes: tableKey })
   const message = { type: 'homes', epoch, term: lead.term, ...table } as const
   for (const peer of others) send(ctx, peer, message)
   onHomesTable(ctx, message)
 }
 
-/** A site is gone, and nobody else can train on its dataset. */
+/** Warns that a site is absent, since no other site can train on its dataset. */
 export function warnOfAbsence(ctx: StepContext, name: string): void {
-  const amends =
+  const catchUpNote =
     pacingOf(ctx.state.setup.run) === 'quotas' ? ' It makes up for its steps when it is back.' : ''
-  const message = `While ${name} is away, the model does not train on its data, and forgets some of it.${amends}`
+  const message = `While ${name} is away, the model does not train on its data, and forgets some of it.${catchUpNote}`
   warn(ctx, message)
 }
 
-/** At the end of a fine-tune. A site's loss does not show this, as it falls with the mere form of the answers. */
+/**
+ * Warns at the end of a fine-tune about sites that took too few steps for the model to learn their answers. A site's
+ * loss does not reveal this, because it also falls when the model learns only the format of the answers.
+ */
 export function warnOfSmallHomes(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   if (lead === null || !setup.isWarm || !isPrivate(setup.run) || setup.run.data.shares === 'equal') return
@@ -82,6 +90,10 @@ export function warnOfSmallHomes(ctx: StepContext): void {
   }
 }
 
+/**
+ * Reports the table, and warns if this machine's dataset is outdated or duplicated, or if its site's loss has got
+ * worse.
+ */
 export function onHomesTable(ctx: StepContext, { homes, awaited }: HomesTable): void {
   const { setup } = ctx.state
   report(ctx, { type: 'homes', homes, awaited })
@@ -92,8 +104,8 @@ export function onHomesTable(ctx: StepContext, { homes, awaited }: HomesTable): 
     twin,
   } = homes.findLast((row) => (row.machines ?? [row.name]).includes(name)) ?? {}
   const isOutdated = homes.some(({ outdated }) => outdated?.includes(name))
-  if (isOutdated) advise(ctx, outdatedAdvice)
-  else if (twin !== undefined) advise(ctx, twinAdvice(twin, setup.run))
+  if (isOutdated) warnOnce(ctx, outdatedAdvice)
+  else if (twin !== undefined) warnOnce(ctx, twinAdvice(twin, setup.run))
   const { validation } = ctx.state
   if (home === undefined || loss === null || before === null) return
   const isWorse = loss > before + marginOf(before, home.examples)
@@ -103,7 +115,7 @@ export function onHomesTable(ctx: StepContext, { homes, awaited }: HomesTable): 
   warn(ctx, message)
 }
 
-function advise(ctx: StepContext, advice: string): void {
+function warnOnce(ctx: StepContext, advice: string): void {
   const { validation } = ctx.state
   if (validation.advice === advice) return
   change(ctx, { validation: { ...validation, advice } })

@@ -1,4 +1,4 @@
-// In a private run, the teams are the sites, whatever their clusters are. A site has one round at a time.
+// Teams in a federated run. Each site is one team, even across clusters, and has one round open at a time.
 
 import type { PeerId } from '../../../base/ids.js'
 import { maxTeam } from '../ledger/crowd.js'
@@ -6,8 +6,8 @@ import { type LedgerState, type Member, machinesOf, openAssignmentsOf } from '..
 import { homesIn } from './standing.js'
 
 /**
- * The idle machines that get no round now: those of a site whose round is still open, those with an earlier dataset, and
- * those for which a team has no room.
+ * The idle machines that get no round now, because their site's round is still open, their dataset is outdated, or
+ * their team is full.
  */
 export function awaitingSite(ledger: LedgerState, idle: readonly PeerId[]): readonly PeerId[] {
   const isBusy = ({ id }: Member) => openAssignmentsOf(ledger, id).length > 0
@@ -19,9 +19,12 @@ export function awaitingSite(ledger: LedgerState, idle: readonly PeerId[]): read
   return idle.filter((id) => !ready.some((one) => one.id === id))
 }
 
-/** A head that fails takes the rounds of its whole team with it. So machines that have failed equally often take turns. */
+/**
+ * Orders a team so that its head comes first. A failing team head loses the rounds of its whole team, so the machine
+ * with the fewest failures is preferred. If all machines have failed, the role rotates with each further failure.
+ */
 export function withSoundHead(team: readonly Member[]): readonly Member[] {
-  const turn = Math.min(...team.map(({ failures }) => failures)) % team.length
-  const turned = [...team.slice(turn), ...team.slice(0, turn)]
-  return turn > 0 ? turned : team.toSorted((a, b) => a.failures - b.failures)
+  const offset = Math.min(...team.map(({ failures }) => failures)) % team.length
+  const rotated = [...team.slice(offset), ...team.slice(0, offset)]
+  return offset > 0 ? rotated : team.toSorted((a, b) => a.failures - b.failures)
 }

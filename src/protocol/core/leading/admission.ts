@@ -1,4 +1,9 @@
-// Admission: who may join the run, and what the leader tells a peer that joins, returns or missed something.
+// Admission: who may join the run, and what the leader tells a peer that joins, returns or has missed something.
+//
+// A peer repeats its join request until it is welcomed or turned away, so the handlers are idempotent, and a leader
+// that cannot decide yet does not answer. A new or changed member gets an `admit` entry, and is welcomed once that
+// entry is committed. The welcome says whether the peer is a replica, and whether it needs a snapshot. A peer that is
+// turned away exits.
 
 import { indexOf, type PeerId } from '../../../base/ids.js'
 import { keysOf } from '../../../base/records.js'
@@ -35,9 +40,9 @@ import { joinsQuickly } from './quick-join.js'
 import { changeProgress, followers, progressOf, unknownProgress } from './replication.js'
 import { revocationOf } from './revoking.js'
 
-/** Most revocations listed in a welcome. */
-const maxRevoked = 256
-/** Most peers that may fetch the model of a finished run at the same time. */
+/** The maximum number of revocations that a welcome lists. The newest come first. */
+const maxRevokedInWelcome = 256
+/** The maximum number of guests, which are peers that join a finished run to fetch its model. */
 const maxGuests = 64
 
 /** Admits a peer, or brings an existing member up to date. */
@@ -59,27 +64,29 @@ export function onJoin(ctx: StepContext, from: PeerId, asked: Join): void {
   const namesake = namesakeOf(lead.head, from, join.name)
   if (namesake !== undefined) evict(ctx, namesake.id, false, 'another peer took its name')
   const member = lead.head.members.get(from)
-  const asBefore = member?.present === true && isUnchanged(member, join)
+  const isAlreadyAdmitted = member?.present === true && isUnchanged(member, join)
   if (join.log === null) forgetProgress(ctx, from)
-  if (asBefore) welcome(ctx, from, join.log)
+  if (isAlreadyAdmitted) welcome(ctx, from, join.log)
   else admit(ctx, from, join)
   noteHeardFrom(ctx, from)
-  if (join.apart) onReturn(ctx, from, join.name)
+  if (join.apart) onMergeRequest(ctx, from, join.name)
   const open = openAssignmentsOf(lead.head, from)
   if (open.length === 0) addIdleWorker(ctx, from)
   for (const assignment of open)
     if (!join.holding.includes(assignment.id)) resendAssignment(ctx, from, assignment)
-  // Must come before any new round: what the worker keeps of the old round depends on its outcome.
+  // The worker needs these verdicts before a new round, because what it keeps of an old round depends on the outcome.
   for (const id of join.holding) if (lead.head.open.get(id) === undefined) resendVerdict(ctx, from, id)
 }
 
-function onReturn(ctx: StepContext, from: PeerId, name: string): void {
+/** Queues a worker for a turn to merge what it trained without a leader, if the run and its ticket allow that. */
+function onMergeRequest(ctx: StepContext, from: PeerId, name: string): void {
   const { lead, setup } = ctx.state
   const problem = lead === null ? null : turnProblem(from, lead.head, setup)
   if (problem === null) noteReturning(ctx, from)
   else refuse(ctx, 'merge', name, problem)
 }
 
+/** Returns why a peer may not join, or null if it may. */
 function admissionProblem(
   ctx: StepContext,
   head: LedgerState,
@@ -88,9 +95,9 @@ function admissionProblem(
 ): string | null {
   const { run } = ctx.state.setup
   const uses = through?.limits?.uses
-  const hasUsedIt = (member: Member) =>
+  const usedSameTicket = (member: Member) =>
     member.id !== from && member.through?.invitation === through?.invitation
-  if (uses !== undefined && head.members.count(hasUsedIt) >= uses)
+  if (uses !== undefined && head.members.count(usedSameTicket) >= uses)
     return `its ticket admits only ${uses} ${uses === 1 ? 'machine' : 'machines'} and has been used up`
   if (role === 'holder' && through?.limits?.role === 'worker')
     return 'its ticket only admits peers that train, but this one would only hold the model (--role holder)'
@@ -108,11 +115,12 @@ function admissionProblem(
     return `it is full, with ${maxMembers} peers under one leader; try again when some have left`
   const namesake = namesakeOf(head, from, name)
   // A peer that lost its disk returns with a new id, and the old one is no longer connected.
-  const isThere = (peer: PeerId) => peer === ctx.state.setup.self.id || ctx.state.connected.includes(peer)
-  if (namesake === undefined || !isThere(namesake.id)) return null
+  const isConnected = (peer: PeerId) => peer === ctx.state.setup.self.id || ctx.state.connected.includes(peer)
+  if (namesake === undefined || !isConnected(namesake.id)) return null
   return `another peer in this run is already named '${name}'; choose a different --name`
 }
 
+/** Returns why a peer may not join with this site and dataset, or null if it may. */
 function siteProblem(
   head: LedgerState,
   from: PeerId,
@@ -125,13 +133,16 @@ function siteProblem(
   if (homesIn(head).filter((site) => site.present && site.id !== id).length >= maxHomes)
     return `a federated run has at most ${maxHomes} sites at a time`
   const site = findSite(head, id)
-  // A machine that has had the site's dataset may change it.
+  // Only a new machine has to match its site's dataset. A machine that is already known may bring a changed one.
   if (site === undefined || known?.home !== undefined || site.home.text.revision === home.revision)
     return null
   return `its dataset (${home.tokens} tokens) differs from that of its site, ${site.name} (${site.home.text.tokens} tokens); give --corpus a copy of that site's files, or use an ordinary ticket to be a site of its own`
 }
 
-/** A new name makes a cluster, except in a hierarchy, which has dealt its shards to the clusters of its genesis. */
+/**
+ * Returns why a peer may not join this cluster, or null if it may. An unknown name creates a cluster, except in a
+ * hierarchy, whose shards are already divided among the clusters of the genesis.
+ */
 function clusterProblem(cluster: string, head: LedgerState, setup: PeerSetup): string | null {
   const known = clustersInUse(setup, head)
   if (known.includes(cluster)) return null
@@ -143,20 +154,24 @@ function clusterProblem(cluster: string, head: LedgerState, setup: PeerSetup): s
     : `a run has at most ${maxClusters} clusters; with --cluster, ${choice}`
 }
 
-/** A voter is always let back in, as the run may need it. */
+/** Whether the swarm has no room for this peer. A voter is always readmitted, as a majority may depend on it. */
 const isFull = (head: LedgerState, peer: PeerId): boolean =>
   head.finished === null &&
   head.members.get(peer)?.present !== true &&
   presentMembers(head).length >= maxMembers &&
   !allVoters(head.configuration).includes(peer)
 
-/** A peer that is turned away ends, whereas a revocation may still be lost until it is committed. */
+/**
+ * Whether a peer's revocation is proposed but not yet committed. Such a peer gets no answer: it would exit if it were
+ * turned away, although the entry may still be lost.
+ */
 function isBeingRevoked({ state: { lead, replica } }: StepContext, peer: PeerId, { through }: Join): boolean {
   if (lead === null || replica === null) return false
-  const isIn = (ledger: LedgerState) => revocationOf(ledger, peer, through) !== undefined
-  return isIn(lead.head) && !isIn(replica.ledger)
+  const isRevokedIn = (ledger: LedgerState) => revocationOf(ledger, peer, through) !== undefined
+  return isRevokedIn(lead.head) && !isRevokedIn(replica.ledger)
 }
 
+/** Finds another present member with this name. */
 const namesakeOf = (head: LedgerState, from: PeerId, called: string): Member | undefined =>
   presentMembers(head).find(({ id, name }) => name === called && id !== from)
 
@@ -167,11 +182,12 @@ const isUnchanged = (member: Member, { name, cluster, role, addresses, home }: J
   member.role === role &&
   member.addresses.join() === addresses.join()
 
-/** A peer that is not the leader answers with the leader it knows. */
+/** Answers a join request on a peer that does not lead, by naming the leader and the replicas that it knows. */
 function redirect(ctx: StepContext, to: PeerId): void {
   const { setup, epoch, term, leader, replica, replicas } = ctx.state
   if (to === setup.self.id) return
-  // After a restart the ledger is as old as the snapshot, and the other peer trusts whoever is named.
+  // The recipient trusts every replica in this list. After a restart, the committed ledger is only as new as the
+  // snapshot, so replicas that the log has removed since then are left out.
   const known =
     replica === null
       ? replicas
@@ -194,14 +210,14 @@ function turnAway(ctx: StepContext, from: PeerId, name: string, reason: string):
   send(ctx, from, { type: 'turned-away', epoch, term, reason })
 }
 
-/** The peer no longer has a log, so it gets a snapshot whatever its earlier progress was. */
+/** Resets the progress of a follower that no longer has a log, so that it gets a snapshot. */
 function forgetProgress(ctx: StepContext, peer: PeerId): void {
   if (!followers(ctx).includes(peer)) return
   const { catchingUp } = progressOf(ctx, peer)
   changeProgress(ctx, peer, { ...unknownProgress(ctx), next: 0, catchingUp })
 }
 
-/** Answers peers that ask to join after the end is committed: they get the model, then leave. */
+/** Sends a peer the `finish` entry and announces the final model to it, once that entry is committed. */
 export function sendFinish(ctx: StepContext, to: PeerId): void {
   const { lead, replica } = ctx.state
   if (lead === null || replica === null || replica.ledger.finished === null) return
@@ -230,8 +246,8 @@ function admitGuest(ctx: StepContext, guest: PeerId, join: Join): void {
 }
 
 /**
- * Resends an assignment that never arrived or was lost in a restart. It keeps its data interval. It must be
- * committed, but its entry may be gone from the log: the assignment has everything that the worker needs.
+ * Resends a committed assignment that never arrived or was lost in a restart. The entry is rebuilt from the ledger
+ * state, because the log may have been compacted. Its speeds are lost, but the worker does not need them.
  */
 export function resendAssignment(ctx: StepContext, worker: PeerId, { id }: Assignment): void {
   const { replica, setup } = ctx.state
@@ -251,6 +267,7 @@ export function resendAssignment(ctx: StepContext, worker: PeerId, { id }: Assig
   else sendEntries(ctx, worker, [entry])
 }
 
+/** Decides whether a joining peer becomes a replica, and proposes its admission. */
 function admit(ctx: StepContext, peer: PeerId, join: Join): void {
   const { name, cluster, role, through } = join
   const { lead, setup } = ctx.state
@@ -274,8 +291,11 @@ function admit(ctx: StepContext, peer: PeerId, join: Join): void {
 }
 
 /**
- * Tells a peer where to start. A replica whose log is a prefix of the leader's gets entries, unless a
- * snapshot takes fewer bytes.
+ * Tells a member its role and how to catch up. A replica gets the entries that it lacks, unless they are no longer in
+ * the log or a snapshot takes fewer bytes.
+ *
+ * @param log the last entry of the member's log; null if it has none or the leader does not know
+ * @param isRepeated whether the leader offers a snapshot unasked, which the member may no longer need
  */
 export function welcome(
   ctx: StepContext,
@@ -304,21 +324,21 @@ export function welcome(
     replica: holds,
     replicas: replicasOf(replica.ledger),
     replicasAt: replica.ledger.replicasAt,
-    revoked: keysOf(replica.ledger.revoked).reverse().slice(0, maxRevoked),
+    revoked: keysOf(replica.ledger.revoked).reverse().slice(0, maxRevokedInWelcome),
     snapshot,
     through: setup.self.through ?? null,
     ...(isRepeated && { logBase: replica.base.index }),
   })
 }
 
-/** Reported once, however often the peer is told: one that is gone does not answer. */
+/** Reports that a replica is catching up. It does so only once, although the welcome may be repeated many times. */
 function reportCatchingUp(ctx: StepContext, peer: PeerId, way: CatchingUp): void {
   if (progressOf(ctx, peer).catchingUp === way.by) return
   changeProgress(ctx, peer, { catchingUp: way.by })
   report(ctx, { type: 'catching-up', member: nameOf(ctx, peer), ...way })
 }
 
-/** A member that is heard counts as having answered the latest heartbeat. */
+/** Records a sign of life from a member, which counts as an answer to the latest heartbeat. */
 export function noteHeardFrom(ctx: StepContext, peer: PeerId): void {
   const { lead } = ctx.state
   if (lead !== null) changeLead(ctx, { heardAt: lead.heardAt.set(peer, lead.beatAt) })

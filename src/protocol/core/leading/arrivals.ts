@@ -1,4 +1,10 @@
-// Handles arriving contributions. The first verdict on an assignment counts, whatever arrives later.
+// Receives contributions, and decides whether each is applied or refused.
+//
+// Every replica keeps a contribution until it has a verdict, so that a new leader can continue with it. The leader
+// checks that the contribution matches its assignment, has a plausible norm, is not too stale and does no harm. It then
+// proposes an `apply` or a `refuse` entry, which closes the assignment. A contribution may arrive several times, by
+// gossip or by a pull, but only an open assignment can get a verdict. So it is applied at most once, and a worker that
+// sends it again is told the earlier verdict.
 
 import type { AssignmentId, PeerId, Version } from '../../../base/ids.js'
 import { rateAt } from '../../inner/learning-rate.js'
@@ -41,16 +47,16 @@ import { stopIfDue } from './stop.js'
 import { outerStepFor } from './tuning.js'
 import { compareTeammates, findingOn, isProbing } from './watching.js'
 
-/** Most contributions kept without a verdict. Usually there is one per worker. */
+/** The maximum number of contributions that are kept without a verdict. Usually there is one per worker. */
 const maxArrived = 1_000
-/** Most contributions kept per worker, besides rounds assigned in advance. A replica may be some entries behind. */
+/** The same limit for each worker, on top of `run.roundsAhead`. It exceeds 1 because a replica's ledger may lag. */
 const maxPerWorker = 4
 /** Number of recent rounds whose overhead is kept. Older ones say little about the current state of the links. */
 const overheadsKept = 16
 
 /**
- * A contribution has arrived, was checked and, if sound, is durable. Every replica keeps it until there is a
- * verdict, and the leader orders it.
+ * Handles a contribution whose payload has been checked. Unless `problem` is set, the payload is already durable. Every
+ * replica keeps the contribution until there is a verdict, and the leader orders it.
  */
 export function onContribution(ctx: StepContext, { from, manifest, problem, sketch }: Arrival): void {
   const { replica, lead, setup } = ctx.state
@@ -70,22 +76,27 @@ export function onContribution(ctx: StepContext, { from, manifest, problem, sket
   }
   const arrival = { from, manifest, problem, ...(sketch && { sketch }) }
   const all = replica.arrived.set(assignment, arrival)
-  const surplus = beyondLimits([...all.values()], from, setup)
+  const surplus = surplusArrivals([...all.values()], from, setup)
   changeReplica(ctx, { arrived: all.deleteAll(surplus.map((one) => one.manifest.assignment)) })
   // A second contribution for a round replaces the first.
   const gone = [replica.arrived.get(assignment), ...surplus].flatMap((one) => one?.manifest.payload ?? [])
   dropPayloads(ctx, gone)
-  // Those that wait for a probe to end need not be judged again with every arrival.
+  // During a probe, only the new arrival is judged. The earlier ones are waiting for the probe to end.
   orderArrived(ctx, lead !== null && isProbing(lead) ? arrival : undefined)
 }
 
 /** The oldest contributions beyond the limits per worker and in total. Each may be as large as the model. */
-function beyondLimits(all: readonly Arrival[], from: PeerId, { run }: PeerSetup): readonly Arrival[] {
+function surplusArrivals(all: readonly Arrival[], from: PeerId, { run }: PeerSetup): readonly Arrival[] {
   const own = all.filter((one) => one.from === from)
   return [...new Set([...all.slice(0, -maxArrived), ...own.slice(0, -(maxPerWorker + run.roundsAhead))])]
 }
 
-/** Orders all contributions on hand, in order of arrival. Those of suspects come last, as they are compared with others. */
+/**
+ * Judges the stored contributions of open assignments, in order of arrival. Suspects come last, because their
+ * contributions are compared with those that were applied before.
+ *
+ * @param only restricts the call to this contribution
+ */
 export function orderArrived(ctx: StepContext, only?: Arrival): void {
   const { lead, replica } = ctx.state
   if (lead === null || replica === null || lead.head.finished !== null || !holdsLease(ctx)) return
@@ -93,10 +104,11 @@ export function orderArrived(ctx: StepContext, only?: Arrival): void {
     ({ from, manifest }) => lead.head.open.get(manifest.assignment)?.worker === from,
   )
   const isSuspect = ({ from }: Arrival) => Number(lead.watch.suspects.includes(from))
-  for (const arrival of awaited.sort((a, b) => isSuspect(a) - isSuspect(b))) order(ctx, arrival)
+  for (const arrival of awaited.sort((a, b) => isSuspect(a) - isSuspect(b))) orderContribution(ctx, arrival)
 }
 
-function order(ctx: StepContext, arrival: Arrival): void {
+/** Proposes the verdict on one contribution, unless it has to wait for a probe. */
+function orderContribution(ctx: StepContext, arrival: Arrival): void {
   const { from, manifest, problem } = arrival
   const { lead, setup } = ctx.state
   const assignment = lead?.head.open.get(manifest.assignment)
@@ -114,38 +126,44 @@ function order(ctx: StepContext, arrival: Arrival): void {
   if (own.problem !== null) return refuseRound(ctx, from, assignment.id, own.problem, own.moved)
   const team = manifest.parts === undefined ? [own] : judgeTeam(manifest, own, lead.head, setup)
   if ('reason' in team)
-    return (team.blamesHead ? refuseRound : passOver)(ctx, from, assignment.id, team.reason)
+    return (team.blamesHead ? refuseRound : refuseWithoutBlame)(ctx, from, assignment.id, team.reason)
   const staleness = lead.head.version - manifest.base
   const rule = setup.run.outer.staleness
   const weight = stalenessWeight(staleness, rule)
   if (weight === null) {
     const reason = `it is ${staleness} versions behind, but run.outer.staleness: ${rule} allows at most ${maxStaleness}`
-    return passOver(ctx, from, assignment.id, reason)
+    return refuseWithoutBlame(ctx, from, assignment.id, reason)
   }
   const finding = findingOn(ctx, arrival)
   if (finding === 'undecided') return
   if (finding !== 'sound')
-    return (finding.isCopy ? passOver : refuseRound)(ctx, from, assignment.id, finding.reason)
+    return (finding.isCopy ? refuseWithoutBlame : refuseRound)(ctx, from, assignment.id, finding.reason)
   const rounds = team.map(({ round }) => round)
   compareTeammates(ctx, team)
   const chosen = outerStepFor(ctx, rounds, staleness)
-  apply(ctx, manifest, team, {
+  proposeApply(ctx, manifest, team, {
     ...(assignment.fragment !== undefined && { fragment: assignment.fragment }),
     ...chosen,
     weight: weight * (chosen?.weight ?? shareOfTeam(rounds, lead.head, setup.run)),
-    ...scheduled(setup, assignment),
+    ...scheduledOuterRate(setup, assignment),
   })
   if (isPrivate(setup.run)) refuseInvalidParts(ctx, assignment, manifest)
 }
 
-/** The leader never sees a site's parts, so it takes the word of a head whose own work it has just accepted. */
+/**
+ * Refuses the rounds that a site's team head reports as invalid. The leader never sees the parts of a site, so it
+ * trusts the team head, whose own contribution it has just accepted.
+ */
 function refuseInvalidParts(ctx: StepContext, { team }: Assignment, { invalid = [] }: Manifest): void {
   for (const { assignment, worker } of team?.rounds ?? [])
     if (invalid.includes(assignment) && isOpen(ctx, assignment))
       refuseRound(ctx, worker, assignment, 'the head of its site found its update invalid')
 }
 
-/** A part cannot leave its site without the head. Its machine may have missed that, and all sites would wait for it. */
+/**
+ * Expires the rounds of a site's machines once their team head's round is closed. Their parts can no longer leave the
+ * site, and if a machine did not notice that, all sites would wait for it.
+ */
 export function expireStrandedParts(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   if (lead === null || !isPrivate(setup.run)) return
@@ -157,12 +175,18 @@ export function expireStrandedParts(ctx: StepContext): void {
 const isOpen = ({ state: { lead } }: StepContext, id: AssignmentId): boolean =>
   lead?.head.finished === null && lead.head.open.has(id)
 
-/** Refuses a contribution that an honest worker may send too: a late one, or the same as another from the same data. */
-function passOver(ctx: StepContext, worker: PeerId, assignment: AssignmentId, reason: string): void {
+/** Refuses a contribution without counting a failure, because honest workers also send stale or duplicate updates. */
+function refuseWithoutBlame(
+  ctx: StepContext,
+  worker: PeerId,
+  assignment: AssignmentId,
+  reason: string,
+): void {
   propose(ctx, { kind: 'refuse', assignment, worker, reason, stale: true })
   onRoundSettled(ctx, worker)
 }
 
+/** Refuses a contribution as faulty, and revokes its worker if that has happened too often in a row. */
 function refuseRound(
   ctx: StepContext,
   worker: PeerId,
@@ -174,33 +198,37 @@ function refuseRound(
   revokeIfBroken(ctx, worker, reason)
 }
 
-/** After a refusal, the worker decides whether to use another turn. */
+/**
+ * Applies or refuses a model that was trained without a leader. After a refusal, the worker stays in the queue, and
+ * decides itself whether to use another turn.
+ */
 function orderMerge(ctx: StepContext, round: Assignment, manifest: Manifest, problem: string | null): void {
   const from = round.worker
   const { lead } = ctx.state
   if (problem !== null) return refuseRound(ctx, from, manifest.assignment, problem)
   if (lead === null || manifest.apart === undefined) return
   endTurn(ctx, from)
-  apply(ctx, manifest, [{ part: manifest, round, problem }], {
+  proposeApply(ctx, manifest, [{ part: manifest, round, problem }], {
     weight: 1,
     apart: mergedBy(from, manifest.apart, lead.head),
   })
 }
 
 /** Fields of an apply entry that do not come from the manifest. */
-type Judged = Pick<ApplyEntry, 'fragment' | 'weight' | 'learningRate' | 'tuned' | 'apart'>
+type LeaderChoices = Pick<ApplyEntry, 'fragment' | 'weight' | 'learningRate' | 'tuned' | 'apart'>
 
-function apply(
+/** Proposes the `apply` entry for a contribution, and records the timing of each round in it. */
+function proposeApply(
   ctx: StepContext,
   { payload, codec, base }: Manifest,
   team: readonly JudgedPart[],
-  judged: Judged,
+  choices: LeaderChoices,
 ): void {
   const { lead } = ctx.state
   if (lead === null) return
   const [own, ...parts] = team.map(({ part, round: { worker }, moved }): AppliedRound => {
     const { assignment, steps, loss } = part
-    const { speed, overheadMs } = measure(ctx, part)
+    const { speed, overheadMs } = measureRound(ctx, part)
     if (overheadMs !== null) noteOverhead(ctx, worker, overheadMs, part.busyMs)
     return { assignment, worker, steps, speed, loss, ...(moved && { moved }) }
   })
@@ -212,26 +240,35 @@ function apply(
     codec,
     version: version + 1,
     staleness: version - base,
-    ...judged,
+    ...choices,
     ...(parts.length > 0 && { parts }),
   })
-  // Right away, so that the entry that reaches a limit is the last one applied.
+  // The stop rule is checked at once, so that the contribution that reaches a limit is the last one applied.
   stopIfDue(ctx)
   onRoundSettled(ctx, ...team.map(({ round }) => round.worker))
 }
 
+/**
+ * Records the overhead of a round and, if the batch is split, its transfer time.
+ *
+ * @param busyMs the time spent on loading, encoding and saving. Any excess over the expected time is not the link's
+ *   fault.
+ */
 function noteOverhead(ctx: StepContext, worker: PeerId, ms: number, busyMs = 0): void {
   const { lead, setup } = ctx.state
   if (lead === null) return
   const { overheads, ownOverheads, transfers } = lead.times
   const scale = laterTransfersOf(memberOf(lead.head, worker), setup)
-  const withThis = (known: readonly number[] = [], newMs = ms) =>
+  const withSample = (known: readonly number[] = [], newMs = ms) =>
     [...known, scale * newMs].slice(-overheadsKept)
-  changeTimes(ctx, { overheads: withThis(overheads), ownOverheads: ownOverheads.update(worker, withThis) })
+  changeTimes(ctx, {
+    overheads: withSample(overheads),
+    ownOverheads: ownOverheads.update(worker, withSample),
+  })
   if (setup.splitting === undefined) return
   const delayMs = Math.max(0, busyMs - contributingMs(setup.realParameters ?? setup.parameters))
   changeTimes(ctx, {
-    transfers: transfers.update(worker, (known) => withThis(known, Math.max(0, ms - delayMs))),
+    transfers: transfers.update(worker, (known) => withSample(known, Math.max(0, ms - delayMs))),
   })
 }
 
@@ -239,18 +276,21 @@ function noteOverhead(ctx: StepContext, worker: PeerId, ms: number, busyMs = 0):
  * If workers send gradients, the outer step uses the learning rate scheduled for that position. If they send
  * pseudo-gradients, it uses the run's outer learning rate.
  */
-function scheduled({ run: { inner }, scheduleSteps }: PeerSetup, round: Assignment) {
+function scheduledOuterRate({ run: { inner }, scheduleSteps }: PeerSetup, round: Assignment) {
   return inner.method === 'gradient' ? { learningRate: rateAt({ inner, scheduleSteps }, round, 1) } : {}
 }
 
 /**
- * The reported speed, limited by what the arrival time allows. This leader cannot know how long a round
- * assigned by an earlier leader took.
+ * Returns a round's speed and overhead. The reported speed is capped by the time since the assignment. If an earlier
+ * leader assigned the round, that time is unknown, so the speed is taken as reported and the overhead is null.
  */
-function measure(ctx: StepContext, { assignment, steps, speed: reported, aheadMs = 0, waitedMs = 0 }: Part) {
-  const givenAt = ctx.state.lead?.times.assignedAt.get(assignment)
-  if (givenAt === undefined || steps === 0) return { speed: reported, overheadMs: null }
-  const openMs = Math.max(0, ctx.at - givenAt - waitedMs)
+function measureRound(
+  ctx: StepContext,
+  { assignment, steps, speed: reported, aheadMs = 0, waitedMs = 0 }: Part,
+) {
+  const startedAt = ctx.state.lead?.times.assignedAt.get(assignment)
+  if (startedAt === undefined || steps === 0) return { speed: reported, overheadMs: null }
+  const openMs = Math.max(0, ctx.at - startedAt - waitedMs)
   const elapsedMs = openMs + aheadMs
   // A cluster's report includes contributions collected while the previous report was in transit, so it may
   // well arrive at once.
@@ -258,7 +298,7 @@ function measure(ctx: StepContext, { assignment, steps, speed: reported, aheadMs
   return { speed, overheadMs: Math.min(openMs, Math.max(0, elapsedMs - (steps / speed) * 1000)) }
 }
 
-/** The worker offered its contribution, or chunks were lost on the way, so the payload is pulled by hash. */
+/** Pulls the payload of an awaited contribution by its hash, after the worker has offered it or chunks were lost. */
 export function onOffer(ctx: StepContext, from: PeerId, manifest: Manifest): void {
   const { lead } = ctx.state
   if (lead === null || lead.head.finished !== null) return
@@ -268,13 +308,13 @@ export function onOffer(ctx: StepContext, from: PeerId, manifest: Manifest): voi
   emit(ctx, { type: 'pull-contribution', from, manifest })
 }
 
-/** After a failed pull, the worker's next offer starts another one. */
+/** Marks a pull as finished. If it failed, the worker's next offer starts another one. */
 export function onPullEnded(ctx: StepContext, { assignment }: Manifest): void {
   const pulling = ctx.state.lead?.rounds.pulling ?? []
   changeRounds(ctx, { pulling: pulling.filter((id) => id !== assignment) })
 }
 
-/** The worker's round failed. Its data interval is returned to the shard, and the worker gets another round. */
+/** Expires a round that its worker has given up. The data returns to the shard, and the worker gets another round. */
 export function onGiveUp(
   ctx: StepContext,
   from: PeerId,
@@ -288,7 +328,10 @@ export function onGiveUp(
   fail(ctx, from, 'expire', id, `the worker gave up: ${reason}`)
 }
 
-/** Whether the assignment is open and this worker's. If it is settled, the worker is sent the verdict again. */
+/**
+ * Whether the assignment is open and belongs to this worker. If not, the worker is told to stop offering it: it gets
+ * the verdict again, or hears that the leader has no record of its round.
+ */
 function isAwaited(ctx: StepContext, from: PeerId, { assignment }: Pick<Manifest, 'assignment'>): boolean {
   const { lead } = ctx.state
   if (lead === null) return false
@@ -320,6 +363,7 @@ export function resendVerdict(ctx: StepContext, worker: PeerId, assignment: Assi
   return settled !== undefined
 }
 
+/** Returns how a contribution differs from its assignment, or null if it matches. */
 function mismatchWith(
   manifest: Manifest,
   assignment: Assignment,

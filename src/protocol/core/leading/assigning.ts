@@ -1,4 +1,10 @@
-// Decides when workers get new rounds (Alg. 2, 4, 5: grace window) and which ones (Eq. 2: shard, Eq. 6: steps).
+// Decides when workers get new rounds (the grace window of Alg. 2, 4 and 5), and assigns them.
+//
+// A worker becomes idle when its round is settled. The first arrival opens a grace window, which closes when its time
+// is up or no other round is expected in it. Once the leader has computed all outer steps so far, the idle workers get
+// rounds from that version, each with a shard (Eq. 2), a number of steps (Eq. 6) and a deadline. A round that misses
+// its deadline expires, and its data is assigned again. A worker whose rounds keep failing backs off exponentially, and
+// the run ends if all workers keep failing.
 
 import { type AssignmentId, assignmentId, type PeerId } from '../../../base/ids.js'
 import { stream, uniform } from '../../../base/random.js'
@@ -57,10 +63,12 @@ import { isWindingUp, stopIfDue } from './stop.js'
 import { tuneIfDue } from './tuning.js'
 import { keepBaseIfSuspect } from './watching.js'
 
-/** Failures in a row to allow while an absent worker may return. With their pauses, about ten minutes. */
-const failuresWhileWaiting = 16
+/**
+ * The consecutive failures allowed while an absent worker may return. With the backoff, they take about ten minutes.
+ */
+const maxFailuresWhileWaiting = 16
 
-/** The round of a worker or team is settled. The first arrival opens the grace window, in which others can still join. */
+/** Marks a worker or team as idle after its verdict, and opens a grace window if none is open. */
 export function onRoundSettled(ctx: StepContext, ...workers: PeerId[]): void {
   const { lead } = ctx.state
   if (lead === null || openAssignmentsOf(lead.head, workers[0]).length > 0) return
@@ -101,20 +109,22 @@ export function removeIdleWorker(ctx: StepContext, worker: PeerId): void {
   if (idle.length === 0) closeWindow(ctx)
 }
 
-/** A worker that fell silent may only be cut off, so the others get more attempts while it is away. */
+/**
+ * Whether every active worker has failed so often in a row that the run should end. The limit is higher while a worker
+ * is paused or has fallen silent, because that worker may come back.
+ */
 function haveAllFailed(head: LedgerState, { roundsAhead }: RunConfig): boolean {
   const mayReturn = head.members.some(
     ({ id, present, paused, left, role }) =>
       (present ? paused === true : !left) && role !== 'holder' && !(id in head.revoked),
   )
-  const limit = mayReturn ? failuresWhileWaiting * (1 + roundsAhead) : failuresInARow
+  const limit = mayReturn ? maxFailuresWhileWaiting * (1 + roundsAhead) : failuresInARow
   return presentWorkers(head).every(({ failures }) => failures >= limit)
 }
 
 /**
- * A worker's round failed, by its own account or because its contribution was refused. The worker pauses
- * before its next round, as constant failures would fill the ledger. If all workers keep failing, the run
- * ends.
+ * Settles a round as failed. After repeated failures the worker backs off before its next round, as it would otherwise
+ * fill the ledger. If all workers keep failing, the run ends.
  */
 export function fail(
   ctx: StepContext,
@@ -127,7 +137,7 @@ export function fail(
   propose(ctx, { kind, assignment, worker, reason, ...(moved !== undefined && { moved }) })
   const { lead } = ctx.state
   if (lead === null) return
-  // A paused worker only takes turns to merge.
+  // A paused worker can only have failed a merge, which says nothing about the workers that train.
   if (!memberOf(lead.head, worker).paused && haveAllFailed(lead.head, ctx.state.setup.run)) {
     return propose(ctx, { kind: 'finish', reason: `all workers failed: ${reason}`, ok: false })
   }
@@ -139,14 +149,17 @@ export function fail(
   assignIfDue(ctx)
 }
 
-/** Splits the batch again between rounds, for instance after a benchmark, and gives work to those who get a share. */
+/** Splits the batch again, for instance after a benchmark, and assigns rounds to the workers that gain a share. */
 export function resplit(ctx: StepContext): void {
   if (ctx.state.setup.splitting === undefined || !mayAssign(ctx) || !mayBegin(ctx)) return
   splitIfDue(ctx)
   assignIfDue(ctx)
 }
 
-/** Runs with every heartbeat: gives work to workers whose pause is over, and to those on standby if nobody else is left. */
+/**
+ * Gives rounds to the workers whose backoff is over, and recalls workers from standby if no active one is left. It runs
+ * with every heartbeat.
+ */
 export function resumeRested(ctx: StepContext): void {
   const { lead } = ctx.state
   if (lead !== null && presentWorkers(lead.head).length === 0) resplit(ctx)
@@ -158,21 +171,21 @@ export function resumeRested(ctx: StepContext): void {
   }
 }
 
-/** The grace window has ended. The timer is ignored if its window was already closed for another reason. */
+/** Handles the end of the grace window. The timer is ignored if the window was already closed for another reason. */
 export function onGraceOver(ctx: StepContext): void {
   if (ctx.state.lead === null || ctx.state.lead.rounds.window === null) return
   changeRounds(ctx, { closing: true })
   assignIfDue(ctx)
 }
 
-/** Fewer than `startPeers` workers joined in the usual time, which is extended while others are getting ready. */
+/** Handles the timeout for `startPeers` workers to join. It is extended while a connected peer is still starting. */
 export function onGatherOver(ctx: StepContext): void {
   const { lead, connected, setup } = ctx.state
   if (lead === null) return
   // In a hierarchy, connected peers may belong to another swarm.
   const isFlat = setup.run.hierarchy === undefined && !setup.isUpper
-  const isOneComing = isFlat && connected.some((peer) => !lead.head.members.has(peer))
-  if (isOneComing && !isGathered(ctx) && ctx.at - lead.since < maxGatherMs)
+  const isPeerJoining = isFlat && connected.some((peer) => !lead.head.members.has(peer))
+  if (isPeerJoining && !isGathered(ctx) && ctx.at - lead.since < maxGatherMs)
     return emit(ctx, { type: 'set-timer', name: 'gather', afterMs: gatherMs })
   changeRounds(ctx, { gatherOver: true })
   assignIfDue(ctx)
@@ -183,12 +196,13 @@ export function isGathered({ state: { lead, setup } }: StepContext): boolean {
   if (lead === null) return false
   const { head } = lead
   const { gatherOver } = lead.rounds
-  // Friends may take hours, and nobody else can train on their texts.
+  // A federated run ignores the timeout. A site may take hours to join, and no other can train on its dataset.
   return (
     (gatherOver && !isPrivate(setup.run)) || head.version > 0 || sitesPresent(head) >= setup.run.startPeers
   )
 }
 
+/** The number of present workers that count towards `startPeers`. All machines of a site count as one. */
 const sitesPresent = (head: LedgerState): number =>
   new Set(
     presentMembers(head)
@@ -196,7 +210,10 @@ const sitesPresent = (head: LedgerState): number =>
       .map(siteOf),
   ).size
 
-/** The workers that a user asked for are awaited without limit. An upper swarm's number is only that of its clusters. */
+/**
+ * Whether the first rounds still wait for `startPeers` workers. The user asked for that number, so there is no timeout.
+ * This does not hold for unattended runs, or for an upper swarm, whose number is merely that of its clusters.
+ */
 function awaitsStartPeers({ state: { lead, setup } }: StepContext): boolean {
   if (lead === null || setup.isUpper || setup.isUnattended) return false
   return lead.head.window === 0 && sitesPresent(lead.head) < setup.run.startPeers
@@ -204,7 +221,10 @@ function awaitsStartPeers({ state: { lead, setup } }: StepContext): boolean {
 
 const mayBegin = (ctx: StepContext): boolean => isGathered(ctx) && !awaitsStartPeers(ctx)
 
-/** Once the wait is longer than starting peers takes, tells the user whenever their number changes. Sites have a table. */
+/**
+ * Tells the user how many of `startPeers` workers are present, after the usual time to join and whenever the number
+ * changes. A federated run shows this in its table of sites instead.
+ */
 export function reportStartPeers(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   const { startPeers } = setup.run
@@ -251,7 +271,7 @@ export function assignIfDue(ctx: StepContext): void {
   )
     return
   changeTimes(ctx, { timings: timingsOf(lead) })
-  // A link that may not be slow after all must not lengthen everybody's rounds.
+  // Tuning waits for pending link benchmarks, so that a link that only seemed slow does not lengthen all rounds.
   if (undecided.length === 0) tuneIfDue(ctx)
   const conditions = beginRounds(ctx, ctx.state.lead ?? lead, workers)
   const rests = (worker: PeerId) => conditions.ofHomes !== undefined && !conditions.ofHomes.get(worker)
@@ -266,7 +286,7 @@ export function assignIfDue(ctx: StepContext): void {
   assignAhead(ctx)
 }
 
-/** Nothing is assigned while this leader may already be replaced, or voters disagree about the outer state. */
+/** Whether rounds may be assigned. The leader needs its lease, and the outer state must not be in dispute. */
 const mayAssign = (ctx: StepContext): boolean => mayPropose(ctx) && ctx.state.lead?.inquiry === null
 
 /**
@@ -303,10 +323,16 @@ function closeWindow(ctx: StepContext): void {
   changeRounds(ctx, { window: null, closing: false })
 }
 
-/** A worker that trains on between its rounds loses those steps if it changes shards, so it does that less often. */
-const roundsInShard = 8
+/**
+ * With overlap, a worker draws a new shard only once in this many rounds, because a change of shard discards the steps
+ * that it has taken between its rounds.
+ */
+const roundsPerShardDraw = 8
 
-/** The head's round comes last, as it lists the others. */
+/**
+ * Assigns the rounds of a team. The team head is first in `workers`, but is assigned last, as its round lists the
+ * others.
+ */
 function assignTeam(ctx: StepContext, workers: readonly PeerId[], conditions: Conditions): void {
   const { lead, setup } = ctx.state
   const [head, ...others] = workers
@@ -319,7 +345,7 @@ function assignTeam(ctx: StepContext, workers: readonly PeerId[], conditions: Co
     ...round,
     head,
     ...(round.inCrowd && !replica && { headAddresses: addresses }),
-    // If the head's round expires, there is still time to send the contribution without it.
+    // If the team head's round expires, the member still has time to send its contribution itself.
     deadlineMs: 2 * (round.deadlineMs + waitMs),
   })
   const rounds = others.flatMap((worker) => assign(ctx, worker, null, together, asMember) ?? [])
@@ -331,9 +357,10 @@ function assignTeam(ctx: StepContext, workers: readonly PeerId[], conditions: Co
 }
 
 /**
- * Assigns one round.
+ * Plans one round and proposes its assignment.
  *
  * @param after the worker's newest open round, which this one continues; null to start afresh
+ * @param inTeam adds the fields for the worker's role in its team
  */
 function assign(
   ctx: StepContext,
@@ -348,7 +375,7 @@ function assign(
   const { run } = setup
   const index = head.index + 1
   const { ahead, contributions } = memberOf(head, worker)
-  const begun = contributions % roundsInShard === 0 ? undefined : ahead?.shard
+  const begun = contributions % roundsPerShardDraw === 0 ? undefined : ahead?.shard
   const shard = begun ?? drawShard(shardsFor(head, worker), run)
   const { window, fastest, team = [worker] } = conditions
   const round = planRound(ctx, lead, worker, shard, conditions)
@@ -409,8 +436,8 @@ function fragmentOf(
 }
 
 /**
- * Eq. 2, based on assigned rather than returned steps: otherwise two idle workers would draw the same shard.
- * The random draw depends on the steps assigned so far and not on time, so that a single peer draws the same
+ * Draws a shard by Eq. 2. It counts assigned rather than completed steps, or else two idle workers would draw the same
+ * shard. The random number depends on the steps assigned so far and not on time, so that a single peer draws the same
  * shards for the same seed.
  */
 function drawShard(shards: readonly Shard[], { seed, data }: RunConfig): number {
@@ -422,25 +449,25 @@ function drawShard(shards: readonly Shard[], { seed, data }: RunConfig): number 
 }
 
 /**
- * Whether the round was assigned by a leader whose state was wrong. Its worker waits to be told the correct
- * version, which is known by now.
+ * Whether a round was assigned by an earlier leader with a corrupt state, so that its base digest differs from this
+ * leader's undisputed one. Its worker would wait for that version in vain.
  */
-const startsFromWrongState = ({ lead, replica }: PeerState, { base, baseDigest }: Assignment): boolean =>
+const hasWrongBase = ({ lead, replica }: PeerState, { base, baseDigest }: Assignment): boolean =>
   lead?.inquiry === null && replica?.applied === base && replica.digest !== baseDigest
 
 /**
- * Expires rounds past their deadline and returns their data to the shards. The worker gets another round if
- * it is still alive.
+ * Expires the rounds that are past their deadline or have a wrong base, which returns their data to the shards. A
+ * worker that is still responsive gets another round.
  */
 export function expireOverdue(ctx: StepContext): void {
   const { lead } = ctx.state
   if (lead === null || lead.head.finished !== null) return
   for (const assignment of lead.head.open.values()) {
-    const { id, worker, base, deadlineMs: granted } = assignment
+    const { id, worker, base, deadlineMs: allowedMs } = assignment
     const elapsed = ctx.at - (lead.times.assignedAt.get(id) ?? lead.since)
-    const isUnfounded = startsFromWrongState(ctx.state, assignment)
-    if (elapsed <= granted && !isUnfounded) continue
-    const reason = isUnfounded
+    const isBaseWrong = hasWrongBase(ctx.state, assignment)
+    if (elapsed <= allowedMs && !isBaseWrong) continue
+    const reason = isBaseWrong
       ? `most voters have a different version ${base} from the one it was to start from`
       : `no contribution after ${Math.round(elapsed / 1000)} s`
     propose(ctx, { kind: 'expire', assignment: id, worker, reason })

@@ -1,4 +1,5 @@
-// The leader brings the broadcast up to date before it assigns rounds, and tells each worker its way there.
+// Downlink compression: the leader updates the broadcast before it assigns rounds to plain workers. Each assignment
+// lists the deltas that lead from the worker's previous broadcast to the current one.
 
 import { type CodecName, codecNames } from '../../../base/codec-names.js'
 import type { PeerId } from '../../../base/ids.js'
@@ -20,7 +21,9 @@ import { joinsQuickly } from './quick-join.js'
 
 export const noBroadcast: Broadcasting = { version: null, isMaking: false, chain: [], given: tableOf() }
 
-/** Whether these workers can be assigned now. If not, the broadcast is being made. */
+/**
+ * Returns whether the broadcast is ready for these workers' rounds. If not, it starts an update unless one is running.
+ */
 export function readyBroadcast(ctx: StepContext, workers: readonly PeerId[]): boolean {
   const { lead, replica, setup } = ctx.state
   if (lead === null || replica === null || workers.every((id) => memberOf(lead.head, id).replica)) return true
@@ -28,7 +31,7 @@ export function readyBroadcast(ctx: StepContext, workers: readonly PeerId[]): bo
   if (broadcast.isMaking) return false
   const { applied: version, digest } = replica
   const window = lead.head.window + Number(runningCadence(lead, ctx.at) === null)
-  if (servesLatecomers(lead, setup, window)) return true
+  if (canReuseBroadcast(lead, setup, window)) return true
   const codec = codecFor(lead, replica, setup)
   if (broadcast.version === version || codec === 'fp32') return true
   changeBroadcast(ctx, { isMaking: true, madeFor: { digest, window } })
@@ -45,24 +48,26 @@ export function readyBroadcast(ctx: StepContext, workers: readonly PeerId[]): bo
 }
 
 /**
- * In a crowd, somebody is always joining or late. A delta for each would be one more for everybody to fetch, so they
- * start from the same broadcast as the others of their window.
+ * Whether late rounds of this window may start from the window's broadcast, although there is a newer version. In a
+ * crowd, some worker is always joining or late, and every worker would have to fetch each additional delta.
  */
-function servesLatecomers({ head, broadcast }: LeaderState, setup: PeerSetup, window: number): boolean {
-  // Delay compensation needs the exact theta that a round starts from, and so does a broadcast that begins anew.
-  const isOwnVector = !setup.run.outer.compensation && broadcast.chain.at(-1)?.delta != null
-  return isOwnVector && broadcast.madeFor?.window === window && isCrowd(head, setup)
+function canReuseBroadcast({ head, broadcast }: LeaderState, setup: PeerSetup, window: number): boolean {
+  // The older theta may be gone. Delay compensation needs it, and a broadcast without a delta is that theta itself.
+  const isIndependentOfTheta = !setup.run.outer.compensation && broadcast.chain.at(-1)?.delta != null
+  return isIndependentOfTheta && broadcast.madeFor?.window === window && isCrowd(head, setup)
 }
 
-/** Entries that show which codecs the workers use now. */
+/** How many of the latest entries are searched for the codecs that the workers use. */
 const entriesConsidered = 256
 
-/** With `auto`, the downlink is compressed like the uplink of the worker with the slowest link. */
+/**
+ * Chooses the downlink codec. With `auto`, it follows the strongest compression that a plain worker uses for uploads.
+ */
 function codecFor({ head }: LeaderState, { log }: Replica, { run, isUpper }: PeerSetup): CodecName {
   const given = isUpper ? 'fp32' : downlinkOf(run)
   if (given !== 'auto') return given
   const { codec } = run.compression
-  // A worker's top-k is in the direction that it went. Theta moves in all of them.
+  // Top-k suits a single worker's update, but theta combines the updates of all workers, so its change is dense.
   const dense = (name: CodecName) => (name === 'topk' ? 'int4' : name)
   if (codec !== 'auto') return dense(codec)
   const latest = new Map<PeerId, CodecName>()
@@ -72,7 +77,9 @@ function codecFor({ head }: LeaderState, { log }: Replica, { run, isUpper }: Pee
   return dense(codecNames.findLast((name) => used.has(name)) ?? 'int8')
 }
 
-/** If it failed, the workers get this version exactly, and the next broadcast begins anew. */
+/**
+ * Records an update of the broadcast. If it failed, workers fetch the exact theta, and the chain of deltas restarts.
+ */
 export function onBroadcastMade(
   ctx: StepContext,
   event: Extract<NewEvent, { type: 'broadcast-made' }>,
@@ -89,7 +96,10 @@ export function onBroadcastMade(
   changeBroadcast(ctx, { version, isMaking: false, chain })
 }
 
-/** What a round that is assigned now starts from, unless that is theta itself. */
+/**
+ * Returns the fields of an assignment that make a worker start from the broadcast, or none if it starts from the exact
+ * theta. It also records that broadcast as the start of the worker's next deltas.
+ */
 export function broadcastFor(
   ctx: StepContext,
   worker: PeerId,
@@ -98,23 +108,25 @@ export function broadcastFor(
   const { lead, replica, setup } = ctx.state
   if (lead === null || replica === null || memberOf(lead.head, worker).replica) return {}
   const { version, madeFor, chain, given } = lead.broadcast
-  const isUsable = version === replica.applied || servesLatecomers(lead, setup, window)
+  const isUsable = version === replica.applied || canReuseBroadcast(lead, setup, window)
   const digest = isUsable ? chain.at(-1)?.digest : undefined
   if (digest === undefined || version === null || madeFor === undefined) return {}
   changeBroadcast(ctx, { given: given.set(worker, digest) })
   if (version === replica.applied && digest === replica.digest) return {}
-  const held = chain.findLastIndex((link) => link.digest === given.get(worker))
-  const anew = chain.findLastIndex((link) => link.fromZeros)
-  const deltas = chain.slice(Math.max(held + 1, anew)).flatMap(({ delta }) => delta ?? [])
-  const isShorter =
-    Math.max(held, anew) >= 0 &&
+  const heldIndex = chain.findLastIndex((link) => link.digest === given.get(worker))
+  const restartIndex = chain.findLastIndex((link) => link.fromZeros)
+  const deltas = chain.slice(Math.max(heldIndex + 1, restartIndex)).flatMap(({ delta }) => delta ?? [])
+  const areDeltasSmaller =
+    Math.max(heldIndex, restartIndex) >= 0 &&
     deltas.length <= deltasKept &&
     bytesOf(deltas, setup) < fp32.encodedBytes(setup.parameters)
   return {
     ...(version !== replica.applied && { base: version, baseDigest: madeFor.digest }),
     broadcast: {
       digest,
-      ...(isShorter && { since: { digest: anew > held ? null : chain[held].digest, deltas } }),
+      ...(areDeltasSmaller && {
+        since: { digest: restartIndex > heldIndex ? null : chain[heldIndex].digest, deltas },
+      }),
     },
   }
 }

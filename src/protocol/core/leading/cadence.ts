@@ -1,5 +1,8 @@
-// Rounds that end at a time. The leader sets a beat, and each worker trains until its contribution has to leave to
-// arrive on it. Rounds of a fixed count would drift apart, as the time of a step varies by a third on shared machines.
+// Timed rounds, which end at a deadline that all workers share.
+//
+// The leader sets deadlines at regular intervals, and each worker trains until its contribution has to leave in order
+// to arrive on time. Rounds with a fixed number of steps would drift apart, because step times vary by a third on
+// shared machines. Missing a shared deadline only makes a round late. It expires later, by its own `deadlineMs`.
 
 import type { PeerId } from '../../../base/ids.js'
 import { lateShare, stepsIn } from '../../inner/round-plan.js'
@@ -9,25 +12,31 @@ import type { Cadence, LeaderState } from '../leader-state.js'
 import { memberOf } from '../ledger/ledger.js'
 import { fastestOf, overheadOf, speedOf } from './round-times.js'
 
-/** Whether a round of the current window is still out. */
+/** Whether a round that the current window waits for is still open. */
 export const isAnyDue = ({ head }: LeaderState): boolean =>
   head.open.some(({ plan }) => plan?.window === head.window)
 
-/** The beat that rounds which begin now have to keep to; null if they begin a new window. */
+/** The cadence that rounds starting now have to follow; null if they start a new window with a new deadline. */
 export function runningCadence(lead: LeaderState, at: number): Cadence | null {
   const { cadence } = lead.rounds
   if (cadence === null || !isAnyDue(lead)) return null
   return at < cadence.dueAt + (shareOfAlignedRound / 2) * cadence.everyMs ? cadence : null
 }
 
-/** How long a worker that arrives now waits for the others. One that is far ahead of the beat trains on instead. */
+/**
+ * How long a worker that arrives now waits for the others. Without overlap, a worker that is more than half a round
+ * early gets its next round at once.
+ */
 export function waitMs({ dueAt, everyMs }: Cadence, at: number, overlaps = false): number {
-  // It trains while it waits, and a window that falls apart costs everybody one more delta.
+  // With overlap the worker trains while it waits, and closing the window early would need another broadcast.
   if (overlaps) return Math.max(0, dueAt + everyMs - at)
   return dueAt - at > everyMs / 2 ? 0 : Math.max(0, dueAt + shareOfAlignedRound * everyMs - at)
 }
 
-/** A worker's round until the first beat that leaves it enough time to train. A team keeps the beat of its head. */
+/**
+ * Plans a round that ends at the first deadline that leaves the worker enough time to train. All members of a team aim
+ * for the deadline of their team head. `isDue` says whether that is the deadline of the current window.
+ */
 export function roundUntil(
   { dueAt, everyMs, steps }: Cadence,
   lead: LeaderState,
@@ -38,20 +47,23 @@ export function roundUntil(
 ) {
   const fastest = fastestOf(lead.head) ?? (1000 * steps) / everyMs
   const stepMsOf = (id: PeerId) => 1000 / (speedOf(memberOf(lead.head, id)) ?? fastest)
-  const firstMsOf = (id: PeerId) => dueAt - at - overheadOf(lead, id)
+  const msUntilDue = (id: PeerId) => dueAt - at - overheadOf(lead, id)
   const stepMs = stepMsOf(worker)
-  const leastMs = Math.max(stepMsOf(head) / (1 + lateShare), (leastBusy * 1000 * steps) / fastest)
-  // With overlap, the others train on while they wait for one that is a little late.
+  const minTrainingMs = Math.max(stepMsOf(head) / (1 + lateShare), (leastBusy * 1000 * steps) / fastest)
+  // With overlap, a worker may be up to half a round late, because the others keep training while they wait.
   const lateMs = (head === worker ? overlaps : memberOf(lead.head, head).ahead !== undefined)
     ? everyMs / 2
     : 0
-  const missed = Math.max(0, Math.ceil((leastMs - firstMsOf(head) - lateMs) / everyMs))
-  const forMs = Math.max(firstMsOf(worker) + missed * everyMs, overlaps || head !== worker ? stepMs : 0)
+  const skippedDeadlines = Math.max(0, Math.ceil((minTrainingMs - msUntilDue(head) - lateMs) / everyMs))
+  const forMs = Math.max(
+    msUntilDue(worker) + skippedDeadlines * everyMs,
+    overlaps || head !== worker ? stepMs : 0,
+  )
   return {
     forMs,
     steps: stepsIn(forMs + (overlaps ? overheadOf(lead, worker) : 0), stepMs),
-    isDue: missed === 0,
-    /** From now to its end, in steps of the fastest worker. */
-    span: ((dueAt - at) / everyMs + missed) * steps,
+    isDue: skippedDeadlines === 0,
+    /** The time from now to the round's deadline, in steps of the fastest worker. */
+    span: ((dueAt - at) / everyMs + skippedDeadlines) * steps,
   }
 }

@@ -1,4 +1,10 @@
-// The end of a run: the leader stops it, and every peer completes its work, reports its totals and ends.
+// The end of a run, on the leader and on every other peer.
+//
+// Once the `finish` entry is committed, each peer stops training, completes its outer steps, downloads and validation,
+// and sends its totals to the leader. The leader chooses the best version, saves it, and announces it until every peer
+// has acknowledged it. It then writes the final checkpoint, reports the summary and dismisses the peers. If the leader
+// is lost meanwhile, the peers send their totals to its successor. A timeout ends the wait for peers that have
+// disappeared.
 
 import type { PeerId, Version } from '../../../base/ids.js'
 import { mean, sum } from '../../../base/statistics.js'
@@ -39,7 +45,7 @@ import { stopIfDue } from './stop.js'
 
 type Ending = Pick<NonNullable<PeerState['finishing']>, 'reason' | 'ok'>
 
-/** A committed entry has ended the run, so this peer starts no more rounds. */
+/** Stops training and begins this peer's part in the end of the run, after a `finish` entry. */
 export function beginFinish(ctx: StepContext, { reason, ok }: Ending): void {
   if (ctx.state.finishing !== null) return
   change(ctx, { finishing: { reason, ok, since: ctx.at } })
@@ -49,27 +55,29 @@ export function beginFinish(ctx: StepContext, { reason, ok }: Ending): void {
   concludeIfReady(ctx)
 }
 
-/** Called when something needed for the end may be complete: outer steps, the final validation or the model. */
+/**
+ * Takes the next step towards the end, if this peer's work is done. It is called after every event that may allow that.
+ */
 export function concludeIfReady(ctx: StepContext): void {
   const { state } = ctx
-  if (state.finishing === null || state.ended || !isSettled(ctx)) return
+  if (state.finishing === null || state.ended || !hasFinishedWork(ctx)) return
   sendFinalStats(ctx)
-  // Another leader may still be needed, so everyone stays until one has summed up the run.
+  // Peers stay until they are dismissed, as a new leader may be needed. A speaker leaves the upper swarm at once.
   if (state.lead === null) return isCluster(state.setup) || state.dismissed ? end(ctx) : undefined
   const { finalStats, kept } = state.lead.ending
   const delegate = delegateOf(state)
   if (delegate !== null && finalStats.has(delegate) && standInForDelegate(ctx)) return
   const peers = remainingPeers(state.lead)
   // A validator sends its totals last, so by then the final loss has arrived, or it never will.
-  const haveAll = peers.every((id) => finalStats.get(id) !== undefined)
+  const haveAllReported = peers.every((id) => finalStats.get(id) !== undefined)
   enterMeanLoss(ctx)
-  if (haveAll || latestLoss(ctx.state)?.version === state.replica?.applied) chooseResult(ctx)
-  if (!haveAll || isSavingResult(ctx.state)) return
+  if (haveAllReported || latestLoss(ctx.state)?.version === state.replica?.applied) chooseResult(ctx)
+  if (!haveAllReported || isSavingResult(ctx.state)) return
   const best = ctx.state.lead?.ending.named?.best.version
   if (peers.every((id) => id === state.setup.self.id || kept.get(id) === best)) conclude(ctx)
 }
 
-/** The leader validates the final version if its delegate has not reported that loss. @returns whether it does */
+/** Makes the leader validate the final version if its delegate has not reported that loss. Returns whether it does. */
 function standInForDelegate(ctx: StepContext): boolean {
   const { lead, replica, setup, validation } = ctx.state
   if (lead === null || setup.self.role === 'holder' || delegateOf(ctx.state) === null) return false
@@ -80,7 +88,9 @@ function standInForDelegate(ctx: StepContext): boolean {
   return true
 }
 
-/** The leader settles on the best version. It saves it first, so that the others can fetch it. */
+/**
+ * Chooses the best version as the result. The leader saves it before announcing it, so that the others can fetch it.
+ */
 function chooseResult(ctx: StepContext): void {
   const { lead, replica } = ctx.state
   const final = finalValidations(ctx.state)
@@ -95,25 +105,25 @@ function chooseResult(ctx: StepContext): void {
   changeEnding(ctx, { named })
   warnOfRise(ctx, replica.ledger.validation, final)
   saveResult(ctx, named.best, named.firstLoss)
-  nameResultToAll(ctx)
+  announceResultToAll(ctx)
 }
 
-function nameResultToAll(ctx: StepContext): void {
+function announceResultToAll(ctx: StepContext): void {
   const { lead } = ctx.state
   for (const id of lead === null ? [] : remainingPeers(lead)) nameResult(ctx, id)
 }
 
-/** This peer has dealt with the best version. */
+/** Continues after this peer has saved the best version, or has failed to get it. */
 export function afterSavingBest(ctx: StepContext): void {
   const { lead, finishing } = ctx.state
-  // However long this took, the others need time to answer.
+  // If saving has used up the timeout, the other peers still need time to acknowledge the result.
   if (lead !== null && ctx.at - (finishing?.since ?? ctx.at) > finalStatsMs - leaseMs)
     emit(ctx, { type: 'set-timer', name: 'farewell', afterMs: leaseMs })
-  nameResultToAll(ctx)
+  announceResultToAll(ctx)
   concludeIfReady(ctx)
 }
 
-/** Another peer has. */
+/** Records that another peer has acknowledged the best version. */
 export function onBestSaved(ctx: StepContext, from: PeerId, version: Version): void {
   const { lead } = ctx.state
   if (lead?.ending.finalStats.get(from) === undefined || lead.ending.named === null) return
@@ -121,21 +131,21 @@ export function onBestSaved(ctx: StepContext, from: PeerId, version: Version): v
   concludeIfReady(ctx)
 }
 
-/** The new loss may end the run, and the next validation or the end may have waited for this one. */
+/** Continues after a validation. Its loss may end the run, and the next validation or the summary may be waiting. */
 export function afterValidation(ctx: StepContext): void {
   stopIfDue(ctx)
   validateIfDue(ctx)
   concludeIfReady(ctx)
 }
 
-/** The leader has summed up the run. */
+/** Handles the leader's notice that it has reported the summary, after which this peer may exit. */
 export function onDismissed(ctx: StepContext): void {
   if (ctx.state.finishing === null) return
   change(ctx, { dismissed: true })
   concludeIfReady(ctx)
 }
 
-/** The leader that was to sum up the run is lost, so this peer sends its totals to the next one. */
+/** Makes this peer send its totals again, because the leader changed before it had reported the summary. */
 export function restartConclusion(ctx: StepContext): void {
   if (ctx.state.finishing === null || ctx.state.dismissed) return
   change(ctx, { sentFinalStats: false })
@@ -143,7 +153,7 @@ export function restartConclusion(ctx: StepContext): void {
   concludeIfReady(ctx)
 }
 
-/** A member is still fetching the final version. The leader waits as long as a slow link needs, within limits. */
+/** Restarts the timeout while a member fetches the final version, for at most as long as the slowest link needs. */
 export function extendFinish(ctx: StepContext): void {
   const { finishing, setup } = ctx.state
   if (
@@ -154,7 +164,7 @@ export function extendFinish(ctx: StepContext): void {
   emit(ctx, { type: 'set-timer', name: 'farewell', afterMs: finalStatsMs })
 }
 
-/** Stops waiting for members that disappeared without notice. */
+/** Stops waiting for peers that have disappeared, unless the result is still being computed or saved. */
 export function onFinishTimeout(ctx: StepContext): void {
   if (ctx.state.finishing === null || ctx.state.ended) return
   if (isComputingResult(ctx.state) || standInForDelegate(ctx))
@@ -172,11 +182,16 @@ export function onFinishTimeout(ctx: StepContext): void {
   conclude(ctx)
 }
 
-/** With a large model, the leader's own last outer step and validation may take longer than it waits for others. */
+/**
+ * Whether the leader is busy with its last outer steps or validation, which may outlast the timeout for a large model.
+ */
 const isComputingResult = (state: PeerState): boolean =>
   state.lead !== null && (state.replica?.busy === true || awaitsValidation(state))
 
-/** Validating and saving a large model may take longer than anyone waits for a silent peer. */
+/**
+ * Whether this peer should stay beyond the timeout, because it or a responsive leader may still be working on the
+ * result. Validating and saving a large model can take longer than the wait for a silent peer.
+ */
 function awaitsResult({ state, at }: StepContext): boolean {
   if (isJudging(state) || isSavingResult(state)) return true
   const hasLeader = state.lead === null && !state.dismissed && at - state.heardLeaderAt < leaseMs
@@ -193,8 +208,8 @@ export function onFinalStats(ctx: StepContext, from: PeerId, stats: FinalStats):
 }
 
 /**
- * An outer step fails the same way on every replica, so the next version can never exist. The run has failed,
- * and no more rounds are assigned.
+ * Ends the run as failed, because an outer step fails in the same way on every replica, so that its version can never
+ * exist.
  */
 export function onVersionBroken(ctx: StepContext, version: Version, reason: string): void {
   const { replica, lead, setup } = ctx.state
@@ -205,13 +220,14 @@ export function onVersionBroken(ctx: StepContext, version: Version, reason: stri
   concludeIfReady(ctx)
 }
 
-/** All peers that may leave once the run is summed up. */
+/** The peers that the leader waits for and then dismisses: the present members and the guests. */
 const remainingPeers = ({ head, ending: { guests } }: LeaderState): readonly PeerId[] => [
   ...presentMembers(head).map(({ id }) => id),
   ...guests,
 ]
 
-function isSettled({ state }: StepContext): boolean {
+/** Whether this peer has no outer step, download, validation or saving left to do. */
+function hasFinishedWork({ state }: StepContext): boolean {
   const { replica, validation, installing } = state
   if (awaitsValidation(state) || installing || !hasNewestModel(state) || awaitsFinalModel(state)) return false
   if (isSavingResult(state)) return false
@@ -230,6 +246,7 @@ function sendFinalStats(ctx: StepContext): void {
   for (const id of lead === null ? [] : remainingPeers(lead)) announceFinalModel(ctx, id)
 }
 
+/** Writes the final checkpoint, reports the summary, dismisses the other peers and ends the leader. */
 function conclude(ctx: StepContext): void {
   const { lead, replica } = ctx.state
   const ending = endingOf(ctx.state)
@@ -239,7 +256,7 @@ function conclude(ctx: StepContext): void {
   emit(ctx, { type: 'checkpoint', version, loss: latest?.version === version ? latest.loss : null })
   tellHomes(ctx)
   warnOfSmallHomes(ctx)
-  summarise(ctx, lead, replica, ending)
+  reportSummary(ctx, lead, replica, ending)
   const { setup, epoch } = ctx.state
   for (const id of remainingPeers(lead))
     if (id !== setup.self.id) send(ctx, id, { type: 'dismiss', epoch, term: lead.term })
@@ -253,13 +270,16 @@ function end(ctx: StepContext): void {
   emit(ctx, { type: 'end', outcome: ending.ok ? 'finished' : 'failed', reason: ending.reason })
 }
 
-/** The stop rule may have been met by the very version that cannot be computed. The run has failed all the same. */
+/**
+ * How the run ended; null while it is in progress. If a version could not be computed, the run has failed, even if that
+ * version met the stop rule.
+ */
 function endingOf({ finishing, replica }: PeerState): Ending | null {
   const broken = replica?.broken ?? null
   return finishing === null || broken === null ? finishing : { reason: broken, ok: false }
 }
 
-function summarise(
+function reportSummary(
   ctx: StepContext,
   lead: LeaderState,
   { ledger, applied }: Replica,
@@ -272,10 +292,10 @@ function summarise(
   const finalStats = [...lead.ending.finalStats.entries()].filter(
     ([id]) => !lead.ending.guests.includes(id) && (!isUpper || ledger.members.get(id)?.role !== 'holder'),
   )
-  const accounts = finalStats.map(([, stats]) => stats)
+  const totals = finalStats.map(([, stats]) => stats)
   const byPeer = (of: (stats: FinalStats) => number) =>
     Object.fromEntries(finalStats.map(([id, stats]) => [ledger.members.get(id)?.name ?? id, of(stats)]))
-  const steps = isUpper ? sum(accounts.map((account) => account.steps ?? 0)) : ledger.steps
+  const steps = isUpper ? sum(totals.map((total) => total.steps ?? 0)) : ledger.steps
   report(ctx, {
     type: 'run-finished',
     reason,
@@ -290,28 +310,28 @@ function summarise(
     meanStaleness: ledger.version === 0 ? 0 : ledger.staleness.sum / ledger.version,
     maxStaleness: ledger.staleness.max,
     utilisation: byPeer(({ utilisation }) => utilisation),
-    bytes: bytesOf(accounts),
+    bytes: bytesOf(totals),
     sentBy: byPeer(({ bytesSent }) => sum(Object.values(bytesSent))),
-    interClusterBytes: sum(accounts.map(({ interClusterBytes }) => interClusterBytes)),
+    interClusterBytes: sum(totals.map(({ interClusterBytes }) => interClusterBytes)),
   })
 }
 
 /** The totals of a whole cluster for the upper swarm, once the cluster's own peers have reported theirs. */
 export function clusterFinalStats({ lead, replica }: PeerState): FinalStats {
-  const accounts = [...(lead?.ending.finalStats?.values() ?? [])]
+  const totals = [...(lead?.ending.finalStats?.values() ?? [])]
   return {
     type: 'farewell',
-    utilisation: mean(accounts.map(({ utilisation }) => utilisation)),
-    emulated: mean(accounts.map(({ emulated }) => emulated)),
-    bytesSent: bytesOf(accounts),
-    interClusterBytes: sum(accounts.map(({ interClusterBytes }) => interClusterBytes)),
+    utilisation: mean(totals.map(({ utilisation }) => utilisation)),
+    emulated: mean(totals.map(({ emulated }) => emulated)),
+    bytesSent: bytesOf(totals),
+    interClusterBytes: sum(totals.map(({ interClusterBytes }) => interClusterBytes)),
     steps: replica?.ledger.steps ?? 0,
   }
 }
 
-function bytesOf(accounts: readonly FinalStats[]): Record<string, number> {
+function bytesOf(totals: readonly FinalStats[]): Record<string, number> {
   const bytes: Record<string, number> = {}
-  for (const { bytesSent } of accounts)
+  for (const { bytesSent } of totals)
     for (const [purpose, count] of Object.entries(bytesSent)) bytes[purpose] = (bytes[purpose] ?? 0) + count
   return bytes
 }

@@ -1,4 +1,8 @@
-// Changes the voters in two steps: first both sets must agree, then the new one alone (Raft, section 6).
+// Changes the set of voters by joint consensus (Raft, section 6).
+//
+// A first entry names the old and the new set, and commits then need a majority of both. Once it is committed, a second
+// entry names the new set alone. Only one change is in progress at a time, and a new leader completes the change that
+// it finds in its log.
 
 import type { PeerId } from '../../../base/ids.js'
 import { doubtMs, silenceMs, steadyMs } from '../deadlines.js'
@@ -11,7 +15,7 @@ import { mayPropose, propose } from './proposals.js'
 import { progressOf } from './replication.js'
 
 /** A replica has caught up if it lacks no more entries and versions than these. */
-const caughtUp = { entries: 64, versions: 4 }
+const maxLag = { entries: 64, versions: 4 }
 
 /** Completes a change of voters that is in progress, or starts one that improves the set. */
 export function configureIfDue(ctx: StepContext, isBeingRevoked = false): void {
@@ -26,12 +30,12 @@ export function configureIfDue(ctx: StepContext, isBeingRevoked = false): void {
   }
   const replicas = memberList(lead.head.members).filter((member) => member.replica)
   const here = replicas.map((member) => candidate(ctx, member))
-  const met = connectedReplicas(
+  const interconnected = connectedReplicas(
     lead,
     here.filter(({ id, present }) => present && voters.includes(id)).map(({ id }) => id),
     here.filter(({ proved }) => proved).map(({ id }) => id),
   )
-  const candidates = here.map((one) => ({ ...one, proved: one.proved && met.has(one.id) }))
+  const candidates = here.map((one) => ({ ...one, proved: one.proved && interconnected.has(one.id) }))
   const better =
     betterVoters(replica.configuration, setup.self.id, candidates, setup.run.replicas) ??
     betterPlacedVoters(ctx, candidates)
@@ -44,7 +48,7 @@ export function configureIfDue(ctx: StepContext, isBeingRevoked = false): void {
   propose(ctx, { kind: 'configure', voters, next: better.voters, epoch, reason: better.reason })
 }
 
-/** Moves votes between clusters, but only while every voter answers. */
+/** Returns a voter set that is better spread over the clusters; null if there is none, or if any voter is silent. */
 function betterPlacedVoters(
   ctx: StepContext,
   candidates: readonly Candidate[],
@@ -52,37 +56,46 @@ function betterPlacedVoters(
   const { lead, setup } = ctx.state
   if (lead === null || !setup.run.outer.aggregate) return null
   const { voters } = lead.head.configuration
-  const able = candidates
+  const eligible = candidates
     .filter(({ id, silent, proved }) => (voters.includes(id) ? id === setup.self.id || !silent : proved))
     .map(({ id }) => memberOf(lead.head, id))
-  if (![setup.self.id, ...voters].every((voter) => able.some(({ id }) => id === voter))) return null
-  const placed = bestPlaced(lead, setup.self, able, voters.length)
+  if (![setup.self.id, ...voters].every((voter) => eligible.some(({ id }) => id === voter))) return null
+  const placed = bestPlaced(lead, setup.self, eligible, voters.length)
   const added = placed.find(({ id }) => !voters.includes(id))
   if (added === undefined) return null
   return { voters: placed.map(({ id }) => id), reason: `a vote moves to cluster ${added.cluster}` }
 }
 
 /**
- * Before the only voter stops, it transfers its vote to a replica that has caught up, preferably to a holder, or
- * else to one that has been reliable. Both of them have to commit the change.
+ * Moves the vote of a sole voter that is leaving or being revoked to a replica that has caught up. A holder is
+ * preferred, and then a replica that has been reliable. Both peers are needed to commit the change.
  */
 function transferVote(ctx: StepContext): void {
   const { lead, replica, setup, epoch } = ctx.state
   if (lead === null || replica === null || lead.inquiry !== null) return
   const { voters } = replica.configuration
   if (voters.some((voter) => voter !== setup.self.id)) return
-  const able = memberList(lead.head.members).filter(
+  const eligible = memberList(lead.head.members).filter(
     (one) =>
       one.replica && one.id !== setup.self.id && !candidate(ctx, one).silent && hasCaughtUp(ctx, one.id),
   )
-  const heir =
-    able.find(({ role }) => role === 'holder') ?? able.find((one) => candidate(ctx, one).proved) ?? able[0]
-  if (heir === undefined) return
-  propose(ctx, { kind: 'configure', voters, next: [heir.id], epoch, reason: 'the only voter is leaving' })
-  // If this peer left halfway through the change, the run would need both of them.
+  const successor =
+    eligible.find(({ role }) => role === 'holder') ??
+    eligible.find((one) => candidate(ctx, one).proved) ??
+    eligible[0]
+  if (successor === undefined) return
+  propose(ctx, {
+    kind: 'configure',
+    voters,
+    next: [successor.id],
+    epoch,
+    reason: 'the only voter is leaving',
+  })
+  // This peer waits longer before it exits. If it left halfway through the change, the run could not commit without it.
   if (ctx.state.leaving) emit(ctx, { type: 'set-timer', name: 'leaving', afterMs: silenceMs })
 }
 
+/** Describes how suitable a replica is as a voter, judging by its pulses and its progress. */
 export function candidate(ctx: StepContext, { id, cluster, present, left }: Member): Candidate {
   const { steadySince, beat } = progressOf(ctx, id)
   const here = present && ctx.at - beat < doubtMs && ctx.state.connected.includes(id)
@@ -94,8 +107,8 @@ function hasCaughtUp(ctx: StepContext, peer: PeerId): boolean {
   const { lead, replica } = ctx.state
   const { match, behind: versions } = progressOf(ctx, peer)
   const entries = (replica?.ledger.index ?? 0) - match
-  const current = entries <= caughtUp.entries && versions !== null && versions <= caughtUp.versions
-  // After a restart, the new voter has to recognize whoever then runs for leader, as no other voter may be
-  // left to vouch for them.
+  const current = entries <= maxLag.entries && versions !== null && versions <= maxLag.versions
+  // A new voter must have the latest change of replicas on disk. After a restart, it has to recognize the candidates by
+  // itself, as no other voter may be left to vouch for them.
   return current && match >= (lead?.head.replicasAt ?? 0)
 }

@@ -4,18 +4,18 @@ import type { PeerId } from '../../../base/ids.js'
 import type { LeaderState } from '../leader-state.js'
 import { change, changeLead, type StepContext, toLeader } from '../step-context.js'
 
-/** Most peers that a replica lists in one message. */
+/** The maximum number of peers that a replica lists in one message. */
 const maxReported = 64
 
-/** Sent with a heartbeat if the leader does not know it yet. */
+/** Tells the leader which replicas this replica is connected to, if the list or the leader has changed. */
 export function reportConnections(ctx: StepContext): void {
   const { replica, connected, leader, term, toldReach } = ctx.state
   if (replica === null) return
   const { members } = replica.ledger
   const peers = connected.filter((peer) => members.get(peer)?.replica === true).sort()
-  const news = [leader, term, ...peers].join()
-  if (news === toldReach) return
-  change(ctx, { toldReach: news })
+  const reportKey = [leader, term, ...peers].join()
+  if (reportKey === toldReach) return
+  change(ctx, { toldReach: reportKey })
   toLeader(ctx, { type: 'reaches', peers: peers.slice(0, maxReported) })
 }
 
@@ -25,23 +25,24 @@ export function onReplicaConnections(ctx: StepContext, from: PeerId, peers: read
     changeLead(ctx, { reaches: { ...lead.reaches, [from]: peers } })
 }
 
-/** Whether both replicas report that they are not connected. Replicas of earlier versions report nothing. */
+/** Whether both replicas report that they are not connected. A replica that reports nothing counts as connected. */
 const areDisconnected = ({ reaches }: LeaderState, one: PeerId, other: PeerId): boolean =>
   reaches[one]?.includes(other) === false && reaches[other]?.includes(one) === false
 
 /**
- * The replicas that are connected to all present voters and to each other, chosen in the given order.
+ * Returns the voters, together with the replicas that are connected to all of them and to each other. Replicas are
+ * added greedily, in the given order.
  *
- * @param voters the voters present
+ * @param voters the voters that are present
  */
 export function connectedReplicas(
   lead: LeaderState,
   voters: readonly PeerId[],
   replicas: readonly PeerId[],
 ): ReadonlySet<PeerId> {
-  const met = new Set(voters)
+  const chosen = new Set(voters)
   for (const replica of replicas)
-    if (![...met].some((other) => other !== replica && areDisconnected(lead, replica, other)))
-      met.add(replica)
-  return met
+    if (![...chosen].some((other) => other !== replica && areDisconnected(lead, replica, other)))
+      chosen.add(replica)
+  return chosen
 }

@@ -1,16 +1,16 @@
-// Warns if a run without a recipe has an N that is far from the number of its workers.
+// Warns if the buffer size N of Alg. 3 is far from the number of workers, in a run without a recipe to adapt it.
 
 import { outerOptimizer } from '../../outer/optimizer.js'
 import { type LedgerState, presentWorkers } from '../ledger/ledger.js'
 import { type StepContext, warn } from '../step-context.js'
 import { teammatesIn } from '../teams/grouping.js'
 
-/** From this factor on, the loss suffers more than any setting of rates makes up for. */
-const farFactor = 2
-/** Cycles after which everyone who starts with the run has joined. */
+/** If the two differ by this factor or more, no choice of learning rates makes up for it. */
+const mismatchFactor = 2
+/** The check begins after this many cycles of N versions, when the initial workers have all joined. */
 const settlingCycles = 2
 
-/** Warns once the run has settled, and again whenever its workers change so that N no longer fits. */
+/** Warns if the entry between these two ledger states starts a mismatch. A lasting mismatch is reported only once. */
 export function warnOfCycle(ctx: StepContext, before: LedgerState, after: LedgerState): void {
   const { run, isUpper } = ctx.state.setup
   const { method, formulas, bufferSize: N } = run.outer
@@ -19,12 +19,12 @@ export function warnOfCycle(ctx: StepContext, before: LedgerState, after: Ledger
     : outerOptimizer(method).slots.includes('buffer')
   if (run.recipe !== undefined || !hasCycle) return
   const workersIn = (ledger: LedgerState) => presentWorkers(ledger).length - teammatesIn(ledger, run)
-  const isFar = (ledger: LedgerState): boolean => {
+  const isMismatched = (ledger: LedgerState): boolean => {
     if (ledger.version < settlingCycles * N || ledger.finished !== null) return false
     const length = workersIn(ledger)
-    return length > 0 && (length >= farFactor * N || N >= farFactor * length)
+    return length > 0 && (length >= mismatchFactor * N || N >= mismatchFactor * length)
   }
-  if (!isFar(after) || isFar(before)) return
+  if (!isMismatched(after) || isMismatched(before)) return
   const length = workersIn(after)
   const key = isUpper ? 'run.hierarchy.outer.bufferSize' : 'run.outer.bufferSize'
   const effect =

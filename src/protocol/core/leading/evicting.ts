@@ -7,7 +7,11 @@ import { assignIfDue, removeIdleWorker } from './assigning.js'
 import { concludeIfReady } from './conclusion.js'
 import { holdsLease, propose } from './proposals.js'
 
-/** @param left whether the member said that it leaves; otherwise it fell silent */
+/**
+ * Expires a member's open rounds and marks it as absent. It may be admitted again.
+ *
+ * @param left whether the member announced its departure
+ */
 export function evict(ctx: StepContext, peer: PeerId, left: boolean, reason: string): void {
   const { lead } = ctx.state
   if (lead === null || lead.head.members.get(peer)?.present !== true || !holdsLease(ctx)) return

@@ -7,7 +7,7 @@ export interface Gateway {
   readonly cluster: string
   /** Name of a member that other clusters can reach; null if there is none. */
   readonly gateway: string | null
-  /** How it can be reached; `lan` if another cluster is on the same network. */
+  /** How the gateway can be reached; `lan` if another cluster is on the same network. */
   readonly by: MemberReach
 }
 
@@ -18,12 +18,12 @@ type KnownStatus = Pick<PeerStatus, 'name' | 'cluster' | 'members' | 'paths'>
  * members. Private addresses only work from the same network, so they count if this peer has a local
  * connection between the two clusters.
  */
-export function gatewaysOf(told: KnownStatus): readonly Gateway[] {
-  const clusters = [...new Set(told.members.flatMap(({ cluster, present }) => (present ? [cluster] : [])))]
-  return clusters.filter((cluster) => cluster !== ungrouped).map((cluster) => gatewayOf(cluster, told))
+export function gatewaysOf(status: KnownStatus): readonly Gateway[] {
+  const clusters = [...new Set(status.members.flatMap(({ cluster, present }) => (present ? [cluster] : [])))]
+  return clusters.filter((cluster) => cluster !== ungrouped).map((cluster) => gatewayOf(cluster, status))
 }
 
-/** Clusters that no other cluster can dial. With a single cluster there is no need to. */
+/** The clusters that no other cluster can dial. A single cluster needs no gateway, so the list is then empty. */
 export function unreachable(gateways: readonly Gateway[]): readonly string[] {
   return gateways.length < 2
     ? []
@@ -31,18 +31,18 @@ export function unreachable(gateways: readonly Gateway[]): readonly string[] {
 }
 
 function gatewayOf(cluster: string, { name, cluster: own, members, paths }: KnownStatus): Gateway {
-  const there = members.filter((member) => member.present && member.cluster === cluster)
+  const inCluster = members.filter((member) => member.present && member.cluster === cluster)
   for (const by of ['public', 'relayed'] as const) {
-    const gateway = there.find(({ reach }) => reach === by)
+    const gateway = inCluster.find(({ reach }) => reach === by)
     if (gateway !== undefined) return { cluster, gateway: gateway.name, by }
   }
-  const isNear = (id: string) => paths.some((path) => path.id === id && path.kind === 'lan')
+  const isOnLan = (id: string) => paths.some((path) => path.id === id && path.kind === 'lan')
   if (cluster === own) {
     const others = members.filter((member) => member.present && member.cluster !== own)
-    return others.some(({ id }) => isNear(id)) ? { cluster, gateway: name, by: 'lan' } : none(cluster)
+    return others.some(({ id }) => isOnLan(id)) ? { cluster, gateway: name, by: 'lan' } : noGateway(cluster)
   }
-  const near = there.find(({ id }) => isNear(id))
-  return near === undefined ? none(cluster) : { cluster, gateway: near.name, by: 'lan' }
+  const near = inCluster.find(({ id }) => isOnLan(id))
+  return near === undefined ? noGateway(cluster) : { cluster, gateway: near.name, by: 'lan' }
 }
 
-const none = (cluster: string): Gateway => ({ cluster, gateway: null, by: 'none' })
+const noGateway = (cluster: string): Gateway => ({ cluster, gateway: null, by: 'none' })

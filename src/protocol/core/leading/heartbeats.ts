@@ -1,4 +1,5 @@
-// What the leader does with every heartbeat: renews its lease, keeps track of members, and looks for what is due.
+// The leader's periodic work. Each heartbeat renews the lease once a majority answers it. The same timer evicts silent
+// members, expires overdue rounds, and retries whatever was postponed or may have been lost.
 
 import type { PeerId } from '../../../base/ids.js'
 import { filterKeys } from '../../../base/records.js'
@@ -42,9 +43,9 @@ export function onHeartbeatTimer(ctx: StepContext): void {
   reportStartPeers(ctx)
   resumeRested(ctx)
   benchmarkIfDue(ctx)
-  // The round that a suspect's contribution waited for may have been lost.
+  // A suspect's contribution may be waiting for a control from another round that has just expired.
   if (ctx.state.lead?.watch.suspects.length) orderArrived(ctx)
-  // The leader's own worker sends no pulses.
+  // The leader's own worker sends no pulses, so its requests to pause or merge are read here.
   notePause(ctx, ctx.state.setup.self.id, asksForPause(ctx.state))
   resetApartIfUnused(ctx)
   if (turnRequest(ctx.state).apart) noteReturning(ctx, ctx.state.setup.self.id)
@@ -60,7 +61,7 @@ export function onHeartbeatTimer(ctx: StepContext): void {
   tellHomes(ctx)
 }
 
-/** Steps down if no majority has answered for as long as the others wait before an election. */
+/** Steps down if no majority has answered within the election timeout. Returns whether it did. */
 function stepDownWithoutMajority(ctx: StepContext): boolean {
   // At the end of a run, its voters leave before the leader does.
   if (ctx.state.finishing !== null || holdsLease(ctx, electionMs([]))) return false
@@ -83,7 +84,7 @@ function sendHeartbeats(ctx: StepContext): void {
     replicasAt: ledger.replicasAt,
     ...(setup.run.apart === 'train' && { steps: ledger.steps }),
   }
-  // At the end, workers stay only while they hear their leader often.
+  // In a crowd, plain workers get only some heartbeats. After the end they get all, or they would stop waiting.
   const every = isCrowd(lead.head, setup) && ledger.finished === null ? beatsPerCrowdBeat : 1
   const members = presentMembers(lead.head)
     .filter(({ id }) => turnOf(id, every) === lead.beats % every)
@@ -98,8 +99,8 @@ function sendHeartbeats(ctx: StepContext): void {
 }
 
 /**
- * Evicts members that fell silent. At the end of a run, the leader waits for them instead, as long as for their
- * totals, so that peers that were cut off can still learn of the end.
+ * Evicts members that have fallen silent. Nobody is evicted after the run has finished, so that a peer that was cut off
+ * can still learn of the end while the leader waits for its totals.
  */
 function evictSilent(ctx: StepContext): void {
   const { lead, setup } = ctx.state
@@ -111,7 +112,10 @@ function evictSilent(ctx: StepContext): void {
   }
 }
 
-/** After a pause of this process, messages from others are still unread, so it must not count as their silence. */
+/**
+ * Discounts the time for which this process was stalled. The members' messages from that time are still unread, so it
+ * must not count as their silence or against the rounds that this leader assigned.
+ */
 function allowForStall(ctx: StepContext): void {
   const { lead } = ctx.state
   if (lead === null) return
@@ -123,7 +127,7 @@ function allowForStall(ctx: StepContext): void {
   changeTimes(ctx, { assignedAt: lead.times.assignedAt.map(later) })
 }
 
-/** Deletes what is known of peers that are gone, so that it does not accumulate. */
+/** Deletes the progress, timings and losses of absent peers, so that these records do not accumulate. */
 function forgetDeparted(ctx: StepContext): void {
   const { lead } = ctx.state
   if (lead === null) return

@@ -1,4 +1,12 @@
-// The leader: takes office, replicates entries, acts on committed ones and answers pulses.
+// The leader's main loop: it takes office, commits entries, acts on them, and handles the members' pulses.
+//
+// Every decision is an entry. The leader appends it to its log and applies it to the proposed ledger at once
+// (proposals.ts), so the next decision need not wait for a commit. Workers and the outer optimizer see an entry only
+// after it is durable on a majority of the voters (replication.ts). An uncommitted entry can therefore be lost with its
+// leader without harm.
+//
+// Members answer heartbeats with pulses, which say what they hold and what they are working on. The leader resends
+// whatever a pulse shows to be missing. This repairs lost messages, and tells a new leader which workers are idle.
 
 import type { AssignmentId, PeerId, Version } from '../../../base/ids.js'
 import { tableOf } from '../../../base/table.js'
@@ -55,7 +63,7 @@ export function lead(ctx: StepContext, { askedAt, granted }: Campaign, reason: s
   const head = entriesFrom(replica, replica.ledger.index + 1).reduce(applyEntry, replica.ledger)
   // According to the ledger, the run may have been in progress for longer than this peer has been there.
   const elapsedMs = Math.max(ctx.at - beganAt, head.elapsedMs)
-  const begun: LeaderState = {
+  const initial: LeaderState = {
     term,
     head,
     ready: false,
@@ -96,7 +104,7 @@ export function lead(ctx: StepContext, { askedAt, granted }: Campaign, reason: s
     watch: noWatch,
   }
   // The leader's own worker joins like any other, and may have been waiting for a round.
-  change(ctx, { leader: self, lead: begun, campaign: null, joined: false, beganAt: ctx.at - elapsedMs })
+  change(ctx, { leader: self, lead: initial, campaign: null, joined: false, beganAt: ctx.at - elapsedMs })
   changeReplica(ctx, { waiting: null })
   // Followers are assumed to have everything before the no-op entry.
   for (const peer of followers(ctx)) changeProgress(ctx, peer, {})
@@ -118,7 +126,7 @@ export function lead(ctx: StepContext, { askedAt, granted }: Campaign, reason: s
 function resumeFinish(ctx: StepContext, replica: Replica): void {
   const tail = entriesFrom(replica, replica.ledger.index + 1)
   const last = tail.findLast(({ kind }) => kind === 'finish' || kind === 'no-op')
-  // A finish entry from before this peer was started is history: the run has been resumed since.
+  // A `finish` entry from before this peer was started no longer counts, because the run has been resumed since.
   if (last?.kind === 'finish' && last.term > (ctx.state.setup.held?.hard.term ?? 0)) beginFinish(ctx, last)
   restartConclusion(ctx)
 }
@@ -138,6 +146,7 @@ export function advance(ctx: StepContext): void {
   advanceUpperRound(ctx)
 }
 
+/** Applies a committed entry to this peer's replica and worker, and does what the entry requires of the leader. */
 function commit(ctx: StepContext, entry: Entry): void {
   const before = ctx.state.replica?.ledger
   if (before === undefined) return
@@ -149,7 +158,7 @@ function commit(ctx: StepContext, entry: Entry): void {
   workerOnEntry(ctx, entry)
   if (entry.kind === 'no-op' && entry.term === ctx.state.term) {
     changeLead(ctx, { ready: true })
-    // A loss measured before now was not accepted, and the next one would replace it.
+    // The leader ignored losses until now. Its own is reported again before the next validation replaces it.
     reportLatestLoss(ctx)
   }
   // Peers admitted in an earlier term were welcomed then, or will ask again.
@@ -163,19 +172,19 @@ function commit(ctx: StepContext, entry: Entry): void {
 export function broadcastEntries(ctx: StepContext, committedBefore: number): void {
   const { replica } = ctx.state
   if (replica === null || ctx.state.lead === null) return
-  const more = replica.ledger.index > committedBefore
-  for (const peer of followers(ctx)) sendMissing(ctx, peer, more)
+  const hasCommittedMore = replica.ledger.index > committedBefore
+  for (const peer of followers(ctx)) sendMissing(ctx, peer, hasCommittedMore)
 }
 
-/** A member is alive. Anything that its pulse shows to be missing is sent again. */
+/** Handles a member's answer to a heartbeat, and resends anything that the member turns out to be missing. */
 export function onPulse(ctx: StepContext, from: PeerId, pulse: Pulse): void {
   const { lead, replica } = ctx.state
   if (lead === null || replica === null) return
   if (followers(ctx).includes(from)) {
-    const lapsed = !holdsLease(ctx)
+    const wasLeaseExpired = !holdsLease(ctx)
     notePulse(ctx, from, pulse)
     resendLost(ctx, from, pulse)
-    if (lapsed && holdsLease(ctx)) resumePending(ctx)
+    if (wasLeaseExpired && holdsLease(ctx)) resumePending(ctx)
   }
   if (lead.head.members.get(from)?.present !== true) return
   noteHeardFrom(ctx, from)
@@ -184,7 +193,7 @@ export function onPulse(ctx: StepContext, from: PeerId, pulse: Pulse): void {
   compareWithMember(ctx, from, pulse)
   if (replica.ledger.finished !== null) {
     if (pulse.phase === 'fetching') extendFinish(ctx)
-    // Nobody asks to join any more, so a replica whose download failed needs another offer.
+    // Peers send no join requests after the end, so a replica whose download failed is offered a snapshot unasked.
     else if (pulse.held === null && followers(ctx).includes(from) && !lead.ending.finalStats.has(from))
       welcome(ctx, from, null, true)
     nameResult(ctx, from)
@@ -197,36 +206,40 @@ export function onPulse(ctx: StepContext, from: PeerId, pulse: Pulse): void {
   if (open.length === 0) return pulse.phase === 'idle' ? addIdleWorker(ctx, from) : undefined
   // Gossip usually takes a few ms. An assignment that its worker does not list a heartbeat later was lost.
   for (const assignment of open)
-    if (!pulse.assignments.includes(assignment.id) && ctx.at - givenAt(lead, assignment.id) >= heartbeatMs)
+    if (
+      !pulse.assignments.includes(assignment.id) &&
+      ctx.at - assignmentTime(lead, assignment.id) >= heartbeatMs
+    )
       resendAssignment(ctx, from, assignment)
 }
 
-/** A replica that missed its demotion would wait forever for entries. */
+/** Tells a demoted replica again that it is a plain worker. If it missed that, it would wait forever for entries. */
 function repeatDemotion(ctx: StepContext, peer: PeerId): void {
   const { replica, setup } = ctx.state
   const isWorker = replica?.ledger.members.get(peer)?.replica === false && !followers(ctx).includes(peer)
   if (setup.run.outer.aggregate && isWorker) welcome(ctx, peer)
 }
 
-/** The lease is valid again, so this does everything that waited for it. */
+/** Does the work that was postponed while the lease was expired. */
 function resumePending(ctx: StepContext): void {
   orderArrived(ctx)
   stopIfDue(ctx)
   assignIfDue(ctx)
 }
 
-function givenAt(lead: LeaderState, id: AssignmentId): number {
+/** When a round was assigned. Rounds of earlier leaders count from the start of this term. */
+function assignmentTime(lead: LeaderState, id: AssignmentId): number {
   return lead.times.assignedAt.get(id) ?? lead.since
 }
 
-/** A member announced that it is leaving. */
+/** Evicts a member that has announced its departure, tells it the current model, and updates the voters. */
 export function onLeave(ctx: StepContext, from: PeerId, reason: string): void {
   evict(ctx, from, true, reason)
   announceCurrentModel(ctx, from)
   configureIfDue(ctx)
 }
 
-/** This peer completed the outer step of a version. Everyone is told its digests, and waiting work can go on. */
+/** Publishes the digests of a version after the leader's outer step, and continues the work that waited for it. */
 export function announceVersion(ctx: StepContext, version: Version): void {
   const { lead, replica, epoch } = ctx.state
   if (lead === null || replica === null) return
@@ -240,11 +253,11 @@ export function announceVersion(ctx: StepContext, version: Version): void {
   advanceUpperRound(ctx)
 }
 
-/** The initial version is not worth a checkpoint, and the final one is written at the end of the run. */
+/** Writes the periodic checkpoints. The initial version needs none, and the final one is written with the summary. */
 function checkpointIfDue(ctx: StepContext, version: Version): void {
   const { lead, setup } = ctx.state
   if (lead === null || version === 0 || version % setup.run.checkpoints.everyVersions !== 0) return
   if (lead.head.finished !== null) return
-  // Its validation is still to come.
+  // The version has not been validated yet.
   emit(ctx, { type: 'checkpoint', version, loss: null })
 }

@@ -9,15 +9,15 @@ import { nameOf } from './proposals.js'
 import { progressOf } from './replication.js'
 
 /**
- * The connected voter with the most complete log.
+ * Returns the connected voter with the most complete log, or null if no voter can take over.
  *
- * @param except voters that are about to go themselves
+ * @param except voters that are about to be removed too
  */
 export function successorOf(ctx: StepContext, except: readonly PeerId[] = []): PeerId | null {
   const { lead, replica, setup, connected } = ctx.state
   if (lead === null || replica === null) return null
   const { voters, next } = replica.configuration
-  const able = voters.filter(
+  const eligible = voters.filter(
     (voter) =>
       voter !== setup.self.id &&
       !except.includes(voter) &&
@@ -25,12 +25,13 @@ export function successorOf(ctx: StepContext, except: readonly PeerId[] = []): P
       connected.includes(voter) &&
       lead.head.members.get(voter)?.present === true,
   )
-  const complete = (voter: PeerId) => progressOf(ctx, voter).match
-  return able.sort((a, b) => complete(b) - complete(a))[0] ?? null
+  const matchIndex = (voter: PeerId) => progressOf(ctx, voter).match
+  return eligible.sort((a, b) => matchIndex(b) - matchIndex(a))[0] ?? null
 }
 
 /**
- * Lets the successor run for leader at once: voters will not object that the current leader is still alive.
+ * Steps down, and tells the successor to start an election at once. Voters grant such a vote even though they have just
+ * heard from this leader.
  *
  * @param reason why this peer steps down
  */
@@ -45,9 +46,9 @@ export function transferLeadership(ctx: StepContext, successor: PeerId, reason: 
 }
 
 /**
- * A leader that is being removed as a voter leads until its removal is committed, but no longer (Raft
- * dissertation, section 4.2.2). If the run ends meanwhile, it concludes it, as no one would be elected then.
- * A leader that was stopped during a change of voters hands over once that change is committed.
+ * Hands over once a change of voters is committed, if the change removed this leader or the leader is being stopped. It
+ * has to lead until then (Raft dissertation, section 4.2.2). If the run has finished meanwhile, the leader stays to
+ * conclude it.
  */
 export function transferIfReplaced(ctx: StepContext): void {
   const { lead, replica, setup, leaving } = ctx.state

@@ -6,7 +6,10 @@ import type { StepContext } from '../step-context.js'
 import { addIdleWorker, assignIfDue, removeIdleWorker } from './assigning.js'
 import { mayPropose, propose } from './proposals.js'
 
-/** Runs with every pulse of a member, so neither a lost message nor a new leader needs special care. */
+/**
+ * Proposes a `pause` entry if a member's reported state differs from the ledger. Every pulse carries that state, so
+ * neither a lost message nor a new leader needs special care.
+ */
 export function notePause(ctx: StepContext, peer: PeerId, paused: boolean): void {
   const { lead } = ctx.state
   const member = lead?.head.members.get(peer)

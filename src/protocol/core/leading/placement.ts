@@ -1,6 +1,8 @@
-// Where replicas and voters belong in a run with `run.outer.aggregate`. They are spread evenly over three or more
-// clusters, so that the run survives the loss of any. No placement achieves that with two. There, the leader's cluster
-// has a majority, so that commits do not wait for the slow link, and the other has one to compute new versions locally.
+// Chooses the clusters of replicas and voters in a run with `run.outer.aggregate`.
+//
+// With three or more clusters they are spread evenly, so that the run survives the loss of any one cluster. No
+// placement achieves that with two clusters. The leader's cluster then gets a majority, so that commits do not wait for
+// the slow link, and the other cluster gets a replica, so that it can compute new versions locally.
 
 import type { LeaderState } from '../leader-state.js'
 import { isVoter, largestVoterSet } from '../ledger/configuration.js'
@@ -19,14 +21,14 @@ export function bestPlaced<One extends Placeable>(
   members: readonly One[],
   count: number,
 ): readonly One[] {
-  const able = [...presentMembers(head).filter(({ role }) => role !== 'worker'), ...members]
-  const isEven = new Set(able.map(({ cluster }) => cluster)).size > 2
+  const eligible = [...presentMembers(head).filter(({ role }) => role !== 'worker'), ...members]
+  const isEven = new Set(eligible.map(({ cluster }) => cluster)).size > 2
   const chosen = members.filter(({ id }) => id === leader.id)
   const rankOf = ({ cluster }: One): number => {
-    const held = chosen.filter((one) => one.cluster === cluster).length
-    if (isEven) return held
-    if (cluster === leader.cluster) return held < largestVoterSet(count) / 2 ? 0 : 2
-    return held === 0 ? 1 : 2
+    const chosenInCluster = chosen.filter((one) => one.cluster === cluster).length
+    if (isEven) return chosenInCluster
+    if (cluster === leader.cluster) return chosenInCluster < largestVoterSet(count) / 2 ? 0 : 2
+    return chosenInCluster === 0 ? 1 : 2
   }
   // Snapshots come from the leader, so a new replica is cheapest in its cluster.
   const costOf = ({ id, replica, cluster }: One): number =>

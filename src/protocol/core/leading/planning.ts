@@ -1,4 +1,4 @@
-// What a round is to be: how many steps, on which data and, in a run with a recipe, at which rates and until when.
+// Plans a round: its steps and its data, and in a run with a recipe also its learning rates and its duration.
 
 import type { PeerId } from '../../../base/ids.js'
 import { isChosen } from '../../recipe/choices.js'
@@ -34,16 +34,17 @@ import {
   stepsNow,
 } from './tuning.js'
 
-/** What rounds that start together have in common. */
+/** The settings that are shared by all rounds that start together. */
 export interface Conditions extends Pace {
+  /** The number of the grace window that the rounds belong to. */
   readonly window: number
-  /** H, for these rounds. */
+  /** The steps of the fastest worker in a full round, H in the paper. */
   readonly localSteps: number
-  /** The steps of each machine, if the datasets decide them. One without any rests. */
+  /** The steps of each machine, if site quotas decide them. A machine without steps skips this round. */
   readonly ofHomes?: ReadonlyMap<PeerId, number>
-  /** Set if they are those of a team, with its head first. */
+  /** The members of the team, with the team head first, if the rounds belong to one. */
   readonly team?: readonly PeerId[]
-  /** Null without a recipe. */
+  /** The run's position in its learning rate schedule; null without a recipe. */
   readonly schedule: ScheduleState | null
 }
 
@@ -53,7 +54,7 @@ function tunedConfig(run: RunConfig, { head: { tuned } }: LeaderState): RunConfi
   return { ...run, localSteps: tuned.tuning.localSteps, align: isChosen(run, 'align') || run.align }
 }
 
-/** How long the window that opens now stays open. */
+/** The length of a grace window that opens now. It is infinite if the window waits for all workers. */
 export const windowMs = (lead: LeaderState, run: RunConfig, at: number): number =>
   pacingOf(run) === 'quotas'
     ? Number.POSITIVE_INFINITY
@@ -61,11 +62,14 @@ export const windowMs = (lead: LeaderState, run: RunConfig, at: number): number 
       ? graceOf(lead, tunedConfig(run, lead))
       : waitMs(lead.rounds.cadence, at, run.inner.overlap)
 
-/** Whether rounds of the current window are still out; null if a window does not wait for its own rounds. */
+/** Whether rounds of the current window are still open; null if the run's pacing does not tie rounds to windows. */
 export const isWindowAwaited = (lead: LeaderState, run: RunConfig): boolean | null =>
   hasWindows(pacingOf(run)) ? isAnyDue(lead) : null
 
-/** The conditions for the rounds that these workers start now. If they are the first of a window, it sets the beat. */
+/**
+ * Returns the conditions for the rounds that these workers start now. If the rounds are timed and start a new window,
+ * it also sets that window's deadline.
+ */
 export function beginRounds(ctx: StepContext, lead: LeaderState, workers: readonly PeerId[]): Conditions {
   const { run } = ctx.state.setup
   const { head } = lead
@@ -98,9 +102,13 @@ export const conditionsAhead = (ctx: StepContext, lead: LeaderState): Conditions
   localSteps: tunedConfig(ctx.state.setup.run, lead).localSteps,
 })
 
-/** A round that ends at a time gets data for this many times its expected steps. */
-const reserve = 1.5
+/** A timed round reserves data for this many times its expected steps, in case the worker is faster than expected. */
+const dataReserveFactor = 1.5
 
+/**
+ * Chooses the steps and data of a worker's next round, and with a recipe the rest of its plan. The result must be
+ * assigned, because a request for a site's validation is recorded here.
+ */
 export function planRound(
   ctx: StepContext,
   lead: LeaderState,
@@ -115,34 +123,38 @@ export function planRound(
   const member = memberOf(head, worker)
   const text = member.home?.text
   const shard = shardsFor(head, worker)[shardIndex]
-  const counted =
+  const fixedSteps =
     conditions.ofHomes?.get(worker) ??
     Math.max(
       text === undefined ? 0 : leastSteps(text, run),
       stepsFor(lead, { ...tunedConfig(run, lead), localSteps }, worker, conditions),
     )
-  if (schedule === null) return nextInterval(shard, counted)
-  // A lone worker counts its steps, so that a seed gives the same model whatever the clock says.
+  if (schedule === null) return nextInterval(shard, fixedSteps)
+  // A single worker takes a fixed number of steps, so that a seed gives the same model regardless of timing.
   const isAlone = presentWorkers(head).length === 1 && timeLimitOf(ctx) === null
   const timed =
     cadence === null || isAlone
       ? null
       : roundUntil(cadence, lead, worker, ctx.at, member.ahead !== undefined, conditions.team?.[0])
   const limit = isChosen(run, 'localSteps') ? Number.POSITIVE_INFINITY : localSteps
-  const expected = timed?.steps ?? (pacingOf(run) === 'timed' ? localSteps : counted)
-  const most = timed === null ? expected : Math.min(limit, Math.ceil(reserve * expected))
-  const steps = Math.min(expected, most)
-  const ahead = run.inner.overlap && cadence !== null && commitsSlowly(head, ctx.state.setup) ? most - 1 : 0
-  const begunBy = (one: Member) => (one.ahead?.shard === shardIndex ? one.ahead.intervals : [])
+  const expected = timed?.steps ?? (pacingOf(run) === 'timed' ? localSteps : fixedSteps)
+  const maxSteps = timed === null ? expected : Math.min(limit, Math.ceil(dataReserveFactor * expected))
+  const steps = Math.min(expected, maxSteps)
+  const ahead =
+    run.inner.overlap && cadence !== null && commitsSlowly(head, ctx.state.setup) ? maxSteps - 1 : 0
+  const overlapIntervals = (one: Member) => (one.ahead?.shard === shardIndex ? one.ahead.intervals : [])
   const others = run.inner.overlap
     ? presentWorkers(head)
         .filter((one) => one !== member)
-        .flatMap(begunBy)
+        .flatMap(overlapIntervals)
     : []
   const batchShare = member.batch?.share ?? 1
-  const intervals = nextIntervals(shard, most + ahead, batchShare, { own: begunBy(member), others })
+  const intervals = nextIntervals(shard, maxSteps + ahead, batchShare, {
+    own: overlapIntervals(member),
+    others,
+  })
   const { split } = schedule.tuning
-  const before = openAssignmentsOf(head, worker).length
+  const openRounds = openAssignmentsOf(head, worker).length
   const { team, ofHomes } = conditions
   const stride = team && ofHomes ? strideOf(team.map((id) => ofHomes.get(id) ?? 0)) : 1
   const span = timed?.span ?? localSteps
@@ -151,8 +163,8 @@ export function planRound(
     steps,
     plan: {
       intervals,
-      rates: ratesFor(ctx.state.setup, head, schedule, span, before, text, stride),
-      ...(isLoop(run) && progressFor(schedule, span, before)),
+      rates: ratesFor(ctx.state.setup, head, schedule, span, openRounds, text, stride),
+      ...(isLoop(run) && progressFor(schedule, span, openRounds)),
       share: steps / localSteps,
       ...(batchShare < 1 && { batch: member.batch }),
       ...(split && { adamw: { ...betasFor(run, batchShare), weightDecay: split.weightDecay } }),

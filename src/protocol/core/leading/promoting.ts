@@ -1,5 +1,5 @@
-// Chooses which members hold the outer state: the first to join, as far as that suits the clusters, and
-// replacements for those who left. With `run.outer.aggregate`, replicas also move between clusters.
+// Chooses which members are replicas. The first peers to join are chosen, subject to a limit per cluster, and workers
+// are promoted to replace replicas that have left. With `run.outer.aggregate`, replicas also move between clusters.
 
 import type { PeerId } from '../../../base/ids.js'
 import { doubtMs } from '../deadlines.js'
@@ -16,22 +16,25 @@ import { mayFetchSnapshot } from './quick-join.js'
 import { wholeSpeedOf } from './round-times.js'
 
 /**
- * Whether a cluster may have one more replica. If most replicas were far from the leader, every contribution
- * would have to travel that far before it is committed. So some places are kept for the leader's cluster
- * while more peers may still join.
+ * Whether a cluster may have one more replica. If most replicas were outside the leader's cluster, every commit would
+ * wait for a slow link. So some slots are reserved for the leader's cluster until the initial peers have joined.
  */
-function mayGrow(ctx: StepContext, cluster: string, replicas: readonly Member[]): boolean {
+function mayAddReplica(ctx: StepContext, cluster: string, replicas: readonly Member[]): boolean {
   const { self, run } = ctx.state.setup
-  return cluster === self.cluster || isGathered(ctx) || held(replicas, cluster) < Math.floor(run.replicas / 2)
+  return (
+    cluster === self.cluster ||
+    isGathered(ctx) ||
+    countInCluster(replicas, cluster) < Math.floor(run.replicas / 2)
+  )
 }
 
 /**
- * Whether a member may become a replica. If it is better placed than one of the others, there is one too many until it
- * has taken over.
+ * Whether a member may become a replica, because a slot is free or it is better placed than a current replica. In the
+ * second case, the run has one replica too many until the old one is demoted.
  */
 export function hasReplicaSlotFor(ctx: StepContext, member: Placeable, replicas: readonly Member[]): boolean {
   const { lead, setup } = ctx.state
-  if (lead === null || !mayGrow(ctx, member.cluster, replicas)) return false
+  if (lead === null || !mayAddReplica(ctx, member.cluster, replicas)) return false
   if (replicas.length < setup.run.replicas) return true
   return (
     setup.run.outer.aggregate === true &&
@@ -40,34 +43,37 @@ export function hasReplicaSlotFor(ctx: StepContext, member: Placeable, replicas:
 }
 
 /**
- * Promotes one member at a time, from the cluster that needs a replica most. The new replica holds the outer
- * state as soon as it has fetched it.
+ * Promotes or demotes at most one member. A machine that is needed for validation is promoted first, and otherwise a
+ * member of the cluster that needs a replica most.
  */
 export function promoteIfDue(ctx: StepContext): void {
   const { lead, replica, setup, leaving } = ctx.state
   if (lead === null || replica === null || leaving || !mayPropose(ctx)) return
-  // A pending change of replicas has to be committed first: it may be the very one that was missing.
+  // The previous change of replicas has to be committed first, as it may already fill the vacancy.
   if (lead.head.replicasAt > replica.ledger.index) return
   const members = presentMembers(lead.head)
   const validator = members.find(
-    (one) => !one.paused && isNeededToValidate(setup, lead.head, wholeSpeedOf(one)) && mayHold(ctx, one),
+    (one) => !one.paused && isNeededToValidate(setup, lead.head, wholeSpeedOf(one)) && isPromotable(ctx, one),
   )
   if (validator !== undefined) return toggleReplica(ctx, validator)
   const replicas = members.filter((member) => member.replica)
-  const isFar = ({ cluster }: Member) => Number(cluster !== setup.self.cluster)
+  const isRemote = ({ cluster }: Member) => Number(cluster !== setup.self.cluster)
   const { aggregate } = setup.run.outer
   if (!aggregate && replicas.length >= setup.run.replicas) return
-  const able = members
-    .filter((member) => mayHold(ctx, member) && mayGrow(ctx, member.cluster, replicas))
+  const eligible = members
+    .filter((member) => isPromotable(ctx, member) && mayAddReplica(ctx, member.cluster, replicas))
     .filter((member) => mayFetchSnapshot(ctx, lead, member))
     .sort(
       (a, b) =>
-        held(replicas, a.cluster) - held(replicas, b.cluster) ||
-        isFar(a) - isFar(b) ||
+        countInCluster(replicas, a.cluster) - countInCluster(replicas, b.cluster) ||
+        isRemote(a) - isRemote(b) ||
         (a.id < b.id ? -1 : 1),
     )
-  const wanted = aggregate ? bestPlaced(lead, setup.self, [...replicas, ...able], setup.run.replicas) : able
-  const next = wanted.find((member) => !member.replica) ?? (aggregate ? replacedBy(ctx, wanted) : undefined)
+  const wanted = aggregate
+    ? bestPlaced(lead, setup.self, [...replicas, ...eligible], setup.run.replicas)
+    : eligible
+  const next =
+    wanted.find((member) => !member.replica) ?? (aggregate ? replicaToDemote(ctx, wanted) : undefined)
   if (next !== undefined) toggleReplica(ctx, next)
 }
 
@@ -82,10 +88,10 @@ function toggleReplica(ctx: StepContext, member: Member): void {
 }
 
 /**
- * A replica to demote, once the wanted ones have caught up and it has no vote. Holders and the validator need the outer
- * state, and the founder's folder is where users look for the run.
+ * Finds a surplus replica without a vote, once all wanted replicas have caught up. Holders and the validator are never
+ * demoted, as they need the outer state. Nor is the founder, because users look for the run in its folder.
  */
-function replacedBy(ctx: StepContext, wanted: readonly Member[]): Member | undefined {
+function replicaToDemote(ctx: StepContext, wanted: readonly Member[]): Member | undefined {
   const { lead, setup } = ctx.state
   if (lead === null || !wanted.every((one) => one.id === setup.self.id || candidate(ctx, one).proved))
     return undefined
@@ -106,12 +112,12 @@ export function proposeAdmission(ctx: StepContext, peer: PeerId, who: Applicant,
   propose(ctx, { kind: 'admit', ...member, ...(home && { home }) })
 }
 
-/** Whether a member is connected and allowed to be more than a worker. */
-function mayHold({ state, at }: StepContext, { id, role, replica }: Member): boolean {
+/** Whether a member is a responsive plain worker whose role allows it to become a replica. */
+function isPromotable({ state, at }: StepContext, { id, role, replica }: Member): boolean {
   const { lead, connected } = state
   if (replica || role === 'worker' || !connected.includes(id)) return false
   return at - (lead?.heardAt.get(id) ?? Number.NEGATIVE_INFINITY) < doubtMs
 }
 
-const held = (replicas: readonly Member[], cluster: string): number =>
+const countInCluster = (replicas: readonly Member[], cluster: string): number =>
   replicas.filter((replica) => replica.cluster === cluster).length

@@ -1,4 +1,4 @@
-// How a leader appends to the ledger, and resends entries to a single peer.
+// The leader's basic operations: it checks its lease, appends entries to its log, and sends entries to a single peer.
 
 import type { PeerId } from '../../../base/ids.js'
 import { leaseMs } from '../deadlines.js'
@@ -24,10 +24,10 @@ import {
 export function holdsLease(ctx: StepContext, forMs: number = leaseMs): boolean {
   const { lead, replica, setup } = ctx.state
   if (lead === null || replica === null) return false
-  const answered = majorityHas(replica.configuration, (voter) =>
+  const answeredAt = majorityHas(replica.configuration, (voter) =>
     voter === setup.self.id ? ctx.at : (lead.progress[voter]?.beat ?? Number.NEGATIVE_INFINITY),
   )
-  return ctx.at - answered <= forMs
+  return ctx.at - answeredAt <= forMs
 }
 
 /** Whether this peer is the established leader of a run that is still in progress. */
@@ -36,35 +36,40 @@ export function mayPropose(ctx: StepContext): boolean {
   return lead?.ready === true && lead.head.finished === null && holdsLease(ctx)
 }
 
-/** Appends an entry to the leader's log. It takes effect once it is durable on a majority of the voters. */
+/**
+ * Appends an entry to the leader's log and applies it to the proposed ledger. The entry takes effect once it is durable
+ * on a majority of the voters. Checking the lease is up to the caller.
+ */
 export function propose(ctx: StepContext, body: EntryBody): void {
   const { lead, replica } = ctx.state
   if (lead === null || replica === null) return
-  const entry: Entry = { ...withTime(ctx, body), index: lastPoint(replica).index + 1, term: lead.term }
+  const entry: Entry = { ...withElapsedTime(ctx, body), index: lastPoint(replica).index + 1, term: lead.term }
   const head = applyEntry(lead.head, entry)
   changeLead(ctx, { head })
   if (isVerdict(entry)) {
     const settled = verdictsOf(entry).map(({ assignment }) => assignment)
-    // A pull may outlast its round, but nobody waits for it then.
+    // A pull may still be running when its round is settled, but its result is no longer needed.
     changeRounds(ctx, { pulling: lead.rounds.pulling.filter((id) => !settled.includes(id)) })
     changeTimes(ctx, { assignedAt: lead.times.assignedAt.deleteAll(settled) })
   }
-  const longer = withEntries(replica, [entry])
+  const extended = withEntries(replica, [entry])
   const configuration =
-    entry.kind === 'configure' ? configurationOf(longer, replica.ledger) : replica.configuration
-  change(ctx, { replica: { ...longer, configuration } })
+    entry.kind === 'configure' ? configurationOf(extended, replica.ledger) : replica.configuration
+  change(ctx, { replica: { ...extended, configuration } })
   changeReplica(ctx, { matched: entry.index })
   emit(ctx, { type: 'persist', hard: null, entries: [entry], thenSend: [] })
 }
 
-/** A run with a time limit records how long it has been going, or it would start to count anew after a pause. */
-function withTime({ state: { lead, setup, beganAt }, at }: StepContext, body: EntryBody): EntryBody {
+/**
+ * Adds the elapsed time to `apply` and `finish` entries if there is a time limit, so that a resumed run keeps counting.
+ */
+function withElapsedTime({ state: { lead, setup, beganAt }, at }: StepContext, body: EntryBody): EntryBody {
   if (body.kind !== 'apply' && body.kind !== 'finish') return body
   const { minutes, until } = lead?.head.stop ?? setup.stop
   return (minutes ?? until) === undefined ? body : { ...body, elapsedMs: Math.ceil(at - beganAt) }
 }
 
-/** Resends committed entries that concern one peer. */
+/** Sends a peer committed entries that concern it. */
 export function sendEntries(ctx: StepContext, to: PeerId, entries: readonly Entry[]): void {
   const { lead, setup, epoch } = ctx.state
   if (lead === null || to === setup.self.id) return

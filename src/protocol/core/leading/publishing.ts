@@ -1,5 +1,5 @@
-// How workers learn of committed entries: by gossip, with each cluster getting those that concern it. In a crowd, that
-// would be n entries for each of n workers, so each is sent its own.
+// Delivers committed entries to workers. Each cluster gets the entries that concern it by gossip. In a crowd, gossip
+// would deliver n entries to each of n workers, so each worker is sent its own entries directly.
 
 import type { PeerId } from '../../../base/ids.js'
 import { isPrivate } from '../../swarmfile/private.js'
@@ -18,26 +18,26 @@ export function publishEntries(ctx: StepContext, entries: readonly Entry[]): voi
   if (lead === null) return
   const isDirect = isCrowd(lead.head, setup)
   if (isDirect) sendToEach(ctx, entries)
-  if (isPrivate(setup.run)) tellSites(ctx, lead.head, entries.filter(isVerdict), isDirect)
+  if (isPrivate(setup.run)) sendVerdictsWithinSites(ctx, lead.head, entries.filter(isVerdict), isDirect)
   for (const cluster of clustersOf(setup, lead.head)) {
     const topic: Topic = { kind: 'assignments', cluster }
-    const theirs = entries.filter((entry) => {
+    const forCluster = entries.filter((entry) => {
       const worker = workerOf(entry)
       return worker === null
         ? concernsAll(entry)
         : !isDirect && lead.head.members.get(worker)?.cluster === cluster
     })
-    for (const some of inMessages(theirs))
+    for (const batch of splitIntoMessages(forCluster))
       emit(ctx, {
         type: 'publish',
         topic,
-        message: { type: 'entries', epoch, term: lead.term, entries: some },
+        message: { type: 'entries', epoch, term: lead.term, entries: batch },
       })
   }
 }
 
-/** The machines of a site wait for each other's verdicts, but gossip only reaches those in the worker's cluster. */
-function tellSites(
+/** Sends each verdict to the other machines of its site that gossip does not reach, as they wait for it too. */
+function sendVerdictsWithinSites(
   ctx: StepContext,
   ledger: LedgerState,
   verdicts: readonly Verdict[],
@@ -58,17 +58,17 @@ function sendToEach(ctx: StepContext, entries: readonly Entry[]): void {
     for (const worker of workers)
       if (worker !== null) byWorker.set(worker, [...(byWorker.get(worker) ?? []), entry])
   }
-  // Workers ask neighbours with smaller ids for the version, who should know of it by then.
+  // Workers fetch the base version from neighbours with smaller ids, so those neighbours get their assignments first.
   for (const worker of [...byWorker.keys()].sort())
-    for (const some of inMessages(byWorker.get(worker) ?? [])) sendEntries(ctx, worker, some)
+    for (const batch of splitIntoMessages(byWorker.get(worker) ?? [])) sendEntries(ctx, worker, batch)
 }
 
-const inMessages = (entries: readonly Entry[]): Entry[][] =>
+const splitIntoMessages = (entries: readonly Entry[]): Entry[][] =>
   Array.from({ length: Math.ceil(entries.length / entriesPerMessage) }, (_, at) =>
     entries.slice(at * entriesPerMessage, (at + 1) * entriesPerMessage),
   )
 
-/** Every peer has to reject revoked ones. */
+/** Whether every peer needs this entry, either to reject a revoked peer or to stop training. */
 const concernsAll = ({ kind }: Entry): boolean => kind === 'revoke' || kind === 'finish'
 
 /** The one worker that has to know of an entry, if there is one. */

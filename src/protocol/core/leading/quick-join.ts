@@ -1,5 +1,7 @@
-// A snapshot takes 12 bytes a parameter, which is minutes on a home connection. So a joiner first trains as a plain worker, from
-// a broadcast in 8 bits, and becomes a replica once its work has paid for the download.
+// Lets a joiner train before it has a snapshot.
+//
+// A snapshot takes 12 bytes per parameter, which means minutes on a residential connection. So a joiner starts as a
+// plain worker, from an 8-bit broadcast, and becomes a replica once it has trained long enough to justify the download.
 
 import { downlinkOf } from '../../swarmfile/downlink.js'
 import { firstTransferMs } from '../deadlines.js'
@@ -10,41 +12,55 @@ import type { StepContext } from '../step-context.js'
 import { fastestOf, overheadOf, pauseOf, speedOf } from './round-times.js'
 import { msLeft } from './tuning.js'
 
-/** The snapshot of a smaller model arrives within ten seconds at 10 Mbit/s. */
-const leastParameters = 1e6
+/** Smaller models need no quick join, because their snapshot arrives within ten seconds at 10 Mbit/s. */
+const minParameters = 1e6
 
+/** Whether the joiners of this run start as plain workers. */
 export const joinsQuickly = ({ run, parameters, realParameters = parameters }: PeerSetup): boolean =>
-  run.inner.overlap === true && realParameters >= leastParameters && downlinkOf(run) !== 'fp32'
+  run.inner.overlap === true && realParameters >= minParameters && downlinkOf(run) !== 'fp32'
 
-/** A snapshot takes as long as the transfers of about 12 rounds in 4 bits, and may cost a fifth of the time trained. */
-const transfersToPay = 5 * 12
-/** However slow its link, the run should not depend on one machine for longer. */
-const longestMs = 10 * 60_000
+/**
+ * How long a joiner trains before its promotion, in multiples of its transfer time per round. A snapshot takes as long
+ * as the transfers of about 12 rounds in 4 bits, and may cost a fifth of the time trained.
+ */
+const transfersBeforePromotion = 5 * 12
+/** The limit on that training time. However slow the link is, the run should not depend on one machine for longer. */
+const maxPromotionDelayMs = 10 * 60_000
 
-/** Two snapshots may share the donor's link, and their replicas then have to catch up. */
+/**
+ * How long a new replica needs to be up to date, in the same multiples. It allows for three snapshots, because two
+ * downloads may share the donor's link, and the replica has to catch up afterwards.
+ */
 const transfersToCatchUp = 3 * 12
 
 /** Whether a new replica would be up to date before training ends. Otherwise the end of the run would wait for it. */
 function catchesUpInTime(ctx: StepContext, lead: LeaderState, { id }: Member): boolean {
   const { parameters, realParameters = parameters } = ctx.state.setup
-  // A link that was never measured counts as a home connection, with 4 bits per parameter instead of 32.
+  // An unmeasured link counts as a residential connection that carries 4 bits per parameter instead of 32.
   const transferMs = lead.times.ownOverheads.has(id)
     ? overheadOf(lead, id) - pauseOf(lead)
     : firstTransferMs(realParameters) / 8
   return msLeft(ctx, lead) >= transfersToCatchUp * transferMs
 }
 
+/** Whether a member has trained long enough to be promoted, and would catch up before the run ends. */
 export function mayFetchSnapshot(ctx: StepContext, lead: LeaderState, member: Member): boolean {
   const { setup } = ctx.state
   if (!joinsQuickly(setup)) return true
-  // One that stands by has time, but its download would hold up the others on the donor's link.
+  // A member on standby takes no steps, so the others' training time counts. Its download would slow them down too.
   const [steps, speed] = standsBy(member)
     ? [mostSteps(lead.head), fastestOf(lead.head)]
     : [member.steps, speedOf(member)]
-  const dueMs = Math.min(longestMs, transfersToPay * (overheadOf(lead, member.id) - pauseOf(lead)))
+  const dueMs = Math.min(
+    maxPromotionDelayMs,
+    transfersBeforePromotion * (overheadOf(lead, member.id) - pauseOf(lead)),
+  )
   return steps > 0 && (1000 * steps) / (speed ?? 1) >= dueMs && catchesUpInTime(ctx, lead, member)
 }
 
-/** What later transfers will take, as a share of this round's. The first moves 8 + 4 bits a parameter instead of 4 + 4. */
+/**
+ * The expected time of a worker's later transfers, as a share of this round's. After a quick join, the first round
+ * transfers 8 + 4 bits per parameter, and later rounds 4 + 4.
+ */
 export const laterTransfersOf = ({ contributions, replica }: Member, setup: PeerSetup): number =>
   joinsQuickly(setup) && !replica && contributions === 0 ? 2 / 3 : 1

@@ -1,5 +1,8 @@
-// Rounds measure a worker's speed and link, so a machine that is judged too slow for rounds could never show that it has
-// recovered. The leader asks such machines for benchmarks instead. These reserve no data, and nobody waits for them.
+// Benchmarks the machines that get no rounds.
+//
+// Speeds and links are normally measured in rounds, so a machine that was judged too slow could never show that it has
+// recovered. The leader asks such a machine for benchmarks instead, which reserve no data and do not hold up the other
+// workers. A changed speed becomes a `speed` entry, and a faster link replaces the leader's own timings.
 
 import type { PeerId } from '../../../base/ids.js'
 import { isLarge } from '../../outer/memory.js'
@@ -32,26 +35,26 @@ import {
 } from './round-times.js'
 import { msLeft } from './tuning.js'
 
-/** A machine is benchmarked at once, and then at intervals that double from this one. */
+/** The first interval between speed benchmarks. A machine is benchmarked at once, and each later interval doubles. */
 const firstIntervalMs = 2_000
 
-/** Leaves a recovered machine time for its benchmark and the next assignment within two minutes or five rounds. */
+/** The longest interval between benchmarks. It lets a recovered machine return within two minutes or five rounds. */
 const longestIntervalMs = ({ rounds }: LeaderState): number =>
   Math.max(45_000, 2 * (rounds.cadence?.everyMs ?? 0))
 
-/** A result that is better by this factor outweighs any tolerance. */
-const clearly = tolerance ** 2
+/** A result that is better by this factor is clearly better, even if both measurements are off by the tolerance. */
+const clearFactor = tolerance ** 2
 
-/** Runs with every heartbeat. A machine ignores the request for a benchmark that is still running. */
+/** Requests the benchmarks that are due, with every heartbeat. A machine ignores a request for one that is running. */
 export function benchmarkIfDue(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   if (lead === null || !hasBenchmarks(setup) || !mayPropose(ctx)) return
-  const unused = presentMembers(lead.head).filter((member) => isLeftOut(lead, member))
-  if (unused.length === 0) return
-  const fastest = fastestWorker(lead)
+  const leftOut = presentMembers(lead.head).filter((member) => isLeftOut(lead, member))
+  if (leftOut.length === 0) return
+  const fastest = topWorkerSpeed(lead)
   const slowestLinkMs = Math.max(0, ...presentWorkers(lead.head).map(({ id }) => transferOf(lead, id) ?? 0))
   const leftMs = msLeft(ctx, lead)
-  for (const member of unused) {
+  for (const member of leftOut) {
     const { id } = member
     const speed = recentSpeedOf(member)
     const {
@@ -63,21 +66,24 @@ export function benchmarkIfDue(ctx: StepContext): void {
     const stepMs = (1000 * (benchmarkBatch(setup)?.cost ?? 1)) / speed
     if (ctx.at >= stepsDueAt && 2 * stepMs < leftMs) {
       const nextMs = Math.min(2 * intervalMs, longestIntervalMs(lead))
-      note(ctx, id, { stepsDueAt: ctx.at + nextMs, intervalMs: nextMs, isStepsPending: true })
-      ask(ctx, lead, id, 'steps')
+      changeBenchmarks(ctx, id, { stepsDueAt: ctx.at + nextMs, intervalMs: nextMs, isStepsPending: true })
+      requestBenchmark(ctx, lead, id, 'steps')
     }
     const isLinkAtFault = speed >= leastSpeed * fastest && (transferOf(lead, id) ?? 0) > slowestLinkMs
     if (isLinkAtFault && id !== setup.self.id && ctx.at >= linkAskedAt + longestIntervalMs(lead))
-      ask(ctx, lead, id, 'link')
+      requestBenchmark(ctx, lead, id, 'link')
   }
 }
 
-/** A user's loop cannot take steps that do not count, and a large model has no memory for a copy of its moments. */
+/**
+ * Whether the run benchmarks machines, which it does with a split batch or site quotas. Sites have two exceptions: a
+ * user's loop cannot discard steps, and a large model without adapters has no memory for a copy of its moments.
+ */
 const hasBenchmarks = ({ splitting, run, parameters }: PeerSetup): boolean =>
   splitting !== undefined ||
   (pacingOf(run) === 'quotas' && !isLoop(run) && (run.adapter !== undefined || !isLarge(parameters)))
 
-/** Whether a member is on standby, or rests while a faster machine takes the steps of its site. */
+/** Whether a member is on standby, or is idle while a faster machine takes the steps of its site. */
 function isLeftOut({ head }: LeaderState, member: Member): boolean {
   const hasRound = ({ id }: Member) => openAssignmentsOf(head, id).length > 0
   if (member.paused || hasRound(member)) return false
@@ -88,8 +94,8 @@ function isLeftOut({ head }: LeaderState, member: Member): boolean {
 }
 
 /**
- * Has a link benchmarked that was slow in a round, unless that was done recently. Returns whether the result is still to
- * come. A benchmark that takes longer than the round's own transfers confirms them.
+ * Requests a benchmark of a link that was slow in a round, unless there was a recent one. Returns whether the result is
+ * pending. If the benchmark takes longer than the round's transfers did, the wait ends and the link counts as slow.
  */
 export function awaitsLinkBenchmark(ctx: StepContext, worker: PeerId): boolean {
   const { lead, setup } = ctx.state
@@ -98,53 +104,57 @@ export function awaitsLinkBenchmark(ctx: StepContext, worker: PeerId): boolean {
   const { linkAskedAt = -Infinity, isLinkPending = false } = benchmarksOf(lead, worker)
   const timeoutAt = linkAskedAt + transferMs + doubtMs
   if (ctx.at < timeoutAt + longestIntervalMs(lead)) return isLinkPending && ctx.at < timeoutAt
-  ask(ctx, lead, worker, 'link')
+  requestBenchmark(ctx, lead, worker, 'link')
   return true
 }
 
-function ask(ctx: StepContext, { term }: LeaderState, peer: PeerId, of: BenchmarkKind): void {
+function requestBenchmark(ctx: StepContext, { term }: LeaderState, peer: PeerId, of: BenchmarkKind): void {
   const { setup, epoch } = ctx.state
-  if (of === 'link') note(ctx, peer, { linkAskedAt: ctx.at, isLinkPending: true })
+  if (of === 'link') changeBenchmarks(ctx, peer, { linkAskedAt: ctx.at, isLinkPending: true })
   if (peer === setup.self.id) startBenchmark(ctx, peer, of)
   else send(ctx, peer, { type: 'benchmark', epoch, term, of })
 }
 
-/** A member reports a result. After its download, the leader times the other direction, which is often slower. */
+/** Handles a member's benchmark result. After a download, the leader also times the upload, which is often slower. */
 export function onBenchmarked(ctx: StepContext, from: PeerId, { of, ms }: Benchmarked): void {
   const { lead } = ctx.state
   const member = lead?.head.members.get(from)
   if (lead === null || !member?.present || !mayPropose(ctx)) return
   const { intervalMs, isLinkPending, isStepsPending } = benchmarksOf(lead, from)
   if (of === 'link' && isLinkPending) {
-    note(ctx, from, { downloadMs: ms })
+    changeBenchmarks(ctx, from, { downloadMs: ms })
     startBenchmark(ctx, from, 'link')
   }
   if (of !== 'steps' || !isStepsPending) return
-  note(ctx, from, { isStepsPending: false, stepsDueAt: ctx.at + (intervalMs ?? 0) })
+  changeBenchmarks(ctx, from, { isStepsPending: false, stepsDueAt: ctx.at + (intervalMs ?? 0) })
   const known = recentSpeedOf(member)
-  // The leader cannot check the result. It may win a machine its place back, but not put all others on standby.
-  const speed = Math.min(1000 / ms, Math.max(known, clearly * fastestWorker(lead)))
+  // The result cannot be verified, so it is capped. It may bring a machine back, but not put all others on standby.
+  const speed = Math.min(1000 / ms, Math.max(known, clearFactor * topWorkerSpeed(lead)))
   const hasChanged = Math.max(speed, known) > tolerance * Math.min(speed, known)
   if (hasChanged && openAssignmentsOf(lead.head, from).length === 0)
     propose(ctx, { kind: 'speed', peer: from, speed })
 }
 
-/** Both directions of a link are timed. If it is clearly faster than in the worker's rounds, those no longer count. */
+/**
+ * Completes a link benchmark. If the link is clearly faster than in the worker's rounds, the result replaces those
+ * times.
+ */
 export function onUploadTimed(ctx: StepContext, worker: PeerId, uploadMs: number): void {
   const { lead } = ctx.state
   if (lead === null) return
   const { downloadMs, retry } = benchmarksOf(lead, worker)
   if (downloadMs === undefined) return
-  note(ctx, worker, { isLinkPending: false, downloadMs: undefined })
+  changeBenchmarks(ctx, worker, { isLinkPending: false, downloadMs: undefined })
   const linkMs = downloadMs + uploadMs
-  if (clearly * linkMs >= (transferOf(lead, worker) ?? 0)) return note(ctx, worker, { retry: undefined })
+  if (clearFactor * linkMs >= (transferOf(lead, worker) ?? 0))
+    return changeBenchmarks(ctx, worker, { retry: undefined })
   // A link may be fast alone but slow in every round, when others share it. It is then retried less and less often.
   if (retry !== undefined && ctx.at < retry.at) return
   const intervalMs = longestIntervalMs(lead)
   const hasFailedAgain =
     retry !== undefined && ctx.at < retry.at + 2 * (intervalMs + overheadOf(lead, worker))
   const backoffMs = hasFailedAgain ? 2 * retry.backoffMs : intervalMs
-  note(ctx, worker, { retry: { at: ctx.at + backoffMs, backoffMs } })
+  changeBenchmarks(ctx, worker, { retry: { at: ctx.at + backoffMs, backoffMs } })
   changeTimes(ctx, {
     ownOverheads: lead.times.ownOverheads.set(worker, [pauseOf(lead) + linkMs]),
     transfers: lead.times.transfers.set(worker, [Math.max(shortestTransferOf(lead), linkMs)]),
@@ -152,13 +162,13 @@ export function onUploadTimed(ctx: StepContext, worker: PeerId, uploadMs: number
   })
 }
 
-const fastestWorker = ({ head }: LeaderState): number =>
+const topWorkerSpeed = ({ head }: LeaderState): number =>
   Math.max(0, ...presentWorkers(head).map(recentSpeedOf))
 
 const benchmarksOf = ({ times }: LeaderState, peer: PeerId): BenchmarkState =>
   times.benchmarks.get(peer) ?? {}
 
-function note(ctx: StepContext, peer: PeerId, changes: BenchmarkState): void {
+function changeBenchmarks(ctx: StepContext, peer: PeerId, changes: BenchmarkState): void {
   const { lead } = ctx.state
   if (lead !== null)
     changeTimes(ctx, {

@@ -1,5 +1,9 @@
-// How the leader's log reaches the replicas, and when an entry is committed: once it and the payload it names
-// are durable on a majority of the voters (Raft, sections 5.3 and 5.4.2).
+// Replicates the leader's log, and decides what is committed (Raft, sections 5.3 and 5.4.2).
+//
+// An entry is committed once it and the payloads that it names are durable on a majority of the voters. The leader
+// sends entries without waiting for answers, and advances a follower's `next` as it sends. If the follower rejects
+// them, or its pulse shows that some were lost, `next` moves back, but stays above `match`. A follower that needs
+// entries from before the start of the log is offered a snapshot with the next heartbeat.
 
 import type { Index, PeerId, Term } from '../../../base/ids.js'
 import { doubtMs, heartbeatMs } from '../deadlines.js'
@@ -14,8 +18,8 @@ import { changeLead, type StepContext, send } from '../step-context.js'
 
 /** Entries per message: 100 of them stay well below the 64 KiB limit of a control message. */
 export const entriesPerMessage = 100
-/** Most messages sent without waiting for an answer when a replica is far behind. */
-const messagesAhead = 10
+/** The maximum number of messages that one call of `sendMissing` sends to a replica that is far behind. */
+const maxMessagesAtOnce = 10
 
 /** Everyone who follows the ledger besides the leader: all voters, present or not, and all present replicas. */
 export function followers(ctx: StepContext): readonly PeerId[] {
@@ -59,10 +63,10 @@ export function sendMissing(ctx: StepContext, peer: PeerId, evenIfNone: boolean)
   const { lead, replica, epoch } = ctx.state
   if (lead === null || replica === null || !ctx.state.connected.includes(peer)) return
   const { next } = progressOf(ctx, peer)
-  const last = (awaitedByReceiver(ctx, peer) ?? lastPoint(replica).index + 1) - 1
+  const last = (firstWithheldIndex(ctx, peer) ?? lastPoint(replica).index + 1) - 1
   if (next <= replica.base.index || (next > last && !evenIfNone)) return
   let from = next
-  for (let message = 0; message < messagesAhead; message++) {
+  for (let message = 0; message < maxMessagesAtOnce; message++) {
     const entries = entriesFrom(replica, from, entriesPerMessage).filter(({ index }) => index <= last)
     const prev = { index: from - 1, term: termAt(replica, from - 1) ?? 0 }
     const commit = replica.ledger.index
@@ -74,11 +78,11 @@ export function sendMissing(ctx: StepContext, peer: PeerId, evenIfNone: boolean)
 }
 
 /**
- * The next entry whose payload has yet to reach the receiver of a replica's cluster. The replica gets that entry
- * afterwards, or it would fetch a second copy over the slow link. It does not wait for a receiver that is silent or
- * needs a snapshot.
+ * The index of the first entry to withhold from a replica, because its payload has not reached the receiver of the
+ * replica's cluster yet. Otherwise the replica would fetch a second copy over the slow link. Nothing is withheld if the
+ * receiver is silent or needs a snapshot.
  */
-function awaitedByReceiver(ctx: StepContext, peer: PeerId): Index | undefined {
+function firstWithheldIndex(ctx: StepContext, peer: PeerId): Index | undefined {
   const { lead, replica, setup, connected } = ctx.state
   if (lead === null || replica === null || !setup.run.outer.aggregate) return undefined
   if (progressOf(ctx, peer).next > lastIndex(ctx)) return undefined
@@ -92,11 +96,11 @@ function awaitedByReceiver(ctx: StepContext, peer: PeerId): Index | undefined {
 }
 
 /**
- * A replica made entries durable, or lacks some before those it was sent. Returns whether more entries may
- * now be committed.
+ * Handles a replica's answer to `append`, which acknowledges entries as durable or says where to resume. Returns
+ * whether `match` has advanced, so that more entries may be committed.
  */
 export function onAppended(ctx: StepContext, from: PeerId, { ok, index }: Appended): boolean {
-  // Progress reported by a plain worker must not count, as it would once that worker becomes a replica.
+  // A plain worker's claim is not recorded, because it would still count after the worker's promotion.
   if (!followers(ctx).includes(from)) return false
   const { match, next } = progressOf(ctx, from)
   if (!ok) {
@@ -114,21 +118,21 @@ export function resendLost(ctx: StepContext, from: PeerId, { beat, index }: Puls
   const { next, sentAt, match } = progressOf(ctx, from)
   if (sentAt >= beat) return
   if (index + 1 < next) return changeProgress(ctx, from, { next: Math.max(match, index) + 1 })
-  // It has all entries, but its confirmation that they are durable was lost.
+  // The replica has all entries, but its acknowledgement may have been lost. An empty `append` asks for another.
   if (match + 1 < next) sendMissing(ctx, from, true)
 }
 
-/** A replica answered a heartbeat. The lease counts from when that heartbeat was sent. */
+/** Records that a replica has answered a heartbeat. The lease counts from when that heartbeat was sent. */
 export function notePulse(ctx: StepContext, from: PeerId, { beat, held }: Pulse): void {
   const { lead } = ctx.state
   const known = progressOf(ctx, from)
   // An answer to a heartbeat that was not sent yet cannot be genuine.
   if (lead === null || beat > ctx.at || beat <= known.beat) return
-  const gap = beat - known.beat > 3 * heartbeatMs
+  const hasMissedBeats = beat - known.beat > 3 * heartbeatMs
   changeProgress(ctx, from, {
     beat,
     behind: held === null ? null : lead.head.version - held.version,
-    ...(gap && { steadySince: ctx.at }),
+    ...(hasMissedBeats && { steadySince: ctx.at }),
   })
 }
 
@@ -136,15 +140,15 @@ export function notePulse(ctx: StepContext, from: PeerId, { beat, held }: Pulse)
 export function committable(ctx: StepContext): Index {
   const { lead, replica, setup } = ctx.state
   if (lead === null || replica === null) return 0
-  const reached = majorityHas(replica.configuration, (voter) => durableAt(lead, voter, setup.self.id))
+  const reached = majorityHas(replica.configuration, (voter) => durableIndex(lead, voter, setup.self.id))
   return termAt(replica, reached) === lead.term ? reached : replica.ledger.index
 }
 
-function durableAt(lead: LeaderState, voter: PeerId, self: PeerId): Index {
+function durableIndex(lead: LeaderState, voter: PeerId, self: PeerId): Index {
   return voter === self ? lead.durable : (lead.progress[voter]?.match ?? 0)
 }
 
-/** The leader's log is durable up to this entry, unless another entry has replaced it meanwhile. */
+/** Records that the leader's log is durable up to this entry, unless another entry has replaced it meanwhile. */
 export function noteDurable(ctx: StepContext, index: Index, term: Term): void {
   const { lead, replica } = ctx.state
   if (lead === null || replica === null || termAt(replica, index) !== term) return

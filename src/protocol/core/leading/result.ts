@@ -1,5 +1,5 @@
-// The leader's part in making the best version the result: it says when the loss rises, and names that version at
-// the end.
+// Early stopping and the result of a run: the leader warns when the validation loss rises, decides whether the run
+// should end for overfitting, and announces the best version at the end.
 
 import type { PeerId } from '../../../base/ids.js'
 import { isFineTune } from '../../recipe/choices.js'
@@ -13,11 +13,11 @@ import { meanLoss } from '../validation/collecting.js'
 
 type Validations = LedgerState['validation']
 
-/** Tells a peer which version to keep, once the leader has it to give and until that peer has answered. */
+/** Tells a peer which version is the best, if the leader has saved it and the peer has not acknowledged it yet. */
 export function nameResult(ctx: StepContext, to: PeerId): void {
   const { lead, epoch, setup } = ctx.state
   if (lead?.ending.named == null || to === setup.self.id || isSavingResult(ctx.state)) return
-  // Before its totals, a peer may still be computing or fetching that very version.
+  // A peer that has not sent its totals may still be computing or fetching that version.
   if (
     lead.ending.finalStats.get(to) === undefined ||
     lead.ending.kept.get(to) === lead.ending.named.best.version
@@ -26,7 +26,7 @@ export function nameResult(ctx: StepContext, to: PeerId): void {
   send(ctx, to, { type: 'best', epoch, term: lead.term, ...lead.ending.named })
 }
 
-/** Why a run ends before its last epoch; null if it goes on. */
+/** Returns the reason to stop early because the model is overfitting, or null to continue. */
 export function overfitReason(state: PeerState): string | null {
   const { lead, setup } = state
   const best = lead?.head.validation.best
@@ -41,7 +41,10 @@ const examplesOf = ({ lead, setup }: PeerState): number =>
 const mayEndEarly = ({ stop, isLastResult }: PeerSetup, ledger?: LedgerState): boolean =>
   !isLastResult && (ledger?.stop ?? stop).epochs === 'auto'
 
-/** Warns once of each rise. Private runs and those from scratch have many more validations, so one says little there. */
+/**
+ * Warns once each time the validation loss starts to rise. A fine-tune warns at the first rise. Federated runs and runs
+ * from scratch validate far more often, so a single rise means little, and they warn at the second.
+ */
 export function warnOfRise(ctx: StepContext, before: Validations, { best, last }: Validations): void {
   const { setup } = ctx.state
   const rises = isFineTune(setup.run, setup.isWarm === true) && !isPrivate(setup.run) ? 1 : 2
@@ -49,12 +52,12 @@ export function warnOfRise(ctx: StepContext, before: Validations, { best, last }
   const message = [
     `The validation loss has risen from ${best.loss.toFixed(3)} at version ${best.version} to ${last.loss.toFixed(3)} at version ${last.version}.`,
     'If that lasts, the model is overfitting; use more data or fewer epochs.',
-    outlook(ctx.state, best),
+    describeConsequence(ctx.state, best),
   ].join(' ')
   warn(ctx, message)
 }
 
-function outlook(state: PeerState, { version }: Best): string {
+function describeConsequence(state: PeerState, { version }: Best): string {
   const { setup, lead } = state
   const kept = `Version ${version} is kept`
   if (lead?.head.finished != null) return `${kept}.`

@@ -1,5 +1,8 @@
-// Permanently revokes a peer, or everyone who joined by an invitation. The request goes to a voter, which
-// keeps asking the leader until it is done. A leader that is to be revoked hands over first.
+// Permanently revokes a peer, or an invitation and everyone who joined by it.
+//
+// The user's request goes to a voter, which keeps asking the leader until the revocation is committed. A leader that is
+// to be revoked hands over first, and a voter is not revoked while a majority depends on it. The founder is never
+// revoked, because all certificates derive from its key.
 
 import type { PeerId } from '../../../base/ids.js'
 import { entriesOf, filterKeys, keysOf } from '../../../base/records.js'
@@ -18,14 +21,14 @@ import { progressOf } from './replication.js'
 /** A worker refused this often in a row, despite growing pauses, is broken or hostile. */
 export const maxRefusals = 8
 
-/** Requested by this peer's user, or by the upper swarm. */
+/** Handles a request from this peer's user or from the upper swarm. It stays pending until the ledger records it. */
 export function onRevokeRequested(ctx: StepContext, who: PeerId, reason: string): void {
   const { replica, setup, pendingRevocations } = ctx.state
-  const no = (why: string) => refuse(ctx, 'shut-out', nameOf(ctx, who), why)
+  const reject = (why: string) => refuse(ctx, 'shut-out', nameOf(ctx, who), why)
   if (replica === null || !isVoter(replica.configuration, setup.self.id))
-    return no('this peer is not a voter')
-  if (who === setup.founder) return no('the certificates of all members depend on the founder')
-  if (isNeeded(ctx, who)) {
+    return reject('this peer is not a voter')
+  if (who === setup.founder) return reject('the certificates of all members depend on the founder')
+  if (isNeededForMajority(ctx, who)) {
     const message = `${nameOf(ctx, who)} will be revoked once a majority of the voters is available without it. Until then, the ledger could not be written.`
     warn(ctx, message)
   }
@@ -34,36 +37,39 @@ export function onRevokeRequested(ctx: StepContext, who: PeerId, reason: string)
 }
 
 /**
- * Repeated with every heartbeat, as the leader may be about to go, or unsure whether it still leads. A replica keeps
- * asking after it has lost its vote, which the revocation itself may cause.
+ * Sends the pending revocations to the leader. This is repeated with every heartbeat, as the leader may be about to
+ * leave or may lack its lease. A replica keeps asking after it has lost its vote, which the revocation itself may
+ * cause.
  */
 export function requestRevocation(ctx: StepContext): void {
   const { replica, setup, pendingRevocations } = ctx.state
-  const left = filterKeys(
+  const pending = filterKeys(
     pendingRevocations,
     (who) => replica !== null && notYetRevoked(replica.ledger, who, setup.founder).length > 0,
   )
-  change(ctx, { pendingRevocations: left })
-  for (const [who, reason] of entriesOf(left)) toLeader(ctx, { type: 'shut-out', who, reason })
+  change(ctx, { pendingRevocations: pending })
+  for (const [who, reason] of entriesOf(pending)) toLeader(ctx, { type: 'shut-out', who, reason })
 }
 
-/** Only replicas may ask for this, as they are trusted. A worker could remove everyone else. */
+/**
+ * Handles a request on the leader. Only replicas are trusted to ask, as a worker could otherwise remove everyone else.
+ */
 export function onRevokeRequest(ctx: StepContext, from: PeerId, { who, reason }: RevokeRequest): void {
   const { lead, replica, setup } = ctx.state
   if (lead === null || replica === null || !lead.ready || lead.head.finished !== null) return
-  const asker = lead.head.members.get(from)
-  if (!isVoter(replica.configuration, from) && !(asker?.replica && asker.present))
+  const requester = lead.head.members.get(from)
+  if (!isVoter(replica.configuration, from) && !(requester?.replica && requester.present))
     return refuse(ctx, 'shut-out', nameOf(ctx, from), 'it is not a voter')
   if (!holdsLease(ctx)) return
   const all = notYetRevoked(lead.head, who, setup.founder)
   const successor = all.includes(setup.self.id) ? successorOf(ctx, all) : null
-  if (successor !== null && !isNeeded(ctx, setup.self.id))
+  if (successor !== null && !isNeededForMajority(ctx, setup.self.id))
     return transferLeadership(ctx, successor, `it is being revoked: ${reason}`)
-  for (const peer of all) if (peer !== setup.self.id) shutOut(ctx, peer, reason)
+  for (const peer of all) if (peer !== setup.self.id) revokePeer(ctx, peer, reason)
   configureIfDue(ctx, all.includes(setup.self.id))
 }
 
-/** Why a peer may not join, if it was revoked. */
+/** Returns the reason if a peer, its site or its invitation was revoked. */
 export const revocationOf = (
   ledger: LedgerState,
   peer: PeerId,
@@ -80,7 +86,10 @@ const certificateRevocationOf = (
   revoked[siteOf({ id: peer, through })] ??
   (through === null ? undefined : revoked[through.invitation])
 
-/** A voter that was still needed when its site or invitation was revoked follows, even if whoever asked for it is gone. */
+/**
+ * Revokes the remaining members of revoked sites and invitations, such as a voter that a majority depended on at the
+ * time. The leader does this itself, because the peer that asked may be gone.
+ */
 export function finishRevocations(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   if (lead === null || keysOf(lead.head.revoked).length === 0) return
@@ -90,50 +99,59 @@ export function finishRevocations(ctx: StepContext): void {
   }
 }
 
-/** Revokes a peer whose contributions are always refused, as every one of them costs the other peers a check. */
+/** Revokes a peer after `maxRefusals` refusals in a row, since the replicas have to check each of its contributions. */
 export function revokeIfBroken(ctx: StepContext, peer: PeerId, latestReason: string): void {
   const head = ctx.state.lead?.head
   if (head === undefined || head.finished !== null) return
   const { refusals } = memberOf(head, peer)
-  if (refusals < maxRefusals || !isExpendable(ctx, peer)) return
+  if (refusals < maxRefusals || !mayRevokeAutomatically(ctx, peer)) return
   const reason = `${refusals} contributions in a row were refused; latest reason: ${latestReason}`
-  // Faulty updates say nothing against the machines that joined through this one.
+  // Faulty updates say nothing about the machines that joined through this peer, so their certificates stay valid.
   const hasInvited = head.members.some(
     (one) => one.id !== peer && [one.through?.by, siteOf(one)].includes(peer),
   )
-  shutOut(ctx, peer, reason, hasInvited)
+  revokePeer(ctx, peer, reason, hasInvited)
 }
 
 /** Whether the leader may revoke a peer of its own accord. The founder has to stay, as it signs the run's later stages. */
-function isExpendable(ctx: StepContext, peer: PeerId): boolean {
+function mayRevokeAutomatically(ctx: StepContext, peer: PeerId): boolean {
   const { lead, setup } = ctx.state
   if (lead === null || peer === setup.self.id || peer === setup.founder) return false
-  return holdsLease(ctx) && !isNeeded(ctx, peer)
+  return holdsLease(ctx) && !isNeededForMajority(ctx, peer)
 }
 
-function shutOut(ctx: StepContext, peer: PeerId, reason: string, alone = false): void {
-  if (isNeeded(ctx, peer)) return
+/**
+ * Evicts and revokes a peer, unless a majority depends on it. With `alone`, the certificates that it signed stay valid.
+ */
+function revokePeer(ctx: StepContext, peer: PeerId, reason: string, alone = false): void {
+  if (isNeededForMajority(ctx, peer)) return
   evict(ctx, peer, false, reason)
   propose(ctx, { kind: 'revoke', who: peer, reason, ...(alone && { alone }) })
   removeIdleWorker(ctx, peer)
 }
 
-/** The peers among `who` and everyone who joined by that invitation that can be revoked and are not yet. */
+/**
+ * The ids that revoking `who` covers and that are not revoked yet: `who` itself, the members that joined by it if it is
+ * an invitation, and the other machines of sites that any of them started. The founder is excluded.
+ */
 function notYetRevoked({ members, revoked }: LedgerState, who: PeerId, founder: PeerId): readonly PeerId[] {
-  const cameBy = memberList(members).filter(({ through }) => through?.invitation === who)
-  const named = [who, ...cameBy.map(({ id }) => id)].filter((peer) => peer !== founder)
-  // The certificates of a site's machines depend on its first one.
+  const invited = memberList(members).filter(({ through }) => through?.invitation === who)
+  const named = [who, ...invited.map(({ id }) => id)].filter((peer) => peer !== founder)
+  // The certificates of a site's machines depend on the site's first machine.
   const ofSites = memberList(members).filter((member) => named.includes(siteOf(member)))
   const all = [...new Set([...named, ...ofSites.map(({ id }) => id)])]
   return all.filter((peer) => peer !== founder && revoked[peer] === undefined)
 }
 
-/** Whether no majority would be left. A leader counts only voters that answer it: others may be gone for good. */
-function isNeeded(ctx: StepContext, peer: PeerId): boolean {
+/**
+ * Whether the voters would have no majority without this peer. A leader counts only the voters that answer it, because
+ * the others may be gone for good.
+ */
+function isNeededForMajority(ctx: StepContext, peer: PeerId): boolean {
   const { lead, replica, setup, connected } = ctx.state
   if (replica === null) return false
   const answers = (id: PeerId) => connected.includes(id) && ctx.at - progressOf(ctx, id).beat < doubtMs
   const members = presentMembers(lead?.head ?? replica.ledger).map(({ id }) => id)
-  const there = members.filter((id) => lead === null || id === setup.self.id || answers(id))
-  return isIndispensable(replica.configuration, peer, there)
+  const available = members.filter((id) => lead === null || id === setup.self.id || answers(id))
+  return isIndispensable(replica.configuration, peer, available)
 }

@@ -22,7 +22,7 @@ import {
 export interface Pace {
   /** Speed of the fastest worker in steps per second; null if unknown. */
   readonly fastest: number | null
-  /** When the rounds of others end, to end together with them; null if the run does not align rounds. */
+  /** The end times of other rounds, with which these rounds are aligned; null if there is nothing to align with. */
   readonly ends: Ends | null
 }
 
@@ -38,7 +38,7 @@ export function paceOf(lead: LeaderState, run: RunConfig, workers: readonly Peer
  */
 export function stepsFor(lead: LeaderState, run: RunConfig, worker: PeerId, { fastest, ends }: Pace): number {
   const speed = speedOf(memberOf(lead.head, worker))
-  const due = stepsDue(run, speed, fastest)
+  const due = dyluSteps(run, speed, fastest)
   if (ends === null || speed === null) return due
   return alignedSteps(due, speed, roundMs(lead, worker, due, speed), ends)
 }
@@ -75,16 +75,16 @@ function usualRoundMs(
   fastest: number | null,
 ): number | null {
   const speed = speedOf(memberOf(lead.head, worker))
-  return speed === null ? null : roundMs(lead, worker, stepsDue(run, speed, fastest), speed)
+  return speed === null ? null : roundMs(lead, worker, dyluSteps(run, speed, fastest), speed)
 }
 
-const stepsDue = (
+const dyluSteps = (
   { dylu, localSteps: most }: RunConfig,
   speed: number | null,
   fastest: number | null,
 ): number => (dylu && speed !== null && fastest !== null ? localSteps(speed, fastest, most) : most)
 
-/** When a round should be back; null if its worker's speed is unknown. */
+/** When a round's contribution is expected to arrive; null if its worker's speed is unknown. */
 export function expectedEnd(lead: LeaderState, { id, worker, steps }: Assignment, at: number): number | null {
   const speed = speedOf(memberOf(lead.head, worker))
   return speed === null ? null : (lead.times.assignedAt.get(id) ?? at) + roundMs(lead, worker, steps, speed)
@@ -94,7 +94,7 @@ export function expectedEnd(lead: LeaderState, { id, worker, steps }: Assignment
 const roundMs = (lead: LeaderState, worker: PeerId, steps: number, speed: number): number =>
   (steps / speed) * 1000 + median(overheadsOf(lead, worker))
 
-/** The worker's own overheads once there are any. A worker on a slow link must not be judged by those nearby. */
+/** A worker's recent overheads. Links differ, so the overheads of all workers are used only until it has its own. */
 export const overheadsOf = (
   { times: { ownOverheads, overheads } }: LeaderState,
   worker: PeerId,
@@ -113,27 +113,27 @@ export function graceOf(lead: LeaderState, run: RunConfig): number {
   })
 }
 
-/** Speeds of the latest rounds, or that of the calibration before the first. A speed of 0 means not measured. */
+/**
+ * A worker's steps per second in its latest rounds, or else in its calibration, converted to its share of the batch.
+ * The list is empty if the worker was never measured.
+ */
 export function speedsMeasured({ speeds, rehearsed, batch }: Member): readonly number[] {
   const measured = speeds.filter((speed) => speed > 0)
   const known = measured.length > 0 || rehearsed === null || rehearsed <= 0 ? measured : [rehearsed]
   return known.map((speed) => speed / (batch?.cost ?? 1))
 }
 
-/**
- * Whole batches per second: the median of measured rounds, or the calibration before the first one. A speed of 0
- * means not measured.
- */
+/** A worker's speed in full batches per second: the median of its rounds, or else its calibration; null if unknown. */
 export function wholeSpeedOf({ speeds, rehearsed }: Member): number | null {
   const speed = robustSpeed(speeds) ?? rehearsed
   return speed !== null && speed > 0 ? speed : null
 }
 
-/** The better of the two latest measurements in whole batches per second, so that a single bad one does not count. */
+/** The higher of a worker's two latest speeds, in full batches per second, so that one slow round does not count. */
 export const recentSpeedOf = ({ speeds, rehearsed }: Member): number =>
   Math.max(...[rehearsed ?? 0, ...speeds].slice(-2))
 
-/** Speeds waver, so only changes by this factor count. */
+/** Measured speeds are noisy, so changes within this factor are ignored. */
 export const tolerance = 1.25
 
 /** Steps per second with the worker's share of a batch. */
@@ -146,6 +146,7 @@ const speedsOf = (workers: readonly Member[]): number[] =>
   workers.map(speedOf).filter((speed) => speed !== null)
 const fastestAmong = memoized((workers: readonly Member[]) => fastestSpeed(speedsOf(workers)))
 
+/** The highest speed among the active workers, or a high percentile if there are many (Eq. 6); null if unknown. */
 export const fastestOf = (ledger: LedgerState): number | null => fastestAmong(presentWorkers(ledger))
 
 export const overheadOf = (lead: LeaderState, worker: PeerId): number => median(overheadsOf(lead, worker))
@@ -153,22 +154,28 @@ export const overheadOf = (lead: LeaderState, worker: PeerId): number => median(
 /** A busy machine's scheduler and disk can delay a round by this much, so shorter transfers say nothing about a link. */
 const noiseMs = 500
 
-/** The usual time of a round's transfers where a batch is split; null until it is measured. */
+/**
+ * A worker's typical transfer time per round, in ms; 0 if it is within the noise. It is null until it is measured,
+ * which happens only if the batch is split.
+ */
 export function transferOf({ times }: LeaderState, worker: PeerId): number | null {
   const recent = times.transfers.get(worker)
   if (recent === undefined) return null
-  // The median of two is their mean, which one stall would decide.
+  // The median of two values is their mean, which a single stall would dominate.
   const ms = recent.length === 2 ? Math.min(...recent) : median(recent)
   return ms > noiseMs ? ms : 0
 }
 
-/** The transfer time of the best-placed worker; 0 until one is measured. */
+/** The shortest transfer time among the active workers; 0 until one is measured. */
 export function shortestTransferOf(lead: LeaderState): number {
   const known = presentWorkers(lead.head).flatMap(({ id }) => transferOf(lead, id) ?? [])
   return known.length === 0 ? 0 : Math.min(...known)
 }
 
-/** A member's timing changes only together with its record in the ledger. */
+/**
+ * The timings of all members. A cached timing is reused until the member's record in the ledger changes, so code that
+ * changes overheads without a ledger entry has to clear the cache.
+ */
 export const timingsOf = (lead: LeaderState): readonly Timing[] =>
   memberList(lead.head.members).map((member, i) => {
     if (lead.times.timings[i]?.member === member) return lead.times.timings[i]
@@ -181,7 +188,7 @@ export const timingsOf = (lead: LeaderState): readonly Timing[] =>
     }
   })
 
-/** The time that even the best-placed worker loses in each round, in ms. Rounds are longer by this much. */
+/** The smallest overhead among the active workers, in ms. Every round takes at least this long besides its steps. */
 export function pauseOf(lead: LeaderState, timings = timingsOf(lead).filter((one) => one.trains)): number {
   const usualMs = median(lead.times.overheads)
   return timings.length === 0 ? 0 : Math.min(...timings.map(({ overheadMs }) => overheadMs ?? usualMs))

@@ -1,5 +1,5 @@
-// When a run ends: as soon as the first of its limits is reached. The limits belong to the run and are in the
-// ledger, so that every leader applies the same ones.
+// The stop rule: a run ends as soon as it reaches the first of its limits. A change of the rule is a ledger entry, so
+// every leader applies the same limits. The end waits for a partly applied synchronous round and for pending merges.
 
 import type { PeerId } from '../../../base/ids.js'
 import { type Pass, passesOf, passesTogether, stepsOfPasses } from '../../recipe/epochs.js'
@@ -20,23 +20,26 @@ import { overfitReason } from './result.js'
 export function stopIfDue(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   if (lead === null || !mayPropose(ctx)) return
-  // An earlier leader had ended the run, but was lost before it had summed it up.
+  // An earlier leader ended the run, but was lost before the summary. Each new term needs its own `finish` entry.
   const { finishing } = ctx.state
   if (finishing !== null) return propose(ctx, { kind: 'finish', reason: finishing.reason, ok: finishing.ok })
-  if (waitsForAll(pacingOf(setup.run)) && isHalfApplied(lead.head)) return
+  if (waitsForAll(pacingOf(setup.run)) && isPartlyApplied(lead.head)) return
   const reason = limitReached(ctx)
   if (reason === null || awaitsMerges(ctx)) return
-  const elected = { ...ctx, at: lead.since, date: ctx.date - (ctx.at - lead.since) }
-  if (timeLimitOf(elected)?.leftMs === 0) warn(ctx, timeWasUp)
+  const atElection = { ...ctx, at: lead.since, date: ctx.date - (ctx.at - lead.since) }
+  if (timeLimitOf(atElection)?.leftMs === 0) warn(ctx, timeAlreadyUpWarning)
   propose(ctx, { kind: 'finish', reason, ok: true })
 }
 
-const timeWasUp =
+const timeAlreadyUpWarning =
   "The run's time is already up, so it ends without training further. To keep training, resume it with a new end, such as --for 2h or --until 07:00."
 
-/** Whether the run only goes on to merge what peers have trained apart. */
+/** Whether the run has reached a limit, and only continues to merge what peers have trained without a leader. */
 export const isWindingUp = (ctx: StepContext): boolean => limitReached(ctx) !== null && awaitsMerges(ctx)
 
+/**
+ * Returns why the run should end, or null. While an absent site has steps left, epochs and overfitting do not end it.
+ */
 function limitReached(ctx: StepContext): string | null {
   const { lead, setup, beganAt } = ctx.state
   if (lead === null) return null
@@ -53,12 +56,15 @@ function limitReached(ctx: StepContext): string | null {
   return reached ?? (awaitsHome ? null : overfitReason(ctx.state))
 }
 
-/** Until workers have contributed, each counts as having taken this many steps. */
+/**
+ * The steps that are added to each worker's count, so that the parallelism can be estimated before any contribution.
+ */
 const assumedSteps = 30
 
 /**
- * With workers side by side, `epochs: auto` stands for more epochs, unless they split a batch. A peer without a ledger
- * cannot tell, and counts one worker.
+ * The length of an epoch, and the number of epochs that `epochs: auto` stands for. That number grows with the workers
+ * that train in parallel; if they split a batch, the recipe chooses the factor instead. A peer without a ledger assumes
+ * a single worker.
  */
 export function passIn({ setup, lead, replica }: PeerState): Pass | undefined {
   const { pass, run } = setup
@@ -72,14 +78,17 @@ export function passIn({ setup, lead, replica }: PeerState): Pass | undefined {
   return { ...pass, auto: passesTogether(pass, Math.max(1, workers), run.adapter !== undefined) }
 }
 
-/** The stop rule in the newest entry, committed or not. Without a leader, a peer goes by what its user asks for. */
+/**
+ * The stop rule in force. The leader reads it from the proposed ledger, and other replicas from the committed one. A
+ * peer without a leader prefers the rule that its user has requested.
+ */
 export const ruleOf = ({ state: { lead, leader, requestedStop, replica, setup } }: StepContext): StopConfig =>
   (leader === null ? requestedStop : null) ?? (lead?.head ?? replica?.ledger)?.stop ?? setup.stop
 
 const isInForce = (ctx: StepContext, stop: StopConfig): boolean =>
   canonicalJson(ruleOf(ctx)) === canonicalJson(stop)
 
-/** A leader applies its own user's change at once, before the old rule can end the run. */
+/** Proposes the stop rule that the leader's own user has requested, before the old rule can end the run. */
 export function changeRuleIfAsked(ctx: StepContext): void {
   const { requestedStop } = ctx.state
   if (requestedStop === null || !mayPropose(ctx)) return
@@ -87,7 +96,9 @@ export function changeRuleIfAsked(ctx: StepContext): void {
   changeRule(ctx, requestedStop)
 }
 
-/** Other replicas ask the leader with every heartbeat, until the ledger has the new rule. */
+/**
+ * Asks the leader for the stop rule that this replica's user has requested, with every heartbeat until it is in force.
+ */
 export function askForRule(ctx: StepContext): void {
   const { requestedStop, replica } = ctx.state
   if (requestedStop === null || replica === null) return
@@ -95,7 +106,7 @@ export function askForRule(ctx: StepContext): void {
   else toLeader(ctx, { type: 'ask-limit', stop: requestedStop })
 }
 
-/** A peer that no longer holds the outer state cannot ask for a rule. */
+/** Discards a requested stop rule with a warning, because this peer is no longer a replica and may not ask for it. */
 export function dropRule(ctx: StepContext): void {
   if (ctx.state.requestedStop === null) return
   const message =
@@ -104,7 +115,10 @@ export function dropRule(ctx: StepContext): void {
   change(ctx, { requestedStop: null })
 }
 
-/** Only replicas may ask for this, as they are trusted. A worker could end the run for everyone. */
+/**
+ * Handles a request to change the stop rule. Only replicas are trusted to ask, as the rule can end the run for
+ * everyone.
+ */
 export function onAskLimit(ctx: StepContext, from: PeerId, { stop }: AskLimit): void {
   const { lead } = ctx.state
   if (lead === null || !mayPropose(ctx)) return
@@ -127,7 +141,7 @@ export function setTimeLimit(ctx: StepContext): void {
   emit(ctx, { type: 'set-timer', name: 'time-limit', afterMs: limit.leftMs })
 }
 
-/** How long the run has been going, and the time to its earliest time limit, at least 0; null if it has none. */
+/** The run's elapsed time, and the time left until its earliest time limit (at least 0); null without a time limit. */
 export function timeLimitOf(ctx: StepContext): { elapsedMs: number; leftMs: number } | null {
   const { minutes, until } = ruleOf(ctx)
   const elapsedMs = ctx.at - ctx.state.beganAt
@@ -142,7 +156,7 @@ export function timeLimitOf(ctx: StepContext): { elapsedMs: number; leftMs: numb
  * Whether a synchronous round is only partly applied. It counts as a whole: ending the run after its first
  * arrivals would waste the steps of the others.
  */
-const isHalfApplied = ({ open, version }: LedgerState): boolean => open.some(({ base }) => base < version)
+const isPartlyApplied = ({ open, version }: LedgerState): boolean => open.some(({ base }) => base < version)
 
 export interface RunProgress {
   readonly ledger: Pick<LedgerState, 'version' | 'steps'>
@@ -170,12 +184,13 @@ export function stopReason(
   if (stop.loss !== undefined && loss !== null && loss <= stop.loss) {
     return `validation loss ${loss.toFixed(3)} reached ${stop.loss}`
   }
-  if (stop.minutes !== undefined && elapsedMs >= stop.minutes * 60_000) return timePassed(stop.minutes)
+  if (stop.minutes !== undefined && elapsedMs >= stop.minutes * 60_000)
+    return describeTimePassed(stop.minutes)
   if (stop.until !== undefined && date >= Date.parse(stop.until)) return 'the time set for its end has come'
   return null
 }
 
-function timePassed(minutes: number): string {
+function describeTimePassed(minutes: number): string {
   const [amount, unit] = minutes < 1 ? [60 * minutes, 'second'] : [minutes, 'minute']
   const rounded = Number(amount.toFixed(2))
   return rounded === 1 ? `1 ${unit} has passed` : `${rounded} ${unit}s have passed`

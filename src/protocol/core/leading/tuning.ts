@@ -1,5 +1,8 @@
-// The leader of a run with a recipe: tunes the run as workers come and go, and gives each round its learning rates and
-// each contribution its weight.
+// Applies the recipe, which chooses a run's settings automatically.
+//
+// The formulas are in protocol/recipe. This file gives them the leader's measurements, and puts the results into
+// entries: the run's settings into `tune`, a round's learning rates into `assign`, and a contribution's weight and
+// outer step into `apply`. Replicas only read these entries, so their results do not depend on any clock.
 
 import type { PeerId } from '../../../base/ids.js'
 import { median, sum } from '../../../base/statistics.js'
@@ -44,39 +47,42 @@ import { propose } from './proposals.js'
 import { fastestOf, pauseOf, speedOf, timingsOf, transferOf } from './round-times.js'
 import { passIn, ruleOf, timeLimitOf } from './stop.js'
 
-/** Adds an entry if the settings in force no longer suit the run. The caller makes sure that this leader may. */
+/** Proposes a `tune` entry if the current settings no longer suit the run. The caller has to check `mayPropose`. */
 export function tuneIfDue(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   if (lead === null || setup.run.recipe === undefined) return
   const { realParameters = setup.parameters } = setup
   const speed = limitingSpeed(lead, setup)
-  const workers = measured(lead, setup)
-  const contributions = contributionsOf(workers, lead, setup)
+  const workers = measureWorkers(lead, setup)
+  const contributions = contributionsPerRound(workers, lead, setup)
   const facts = {
     ...setup,
     workers,
     contributions,
     commitsSlowly: commitsSlowly(lead.head, setup),
     hasSlowHost: hasSlowHost(setup),
-    pause: inSteps(pauseOf(lead), speed),
-    upkeep: inSteps(contributingMs(realParameters) + contributions * outerStepMs(realParameters), speed),
+    pause: msToSteps(pauseOf(lead), speed),
+    upkeep: msToSteps(contributingMs(realParameters) + contributions * outerStepMs(realParameters), speed),
     epochFactor: epochFactorOf(ctx, lead),
     horizon: horizonAt(ctx, lead, defaultSteps),
   }
   const tuning = tuningFor(facts)
-  if (isDue(lead.head, tuning, facts.horizon))
+  if (shouldRetune(lead.head, tuning, facts.horizon))
     propose(ctx, { kind: 'tune', tuning, reason: reasonFor(tuning, facts) })
 }
 
 /**
- * Whether a worker could take steps while its contribution is committed. Without other workers or voters, that worker
- * is the leader itself.
+ * Whether a commit takes long enough for a worker to train meanwhile. It does if it involves another machine. Otherwise
+ * the only worker is the leader itself, so the answer depends on this peer's hardware.
  */
 export const commitsSlowly = (head: LedgerState, setup: PeerSetup): boolean =>
   commitsOverNetwork(head) || hasSlowHost(setup)
 
-/** In each round. With quotas, a site is measured as one worker already. */
-const contributionsOf = (
+/**
+ * The number of contributions per round, in which a team counts once. With quotas, the list already has one entry per
+ * site.
+ */
+const contributionsPerRound = (
   { length }: readonly Measured[],
   { head }: LeaderState,
   { run }: PeerSetup,
@@ -85,30 +91,36 @@ const contributionsOf = (
 const epochFactorOf = (ctx: StepContext, { head }: LeaderState): number | undefined =>
   ruleOf(ctx).epochs === 'auto' ? (head.tuned?.tuning.epochFactor ?? 1) : undefined
 
-/** Most windows for which settings are kept although they no longer suit. */
-const longestHold = 100
+/** The maximum number of windows for which outdated settings are kept. */
+const maxHoldWindows = 100
 /**
  * With a split batch, unsuitable learning rates and momentum are kept for at most this share of the run, which may have
  * only two dozen rounds. They depend on the workers' shares. The first shares are often uneven, because a
  * founder is measured while it validates and serves the joiner; settings chosen for them are too timid afterwards.
  */
-const longestHoldOfRun = 1 / 20
+const maxHoldShareOfRun = 1 / 20
 
-/** Another N counts at once. Speeds waver all night, so each other change is held twice as long as the one before. */
-function isDue({ tuned, window }: LedgerState, tuning: Tuning, horizon: Horizon | null): boolean {
+/**
+ * Whether new settings should replace the current ones now. A change in the number of workers applies at once. Speeds
+ * fluctuate throughout a run, so the wait before other changes doubles each time.
+ */
+function shouldRetune({ tuned, window }: LedgerState, tuning: Tuning, horizon: Horizon | null): boolean {
   if (tuned === undefined || !hasSameWorkers(tuned.tuning, tuning)) return true
-  // Rounds that were lengthened for a link that has recovered would otherwise cost epochs for the rest of a short run.
+  // Rounds are shortened at once when a slow link recovers, because long rounds add epochs to a short run.
   if (tuned.tuning.epochFactor !== undefined && 2 * tuning.localSteps < tuned.tuning.localSteps) return true
   const rounds = lengthOf(horizon, tuned.tuning.localSteps) / tuned.tuning.localSteps
   const { innerRate, outerRate, momentum } = tuning
   const isUrgent = tuning.split && differ(tuned.tuning, { ...tuned.tuning, innerRate, outerRate, momentum })
-  const limit = isUrgent ? Math.floor(longestHoldOfRun * rounds) : longestHold
-  const hold = Math.min(longestHold, limit, tuned.window - tuned.since)
+  const limit = isUrgent ? Math.floor(maxHoldShareOfRun * rounds) : maxHoldWindows
+  const hold = Math.min(maxHoldWindows, limit, tuned.window - tuned.since)
   return window - tuned.window >= hold && differ(tuned.tuning, tuning)
 }
 
-/** The workers as the recipe sees them. Only timed rounds lose steps to a slow link. */
-function measured(lead: LeaderState, setup: PeerSetup, except: readonly PeerId[] = []): Measured[] {
+/**
+ * Describes the active workers for the recipe, with speeds relative to the fastest worker and times in its steps.
+ * Overhead counts only for timed rounds, as only those lose steps to a slow link.
+ */
+function measureWorkers(lead: LeaderState, setup: PeerSetup, except: readonly PeerId[] = []): Measured[] {
   const { run } = setup
   const pacing = pacingOf(run)
   if (pacing === 'quotas')
@@ -118,20 +130,23 @@ function measured(lead: LeaderState, setup: PeerSetup, except: readonly PeerId[]
   const workers = all.filter(({ member }) => !excepted.includes(member))
   const fastest = fastestSpeed(all.map(({ speed }) => speed).filter((speed) => speed !== null))
   const [pauseMs, usualMs] = [pauseOf(lead, all), median(lead.times.overheads)]
-  // Counted rounds have H steps at most.
-  const most = pacing === 'timed' && isChosen(run, 'localSteps') ? Number.POSITIVE_INFINITY : 1
-  // The others have taken over the part of a split batch that does not arrive.
+  // Only timed rounds whose length the recipe chooses can have more than H steps.
+  const maxSpeedShare = pacing === 'timed' && isChosen(run, 'localSteps') ? Number.POSITIVE_INFINITY : 1
+  // With a split batch, the other workers have taken over the share of a worker that keeps failing.
   const delivering = run.inner.split ? workers.filter(({ member }) => !keepsFailing(member)) : workers
   return (delivering.length > 0 ? delivering : workers).map((timing) => ({
-    speed: run.dylu ? Math.min(most, speedShare(timing, fastest)) : 1,
-    overhead: pacing === 'timed' ? inSteps((timing.overheadMs ?? usualMs) - pauseMs, fastest) : 0,
-    transfer: run.inner.split ? inSteps(transferOf(lead, timing.member.id) ?? 0, fastest) : undefined,
+    speed: run.dylu ? Math.min(maxSpeedShare, speedShare(timing, fastest)) : 1,
+    overhead: pacing === 'timed' ? msToSteps((timing.overheadMs ?? usualMs) - pauseMs, fastest) : 0,
+    transfer: run.inner.split ? msToSteps(transferOf(lead, timing.member.id) ?? 0, fastest) : undefined,
     overlaps: run.inner.overlap,
     batch: run.inner.split ? timing.member.batch?.share : undefined,
   }))
 }
 
-/** Steps per second at which a round of H steps passes: those of the fastest worker, unless all wait for a site. */
+/**
+ * The speed in steps per second that determines how long a round of H steps takes; null if unknown. It is the fastest
+ * worker's speed or, with quotas, that of the site that is slowest for its quota.
+ */
 function limitingSpeed({ head }: LeaderState, setup: PeerSetup): number | null {
   if (pacingOf(setup.run) !== 'quotas') return fastestOf(head)
   const { present } = standingOf(head, setup)
@@ -140,26 +155,32 @@ function limitingSpeed({ head }: LeaderState, setup: PeerSetup): number | null {
   return paces.some(Number.isFinite) ? Math.min(...paces) : null
 }
 
-/** In a crowd, a few are faster than what counts as the fastest. They are believed once they have contributed. */
+/**
+ * A worker's speed relative to `fastest`. With many workers, `fastest` is a percentile, so the ratio may exceed 1. Such
+ * a ratio is trusted only once the worker has contributed.
+ */
 function speedShare({ member, speed }: Timing, fastest: number | null): number {
   const share = fastest === null ? 1 : (speed ?? fastest) / fastest
   return share > 1 && member.contributions === 0 ? 1 : share
 }
 
-const inSteps = (ms: number, fastest: number | null): number => (ms / 1000) * (fastest ?? 0)
+const msToSteps = (ms: number, fastest: number | null): number => (ms / 1000) * (fastest ?? 0)
 
-/** How long a round lasts whose steps take `trainMs`. */
+/** The duration of a round whose steps take `trainMs`, including the overhead that overlap does not hide. */
 export const beatMs = (lead: LeaderState, { inner }: RunConfig, trainMs: number): number =>
   trainMs + Math.max(0, pauseOf(lead) - (inner.overlap ? transferShare * trainMs : 0))
 
-/** What all workers read while the fastest takes a step. */
+/** The number of batches that all workers together read while the fastest takes one step. */
 const batchesPerStep = (workers: readonly Measured[]): number => sum(batchesOf(workers)) || 1
 
-/** Infinite if no amount of data or time ends the run, as smaller batches would then only make it learn less. */
+/**
+ * The expected number of batches in the whole run. It is infinite if neither data nor time limits the run, because
+ * smaller batches would then only make it learn less.
+ */
 export function batchesInRun(ctx: StepContext, lead: LeaderState): number {
   const horizon = horizonAt(ctx, lead, defaultSteps)
   if (horizon === null || horizon.by === 'versions') return Number.POSITIVE_INFINITY
-  const batches = lengthOf(horizon, defaultSteps) * batchesPerStep(measured(lead, ctx.state.setup))
+  const batches = lengthOf(horizon, defaultSteps) * batchesPerStep(measureWorkers(lead, ctx.state.setup))
   return batches / (epochFactorOf(ctx, lead) ?? 1)
 }
 
@@ -168,16 +189,18 @@ export function msLeft(ctx: StepContext, lead: LeaderState): number {
   const { setup } = ctx.state
   const steps = lead.head.tuned?.tuning.localSteps ?? defaultSteps
   const [horizon, speed] = [horizonAt(ctx, lead, steps), limitingSpeed(lead, setup)]
-  // A run goes on after the end of a schedule that the user gave.
+  // The horizon of a user's own schedule is not the end of the run, which continues beyond it.
   if (horizon === null || speed === null || setup.run.inner.scheduleSteps !== undefined)
     return Number.POSITIVE_INFINITY
   return roundsLeft(horizon) * beatMs(lead, setup.run, (1000 * steps) / speed)
 }
 
-/** The end of the run, if the fastest worker takes rounds of `steps`. */
+/**
+ * The run's progress and expected end, if the fastest worker takes `steps` steps per round; null if no end is known.
+ */
 function horizonAt(ctx: StepContext, lead: LeaderState, steps: number): Horizon | null {
   const { setup } = ctx.state
-  const workers = measured(lead, setup)
+  const workers = measureWorkers(lead, setup)
   const fastest = limitingSpeed(lead, setup)
   return horizonOf(
     setup.run,
@@ -190,15 +213,15 @@ function horizonAt(ctx: StepContext, lead: LeaderState, steps: number): Horizon 
       time: timeLimitOf(ctx),
     },
     {
-      versions: contributionsOf(workers, lead, setup),
+      versions: contributionsPerRound(workers, lead, setup),
       steps: steps * batchesPerStep(workers),
       ms: fastest === null ? null : beatMs(lead, setup.run, (1000 * steps) / fastest),
     },
   )
 }
 
-/** The last round of a run with a time limit ends this share of its length early, or nobody would see its result. */
-const margin = 0.1
+/** With a time limit, the last round ends early by this share of its length, so that it is applied before the limit. */
+const timeLimitMargin = 0.1
 
 /** Steps of the fastest worker in the round that begins now. The last round ends when the run does. */
 export function stepsNow(ctx: StepContext, lead: LeaderState, { localSteps }: Tuning): number {
@@ -207,15 +230,17 @@ export function stepsNow(ctx: StepContext, lead: LeaderState, { localSteps }: Tu
   if (horizon === null || horizon.by === 'versions' || run.inner.scheduleSteps !== undefined)
     return localSteps
   const left = roundsLeft(horizon)
-  const pause = inSteps(pauseOf(lead), limitingSpeed(lead, ctx.state.setup))
+  const pause = msToSteps(pauseOf(lead), limitingSpeed(lead, ctx.state.setup))
   const steps =
     horizon.by === 'time'
-      ? Math.floor(left * (1 - margin) * (localSteps + pause) - pause)
+      ? Math.floor(left * (1 - timeLimitMargin) * (localSteps + pause) - pause)
       : Math.round(left * localSteps)
   return Math.max(1, Math.min(localSteps, steps))
 }
 
-/** Where the run stands when rounds begin. It takes a look at every worker, so those that begin together share it. */
+/**
+ * The run's position in its schedule. Computing it visits every worker, so rounds that start together share the result.
+ */
 export interface ScheduleState {
   readonly tuning: Tuning
   readonly horizon: Horizon | null
@@ -229,44 +254,47 @@ export function scheduleState(ctx: StepContext, lead: LeaderState): ScheduleStat
 /**
  * The learning rates of a round.
  *
- * @param span its duration, in steps of the fastest worker
- * @param before the worker's rounds that it has to finish first
- * @param text the worker's own, in a private run
- * @param stride from `strideOf`
+ * @param span the round's duration, in steps of the fastest worker
+ * @param openRounds the number of rounds that the worker has to finish first
+ * @param text the dataset of the worker's site, in a federated run
+ * @param stride the factor on the learning rate if a site's machines divide its steps
  */
 export function ratesFor(
   setup: PeerSetup,
   head: LedgerState,
   { tuning, horizon }: ScheduleState,
   span: number,
-  before: number,
+  openRounds: number,
   text?: HomeText,
   stride = 1,
 ): Rates {
   const { localSteps } = tuning
   const innerRate = tuning.innerRate * rateFactorOf(text, setup) * stride
-  const rounds = [before, before + span / localSteps] as const
-  // The founder fitted a fine-tune's warm-up to its epochs, but another limit may end it.
+  const rounds = [openRounds, openRounds + span / localSteps] as const
+  // The founder sized a fine-tune's warm-up for its epochs. It is resized if time or versions end the run instead.
   const fitsWarmup =
     setup.isWarm &&
     isChosen(setup.run, 'inner.warmupSteps') &&
     (horizon?.by === 'time' || horizon?.by === 'versions')
   return {
     ...ratesBetween(horizon, rounds, innerRate, setup.run),
-    warmed: mostSteps(head) + before * localSteps,
+    warmed: mostSteps(head) + openRounds * localSteps,
     ...(fitsWarmup && { warmupSteps: warmupFor(localSteps / horizon.perRound) }),
   }
 }
 
-/** How far the run is during a round, for a loop's own schedule; empty if no end is in sight. See `ratesFor`. */
+/**
+ * The completed fraction of the run at the start and the end of a round, which a user's loop needs for its own
+ * schedule. It is absent if no end is known. The parameters are those of `ratesFor`.
+ */
 export function progressFor(
   { tuning, horizon }: ScheduleState,
   span: number,
-  before: number,
+  openRounds: number,
 ): Pick<RoundPlan, 'progress'> {
   if (horizon === null) return {}
   const after = (rounds: number) => Math.min(1, horizon.done + rounds * horizon.perRound)
-  return { progress: [after(before), after(before + span / tuning.localSteps)] }
+  return { progress: [after(openRounds), after(openRounds + span / tuning.localSteps)] }
 }
 
 function weightOfHome({ head }: LeaderState, setup: PeerSetup, worker: PeerId): number {
@@ -275,7 +303,11 @@ function weightOfHome({ head }: LeaderState, setup: PeerSetup, worker: PeerId): 
   return homeWeight(present, own, setup.isWarm)
 }
 
-/** The weight of a contribution, which is the sum of those of its rounds, and its outer step; null if the recipe does not choose them. */
+/**
+ * Chooses a contribution's weight and the settings of its outer step; null if the recipe does not tune the outer step.
+ * A team's weight is the sum of the weights of its rounds. If rounds belong to windows, the last awaited contribution
+ * of a window updates the momentum, which is recorded here. Otherwise every Nth contribution does (Alg. 3).
+ */
 export function outerStepFor(
   ctx: StepContext,
   rounds: readonly Assignment[],
@@ -290,29 +322,29 @@ export function outerStepFor(
   const byCount = { learningRate, momentum, isMilestone: (version + 1) % bufferSize === 0 }
   if (!isChosen(setup.run, 'outer.bufferSize'))
     return { weight: shareOfTeam(rounds, lead.head, setup.run) / bufferSize, tuned: byCount }
-  // Newcomers have no part in a round that was cut short for them.
+  // A round that was cut short for joiners was trained alone, so it has the full weight.
   if (bufferSize === 1 && isCutShort(rounds[0], memberOf(lead.head, worker)))
     return { weight: 1, tuned: byCount }
   // A stale update gets less weight.
   const roundsLate = Math.max(0, staleness / bufferSize - 1 - setup.run.roundsAhead)
-  // The others make up for a suspect.
+  // Suspects are left out of the total, which raises the weights of the other workers.
   const suspects = lead.watch.suspects.filter((suspect) => suspect !== worker)
   changeTimes(ctx, { timings: timingsOf(lead) })
-  const workers = measured(ctx.state.lead ?? lead, setup, suspects)
+  const workers = measureWorkers(ctx.state.lead ?? lead, setup, suspects)
   const shares = sharesOf(workers, localSteps)
   const inRound = sum(
     rounds.map(({ plan: { share, batch } = plan }) =>
       tuning.split ? weightByTokens(share, batch?.share ?? 1, workers) : weightOf(share, shares),
     ),
   )
-  // Those who cannot keep the beat are not among the weights of a round, so together they count as one worker.
-  const offBeat = plan.window === undefined ? shares.filter((share) => share === 0).length : 0
+  // Workers that cannot meet a window's deadline are not in its total weight, so together they count as one worker.
+  const offScheduleWorkers = plan.window === undefined ? shares.filter((share) => share === 0).length : 0
   const weight =
     pacingOf(setup.run) === 'quotas'
       ? weightOfHome(lead, setup, worker)
-      : inRound / Math.max(1, offBeat) / (1 + roundsLate)
+      : inRound / Math.max(1, offScheduleWorkers) / (1 + roundsLate)
   if (!hasWindows(pacingOf(setup.run))) return { weight, tuned: byCount }
-  // A suspect's contribution may never count, so the step of momentum does not wait for it.
+  // A suspect's contribution may be refused, so the momentum update does not wait for it.
   const isAwaited = (other: Assignment) =>
     !rounds.some(({ id }) => id === other.id) &&
     other.plan?.window === plan.window &&

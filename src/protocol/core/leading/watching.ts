@@ -1,5 +1,9 @@
-// The leader watches for workers that harm the run. A suspect's contribution waits for a probe, and is refused if it
-// fails. Refusals in a row end in revocation, as for any other reason.
+// Detects workers whose contributions have a normal size but harm the run. The thresholds are in outer/harm.ts.
+//
+// The leader compares each contribution with concurrent ones by cosine similarity. A worker that agrees much less than
+// the others is a suspect, and its contribution waits for a probe. The probe measures the validation loss after a short
+// step along it, and after an equally long step along another worker's contribution, the control. A contribution that
+// fails is refused, and repeated refusals lead to revocation. A leader that cannot probe only warns.
 
 import type { PeerId, Version } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
@@ -44,6 +48,10 @@ export const noWatch: Watch = {
 
 export const isProbing = ({ watch }: LeaderState): boolean => watch.probe?.finding === 'undecided'
 
+/**
+ * Checks a contribution for harm, and starts a probe if necessary. After `undecided`, the caller asks again later.
+ * After `sound`, it has to apply the contribution, which is recorded here as producing the next version.
+ */
 export function findingOn(ctx: StepContext, { from, manifest, sketch }: Arrival): Finding {
   const { lead, setup } = ctx.state
   if (lead === null || sketch === undefined) return 'sound'
@@ -53,29 +61,31 @@ export function findingOn(ctx: StepContext, { from, manifest, sketch }: Arrival)
   const fresh = concurrent.map((one) => ({
     other: one.worker,
     cosine: cosines.get(one) ?? 0,
-    steps: stepsOfAll(one.manifest) * stepsOfAll(manifest),
+    steps: totalSteps(one.manifest) * totalSteps(manifest),
   }))
   const own = [...(comparisons.get(from) ?? []), ...fresh].slice(-comparisonsKept)
-  const agreement = agreementOf(own, othersThan(lead.watch, from), setup.parameters)
+  const agreement = agreementOf(own, comparisonsAmongOthers(lead.watch, from), setup.parameters)
   const original = agreement && recent.find((one) => isCopy(cosines.get(one) ?? 0, agreement))
   const finding = !canProbe(setup)
-    ? warnOnly(ctx, from, own, agreement)
+    ? warnIfOpposed(ctx, from, own, agreement)
     : original && repeating.includes(from)
-      ? copyOf(ctx, original)
-      : examine(ctx, from, manifest, agreement, concurrent)
+      ? duplicateFinding(ctx, original)
+      : probeIfSuspect(ctx, from, manifest, agreement, concurrent)
   if (finding !== 'sound' && !suspects.includes(from)) changeWatch(ctx, { suspects: [...suspects, from] })
   if (finding === 'undecided') return finding
-  // Once may be an accident: two workers had the same data and the same version.
+  // A first duplicate is only noted, because two workers may have trained on the same data from the same version.
   changeWatch(ctx, { repeating: [...repeating.filter((id) => id !== from), ...(original ? [from] : [])] })
-  remember(ctx, { from, manifest }, sketch, fresh, finding === 'sound')
+  recordComparisons(ctx, { from, manifest }, sketch, fresh, finding === 'sound')
   return finding
 }
 
-const stepsOfAll = (manifest: Manifest): number => sum(partsOf(manifest).map(({ steps }) => steps))
+const totalSteps = (manifest: Manifest): number => sum(partsOf(manifest).map(({ steps }) => steps))
 
-/** The leader sees only a team's average, so the head compares its parts. */
+/**
+ * Records the similarities between a team's parts. The team head measures them, as the leader sees only the average.
+ */
 export function compareTeammates(ctx: StepContext, team: readonly JudgedPart[]): void {
-  // Two parts make one pair.
+  // Each part is compared with the next in a ring. With two parts, that would count the same pair twice.
   for (const [i, { part, round }] of (team.length > 2 ? team : team.slice(1)).entries()) {
     const next = team[team.length > 2 ? (i + 1) % team.length : 0]
     const { lead } = ctx.state
@@ -89,17 +99,17 @@ export function compareTeammates(ctx: StepContext, team: readonly JudgedPart[]):
 const withComparison = (all: Watch['comparisons'], worker: PeerId, one: Comparison) =>
   all.update(worker, (known = []) => [...known, one].slice(-comparisonsKept))
 
-const copyOf = (ctx: StepContext, { worker, version }: Sketched): Finding => ({
+const duplicateFinding = (ctx: StepContext, { worker, version }: Sketched): Finding => ({
   reason: `it is a copy of ${nameOf(ctx, worker)}'s contribution to version ${version}`,
   isCopy: true,
 })
 
-/** A probe needs an engine, and a validation set that is fair to all workers. */
+/** Whether this leader can probe, which needs an engine and a validation set that is common to all workers. */
 const canProbe = ({ run, self }: PeerSetup): boolean =>
   validationSetOf(self, run) === 'common' && self.role !== 'holder'
 
-/** Once for each worker. */
-function warnOnly(
+/** Accepts a contribution without a probe, but warns once about a worker whose updates oppose those of the others. */
+function warnIfOpposed(
   ctx: StepContext,
   worker: PeerId,
   own: readonly Comparison[],
@@ -117,7 +127,10 @@ function warnOnly(
   return 'sound'
 }
 
-function examine(
+/**
+ * Returns the result of a contribution's probe, or starts one if the worker's agreement and the time budget justify it.
+ */
+function probeIfSuspect(
   ctx: StepContext,
   worker: PeerId,
   manifest: Manifest,
@@ -154,10 +167,11 @@ function closestInSteps(candidates: readonly Sketched[], { steps }: Manifest): S
   return [...candidates].sort((a, b) => distance(a) - distance(b))[0]
 }
 
+/** Whether an unsuspected worker has an open round, whose contribution could serve as the control. */
 const mayGetControl = ({ head, watch }: LeaderState, suspect: PeerId): boolean =>
   head.open.some(({ worker }) => worker !== suspect && !watch.suspects.includes(worker))
 
-/** A probe that could not be made does not count against the worker. */
+/** Records the result of a probe. A probe that could not be run does not count against the worker. */
 export function onProbed(
   ctx: StepContext,
   { assignment, gains }: Extract<NewEvent, { type: 'probed' }>,
@@ -166,17 +180,22 @@ export function onProbed(
   if (probe?.assignment !== assignment) return
   const refusals = ctx.state.lead?.head.members.get(probe.worker)?.refusals ?? 0
   if (gains !== null && failsProbe(gains, refusals))
-    return changeWatch(ctx, { probe: { ...probe, finding: { reason: reasonOf(ctx, gains, probe.other) } } })
+    return changeWatch(ctx, {
+      probe: { ...probe, finding: { reason: describeFailedProbe(ctx, gains, probe.other) } },
+    })
   changeWatch(ctx, { probe: { ...probe, finding: 'sound' }, spentMs: spentMs + ctx.at - probe.since })
 }
 
-function reasonOf(ctx: StepContext, { own, other }: Gains, control: PeerId): string {
+function describeFailedProbe(ctx: StepContext, { own, other }: Gains, control: PeerId): string {
   const change = (gain: number) => `${gain > 0 ? '' : '+'}${Number((-gain).toPrecision(2))}`
   return `it disagrees with the others and does not help the validation loss (a short step along it: ${change(own)}; along ${nameOf(ctx, control)}'s: ${change(other)})`
 }
 
-/** Only what is applied is compared with later, so that a suspect does not make the others look worse. */
-function remember(
+/**
+ * Records a contribution's comparisons. They count for the other workers only if the contribution is applied, so that a
+ * faulty worker does not lower their scores. An applied contribution also clears its worker of suspicion.
+ */
+function recordComparisons(
   ctx: StepContext,
   { from: worker, manifest }: Pick<Arrival, 'from' | 'manifest'>,
   sketch: Float32Array,
@@ -199,7 +218,9 @@ function remember(
   })
 }
 
-/** A probe starts from the version of its round, which the outer state may have dropped by then. */
+/**
+ * Keeps the base version of a round that is likely to be probed, as the outer state may otherwise drop it too early.
+ */
 export function keepBaseIfSuspect(ctx: StepContext, worker: PeerId, version: Version): void {
   if (canProbe(ctx.state.setup) && isDoubted(ctx, worker, (_, { share }) => share < suspectShare))
     emit(ctx, { type: 'keep-for-probe', version })
@@ -213,15 +234,15 @@ export function isDoubted(
 ): boolean {
   const own = lead?.watch.comparisons.get(worker)
   if (lead === null || own === undefined) return false
-  const agreement = agreementOf(own, othersThan(lead.watch, worker), setup.parameters)
+  const agreement = agreementOf(own, comparisonsAmongOthers(lead.watch, worker), setup.parameters)
   return (
     lead.watch.suspects.includes(worker) ||
     (agreement !== null && disagrees(own, agreement, setup.parameters))
   )
 }
 
-/** How the workers who contributed last compared with each other, but for one. */
-const othersThan = ({ recent, comparisons }: Watch, one: PeerId): Comparison[] =>
+/** The comparisons of the workers that contributed recently, without any that involve the given worker. */
+const comparisonsAmongOthers = ({ recent, comparisons }: Watch, one: PeerId): Comparison[] =>
   [...new Set(recent.map(({ worker }) => worker))]
     .flatMap((worker) => (worker === one ? [] : (comparisons.get(worker) ?? [])))
     .filter(({ other }) => other !== one)

@@ -1,5 +1,5 @@
-// The leader's part in validation: it asks for losses, collects them, and enters the loss of the run in the ledger.
-// If sites have validation sets of their own, that is the mean of their losses, weighted by their shares.
+// The leader's part in validation: it requests losses, collects them, and records the run's loss in the ledger. In a
+// federated run, that loss is the mean of the sites' losses, weighted by their quotas.
 
 import type { PeerId, Version } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
@@ -16,8 +16,9 @@ import { changeSites, refuse, report, type StepContext } from '../step-context.j
 import { latestLoss, lossReport, rememberLoss, validationSetOf } from './measuring.js'
 
 /**
- * Whether a site is to validate the version that its round starts from. Sites that begin together agree, whenever each
- * last did. One machine validates for its site.
+ * Returns whether a worker should validate its round's base version for its site, and records the request. One machine
+ * per site is asked in each validation interval. The intervals are fixed ranges of versions, so sites that start their
+ * rounds together validate the same version.
  */
 export function askForLoss(ctx: StepContext, worker: PeerId, version: Version): boolean {
   const { lead, setup } = ctx.state
@@ -30,7 +31,8 @@ export function askForLoss(ctx: StepContext, worker: PeerId, version: Version): 
   return true
 }
 
-function noteLoss(ctx: StepContext, from: PeerId, version: Version, loss: number): void {
+/** Records a site's loss, unless it is outdated or comes from a machine with an earlier dataset. */
+function recordSiteLoss(ctx: StepContext, from: PeerId, version: Version, loss: number): void {
   const { lead } = ctx.state
   const member = lead?.head.members.get(from)
   if (lead === null || member?.home === undefined || version > lead.head.version) return
@@ -41,7 +43,9 @@ function noteLoss(ctx: StepContext, from: PeerId, version: Version, loss: number
   changeSites(ctx, { losses: { ...lead.sites.losses, [peer]: { peer, revision, version, loss, first } } })
 }
 
-/** The latest loss of a site on its present dataset, if there is one. A site that rests keeps an older one. */
+/**
+ * A site's latest loss on its current dataset, if there is one. It may be of an old version if the site skips rounds.
+ */
 export function latestLossOf(
   { head, sites: { losses } }: LeaderState,
   { id: peer, home }: Pick<Site, 'id' | 'home'>,
@@ -53,14 +57,14 @@ export function latestLossOf(
 }
 
 interface MeanLoss {
-  /** The newest that any site has measured. */
+  /** The newest version that any of the sites has validated. */
   readonly version: Version
   readonly loss: number
   readonly examples: number
   readonly homes: readonly HomeLoss[]
 }
 
-/** Over the present sites; null if none has a loss. */
+/** The mean of the present sites' latest losses, weighted by their quotas; null if no site has a loss. */
 export function meanLoss(lead: LeaderState, setup: PeerSetup): MeanLoss | null {
   if (!isPrivate(setup.run)) return null
   const known = standingOf(lead.head, setup).present.flatMap(({ id, size, home }) => {
@@ -88,46 +92,46 @@ function awaitsLoss(lead: LeaderState, setup: PeerSetup, version: Version): bool
 }
 
 /**
- * A member has measured a loss. On the common set, only that of the configured validator counts. Without one, any
- * replica may report, as it may have been the leader when it measured.
+ * Handles a loss that a member reports. On the common validation set, only the configured validator may report. If none
+ * is configured, any replica may, as it may be a delegate or may have been the leader when it measured.
  */
 export function onRemoteValidation(ctx: StepContext, from: PeerId, { version, loss }: Loss): void {
   const { lead, setup } = ctx.state
   if (lead === null) return
   if (isPrivate(setup.run)) {
-    // A site that is slow to validate is awaited only until a newer version is judged.
+    // The leader stops waiting for slow sites when the first loss of a newer version arrives.
     if (version > (meanLoss(lead, setup)?.version ?? version)) enterMeanLoss(ctx, true)
-    noteLoss(ctx, from, version, loss)
+    recordSiteLoss(ctx, from, version, loss)
     return enterMeanLoss(ctx)
   }
   if (!lead.ready || !holdsLease(ctx)) return
   const member = lead.head.members.get(from)
   const { by } = setup.run.validation
-  const no = (reason: string) => refuse(ctx, 'validation', nameOf(ctx, from), reason)
+  const reject = (reason: string) => refuse(ctx, 'validation', nameOf(ctx, from), reason)
   if (by === undefined ? member?.replica !== true : member?.name !== by)
-    return no(`${by ?? 'a replica'} is the validator of this run`)
-  if (version > lead.head.version) return no(`version ${version} does not exist yet`)
-  enterLoss(ctx, lead, { version, loss })
+    return reject(`${by ?? 'a replica'} is the validator of this run`)
+  if (version > lead.head.version) return reject(`version ${version} does not exist yet`)
+  recordLoss(ctx, lead, { version, loss })
 }
 
 /**
- * Enters the mean over the sites, once those have answered that were asked for the newest version.
+ * Records the mean loss over the sites, once all sites that were asked to validate the newest version have answered.
  *
- * @param isLate whether to do without the others
+ * @param skipsMissing whether to record it without waiting for missing answers
  */
-export function enterMeanLoss(ctx: StepContext, isLate = false): void {
+export function enterMeanLoss(ctx: StepContext, skipsMissing = false): void {
   const { lead, setup } = ctx.state
   const mean = lead && meanLoss(lead, setup)
   if (lead === null || mean === null || mean.version <= (latestLoss(ctx.state)?.version ?? -1)) return
   const { version, loss } = mean
   if (lead.head.finished === null && (!lead.ready || !holdsLease(ctx))) return
-  if (!isLate && awaitsLoss(lead, setup, version)) return
+  if (!skipsMissing && awaitsLoss(lead, setup, version)) return
   report(ctx, lossReport(ctx.state, version, loss))
-  enterLoss(ctx, lead, mean)
+  recordLoss(ctx, lead, mean)
 }
 
-/** At the end of a run, its voters leave, so the final loss is in the summary but not in the ledger. */
-function enterLoss(ctx: StepContext, { head }: LeaderState, measured: Loss): void {
+/** Records a loss of the run. After the `finish` entry, voters may leave, so the loss goes only into the summary. */
+function recordLoss(ctx: StepContext, { head }: LeaderState, measured: Loss): void {
   rememberLoss(ctx, measured.version, measured.loss)
   if (head.finished === null && measured.version > (head.validation.last?.version ?? -1))
     propose(ctx, validateEntry(ctx.state, measured))
@@ -135,7 +139,9 @@ function enterLoss(ctx: StepContext, { head }: LeaderState, measured: Loss): voi
 
 type Loss = Omit<Validated, 'type'>
 
-/** The entry for a loss. Without a digest, nobody could fetch the version, so it cannot be the best. */
+/**
+ * Builds the `validate` entry for a loss. A version with an unknown digest cannot be fetched, so it cannot be the best.
+ */
 function validateEntry(state: PeerState, { version, loss }: Loss): ValidateEntry {
   const { lead, replica, setup } = state
   const mean = lead && meanLoss(lead, setup)
@@ -151,7 +157,10 @@ function validateEntry(state: PeerState, { version, loss }: Loss): ValidateEntry
   }
 }
 
-/** The ledger's validations with those that came too late for an entry: the final one, and in a short run the first. */
+/**
+ * The ledger's validation state, with the losses that came too late for an entry: the final and perhaps the initial
+ * one.
+ */
 export function finalValidations(state: PeerState): LedgerState['validation'] | null {
   const { replica } = state
   if (replica === null) return null

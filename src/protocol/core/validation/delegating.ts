@@ -10,9 +10,9 @@ import { wholeSpeedOf } from '../leading/round-times.js'
 import { type LedgerState, type Member, presentReplicas, trains } from '../ledger/ledger.js'
 import type { PeerSetup, PeerState } from '../state.js'
 
-/** Load alone rarely changes a machine's speed by this factor, so validation does not move back and forth. */
-const muchFaster = 4
-/** A shorter validation is not worth opening an engine on another machine. */
+/** A delegate has to be this many times as fast. Load alone rarely causes such a gap, so the choice is stable. */
+const minSpeedup = 4
+/** A validation is delegated only if it takes this long. A shorter one is not worth opening another engine. */
 const longValidationSeconds = 5
 
 const mayDelegate = ({ run, isUpper }: PeerSetup): boolean =>
@@ -33,20 +33,20 @@ const topSpeedIn = memoized((ledger: LedgerState): number =>
 )
 
 /** Whether validation should move between machines with these speeds. A forward pass takes a third of a step. */
-const isWorthMoving = (setup: PeerSetup, from: number, to: number): boolean =>
+const isWorthDelegating = (setup: PeerSetup, from: number, to: number): boolean =>
   from > 0 &&
-  to >= muchFaster * from &&
+  to >= minSpeedup * from &&
   setup.run.validation.batches / 3 / from >= longValidationSeconds &&
   mayDelegate(setup)
 
 /** Whether a member validates much more slowly than the fastest replica. */
 export const isSlowAtValidating = ({ setup, replica }: PeerState, peer: PeerId): boolean =>
   replica !== null &&
-  isWorthMoving(setup, speedOf(replica.ledger.members.get(peer)), topSpeedIn(replica.ledger))
+  isWorthDelegating(setup, speedOf(replica.ledger.members.get(peer)), topSpeedIn(replica.ledger))
 
 /** Whether a machine with this speed should become a replica at once, because all present ones validate too slowly. */
 export const isNeededToValidate = (setup: PeerSetup, ledger: LedgerState, speed: number | null): boolean =>
-  isWorthMoving(setup, topSpeedIn(ledger), speed ?? 0)
+  isWorthDelegating(setup, topSpeedIn(ledger), speed ?? 0)
 
 /** The replica that validation is delegated to; null if the usual validator is fast enough. */
 export function delegateOf(state: PeerState): PeerId | null {
@@ -57,6 +57,7 @@ export function delegateOf(state: PeerState): PeerId | null {
   const usual =
     ledger.members.get(leader)?.role === 'holder' ? presentReplicas(ledger).find(trains)?.id : leader
   if (usual === undefined || !isSlowAtValidating(state, usual)) return null
-  // Among similar machines, the first one keeps the job, whichever was fastest in the latest round.
+  // The first replica with at least half the top speed is chosen, so that the choice does not alternate among similar
+  // ones.
   return candidatesIn(ledger).find((member) => 2 * speedOf(member) >= topSpeedIn(ledger))?.id ?? null
 }

@@ -15,7 +15,10 @@ import type { PeerSetup, PeerState, Replica } from '../state.js'
 import { change, emit, report, type StepContext, toLeader, warn } from '../step-context.js'
 import { delegateOf, isSlowAtValidating } from './delegating.js'
 
-/** The data that a member can validate on. A user's loop validates by itself. */
+/**
+ * The validation set that a member uses: its site's own, the run's common set, or none. A user's loop validates by
+ * itself.
+ */
 export function validationSetOf(
   { home }: { readonly home?: unknown },
   run: RunConfig,
@@ -25,8 +28,8 @@ export function validationSetOf(
 }
 
 /**
- * One member validates on the common set: the configured peer, a much faster delegate, or else the leader. If the
- * leader only holds the model, it is the first replica that trains.
+ * Whether this peer is the one member that validates on the common set. That member is the configured peer, a much
+ * faster delegate, or else the leader. If the leader only holds the model, it is the first replica that trains.
  */
 export function isValidator(state: PeerState): boolean {
   const { setup, lead, leader, replica } = state
@@ -37,23 +40,25 @@ export function isValidator(state: PeerState): boolean {
   const delegate = delegateOf(state)
   if (delegate !== null) return delegate === self.id
   const { members } = replica.ledger
-  const leads = lead === null ? leader && members.get(leader)?.role : self.role
-  if (leads !== 'holder') return lead !== null
+  const leaderRole = lead === null ? leader && members.get(leader)?.role : self.role
+  if (leaderRole !== 'holder') return lead !== null
   return presentWorkers(replica.ledger).find((member) => member.replica)?.id === self.id
 }
 
-/** Whether the validator takes a version, if it is free while that is the current one. */
+/**
+ * Whether a version is due for validation. The validator skips it if it is busy for as long as the version is current.
+ */
 export function isDue({ ledger, returned }: Replica, { run }: PeerSetup, version: Version): boolean {
   const { first, last } = ledger.validation
-  // After work trained without a leader was merged, comparing the loss before and after shows its effect.
-  const hasReturned = version >= returned && returned > (last?.version ?? 0)
+  // A merge of work trained without a leader is validated at once, to show its effect on the loss.
+  const followsMerge = version >= returned && returned > (last?.version ?? 0)
   const every = ledger.tuned?.tuning.validateEvery ?? run.validation.everyVersions
-  return hasReturned || version % every === 0 || first === null || isEarlyCheck(ledger, run, version)
+  return followsMerge || version % every === 0 || first === null || isEarlyCheck(ledger, run, version)
 }
 
 /**
- * The recipe validates once more after a quarter of the first interval, so that users soon see whether the model learns.
- * If the validator is busy then, it takes the next quarter.
+ * Whether a version is due for the recipe's extra validation after a quarter of the first interval, which shows users
+ * early whether the model learns. If the validator is busy then, the next quarter is used.
  */
 function isEarlyCheck({ tuned, validation }: Replica['ledger'], run: RunConfig, version: Version): boolean {
   if (tuned === undefined || validation.last?.version !== 0 || !isChosen(run, 'validation.everyVersions'))
@@ -63,7 +68,10 @@ function isEarlyCheck({ tuned, validation }: Replica['ledger'], run: RunConfig, 
   return early > 0 && version % early === 0
 }
 
-/** Whether a validation is running that the end of the run has to wait for. A slow machine's is abandoned. */
+/**
+ * Whether the end of the run has to wait for this peer's running validation. It does not if a much faster peer
+ * validates.
+ */
 export function awaitsValidation(state: PeerState): boolean {
   const { setup, replica, validation } = state
   if (validation.running === null) return false
@@ -77,7 +85,10 @@ function finalVersion({ replica, newest }: PeerState): Version | null {
   return replica.ledger.finished !== null && replica.queue.length === 0 ? replica.applied : null
 }
 
-/** The version that this peer has to validate without being asked. For a site, that is only the last one. */
+/**
+ * The version that this peer should validate now without being asked, or null. A site does so only for the final
+ * version.
+ */
 export function versionToValidate(state: PeerState): Version | null {
   const { setup, replica, finishing, validation } = state
   const final = finalVersion(state)
@@ -91,14 +102,20 @@ export function versionToValidate(state: PeerState): Version | null {
   return isNew && (final !== null || isDue(replica, setup, version)) ? version : null
 }
 
-/** A delegate begins with version 0, as the slow founder may not be done with it before the run ends. */
+/**
+ * Whether a delegate should validate version 0 first, because the slow founder may not finish that before the run ends.
+ */
 const lacksInitialLoss = (state: PeerState): boolean =>
   state.setup.knowsInitialModel === true &&
   latestLoss(state) === null &&
   state.validation.failed === null &&
   delegateOf(state) !== null
 
-/** @param version one that the leader asked for. It is left out if the previous validation is still running. */
+/**
+ * Starts a validation, unless one is still running. In that case the version is skipped, not queued.
+ *
+ * @param version the version that the leader has requested, or by default the one that is due
+ */
 export function validateIfDue(ctx: StepContext, version = versionToValidate(ctx.state)): void {
   const { validation } = ctx.state
   if (version === null || validation.running !== null || validation.own?.version === version) return
@@ -106,7 +123,7 @@ export function validateIfDue(ctx: StepContext, version = versionToValidate(ctx.
   emit(ctx, { type: 'validate', version })
 }
 
-/** This peer measured a loss. On the common set, that is the loss of the run. */
+/** Records a loss that this peer has measured, and sends it to the leader. On the common set, it is the run's loss. */
 export function onValidated(ctx: StepContext, event: Extract<NewEvent, { type: 'validated' }>): void {
   const { version, loss, accuracy, exact } = event
   const record = lossReport(ctx.state, version, loss)
@@ -123,7 +140,9 @@ export function onValidated(ctx: StepContext, event: Extract<NewEvent, { type: '
   reportLatestLoss(ctx)
 }
 
-/** Unknown in an upper swarm, which counts contributions. */
+/**
+ * The run's local steps up to a version, if this peer knows them. An upper swarm counts contributions instead of steps.
+ */
 function stepsUntil({ setup, replica, validation }: PeerState, version: Version): number | undefined {
   if (setup.isUpper) return undefined
   if (validation.running === version) return validation.steps
@@ -155,7 +174,10 @@ export function latestLoss({ replica, validation: { measured } }: PeerState): Va
   return newest === null ? null : { type: 'validated', ...newest }
 }
 
-/** Reports the loss again until it is in the ledger, as the leader may have been lost with it. */
+/**
+ * Sends the leader this peer's latest loss. A loss on the common set is sent until it is committed, because a leader
+ * may fail before that.
+ */
 export function reportLatestLoss(ctx: StepContext): void {
   const { setup, replica, validation } = ctx.state
   const { own, measured } = validation
