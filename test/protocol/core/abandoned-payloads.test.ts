@@ -1,4 +1,4 @@
-// Payloads of entries that a replica held back and never accepted.
+// Tests that a replica deletes the payloads of entries that it held back or replaced.
 
 import assert from 'node:assert/strict'
 import { assignmentId } from '../../../src/base/ids.js'
@@ -6,7 +6,7 @@ import type { Entry } from '../../../src/protocol/core/ledger/entries.js'
 import { founder, payloadOf, third } from './driven.js'
 import { append, apply, heartbeat, member, start } from './joined.js'
 
-describe('The payload of an entry that waits behind another', () => {
+describe('The payload of an entry that is queued behind a missing payload', () => {
   it('is kept while the entry waits, and deleted when a new term discards the entry', () => {
     const driven = member(true)
     driven.prompt = false
@@ -17,7 +17,7 @@ describe('The payload of an entry that waits behind another', () => {
     assert.deepEqual(driven.of('drop-payloads'), [{ type: 'drop-payloads', payloads: [payload] }])
   })
 
-  it('is not kept if many others wait before it', () => {
+  it('is dropped if too many entries are queued before it', () => {
     const driven = member(true)
     driven.prompt = false
     const indexes = Array.from({ length: 30 }, (_, i) => start + 1 + i)

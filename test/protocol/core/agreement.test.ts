@@ -9,24 +9,27 @@ import { assign, round } from './joined.js'
 const three = [founder, other, third]
 const [right, wrong] = [digestOf(0), digestOf(99)]
 
-const holding = (driven: Driven, peer: typeof other, stateDigest = right) =>
+const pulseWithDigest = (driven: Driven, peer: typeof other, stateDigest = right) =>
   driven.from(peer, pulse(driven, peer, { held: { version: 0, stateDigest } }))
-const says = (stateDigest: DigestOf['stateDigest'], version = 0): DigestOf => {
+const digestReply = (stateDigest: DigestOf['stateDigest'], version = 0): DigestOf => {
   return { type: 'digest-of', epoch: 0, term: 2, version, stateDigest }
 }
-const asked = (driven: Driven, peer: typeof other) => driven.sent(peer, 'want-digest').length
+const digestRequests = (driven: Driven, peer: typeof other) => driven.sent(peer, 'want-digest').length
 
 describe('A leader that receives a different digest from a voter', () => {
   it('asks all voters for their digest and reports the difference', () => {
-    const driven = holding(elected(three).clear(), other, wrong)
-    assert.deepEqual([asked(driven, founder), asked(driven, other), asked(driven, third)], [0, 0, 1])
+    const driven = pulseWithDigest(elected(three).clear(), other, wrong)
+    assert.deepEqual(
+      [digestRequests(driven, founder), digestRequests(driven, other), digestRequests(driven, third)],
+      [0, 0, 1],
+    )
     const [{ what, reason }] = driven.refused()
     assert.equal(what, 'outer state')
     assert.equal(reason, 'its version 0 has digest 000000000099 instead of 000000000000')
   })
 
   it('tells the voter in the minority to recover', () => {
-    const driven = holding(elected(three), other, wrong).clear().from(third, says(right))
+    const driven = pulseWithDigest(elected(three), other, wrong).clear().from(third, digestReply(right))
     assert.deepEqual(driven.sent(other, 'heal'), [
       { type: 'heal', epoch: 0, term: 2, version: 0, stateDigest: right },
     ])
@@ -34,7 +37,7 @@ describe('A leader that receives a different digest from a voter', () => {
   })
 
   it('steps down and recovers if it is in the minority itself', () => {
-    const driven = holding(elected(three), other, wrong).clear().from(third, says(wrong))
+    const driven = pulseWithDigest(elected(three), other, wrong).clear().from(third, digestReply(wrong))
     assert.equal(driven.state.lead, null)
     assert.match(
       driven.replica.healing ?? '',
@@ -45,16 +48,16 @@ describe('A leader that receives a different digest from a voter', () => {
     assert.deepEqual(driven.sent(other, 'ask-vote'), [])
   })
 
-  it('accepts a heartbeat answer in place of a reply', () => {
-    const driven = holding(elected(three), other, wrong).clear()
-    holding(driven, third, wrong)
+  it('accepts the digest in a pulse as a reply', () => {
+    const driven = pulseWithDigest(elected(three), other, wrong).clear()
+    pulseWithDigest(driven, third, wrong)
     assert.equal(driven.state.lead, null)
   })
 
   it('ends the run as failed and names the digests held if there is no majority', () => {
-    const driven = holding(elected(three), other, wrong)
+    const driven = pulseWithDigest(elected(three), other, wrong)
       .clear()
-      .from(third, says(digestOf(98)))
+      .from(third, digestReply(digestOf(98)))
     const finish = driven.entries().find(({ kind }) => kind === 'finish')
     assert.ok(finish?.kind === 'finish' && !finish.ok)
     assert.match(finish.reason, /^no majority of the voters agrees on version 0: \w{12} on founder, /)
@@ -62,24 +65,24 @@ describe('A leader that receives a different digest from a voter', () => {
 
   it('ignores voters that never computed the version or no longer remember it', () => {
     const five = [...three, peerId('id-d'), peerId('id-e')]
-    const driven = holding(elected(five), other, wrong).clear()
-    driven.from(third, says(wrong)).from(five[3], says(null))
+    const driven = pulseWithDigest(elected(five), other, wrong).clear()
+    driven.from(third, digestReply(wrong)).from(five[3], digestReply(null))
     assert.notEqual(driven.lead.inquiry, null, 'two of five are not a majority')
-    driven.from(five[4], says(wrong))
+    driven.from(five[4], digestReply(wrong))
     assert.equal(driven.state.lead, null)
   })
 
-  it('assigns no rounds until the question is settled', () => {
-    const driven = holding(elected(three), other, wrong).clear()
+  it('assigns no rounds until a majority agrees on the digest', () => {
+    const driven = pulseWithDigest(elected(three), other, wrong).clear()
     driven.from(third, pulse(driven, third, { phase: 'idle', assignments: [], held: null }))
     assert.deepEqual(driven.kinds(), [])
-    driven.from(third, says(right))
+    driven.from(third, digestReply(right))
     assert.deepEqual(driven.kinds(), ['assign'])
   })
 
-  it('keeps its log meanwhile, so that a voter that is behind can compute a state of its own', () => {
+  it('does not compact its log during the inquiry, so that a lagging voter can compute the state itself', () => {
     const compactions = (digest: typeof right) => {
-      const driven = holding(elected(three), other, digest).clear()
+      const driven = pulseWithDigest(elected(three), other, digest).clear()
       const { index } = driven.replica.ledger
       for (const saved of [index, index + 1]) driven.event({ type: 'snapshot-saved', index: saved, term: 2 })
       return driven.of('compact').length
@@ -87,7 +90,7 @@ describe('A leader that receives a different digest from a voter', () => {
     assert.deepEqual([compactions(right), compactions(wrong)], [1, 0])
   })
 
-  it('is followed by a leader that replaces rounds based on the wrong state', () => {
+  it('has its rounds expired by the next leader if their base digest was wrong', () => {
     const index = ledgerOf(three).index + 1
     const [mine, sound] = [other, third].map((worker, i) => {
       const baseDigest = worker === other ? wrong : right
@@ -104,41 +107,41 @@ describe('A leader that receives a different digest from a voter', () => {
 
   it('ignores replies from peers that do not vote, and replies about other versions', () => {
     const learner = peerId('id-learner')
-    const driven = holding(elected(three, { learners: [learner] }), other, wrong).clear()
-    driven.from(learner, says(wrong)).from(third, says(wrong, 7))
+    const driven = pulseWithDigest(elected(three, { learners: [learner] }), other, wrong).clear()
+    driven.from(learner, digestReply(wrong)).from(third, digestReply(wrong, 7))
     assert.notEqual(driven.state.lead, null)
     assert.deepEqual(driven.sent(other, 'heal'), [])
   })
 
-  it('does not tell anyone to recover on its own authority meanwhile', () => {
+  it('tells no replica to recover until a majority has confirmed its own digest', () => {
     const learner = peerId('id-learner')
-    const driven = holding(elected(three, { learners: [learner] }), other, wrong).clear()
-    holding(driven, learner, wrong)
+    const driven = pulseWithDigest(elected(three, { learners: [learner] }), other, wrong).clear()
+    pulseWithDigest(driven, learner, wrong)
     assert.deepEqual(driven.sent(learner, 'heal'), [])
-    driven.from(third, says(right))
-    holding(driven, learner, wrong)
+    driven.from(third, digestReply(right))
+    pulseWithDigest(driven, learner, wrong)
     assert.equal(driven.sent(learner, 'heal').length, 1)
   })
 
   it('also asks the voters if a replica without a vote differs, as the leader itself may be wrong', () => {
     const learner = peerId('id-learner')
-    const driven = holding(elected(three, { learners: [learner] }), learner, wrong)
-    assert.equal(asked(driven, other), 1)
+    const driven = pulseWithDigest(elected(three, { learners: [learner] }), learner, wrong)
+    assert.equal(digestRequests(driven, other), 1)
     assert.deepEqual(driven.sent(learner, 'heal'), [])
-    for (const voter of [other, third]) driven.from(voter, says(wrong))
+    for (const voter of [other, third]) driven.from(voter, digestReply(wrong))
     assert.equal(driven.state.lead, null, 'the leader is the one that recovers')
   })
 
   it('asks no one if a plain worker differs', () => {
     const driven = elected(three).clear()
-    holding(driven, peerId('id-worker'), wrong)
-    assert.deepEqual([asked(driven, other), driven.state.lead?.inquiry], [0, null])
+    pulseWithDigest(driven, peerId('id-worker'), wrong)
+    assert.deepEqual([digestRequests(driven, other), driven.state.lead?.inquiry], [0, null])
   })
 
   it('ignores equal digests, and versions that it does not know', () => {
-    const driven = holding(elected(three).clear(), other)
+    const driven = pulseWithDigest(elected(three).clear(), other)
     driven.from(third, pulse(driven, third, { held: { version: 7, stateDigest: wrong } }))
-    assert.deepEqual([driven.refused(), asked(driven, third)], [[], 0])
+    assert.deepEqual([driven.refused(), digestRequests(driven, third)], [[], 0])
   })
 })
 

@@ -69,7 +69,7 @@ describe('A contribution', () => {
     assert.equal(entry.speed, 20)
   })
 
-  it('that is too old for the run is dropped without affecting theta or counting against its worker', () => {
+  it('that is too stale is refused without changing theta or counting against its worker', () => {
     const driven = leading({ grace: 0, outer: { staleness: 'polythres' } }, [other])
     driven.at = 1_000
     const old = manifestFor(driven, other)
@@ -100,7 +100,7 @@ describe('A contribution', () => {
     assert.deepEqual([entry.staleness, entry.weight], [3, 0.5])
   })
 
-  it('that reaches the limit is the last one applied', () => {
+  it('that reaches the stop limit is the last one applied', () => {
     const driven = leading({ grace: 2, stop: { versions: 1 } }, [other])
     driven.at = 1_000
     driven.clear()
@@ -111,8 +111,8 @@ describe('A contribution', () => {
   })
 })
 
-describe('A worker on a slow line', () => {
-  it('gets as much time for its next round as its own rounds have taken, however fast the others are', () => {
+describe('A worker on a slow link', () => {
+  it('gets a deadline based on its own round times, however fast the others are', () => {
     const driven = leading({ grace: 0 }, [other])
     for (let round = 0; round < 6; round++) {
       driven.pass(1_000, [other])
@@ -129,7 +129,7 @@ describe('A worker on a slow line', () => {
 })
 
 describe('A replica that does not lead', () => {
-  /** Contributions from a worker for the rounds with these numbers, each with different bytes. */
+  /** Sends a replica a distinct contribution for each of these rounds, and returns how many it keeps. */
   const flood = (rounds: readonly number[], from = third) => {
     const replica = member(true)
     for (const [i, round] of rounds.entries()) {
@@ -142,7 +142,7 @@ describe('A replica that does not lead', () => {
   }
   const hundred = Array.from({ length: 100 }, (_, i) => 1_000 + i)
 
-  it('keeps only a few contributions per worker, whatever rounds it invents', () => {
+  it('keeps only a few contributions per worker, however many rounds the worker claims', () => {
     assert.equal(flood(hundred), 4)
   })
 
@@ -150,7 +150,7 @@ describe('A replica that does not lead', () => {
     assert.equal(flood(hundred.map(() => 1_000)), 1)
   })
 
-  it('keeps none for a round that belongs to another worker', () => {
+  it('drops a contribution to a round that belongs to another worker', () => {
     const replica = member(true)
     const assignment = { id: assignmentId(1_000), base: 0, steps: 10 } as Assignment
     for (const [i, from] of [founder, third].entries()) {

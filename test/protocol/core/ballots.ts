@@ -19,7 +19,7 @@ export const heartbeat = (term: number): Heartbeat => {
 }
 /** What a voter keeps on disk: its term and its vote. */
 export const hardOf = ({ state: { term, vote } }: Driven) => [term, vote]
-/** The latest answer sent. */
+/** Whether the voter granted its latest vote to this candidate, and why. */
 export const answer = (driven: Driven, to: PeerId): [boolean, string] => {
   const vote = driven.sent(to, 'vote').at(-1) ?? assert.fail(`no answer to ${to}`)
   return [vote.granted, vote.reason]

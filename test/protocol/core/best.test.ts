@@ -1,4 +1,4 @@
-// The rule for a run's best version, and for a rise that ends it.
+// Tests how a run's best version is chosen, and when a rising validation loss stops the run early.
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { withValidation } from '../../../src/protocol/core/ledger/apply-entry.js'
@@ -9,7 +9,7 @@ import { digestOf } from './driven.js'
 const none: LedgerState['validation'] = { first: null, last: null }
 
 /** The validations after these losses, of versions 0, 1 and so on. */
-const judged = (losses: readonly number[], examples: number, before = none) =>
+const validationsAfter = (losses: readonly number[], examples: number, before = none) =>
   losses.reduce(
     (known, loss, version) =>
       withValidation(known, {
@@ -22,30 +22,33 @@ const judged = (losses: readonly number[], examples: number, before = none) =>
   )
 
 /** The version at which the run would end; -1 if it goes on. */
-const endOf = (losses: readonly number[], examples: number) =>
-  losses.findIndex((_, last) => isOverfitting(judged(losses.slice(0, last + 1), examples).best, examples))
+const earlyStopVersion = (losses: readonly number[], examples: number) =>
+  losses.findIndex((_, last) =>
+    isOverfitting(validationsAfter(losses.slice(0, last + 1), examples).best, examples),
+  )
 
 describe('The best version', () => {
-  const byHeart = [5.594, 3.6, 3.29, 4.2, 4.7, 5.0, 5.064]
+  const overfitting = [5.594, 3.6, 3.29, 4.2, 4.7, 5.0, 5.064]
 
-  it('is the one before the model learned its data by heart, however little is held out', () => {
-    for (const examples of [3, 30, 1_000]) assert.equal(judged(byHeart, examples).best?.version, 2)
+  it('is the last one before overfitting, however small the validation set is', () => {
+    for (const examples of [3, 30, 1_000])
+      assert.equal(validationsAfter(overfitting, examples).best?.version, 2)
   })
 
-  it('is a later one that is worse only by noise, which depends on how much is held out', () => {
+  it('is a later one whose loss is within the noise margin, which depends on the size of the validation set', () => {
     const losses = [1.9, 0.4, 0.15, 0.18, 0.19]
-    assert.equal(judged(losses, 12).best?.version, 4)
-    assert.equal(judged(losses, 1_000).best?.version, 2)
+    assert.equal(validationsAfter(losses, 12).best?.version, 4)
+    assert.equal(validationsAfter(losses, 1_000).best?.version, 2)
   })
 
-  it('does not creep upwards in small steps', () => {
+  it('does not follow a series of small rises beyond the margin', () => {
     const step = 0.4 * marginOf(1, 100)
-    assert.equal(judged([3, ...[0, 1, 2, 3, 4, 5].map((i) => 1 + i * step)], 100).best?.version, 3)
+    assert.equal(validationsAfter([3, ...[0, 1, 2, 3, 4, 5].map((i) => 1 + i * step)], 100).best?.version, 3)
   })
 
-  it('is never the initial one, even if nothing beats that', () => {
-    assert.equal(judged([1], 100).best, undefined)
-    assert.equal(judged([1, 2, 3], 100).best?.version, 1)
+  it('is never version 0, even if no later version has a lower loss', () => {
+    assert.equal(validationsAfter([1], 100).best, undefined)
+    assert.equal(validationsAfter([1, 2, 3], 100).best?.version, 1)
   })
 
   it('is within the margin of the lowest loss, and no later version is', () => {
@@ -54,29 +57,29 @@ describe('The best version', () => {
       fc.property(fc.array(loss, { minLength: 2 }), fc.integer({ min: 1, max: 1e4 }), (losses, examples) => {
         const lowest = Math.min(...losses.slice(1))
         const expected = losses.findLastIndex((one) => one <= lowest + marginOf(lowest, examples))
-        assert.equal(judged(losses, examples).best?.version, expected)
+        assert.equal(validationsAfter(losses, examples).best?.version, expected)
       }),
     )
   })
 
-  it('is not compared with itself if the loss of version 0 got lost', () => {
+  it('has no initial loss to compare with if version 0 was never validated', () => {
     const candidate = { digest: digestOf(1), examples: 100 }
     const { best, initial } = withValidation(none, { kind: 'validate', version: 1, loss: 2, candidate })
     assert.deepEqual([best?.version, initial], [1, undefined])
   })
 
-  it('is compared with version 0, whose digest no leader ever announces', () => {
+  it('is compared with the loss of version 0, which is recorded without a digest', () => {
     assert.equal(withValidation(none, { kind: 'validate', version: 0, loss: 3 }).initial, 3)
   })
 
-  it('is unknown to entries of earlier versions of skein', () => {
-    const old = withValidation(judged([3], 100), { kind: 'validate', version: 1, loss: 2 })
+  it('is not set by entries of earlier releases, which name no candidate', () => {
+    const old = withValidation(validationsAfter([3], 100), { kind: 'validate', version: 1, loss: 2 })
     assert.deepEqual(old, { first: 3, initial: 3, last: { version: 1, loss: 2 } })
   })
 
-  it('ends a run at the third rise, if enough is held out', () => {
-    assert.equal(endOf(byHeart, 30), 5)
-    assert.equal(endOf(byHeart, 12), -1)
+  it('ends a run at the third rise, if the validation set is large enough', () => {
+    assert.equal(earlyStopVersion(overfitting, 30), 5)
+    assert.equal(earlyStopVersion(overfitting, 12), -1)
   })
 
   for (const [what, losses] of Object.entries({
@@ -85,8 +88,8 @@ describe('The best version', () => {
     'several bumps': [3, 1, 1.5, 1.6, 0.9, 1.5, 1.6, 0.8],
     'a start that is worse than the initial model': [1, 3, 2.5, 2, 1.5],
   }))
-    it(`ends no run for ${what}`, () => {
-      assert.equal(endOf(losses, 1_000), -1)
-      assert.equal(judged(losses, 1_000).best?.version, losses.length - 1)
+    it(`does not end a run after ${what}`, () => {
+      assert.equal(earlyStopVersion(losses, 1_000), -1)
+      assert.equal(validationsAfter(losses, 1_000).best?.version, losses.length - 1)
     })
 })

@@ -1,4 +1,4 @@
-// Catching up by contributions or by a snapshot, whichever takes fewer bytes.
+// Tests that a replica catches up by contributions or by a snapshot, whichever takes fewer bytes.
 import assert from 'node:assert/strict'
 import type { CodecName } from '../../../src/base/codec-names.js'
 import { cheapestCatchUp, chooseCatchUp } from '../../../src/protocol/core/following/catching-up.js'
@@ -19,8 +19,8 @@ import { apply } from './joined.js'
 
 const ledger = ledgerOf([founder])
 
-/** A leader whose log has these contributions after its fifth entry, with enough parameters for whole blocks. */
-function turnWith(codecs: readonly CodecName[]): StepContext {
+/** The context of a peer whose log has one contribution for each codec. The model fills whole quantization blocks. */
+function contextWith(codecs: readonly CodecName[]): StepContext {
   const log = codecs.map((codec, i) => ({ ...apply(ledger.index + 1 + i), codec }))
   const setup = {
     ...setupOf(founder, { compression: { codec: 'auto' } }, heldAfter(ledger, { log })),
@@ -28,11 +28,11 @@ function turnWith(codecs: readonly CodecName[]): StepContext {
   }
   return { state: new Driven(setup).state, at: 0, date: 0, effects: [] }
 }
-const way = (codecs: readonly CodecName[], last: number | null = ledger.index) =>
-  chooseCatchUp(turnWith(codecs), last).by
+const catchUpMethod = (codecs: readonly CodecName[], last: number | null = ledger.index) =>
+  chooseCatchUp(contextWith(codecs), last).by
 
 describe('A replica that lacks part of the ledger', () => {
-  it('gets contributions as long as they take no more bytes than a snapshot, with the reason', () => {
+  it('gets the contributions unless a snapshot is smaller, and the reason gives both sizes', () => {
     assert.deepEqual(cheapestCatchUp([4, 4], 8), {
       by: 'entries',
       reason: 'the 2 missing contributions take 0.0 MB, a snapshot 0.0 MB',
@@ -43,28 +43,28 @@ describe('A replica that lacks part of the ledger', () => {
     })
   })
 
-  it('gets a snapshot with three vectors rather than four exact contributions', () => {
-    assert.equal(way(['fp32', 'fp32', 'fp32']), 'entries')
-    assert.equal(way(['fp32', 'fp32', 'fp32', 'fp32']), 'snapshot')
+  it('gets a snapshot of three vectors rather than four uncompressed contributions', () => {
+    assert.equal(catchUpMethod(['fp32', 'fp32', 'fp32']), 'entries')
+    assert.equal(catchUpMethod(['fp32', 'fp32', 'fp32', 'fp32']), 'snapshot')
   })
 
-  it('gets more contributions than that if they are compressed', () => {
-    assert.equal(way(new Array<CodecName>(22).fill('int4')), 'entries')
-    assert.equal(way(new Array<CodecName>(23).fill('int4')), 'snapshot')
-    assert.equal(way(new Array<CodecName>(80).fill('topk')), 'entries')
+  it('gets many contributions rather than a snapshot if they are compressed', () => {
+    assert.equal(catchUpMethod(new Array<CodecName>(22).fill('int4')), 'entries')
+    assert.equal(catchUpMethod(new Array<CodecName>(23).fill('int4')), 'snapshot')
+    assert.equal(catchUpMethod(new Array<CodecName>(80).fill('topk')), 'entries')
   })
 
-  it('only has contributions counted that it lacks', () => {
-    assert.equal(way(new Array<CodecName>(9).fill('fp32'), ledger.index + 6), 'entries')
+  it('gets contributions if the missing ones are small enough, however long the log is', () => {
+    assert.equal(catchUpMethod(new Array<CodecName>(9).fill('fp32'), ledger.index + 6), 'entries')
   })
 
   it("gets a snapshot if it has no log, or one that ends before the leader's begins", () => {
-    assert.equal(way([], null), 'snapshot')
-    assert.equal(way([], -1), 'snapshot')
+    assert.equal(catchUpMethod([], null), 'snapshot')
+    assert.equal(catchUpMethod([], -1), 'snapshot')
   })
 
-  it('gets contributions of any size while the voters disagree, as a snapshot would only echo the leader', () => {
-    const ctx = turnWith(new Array<CodecName>(9).fill('fp32'))
+  it('gets contributions of any size while the voters disagree, as a snapshot would copy the disputed state', () => {
+    const ctx = contextWith(new Array<CodecName>(9).fill('fp32'))
     const lead = { ...elected([founder, other, third]).lead, inquiry: { version: 0, answers: {}, since: 0 } }
     assert.equal(chooseCatchUp({ ...ctx, state: { ...ctx.state, lead } }, ledger.index).by, 'entries')
   })

@@ -1,4 +1,4 @@
-// The end of a run that cannot go on.
+// Tests how a run ends when an outer step fails.
 import assert from 'node:assert/strict'
 import { arrive, type Driven, founder, leading } from './driven.js'
 
@@ -23,7 +23,7 @@ describe('A version that cannot be computed', () => {
     return driven.flush()
   }
 
-  it('ends the run as failed at the version before it, with the reason', () => {
+  it('ends the run as failed at the previous version, and reports why', () => {
     const driven = beforeOuterStep({}).clear()
     driven.event({ type: 'outer-failed', version: 1, reason, lasting: true })
     const [finish] = driven.entries()
@@ -39,13 +39,13 @@ describe('A version that cannot be computed', () => {
     assert.ok(summary.some((report) => report.type === 'run-finished' && report.versions === 0))
   })
 
-  it('fails a run that would have ended with it', () => {
+  it('fails the run even if that version meets the stop rule', () => {
     const driven = beforeOuterStep({ stop: { versions: 1 } })
     driven.event({ type: 'outer-failed', version: 1, reason, lasting: true }).flush().from(founder, farewell)
     assert.deepEqual(driven.of('end'), [{ type: 'end', outcome: 'failed', reason }])
   })
 
-  it('is not one whose payload is missing, as that step is tried again', () => {
+  it('does not end the run if only its payload is missing, as the outer step is retried', () => {
     const driven = beforeOuterStep({}).clear()
     driven.event({ type: 'outer-failed', version: 1, reason: 'no peer has its payload', lasting: false })
     assert.deepEqual(driven.entries(), [])

@@ -52,7 +52,7 @@ describe('A majority', () => {
     )
   })
 
-  it('of two sets shares a voter with every majority of either (section 6)', () => {
+  it('of a joint configuration shares a voter with every majority of either set (section 6)', () => {
     fc.assert(
       fc.property(voterSet, voterSet, someOf(0), someOf(0), (voters, next, both, alone) => {
         if (!isMajority(of(voters, next), both)) return
@@ -132,12 +132,12 @@ describe('The preferred voter set', () => {
     )
   })
 
-  it('spreads over many clusters', () => {
+  it('prefers replicas in clusters that have no voter yet', () => {
     const replicas = [candidate(a), candidate(b), candidate(c), candidate(d, 'meadow')]
     assert.deepEqual(votersOf([a], replicas), [a, d, b])
   })
 
-  it('replaces a voter that disappeared, with the reason', () => {
+  it('replaces a voter that disappeared, and says why', () => {
     const replicas = [candidate(a), candidate(b), candidate(c, 'lake', gone), candidate(d)]
     const better = betterVoters(of([a, b, c]), a, replicas, 3)
     assert.deepEqual(better?.voters, [a, b, d])
@@ -230,7 +230,7 @@ describe('The preferred voter set', () => {
     )
   })
 
-  it('is final: it leaves nothing to improve', () => {
+  it('does not change again when it is recomputed', () => {
     fc.assert(
       fc.property(swarm, ({ voters, replicas, most }) => {
         const better = votersOf(voters, replicas, most)
@@ -269,6 +269,6 @@ describe('Five voters, one of which leaves,', () => {
 
   it('shrink to three, preferring those that answer', () => assert.equal(remaining('bc'), 'adb'))
 
-  it('stay five while no three with an answering majority can be found', () =>
+  it('stay five if no set of three would have a responsive majority', () =>
     assert.equal(remaining('bcd'), undefined))
 })

@@ -1,4 +1,4 @@
-// Names of content: what they depend on, and that all ways to compute them agree.
+// Tests content names, the hashes that identify bulk data, and the chunks from which they are computed.
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import {
@@ -15,7 +15,7 @@ import { sha256 } from '../../../src/base/node/sha256.js'
 
 const content = (bytes: number) => Uint8Array.from({ length: bytes }, (_, i) => (i * 2654435761) >>> 24)
 
-describe('The name of content', () => {
+describe('A content name', () => {
   it('is the hash of its size and of the hashes of its chunks', () => {
     const bytes = content(CHUNK_BYTES + 10)
     const chunks = [bytes.subarray(0, CHUNK_BYTES), bytes.subarray(CHUNK_BYTES)].map(sha256)
@@ -47,7 +47,7 @@ describe('The name of content', () => {
 })
 
 describe('Chunks', () => {
-  it('are larger for larger content, and never more than fit in a control message', () => {
+  it('grow with the content, so that their hashes always fit in a control message', () => {
     assert.equal(chunkBytesOf(30e6), CHUNK_BYTES)
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 2 ** 40 }), (bytes) => {

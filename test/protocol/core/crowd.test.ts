@@ -1,4 +1,4 @@
-// What a leader does differently for a crowd, and whom it no longer admits.
+// Tests how the leader of a crowd avoids all-to-all messages, and limits the number of members.
 import assert from 'node:assert/strict'
 import { peerId } from '../../../src/base/ids.js'
 import { beatsPerCrowdBeat, heartbeatMs } from '../../../src/protocol/core/deadlines.js'
@@ -38,7 +38,7 @@ describe('The leader of a crowd', () => {
     )
   })
 
-  it('turns a joiner away when it is full, and admits it once somebody has left', () => {
+  it('turns a joiner away when the swarm is full, and admits it once a member has left', () => {
     const [late, ...members] = workers(maxMembers)
     const driven = leading({ startPeers: 2 * maxMembers }, [])
     for (const member of members) join(driven, member)

@@ -28,7 +28,7 @@ describe('The deadline of a round', () => {
     assert.equal(deadlineMs({ ...known, speeds: [] }), 600_000)
   })
 
-  it('gives a large model time to cross a home connection until a round shows how long that takes', () => {
+  it('allows for sending a large model at 10 Mbit/s until a transfer has been measured', () => {
     const gpt2 = 124_000_000
     const first = deadlineMs({ ...known, transferMs: firstTransferMs(gpt2) })
     // Half a gigabyte each way at 10 Mbit/s.
@@ -43,7 +43,7 @@ describe('The deadline of a round', () => {
 })
 
 describe('Waiting times', () => {
-  it('double up to half a minute for offers and a minute for pauses', () => {
+  it('double up to half a minute between offers, and up to a minute after failed rounds', () => {
     assert.deepEqual([0, 1, 2, 9].map(reofferMs), [3_000, 6_000, 12_000, 30_000])
     assert.deepEqual([0, 1, 2, 3, 4, 60].map(restMs), [0, 0, 1_000, 2_000, 4_000, 60_000])
   })

@@ -1,4 +1,4 @@
-// Work trained without a leader that cannot be merged.
+// Tests what happens if a model that was trained without a leader cannot be merged.
 
 import assert from 'node:assert/strict'
 import { assignmentId } from '../../../src/base/ids.js'
@@ -6,7 +6,7 @@ import { noBranch } from '../../../src/protocol/core/apart/state.js'
 import { founder } from './driven.js'
 import { assign, entries, member, round, start } from './joined.js'
 
-describe('A worker whose model diverged while it trained apart', () => {
+describe('A worker whose model diverged while it trained without a leader', () => {
   it("tries four times to merge it, then warns and continues from the run's model", () => {
     const driven = member(true)
     const apart = {

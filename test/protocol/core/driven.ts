@@ -1,4 +1,4 @@
-// Drives a single peer by hand: events in, effects out. Disk and outer optimizer answer immediately.
+// A test harness that feeds events to a single peer and records its effects.
 
 import { type AssignmentId, type Hash, hash, type PeerId, peerId } from '../../../src/base/ids.js'
 import type { Effect, EffectOf, HardState, NewEvent, Outgoing } from '../../../src/protocol/core/events.js'
@@ -11,8 +11,9 @@ import { createPeer, step } from '../../../src/protocol/core/peer.js'
 import type { HeldState, PeerSetup, PeerState, Replica } from '../../../src/protocol/core/state.js'
 import { runConfig } from '../swarm/swarms.js'
 
-/** A digest derived from the version, the same for every peer. */
-/** Digests differ in their first digits, which are all that messages show. */
+/**
+ * A fake digest of a version, the same on every peer. It differs in the first digits, which are all that messages show.
+ */
 export const digestOf = (version: number): Hash => hash(String(version).padStart(12, '0').padEnd(64, '0'))
 export const payloadOf = (assignment: AssignmentId): Hash => hash(assignment.slice(1).padStart(64, 'f'))
 export const founder = peerId('id-founder')
@@ -86,6 +87,7 @@ export const admission = (peer: PeerId, replica = true): Extract<EntryBody, { ki
   through: null,
 })
 
+/** A peer under test, with a manual clock. By default, its disk writes, fetches and outer steps complete at once. */
 export class Driven {
   state: PeerState
   at = 0
@@ -93,9 +95,9 @@ export class Driven {
   date = 0
   /** All effects since `clear`. */
   effects: Effect[] = []
-  /** Messages sent since `clear`. Those that wait for the disk count once it has answered. */
+  /** The messages sent since `clear`. A message that waits for a disk write is added once the write is durable. */
   left: Outgoing[] = []
-  /** Whether the outer step, the disk and payloads answer immediately. */
+  /** Whether outer steps, disk writes and payload fetches complete immediately. If not, the test completes them. */
   prompt = true
   #writes: EffectOf<'persist'>[] = []
 
@@ -244,7 +246,7 @@ export interface VoterOptions {
   readonly changes?: Record<string, unknown>
 }
 
-/** Elects the peer with votes from these voters, which have everything it has. */
+/** Makes the peer run for leader, and grants it the pre-votes and votes of these voters. */
 export function elect(driven: Driven, ...by: readonly PeerId[]): Driven {
   driven.timer('election')
   const term = driven.state.term + 1
@@ -268,7 +270,7 @@ export function elected(voters: readonly PeerId[], options: VoterOptions = {}): 
   const [self, ...rest] = voters
   const driven = elect(voter(self, voters, options), ...rest)
   acknowledge(driven, ...rest)
-  // Entries added since: its own admission if it was missing, and the first rounds.
+  // The commit of the no-op leads to more entries: the leader's admission if it was missing, and the first rounds.
   return acknowledge(driven, ...rest)
 }
 
@@ -327,6 +329,7 @@ export function manifestFor(driven: Driven, worker: PeerId, changes: Partial<Man
   return manifestOf(open, changes)
 }
 
+/** Delivers a worker's contribution to its open assignment, and returns the manifest. */
 export function arrive(driven: Driven, worker: PeerId, changes: Partial<Manifest> = {}): Manifest {
   const manifest = manifestFor(driven, worker, changes)
   driven.event({ type: 'contribution', from: worker, manifest, problem: null })

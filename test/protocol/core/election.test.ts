@@ -5,7 +5,7 @@ import { answer, ask, grant, hardOf, heartbeat, three } from './ballots.js'
 import { elect, elected, founder, other, third, voter } from './driven.js'
 
 describe('A voter that hears no leader', () => {
-  it('first asks how others would vote, which changes nothing for anyone (9.6)', () => {
+  it('first holds a pre-vote, which changes no term or vote (9.6)', () => {
     const candidate = voter(founder, three).timer('election')
     assert.deepEqual(hardOf(candidate), [1, null])
     assert.deepEqual(candidate.of('persist'), [])
@@ -38,7 +38,7 @@ describe('A voter that hears no leader', () => {
     assert.deepEqual(hardOf(candidate), [1, null])
   })
 
-  it('is not stuck with the support that it had when there were more voters', () => {
+  it('can still win its pre-vote after the set of voters has shrunk', () => {
     const candidate = voter(other, [...three, peerId('id-d'), peerId('id-e')]).timer('election')
     candidate.from(third, grant(2, { pre: true }))
     const { index, term } = candidate.replica.ledger
@@ -75,7 +75,7 @@ describe('A voter that hears no leader', () => {
     assert.equal(voter(founder, [founder]).lead.term, 2)
   })
 
-  it('counts each voter once, and no one who does not vote', () => {
+  it('counts each voter once, and ignores peers that are not voters', () => {
     const learner = peerId('id-learner')
     const five = [...three, peerId('id-d'), peerId('id-e')]
     const candidate = voter(founder, five, { learners: [learner] }).timer('election')
@@ -98,7 +98,7 @@ describe('A voter that hears no leader', () => {
     assert.notEqual(candidate.state.lead, null)
   })
 
-  it('stops running when it hears of a newer term or of a leader in its own (5.2)', () => {
+  it('abandons its campaign when it hears of a newer term, or of a leader in its own term (5.2)', () => {
     const late = voter(founder, three).timer('election')
     late.from(other, grant(5, { granted: false }))
     assert.deepEqual([...hardOf(late), late.state.campaign], [5, null, null])
@@ -122,7 +122,7 @@ describe('A voter that hears no leader', () => {
 describe('The connection to the leader', () => {
   const following = () => voter(other, three).from(founder, heartbeat(2)).clear()
 
-  it('is only a hint when it closes: the voter soon asks the others, and they decide', () => {
+  it('only triggers a pre-vote when it closes, which the other voters can refuse', () => {
     const driven = following().event({ type: 'disconnected', peer: founder })
     assert.deepEqual(driven.timers(), [['election', 50]])
     driven.timer('election').from(third, grant(2, { pre: true, granted: false }))
@@ -141,7 +141,7 @@ describe('The connection to the leader', () => {
     )
   })
 
-  it('leads to an election after the timeout if it stays open but the leader is silent, with the reason', () => {
+  it('leads to an election after the timeout if it stays open but the leader is silent', () => {
     const driven = following()
     driven.at += 2_400
     driven.timer('election')
@@ -153,8 +153,8 @@ describe('The connection to the leader', () => {
   })
 })
 
-describe('Handing over', () => {
-  it('lets the successor run at once, and tells the voters so (3.10)', () => {
+describe('A leadership transfer', () => {
+  it('lets the successor skip the pre-vote, and marks its vote requests as a transfer (3.10)', () => {
     const driven = voter(other, three).from(founder, heartbeat(2)).clear()
     driven.from(founder, { type: 'take-over', epoch: 0, term: 2 })
     assert.deepEqual(driven.sent(third, 'ask-vote'), [ask(3, { transfer: true })])

@@ -49,7 +49,7 @@ const entry = (index: number, kind: 'assign' | 'apply', term = 2): Entry => ({
   term,
 })
 
-/** A message from the leader to a replica. */
+/** Delivers an `append` message from the leader to the replica. */
 function append(
   driven: Driven,
   entries: readonly Entry[],
@@ -110,7 +110,7 @@ describe('Entries from the leader', () => {
     assert.deepEqual(answers(driven, third), [[true, start + 1]])
   })
 
-  it('never replace a committed entry: such a log is abandoned', () => {
+  it('make the replica discard its log and rejoin if they contradict a committed entry', () => {
     const driven = append(voter(other, three), [validate(start + 1)], { commit: start + 1 })
     append(driven.clear(), [validate(start + 1, 3)], { term: 3, from: third })
     assert.equal(driven.state.replica, null)
@@ -132,7 +132,7 @@ describe('Entries from the leader', () => {
     assert.match(driven.refused()[0].reason, /term 2 is over; term 5 has begun/)
   })
 
-  it('put their configuration into force at once, and revoke it when they are replaced (section 6)', () => {
+  it('put their configuration into force at once, and undo it when they are replaced (section 6)', () => {
     const driven = voter(other, three)
     const configure: Entry = {
       kind: 'configure',
@@ -153,7 +153,7 @@ describe('Entries from the leader', () => {
 describe('Entries that name a payload', () => {
   const round = [entry(start + 1, 'assign'), entry(start + 2, 'apply'), validate(start + 3)]
 
-  it('only count once it is durable here too, but earlier entries count at once', () => {
+  it('are acknowledged only once the payload is durable, without delaying earlier entries', () => {
     const driven = voter(other, three)
     driven.prompt = false
     append(driven, round).flush()
@@ -167,7 +167,7 @@ describe('Entries that name a payload', () => {
     assert.deepEqual(answers(driven), [[true, start + 3]])
   })
 
-  it('do not wait if it arrived before them', () => {
+  it('do not wait if the payload arrived first', () => {
     const driven = voter(other, three)
     driven.prompt = false
     gossiped(driven, assignmentId(start + 1))
@@ -175,7 +175,7 @@ describe('Entries that name a payload', () => {
     assert.deepEqual([driven.of('hold-payload'), answers(driven)], [[], [[true, start + 3]]])
   })
 
-  it('stop waiting once it arrives with the contribution itself', () => {
+  it('stop waiting when the payload arrives with its contribution', () => {
     const driven = voter(other, three)
     driven.prompt = false
     append(driven, round)
@@ -185,7 +185,7 @@ describe('Entries that name a payload', () => {
     assert.deepEqual(answers(driven).at(-1), [true, start + 3])
   })
 
-  it('request it once, however many entries follow meanwhile', () => {
+  it('request the payload once, however many entries follow meanwhile', () => {
     const driven = voter(other, three)
     driven.prompt = false
     append(driven, round)
@@ -195,7 +195,7 @@ describe('Entries that name a payload', () => {
     assert.deepEqual(answers(driven).at(-1), [true, start + 4])
   })
 
-  it('replace those of an earlier leader once it is here', () => {
+  it('replace the entries of an earlier leader once the payload has arrived', () => {
     const driven = voter(other, three)
     driven.prompt = false
     append(driven, [round[0], validate(start + 2), validate(start + 3)]).flush()
@@ -209,7 +209,7 @@ describe('Entries that name a payload', () => {
     assert.deepEqual(answers(driven, third).at(-1), [true, start + 2])
   })
 
-  it('request it again if it could not be fetched', () => {
+  it('request the payload again if it could not be fetched', () => {
     const driven = voter(other, three)
     driven.prompt = false
     append(driven, round)
@@ -221,7 +221,7 @@ describe('Entries that name a payload', () => {
     assert.equal(driven.of('hold-payload').length, 1)
   })
 
-  it('are forgotten together with the leader that sent them', () => {
+  it('are discarded if the leader changes while they wait', () => {
     const driven = voter(other, three)
     driven.prompt = false
     append(driven, round).flush()
@@ -266,7 +266,7 @@ describe('The committed part of a log', () => {
     assert.equal(driven.replica.ledger.index, start + 1)
   })
 
-  it('only covers the snapshot at the start, as the disk may hold uncommitted entries', () => {
+  it('covers only the snapshot after a restart, as the disk may hold uncommitted entries', () => {
     const driven = voter(other, three, { log: [validate(start + 1, 1)] })
     assert.equal(driven.replica.ledger.index, start)
     append(driven, [], { prev: { index: start + 1, term: 1 }, commit: start + 1 })

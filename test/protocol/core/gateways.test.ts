@@ -26,14 +26,14 @@ const gateways = (members: readonly StatusMember[], paths: Readonly<Record<strin
       bytesPerSecond: null,
     })),
   })
-const told = (...given: Parameters<typeof gateways>) =>
+const described = (...given: Parameters<typeof gateways>) =>
   gateways(...given).map(({ cluster, gateway, by }) => `${cluster}: ${gateway} ${by}`)
 
 describe('The gateway of a cluster', () => {
   it('is a member with a public address, or else one that is reachable by relay', () => {
     const members = [member('anser', 'lake', 'relayed'), member('branta', 'lake', 'public')]
-    assert.deepEqual(told(members), ['lake: branta public'])
-    assert.deepEqual(told([members[0], member('cygnus', 'moor', 'public')]), [
+    assert.deepEqual(described(members), ['lake: branta public'])
+    assert.deepEqual(described([members[0], member('cygnus', 'moor', 'public')]), [
       'lake: anser relayed',
       'moor: cygnus public',
     ])
@@ -41,19 +41,19 @@ describe('The gateway of a cluster', () => {
 
   it('is a member on the same network if there is a connection between the two clusters', () => {
     const members = [member('anser', 'lake', 'lan'), member('cygnus', 'moor', 'lan')]
-    assert.deepEqual(told(members, { cygnus: 'lan' }), ['lake: anser lan', 'moor: cygnus lan'])
+    assert.deepEqual(described(members, { cygnus: 'lan' }), ['lake: anser lan', 'moor: cygnus lan'])
     assert.deepEqual(unreachable(gateways(members, { cygnus: 'lan' })), [])
   })
 
   it('is missing if all members have private addresses on different networks', () => {
     const members = [member('anser', 'lake', 'public'), member('cygnus', 'moor', 'lan')]
     assert.deepEqual(unreachable(gateways(members, { cygnus: 'direct' })), ['moor'])
-    assert.deepEqual(told(members, { cygnus: 'direct' }), ['lake: anser public', 'moor: null none'])
+    assert.deepEqual(described(members, { cygnus: 'direct' }), ['lake: anser public', 'moor: null none'])
   })
 
   it('is never a peer that is gone, and is not needed if there is only one cluster', () => {
     const gone = [member('anser', 'lake', 'public'), member('cygnus', 'moor', 'public', false)]
-    assert.deepEqual(told(gone), ['lake: anser public'])
+    assert.deepEqual(described(gone), ['lake: anser public'])
     assert.deepEqual(unreachable(gateways([member('anser', 'lake', 'lan')])), [])
   })
 })

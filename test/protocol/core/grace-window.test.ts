@@ -84,7 +84,7 @@ describe('The grace window', () => {
 })
 
 describe('Workers whose rounds end at different times', () => {
-  it('get steps that end together if the run aligns rounds', () => {
+  it('get step counts that make their rounds end together, if the run aligns rounds', () => {
     const stepsOf = (align: boolean) => {
       const driven = leading({ grace: 0, localSteps: 20, align }, [other, third])
       driven.at = 2_000
@@ -100,7 +100,7 @@ describe('Workers whose rounds end at different times', () => {
   })
 })
 
-describe('A grace window for all workers', () => {
+describe('The grace window of a synchronous run', () => {
   const all = { grace: 'all' }
   const restarted = (driven: ReturnType<typeof leading>) =>
     driven.entries().flatMap((entry) => (entry.kind === 'assign' ? [entry.assignment.worker] : []))

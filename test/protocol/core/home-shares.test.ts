@@ -1,4 +1,4 @@
-// The passes and weights of homes with texts of different sizes.
+// Tests the epochs and weights of sites whose datasets differ in size.
 import assert from 'node:assert/strict'
 import { homeWeight, quotasOf } from '../../../src/protocol/recipe/site-shares.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
@@ -14,14 +14,14 @@ const homesOf = (...sizes: number[]) =>
     { epochs: 'auto' },
   )
 
-describe('Homes', () => {
-  it('give the largest text the steps of one machine on all texts, within four times its passes', () => {
+describe('Site quotas', () => {
+  it('give the largest dataset as many steps as one machine would take on all, up to four times its epochs', () => {
     const alone = homesOf(40).auto
     assert.equal(homesOf(20, 15, 5).auto, 2 * alone)
     assert.equal(homesOf(...Array(10).fill(4)).auto, 4 * alone)
   })
 
-  it('bring few, short answers up to the steps that facts need, in runs that were founded so', () => {
+  it('give more steps to a small dataset with short answers, if `data.homeSteps` is set and epochs are automatic', () => {
     const share = (sizes: number[], answerTokens?: number, { homeSteps = 150, epochs = 0 } = {}) => {
       const homes = sizes.map((passSteps) => ({
         text: { tokens: 200 * passSteps, passSteps, answerTokens, examples: 1, revision: 0 },
@@ -37,7 +37,7 @@ describe('Homes', () => {
     assert.deepEqual([share([20, 4], 8, { homeSteps: 0 }), share([20, 4], 8, { epochs: 3 })], [0.2, 0.2])
   })
 
-  it('weigh a small text more, up to a bound, unless the model is trained already', () => {
+  it('give a small dataset a higher weight, up to a bound, unless the model is pretrained', () => {
     const { quotas } = homesOf(1_000, 100, 1)
     const weights = (isWarm: boolean) => quotas.map((_, own) => homeWeight(quotas, own, isWarm).toFixed(1))
     assert.deepEqual(weights(false), ['0.5', '1.4', '2.0'])

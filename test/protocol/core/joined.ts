@@ -15,7 +15,7 @@ import {
   third,
 } from './driven.js'
 
-/** The run that it joins: the founder leads term 1 and holds the outer state together with `third`. */
+/** The ledger of the run that the member joins. The founder leads term 1, and is the only voter of three replicas. */
 export const ledger = ledgerOf([founder, third, other], [founder])
 export const start = ledger.index
 
@@ -55,8 +55,9 @@ export const apply = (index: number, assignment = assignmentId(index), version =
   term: 1,
 })
 
+/** The recovery generation and the term that this leader's messages carry. */
 export const fenced = { epoch: 0, term: 1 }
-/** Tells a member that the run is summed up. */
+/** The message that lets a member exit after the summary of the run. */
 export const dismiss = { type: 'dismiss', ...fenced } as const
 export const welcome = (changes: Partial<Welcome> = {}): Welcome => ({
   type: 'welcome',
@@ -94,11 +95,11 @@ export function member(replica: boolean): Driven {
   return driven.clear()
 }
 
-/** Committed entries as a worker receives them. */
+/** Delivers committed entries in the message that workers get. */
 export const entries = (driven: Driven, ...list: Entry[]) =>
   driven.from(founder, { type: 'entries', ...fenced, entries: list })
 
-/** Entries for the log, and the information that they are committed. */
+/** Appends entries to a replica's log, and commits them with a heartbeat. */
 export function append(driven: Driven, list: readonly Entry[], term = 1): Driven {
   const [{ index }] = list
   const prev = { index: index - 1, term: 1 }
@@ -107,6 +108,6 @@ export function append(driven: Driven, list: readonly Entry[], term = 1): Driven
   return driven.from(founder, heartbeat({ term, index: commit }))
 }
 
-/** The founder's contribution to a round arrives by gossip, before any entry names it. */
+/** Delivers the founder's contribution to a round as if by gossip, before any entry names it. */
 export const gossiped = (driven: Driven, id: Assignment['id']): Driven =>
   driven.event({ type: 'contribution', from: founder, manifest: manifestOf({ ...round, id }), problem: null })

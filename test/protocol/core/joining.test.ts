@@ -68,7 +68,7 @@ describe('A peer looking for the leader', () => {
     assert.deepEqual([driven.state.leader, driven.state.joined], [null, false])
   })
 
-  it('asks it once however many name it, and again when it has waited in vain', () => {
+  it('asks the leader once however many redirects name it, and again after the retry timer', () => {
     const driven = new Driven(setupOf(other)).start(founder, third).clear()
     for (let i = 0; i < 3; i++) driven.from(founder, redirect())
     assert.equal(joins(driven).length, 1)
@@ -84,7 +84,7 @@ describe('A peer looking for the leader', () => {
     assert.equal(joins(driven.event({ type: 'connected', peer: third })).length, 1)
   })
 
-  it('is not sent in circles: to itself, to no one, or to the peer it asked', () => {
+  it('ignores a redirect to itself, to no leader, or to its sender', () => {
     const driven = new Driven(setupOf(other)).start(founder, third).clear()
     for (const leader of [null, other, founder]) driven.from(founder, redirect({ leader }))
     assert.deepEqual(driven.left, [])
@@ -138,28 +138,33 @@ describe('A peer that was away until all known replicas were replaced', () => {
   const stranger = peerId('id-stranger')
   const replicas = [{ peer: stranger, addresses: [] }]
   const greeting = welcome({ term: 7, replicas, ...asReplica })
-  /** Its disk is from a run with these voters, possibly including itself. They are gone, and the stranger leads. */
-  function back(voters: readonly PeerId[]): Driven {
+  /**
+   * A peer that restarts with a ledger of these voters, which may include itself. It reaches only an unknown leader.
+   */
+  function returningPeer(voters: readonly PeerId[]): Driven {
     const held = heldAfter(ledgerOf([founder, third, other], voters))
     return new Driven(setupOf(other, {}, held)).start(stranger).from(stranger, greeting)
   }
 
-  it('believes no one else until the known replicas have been silent for as long as a lost peer', () => {
-    const driven = back([founder])
+  it('rejects an unknown leader until the known replicas have been silent for ten seconds', () => {
+    const driven = returningPeer([founder])
     driven.at = 9_000
     driven.timer('rejoin').from(stranger, greeting)
     assert.equal(driven.state.joined, false)
     assert.deepEqual(driven.refused().at(-1), { what: 'welcome', reason: 'it is not a voter' })
   })
 
-  it('reports this and joins again like a new peer', () => {
-    const driven = back([founder])
+  it('warns after that time, and joins again like a new peer', () => {
+    const driven = returningPeer([founder])
     driven.at = 11_000
     driven.clear().timer('rejoin')
-    const told = driven
+    const warnings = driven
       .of('report')
       .flatMap(({ report }) => (report.type === 'warning' ? [report.message] : []))
-    assert.match(told.join(), /^None of the known leaders of this run .* id-stranger says that it leads now/)
+    assert.match(
+      warnings.join(),
+      /^None of the known leaders of this run .* id-stranger says that it leads now/,
+    )
     assert.equal(driven.refused().at(-1)?.what, 'own ledger')
     assert.equal(driven.sent(stranger, 'join')[0].log, null)
     assert.deepEqual(driven.of('forget-replica'), [], 'its data stays on disk')
@@ -167,7 +172,7 @@ describe('A peer that was away until all known replicas were replaced', () => {
     assert.deepEqual([driven.state.joined, driven.state.leader], [true, stranger])
   })
 
-  it('also does so as a plain worker', () => {
+  it('also accepts the unknown leader after that time if it is a plain worker', () => {
     const driven = member(false)
     driven.at = 11_000
     driven.timer('rejoin').from(stranger, greeting)
@@ -176,15 +181,15 @@ describe('A peer that was away until all known replicas were replaced', () => {
     assert.equal(driven.state.joined, true)
   })
 
-  it('does not do so if it is a voter, as the run may need its data', () => {
-    const driven = back([founder, third, other])
+  it('keeps its state if it is a voter, as the run may need its data', () => {
+    const driven = returningPeer([founder, third, other])
     for (driven.at = 11_000; driven.at < 60_000; driven.at += 1_000)
       driven.timer('rejoin').from(stranger, greeting)
     assert.equal(driven.state.joined, false)
     assert.notEqual(driven.state.replica, null)
   })
 
-  it('does not do so while no one else claims to lead, as the network may be down', () => {
+  it('keeps its state while no other peer claims to lead, as the network may be down', () => {
     const held = heldAfter(ledgerOf([founder, third, other], [founder]))
     const driven = new Driven(setupOf(other, {}, held)).start(stranger)
     driven.at = 60_000

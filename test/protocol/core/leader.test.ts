@@ -20,7 +20,7 @@ import {
 } from './driven.js'
 
 describe('A leader', () => {
-  it('that comes back gives work to waiting members as it hears from them', () => {
+  it('assigns rounds to idle members after a restart, as their pulses arrive', () => {
     const driven = leading({ grace: 2 }, [other])
     driven.at = 1_000
     arrive(driven, other)
@@ -33,7 +33,7 @@ describe('A leader', () => {
     assert.equal(again.openOf(other)?.base, 1)
   })
 
-  it('writes everything that one event adds to the ledger in one go', () => {
+  it('persists all entries of one event in a single write', () => {
     const driven = leading({ grace: 2 }, [other, third])
     driven.at = 1_000
     for (const worker of [founder, other]) arrive(driven, worker)
@@ -48,7 +48,7 @@ describe('A leader', () => {
     )
   })
 
-  it('forgets the times of members that are gone', () => {
+  it('deletes the timestamps of members that have left', () => {
     const driven = leading({}, [other, third])
     driven.from(other, { type: 'leave', reason: '' }).from(third, { type: 'leave', reason: '' })
     driven.pass(1_000)
@@ -56,7 +56,7 @@ describe('A leader', () => {
     assert.deepEqual([...driven.lead.times.assignedAt.keys()], [...driven.lead.head.open.keys()])
   })
 
-  it('assigns no round and applies no contribution until its own no-op is committed (section 8)', () => {
+  it('assigns no round until its own no-op is committed (section 8)', () => {
     const driven = elect(voter(founder, [founder, other, third]), other)
     driven.from(other, pulse(driven, other, { phase: 'idle' }))
     join(driven, third, { log: { index: 5, term: 1 } })
@@ -66,7 +66,7 @@ describe('A leader', () => {
     assert.deepEqual(driven.kinds(), ['no-op', 'assign', 'assign'])
   })
 
-  it('also gives its own worker a round if that was waiting when it was elected', () => {
+  it('assigns a round to its own worker, which was idle at the election', () => {
     const driven = voter(founder, [founder, other, third])
     driven.from(other, {
       type: 'welcome',
@@ -115,7 +115,7 @@ describe('A leader', () => {
     assert.deepEqual(configurations(driven), [joint, [[founder, other, third], null]])
   })
 
-  it('does not make a replica a voter that lacks entries or has been silent for a while', () => {
+  it('gives no vote to a replica that lags several versions or has recently missed heartbeats', () => {
     const behind = withLearners()
     behind.clear().pass(7_000, [other, third], { held: { version: -5, stateDigest: digestOf(0) } })
     assert.deepEqual(configurations(behind), [])
@@ -128,7 +128,7 @@ describe('A leader', () => {
     assert.equal(configurations(silent).length, 1)
   })
 
-  it('does not make a replica a voter that has no durable record of the other replicas', () => {
+  it('gives no vote to a replica that has not stored the latest change of replicas', () => {
     const driven = withLearners()
     join(driven, third, { addresses: ['/moved'] })
     driven.clear().pass(7_000, [other, third])

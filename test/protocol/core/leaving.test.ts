@@ -40,7 +40,7 @@ describe('A leader that is stopped', () => {
     assert.equal(deposed.reason, 'stopped by its user; handing over to third')
   })
 
-  it('exits when the new leader has evicted it, as it asked', () => {
+  it('asks the new leader to evict it, and exits once that is committed', () => {
     const driven = stop(elected(three))
     assert.deepEqual(waits(driven), [['leaving', 1_000]])
     assert.deepEqual(ended(driven), [])
@@ -68,7 +68,7 @@ describe('A leader that is stopped', () => {
     assert.deepEqual(ended(driven), ['stopped'])
   })
 
-  it('exits after a second if no one has', () => {
+  it('exits after a second if no new leader evicts it', () => {
     assert.deepEqual(ended(stop(elected(three)).timer('leaving')), ['stopped'])
   })
 
@@ -179,7 +179,7 @@ describe('A member that is stopped', () => {
     assert.deepEqual([ended(driven), driven.sent(founder, 'leave')], [['stopped'], []])
   })
 
-  it('waits, if it is a voter, until others vote in its place, as its vote may be needed for that', () => {
+  it('waits to be replaced if it is a voter, as that change may need its vote', () => {
     const driven = stop(heard(voter(other, three)))
     assert.deepEqual([ended(driven), waits(driven)], [[], [['leaving', 1_000]]])
     const learner = peerId('id-learner')
@@ -210,7 +210,7 @@ describe('A leader told that a member is leaving', () => {
     assert.match(joint.reason, /a voter left, and there is no replica to replace it/)
   })
 
-  it('replaces its vote with that of a reliable replica', () => {
+  it("gives the member's vote to a reliable replica", () => {
     const learner = peerId('id-learner')
     const driven = elected(three, { learners: [learner] }).pass(6_000, [other, third, learner])
     acknowledge(driven, other, third, learner)

@@ -133,7 +133,7 @@ describe('The voters according to the ledger', () => {
     assert.deepEqual(add(both, forced).configuration, { voters: [carol], next: null, index: 3, epoch: 1 })
   })
 
-  it('and replicas have an index that tells a worker when its list is out of date', () => {
+  it('record the index of the latest change of voters or replicas, so that workers notice an outdated list', () => {
     assert.equal(admitted.replicasAt, 1)
     const worker = add(admitted, { ...admission(1), peer: carol, name: 'carol', replica: false } as EntryBody)
     assert.equal(worker.replicasAt, 1, 'a worker is not a replica')
@@ -149,13 +149,13 @@ describe('A member', () => {
     assert.equal(add(gone(true), admission(5)).members.get(bob)?.left, false)
   })
 
-  it('that is revoked stays so, with the reason', () => {
+  it('that is revoked stays revoked, and the ledger keeps the reason', () => {
     const out = add(admitted, { kind: 'revoke', who: bob, reason: 'it lied' })
     assert.deepEqual([out.members.get(bob)?.present, out.revoked[bob]], [false, 'it lied'])
     assert.equal(add(out, admission(5)).revoked[bob], 'it lied')
   })
 
-  it('is not the only kind of peer that can be revoked', () => {
+  it('is not created by the revocation of an unknown peer, which is still recorded', () => {
     const stranger = peerId('id-stranger')
     const out = add(admitted, { kind: 'revoke', who: stranger, reason: 'it lied' })
     assert.deepEqual([out.members.get(stranger), out.revoked[stranger]], [undefined, 'it lied'])
@@ -200,7 +200,7 @@ describe('A shard', () => {
     assert.deepEqual(state.shards[0], { size: 100, reserved: 0, returned: [] })
   })
 
-  it('has every step in exactly one place, trained, in training or waiting, in whatever order intervals return', () => {
+  it('counts each reserved step exactly once as trained, assigned or returned, for any order of verdicts', () => {
     const action = fc.record({
       wanted: fc.integer({ min: 1, max: 9 }),
       verdict: fc.constantFrom('apply', 'expire', null),

@@ -31,16 +31,16 @@ interface Model {
   readonly all: readonly Entry[]
 }
 
-function played(actions: readonly (typeof action extends fc.Arbitrary<infer T> ? T : never)[]): Model {
+function applyActions(actions: readonly (typeof action extends fc.Arbitrary<infer T> ? T : never)[]): Model {
   let log = nothing
   let all: Entry[] = []
   for (const [i, one] of actions.entries()) {
     const term = i + 1
     if (one.what === 'put') {
       const first = Math.max(log.base.index + 1, all.length + 1 - one.back)
-      const news = Array.from({ length: one.count }, (_, j) => entry(first + j, term))
-      log = withEntries(log, news)
-      if (news.length > 0) all = [...all.slice(0, first - 1), ...news]
+      const added = Array.from({ length: one.count }, (_, j) => entry(first + j, term))
+      log = withEntries(log, added)
+      if (added.length > 0) all = [...all.slice(0, first - 1), ...added]
     } else {
       const index = Math.min(one.to, all.length)
       log = compacted(log, { index, term: all[index - 1]?.term ?? 0 })
@@ -49,7 +49,7 @@ function played(actions: readonly (typeof action extends fc.Arbitrary<infer T> ?
   return { log, all }
 }
 
-const model = fc.array(action, { maxLength: 20 }).map(played)
+const model = fc.array(action, { maxLength: 20 }).map(applyActions)
 
 describe('A log', () => {
   it('holds the latest entries after its base, in order and without gaps', () => {
@@ -99,7 +99,7 @@ describe('A log', () => {
     )
   })
 
-  it('never moves its base back, and is empty after a base beyond its end', () => {
+  it('never moves its base back, and is empty after compaction beyond its end', () => {
     const log = withEntries(nothing, [entry(1, 1), entry(2, 1), entry(3, 2)])
     const later = compacted(log, { index: 2, term: 1 })
     assert.equal(compacted(later, { index: 1, term: 1 }), later)
@@ -117,7 +117,7 @@ describe('A log that is at least as complete as another (section 5.4.1)', () => 
     assert.ok(!atLeastAsComplete({ index: 3, term: 2 }, { index: 4, term: 2 }))
   })
 
-  it('defines an order: one of two logs always qualifies, and both only if they end alike', () => {
+  it('defines a total order, in which two logs tie only if they end at the same term and index', () => {
     fc.assert(
       fc.property(point, point, point, (a, b, c) => {
         const [ab, ba] = [atLeastAsComplete(a, b), atLeastAsComplete(b, a)]

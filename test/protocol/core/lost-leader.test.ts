@@ -1,4 +1,4 @@
-// Voters whose leader became a voter while they were away.
+// Tests how a returning voter comes to trust a leader that became a voter during its absence.
 import assert from 'node:assert/strict'
 import { peerId } from '../../../src/base/ids.js'
 import { apartMs, silenceMs } from '../../../src/protocol/core/deadlines.js'
@@ -22,13 +22,13 @@ const inNewTerm = (driven: Driven): Driven =>
     .clear()
 
 describe('An admitted voter in a term whose leader it does not know', () => {
-  it('asks the others who leads once it has heard from no leader for long', () => {
+  it('asks the other peers who leads after the silence timeout', () => {
     const driven = inNewTerm(admitted())
     driven.at += silenceMs + 1
     assert.equal(driven.timer('rejoin').sent(third, 'join').length, 1)
   })
 
-  it('trains apart if nobody answers', () => {
+  it('trains without a leader if nobody answers', () => {
     const driven = inNewTerm(admitted({ apart: 'train' }))
     driven.at += apartMs
     assert.equal(driven.timer('rejoin').of('train-apart').length, 1)
@@ -45,7 +45,7 @@ describe('An admitted voter in a term whose leader it does not know', () => {
 })
 
 describe('A voter that hears its leader', () => {
-  it('is not disturbed by an unknown peer that claims to lead', () => {
+  it('ignores an unknown peer that claims to lead', () => {
     const driven = admitted().from(newcomer, heartbeat({ term: 5 }))
     assert.deepEqual([driven.state.joined, driven.left], [true, []])
   })
@@ -54,7 +54,10 @@ describe('A voter that hears its leader', () => {
 describe('A voter that returns after all replicas it knew were replaced', () => {
   const witness = peerId('id-witness')
 
-  /** Whom it follows after a peer has claimed to lead and `by` has confirmed it. Its log has both as workers. */
+  /**
+   * Returns the voter's leader after a peer has claimed to lead and `by` has confirmed it. The voter's log lists the
+   * claimant and the witness as plain workers.
+   */
   function followed({
     roles = ['replica', 'replica'] as Role[],
     by = witness,
@@ -89,7 +92,7 @@ describe('A voter that returns after all replicas it knew were replaced', () => 
     for (const by of [newcomer, peerId('id-unknown')]) assert.equal(followed({ by }), null)
   })
 
-  it('believes nobody who may only ever be a worker', () => {
+  it('rejects a claimant or a witness whose role is worker', () => {
     assert.equal(followed({ roles: ['worker', 'replica'] }), null)
     assert.equal(followed({ roles: ['replica', 'worker'] }), null)
   })
@@ -116,7 +119,7 @@ describe('A voter that knows nobody who is still in the run', () => {
     assert.equal(followed({}, { gone: [founder] }), null)
   })
 
-  it('believes no worker, and nobody who hides their ticket', () => {
+  it('rejects a claimant that is restricted to the worker role, or shows no ticket', () => {
     assert.equal(followed({ through: { ...through, limits: { role: 'worker' } } }), null)
     assert.equal(followed({ through: undefined }), null)
     const index = ledgerOf([founder, other, third]).index + 1

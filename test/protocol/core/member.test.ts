@@ -82,7 +82,7 @@ describe('A member', () => {
     assert.equal(driven.of('train').length, 1)
   })
 
-  it('knows the current replicas, or asks again', () => {
+  it('asks to rejoin if a heartbeat shows that its list of replicas is outdated', () => {
     const driven = member(false).from(founder, heartbeat())
     assert.deepEqual(driven.sent(founder, 'join'), [])
     driven.from(founder, heartbeat({ replicasAt: start + 7 }))
@@ -98,7 +98,7 @@ describe('A member', () => {
     assert.equal(driven.of('fetch-theta').length, 1)
   })
 
-  it('repeats this for each of several rounds that it gave up', () => {
+  it('repeats its give-up message for each of several rounds', () => {
     const driven = member(false)
     const rounds = [round, { ...round, id: assignmentId(start + 2), after: round.id }]
     const assignAll = () => entries(driven, ...rounds.map((one, at) => assign(one, start + 1 + at)))
@@ -175,7 +175,7 @@ describe('A member', () => {
     assert.equal(driven.replica.ledger.index, start + 2)
   })
 
-  it('that lacks entries before the end catches up before it ends', () => {
+  it('that lacks entries before the finish entry catches up before it exits', () => {
     const driven = member(true)
     const finish: Entry = { kind: 'finish', reason: 'enough', ok: true, index: start + 3, term: 1 }
     entries(driven, finish).from(founder, dismiss)
@@ -185,7 +185,7 @@ describe('A member', () => {
     assert.equal(driven.of('end')[0].outcome, 'finished')
   })
 
-  it('that has reported its totals stays until the run is summed up, if necessary by another leader', () => {
+  it('stays after reporting its totals until it is dismissed, if necessary by a new leader', () => {
     const driven = append(member(true), [
       { kind: 'finish', reason: 'enough', ok: true, index: start + 1, term: 1 },
     ])
@@ -199,7 +199,7 @@ describe('A member', () => {
 })
 
 describe('A member of a cluster that replaces its outer state with a snapshot', () => {
-  it("fetches the bytes of the cluster's pending report, as no version contains them", () => {
+  it("fetches the payload of the cluster's pending report, which the snapshot does not contain", () => {
     const report = manifestOf(round)
     const parent = { version: 0, epoch: 0, round: null, contributions: 0, losses: 0, report }
     const driven = new Driven(setupOf(other)).start(founder, third).from(founder, welcome(asReplica))

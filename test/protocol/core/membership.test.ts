@@ -45,7 +45,7 @@ describe('A member', () => {
     )
   })
 
-  it('that is idle one heartbeat after its assignment is sent it again', () => {
+  it('gets its assignment again if its pulse does not list it one heartbeat later', () => {
     const driven = leading({}, [other])
     const open = driven.openOf(other) ?? assert.fail()
     const at = (phase: 'idle' | 'offering' | 'training', ...assignments: AssignmentId[]) =>
@@ -132,7 +132,7 @@ describe('A member', () => {
     assert.deepEqual(driven.sent(third, 'welcome').at(-1)?.snapshot, { version: 0, stateDigest: digestOf(0) })
   })
 
-  it('that only trains does not hold the outer state, unless it validates', () => {
+  it('with the worker role does not become a replica, unless it is the validator', () => {
     const driven = leading({ replicas: 3 })
     join(driven, other, { role: 'worker' })
     join(driven, third)
@@ -160,7 +160,7 @@ describe('A member', () => {
     assert.equal(driven.kinds().filter((kind) => kind === 'admit').length, 2, "its own and the leader's")
   })
 
-  it('can join by a ticket until that is used up, and can return by it', () => {
+  it('cannot join by a used-up ticket, but can rejoin by the ticket that admitted it', () => {
     const driven = leading({ replicas: 3 })
     const through = { invitation: peerId('id-ticket'), by: founder, limits: { uses: 1 } }
     for (const peer of [other, third, other]) join(driven, peer, { through })
@@ -179,9 +179,9 @@ describe('A member', () => {
     ])
   })
 
-  it("from another cluster leaves most replica places to the leader's cluster until the run begins", () => {
+  it("from another cluster leaves most replica slots to the leader's cluster until the run begins", () => {
     const late = peerId('id-late')
-    const came = () => {
+    const withRemoteJoiners = () => {
       const driven = leading({ replicas: 3, startPeers: 4 })
       for (const peer of [other, third]) {
         driven.event({ type: 'connected', peer })
@@ -189,20 +189,20 @@ describe('A member', () => {
       }
       return driven
     }
-    const holds = (driven: Driven, peer: PeerId) => driven.lead.head.members.get(peer)?.replica
-    const near = came()
+    const isReplica = (driven: Driven, peer: PeerId) => driven.lead.head.members.get(peer)?.replica
+    const near = withRemoteJoiners()
     join(near, late, { cluster: 'lake' })
     assert.deepEqual(
-      [other, third, late].map((peer) => holds(near, peer)),
+      [other, third, late].map((peer) => isReplica(near, peer)),
       [true, false, true],
     )
-    const alone = came().pass(2_000, [other, third])
-    assert.ok(!holds(alone, third))
+    const alone = withRemoteJoiners().pass(2_000, [other, third])
+    assert.ok(!isReplica(alone, third))
     alone.timer('gather').pass(1_000, [other, third])
-    assert.ok(holds(alone, third), 'no closer peer joined')
+    assert.ok(isReplica(alone, third), 'no closer peer joined')
   })
 
-  it('is awaited without limit if the user asked for it, who is told how many are here', () => {
+  it('is awaited without a timeout if `startPeers` requires it, and the user is told how many are present', () => {
     const driven = leading({ startPeers: 3, replicas: 1 })
     driven.pass(gatherMs).timer('gather').pass(2_000)
     join(driven, other)
@@ -215,7 +215,7 @@ describe('A member', () => {
     assert.notEqual(driven.openOf(founder), undefined)
   })
 
-  it('is awaited among the first workers while it is connected and gets ready, but not for ever in a simulation', () => {
+  it('that is connected but still starting delays an unattended run only up to a limit', () => {
     const driven = leading({ startPeers: 2 })
     driven.state = { ...driven.state, setup: { ...driven.state.setup, isUnattended: true } }
     driven.event({ type: 'connected', peer: peerId('id-loading') })

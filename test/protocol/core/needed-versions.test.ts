@@ -41,7 +41,7 @@ describe('The versions that a replica needs', () => {
     )
   })
 
-  it('include all thetas once there has been a mere worker, which fetches one even as it leaves', () => {
+  it('include all thetas once there has been a plain worker, which fetches one even as it leaves', () => {
     const { members } = ledgerOf([founder, other])
     const left = { ...members.get(other)!, replica: false, present: false, left: true }
     assert.deepEqual(thetas(at([founder], { members: members.set(other, left) })), versions)

@@ -1,4 +1,4 @@
-// The download of the newest model at the end of a run.
+// Tests what a peer reports after it has downloaded the final model of a run.
 import assert from 'node:assert/strict'
 import type { PeerState } from '../../../src/protocol/core/state.js'
 import { digestOf, founder, other, voter } from './driven.js'

@@ -1,4 +1,4 @@
-// An end in passes over the data.
+// Tests stop rules that count epochs, and how the warm-up follows other limits.
 
 import assert from 'node:assert/strict'
 import { passIn, stopReason } from '../../../src/protocol/core/leading/stop.js'
@@ -7,10 +7,10 @@ import { passesTogether } from '../../../src/protocol/recipe/epochs.js'
 import { equals, runConfig, withRecipe } from '../swarm/swarms.js'
 import { arrive, founder, leading, other } from './driven.js'
 
-describe('An end in passes', () => {
+describe('An epoch limit', () => {
   const pass = { steps: 30, auto: 5 }
 
-  it('comes with the step that completes them', () => {
+  it('is reached with the step that completes the last epoch', () => {
     const reason = (epochs: number | 'auto', steps: number) =>
       stopReason(
         { epochs },
@@ -26,7 +26,7 @@ describe('An end in passes', () => {
     )
   })
 
-  it('is later if workers train side by side, but not for one that is merely present', () => {
+  it('of `auto` grows if workers train in parallel, but not for a worker that contributes nothing', () => {
     const autoAfter = (...workers: (typeof founder)[]) => {
       const driven = leading({ stop: { versions: 99 }, localSteps: 100, grace: 0 }, [other])
       for (let round = 0; round < 3; round++) for (const worker of workers) arrive(driven, worker)
@@ -35,13 +35,13 @@ describe('An end in passes', () => {
     assert.deepEqual([autoAfter(), autoAfter(founder, other), autoAfter(founder)], [7, 7, 5])
   })
 
-  it('is no later if workers take turns', () => {
+  it('of `auto` does not grow if workers take turns', () => {
     const driven = leading({ stop: { versions: 99 }, localSteps: 100, grace: 0 }, [other])
     for (const worker of [founder, other]) for (let round = 0; round < 8; round++) arrive(driven, worker)
     assert.equal(passIn({ ...driven.state, setup: { ...driven.state.setup, pass } })?.auto, pass.auto)
   })
 
-  it('leaves each worker the steps of a short run of adapters, but shares a long one', () => {
+  it('of `auto` grows linearly with the workers in a short run with adapters, and more slowly otherwise', () => {
     const [short, long] = [pass, { steps: 900, auto: 1 }]
     assert.deepEqual([passesTogether(short, 4, true), passesTogether(short, 4, false)], [20, 10])
     assert.deepEqual([passesTogether(long, 4, true), passesTogether(short, 1, true)], [2, 5])

@@ -1,4 +1,4 @@
-// How far a contribution may move the parameters.
+// Tests the bound on the norm of a contribution.
 import assert from 'node:assert/strict'
 import type { PeerId } from '../../../src/base/ids.js'
 import { tableOf } from '../../../src/base/table.js'
@@ -11,8 +11,8 @@ const setup = setupOf(founder, {})
 const roundOf = (steps: number) => ({ worker: founder, shard: 0, position: 100, steps }) as Assignment
 const moved = (norm: number, steps = 10) => movedBy(norm, roundOf(steps), setup)
 
-/** A ledger after five contributions from each worker that moved the parameters by these distances. */
-const after5 = (norms: Readonly<Record<PeerId, number>>): LedgerState => ({
+/** A ledger in which each worker has made five contributions with the given norm. */
+const ledgerWithNorms = (norms: Readonly<Record<PeerId, number>>): LedgerState => ({
   ...emptyLedger([100], founder),
   moved: Object.entries(norms).flatMap(([worker, norm]) =>
     Array.from({ length: 5 }, () => ({ worker: worker as PeerId, ...moved(norm) })),
@@ -22,44 +22,44 @@ const after5 = (norms: Readonly<Record<PeerId, number>>): LedgerState => ({
 const verdict = (norm: number, ledger: LedgerState, steps = 10) =>
   implausible(moved(norm, steps), roundOf(steps), ledger, setup)
 
-describe('A contribution that moves the parameters', () => {
-  const usual = after5({ [founder]: 2, [other]: 2 })
+describe('The norm check', () => {
+  const usual = ledgerWithNorms({ [founder]: 2, [other]: 2 })
 
-  it('three times as far as usual is accepted, but not a thousand times as far', () => {
+  it('accepts three times the typical norm, and rejects a thousand times', () => {
     assert.equal(verdict(6, usual), null)
     assert.match(verdict(2_000, usual) ?? '', /1000 times as far as usual/)
   })
 
-  it('far because of many steps is accepted, and so is one with few steps that gets as far', () => {
+  it('raises the bound for a longer round, but does not lower it for a shorter one', () => {
     assert.equal(verdict(60, usual, 100), null)
     assert.equal(verdict(6, usual, 1), null)
   })
 
-  it('too far is detected even if its worker always does this, whoever came first', () => {
+  it('rejects a huge norm even if its worker has always sent such norms, whichever worker contributed first', () => {
     for (const norms of [
       { [founder]: 2_000, [other]: 2 },
       { [founder]: 2, [other]: 2_000 },
       { [founder]: 2_000, [other]: 2, [third]: 2 },
     ])
-      assert.notEqual(verdict(2_000, after5(norms)), null)
-    assert.equal(verdict(2, after5({ [founder]: 2_000 })), null)
+      assert.notEqual(verdict(2_000, ledgerWithNorms(norms)), null)
+    assert.equal(verdict(2, ledgerWithNorms({ [founder]: 2_000 })), null)
   })
 
   const fullSteps = moved(0).reach * Math.sqrt(setup.parameters)
 
-  it('as far as an optimizer can is accepted if the only other worker sends tiny updates', () => {
-    const ledger = after5({ [other]: 1e-6 })
+  it('accepts any norm that an optimizer can produce if the only other worker sends tiny updates', () => {
+    const ledger = ledgerWithNorms({ [other]: 1e-6 })
     assert.equal(verdict(3 * fullSteps, ledger), null)
     assert.notEqual(verdict(5 * fullSteps, ledger), null)
   })
 
-  it('by the full learning rate is accepted from a joiner after the others have converged', () => {
-    const ledger = after5({ [other]: 1e-6, [third]: 1e-6 })
+  it("accepts a joiner's steps at the full learning rate after the other workers have converged", () => {
+    const ledger = ledgerWithNorms({ [other]: 1e-6, [third]: 1e-6 })
     assert.equal(verdict(fullSteps, ledger), null)
     assert.notEqual(verdict(3 * fullSteps, ledger), null)
   })
 
-  it('before any other is limited to what its steps could do', () => {
+  it('bounds the first contribution by its steps and the learning rate', () => {
     const farthest = setup.run.inner.learningRate * 10 * Math.sqrt(setup.parameters)
     const none = emptyLedger([100], founder)
     assert.equal(verdict(farthest, none), null)
@@ -67,7 +67,7 @@ describe('A contribution that moves the parameters', () => {
   })
 })
 
-describe("A user's loop, beside one other that sends tiny updates", () => {
+describe("The norm check for a user's loop, if the only other loop sends tiny updates,", () => {
   const loop = { ...setup, run: { ...setup.run, model: { ...setup.run.model, kind: 'loop' as const } } }
 
   /** Judges an update after the loop's earlier ones, all of norm 50, had these outcomes. */
@@ -82,12 +82,12 @@ describe("A user's loop, beside one other that sends tiny updates", () => {
     return implausible({ norm, reach: 10 }, roundOf(10), ledger, loop) === null
   }
 
-  it('is compared with its own applied updates', () => {
+  it("compares an update with the loop's own applied updates", () => {
     assert.ok(isAccepted(60, 'apply') && isAccepted(60, 'apply', 'refuse'))
     assert.ok(!isAccepted(600, 'apply'))
   })
 
-  it('may begin with steps of an ordinary size, but gains nothing by repeating huge ones', () => {
+  it('accepts a first update of ordinary size, and keeps rejecting repeated huge ones', () => {
     assert.ok(isAccepted(0.005 * Math.sqrt(setup.parameters)))
     assert.ok(!isAccepted(50, 'refuse', 'refuse', 'refuse'))
   })

@@ -60,7 +60,7 @@ describe('A replica', () => {
     assert.equal(driven.of('end')[0].outcome, 'failed')
   })
 
-  /** Commits versions without taking their steps, until the replica gives up. */
+  /** Commits versions without completing their outer steps, until the replica wants a snapshot. Returns its reason. */
   function lagging(driven: Driven, first: number): string {
     driven.prompt = false
     for (let version = 1; version < 400 && driven.replica.healing === null; version++) {
@@ -84,7 +84,7 @@ describe('A replica', () => {
     assert.match(lagging(driven, crowd.index), /it is 300 versions behind/)
   })
 
-  it('does not apply an outer step to its snapshot that began before it', () => {
+  it('ignores the result of an outer step that began before its snapshot was installed', () => {
     const driven = member(true)
     driven.event({ type: 'outer-applied', version: 1, digest: digestOf(99), stateDigest: digestOf(99) })
     assert.equal(driven.replica.applied, 0)
@@ -99,7 +99,7 @@ describe('A replica', () => {
     assert.deepEqual([ok, index], [false, start + 2])
   })
 
-  it('whose place was taken can no longer end the run, and says so', () => {
+  it('that is demoted drops its requested stop rule with a warning', () => {
     const driven = append(member(true), rounds)
     driven.state = { ...driven.state, requestedStop: { versions: 3 } }
     driven.clear().from(founder, welcome())
@@ -110,7 +110,7 @@ describe('A replica', () => {
     assert.ok(warnings.some((warning) => warning.includes('did not take effect')))
   })
 
-  it('whose place was taken while it was away continues as a worker', () => {
+  it('that was demoted while it was away continues as a worker', () => {
     const driven = append(member(true), rounds)
     entries(
       driven,
@@ -125,7 +125,7 @@ describe('A replica', () => {
     )
   })
 
-  it('whose place is taken while it fetches its snapshot continues as a worker', () => {
+  it('that is demoted while it fetches its snapshot continues as a worker', () => {
     const driven = new Driven(setupOf(other)).start(founder)
     driven.from(founder, welcome(asReplica)).from(founder, welcome()).event(installed)
     assert.equal(driven.state.replica, null)
@@ -164,7 +164,7 @@ describe('A replica', () => {
     assert.equal(far.of('fetch-snapshot')[0].version, 1)
   })
 
-  it('is asked for a snapshot with every checkpoint, and then drops what the previous one covers', () => {
+  it('saves a snapshot with every checkpoint, and then compacts its log up to the previous snapshot', () => {
     const driven = new Driven(setupOf(other, { checkpoints: { everyVersions: 1 } })).start(founder)
     driven.from(founder, welcome(asReplica)).event(installed).clear()
     append(driven, rounds)

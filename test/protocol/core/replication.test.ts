@@ -117,7 +117,7 @@ describe('A replica', () => {
     )
   })
 
-  it('never gets entries again that it acknowledged, whatever arrives late', () => {
+  it('is not sent acknowledged entries again when an old rejection arrives late', () => {
     const log = Array.from({ length: 5 }, (_, i) => validate(start + 1 + i, 1))
     const driven = elect(voter(founder, three, { log }), other)
     acknowledged(driven, third, start + 4).clear()
@@ -167,7 +167,7 @@ describe('A replica', () => {
     assert.deepEqual(indices(driven.sent(third, 'append')[0]), [index])
   })
 
-  it('that has everything but whose confirmation was lost is asked for it again', () => {
+  it('that has all entries is asked to acknowledge them again if its acknowledgement was lost', () => {
     const driven = addEntry(elected(three))
     driven.at += 500
     driven.timer('heartbeat').clear().from(third, pulse(driven, third))
@@ -181,7 +181,7 @@ describe('A replica', () => {
 })
 
 describe('The lease of a leader', () => {
-  const alone = (driven: Driven, ms: number): Driven => {
+  const afterSilence = (driven: Driven, ms: number): Driven => {
     driven.at += ms
     return driven.clear()
   }
@@ -205,11 +205,11 @@ describe('The lease of a leader', () => {
     driven.at = 1_500
     elect(driven, other)
     acknowledge(driven, other)
-    assert.deepEqual(addEntry(alone(driven, 1_999)).kinds(), ['validate'])
-    assert.deepEqual(join2(alone(driven, 2)), [])
+    assert.deepEqual(addEntry(afterSilence(driven, 1_999)).kinds(), ['validate'])
+    assert.deepEqual(entriesAfterJoin(afterSilence(driven, 2)), [])
   })
 
-  const join2 = (driven: Driven): string[] => {
+  const entriesAfterJoin = (driven: Driven): string[] => {
     const late = peerId('id-late')
     driven.event({ type: 'connected', peer: late })
     join(driven, late)
@@ -222,8 +222,8 @@ describe('The lease of a leader', () => {
     assert.ok(driven.openOf(other) !== undefined && driven.openOf(third) !== undefined)
     acknowledge(driven, other, third)
     const [contribution, wrong] = [manifestFor(driven, other), manifestFor(driven, third, { steps: 3 })]
-    alone(driven, 2_001)
-    assert.deepEqual(join2(driven), [])
+    afterSilence(driven, 2_001)
+    assert.deepEqual(entriesAfterJoin(driven), [])
     driven.event({ type: 'contribution', from: other, manifest: contribution, problem: null })
     driven.event({ type: 'contribution', from: third, manifest: wrong, problem: null })
     driven.event({ type: 'validated', version: 0, loss: 1 })
@@ -237,7 +237,7 @@ describe('The lease of a leader', () => {
     const driven = elected(three)
     driven.pass(500, [other, third], { phase: 'idle', assignments: [] })
     acknowledge(driven, other, third)
-    alone(driven, 2_001)
+    afterSilence(driven, 2_001)
     arrive(driven, other)
     assert.deepEqual(driven.kinds(), [])
     driven.timer('heartbeat').from(third, pulse(driven, third))
@@ -248,24 +248,24 @@ describe('The lease of a leader', () => {
     const driven = elected(three)
     driven.from(other, pulse(driven, other, { beat: 1e9 }))
     driven.at = 2_001
-    assert.deepEqual(join2(driven.clear()), [])
+    assert.deepEqual(entriesAfterJoin(driven.clear()), [])
   })
 
   it('needs a majority: of five voters, one other is not enough, but two are', () => {
     const five = [...three, peerId('id-d'), peerId('id-e')]
     const one = elected(five).pass(2_500, [other])
-    assert.deepEqual(join2(one.clear()), [])
+    assert.deepEqual(entriesAfterJoin(one.clear()), [])
     const two = elected(five).pass(2_500, [other, third])
-    assert.ok(join2(two.clear()).includes('admit'))
+    assert.ok(entriesAfterJoin(two.clear()).includes('admit'))
   })
 
   it('is always valid if the leader is the only voter', () => {
     const driven = elected([founder])
     driven.at = 1e6
-    assert.ok(join2(driven.clear()).includes('admit'))
+    assert.ok(entriesAfterJoin(driven.clear()).includes('admit'))
   })
 
-  it('leads to the leader stepping down if it stays expired for the election timeout', () => {
+  it('makes the leader step down if it is not renewed within the election timeout', () => {
     const driven = elected(three).pass(2_000)
     assert.notEqual(driven.state.lead, null)
     driven.clear().pass(1_000)

@@ -1,4 +1,4 @@
-// The weight of what a worker trained without a leader, and when it is refused.
+// Tests the merge of a model that was trained without a leader: its weight, and when it is rejected.
 
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
@@ -39,8 +39,8 @@ function weightOf(ran: number, steps: number, now: number): number {
   return driven.of('merge-apart')[0].weight
 }
 
-describe('What a worker trained without a leader', () => {
-  it('has a weight based on its steps, whoever returns before or after it', () => {
+describe('Merging a model that was trained without a leader', () => {
+  it('weights each model by its steps, in whatever order the workers return', () => {
     const steps = fc.integer({ min: 1, max: 1_000_000 })
     const absent = fc.array(steps, { minLength: 1, maxLength: 6 })
     fc.assert(
@@ -59,12 +59,12 @@ describe('What a worker trained without a leader', () => {
     )
   })
 
-  it('has full weight if the run made no progress, or was recovered from an earlier state', () => {
+  it('gives the model full weight if the run made no progress, or was recovered from an earlier state', () => {
     assert.equal(weightOf(500, 100, 500), 1)
     assert.equal(weightOf(500, 100, 300), 1)
   })
 
-  it('is only merged if the run allows it, and only from trusted peers', () => {
+  it('requires that the run allows it, and that the ticket is not restricted to workers', () => {
     const ask = (manifest: Manifest, head = ledger(500), given = setup) =>
       turnProblem(alice, head, given) ?? mergeProblem(manifest, assignment, head, given)
     assert.equal(ask(returning(400, 100)), null)
@@ -74,7 +74,7 @@ describe('What a worker trained without a leader', () => {
     assert.match(ask(returning(400, 100), ledger(500, { members })) ?? '', /ticket is for workers/)
   })
 
-  it('is merged even if contact was lost while the learning rate was still rising', () => {
+  it('accepts a model whose worker lost contact during the warm-up', () => {
     const { inner } = setup.run
     // The only round so far: five steps at almost no learning rate.
     const early = movedBy(0.001, { ...assignment, position: 1, steps: 5 }, setup)
@@ -84,7 +84,7 @@ describe('What a worker trained without a leader', () => {
     assert.equal(mergeProblem(manifest, { ...assignment, position: 0 }, ledger(5, { moved }), setup), null)
   })
 
-  it('is refused outside its turn, as is a round sent in its place', () => {
+  it('rejects a merge if a round was assigned, and a round if a merge was assigned', () => {
     assert.match(mergeProblem(returning(400, 100), round, ledger(500), setup) ?? '', /a round was assigned/)
     assert.match(
       mergeProblem({ norm: 0.1 } as Manifest, assignment, ledger(500), setup) ?? '',
@@ -92,11 +92,11 @@ describe('What a worker trained without a leader', () => {
     )
   })
 
-  it('is refused if it is farther away than its steps could lead', () => {
+  it('rejects a merge whose norm exceeds the bound for its steps', () => {
     const moved = [{ worker: alice, norm: 1, reach: 0.5 }] as LedgerState['moved']
-    const far = (norm: number) =>
+    const problemForNorm = (norm: number) =>
       mergeProblem(returning(500, 100, norm), assignment, ledger(500, { moved }), setup)
-    assert.equal(far(10), null)
-    assert.match(far(1e6) ?? '', /times as far as usual/)
+    assert.equal(problemForNorm(10), null)
+    assert.match(problemForNorm(1e6) ?? '', /times as problemForNorm as usual/)
   })
 })

@@ -24,10 +24,10 @@ const late = peerId('id-late')
 const later = peerId('id-later')
 const ticket = peerId('id-ticket')
 const reason = 'its key was stolen'
-const shutOut = (who: PeerId) => ({ type: 'shut-out', who, reason }) as const
+const revokeRequest = (who: PeerId) => ({ type: 'shut-out', who, reason }) as const
 
 /** A leader of three voters, with two workers that joined by the same ticket. */
-function led(self = founder, changes = {}) {
+function leaderWithWorkers(self = founder, changes = {}) {
   const driven = elected([self, ...three.filter((peer) => peer !== self)], { changes })
   const voters = three.filter((peer) => peer !== self)
   for (const peer of [late, later]) join(driven, peer, { through: { invitation: ticket, by: other } })
@@ -38,8 +38,8 @@ function led(self = founder, changes = {}) {
 
 describe('A leader', () => {
   it('revokes a peer when a voter asks: it is evicted, recorded as revoked, and everyone is told', () => {
-    const { driven, voter, voters } = led()
-    driven.from(voter, shutOut(late))
+    const { driven, voter, voters } = leaderWithWorkers()
+    driven.from(voter, revokeRequest(late))
     acknowledge(driven, ...voters)
     const kinds = driven.entries().filter((entry) => entry.kind === 'revoke' || entry.kind === 'evict')
     assert.deepEqual(
@@ -67,8 +67,8 @@ describe('A leader', () => {
   })
 
   it('revokes an invitation together with everyone who joined by it, or tries to later', () => {
-    const { driven, voter, voters } = led()
-    driven.from(voter, shutOut(ticket))
+    const { driven, voter, voters } = leaderWithWorkers()
+    driven.from(voter, revokeRequest(ticket))
     acknowledge(driven, ...voters)
     assert.deepEqual(
       driven.of('shut-out').map(({ who }) => who),
@@ -78,9 +78,9 @@ describe('A leader', () => {
     assert.match(driven.sent(peerId('id-new'), 'turned-away')[0].reason, /its key was stolen/)
   })
 
-  it('neither admits a peer nor turns it away while its revocation may still be lost', () => {
-    const { driven, voter, voters } = led()
-    join(driven.from(voter, shutOut(late)).clear(), late)
+  it('neither admits a peer nor turns it away while its revocation is uncommitted', () => {
+    const { driven, voter, voters } = leaderWithWorkers()
+    join(driven.from(voter, revokeRequest(late)).clear(), late)
     assert.deepEqual([driven.sent(late, 'turned-away'), driven.entries()], [[], []])
     acknowledge(driven, ...voters)
     join(driven, late)
@@ -88,21 +88,21 @@ describe('A leader', () => {
   })
 
   it('records the same revocation only once', () => {
-    const { driven, voter } = led()
-    driven.from(voter, shutOut(ticket)).clear().from(voter, shutOut(ticket))
+    const { driven, voter } = leaderWithWorkers()
+    driven.from(voter, revokeRequest(ticket)).clear().from(voter, revokeRequest(ticket))
     assert.deepEqual(driven.entries(), [])
   })
 
   it("revokes no one at a worker's request", () => {
-    const { driven } = led()
-    driven.from(later, shutOut(late))
+    const { driven } = leaderWithWorkers()
+    driven.from(later, revokeRequest(late))
     assert.deepEqual(driven.entries(), [])
     assert.deepEqual(driven.refused(), [{ what: 'shut-out', reason: 'it is not a voter' }])
   })
 
   it('hands over to a remaining voter before its own revocation', () => {
-    const { driven, self, voter } = led(other)
-    driven.from(voter, shutOut(self))
+    const { driven, self, voter } = leaderWithWorkers(other)
+    driven.from(voter, revokeRequest(self))
     assert.deepEqual(driven.entries(), [])
     assert.equal(driven.sent(founder, 'take-over').length, 1)
     const deposed = driven.of('report').find(({ report }) => report.type === 'deposed')?.report
@@ -119,31 +119,31 @@ describe('A leader', () => {
   })
 
   it('does not revoke the founder', () => {
-    const { driven, voter } = led(other)
-    driven.from(voter, shutOut(founder))
+    const { driven, voter } = leaderWithWorkers(other)
+    driven.from(voter, revokeRequest(founder))
     assert.deepEqual(driven.entries(), [])
   })
 
   it('does not revoke a voter that the others need for a majority', () => {
-    const { driven, voter, self } = led()
+    const { driven, voter, self } = leaderWithWorkers()
     driven.pass(11_000, [voter])
     assert.equal(driven.lead.head.members.get(voter === other ? third : other)?.present, false)
-    for (const who of [voter, self]) driven.clear().from(voter, shutOut(who))
+    for (const who of [voter, self]) driven.clear().from(voter, revokeRequest(who))
     assert.ok(!driven.kinds().includes('revoke'))
     assert.notEqual(driven.state.lead, null)
   })
 
   it('does not count on a voter that has stopped answering, even before it is evicted', () => {
-    const { driven } = led()
-    driven.pass(4_000, [other]).from(other, shutOut(other))
+    const { driven } = leaderWithWorkers()
+    driven.pass(4_000, [other]).from(other, revokeRequest(other))
     assert.equal(driven.lead.head.members.get(third)?.present, true)
     assert.ok(!driven.kinds().includes('revoke'))
-    assert.ok(driven.pass(500, [other, third]).from(other, shutOut(other)).kinds().includes('revoke'))
+    assert.ok(driven.pass(500, [other, third]).from(other, revokeRequest(other)).kinds().includes('revoke'))
   })
 
   it('tells a new peer in its welcome who was revoked before', () => {
-    const { driven, voter, voters } = led()
-    driven.from(voter, shutOut(late))
+    const { driven, voter, voters } = leaderWithWorkers()
+    driven.from(voter, revokeRequest(late))
     acknowledge(driven, ...voters)
     const newcomer = peerId('id-new')
     join(driven, newcomer, { name: 'new' })
@@ -156,17 +156,17 @@ describe('A member', () => {
   it('asks its leader to revoke the peer named by its user', () => {
     const driven = voter(other, three).from(founder, heartbeat())
     driven.clear().event({ type: 'shut-out-requested', who: late, reason })
-    assert.deepEqual(driven.sent(founder, 'shut-out'), [shutOut(late)])
+    assert.deepEqual(driven.sent(founder, 'shut-out'), [revokeRequest(late)])
   })
 
-  it('repeats this with every heartbeat, whoever leads, until it is in the ledger', () => {
+  it('repeats the request with every heartbeat, whoever leads, until the revocation is committed', () => {
     const driven = voter(other, three).from(founder, heartbeat())
     driven.event({ type: 'shut-out-requested', who: founder, reason })
     driven.event({ type: 'shut-out-requested', who: late, reason })
     driven.clear().from(founder, heartbeat())
-    assert.deepEqual(driven.sent(founder, 'shut-out'), [shutOut(late)])
+    assert.deepEqual(driven.sent(founder, 'shut-out'), [revokeRequest(late)])
     driven.clear().from(third, heartbeat({ term: 2 }))
-    assert.deepEqual(driven.sent(third, 'shut-out'), [shutOut(late)])
+    assert.deepEqual(driven.sent(third, 'shut-out'), [revokeRequest(late)])
     const { index, term } = driven.replica.log.at(-1) ?? { index: start, term: 1 }
     const entries = [{ kind: 'revoke', who: late, reason, index: index + 1, term: 2 }] as const
     const prev = { index, term }
@@ -175,14 +175,14 @@ describe('A member', () => {
     assert.deepEqual(driven.sent(third, 'shut-out'), [])
   })
 
-  it('cannot ask for this without a vote, and a voter cannot ask for it against the founder', () => {
+  it('cannot request a revocation unless it is a voter, and never that of the founder', () => {
     const worker = member(false).event({ type: 'shut-out-requested', who: late, reason })
     assert.deepEqual(worker.refused(), [{ what: 'shut-out', reason: 'this peer is not a voter' }])
     const driven = voter(other, three).event({ type: 'shut-out-requested', who: founder, reason })
     assert.match(driven.refused()[0].reason, /founder/)
   })
 
-  it('that is the only voter and to be revoked keeps leading until others vote', () => {
+  it('that is the only voter postpones its own revocation and keeps leading', () => {
     const driven = elected([other])
     driven.clear().event({ type: 'shut-out-requested', who: other, reason })
     const [warning] = driven.of('report').map(({ report }) => report)
@@ -211,8 +211,8 @@ describe('A member', () => {
 describe('A peer whose contributions are always refused', () => {
   /** Returns whether the leader revokes it. */
   function revokes(self: PeerId, peer: PeerId, silent: readonly PeerId[] = []): boolean {
-    // So long that the rounds of the others do not expire meanwhile.
-    const { driven, voters } = led(self, { localSteps: 10_000 })
+    // The rounds are so long that those of the other workers do not expire during the test.
+    const { driven, voters } = leaderWithWorkers(self, { localSteps: 10_000 })
     const answering = voters.filter((one) => !silent.includes(one))
     for (const one of voters) join(driven, one, { log: lastPoint(driven.replica) })
     while (memberOf(driven.lead.head, peer).refusals < 8) {

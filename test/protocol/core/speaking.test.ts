@@ -14,7 +14,7 @@ describe('The report of a cluster', () => {
     assert.equal(reportOfRound(state, { id, base }), report)
   })
 
-  it('is not used for another round, or for one that reuses its name after a forced recovery', () => {
+  it('is not used for another round, or for one that reuses its id after a forced recovery', () => {
     assert.equal(reportOfRound(state, { id: assignmentId(8 as Index), base }), null)
     assert.equal(reportOfRound(state, { id, base: 9 as Version }), null)
   })

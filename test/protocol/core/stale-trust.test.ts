@@ -1,4 +1,5 @@
-// Workers may lie, so a peer must not take one for a replica on the strength of old or unconfirmed news.
+// Tests that outdated or unconfirmed information does not make a peer trust a worker as a replica, since workers may
+// lie.
 import assert from 'node:assert/strict'
 import { type PeerId, peerId } from '../../../src/base/ids.js'
 import { silenceMs } from '../../../src/protocol/core/deadlines.js'
@@ -41,12 +42,12 @@ describe('A worker that is being promoted', () => {
 })
 
 describe('A voter that has just restarted', () => {
-  const news = {
+  const changes = {
     'as a worker': admission(worker, false),
     'as evicted': { kind: 'evict', peer: worker, left: true, reason: 'stopped' },
   } as const
-  for (const [state, body] of Object.entries(news))
-    it(`does not tell others of a replica that its log knows ${state} by now`, () => {
+  for (const [state, body] of Object.entries(changes))
+    it(`omits a replica from its redirects if its log has since recorded it ${state}`, () => {
       const index = ledgerOf([...three, worker], three).index + 1
       const driven = voter(other, three, { learners: [worker], log: [{ ...body, index, term: 1 }] })
       join(driven, third)
@@ -56,13 +57,13 @@ describe('A voter that has just restarted', () => {
       )
     })
 
-  it('follows nobody else in a term whose leader its log names', () => {
+  it('follows only the leader that its log names for a term', () => {
     const driven = voter(other, three)
     assert.equal(driven.from(third, heartbeat({ term: 1 })).state.leader, null)
     assert.equal(driven.from(founder, heartbeat({ term: 1 })).state.leader, founder)
   })
 
-  it('forgets a rumored replica that a peer with a leader does not name', () => {
+  it('stops trusting an unconfirmed replica once a peer that knows the leader omits it', () => {
     const rumored = () => voter(other, three).from(third, redirect(null, [...three, worker]))
     assert.equal(rumored().from(worker, heartbeat({ term: 2 })).state.leader, worker)
     const corrected = rumored().from(third, redirect(founder, three))
@@ -77,7 +78,7 @@ describe('A voter that was replaced while it was in a term without a leader', ()
     return driven.from(founder, welcome({ replica })).state
   }
 
-  it("comes back as a worker in the leader's term, and keeps what it has promised", () => {
+  it("rejoins as a worker in the leader's earlier term, and keeps its own term on disk", () => {
     const { joined, term, replica, hard } = welcomed(silenceMs + 1, false)
     assert.deepEqual([joined, term, replica, hard.term], [true, 1, null, 1_000])
   })
@@ -90,7 +91,7 @@ describe('A voter that was replaced while it was in a term without a leader', ()
     assert.ok(!JSON.stringify(driven.of('report')).includes('continues as a worker'))
   })
 
-  it('never goes back to an earlier term as a replica, nor before it has waited', () => {
+  it('never returns to an earlier term as a replica, or before the silence timeout', () => {
     assert.deepEqual([welcomed(silenceMs + 1, true).term, welcomed(silenceMs, false).term], [1_000, 1_000])
   })
 })

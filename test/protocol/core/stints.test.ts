@@ -1,4 +1,4 @@
-// Steps taken without a leader count once, by whatever ways they reach the run.
+// Tests that steps taken without a leader count once, however many merged models include them.
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { type Stint, stepsBeyond, unionOfStints } from '../../../src/protocol/core/ledger/stints.js'
@@ -13,8 +13,8 @@ const models = (since: fc.Arbitrary<number>) => {
   return fc.array(fc.uniqueArray(stint, { selector: ({ peer }) => peer }))
 }
 
-describe('Models that were trained apart', () => {
-  it('add up to the longest stint of each peer, in any order', () => {
+describe('Models that were trained without a leader', () => {
+  it('add up to the highest step count of each peer, in any order of merging', () => {
     fc.assert(
       fc.property(models(fc.constant(7)), (all) => {
         let known: readonly Stint[] = []
@@ -30,7 +30,7 @@ describe('Models that were trained apart', () => {
     )
   })
 
-  it('bring nothing the second time, even after later partings', () => {
+  it('add no steps when they are merged again, even after later periods without a leader', () => {
     fc.assert(
       fc.property(models(fc.nat(3)), (all) => {
         const known = all.reduce<readonly Stint[]>(unionOfStints, [])

@@ -8,7 +8,7 @@ import { elected, founder, join, other, third, voter } from './driven.js'
 const order = { type: 'stop-run', by: 'other' } as const
 
 describe('The order to stop the whole run', () => {
-  it('stops a leader, which passes it on and hands nothing over', () => {
+  it('stops a leader, which forwards the order and does not transfer leadership', () => {
     const driven = elected(three).clear().from(other, order)
     assert.deepEqual(
       driven.left,
@@ -30,7 +30,7 @@ describe('The order to stop the whole run', () => {
     assert.deepEqual(driven.from(other, order).sent(founder, 'stop-run'), [order])
   })
 
-  it('is only confirmed by a peer that was still starting, as the others may be back by then', () => {
+  it('is confirmed but not forwarded by a peer that is still starting, as the others may have been resumed', () => {
     const driven = voter(third, three).from(other, order)
     assert.deepEqual(
       driven.left,
@@ -48,5 +48,6 @@ describe('A peer that is resumed with a time limit and finds no leader', () => {
     return driven.timer('rejoin').of('train-apart').length
   }
 
-  it('trains only until then', () => assert.deepEqual([2 * apartMs, apartMs].map(roundsBegun), [1, 0]))
+  it('trains only until the time limit', () =>
+    assert.deepEqual([2 * apartMs, apartMs].map(roundsBegun), [1, 0]))
 })

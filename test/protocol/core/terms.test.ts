@@ -49,7 +49,7 @@ describe('A message from a leader', () => {
     assert.deepEqual(driven.refused(), [{ what: 'heartbeat', reason: 'it is not a voter' }])
   })
 
-  it('is doubted by a worker once no one leads that term, as the term may never have begun', () => {
+  it('no longer binds a worker to its term after a long silence, as that term may never have begun', () => {
     const driven = member(false).from(third, heartbeat({ term: 99 }))
     driven.from(founder, heartbeat())
     assert.deepEqual([driven.state.term, driven.state.leader], [99, third])
@@ -84,7 +84,7 @@ describe('A message from a leader', () => {
     assert.deepEqual([driven.state.leader, driven.state.ended, driven.state.finishing], [third, false, null])
   })
 
-  it('in a later term makes its sender the leader, which is durable before any answer', () => {
+  it('in a later term makes its sender the leader, and the new term is persisted', () => {
     const driven = member(true)
     driven.prompt = false
     driven.from(third, heartbeat({ term: 2 }))
@@ -92,7 +92,7 @@ describe('A message from a leader', () => {
     assert.deepEqual(driven.of('persist')[0].hard, { term: 2, vote: null, epoch: 0 })
   })
 
-  it('from an earlier epoch is void, whatever its term', () => {
+  it('from an earlier recovery generation is rejected, whatever its term', () => {
     const driven = member(true)
       .from(third, heartbeat({ epoch: 1, term: 1 }))
       .clear()
@@ -100,7 +100,7 @@ describe('A message from a leader', () => {
     assert.match(driven.refused()[0].reason, /epoch 0 ended with a forced recovery/)
   })
 
-  it("from a later epoch makes a replica drop its data, which may contradict the run's", () => {
+  it("from a later recovery generation makes a replica drop its state, which may contradict the run's", () => {
     const driven = member(true).from(third, heartbeat({ epoch: 1, term: 1 }))
     assert.equal(driven.state.replica, null)
     assert.equal(driven.refused()[0].what, 'own ledger')
@@ -110,7 +110,7 @@ describe('A message from a leader', () => {
 })
 
 describe('A member whose leader changes', () => {
-  it('offers the new leader its contributions without a verdict', () => {
+  it('offers the new leader the contributions that have no verdict yet', () => {
     const driven = member(false)
     entries(driven, assign(round, start + 1)).event({ type: 'theta-ready', version: 0 })
     driven.event({ type: 'trained', manifest: manifestOf(round) })
@@ -128,7 +128,7 @@ describe('A member whose leader changes', () => {
     assert.deepEqual(driven.sent(third, 'pulse')[0].assignments, [round.id])
   })
 
-  it("echoes each leader's own clock in its answers", () => {
+  it('echoes the timestamp of each heartbeat in its pulse', () => {
     const driven = member(true)
       .from(founder, heartbeat({ beat: 41 }))
       .from(third, heartbeat({ term: 2, beat: 7 }))

@@ -1,4 +1,4 @@
-// Runs that end at a time: after some minutes, or at an instant.
+// Tests time limits, which are a duration (`minutes`) or a date and time (`until`).
 import assert from 'node:assert/strict'
 import { timeLimitOf } from '../../../src/protocol/core/leading/stop.js'
 import { arrive, Driven, founder, heldAfter, leading, other, setupOf } from './driven.js'
@@ -13,7 +13,7 @@ function resumed({ replica, state }: Driven, changes: Record<string, unknown>): 
 }
 
 describe('A time limit', () => {
-  it('is the earlier of the minutes and the instant, and absent without both', () => {
+  it('is the earlier of `minutes` and `until`, and absent if neither is set', () => {
     assert.equal(limitOf(leading()), null)
     const driven = leading({ stop: { minutes: 2, until } }).pass(10_000)
     assert.deepEqual(limitOf(driven), { elapsedMs: 10_000, leftMs: 110_000 })
@@ -21,7 +21,7 @@ describe('A time limit', () => {
     assert.deepEqual(limitOf(driven), { elapsedMs: 10_000, leftMs: 30_000 })
   })
 
-  it('goes on counting after a pause, from the last version before it', () => {
+  it('continues from the time of the last version when the run is resumed', () => {
     const changes = { stop: { minutes: 2 }, replicas: 1 }
     const driven = leading(changes, [other]).pass(50_000, [other])
     arrive(driven, other)
@@ -29,7 +29,7 @@ describe('A time limit', () => {
     assert.deepEqual(limitOf(again), { elapsedMs: 50_000, leftMs: 70_000 })
   })
 
-  it('that is over when the run is resumed ends it, and says how to train on', () => {
+  it('that has already passed ends a resumed run, with advice on how to continue', () => {
     const changes = { stop: { minutes: 0.25 }, replicas: 1 }
     const driven = leading(changes).pass(15_000)
     const warnings = (of: Driven) =>
@@ -44,7 +44,7 @@ describe('A time limit', () => {
     assert.match(warnings(again).join(), /time is already up.*--for 2h/)
   })
 
-  it('ends the run at its instant, even if the machine slept until then', () => {
+  it('ends the run at `until`, even if the machine slept until then', () => {
     const driven = leading({ stop: { until } }).pass(1_000)
     assert.equal(driven.lead.head.finished, null)
     driven.date = Date.parse(until)

@@ -49,7 +49,7 @@ const offered = (driven: Led, digest = digestOf(6)) =>
 describe('A cluster that is assigned its next round in the upper swarm', () => {
   const reported = [merge, { kind: 'report', manifest: report } as const]
 
-  it('fetches the bytes of its last report, as they are subtracted from its progress', () => {
+  it('fetches the payload of its last report, which is subtracted from its progress', () => {
     const driven = offered(leader(reported))
     assert.deepEqual(
       driven.of('hold-payload').map(({ payload }) => payload),

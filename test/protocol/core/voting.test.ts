@@ -94,7 +94,7 @@ describe('A voter asked for its vote', () => {
     assert.deepEqual([hardOf(driven), driven.left], [[1, null], []])
   })
 
-  it('refuses a candidate from another epoch', () => {
+  it('refuses a candidate from another recovery generation', () => {
     const driven = voter(other, three).from(founder, ask(99, { epoch: 1 }))
     assert.match(
       driven.refused()[0].reason,
@@ -128,7 +128,7 @@ describe('A voter asked for its vote', () => {
     assert.equal(answer(driven, third)[0], true)
   })
 
-  it('restarts its own timeout', () => {
+  it('restarts its election timer when it grants the vote', () => {
     const driven = voter(other, three).from(founder, ask(2))
     assert.deepEqual(driven.timers(), [['election', 2_500]])
   })
