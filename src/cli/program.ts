@@ -79,7 +79,7 @@ export async function buildProgram(
     .helpCommand('help [command]', 'explains a command')
     .option(
       '--verbose',
-      'writes a diagnostic log to stderr, and stack traces of errors; example: --verbose 2> log.txt',
+      'prints every detail, with a diagnostic log and stack traces on stderr; example: --verbose 2> log.txt',
       false,
     )
     .exitOverride()

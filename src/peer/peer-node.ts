@@ -262,7 +262,7 @@ export class PeerNode {
     // The download runs while the engine is being prepared.
     const fetched = stored
       ? Promise.resolve(stored)
-      : fetchReplay(effectiveGenesis, mesh, training.replay, vocabulary, warn)
+      : fetchReplay(effectiveGenesis, mesh, training.replay, vocabulary, (text) => reporter.note(text))
     const trainer = trains
       ? await withNotices(
           reporter,

@@ -111,6 +111,10 @@ describe('The verdicts of skein doctor', () => {
     const memory = (total: number, available: number | null) =>
       only({ about: 'memory', plan: { ...plan, total, available } }).ok
     assert.deepEqual([memory(5, 5), memory(6, 5), memory(6, null)], ['pass', 'fail', 'pass'])
+    assert.match(
+      only({ about: 'memory', plan: { ...plan, total: 5, available: 5 } }).what,
+      /planned: parameters 1 B, optimizer 1 B/,
+    )
     fc.assert(
       fc.property(fc.nat(1e12), fc.nat(1e12), (freeBytes, neededBytes) => {
         const { ok } = only({ about: 'disk', folder: 'f', space: { freeBytes, neededBytes, keeps: '' } })

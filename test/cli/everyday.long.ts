@@ -35,7 +35,7 @@ describe('Everyday commands', function () {
 
   it('refuse a second join, even while the first is starting', async () => {
     writeFileSync(join(mine.folder, 'evening.yaml'), JSON.stringify(swarm))
-    founder = mine.start('up', 'evening.yaml', ...local)
+    founder = mine.start('up', 'evening.yaml', '--verbose', ...local)
     await founder.shows('steps of alice')
     ticket = /skein1\w+/.exec((await skein(mine, 'ticket', folder)).stdout)?.[0] ?? assert.fail('no ticket')
     friend = friends.start('join', ticket, '--name', 'bob', '--set', 'slowdown=20', ...local)

@@ -114,7 +114,7 @@ describe('A fine-tune with adapters', () => {
   it("gives a late joiner the founder's samples for replay", async () => {
     const local = ['--threads', '1', '--listen', '127.0.0.1']
     const endless = ['--corpus', 'chats.jsonl', '--set', 'run.stop.epochs=1000', '--out', 'early']
-    const founder = place.start('up', 'finetune', '--from', 'model', ...endless, ...local)
+    const founder = place.start('up', 'finetune', '--from', 'model', ...endless, ...local, '--verbose')
     const samples = /replays \d+ samples/
     const written = samples.exec(await founder.shows('leads term 1'))?.[0] ?? assert.fail()
     const joiner = place.start(
@@ -134,7 +134,7 @@ describe('A fine-tune with adapters', () => {
   it('is validated and sampled by a much faster joiner, whose results reach the founder', async () => {
     const local = ['--listen', '127.0.0.1']
     const slow = ['--set', 'devices.secondsPerStep=[8]', '--set', 'run.stop.epochs=2', '--out', 'slow']
-    const founder = place.start('up', 'finetune', '--from', 'model', ...quick, ...slow, ...local)
+    const founder = place.start('up', 'finetune', '--from', 'model', ...quick, ...slow, ...local, '--verbose')
     await founder.shows('leads term 1')
     const ticket = (await skein('ticket', 'slow')).stdout.trim()
     await skein('join', ticket, '--name', 'swift', '--out', 'fast', '--threads', '1', ...local)

@@ -71,7 +71,7 @@ describe('A hierarchical run in real processes', () => {
   const records = () => readRecords(inRun('events.jsonl'))
   const up = (...args: string[]): Running => {
     writeFileSync(join(place.folder, 'two.yaml'), JSON.stringify(swarm))
-    return place.start('up', 'two.yaml', '--engine', 'onnx-cpu', ...args)
+    return place.start('up', 'two.yaml', '--engine', 'onnx-cpu', '--verbose', ...args)
   }
   /** Resolves once each of its swarms has applied more than before. */
   const goneOn = async (running: Running, earlier: readonly RunRecord[]) => {

@@ -21,7 +21,7 @@ describe("A run of users' own loops", () => {
 
   it('lasts as long as its program says, and is resumed only with a command that is typed', async () => {
     const program = fakeLoop({ steps: 40, result: 'one.json' })
-    const { code, stdout, stderr } = await place.run('up', '--out', 'one', '--', ...program)
+    const { code, stdout, stderr } = await place.run('up', '--out', 'one', '--verbose', '--', ...program)
     assert.equal(code, 0, stderr)
     assert.match(
       stdout,

@@ -34,7 +34,7 @@ describe('skein recover in a run of real peers', () => {
 
   it('makes the remaining peer the only voter; the run continues, and an old voter comes back without a vote', async () => {
     writeFileSync(join(place.folder, 'three.yaml'), JSON.stringify(swarm))
-    const up = place.start('up', 'three.yaml', '--engine', 'onnx-cpu')
+    const up = place.start('up', 'three.yaml', '--engine', 'onnx-cpu', '--verbose')
     await up.shows('both sets of voters have agreed')
     await up.shows('checkpoint of version')
 

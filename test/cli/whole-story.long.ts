@@ -78,6 +78,7 @@ describe('A fine-tune whose founder sleeps, whose next leader is killed, and tha
       'birds',
       '--corpus',
       'chats.jsonl',
+      '--verbose',
       ...own('anser'),
     )
     await peers.anser.shows('leads term 1')

@@ -70,7 +70,7 @@ describe('A run that is led on another machine', () => {
       at(21 + i, 'anser', { type: 'clusters', clusters: [row('north', ['anser']), row('east', east)] }),
     )
     const paper = new Paper()
-    show(new PlainView(paper), [...records, ...tables])
+    show(new PlainView(paper, 'brief'), [...records, ...tables])
     assert.deepEqual(paper.text.match(/east .*/g), ['east (wren)', 'east (olor, wren)', 'east (wren)'])
   })
 

@@ -36,7 +36,7 @@ describe('The homes of a private run', () => {
   it('are printed when a loss changes, or when the run begins to wait', () => {
     const paper = new Paper()
     const later = { ...anser, passes: 3 }
-    show(new PlainView(paper), [told(1, [anser]), told(2, [later]), told(3, [later], ['branta'])])
+    show(new PlainView(paper, 'brief'), [told(1, [anser]), told(2, [later]), told(3, [later], ['branta'])])
     assert.equal(paper.lines.length, 2)
     assert.match(paper.lines[0], /sites: anser 2.500 -> 0.500, 75 % of the steps, 2.0 epochs$/)
     assert.match(paper.lines[1], /the run waits for branta to return/)

@@ -38,7 +38,7 @@ describe('What a recipe chose', () => {
 
   it('is printed once per change, whoever reports it and however late', () => {
     const paper = new Paper()
-    show(new PlainView(paper), changes)
+    show(new PlainView(paper, 'verbose'), changes)
     assert.deepEqual(
       paper.lines.map((line) => line.includes('no outer step')),
       [true, false, true],

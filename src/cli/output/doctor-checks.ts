@@ -1,8 +1,10 @@
 // Turns each fact found by `skein doctor` into one or more checks, with remedies.
+
 import { isoMinute } from '../../base/iso-minute.js'
 import { type Fact, type FactAbout, isProblem } from '../../peer/doctor/facts.js'
 import { PLANNED_SHARE } from '../../training/engine/memory/available-memory.js'
 import { otherBuilds } from '../../training/engine/torch/installation.js'
+import { memoryBreakdown } from '../../views/format/engine-text.js'
 import { bytes, clean, count, milliseconds, several } from '../../views/format/format.js'
 import { textLines } from '../../views/terminal/corpus-text.js'
 import { type Check, fail, pass, problem, skip, warn } from './doctor-check.js'
@@ -168,7 +170,7 @@ function corpusCheck({ state }: FactAbout<'corpus'>): Check {
           'corpus',
           `${clean(source)}: ${count(trainTokens)} tokens to train on, ${count(heldOutTokens)} held out`,
         )
-      const what = textLines({ ...look, warnings: [] }).join('\n')
+      const what = textLines({ ...look, warnings: [] }, true).join('\n')
       return look.warnings.length === 0 ? pass('corpus', what) : warn('corpus', what, look.warnings.join(' '))
     }
   }
@@ -204,9 +206,12 @@ function trainedModelCheck({ place, parameters, baseBits }: FactAbout<'trained-m
 function memoryCheck({ plan }: FactAbout<'memory'>): Check {
   const { total, available, rows, microBatch } = plan
   const needs = `training and holding the run's state need ${bytes(Math.round(total))}, with ${microBatch} of ${rows} sequences at once${plan.recomputes ? ' and activation checkpointing' : ''}`
-  if (available === null) return pass('memory', `${needs}; the device does not report how much it has`)
-  const what = `${needs}; ${bytes(Math.round(available))} available`
-  return total <= available
+  const has =
+    available === null
+      ? 'the device does not report how much it has'
+      : `${bytes(Math.round(available))} available`
+  const what = `${needs}; ${has}; planned: ${memoryBreakdown(plan)}`
+  return available === null || total <= available
     ? pass('memory', what)
     : fail('memory', what, 'join with --role worker, or close other programs')
 }

@@ -194,7 +194,7 @@ async function chooseView(
 ): Promise<View> {
   if (json) return new JsonView(io.stdout, io.stderr)
   const isPlain = io.stdout.isTTY !== true || io.env.TERM === 'dumb' || io.stdout.columns < narrowest
-  if (isPlain || verbose || followed?.length) return new PlainView(io.stdout)
+  if (isPlain || verbose || followed?.length) return new PlainView(io.stdout, verbose ? 'verbose' : 'brief')
   // Loaded on demand, because it takes longer than all other views.
   const { LiveView } = await import('../../views/terminal/live.js')
   return new LiveView(io.stdout, colorsFor(io.stdout, io.env), commandLine(['ticket', folder]))

@@ -65,7 +65,7 @@ export async function fetchReplay(
   mesh: Pick<Mesh, 'peers' | 'fetch'>,
   replay: TrainerSetup['replay'],
   vocabulary: number,
-  warn: (message: string) => void = () => {},
+  note: (message: string) => void = () => {},
 ): Promise<Replayed[] | undefined> {
   const founder = mesh.peers().filter((peer) => peer === genesis.founder)
   if (replay === undefined || !isShared(genesis) || founder.length === 0) return undefined
@@ -76,7 +76,7 @@ export async function fetchReplay(
     .then((replayed) => (replayed.length > 0 ? replayed : undefined))
     .catch(
       (error) =>
-        void warn(
+        void note(
           `The founder's samples for replay are not available (${reasonOf(error)}), so this peer writes its own.`,
         ),
     )

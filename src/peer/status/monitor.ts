@@ -366,8 +366,13 @@ export class Monitor {
     this.#ticksLone = lone === null ? 0 : this.#ticksLone + 1
     if (lone === null || this.#ticksLone !== settlingTicks) return
     const who = lone === state.setup.self.name ? 'This peer' : lone
-    const message = `${who} is the run's only voter, because fewer than three replicas keep up with the run and can reach one another. While it is away, ${trainsApart(state) ? 'the others train without a leader' : 'the run pauses'}.`
-    this.watched.report({ type: 'warning', message })
+    // Two machines cannot have more voters, so nothing is wrong with them.
+    const isPair = state.replica !== null && presentMembers(state.replica.ledger).length === 2
+    const why = isPair
+      ? ' until there are three replicas'
+      : ', because fewer than three replicas keep up with the run and can reach one another'
+    const message = `${who} is the run's only voter${why}. While it is away, ${trainsApart(state) ? 'the others train without a leader' : 'the run pauses'}.`
+    this.watched.report({ type: 'warning', message, ...(isPair && { isNote: true }) })
   }
 
   /** Explains why a peer does not exit at the time that its user has set. */

@@ -7,7 +7,10 @@ import { several } from '../format/numbers.js'
 const shownOfText = 100
 
 /** The facts that users should see when they start a run, one per line. */
-export function textLines(look: CorpusSummary & { readonly isPrivate?: true }): readonly string[] {
+export function textLines(
+  look: CorpusSummary & { readonly isPrivate?: true },
+  isVerbose = false,
+): readonly string[] {
   const { source, documents, trainTokens, heldOutTokens, warnings, isPart, learned } = look
   // The first rules for reading count neither texts nor formats.
   const texts = isPart || documents === 0 ? '' : `${several(documents, 'document')}; `
@@ -16,7 +19,8 @@ export function textLines(look: CorpusSummary & { readonly isPrivate?: true }): 
     `reads ${clean(source)}${formats}: ${texts}${count(trainTokens)} tokens to train on, ${count(heldOutTokens)} held out`,
     ...validationWords(look).map((words) => `holds out ${words}`),
     ...(learned === undefined ? [] : [`learns only the answers, ${percent(learned)} of the tokens`]),
-    `it begins with: ${excerptOf(look)}`,
+    // The beginning of a conversation shows little but the chat template.
+    ...(isVerbose || learned === undefined ? [`it begins with: ${excerptOf(look)}`] : []),
     ...leftOutLines(look).map((line) => `leaves out ${line}`),
     ...warnings.map((warning) => `warning: ${clean(warning)}`),
     ...(look.isPrivate ? whatLeaves : []),

@@ -13,6 +13,9 @@ const moved = { share: 0.2, ms: 20_000 }
 export class EndNotices {
   #told: { readonly rule: string; readonly endMs: number } | null = null
 
+  /** @param options `followsEstimate` gives a new line whenever the estimate moves far, even if the rule is the same */
+  constructor(readonly options = { followsEstimate: true }) {}
+
   /** The line for a record; null if it says nothing new. */
   next({ time, stop, leftMs, isEstimate }: RecordOf<'outlook'>, pass?: Pass): string | null {
     const nowMs = Date.parse(time)
@@ -22,7 +25,11 @@ export class EndNotices {
       leftMs === null ? 0 : nowMs + leftMs,
     ]
     const leastMs = Math.max(moved.ms, isEstimate ? moved.share * (leftMs ?? 0) : 0)
-    if (told?.rule === rule && Math.abs(endMs - told.endMs) < leastMs) return null
+    if (told?.rule === rule) {
+      const isNewEstimate = isEstimate && leftMs !== null && told.endMs > 0
+      if (Math.abs(endMs - told.endMs) < leastMs || (isNewEstimate && !this.options.followsEstimate))
+        return null
+    }
     this.#told = { rule, endMs }
     if (leftMs === null)
       return `the run ends ${describeStopRule(stop, nowMs, pass)}; the time cannot be estimated`

@@ -7,6 +7,7 @@ import type { RunRecord } from '../../protocol/records.js'
 import { rejoinedText } from '../format/apart-text.js'
 import { clean, cleanLines, wrap } from '../format/format.js'
 import { JoinHints } from '../format/join-hints.js'
+import { isWaitNotice } from '../format/preparation.js'
 import { type SwarmState, unseenSwarm } from '../state/swarm-state.js'
 import type { View } from '../view.js'
 import { textLines } from './corpus-text.js'
@@ -40,6 +41,8 @@ export class LiveView implements View {
   #state: SwarmState = unseenSwarm()
   #timer: NodeJS.Timeout | null = null
   #closed = false
+  /** What a peer is busy with. It is shown below the frame until that peer reports something else. */
+  #wait: { readonly peer: string; readonly text: string } | null = null
   /** Number of lines in the last frame. */
   #height = 0
   /** Number of lines in the last text above the frame, which stays visible unless the tables need the room. */
@@ -57,9 +60,11 @@ export class LiveView implements View {
 
   record(state: SwarmState, record: RunRecord): void {
     this.#state = state
+    if (record.peer === this.#wait?.peer && record.type !== 'status') this.#wait = null
     if (record.type === 'warning') {
       const text = cleanLines(`${record.peer}: ${record.message}`)
-      if (record.isNote) this.#above(text)
+      if (isWaitNotice(record.message)) this.#wait = { peer: record.peer, text: clean(text) }
+      else if (record.isNote) this.#above(text)
       else this.note(text)
     }
     if (record.type === 'refused')
@@ -145,8 +150,9 @@ export class LiveView implements View {
     this.#dropOldNotes({ columns, rows })
     // The user may make the window too narrow for any line.
     if (columns < narrowest) return
+    const wait = this.#wait === null || this.#closed ? [] : wrap(this.#wait.text, columns)
     // The cursor takes the line after the frame.
-    const below = (lines: number) => Math.max(1, rows - 1 - lines)
+    const below = (lines: number) => Math.max(1, rows - 1 - lines - wait.length)
     const size = { columns, rows: below(this.#linesAbove) }
     const spare = below(0) - size.rows
     const lines = frameLines(
@@ -155,7 +161,7 @@ export class LiveView implements View {
       size,
       this.colors,
       spare,
-    )
+    ).concat(wait)
     // log-update only rewrites changed lines, which leaves old lines behind if the height changes.
     if (lines.length !== this.#height) this.#draw.clear()
     this.#height = lines.length

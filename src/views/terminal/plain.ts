@@ -1,11 +1,12 @@
 // The plain view: prints a readable line for each noteworthy record, for logs and pipes.
 
 import { sum } from '../../base/statistics.js'
-import type { MemoryReport } from '../../protocol/ports/trainer.js'
 import { localStepsIn, type RunRecord, roundsIn, trainingLossOf } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { apartText, lossChange, rejoinedText } from '../format/apart-text.js'
+import { timeLeft } from '../format/clock.js'
 import { clusterColumns, workersText } from '../format/clusters-text.js'
+import { engineLines } from '../format/engine-text.js'
 import {
   bytes,
   clean,
@@ -23,22 +24,23 @@ import { awaitedText, homeText } from '../format/homes-text.js'
 import { JoinHints } from '../format/join-hints.js'
 import { modelFacts } from '../format/model-text.js'
 import { countsText } from '../format/numbers.js'
-import { preparation } from '../format/preparation.js'
+import { isWaitNotice, preparation } from '../format/preparation.js'
 import { batchShareText, recipeText } from '../format/recipe-text.js'
 import type { LossPoint } from '../state/loss-curve.js'
-import { progressOf } from '../state/progress.js'
+import { progressOf, remainingMs } from '../state/progress.js'
 import { isClusterRecord, type SwarmState } from '../state/swarm-state.js'
 import type { View } from '../view.js'
+import { BriefFilter } from './brief-filter.js'
 import { textLines } from './corpus-text.js'
 import { describeStopRule, EndNotices } from './end-notices.js'
 import { faultLine } from './fault-line.js'
 import type { Screen } from './screen.js'
 
-// If nothing else happens, a line every few seconds shows that training is in progress.
-const QUIET_MS = 3000
-
-// Long preparations are reported less often.
-const PREPARING_MS = 10_000
+/** The time without any line after which a step is shown, and the time between two lines about a preparation. */
+const intervals = {
+  brief: { stepMs: 30_000, preparingMs: 30_000 },
+  verbose: { stepMs: 3000, preparingMs: 10_000 },
+}
 
 export class PlainView implements View {
   #startedMs: number | null = null
@@ -46,7 +48,8 @@ export class PlainView implements View {
   #shownMs: number | null = null
   readonly #shownOnce = new Set<string>()
   readonly #hints = new JoinHints()
-  readonly #ends = new EndNotices()
+  readonly #ends: EndNotices
+  readonly #brief = new BriefFilter()
   readonly #texts = new Set<string>()
   /** When the progress of each peer in preparing its text was last shown. */
   readonly #preparingMs = new Map<string, number>()
@@ -58,14 +61,24 @@ export class PlainView implements View {
   /** The swarm that the current record is about: the name of a cluster, or '' for the run. */
   #swarm = ''
 
-  constructor(readonly screen: Screen) {}
+  constructor(
+    readonly screen: Screen,
+    readonly detail: keyof typeof intervals,
+  ) {
+    // In brief output, the lines about versions carry the time that is left.
+    this.#ends = new EndNotices({ followsEstimate: this.#isVerbose })
+  }
+
+  get #isVerbose(): boolean {
+    return this.detail === 'verbose'
+  }
 
   record(state: SwarmState, record: RunRecord): void {
     this.#startedMs ??= state.startedMs
     this.#nowMs = state.nowMs ?? 0
-    const line = this.#line(state, record)
-    const memory = record.type === 'engine' && record.memory ? memoryLine(record.memory) : null
-    for (const text of [line, memory, ...this.#textLines(record)]) {
+    const line = this.#isVerbose || this.#brief.accepts(state, record) ? this.#line(state, record) : null
+    const engine = record.type === 'engine' ? engineLines(record, this.#isVerbose) : []
+    for (const text of [line, ...engine, ...this.#textLines(record)]) {
       if (text !== null) this.#print(`${clean(record.peer).padEnd(8)}  ${placeOf(record)}${clean(text)}`)
     }
     const hint = record.type === 'listening' ? this.#hints.next(record) : null
@@ -76,7 +89,7 @@ export class PlainView implements View {
   #textLines(record: RunRecord): readonly string[] {
     if (record.type !== 'text' || this.#texts.has(record.source)) return []
     this.#texts.add(record.source)
-    return textLines(record)
+    return textLines(record, this.#isVerbose)
   }
 
   note(text: string): void {
@@ -101,10 +114,6 @@ export class PlainView implements View {
         return record.addresses.length === 0
           ? 'does not announce its addresses'
           : `listens on ${record.addresses.join(' ')}`
-      case 'engine':
-        if (record.engine === 'external' || record.stepsPerSecond === null)
-          return `trains with ${record.reason}`
-        return `trains on ${record.engine} with ${record.threads} ${record.threads === 1 ? 'thread' : 'threads'}, ${speed(record.stepsPerSecond)} steps/s (${record.reason})`
       case 'replay':
         return record.off === undefined
           ? `replays ${record.conversations} samples from the base model to limit forgetting (weight ${record.weight})`
@@ -138,7 +147,7 @@ export class PlainView implements View {
           ? null
           : `sends the result of its round (${bytes(record.bytes)}, ${record.codec})${ifReported(record.loss)}`
       case 'applied':
-        return this.#once(`applied ${record.version}`, () => appliedLine(state, record))
+        return this.#once(`applied ${record.version}`, () => appliedLine(state, record, this.#isVerbose))
       case 'reported':
         return `reports ${record.contributions} contributions to the upper swarm (${bytes(record.bytes)})`
       case 'merged':
@@ -165,7 +174,7 @@ export class PlainView implements View {
       case 'corpus':
         return `received ${bytes(record.bytes)} of the corpus from members`
       case 'warning':
-        return record.isNote ? record.message : `warning: ${record.message}`
+        return record.isNote || isWaitNotice(record.message) ? record.message : `warning: ${record.message}`
       case 'stop-rule': {
         // The outlook names the instant.
         if (Object.keys(record.stop).join() === 'until') return null
@@ -215,6 +224,7 @@ export class PlainView implements View {
       case 'needed':
       case 'run-stopped':
       case 'stranded':
+      case 'engine':
       case 'text':
         return null
       default:
@@ -259,7 +269,7 @@ export class PlainView implements View {
 
   #preparingLine({ peer, doing, share, leftMs }: Extract<RunRecord, { type: 'preparing' }>): string | null {
     const told = this.#preparingMs.get(peer)
-    if (told !== undefined && this.#nowMs - told < PREPARING_MS) return null
+    if (told !== undefined && this.#nowMs - told < intervals[this.detail].preparingMs) return null
     this.#preparingMs.set(peer, this.#nowMs)
     return `is ${preparation(doing)}: ${percent(share)}, about ${duration(leftMs)} left`
   }
@@ -283,7 +293,8 @@ export class PlainView implements View {
   #stepLine(record: Extract<RunRecord, { type: 'step-loss' }>): string | null {
     const first = !this.#shownOnce.has('step-loss')
     this.#shownOnce.add('step-loss')
-    if (!first && this.#shownMs !== null && this.#nowMs - this.#shownMs < QUIET_MS) return null
+    if (!first && this.#shownMs !== null && this.#nowMs - this.#shownMs < intervals[this.detail].stepMs)
+      return null
     return `step ${record.step} of ${record.steps} on version ${record.version}: ${record.loss === 0 ? '' : `loss ${loss(record.loss)}, `}${Math.round(record.ms)} ms`
   }
 }
@@ -297,29 +308,11 @@ function startLine(record: Extract<RunRecord, { type: 'run-started' }>): string 
   return `${verb} run ${record.name} (${record.run.slice(0, 8)}), ${count(record.parameters)} parameters${model}`
 }
 
-function memoryLine(memory: MemoryReport): string {
-  const { total, parameters, optimizer, gradient, activations, runtime, state, available, rows, microBatch } =
-    memory
-  const parts = Object.entries({
-    'frozen base': memory.base,
-    'int8 matrices': memory.int8,
-    ...{ parameters, optimizer, gradient, activations, runtime },
-    "the run's state": state,
-    'exchanging updates': memory.exchange,
-    validation: memory.validation,
-    program: memory.program,
-  })
-  const listed = parts
-    .flatMap(([name, size]) => (size === undefined ? [] : `${name} ${bytes(Math.round(size))}`))
-    .join(', ')
-  const cut =
-    microBatch < rows ? `, gradient accumulation with ${microBatch} of ${rows} sequences at once` : ''
-  const twice = memory.recomputes ? ', with activation checkpointing' : ''
-  const of = available === null ? 'of memory' : `of the ${bytes(available)} of memory available`
-  return `needs ${bytes(Math.round(total))} ${of}${cut}${twice}: ${listed}`
-}
-
-function appliedLine(state: SwarmState, record: Extract<RunRecord, { type: 'applied' }>): string {
+function appliedLine(
+  state: SwarmState,
+  record: Extract<RunRecord, { type: 'applied' }>,
+  isVerbose: boolean,
+): string {
   // The stop rule counts versions of the run, not those of a cluster's own swarm.
   const progress = record.swarm === undefined ? progressOf(state) : null
   const place =
@@ -329,9 +322,14 @@ function appliedLine(state: SwarmState, record: Extract<RunRecord, { type: 'appl
   if (record.lossBefore !== undefined)
     return `${place}: ${count(record.steps)} steps trained without a leader, from ${record.worker}, ${lossChange(record.lossBefore, record.loss)}`
   const part = record.fragment === undefined ? '' : `, fragment ${record.fragment}`
+  const pace = `, staleness ${record.staleness}, ${speed(sum(roundsIn(record).map((round) => round.speed)))} steps/s`
+  const left =
+    state.times && remainingMs(state) && progress?.share !== 1
+      ? `, ${timeLeft(state.times, state.nowMs ?? 0)}`
+      : ''
   const returned =
     record.apart === undefined ? '' : `; includes ${count(record.apart)} steps taken without a leader`
-  return `${place}: ${localStepsIn(record)} ${isClusterRecord(state, record) ? 'contributions' : 'steps'} of ${workersText(record)}${part}${ifReported(trainingLossOf(record))}, staleness ${record.staleness}, ${speed(sum(roundsIn(record).map((round) => round.speed)))} steps/s${returned}`
+  return `${place}: ${localStepsIn(record)} ${isClusterRecord(state, record) ? 'contributions' : 'steps'} of ${workersText(record)}${part}${ifReported(trainingLossOf(record))}${isVerbose ? pace : left}${returned}`
 }
 
 /** The first line explains the situation; later ones show the progress. */

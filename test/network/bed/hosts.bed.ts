@@ -154,7 +154,7 @@ describe('One command', function () {
     assert.ok(!existsSync(join(folder(), 'runs')))
 
     const began = performance.now()
-    const up = ssh.skein(desk, ...command, '--set', 'run.outer.aggregate=true')
+    const up = ssh.skein(desk, ...command, '--set', 'run.outer.aggregate=true', '--verbose')
     await train(up, names)
     console.log(
       `      all six had a round applied after ${((performance.now() - began) / 1000).toFixed(0)} s`,

@@ -123,9 +123,17 @@ describe('A watch over the voters', () => {
     assert.equal(deserted.mock.callCount(), 1)
   })
 
+  it('only notes that one of two machines is the only voter', () => {
+    const message =
+      "founder is the run's only voter until there are three replicas. While it is away, the run pauses."
+    assert.deepEqual(toldBy(voter(other, [founder], { learners: [other] }), 60), [
+      { type: 'warning', message, isNote: true },
+    ])
+  })
+
   it('warns that the run depends on a peer that is the only voter, if no others could vote', () => {
-    const messages = toldBy(voter(other, [founder], { learners: [other] }), 60).flatMap((report) =>
-      report.type === 'warning' ? [report.message] : [],
+    const messages = toldBy(voter(other, [founder], { learners: [other, third] }), 60).flatMap((report) =>
+      report.type === 'warning' && !report.isNote ? [report.message] : [],
     )
     assert.deepEqual(messages, [
       "founder is the run's only voter, because fewer than three replicas keep up with the run and can reach one another. While it is away, the run pauses.",

@@ -41,7 +41,7 @@ const story: readonly RunRecord[] = [
 function seen(records: readonly RunRecord[]): { readonly state: SwarmState; readonly text: string } {
   let state = unseenSwarm()
   let text = ''
-  const view = new PlainView({ write: (line) => (text += line) })
+  const view = new PlainView({ write: (line) => (text += line) }, 'verbose')
   for (const record of records) {
     state = afterRecord(state, record)
     view.record(state, record)

@@ -13,10 +13,10 @@ import { Paper, prepares, show } from './paper.js'
 
 const plainColors = pc.createColors(false)
 
-describe('The plain view', () => {
+describe('The plain view with --verbose', () => {
   it('prints a line for every noteworthy record', () => {
     const paper = new Paper()
-    show(new PlainView(paper), [...runRecords(12), ...endRecords()])
+    show(new PlainView(paper, 'verbose'), [...runRecords(12), ...endRecords()])
     const text = paper.text
     assert.match(text, /0:00 {2}anser +enters run trio \(3f2a91c0\), 0\.37M parameters/)
     assert.match(
@@ -43,27 +43,27 @@ describe('The plain view', () => {
       norm: 1,
       loss: 2.5,
     })
-    show(new PlainView(paper), [stepLoss(8, 'attic', 30), sent])
+    show(new PlainView(paper, 'verbose'), [stepLoss(8, 'attic', 30), sent])
     assert.match(paper.text, /attic +sends the result of its round \(1\.48 MB, fp32\), loss 2\.500/)
     const state = stateAfter([stepLoss(8, 'attic', 30), sent], unseenSwarm())
     const options = { columns: 100, colors: plainColors, folder: 'runs/trio', next: [] }
     assert.match(summaryLines(state, options).join('\n'), /^attic +1 /m)
     const led = new Paper()
-    show(new PlainView(led), [...runRecords(3), sent])
+    show(new PlainView(led, 'verbose'), [...runRecords(3), sent])
     assert.doesNotMatch(led.text, /sends the result/)
   })
 
   it('names the fragment of a contribution if there are several', () => {
     const paper = new Paper()
     const part = { ...applied(3, 1, 'cygnus'), fragment: 2 } as EventRecord
-    show(new PlainView(paper), [part])
+    show(new PlainView(paper, 'verbose'), [part])
     assert.match(paper.text, /10 steps of cygnus, fragment 2, loss/)
   })
 
   it('shows the first loss at once, and further ones only now and then', () => {
     const paper = new Paper()
     const records = Array.from({ length: 100 }, (_, step) => stepLoss(step / 10, names[step % 3], step + 1))
-    show(new PlainView(paper), records)
+    show(new PlainView(paper, 'verbose'), records)
     assert.match(paper.lines[0], /step 1 of 30 on version 0: loss 4\.500, 125 ms/)
     assert.ok(paper.lines.length >= 3 && paper.lines.length <= 5, paper.text)
   })
@@ -72,7 +72,7 @@ describe('The plain view', () => {
     const paper = new Paper()
     const seconds = Array.from({ length: 25 }, (_, i) => i)
     show(
-      new PlainView(paper),
+      new PlainView(paper, 'verbose'),
       seconds.map((second) => prepares(second, 'anser', second / 25, 1000 * (25 - second))),
     )
     assert.equal(paper.lines.length, 3)
@@ -81,7 +81,7 @@ describe('The plain view', () => {
 
   it('shows a fact once, even if several peers report it', () => {
     const paper = new Paper()
-    show(new PlainView(paper), [joined(1, 'branta'), { ...joined(1, 'branta'), peer: 'cygnus' }])
+    show(new PlainView(paper, 'verbose'), [joined(1, 'branta'), { ...joined(1, 'branta'), peer: 'cygnus' }])
     assert.equal(paper.lines.length, 1)
   })
 
@@ -89,10 +89,10 @@ describe('The plain view', () => {
     const listening = (address: string) =>
       at(1, 'anser', { type: 'listening', id: peerId('p'), addresses: [address], ticket: 'skein1abc' })
     const [near, far] = [new Paper(), new Paper()]
-    show(new PlainView(near), Array(2).fill(listening('/ip4/127.0.0.1/tcp/1')))
+    show(new PlainView(near, 'verbose'), Array(2).fill(listening('/ip4/127.0.0.1/tcp/1')))
     assert.doesNotMatch(near.text, /skein1abc/)
     assert.equal(near.text.match(/other machines cannot join: .* --listen 0\.0\.0\.0/g)?.length, 1)
-    show(new PlainView(far), [
+    show(new PlainView(far, 'verbose'), [
       listening('/ip4/127.0.0.1/tcp/1'),
       ...Array(2).fill(listening('/ip4/10.0.0.7/tcp/1')),
     ])
@@ -104,7 +104,7 @@ describe('The plain view', () => {
     const told = (limits: Limits) => {
       const paper = new Paper()
       const allows = { ...limits, until: Date.UTC(2027, 0, 9) }
-      show(new PlainView(paper), [at(1, 'anser', { ...listening, ticket: 'skein1abc', allows })])
+      show(new PlainView(paper, 'verbose'), [at(1, 'anser', { ...listening, ticket: 'skein1abc', allows })])
       return paper.text
     }
     assert.match(
@@ -118,9 +118,9 @@ describe('The plain view', () => {
     const addresses = ['/ip4/192.168.1.7/tcp/1']
     const listening = { type: 'listening', id: peerId('p'), addresses, ticket: 'skein1abc' } as const
     const [near, far] = [new Paper(), new Paper()]
-    show(new PlainView(near), [at(1, 'anser', { ...listening, homeOnly: true })])
+    show(new PlainView(near, 'verbose'), [at(1, 'anser', { ...listening, homeOnly: true })])
     assert.match(near.text, /skein join skein1abc\n.*only works on this network; .*--relay ADDRESS/)
-    show(new PlainView(far), [at(1, 'anser', listening)])
+    show(new PlainView(far, 'verbose'), [at(1, 'anser', listening)])
     assert.doesNotMatch(far.text, /--relay/)
   })
 
@@ -130,7 +130,7 @@ describe('The plain view', () => {
     const ticket = 'skein1abc'
     const id = peerId('p')
     const listening = { type: 'listening', id, addresses, ticket, needsKey: true, needsModel: true } as const
-    show(new PlainView(paper), [at(1, 'anser', listening)])
+    show(new PlainView(paper, 'verbose'), [at(1, 'anser', listening)])
     assert.match(
       paper.text,
       /skein join skein1abc --psk KEY --model FILE, using the key file .* and the model file of/,
@@ -140,13 +140,15 @@ describe('The plain view', () => {
   it('says that others bring their own text to a private run', () => {
     const paper = new Paper()
     const listening = { id: peerId('p'), addresses: ['/ip4/10.0.0.7/tcp/1'], ticket: 'skein1abc' }
-    show(new PlainView(paper), [at(1, 'anser', { type: 'listening', ...listening, needsText: true })])
+    show(new PlainView(paper, 'verbose'), [
+      at(1, 'anser', { type: 'listening', ...listening, needsText: true }),
+    ])
     assert.match(paper.text, /skein join skein1abc --corpus PATH, using that machine's own dataset/)
   })
 
   it('removes control characters', () => {
     const paper = new Paper()
-    show(new PlainView(paper), [
+    show(new PlainView(paper, 'verbose'), [
       at(1, 'anser', { type: 'refused', what: 'message', from: 'x\u001b[2J', reason: 'bad\r\nrun finished' }),
     ])
     assert.equal(paper.lines.length, 1)
@@ -179,7 +181,7 @@ describe('The plain view of a hierarchical run', () => {
         swarm: 'north',
       },
     ]
-    show(new PlainView(paper), records)
+    show(new PlainView(paper, 'verbose'), records)
     assert.match(paper.text, /branta +\[north\] branta leads term 1/)
     assert.match(paper.text, /cygnus +\[south\] cygnus leads term 1/)
     assert.match(paper.text, /anser +anser leads term 1/)

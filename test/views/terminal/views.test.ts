@@ -1,6 +1,7 @@
 // The live view, the JSON view and the summary.
 
 import assert from 'node:assert/strict'
+import { mock } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import pc from 'picocolors'
 import { peerId } from '../../../src/base/ids.js'
@@ -126,6 +127,23 @@ describe('The live view', () => {
     show(live.view, [...runRecords(6), note, at(21, 'anser', { type: 'warning', message: 'disk full' })])
     live.view.close()
     assert.match(screenOf(live), /anser: fetching tokens\nskein: trio.*anser: disk full\nCtrl-C/s)
+  })
+
+  it('shows a long wait only while it lasts', () => {
+    mock.timers.enable({ apis: ['setTimeout'] })
+    const live = liveOn(24)
+    const message = 'Still preparing the engine (10 s so far).'
+    const screens = [at(10, 'anser', { type: 'warning', message }), joined(11, 'anser')].map((record) => {
+      show(live.view, [record])
+      mock.timers.tick(1000)
+      return screenOf(live)
+    })
+    live.view.close()
+    mock.timers.reset()
+    assert.deepEqual(
+      screens.map((screen) => screen.includes(message)),
+      [true, false],
+    )
   })
 
   const remedy = `${'Something is wrong. '.repeat(7)}To mend it: skein up --resume`
