@@ -174,7 +174,9 @@ export async function examineGpu(
   for (const engine of engines.filter((name) => name === asked || (asked === 'auto' && hasGpu))) {
     const trial = await watch(`trying ${engine}`, () =>
       tryWithBase(loaders[engine], { engine, device, threads }),
-    ).catch((error) => problemOf(error, 'send this report'))
+    ).catch((error) =>
+      problemOf(error, `send in this output with the issue form "GPU report" in skein's repository`),
+    )
     tell({ about: 'gpu-engine', engine, trial })
   }
 }
