@@ -13,9 +13,10 @@ import {
 } from 'node:fs'
 import { basename, join } from 'node:path'
 import { build } from 'esbuild'
+import { bundledFiles, licenceNotices } from './notices.mjs'
 
 const folder = 'dist/bin'
-const shared = { bundle: true, format: 'esm', logLevel: 'warning' }
+const shared = { bundle: true, format: 'esm', logLevel: 'warning', metafile: true, write: false }
 
 /** What runs on threads and in processes of its own is looked for beside the code that starts it. */
 const programs = [
@@ -44,9 +45,8 @@ const external = [
   'wabt',
 ]
 
-const [{ outputFiles }] = await Promise.all([
+const [{ outputFiles, metafile }, page] = await Promise.all([
   build({
-    write: false,
     ...shared,
     entryPoints: ['src/cli/main.ts', 'src/index.ts', ...programs],
     outdir: folder,
@@ -70,11 +70,23 @@ const [{ outputFiles }] = await Promise.all([
   }),
 ])
 
+// The live page is served as a single file, so its notices are a comment in its script, which they must not end.
+const comment = licenceNotices(bundledFiles(page.metafile)).replace(/\*(?=\/)|<(?=[/!])/g, '$& ')
+mkdirSync('dist/page', { recursive: true })
+for (const { path, text } of page.outputFiles)
+  writeFileSync(path, path.endsWith('.js') ? `${text}/*!\n${comment}*/\n` : text)
+
 // By which peers and experiments tell one build from another.
 const digest = createHash('sha256')
 const files = new Map(outputFiles.map(({ path, contents }) => [basename(path), contents]))
 for (const name of [...files.keys()].sort()) digest.update(files.get(name))
 files.set('digest', Buffer.from(digest.digest('hex')))
+
+// npm packs `bundleDependencies` whole, with all that they depend on.
+const packedWhole = Object.entries(JSON.parse(readFileSync('package-lock.json', 'utf8')).packages)
+  .filter(([, { inBundle }]) => inBundle)
+  .map(([path]) => `${path}/package.json`)
+files.set('NOTICES.txt', Buffer.from(licenceNotices([...bundledFiles(metafile), ...packedWhole])))
 
 // Peers may be running from there, or another build be under way: what is the same is left alone, the rest replaced whole.
 mkdirSync(folder, { recursive: true })

@@ -12,6 +12,7 @@ import {
 } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { build } from 'esbuild'
+import { bundledFiles, licenceNotices } from './notices.mjs'
 
 const own = (name) => resolve('src/peer/tab/stand-ins', name)
 const nothing = own('nothing.cjs')
@@ -102,6 +103,8 @@ files.set(
     ),
   ),
 )
+// These also cover the files that are copied below, since onnxruntime-web is in the bundle.
+files.set('NOTICES.txt', Buffer.from(licenceNotices(bundledFiles(metafile))))
 for (const [name, contents] of files) place(name, contents)
 
 // What ONNX Runtime loads by itself: one for processors, one for graphics cards too.
