@@ -1,19 +1,19 @@
-// How long to wait in each situation, derived from measurements if possible, with the reason for each value.
+// The protocol's timeouts, and the reason for each value. Where possible, they are derived from measurements.
 import { median, spread } from '../../base/statistics.js'
 
-/** Members answer every heartbeat. The network notices a closed connection long before a heartbeat is missed. */
+/** The interval between the leader's heartbeats. Members answer each heartbeat with a pulse. */
 export const heartbeatMs = 500
-/** In a crowd, a plain worker gets every fourth. It elects nobody, and is still heard well within `doubtMs`. */
+/** In a crowd, a plain worker gets only one in this many heartbeats. It still answers well within `doubtMs`. */
 export const beatsPerCrowdBeat = 4
-/** Missed heartbeats before a voter may run for leader. With fewer, a busy machine would count as dead. */
-const electionBeats = 5
+/** The election timeout in heartbeats. If it were shorter, a busy leader would be taken for dead. */
+const electionHeartbeats = 5
 /** If a leader's heartbeats have been irregular, the election timeout grows with them, up to this factor. */
 const maxElectionFactor = 4
-/** How long a leader may rely on the latest answers from a majority: shorter than any election timeout. */
+/** How long a leader may rely on the latest answers from a majority. It must be shorter than any election timeout. */
 export const leaseMs = 4 * heartbeatMs
 /**
- * A voter runs for leader soon after the connection to the leader closes, or if there is none. The random
- * spread avoids ties.
+ * The delay before a voter starts an election if it has no leader, or has lost the connection to it. The random spread
+ * avoids split votes.
  */
 export const soonMs = 50
 export const soonSpreadMs = 250
@@ -28,60 +28,56 @@ export const steadyMs = 10 * heartbeatMs
 export const lateBeatMs = 4 * heartbeatMs
 /** A member not heard from for this long may be gone. It gets no new work until it answers again. */
 export const doubtMs = 6 * heartbeatMs
-/** Twenty unanswered heartbeats. With fewer, a busy machine or a saturated link would be taken for a lost one. */
+/** A peer that is silent for this long counts as lost. A busy machine or a saturated link causes shorter gaps. */
 export const silenceMs = 20 * heartbeatMs
 /** A worker without a leader for this long trains on its own. An election or the leader's restart takes less. */
 export const apartMs = 2 * silenceMs
-/**
- * Usual time for `startPeers` workers to join. Starting a process and discovering peers take
- * seconds.
- */
+/** How long the leader waits for `startPeers` workers. Starting a process and discovering peers take seconds. */
 export const gatherMs = 30_000
-/** Longest wait for those of them that are connected but not ready, as a large model takes minutes to load. */
+/** The longest wait for initial workers that are connected but not ready, as a large model takes minutes to load. */
 export const maxGatherMs = 10 * 60_000
 /** How long a finished run waits for the final validation and the members' totals. */
 export const finalStatsMs = 20_000
 /** Slowest link over which it is worth waiting for a whole model, in bytes per second: 1 Mbit/s. */
-const slowestLine = 125_000
+const slowestLinkBytesPerSecond = 125_000
 /** Deadline of a worker whose speed was never measured. Its first round provides the measurement. */
-const unmeasuredMs = 10 * 60_000
-/** Spreads above the median that a round may take. In a normal distribution hardly one in twenty takes longer. */
-const patience = 3
+const unmeasuredDeadlineMs = 10 * 60_000
+/** A deadline adds this many times the spread of a worker's round times, which few rounds exceed. */
+const spreadsAllowed = 3
 /** Even a steady worker may take twice its usual time, as other work on its machine costs about that much. */
 const minFactor = 2
 /** A worker measured only once, or only in its calibration, may take three times as long: its spread is unknown. */
-const unsureFactor = 3
+const singleSampleFactor = 3
 /** Added to every deadline, to allow for one repeated offer and an election. */
 const allowanceMs = 5_000
-/** Added for a trainer that may validate, save or be started again in any round. */
+/** Added to the deadline of an external trainer, which may validate, save or restart in any round. */
 export const externalPauseMs = 5 * 60_000
-/** Most times that a deadline is doubled. 64 times the expected duration is enough for any device. */
+/** The maximum number of times that a deadline is doubled. A factor of 64 is enough for any device. */
 const maxDoublings = 6
 /** Longest pause for a worker whose rounds keep failing, so that a repaired machine is back within a minute. */
-const maxRestMs = 60_000
-/** First wait for a verdict. Commit and outer step take a fraction of it. */
+const maxBackoffMs = 60_000
+/** The initial wait for a verdict. Committing and applying a contribution usually take a fraction of this time. */
 const firstReofferMs = 3_000
 /** Longest wait before another offer, so that a returning leader has the contribution within half a minute. */
 const maxReofferMs = 30_000
 
 /**
- * The shortest time that a voter waits for a sign of life from the leader before it runs for leader. The
- * longest is twice that.
+ * The minimum election timeout. The actual timeout is random, and up to twice as long.
  *
- * @param gaps ms between the leader's latest signs of life
+ * @param gaps how long the leader had been silent before each of its latest heartbeats, in ms
  */
 export function electionMs(gaps: readonly number[]): number {
   const usual = Math.max(heartbeatMs, median(gaps) + spread(gaps))
-  return electionBeats * Math.min(usual, maxElectionFactor * heartbeatMs)
+  return electionHeartbeats * Math.min(usual, maxElectionFactor * heartbeatMs)
 }
 
 export interface RoundExpectation {
   readonly steps: number
   /** Steps per second in the worker's latest rounds or in its calibration; empty if never measured. */
   readonly speeds: readonly number[]
-  /** ms of recent rounds spent on anything but training. */
+  /** The time that recent rounds spent on anything but training, in ms. */
   readonly overheads: readonly number[]
-  /** ms allowed for transferring parameters and contribution until this worker has completed a round. */
+  /** The time allowed for transferring the parameters and the contribution, until the worker has completed a round. */
   readonly transferMs?: number
   /** Consecutive failed assignments of this worker. Each one doubles the next deadline. */
   readonly failures: number
@@ -89,18 +85,20 @@ export interface RoundExpectation {
 
 /** How long a worker may take for a round, in ms, based on the median and spread of recent rounds. */
 export function deadlineMs({ steps, speeds, overheads, transferMs = 0, failures }: RoundExpectation): number {
-  const grace = 2 ** Math.min(failures, maxDoublings)
-  if (speeds.length === 0) return unmeasuredMs * grace
+  const backoff = 2 ** Math.min(failures, maxDoublings)
+  if (speeds.length === 0) return unmeasuredDeadlineMs * backoff
   const rounds = speeds.map((speed) => (steps / speed) * 1000)
   const expectedMs = median(rounds) + median(overheads)
-  const factor = speeds.length === 1 ? unsureFactor : minFactor
-  const slackMs = patience * (spread(rounds) + spread(overheads)) + Math.max(allowanceMs, transferMs)
-  return Math.ceil((factor * expectedMs + slackMs) * grace)
+  const factor = speeds.length === 1 ? singleSampleFactor : minFactor
+  const slackMs = spreadsAllowed * (spread(rounds) + spread(overheads)) + Math.max(allowanceMs, transferMs)
+  return Math.ceil((factor * expectedMs + slackMs) * backoff)
 }
 
-/** One failed round may be an accident. From the second in a row on, a worker pauses, twice as long each time. */
+/**
+ * The exponential backoff of a worker whose rounds fail. It starts at the second failure, as one may be an accident.
+ */
 export function restMs(failures: number): number {
-  return failures < 2 ? 0 : Math.min(maxRestMs, 1_000 * 2 ** (failures - 2))
+  return failures < 2 ? 0 : Math.min(maxBackoffMs, 1_000 * 2 ** (failures - 2))
 }
 
 /**
@@ -108,9 +106,9 @@ export function restMs(failures: number): number {
  * useful for training.
  */
 export const slowestTransferMs = (parameters: number): number =>
-  (1_000 * Float32Array.BYTES_PER_ELEMENT * parameters) / slowestLine
+  (1_000 * Float32Array.BYTES_PER_ELEMENT * parameters) / slowestLinkBytesPerSecond
 
-/** Speed of a slow home connection in bytes per second (10 Mbit/s), assumed for a worker's first round. */
+/** The speed of a slow residential link in bytes per second (10 Mbit/s), assumed for a worker's first round. */
 const homeLine = 1_250_000
 
 /** Time to send the parameters to a worker and get its contribution back, assumed until it is measured. */
@@ -122,5 +120,5 @@ export function reofferMs(offers: number): number {
   return Math.min(maxReofferMs, firstReofferMs * 2 ** offers)
 }
 
-/** A worker that failed this often in a row will keep failing. If all workers did, the run cannot go on. */
+/** A worker that fails this often in a row is expected to keep failing. If all workers do, the run cannot continue. */
 export const failuresInARow = 3

@@ -1,4 +1,4 @@
-// Dispatches each message to its handler, after checking that a leader's message comes from one.
+// Dispatches each message to its handler. A message that only a leader may send is first checked for its sender.
 
 import type { PeerId } from '../../base/ids.js'
 import { onBranching } from './apart/branch.js'
@@ -69,7 +69,7 @@ export function onMessage(ctx: StepContext, from: PeerId, message: Message): voi
     case 'stop-run':
       return onStopRun(ctx, from, message)
     case 'stopping':
-      // Whoever waits for this confirmation has ended already, and counts it outside the core.
+      // The core of the peer that waits for this confirmation has already ended, so it is counted outside the core.
       return
     case 'branching':
       return onBranching(ctx, from, message)
@@ -93,7 +93,7 @@ function onLeaderMessage(ctx: StepContext, from: PeerId, message: LeaderMessage)
       onEntriesAppended(ctx, from, message)
       break
     case 'take-over':
-      // If both are stopping, neither can take over from the other.
+      // If this peer is stopping too, it cannot take over from the leader.
       return ctx.state.leaving ? leave(ctx) : onTakeOver(ctx, from)
     case 'entries':
       return onEntries(ctx, message)

@@ -1,5 +1,10 @@
-// Leader election: a voter that does not hear a leader first asks the others how they would vote, then runs
-// for real (Raft with pre-vote and leader stickiness). Every answer includes a reason.
+// Leader election, as in Raft with pre-vote and leader stickiness.
+//
+// A voter that no longer hears the leader first asks the other voters whether they would elect it. Only if a majority
+// would does it start a new term and request real votes, so a voter that is cut off does not keep raising its term. A
+// voter refuses while it still hears its leader, if the candidate's log is less up to date than its own, or if it has
+// voted for another candidate in that term. A real vote is durable before it is sent. If the votes are split or lost,
+// the election timer starts another attempt.
 
 import type { PeerId, Term } from '../../base/ids.js'
 import { electionMs, soonMs, soonSpreadMs } from './deadlines.js'
@@ -21,13 +26,13 @@ import {
   restartElectionTimer,
 } from './terms.js'
 
-/** There is no leader to wait for, so a voter starts an election soon. */
+/** Schedules an election after a short random delay instead of the full election timeout. */
 export function campaignSoon(ctx: StepContext): void {
   if (!isElectable(ctx.state) || ctx.state.lead !== null) return
   emit(ctx, { type: 'set-timer', name: 'election', afterMs: soonMs, spreadMs: soonSpreadMs })
 }
 
-/** The leader was silent for the whole timeout, or its connection closed. */
+/** Handles the election timer: starts a pre-vote unless the leader is still connected and responsive. */
 export function onElectionDue(ctx: StepContext): void {
   const { state } = ctx
   if (state.lead !== null || !isElectable(state) || state.dismissed) return
@@ -35,7 +40,7 @@ export function onElectionDue(ctx: StepContext): void {
   campaign(ctx, { pre: true, transfer: false, reason: campaignReason(ctx) })
 }
 
-/** The leader hands over to this peer, which skips the pre-vote. */
+/** Handles a leadership transfer to this peer (Raft's TimeoutNow), which starts an election without a pre-vote. */
 export function onTakeOver(ctx: StepContext, from: PeerId): void {
   if (ctx.state.lead !== null || !isElectable(ctx.state)) return
   campaign(ctx, { pre: false, transfer: true, reason: `${nameOf(ctx, from)} handed over to it` })
@@ -66,31 +71,32 @@ function campaign(
   const self = setup.self.id
   const term = promised(state).term + 1
   const before = state.campaign
-  // On a slow link, answers may arrive after the question was repeated, so earlier votes still count.
+  // On a slow link, pre-votes may arrive after the request was repeated, so those of earlier attempts still count.
   const earlier = pre && before?.pre === true && before.term === term ? before.granted : []
-  // They are a majority only if the voters have changed since, and repeating them would then decide nothing.
+  // The earlier pre-votes can be a majority only if the voters have changed since. They are then collected afresh,
+  // because a repeated vote is ignored and would never complete the election.
   const granted = isMajority(replica.configuration, earlier) ? [] : earlier
   change(ctx, { campaign: { pre, transfer, reason, term, askedAt: ctx.at, granted } })
   const afterMs = pre ? soonMs : electionMs([]) / 2
   emit(ctx, { type: 'set-timer', name: 'election', afterMs, spreadMs: pre ? electionMs([]) / 5 : afterMs })
   const { epoch } = state
   const ask: AskVote = { type: 'ask-vote', epoch, term, pre, transfer, last: lastPoint(replica) }
-  const votes = isVoter(replica.configuration, self)
+  const hasVote = isVoter(replica.configuration, self)
   const others = allVoters(replica.configuration).filter((voter) => voter !== self)
   if (pre) {
     for (const to of others) send(ctx, to, ask)
-    if (votes) count(ctx, self)
+    if (hasVote) countVote(ctx, self)
     return
   }
   change(ctx, { term, vote: self, leader: null })
   resetMatched(ctx)
   const grant: Vote = { type: 'vote', epoch, term, pre, granted: true, reason: 'it is the candidate' }
-  const own = votes ? [{ to: self, message: grant }] : []
+  const own = hasVote ? [{ to: self, message: grant }] : []
   const thenSend = [...own, ...others.map((to) => ({ to, message: ask }))]
   persistTerm(ctx, thenSend)
 }
 
-/** Another peer is running for leader. */
+/** Answers a candidate's request for a vote or a pre-vote (Raft's RequestVote). */
 export function onAskVote(ctx: StepContext, from: PeerId, ask: AskVote): void {
   const { replica } = ctx.state
   if (replica === null) return
@@ -100,15 +106,15 @@ export function onAskVote(ctx: StepContext, from: PeerId, ask: AskVote): void {
     const reason = `it belongs to epoch ${ask.epoch}, but this run is in epoch ${ctx.state.epoch}; each forced recovery starts a new epoch`
     return refuse(ctx, 'candidate', nameOf(ctx, from), reason)
   }
-  const no = refusalReason(ctx, from, ask, lastPoint(replica))
-  const granted = no === null
-  const reason = no ?? 'its ledger is complete, and there is no leader'
+  const refusal = refusalReason(ctx, from, ask, lastPoint(replica))
+  const granted = refusal === null
+  const reason = refusal ?? 'its ledger is complete, and there is no leader'
   const answer = (): Vote => {
     const { epoch, term } = promised(ctx.state)
     return { type: 'vote', epoch, term: granted ? ask.term : term, pre: ask.pre, granted, reason }
   }
   if (ask.pre) return send(ctx, from, answer())
-  if (ask.term > ctx.state.term && !isTooSoon(ctx, from, ask)) beginTerm(ctx, ask.term)
+  if (ask.term > ctx.state.term && !sticksWithLeader(ctx, from, ask)) beginTerm(ctx, ask.term)
   if (granted) {
     change(ctx, { vote: from })
     restartElectionTimer(ctx)
@@ -116,12 +122,16 @@ export function onAskVote(ctx: StepContext, from: PeerId, ask: AskVote): void {
   persistTerm(ctx, [{ to: from, message: answer() }])
 }
 
+/**
+ * Returns why the candidate does not get this peer's vote, or null to grant it. `own` is the end of this peer's log.
+ */
 function refusalReason(ctx: StepContext, from: PeerId, ask: AskVote, own: LogPoint): string | null {
   const { state } = ctx
   const { term, vote } = promised(state)
   if (ask.term < term) return `term ${ask.term} is over; term ${term} has begun`
   if (ask.pre && ask.term === term) return `term ${term} has begun`
-  if (isTooSoon(ctx, from, ask)) return `${nameOf(ctx, state.leader ?? from)} is leading and responsive`
+  if (sticksWithLeader(ctx, from, ask))
+    return `${nameOf(ctx, state.leader ?? from)} is leading and responsive`
   if (!atLeastAsComplete(ask.last, own))
     return `its ledger ends at entry ${ask.last.index} of term ${ask.last.term}, but this one at entry ${own.index} of term ${own.term}`
   if (!ask.pre && ask.term === term && vote !== null && vote !== from)
@@ -129,16 +139,15 @@ function refusalReason(ctx: StepContext, from: PeerId, ask: AskVote, own: LogPoi
   return null
 }
 
-/** A responsive leader is not voted out: one peer's bad link must not unseat it. */
-function isTooSoon(ctx: StepContext, from: PeerId, { transfer, term }: AskVote): boolean {
+/** Whether leader stickiness rejects the request. One peer's bad link must not unseat a responsive leader. */
+function sticksWithLeader(ctx: StepContext, from: PeerId, { transfer, term }: AskVote): boolean {
   if (transfer || ctx.state.leader === from || term < ctx.state.term) return false
   return ctx.state.lead !== null || leaderIsAlive(ctx)
 }
 
 /**
- * A voter knows a later term than this peer. A leader of an earlier term steps down. The same applies to a
- * replica that is not a voter: it may have run for leader while it was one, and could never rejoin a leader
- * whose term it considers over.
+ * Moves to a later term that another replica reports, which makes a leader step down. The sender need not be a voter:
+ * it may have raised its term while it was one, and could otherwise never follow this leader again.
  */
 export function onNewerTerm(ctx: StepContext, from: PeerId, term: Term): void {
   const { replica } = ctx.state
@@ -150,7 +159,7 @@ export function onNewerTerm(ctx: StepContext, from: PeerId, term: Term): void {
   campaignSoon(ctx)
 }
 
-/** A voter answered this peer's request for a vote. */
+/** Handles a voter's answer to this peer's request for a vote. */
 export function onVote(ctx: StepContext, from: PeerId, vote: Vote): void {
   const { state } = ctx
   const { campaign: running, replica, epoch } = state
@@ -159,10 +168,11 @@ export function onVote(ctx: StepContext, from: PeerId, vote: Vote): void {
   }
   if (!vote.granted && vote.term > state.term) return onNewerTerm(ctx, from, vote.term)
   if (running === null || running.pre !== vote.pre || running.term !== vote.term || !vote.granted) return
-  count(ctx, from)
+  countVote(ctx, from)
 }
 
-function count(ctx: StepContext, from: PeerId): void {
+/** Counts a granted vote. A majority of pre-votes starts the real election, and a majority of votes wins it. */
+function countVote(ctx: StepContext, from: PeerId): void {
   const { campaign: running, replica } = ctx.state
   if (running === null || replica === null || running.granted.includes(from)) return
   const granted = [...running.granted, from]

@@ -1,4 +1,8 @@
-// Inputs and outputs of the core: `step(state, event) -> [state, effects]`.
+// The inputs and outputs of the core: `step(state, event) -> [state, effects]`.
+//
+// An effect asks the runtime to do something, and an event says that something has happened. Slow work is a pair of
+// both, such as `train` and `trained`. Other events may come in between, so the handler of a result has to check that
+// the result is still wanted.
 
 import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
@@ -16,7 +20,7 @@ import type { Apart } from './ledger/stints.js'
 import type { LogPoint, Manifest, Message, Topic } from './messages.js'
 import type { Report } from './reports.js'
 
-/** Setting a timer whose name is already in use reschedules it. */
+/** The timers of a peer. Setting a timer that is already running reschedules it. */
 export type TimerName =
   | 'heartbeat'
   | 'election'
@@ -48,18 +52,18 @@ export interface Model {
   readonly digest: Hash
 }
 
-/** A step by a share of a contribution. */
+/** A trial step of a probe, which subtracts `share` times a contribution from theta. */
 export interface ProbeStep {
   readonly payload: Hash
   readonly codec: CodecName
   readonly share: number
 }
 
-/** A contribution that the head of its team can fetch. */
+/** A team member's finished contribution, which the team head can fetch. */
 export interface ReadyPart extends TeamRound {
   readonly manifest: Manifest
   readonly waitedMs: number
-  /** The norm that its learning rates allow. */
+  /** The norm that the learning rates of its round allow. */
   readonly allowedNorm: number
 }
 
@@ -95,18 +99,19 @@ export type NewEvent =
       readonly problem: string | null
       readonly sketch?: Float32Array
     }
-  /** `gains` is null if they could not be measured. */
+  /** A probe has ended. `gains` is null if the losses could not be measured. */
   | { readonly type: 'probed'; readonly assignment: AssignmentId; readonly gains: Gains | null }
   /** Some chunks of a contribution did not arrive by gossip. */
   | { readonly type: 'contribution-incomplete'; readonly from: PeerId; readonly manifest: Manifest }
   | { readonly type: 'pull-failed'; readonly manifest: Manifest; readonly reason: string }
+  /** An outer step has produced this version. */
   | {
       readonly type: 'outer-applied'
       readonly version: Version
       readonly digest: Hash
       readonly stateDigest: Hash
     }
-  /** `lasting` means that the step always fails, on every replica. Otherwise a missing payload may turn up. */
+  /** An outer step has failed. If `lasting` is set, it fails on every replica. Otherwise a retry may succeed. */
   | {
       readonly type: 'outer-failed'
       readonly version: Version
@@ -132,6 +137,7 @@ export type NewEvent =
   | { readonly type: 'model-failed'; readonly version: Version; readonly reason: string }
   /** The best version of a run that has ended is on disk, unless there is a `problem`. */
   | { readonly type: 'best-kept'; readonly version: Version; readonly problem: string | null }
+  /** The worker has taken one local step. */
   | {
       readonly type: 'stepped'
       readonly assignment: AssignmentId
@@ -139,17 +145,17 @@ export type NewEvent =
       readonly loss: number
       readonly ms: number
     }
-  /** The time of a step with a whole batch. */
+  /** A benchmark has measured how long a step with a whole batch takes. */
   | { readonly type: 'steps-timed'; readonly ms: number }
   | { readonly type: 'download-timed'; readonly from: PeerId; readonly ms: number }
   /** A round is finished and its contribution is durable. */
   | { readonly type: 'trained'; readonly manifest: Manifest }
-  /** A team's average is encoded. If there is none, this is the head's own contribution. */
+  /** A team's average is encoded. If there was nothing to average, the manifest is the team head's own. */
   | { readonly type: 'aggregated'; readonly manifest: Manifest }
   /** This peer has finished publishing its contribution, successfully or not. */
   | { readonly type: 'contribution-published'; readonly assignment: AssignmentId }
   | { readonly type: 'training-failed'; readonly assignment: AssignmentId; readonly reason: string }
-  /** A round without a leader is finished. `copy` names the copy of the model, if one was to be made. */
+  /** A round without a leader is finished. `copy` is the hash of the model's copy for the branch, if one was made. */
   | {
       readonly type: 'trained-apart'
       readonly trained: TrainedApart
@@ -183,14 +189,14 @@ export type NewEvent =
   /** This peer's addresses have changed. */
   | { readonly type: 'moved'; readonly addresses: readonly string[] }
   | { readonly type: 'pause-requested'; readonly paused: boolean }
-  /** With `together`, peers that could go on without this one stop as well. */
+  /** This peer is asked to stop. If `together` is set, its possible successors stop too, so it hands nothing over. */
   | { readonly type: 'stop-requested'; readonly together: boolean; readonly reason?: string }
   /** The user of the peer named `by` stops the run on all machines. */
   | { readonly type: 'run-stop-requested'; readonly by: string }
-  /** This peer's user wants to shut out a peer, or everyone who joined by an invitation. */
+  /** This peer's user wants to revoke a peer, or an invitation with everyone who joined by it. */
   | { readonly type: 'shut-out-requested'; readonly who: PeerId; readonly reason: string }
 
-/** What a replica must never forget: its term, its vote in that term, and the epoch. */
+/** What a replica must never forget: its term, its vote in that term, and the recovery generation. */
 export interface HardState {
   readonly term: Term
   readonly vote: PeerId | null
@@ -202,9 +208,10 @@ export interface Outgoing {
   readonly message: Message
 }
 
-/** An event and the time at which the peer processes it, in ms of its monotonic clock. */
+/** An event and the time at which the peer processes it: `at` by its monotonic clock, `date` by the calendar. */
 export type PeerEvent = NewEvent & { readonly at: number; readonly date: number }
 
+/** An action that the core asks the runtime to carry out. */
 export type Effect =
   | { readonly type: 'send'; readonly to: PeerId; readonly message: Message }
   | { readonly type: 'publish'; readonly topic: Topic; readonly message: Message }
@@ -214,7 +221,7 @@ export type Effect =
   | { readonly type: 'call'; readonly peer: PeerId; readonly addresses: readonly string[] }
   /** A peer or an invitation was revoked: disconnect the peers concerned and reject them from now on. */
   | { readonly type: 'shut-out'; readonly who: PeerId }
-  /** `spreadMs` adds a random delay of up to this length. */
+  /** Raise a `timer` event after `afterMs`, plus a random delay of up to `spreadMs`. */
   | {
       readonly type: 'set-timer'
       readonly name: TimerName
@@ -240,11 +247,11 @@ export type Effect =
       /** Set to fetch it even while it is arriving by gossip. */
       readonly atOnce?: true
     }
-  /** Delete payloads that no entry in the log needs. One that is being written again at this moment stays. */
+  /** Delete payloads that no entry in the log needs, except for any that is being written again at this moment. */
   | { readonly type: 'drop-payloads'; readonly payloads: readonly Hash[] }
   /** Make the outer state of this version durable, together with the ledger state after `ledger.index`. */
   | { readonly type: 'save-snapshot'; readonly version: Version; readonly ledger: LedgerState }
-  /** The log and its snapshots belong to a different history. None of it may be there after a restart. */
+  /** Delete the log and its snapshots, which contradict the run's history. They must not reappear after a restart. */
   | { readonly type: 'forget-replica' }
   /**
    * Durable snapshots cover the log up to this point, so drop that part. If the log has a different entry
@@ -261,8 +268,8 @@ export type Effect =
       readonly donors: readonly PeerId[]
     }
   /**
-   * A snapshot that ends before entry `least` must be refused: it would lack entries that this peer
-   * acknowledged and has since dropped.
+   * Fetch and install a snapshot. It must be refused if it ends before entry `least`, because it would lack entries
+   * that this peer has acknowledged and since compacted.
    */
   | {
       readonly type: 'fetch-snapshot'
@@ -271,7 +278,7 @@ export type Effect =
       readonly least: Index
       readonly donors: readonly PeerId[]
     }
-  /** Move the broadcast `from` towards the theta with this `digest`. Without one, it begins at that theta. */
+  /** Encode a delta from the broadcast `from` to the theta with this `digest`. If `from` is null, begin at theta. */
   | {
       readonly type: 'make-broadcast'
       readonly term: Term
@@ -280,15 +287,15 @@ export type Effect =
       readonly from: Hash | 'zeros' | null
       readonly codec: CodecName
     }
-  /** Fetch the version that a round starts from: its `broadcast` if there is one to be had, or else theta. */
+  /** Fetch the version that a round starts from: its `broadcast` if that is available, or else the exact theta. */
   | {
       readonly type: 'fetch-theta'
       readonly version: Version
       readonly digest: Hash
       readonly broadcast?: Broadcast
-      /** Set in a crowd or team: workers to ask before the donors. This one then passes on what it gets. */
+      /** In a crowd or team, the workers to ask before the donors. This peer then also serves what it fetches. */
       readonly neighbours?: readonly PeerId[]
-      /** Set in a team: the donors may be across the slow link, so they are asked only if the head fails. */
+      /** Set in a team. The donors may be across the slow link, so they are asked only if the team head fails. */
       readonly isFromHead?: true
       readonly donors: readonly PeerId[]
     }
@@ -318,27 +325,31 @@ export type Effect =
       /** Where to start, as for a regular round; null to continue from the previous round without a leader. */
       readonly from: { readonly base: Version; readonly without: readonly AssignmentId[] } | null
       readonly round: Omit<Round, 'theta'>
-      /** Totals before this round. */
+      /** What was trained without a leader before this round. */
       readonly trained: TrainedApart
-      /** Applied before the first step. */
+      /** An average with another peer of the branch, to be applied before the first step. */
       readonly mix: Mix | null
       /** Whether to make a copy for the branch at the end, and the earlier copies that are still needed. */
       readonly copy: boolean
       readonly keep: readonly Hash[]
     }
   | { readonly type: 'fetch-copy'; readonly hash: Hash; readonly from: PeerId }
-  /** Make the contribution that merges the worker's own model, which has this `weight` in an average. */
+  /**
+   * Compute the contribution that merges what the worker trained without a leader. `weight` is the weight of the
+   * worker's model in an average with the run's.
+   */
   | {
       readonly type: 'merge-apart'
       readonly assignment: Assignment
       readonly apart: Apart
       readonly weight: number
-      /** False if the run has part of it already, which a sum would count twice. */
+      /** False if the run already includes some of these steps, which a sum of both updates would count twice. */
       readonly isNew: boolean
       /** Whether the run ends within a few rounds. */
       readonly isEnding: boolean
       readonly speed: number
     }
+  /** Discard the model that was trained without a leader, as it no longer has to be merged. */
   | { readonly type: 'forget-apart' }
   | { readonly type: 'abort-training' }
   /** End the round after the current step, and contribute what it has learned. */
@@ -377,6 +388,7 @@ export type Effect =
       readonly other: ProbeStep
       readonly batches: number
     }
+  /** Keep the theta of this version, as a probe may have to start from it. */
   | { readonly type: 'keep-for-probe'; readonly version: Version }
   | { readonly type: 'validate'; readonly version: Version }
   | { readonly type: 'checkpoint'; readonly version: Version; readonly loss: number | null }
@@ -388,6 +400,7 @@ export type Effect =
       /** Set once the run has ended: fetch it from these peers if necessary, then raise `best-kept`. */
       readonly donors: readonly PeerId[] | null
     }
+  /** Send this peer's final statistics to the leader. */
   | { readonly type: 'say-farewell'; readonly to: PeerId }
   | { readonly type: 'report'; readonly report: Report }
   /** This peer's part in the run is over. */

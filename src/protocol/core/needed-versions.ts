@@ -1,4 +1,4 @@
-// Which of a replica's earlier versions somebody can still ask for. Each takes as much room as the model, or more.
+// Decides which earlier versions a replica has to keep. Each takes at least as much space as the model.
 import type { PeerId, Version } from '../../base/ids.js'
 import { openBases } from '../outer/delay-compensation.js'
 import { isPrivate } from '../swarmfile/private.js'
@@ -8,8 +8,9 @@ import type { PeerState, Replica } from './state.js'
 import { isDue } from './validation/measuring.js'
 
 export interface NeededVersions {
+  /** Whether the parameters of this version may still be needed. */
   theta(version: Version): boolean
-  /** Whether its slots are needed too. */
+  /** Whether the outer optimizer's state at this version may be needed too. */
   state(version: Version): boolean
 }
 
@@ -18,7 +19,7 @@ export const neededVersions = (state: PeerState): NeededVersions => ({
   state: (version) => needsState(state, version),
 })
 
-/** A replica that joins is told the leader's current version, which may be an earlier one by the time it asks. */
+/** A leader keeps earlier outer states, as it may have moved on before a joining replica fetches the offered one. */
 function needsState({ replica, lead, setup }: PeerState, version: Version): boolean {
   if (replica === null || version >= replica.applied) return true
   return lead !== null && hasOtherReplicas(replica, setup.self.id)
@@ -27,7 +28,7 @@ function needsState({ replica, lead, setup }: PeerState, version: Version): bool
 function needsTheta(state: PeerState, version: Version): boolean {
   const { replica, setup, worker } = state
   if (replica === null || replica.healing !== null || version >= replica.applied) return true
-  // Clusters, and workers even as they leave, fetch versions that they were told of in messages.
+  // Clusters and plain workers, even those that are leaving, may fetch any version that a message has named to them.
   if (setup.isUpper === true || setup.run.hierarchy !== undefined) return true
   if (memberList(replica.ledger.members).some((member) => !member.replica)) return true
   const { trained } = worker.apart ?? {}
@@ -35,7 +36,7 @@ function needsTheta(state: PeerState, version: Version): boolean {
   return openBases(replica.ledger).includes(version) || awaitsLoss(state, replica, version)
 }
 
-/** Whether the ledger may yet get the loss of a version, which may make it the best. */
+/** Whether the ledger may still record a validation loss for this version, which could make it the best version. */
 export function awaitsLoss({ setup, validation }: PeerState, replica: Replica, version: Version): boolean {
   if (version === validation.running) return true
   if (version <= (replica.ledger.validation.last?.version ?? -1)) return false

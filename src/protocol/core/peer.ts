@@ -1,4 +1,8 @@
-// One peer as a pure function: step(state, event) -> [state, effects].
+// One peer as a pure function: `step(state, event) -> [state, effects]`.
+//
+// This is the entry point of the core. It routes each event to its handlers, which replace the state and collect
+// effects in a `StepContext`. The core reads no clock and does no I/O, so the same code runs in real peers and in the
+// simulator. A crash loses the whole state; the peer then starts again from what its effects had made durable.
 
 import type { PeerId } from '../../base/ids.js'
 import { keysOf } from '../../base/records.js'
@@ -131,21 +135,24 @@ export function createPeer(setup: PeerSetup): PeerState {
   }
 }
 
-/** Restarting a finished run means continuing it, by the stop rule of its file unless the user gives another. */
+/**
+ * Whether the stored ledger says that the run has finished. Restarting such a run continues it, under the stop rule of
+ * its swarm file unless the user gives another.
+ */
 const wasFinished = (held: PeerSetup['held']): boolean => {
   const last = held?.log.findLast(({ kind }) => kind === 'finish' || kind === 'no-op')
   return last === undefined ? held?.ledger.finished != null : last.kind === 'finish'
 }
 
 /**
- * Pure: the same state and event always give the same state and effects. Messages from a peer to itself are
- * delivered within the same call.
+ * Processes one event. The same state and event always give the same new state and effects. Messages from a peer to
+ * itself are delivered within the same call.
  */
 export function step(state: PeerState, event: PeerEvent): [PeerState, readonly Effect[]] {
   const ctx: StepContext = { state, effects: [], at: event.at, date: event.date }
   const committed = state.replica?.ledger.index ?? 0
   const outward: Effect[] = []
-  if (!state.ended) handle(ctx, event)
+  if (!state.ended) handleEvent(ctx, event)
   deliverToSelf(ctx, outward)
   if (ctx.state.lead !== null && state.lead === null) {
     askToJoin(ctx)
@@ -160,6 +167,7 @@ export function step(state: PeerState, event: PeerEvent): [PeerState, readonly E
   return [ctx.state, mergeWrites(outward)]
 }
 
+/** Handles the messages that this peer has sent to itself, and moves all other effects to `outward`. */
 function deliverToSelf(ctx: StepContext, outward: Effect[]): void {
   const self = ctx.state.setup.self.id
   for (let next = ctx.effects.shift(); next !== undefined; next = ctx.effects.shift()) {
@@ -181,7 +189,7 @@ function mergeWrites(effects: readonly Effect[]): readonly Effect[] {
   })
 }
 
-function handle(ctx: StepContext, event: PeerEvent): void {
+function handleEvent(ctx: StepContext, event: PeerEvent): void {
   switch (event.type) {
     case 'started':
       return onStarted(ctx, event)
@@ -199,7 +207,7 @@ function handle(ctx: StepContext, event: PeerEvent): void {
       return advance(ctx)
     case 'payload-held':
       onPayloadHeld(ctx, event.payload)
-      // The entry that asked for it may be gone by now.
+      // The entry that named the payload may have been discarded during the download.
       dropStrayPayloads(ctx, [event.payload])
       return advanceUpperRound(ctx)
     case 'payload-failed':
@@ -302,7 +310,7 @@ function handle(ctx: StepContext, event: PeerEvent): void {
   }
 }
 
-/** The newest version has arrived, or cannot be fetched. */
+/** Resumes whatever waited for the download of the newest version, which has now succeeded or failed. */
 function finishIfReady(ctx: StepContext): void {
   validateIfDue(ctx)
   concludeIfReady(ctx)
@@ -340,14 +348,14 @@ function onStarted(
 function onConnected(ctx: StepContext, peer: PeerId): void {
   const { connected, leader, joined } = ctx.state
   if (!connected.includes(peer)) change(ctx, { connected: [...connected, peer] })
-  // The leader may have evicted this peer meanwhile. If not, its answer does no harm.
+  // The leader may have evicted this peer while they were disconnected. If it has not, joining again is harmless.
   if (peer === leader) change(ctx, { joined: false })
   if (peer !== leader && (leader !== null || joined)) return
   askToJoin(ctx, [peer])
   offerSoon(ctx)
 }
 
-/** A lost connection is only a hint. A voter asks the others, who say whether they still hear the leader. */
+/** Losing the connection does not prove that the leader is gone, so a voter starts a pre-vote to ask the others. */
 function onDisconnected(ctx: StepContext, peer: PeerId): void {
   change(ctx, { connected: ctx.state.connected.filter((other) => other !== peer) })
   onTeammateLost(ctx, peer)

@@ -1,6 +1,7 @@
-// Reports of a peer about itself: the records of events.jsonl, which all views are built on. Every record
-// also has `time` (ISO) and `peer` (the name of the reporting peer, or in `joined` and `left` of the peer
-// concerned), added when it is written.
+// What a peer reports: the records of events.jsonl, from which all views are built.
+//
+// When a record is written, it also gets an ISO `time` and a `peer`. That is the name of the reporting peer or, in
+// `joined` and `left`, of the peer concerned.
 
 import type { AssignmentId, Hash, Index, PeerId, RunId, Term, Version } from '../../base/ids.js'
 import type { ExactMatch } from '../inner/exact-match.js'
@@ -13,13 +14,14 @@ import type { Limits } from './ledger/entries.js'
 import type { Rejoined } from './ledger/manifest.js'
 import type { HomesTable } from './messages.js'
 
+/** The leader's forecast of when the run will end. */
 export interface Outlook {
   readonly stop: StopConfig
-  /** If the run chooses its passes: they depend on who trains. */
+  /** Set if the run chooses its number of epochs, which depends on the workers that take part. */
   readonly pass?: Pass
   /** How long the run has been in progress. */
   readonly elapsedMs: number
-  /** Null if only a loss ends the run. */
+  /** The remaining time; null if only a target loss ends the run. */
   readonly leftMs: number | null
   /** Whether `leftMs` depends on the pace of the run, and not on the clock alone. */
   readonly isEstimate: boolean
@@ -30,10 +32,10 @@ export interface Tuned {
   /** The inner optimizer, and its learning rate between warm-up and decay. A user's loop has its own. */
   readonly method: 'adamw' | 'muon' | 'gradient' | 'loop'
   readonly innerRate: number
-  /** Steps of the fastest worker in a round; only an expectation if rounds end at a time. */
+  /** The steps of the fastest worker in a round. With timed rounds, this is an estimate. */
   readonly localSteps: number
   readonly isTimed: boolean
-  /** Absent if the outer step is not the recipe's to choose. */
+  /** Absent if the recipe does not tune the outer optimizer. */
   readonly outer?: { readonly rate: number; readonly momentum: number; readonly bufferSize: number }
   readonly validateEvery: number
   readonly reason: string
@@ -42,17 +44,17 @@ export interface Tuned {
 /** A cluster of a run without a hierarchy, as its leader sees it. */
 export interface ClusterRow {
   readonly cluster: string
-  /** The number of machines that are present, and their names; in a large run only the first. */
+  /** The number of machines that are present. In a large run, `machines` names only the first few. */
   readonly size: number
   readonly machines: readonly string[]
   readonly voters: readonly string[]
-  /** Who sends the average of the cluster; empty if each machine sends its own contribution. */
+  /** The team heads, which send the cluster's averages; empty if each machine sends its own contribution. */
   readonly heads: readonly string[]
-  /** What its machines have sent to other clusters, as far as they have told this leader. */
+  /** The bytes that its machines have sent to other clusters, as last reported to this leader. */
   readonly interClusterBytes: number
 }
 
-/** Each text ends with an ellipsis if it was cut short. */
+/** A validation question with the expected answer and the model's. A truncated text ends with an ellipsis. */
 export interface Answered {
   readonly question: string
   readonly expected: string
@@ -81,13 +83,13 @@ export type Report =
       readonly vocabulary?: number
       /** Length of the training text; absent for samples, and in records of earlier versions. */
       readonly trainTokens?: number
-      /** What a local step reads, and how many read all data once; absent in records of earlier versions. */
+      /** The tokens in a local step. This and the length of an epoch, `pass`, are absent in older records. */
       readonly tokensPerStep?: number
       readonly pass?: Pass
       readonly resumed: boolean
       /** The peer's version of skein; absent in records of earlier versions. */
       readonly program?: string
-      /** Names its file in the run's history; absent in simulations and in older records. */
+      /** The name of the peer's file in the run's history; absent in simulations and in older records. */
       readonly session?: string
     }
   | {
@@ -99,14 +101,15 @@ export type Report =
       readonly allows?: Limits & { readonly until: number | null }
       /** Ticket that only lets a browser train, if one was requested. */
       readonly link?: string
-      /** Set if joining also takes the key of a private network. */
+      /** Set if joining also requires the key of a private network. */
       readonly needsKey?: true
-      /** Set if joining also takes the file of the run's own model. */
+      /** Set if joining also requires the file that defines the run's custom model. */
       readonly needsModel?: true
-      /** Set if those who join bring their own text. */
+      /** Set if joining peers have to bring their own dataset. */
       readonly needsText?: true
-      /** Set if they bring the program that trains, or a copy of a model of transformers that is not public. */
+      /** Set if joining peers have to bring the training program. */
       readonly needsProgram?: true
+      /** Set if joining peers need their own copy of a transformers model that is not public. */
       readonly needsBase?: true
       /** Set if the ticket does not work outside the local network. */
       readonly homeOnly?: true
@@ -199,7 +202,7 @@ export type Report =
       readonly by: 'entries' | 'snapshot'
       readonly reason: string
     }
-  /** The run as this peer knows it, if its leader reports to another run folder. */
+  /** The run's progress as this peer knows it. It is reported if the leader writes to another run folder. */
   | {
       readonly type: 'following'
       /** Null once that leader is lost. */
@@ -208,7 +211,7 @@ export type Report =
       readonly version: number
       /** Local steps of the whole run; 0 if this peer is not told. */
       readonly steps: number
-      /** Only replicas know these. */
+      /** Only replicas report the voters and the validation loss. */
       readonly voters?: readonly string[]
       readonly validated?: { readonly version: number; readonly loss: number }
     }
@@ -222,7 +225,7 @@ export type Report =
       readonly missing: readonly string[]
       /** Set if peers go on training by themselves meanwhile. */
       readonly apart?: true
-      /** Set if this peer is no replica, so that the run cannot be recovered from its folder. */
+      /** Set if this peer is not a replica, so that the run cannot be recovered from its folder. */
       readonly isWorker?: true
     }
   /** This peer has stopped, and the members on other machines cannot elect a leader without it. */
@@ -240,9 +243,9 @@ export type Report =
   | { readonly type: 'stage'; readonly stage: number }
   /** From here on, the run ends by a different rule from the one in its file. */
   | { readonly type: 'stop-rule'; readonly stop: StopConfig }
-  /** What holds as of ledger entry `index`, by which views tell news from the report of a peer that is behind. */
+  /** The recipe's settings as of ledger entry `index`, which lets views ignore outdated reports of a lagging peer. */
   | ({ readonly type: 'tuned'; readonly index: Index } & Tuned)
-  /** This worker's share of a single machine's batch, and the conversations in it. With 0 it stands by. */
+  /** This worker's share of a single machine's batch, and the conversations in it. A share of 0 means standby. */
   | { readonly type: 'batch-share'; readonly share: number; readonly conversations: number }
   /** When the run will end, as far as its leader can tell. */
   | ({ readonly type: 'outlook' } & Outlook)
@@ -266,7 +269,7 @@ export type Report =
       readonly speed: number
       /** Set if each step read only this share of a batch. */
       readonly batchShare?: number
-      /** Set for a cluster's average: the rounds of its other machines. The fields above describe that of its head. */
+      /** Set for a team's average: the rounds of the other members. The fields above describe the team head's. */
       readonly parts?: readonly {
         readonly worker: string
         readonly assignment: AssignmentId
@@ -282,7 +285,7 @@ export type Report =
       /** The validation loss before a merge. `loss` is then the one after it. */
       readonly lossBefore?: number
     }
-  /** A peer that knows of no leader trains apart. Reported at the start and after each of its rounds. */
+  /** A peer trains without a leader. It reports this at the start and after each of its rounds. */
   | {
       readonly type: 'apart'
       /** The version it started from, and the steps of the whole run up to then. */
@@ -337,11 +340,11 @@ export type Report =
       /** Share of held-out samples that were classified correctly, if the data has classes. */
       readonly accuracy?: number
       readonly exact?: ExactMatch
-      /** What all workers had trained up to this version; absent in a hierarchy and in older records. */
+      /** The steps and tokens of all workers up to this version; absent in a hierarchy and in older records. */
       readonly steps?: number
       readonly tokens?: number
     }
-  /** In a private run, whose `validated` is the mean over its sites. */
+  /** The progress of each site in a federated run. The `validated` records of such a run are means over its sites. */
   | Pick<HomesTable, 'type' | 'homes' | 'awaited'>
   | { readonly type: 'checkpoint'; readonly version: Version; readonly path: string }
   /** This peer has saved the best version so far. */
@@ -369,19 +372,19 @@ export type Report =
   | {
       readonly type: 'drift'
       readonly version: Version
-      /** The share of their answers' tokens at which the likeliest token has changed. */
+      /** The share of the answers' tokens at which the most likely prediction has changed. */
       readonly changed: number
-      /** The question on which it has moved most. */
+      /** The question on which the model has changed most. */
       readonly example: Readonly<Record<'question' | 'before' | 'after', string>>
     }
-  /** The conversations that the base wrote for replay, or why a fine-tune has none. */
+  /** How many conversations the base model generated for replay, or why a fine-tune has none. */
   | {
       readonly type: 'replay'
       readonly weight: number
       readonly conversations: number
       readonly off?: string
     }
-  /** A peer without its own copy of the run's text got the tokens from other members. */
+  /** A peer without its own copy of the dataset got the tokens from other members. */
   | { readonly type: 'corpus'; readonly bytes: number }
   /** `isNote` is set if nothing is wrong, and the message only says what the peer does. */
   | { readonly type: 'warning'; readonly message: string; readonly isNote?: true }
@@ -390,10 +393,10 @@ export type Report =
    * reported.
    */
   | ({ readonly type: 'called' } & Omit<Attempt, 'peer'> & { readonly of: PeerId | null })
-  /** The text that this peer has read, once it is tokenized. */
+  /** A summary of the dataset that this peer has read and tokenized. */
   | ({ readonly type: 'text' } & CorpusSummary)
   | {
-      /** Sent about once a second while a text takes more than a second to prepare. */
+      /** Sent about once a second while a dataset or model takes more than a second to prepare. */
       readonly type: 'preparing'
       readonly doing: 'reading' | 'tokenizing' | 'rounding' | 'replay'
       /** Completed share, from 0 to 1. */
@@ -405,7 +408,7 @@ export type Report =
       /** Sent about once a second during a fetch that takes more than a second, and at its end. */
       readonly type: 'transfer'
       readonly what: string
-      /** Verified so far, out of `total`. */
+      /** The bytes verified so far, out of `total`. */
       readonly bytes: number
       readonly total: number
       /** Number of peers it comes from; 0 if it comes from a server. */
@@ -452,7 +455,7 @@ export type Report =
       readonly utilisation: Readonly<Record<string, number>>
       /** Bytes by purpose, summed over all peers. */
       readonly bytes: Readonly<Record<string, number>>
-      /** The same by peer name; absent in older records. */
+      /** The bytes sent, by peer name; absent in older records. */
       readonly sentBy?: Readonly<Record<string, number>>
       readonly interClusterBytes: number
     }
@@ -463,7 +466,9 @@ export type EventRecord = Report & {
   readonly peer: string
   /** The cluster whose swarm the record is about, in a hierarchical run; absent for the run itself. */
   readonly swarm?: string
-  /** Set if it may quote or name a private text. Then it is for the terminal alone, not for the log or the page. */
+  /**
+   * Set if the record may quote or name a private dataset. It then goes only to the terminal, not to the log or page.
+   */
   readonly isPrivate?: true
   /** Set if it was read from the run's history. It may be old, and timed by another machine's clock. */
   readonly fromHistory?: true

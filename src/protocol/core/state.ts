@@ -1,4 +1,8 @@
-// The state of one peer.
+// The state of one peer, which `step` replaces with every event.
+//
+// Every peer has a `worker`. A replica also has a `replica`, with its Raft log and the ledger, and the leader also has
+// a `lead`. The state is immutable and holds no model weights: it refers to them by version or by hash. All points in
+// time are in ms of the peer's own monotonic clock.
 
 import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
@@ -18,7 +22,7 @@ import type { Log } from './ledger/log.js'
 import type { Rejoined } from './ledger/manifest.js'
 import type { Address, LogPoint, Manifest } from './messages.js'
 
-/** Fixed facts that a peer is given before its first event. */
+/** The facts that a peer is given before its first event. Only its addresses change afterwards. */
 export interface PeerSetup {
   readonly self: {
     readonly id: PeerId
@@ -27,13 +31,13 @@ export interface PeerSetup {
     readonly role: Role
     /** Multiaddrs where other peers can reach this one. */
     readonly addresses: readonly string[]
-    /** Its own dataset, in a private run. */
+    /** In a federated run, this describes the dataset of the peer's site. */
     readonly home?: HomeText
-    /** The ticket that it joined with, which may name its site. */
+    /** The invitation with which the peer joined. Its limits may name the peer's site. */
     readonly through?: InvitationUsed | null
   }
   readonly run: RunConfig
-  /** Stop rule of the run, unless the ledger holds another. */
+  /** The run's original stop rule. A stop rule in the ledger overrides it. */
   readonly stop: StopConfig
   /** Stop rule that this peer's user asks for; absent to keep the current one. */
   readonly requestedStop?: StopConfig
@@ -46,9 +50,9 @@ export interface PeerSetup {
   readonly shardSizes: readonly number[]
   /** Total local steps scheduled per shard, T_i of Eq. 3. */
   readonly scheduleSteps: readonly number[]
-  /** Average over the run's data. */
+  /** The mean number of tokens that a local step reads. */
   readonly tokensPerStep: number
-  /** In a simulation whose vectors stand for longer ones: their length, for estimates of time. */
+  /** The number of parameters to assume in time estimates, if a simulation uses a toy model in place of a large one. */
   readonly realParameters?: number
   readonly isOnGpu?: boolean
   /** Set if a validation delays this peer's next round. */
@@ -61,24 +65,25 @@ export interface PeerSetup {
   readonly parameters: number
   /** True if the run started from a trained model. */
   readonly isWarm?: boolean
-  /** What that model is taught; undefined if it has nothing to forget. */
+  /** The kind of data that a trained model is fine-tuned on; absent if the model has nothing to forget. */
   readonly newData?: 'answers' | 'text'
   /** How much the base model's linear layers amplify a random input. It scales the learning rate of adapters. */
   readonly weightGain?: number
-  /** Undefined if the size of the data is not known. */
+  /** The length of an epoch and the automatic number of epochs; absent if the size of the dataset is unknown. */
   readonly pass?: Pass
-  /** Held-out examples that a validation measures; absent if the run does not look for its best version. */
+  /** The number of examples in a validation; absent if the run does not track its best version. */
   readonly examples?: number
-  /** Set if a rising validation loss is no reason to warn or to stop. */
+  /** Set if the run's result is its last version, so that a rising validation loss is no reason to warn or to stop. */
   readonly isLastResult?: boolean
   /** True in an upper swarm, whose workers are whole clusters. */
   readonly isUpper?: boolean
-  /** True if nobody could start a peer that is missing, as in a simulation. The wait for `startPeers` is then limited. */
+  /** Set if no user could start a missing peer, as in a simulation. The wait for `startPeers` is then limited. */
   readonly isUnattended?: boolean
   /** What a replica holds before its first event: the initial state of a new run, or what was on disk. */
   readonly held: HeldState | null
 }
 
+/** The durable state that a replica starts from: its term and vote, a snapshot, and its log. */
 export interface HeldState {
   readonly hard: HardState
   /** Ledger state of the newest durable snapshot. Later entries in the log may or may not be committed. */
@@ -91,12 +96,14 @@ export interface HeldState {
   readonly payloads: readonly Hash[]
 }
 
-/** A finished contribution that has arrived, with `problem` set if it failed its checks. The leader orders it. */
+/** A contribution that a replica has received and checked. `problem` is null unless it failed the checks. */
 export interface Arrival {
   readonly from: PeerId
   readonly manifest: Manifest
   readonly problem: string | null
-  /** Absent in runs that do not watch their workers, and if it has no direction. */
+  /**
+   * A sample of its values, for comparing workers. It is absent if the run compares none, or the values are all zero.
+   */
   readonly sketch?: Float32Array
 }
 
@@ -106,35 +113,47 @@ export interface OuterStep {
   readonly ledger: LedgerState
 }
 
-/** A replica's ledger and the metadata of its outer state. The vectors themselves are kept outside the core. */
+/**
+ * A replica's log, its ledger, and the metadata of its outer state. The vectors themselves are kept outside the core.
+ *
+ * An entry goes through three stages: it is appended to `log`, it is committed into `ledger`, and its outer step, if it
+ * has one, is computed. So `applied` never exceeds `ledger.version`, and `queue` holds the steps between the two.
+ */
 export interface Replica extends Log {
-  /** Ledger state after all committed entries. */
+  /** The ledger state after all entries known to be committed. `ledger.index` is Raft's commit index. */
   readonly ledger: LedgerState
-  /** The voters according to the newest such entry in the log, committed or not. */
+  /** The voters according to the newest `configure` entry in the log, whether or not it is committed. */
   readonly configuration: Configuration
-  /** The log is known to match the leader's up to this index. */
+  /** The log is known to match the current leader's up to this index. A new term resets it to the commit index. */
   readonly matched: Index
-  /** Entries held back until the payload named by the first of them arrives. */
+  /** Entries that are not yet appended or acknowledged, because the first of them names a missing `payload`. */
   readonly waiting: { readonly entries: readonly Entry[]; readonly payload: Hash } | null
   /** Payloads that are durable on this peer. */
   readonly payloads: readonly Hash[]
   /** Contributions without a verdict. Every replica keeps them, in case it becomes the leader. */
   readonly arrived: Table<AssignmentId, Arrival>
-  /** The version whose vectors are held, followed by its digests. */
+  /** The newest version whose vectors this replica holds. */
   readonly applied: Version
+  /** The digest of theta at version `applied`. */
   readonly digest: Hash
+  /** The digest of the whole outer state at version `applied`, including the optimizer's. */
   readonly stateDigest: Hash
-  /** The latest versions computed here, oldest first, for the leader's inquiries and for validations. */
+  /** The latest versions computed here, oldest first. They serve to compare digests and to report validations. */
   readonly made: readonly { readonly version: Version; readonly stateDigest: Hash; readonly steps: number }[]
+  /** The committed outer steps that are still to be computed, in ledger order. */
   readonly queue: readonly OuterStep[]
+  /** Whether the first step in `queue` is being computed. It stays in the queue until it is done. */
   readonly busy: boolean
   /** Consecutive outer steps that failed because their payload was missing. */
   readonly failures: number
   /** The latest version that merged work trained without a leader; 0 if there is none. */
   readonly returned: Version
-  /** Why no replica can compute the next version. The run then ends at the current one. */
+  /** Why no replica can compute the next version, in which case the run ends at `applied`; normally null. */
   readonly broken: string | null
-  /** Why the vectors held must not be used. A snapshot will replace them. */
+  /**
+   * Why this replica's vectors are unusable; normally null. Until a snapshot replaces them, the replica takes no outer
+   * steps and cannot be elected.
+   */
   readonly healing: string | null
   /** Log positions of durable snapshots, oldest first: the newest one, and the one before it as a fallback. */
   readonly saved: readonly LogPoint[]
@@ -142,9 +161,13 @@ export interface Replica extends Log {
   readonly saving: Index
 }
 
+/** The progress of a worker's current round, which goes from `idle` to `fetching` to `training` and back to `idle`. */
 export type WorkerPhase =
   | { readonly phase: 'idle' }
-  /** Unless the base version was requested, it comes from this peer's own outer state, or after the welcome. */
+  /**
+   * The worker waits for the round's base version. `isBaseRequested` is true while it downloads that version, and false
+   * while it waits for its own replica, its team head or the leader's welcome.
+   */
   | { readonly phase: 'fetching'; readonly assignment: Assignment; readonly isBaseRequested: boolean }
   | {
       readonly phase: 'training'
@@ -153,20 +176,21 @@ export type WorkerPhase =
       readonly step: number
     }
 
-/** A finished round of this peer's worker. */
+/** The contribution of a round that this peer's worker has finished. */
 export interface Pending {
   readonly manifest: Manifest
-  /** The version it produced; null until its verdict is known. */
+  /** The version that applying the contribution produced; null until its verdict is known. */
   readonly version: Version | null
   /** When this process published it; null if that was before a restart. */
   readonly publishedAt: number | null
 }
 
+/** The state of a peer's local training. At most one round is trained at a time. */
 export interface Worker {
   readonly now: WorkerPhase
   /** The version that the latest round started from; 0 before the first round. */
   readonly base: Version
-  /** Whether its latest round was in a crowd. */
+  /** Whether the latest assignment said that the swarm is a crowd. A plain worker has no ledger to tell it that. */
   readonly inCrowd: boolean
   /**
    * Contributions kept until their verdict is known and, if rounds continue meanwhile, until a version that
@@ -175,56 +199,66 @@ export interface Worker {
   readonly pending: readonly Pending[]
   /** How often the contributions without a verdict have been offered again. */
   readonly offers: number
-  /** Rounds assigned in advance, in order. */
+  /** The rounds that are assigned but have not started, oldest first. */
   readonly ahead: readonly Assignment[]
-  /** Completed assignments, oldest first. */
+  /** The latest assignments that were trained, given up or settled, oldest first. They must not be started again. */
   readonly over: readonly AssignmentId[]
-  /** Those of them that failed here, reported again if a leader still waits for one. */
+  /** The assignments in `over` that this worker gave up. It repeats the reason if a leader sends one of them again. */
   readonly gaveUp: readonly { readonly assignment: AssignmentId; readonly reason: string }[]
+  /** Local steps per second in the latest round, or else in the calibration; null if never measured. */
   readonly speed: number | null
   /** Work trained without a leader that the run does not have yet; null if there is none. */
   readonly apart: WorkApart | null
+  /** How the latest period of training without a leader ended; null if none has ended. */
   readonly rejoined: Rejoined | null
   /** The current codec and the latest transfer times, if the run lets workers choose their codec. */
   readonly codec: CodecName | null
   readonly transfers: readonly Transfer[]
-  /** The index of the latest entry that gave it a share of a batch. */
+  /** The index of the latest `split` entry that set this worker's share of a batch. */
   readonly splitAt?: number
-  /** Set while this member of a team relies on its head. */
+  /** Set while this worker is a team member that relies on its team head for this round. */
   readonly teamRound?: { readonly assignment: AssignmentId; readonly head: PeerId }
-  /** The latest round for whose base version it no longer waits for its head. */
+  /** The latest round in which the team head has announced the base version, or the wait for that has timed out. */
   readonly baseAtHead?: AssignmentId
-  /** The latest head whose certificates showed that it belongs to this peer's site. */
+  /** The latest team head whose certificates proved that it belongs to this peer's site. */
   readonly headInSite?: PeerId
-  /** Set from the assignment of a head until it has its team's average. */
+  /** Set on a team head from its assignment until it has computed the team's average. */
   readonly collecting?: Collecting
 }
 
-/** `rounds` lacks those that the leader has settled meanwhile. */
+/** A team head's progress in collecting its team's parts. A round is removed from `rounds` once it is settled. */
 export interface Collecting extends Team {
+  /** The team head's own assignment. */
   readonly assignment: AssignmentId
+  /** The parts that are finished, and when the team head learned of each. */
   readonly ready: readonly { readonly manifest: Manifest; readonly at: number }[]
+  /** Whether averaging has begun. Parts that finish later are left out. */
   readonly isClosed: boolean
+  /** The norm per local step that the learning rates allow a part to have. */
   readonly allowedStepNorm: number
 }
 
+/** The validation losses that this peer knows, and the validation that it is running. */
 export interface Validation {
-  /** The first loss known to this peer, followed by the latest measurement. */
+  /** The first loss known to this peer. */
   readonly first: number | null
+  /** The latest measurement. */
   readonly measured: { readonly version: Version; readonly loss: number } | null
   /** The loss of version 0, which in a short run may come too late for the ledger. */
   readonly initial?: number
-  /** This leader validates the final version itself, because its delegate did not. */
+  /** Set if this leader validates the final version itself, because its delegate did not. */
   readonly standsIn?: true
+  /** The version being validated; null if there is none. */
   readonly running: Version | null
-  /** The run's local steps up to the running version, which may have left `made` before its loss is known. */
+  /** The run's local steps up to version `running`, which `Replica.made` may drop before the loss is known. */
   readonly steps?: number
   /** The latest version whose validation failed. */
   readonly failed: Version | null
-  /** A site's latest loss on its own dataset, and whether it is worse off than at first. `measured` is over all sites. */
+  /** In a federated run, the latest loss on the site's own dataset. `measured` is then the mean over all sites. */
   readonly own?: { readonly version: Version; readonly loss: number }
+  /** Whether the site's loss is clearly higher than before it took part. */
   readonly isWorse?: boolean
-  /** The latest warning about the site's dataset, which is not repeated. */
+  /** The latest warning about the site's dataset, kept so that it is not repeated. */
   readonly advice?: string
 }
 
@@ -237,66 +271,73 @@ export interface Announced {
 
 /** A voter's attempt to become the leader. */
 export interface Campaign {
+  /** Whether this is a pre-vote, in which nobody casts a binding vote. */
   readonly pre: boolean
+  /** The term that the candidate wants to lead. */
   readonly term: Term
+  /** Whether the leader asked for this election, so that voters take part although they still hear that leader. */
   readonly transfer: boolean
-  /** Why it is running for leader, as text. */
+  /** Why the election was started, in words for the user. */
   readonly reason: string
   readonly askedAt: number
+  /** The voters that have granted their vote so far. */
   readonly granted: readonly PeerId[]
 }
 
-/** The newest version of the run's model announced to a peer that does not hold its outer state. */
+/** The download of the newest announced version of the model, by a peer that does not hold its outer state. */
 export interface Newest extends Model {
   readonly phase: 'fetching' | 'held' | 'missed'
-  /** Announced when the run ended or this peer left, so there is no point in waiting for a newer one. */
+  /** Whether this version was announced while the run was ending or this peer was leaving. No newer one is awaited. */
   readonly isLast: boolean
   readonly askedAt: number
   /** No newer version is fetched before this time while the run is in progress. */
   readonly restsUntil: number
 }
 
-/** Raft's state, besides the log in `replica`. It knows nothing of training. */
+/** Raft's state, except for the log, which is in `replica`. */
 interface Consensus {
+  /** The recovery generation, which counts forced recoveries. Terms are comparable only within one generation. */
   readonly epoch: Epoch
   readonly term: Term
   /** The candidate that this peer voted for in this term. */
   readonly vote: PeerId | null
-  /** The values of `epoch`, `term` and `vote` on disk. A term that a worker only heard about is never stored. */
+  /** The generation, term and vote last written to disk. A plain worker never stores the terms that it hears of. */
   readonly hard: HardState
   /** Null if no leader is known. */
   readonly leader: PeerId | null
+  /** The election in which this peer is a candidate; null if there is none. */
   readonly campaign: Campaign | null
+  /** When this peer last heard from the leader, started, or stepped down. Timeouts for the leader count from then. */
   readonly heardLeaderAt: number
-  /** Intervals in ms between the leader's latest signs of life, oldest first. */
+  /** How long the leader had been silent before each of its latest heartbeats, in ms, oldest first. */
   readonly gaps: readonly number[]
   /** The replicas and their addresses as last announced by the leader, and the ledger index of that list. */
   readonly replicas: readonly Address[]
   readonly replicasAt: Index
-  /** Claims leadership that this peer cannot verify: either it lies, or this peer was away for long. */
+  /** A peer whose claim to lead was refused. Either it lies, or the voters changed while this peer was away. */
   readonly unverifiedLeader: PeerId | null
-  /** The connections to other replicas that this replica last reported, to avoid repeating them. */
+  /** This replica's last report of its connections to other replicas, kept so that only changes are sent. */
   readonly toldReach: string
 }
 
 /** This peer's connections and its place in the run. */
 interface Membership {
-  /** Local setup is complete. Joining earlier would bring work that this peer could not do yet. */
+  /** Whether local setup is complete. A peer does not join before that, as it could not do the work assigned to it. */
   readonly ready: boolean
   readonly connected: readonly PeerId[]
   /** Whether the leader admitted this peer. Reset when the leader falls silent, so that the peer asks again. */
   readonly joined: boolean
-  /** The leader that others have named and this peer has asked since its rejoin timer last ran. */
+  /** The leader that this peer has asked for admission after a redirect. The rejoin timer resets it. */
   readonly referredTo: PeerId | null
   /** Peers and invitations that this voter was asked to revoke, with the reason, until the ledger records it. */
   readonly pendingRevocations: Readonly<Record<PeerId, string>>
   /** Number of refusals by kind. */
   readonly refusals: Readonly<Record<string, number>>
-  /** Why this peer is stopping, if it is. It hands over what it can first. */
+  /** Why this peer is stopping; false if it is not. It hands over its duties before it ends. */
   readonly leaving: string | false
   /** Whether its user has paused its training. */
   readonly paused: boolean
-  /** That of the setup, until this peer has a leader, who decides whether the run goes on. */
+  /** The value of `setup.finishedBefore` until this peer finds a leader, which decides whether the run continues. */
   readonly finishedBefore: RunEnd | null
 }
 
@@ -322,10 +363,11 @@ interface Ending {
   /** Why and when the run ended; null while it is in progress. */
   readonly finishing: { readonly reason: string; readonly ok: boolean; readonly since: number } | null
   readonly sentFinalStats: boolean
-  /** The leader has summed up the run and needs this peer no longer. */
+  /** Whether the leader has summarized the run and no longer needs this peer. */
   readonly dismissed: boolean
   /** The best version of a run that has ended, and whether this peer is still saving or fetching it. */
   readonly result: { readonly version: Version; readonly isPending: boolean } | null
+  /** Whether this peer has ended. `step` ignores all further events. */
   readonly ended: boolean
 }
 
@@ -333,8 +375,9 @@ interface Ending {
 export interface PeerState extends Consensus, Membership, Training, Ending {
   readonly setup: PeerSetup
   readonly replica: Replica | null
-  /** A snapshot is being fetched. */
+  /** Whether a snapshot is being fetched. No outer step starts meanwhile. */
   readonly installing: boolean
+  /** The leader's state; null unless this peer leads. */
   readonly lead: LeaderState | null
 }
 
@@ -343,6 +386,7 @@ export function announcedOf({ announced }: PeerState, version: Version): Announc
   return announced.findLast((one) => one.version === version)
 }
 
+/** The version at which a run finished, and why it did. */
 export interface RunEnd {
   readonly version: Version
   readonly reason: string

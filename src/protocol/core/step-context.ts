@@ -12,30 +12,31 @@ import type { PeerState, Replica, Worker } from './state.js'
 export interface StepContext {
   state: PeerState
   readonly effects: Effect[]
+  /** The time of the event, in ms of the peer's monotonic clock. */
   readonly at: number
   /** The calendar time in ms since 1970. It can jump, so only `run.stop.until` is compared with it. */
   readonly date: number
 }
 
 export function change(ctx: StepContext, changes: Partial<PeerState>): void {
-  ctx.state = Object.assign(copyOfState(ctx.state), changes)
+  ctx.state = Object.assign(copyState(ctx.state), changes)
 }
 export function changeLead(ctx: StepContext, changes: Partial<LeaderState>): void {
   if (ctx.state.lead !== null) change(ctx, { lead: Object.assign({}, ctx.state.lead, changes) })
 }
 
-const changeOf =
+const leaderUpdater =
   <Group extends 'rounds' | 'times' | 'sites' | 'upper' | 'ending' | 'broadcast' | 'watch'>(group: Group) =>
   (ctx: StepContext, changes: Partial<LeaderState[Group]>): void =>
     changeLead(ctx, { [group]: { ...ctx.state.lead?.[group], ...changes } })
 
-export const changeRounds = changeOf('rounds')
-export const changeTimes = changeOf('times')
-export const changeSites = changeOf('sites')
-export const changeUpper = changeOf('upper')
-export const changeEnding = changeOf('ending')
-export const changeBroadcast = changeOf('broadcast')
-export const changeWatch = changeOf('watch')
+export const changeRounds = leaderUpdater('rounds')
+export const changeTimes = leaderUpdater('times')
+export const changeSites = leaderUpdater('sites')
+export const changeUpper = leaderUpdater('upper')
+export const changeEnding = leaderUpdater('ending')
+export const changeBroadcast = leaderUpdater('broadcast')
+export const changeWatch = leaderUpdater('watch')
 
 export function changeReplica(ctx: StepContext, changes: Partial<Replica>): void {
   if (ctx.state.replica !== null) change(ctx, { replica: Object.assign({}, ctx.state.replica, changes) })
@@ -69,8 +70,11 @@ export function toLeader(ctx: StepContext, message: Message): void {
   if (ctx.state.leader !== null) send(ctx, ctx.state.leader, message)
 }
 
-/** Almost every event copies the state several times. With this many fields, a generic copy doubles a leader's time. */
-const copyOfState = (from: PeerState): PeerState => ({
+/**
+ * Copies the state field by field. Almost every event copies it several times, and with this many fields a generic copy
+ * would double a leader's processing time.
+ */
+const copyState = (from: PeerState): PeerState => ({
   setup: from.setup,
   epoch: from.epoch,
   term: from.term,

@@ -1,4 +1,8 @@
-// Terms: how a peer moves to a newer one, steps down as leader, and waits for signs of life from the leader.
+// Raft's terms: who may lead, how a peer moves to a later term, and how a leader steps down.
+//
+// Unlike plain Raft, a run has members that are not trusted: a plain worker may falsely claim to lead, or report a term
+// that never began. Votes are not signed, so such a claim cannot be verified directly. Instead, a peer accepts terms
+// and leaders only from peers that it knows as replicas (`mayLead`).
 
 import type { PeerId, Term } from '../../base/ids.js'
 import { electionMs } from './deadlines.js'
@@ -9,18 +13,18 @@ import { entriesFrom } from './ledger/log.js'
 import type { PeerState, Replica } from './state.js'
 import { change, changeReplica, emit, report, type StepContext } from './step-context.js'
 
-/** Whether this peer could lead: a counted-on replica with a sound state that is not about to leave. */
+/** Whether this peer may be a candidate: a voter of the current generation with a usable state that is not leaving. */
 export function isElectable({ replica, setup, installing, leaving, epoch }: PeerState): boolean {
   if (replica === null || installing || leaving) return false
   if (replica.healing !== null || replica.configuration.epoch !== epoch) return false
-  return isCountedOn(replica, setup.self.id)
+  return isCurrentOrProposedVoter(replica, setup.self.id)
 }
 
 /**
- * A voter that is being removed may still have to lead until its removal is committed: its log may be the
- * only complete one (Raft dissertation, section 4.2.2).
+ * Whether a peer votes in the committed configuration or in any later one. A voter that is being removed may have to
+ * lead until its removal is committed, as its log may be the only complete one (Raft dissertation, section 4.2.2).
  */
-function isCountedOn(replica: Replica, peer: PeerId): boolean {
+function isCurrentOrProposedVoter(replica: Replica, peer: PeerId): boolean {
   const { ledger } = replica
   if (isVoter(ledger.configuration, peer)) return true
   return entriesFrom(replica, ledger.index + 1).some(
@@ -42,8 +46,8 @@ export function mayLead({ state }: StepContext, from: PeerId): boolean {
 }
 
 /**
- * A worker whose promotion is only proposed does not know of it, and still speaks as a worker. Only entries from
- * before a restart get the benefit of the doubt: the disk does not say which of them were committed.
+ * Whether a peer's promotion to replica counts as committed. Until then, the peer still acts as an untrusted worker. A
+ * follower also accepts a promotion that it logged before a restart, as its disk does not record the commit index.
  */
 function isPromoted({ lead, setup: { held } }: PeerState, { ledger }: Replica, peer: PeerId): boolean {
   if (ledger.members.get(peer)?.replica === true) return true
@@ -54,8 +58,8 @@ function isPromoted({ lead, setup: { held } }: PeerState, { ledger }: Replica, p
 }
 
 /**
- * Goes by the newest entry about the peer, committed or not, as after a restart only the log may name it. An
- * evicted replica may come back as a worker, and workers may lie.
+ * Whether a peer is a present replica according to the newest entry about it. Uncommitted entries count, because after
+ * a restart only the log may name the peer. An evicted replica does not count, as it may return as an untrusted worker.
  */
 function isReplica(replica: Replica, peer: PeerId): boolean {
   const newest = entriesFrom(replica, replica.ledger.index + 1).findLast((entry) => isAbout(entry, peer))
@@ -73,6 +77,7 @@ const isAbout = (entry: Entry, peer: PeerId): boolean =>
     ? entry.peer === peer
     : entry.kind === 'revoke' && entry.who === peer
 
+/** Whether another peer leads, is connected, and was heard within the election timeout. */
 export function leaderIsAlive({ state, at }: StepContext): boolean {
   const { leader, connected, heardLeaderAt, gaps } = state
   if (leader === null || leader === state.setup.self.id || !connected.includes(leader)) return false
@@ -93,7 +98,9 @@ export function beginTerm(ctx: StepContext, term: Term): void {
   resetMatched(ctx)
 }
 
-/** In a new term, only committed entries are sure to match the leader's log, not those waiting for a payload. */
+/**
+ * Forgets how far the log matched the previous leader's. Only committed entries are sure to match the next leader's.
+ */
 export function resetMatched(ctx: StepContext): void {
   const { replica } = ctx.state
   if (replica !== null) changeReplica(ctx, { matched: replica.ledger.index, waiting: null })
@@ -120,8 +127,8 @@ export function persistTerm(ctx: StepContext, thenSend: readonly Outgoing[] = []
 }
 
 /**
- * Called when no leader of the current term is heard any more. A worker only knows terms from what it was
- * told, and an evicted replica could have told it of a term that never began.
+ * Resets a plain worker's term when it has lost its leader. A worker knows terms only from others, and a false term
+ * from an evicted replica would otherwise make it refuse the real leader forever.
  */
 export function forgetTerm(ctx: StepContext): void {
   if (ctx.state.replica === null) change(ctx, { term: 0, vote: null })

@@ -1,5 +1,8 @@
-// Peers without a leader that can reach each other form a branch. They elect nobody: each averages its model with
-// that of one companion after another, and trains on meanwhile. So branches split and meet without any agreement.
+// Gossip averaging within a branch: the peers without a leader that can reach each other.
+//
+// Each peer regularly offers a copy of its model, and downloads the copy of one other peer, a companion, while it keeps
+// training. It then adds the difference between the average of both copies and its own copy to its model. A branch has
+// no leader or ledger, so branches split and join without consensus. A failed download only skips one exchange.
 
 import type { Hash, PeerId } from '../../../base/ids.js'
 import { filterKeys, keysOf } from '../../../base/records.js'
@@ -25,13 +28,13 @@ export function branchSize({ worker, replica }: PeerState): { peers: number; of?
   return { peers, of: Math.max(peers, members.length) }
 }
 
-/** Runs repeatedly: forgets companions that are gone, and reminds the others of this peer. */
+/** Drops companions that are gone, and announces this peer to the others. It is called periodically. */
 export function tendBranch(ctx: StepContext): void {
   const { worker, connected } = ctx.state
   if (worker.apart?.phase !== 'training') return
   const { companions: known, toldAt } = worker.apart.branch
-  const isThere = (peer: PeerId) => connected.includes(peer) && ctx.at - known[peer].heardAt <= silenceMs
-  const companions = filterKeys(known, isThere)
+  const isAlive = (peer: PeerId) => connected.includes(peer) && ctx.at - known[peer].heardAt <= silenceMs
+  const companions = filterKeys(known, isAlive)
   changeBranch(ctx, { companions })
   if (keysOf(companions).length === 0) changeBranch(ctx, { copies: [], exchange: { phase: 'done' } })
   if (toldAt === null || ctx.at - toldAt >= doubtMs) announce(ctx)
@@ -45,7 +48,10 @@ function announce(ctx: StepContext): void {
   changeBranch(ctx, { toldAt: ctx.at })
 }
 
-/** A companion's model gets a large weight, so it has to be one that the run would trust as well. */
+/**
+ * Records a companion and its copies. Its model gets a large weight, so a peer that the run would not trust, because it
+ * is revoked or has a ticket for workers, is ignored.
+ */
 export function onBranching(ctx: StepContext, from: PeerId, { copies, through }: Branching): void {
   const { worker, replica, pendingRevocations } = ctx.state
   if (worker.apart?.phase !== 'training' || through?.limits?.role === 'worker') return
@@ -57,7 +63,7 @@ export function onBranching(ctx: StepContext, from: PeerId, { copies, through }:
   fetchIfDue(ctx)
 }
 
-/** A round has ended with a copy of the model. The previous copy stays, as a companion may still be fetching it. */
+/** Offers a new copy of the model to the branch. The previous copy stays, as a companion may still be fetching it. */
 export function offerCopy(ctx: StepContext, hash: Hash): void {
   const { worker, setup } = ctx.state
   if (worker.apart === null) return
@@ -72,8 +78,9 @@ export function offerCopy(ctx: StepContext, hash: Hash): void {
 }
 
 /**
- * In each exchange, all peers look equally far ahead in a ring. So every copy is fetched once, and the mean of the
- * models stays where it is. Taking whatever copy is there would hold everyone back, as it is older than one's own.
+ * Fetches the partner's copy for the current exchange, once it exists. The peers form a ring by id, and all choose the
+ * partner at the same offset. So every copy is fetched once, which preserves the mean of the models. A copy from an
+ * earlier exchange is not used, because averaging with an older model would undo progress.
  */
 function fetchIfDue(ctx: StepContext): void {
   const { worker, setup } = ctx.state
@@ -93,7 +100,11 @@ function fetchIfDue(ctx: StepContext): void {
   emit(ctx, { type: 'fetch-copy', hash: theirs.hash, from })
 }
 
-/** @param problem why the copy is unavailable; null if it has arrived */
+/**
+ * Handles the end of the download of a companion's copy.
+ *
+ * @param problem why the copy is unavailable; null if it has arrived
+ */
 export function onCopyFetched(ctx: StepContext, hash: Hash, problem: string | null): void {
   const exchange = ctx.state.worker.apart?.branch.exchange
   if (exchange?.phase !== 'fetching' || exchange.theirs.hash !== hash) return
@@ -104,8 +115,8 @@ export function onCopyFetched(ctx: StepContext, hash: Hash, problem: string | nu
 }
 
 /**
- * What the next round does for the branch. A copy is never made before the last average is in and a round has been
- * trained on it: averages that overlap would correct the same difference twice, and oscillate.
+ * Decides whether the next round begins with an average, and whether it ends with a new copy. No copy is made while an
+ * exchange is in progress, because overlapping averages would correct the same difference twice, and oscillate.
  */
 export function exchangeOf(
   self: PeerId,
@@ -116,8 +127,12 @@ export function exchangeOf(
   if (exchange.phase !== 'fetched' || own === undefined)
     return { trained, keep, mix: null, copy: exchange.phase === 'done' && keysOf(companions).length > 0 }
   const { theirs } = exchange
-  const lead = (a: Copy, b: Copy) => stepsBeyond(a.stints, b.stints) + Math.max(0, a.ran - b.ran)
-  const mix = { own: own.hash, theirs: theirs.hash, weight: shareOf(lead(theirs, own), lead(own, theirs)) }
+  const stepsAhead = (a: Copy, b: Copy) => stepsBeyond(a.stints, b.stints) + Math.max(0, a.ran - b.ran)
+  const mix = {
+    own: own.hash,
+    theirs: theirs.hash,
+    weight: shareOf(stepsAhead(theirs, own), stepsAhead(own, theirs)),
+  }
   const others = unionOfStints(trained.others ?? [], theirs.stints).filter(({ peer }) => peer !== self)
   return { trained: { ...trained, ran: Math.max(trained.ran, theirs.ran), others }, keep, mix, copy: true }
 }

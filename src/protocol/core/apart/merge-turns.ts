@@ -1,5 +1,8 @@
-// The leader lets workers merge what they trained without it, one at a time. Each sends the way from the run's model
-// to the merged one, so two that started from the same version would together overshoot.
+// The leader lets workers merge what they trained without a leader, one at a time.
+//
+// A merge turn is an assignment without steps. The worker answers with the difference between the run's model and the
+// merged model. Two such differences from the same version would together overshoot, so only one turn is open at a
+// time, and it starts from the newest version.
 
 import { assignmentId, type PeerId } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
@@ -16,14 +19,14 @@ import { stepsBeyond, stintsOf } from '../ledger/stints.js'
 import type { PeerSetup } from '../state.js'
 import { changeRounds, changeTimes, type StepContext } from '../step-context.js'
 
-/** A worker without a leader decides alone what it trains, and the result may replace the run's model. */
+/** Returns why a worker may not merge, or null if it may. It has to be trusted, as its model may replace the run's. */
 export function turnProblem(worker: PeerId, { members }: LedgerState, { run }: PeerSetup): string | null {
   if (run.apart !== 'train') return 'peers of this run may not train without a leader (run.apart)'
   if (members.get(worker)?.through?.limits?.role !== 'worker') return null
   return 'its ticket is for workers, whose training without a leader is not trusted'
 }
 
-/** A worker asks for a turn. It gets no further rounds until it has had one. */
+/** Queues a worker that asks for a merge turn. It gets no further rounds until it has had its turn. */
 export function noteReturning(ctx: StepContext, worker: PeerId): void {
   const { lead, setup } = ctx.state
   if (
@@ -41,7 +44,9 @@ export function endTurn(ctx: StepContext, worker: PeerId): void {
 
 const isTurnOpen = ({ open }: LedgerState): boolean => open.some(({ merge }) => merge !== undefined)
 
-/** Whether the run must not end yet. If one peer has just returned, others are likely to be on their way. */
+/**
+ * Whether the run has to wait for merges before it ends. If one peer has just returned, others are likely to follow.
+ */
 export function awaitsMerges({ state: { lead }, at }: StepContext): boolean {
   if (lead === null) return false
   const { head } = lead
@@ -50,7 +55,7 @@ export function awaitsMerges({ state: { lead }, at }: StepContext): boolean {
   return isTurnOpen(head) || returning.some((worker) => head.members.get(worker)?.present)
 }
 
-/** The caller makes sure that this leader may assign. */
+/** Gives the next waiting worker its turn, unless a turn is open. The caller makes sure that this leader may assign. */
 export function giveTurnIfDue(ctx: StepContext): void {
   const { lead, replica, setup } = ctx.state
   if (lead === null || replica === null) return
@@ -61,7 +66,7 @@ export function giveTurnIfDue(ctx: StepContext): void {
   )
   if (worker === undefined) return
   const expected = {
-    // No batch takes longer to validate than to train on.
+    // Each validation batch is budgeted as a training step, which takes at least as long.
     steps: mergeChoices.length * mergeBatches(setup.run),
     speeds: speedsMeasured(memberOf(head, worker)),
     overheads: overheadsOf(lead, worker),

@@ -1,4 +1,7 @@
-// A worker that has a leader again brings back what it trained without one. It keeps that until the run has it.
+// The worker's side of merging what it trained without a leader.
+//
+// Once it has a leader again, the worker asks for a merge turn (see merge-turns.ts). It keeps its own model until the
+// merge is applied, turns out to be unnecessary, or has failed too often.
 
 import type { AssignmentId, Version } from '../../../base/ids.js'
 import { settlingRounds } from '../../outer/apart.js'
@@ -10,9 +13,9 @@ import type { PeerState } from '../state.js'
 import { changeApart, changeWorker, emit, report, type StepContext, warn } from '../step-context.js'
 import { pauseApart } from './training.js'
 
-/** Peers of a branch know each other's steps but for a few rounds. Those are not worth sending a whole model. */
+/** A merge is skipped if the run lacks at most this many rounds per peer of the branch, as it sends a whole model. */
 const negligibleRounds = 4
-/** After this many failed merges, the parameters are a likelier cause than an accident. */
+/** After this many failed merges, the model itself is probably at fault, and the worker gives up. */
 const maxFailures = 4
 
 /** The field by which a message to the leader asks for a turn to merge. */
@@ -23,7 +26,7 @@ export function turnRequest({ worker: { apart, now, pending } }: PeerState): { a
   return hasTurn || isWaiting ? {} : { apart: true }
 }
 
-/** It is this worker's turn, and it holds the run's model. Returns false if it has nothing to add. */
+/** Starts the merge once the worker has its turn and the run's model. Returns false if it has nothing to add. */
 export function startMerge(ctx: StepContext, assignment: Assignment, { ran, merged }: MergeTurn): boolean {
   const { worker, setup } = ctx.state
   if (worker.apart === null) return false
@@ -43,7 +46,7 @@ export function startMerge(ctx: StepContext, assignment: Assignment, { ran, merg
   return true
 }
 
-/** The outer optimizer's buffer holds about one round of every worker. */
+/** Whether the run ends within `settlingRounds` rounds. The outer buffer size stands in for the number of workers. */
 function endsSoon(ctx: StepContext, version: Version, steps: number): boolean {
   const {
     setup: { run, tokensPerStep },
@@ -66,11 +69,11 @@ function endsSoon(ctx: StepContext, version: Version, steps: number): boolean {
   )
 }
 
-/** Whether this is the merge in progress. */
+/** Whether this assignment is a merge that the worker is computing now. */
 export const isMerging = ({ worker: { now } }: PeerState, id: AssignmentId): boolean =>
   now.phase === 'training' && now.assignment.id === id && now.assignment.merge !== undefined
 
-/** Steps taken while the verdict was out need another turn. */
+/** Handles the verdict on a merge. If the worker has trained further while it waited, it needs another turn. */
 export function onMergeJudged(
   ctx: StepContext,
   sent: NonNullable<Manifest['apart']>,
@@ -81,7 +84,11 @@ export function onMergeJudged(
   if (ctx.state.worker.apart?.trained.steps === sent.steps) endApart(ctx, sent.measured ?? null)
 }
 
-/** The worker's own model is no longer needed. @param measured null if a companion had brought it already */
+/**
+ * Discards the model that the worker trained without a leader, and reports that the worker has rejoined the run.
+ *
+ * @param measured null if another peer had already merged the branch's model
+ */
 export function endApart(ctx: StepContext, measured: Measured | null): void {
   const { worker, setup } = ctx.state
   if (worker.apart === null) return

@@ -9,9 +9,9 @@ export interface TrainedApart extends Apart {
 
 export interface WorkApart {
   readonly trained: TrainedApart
-  /** `over` means that no further rounds of this kind will start. */
+  /** The phase is `standing` between rounds and while awaiting a merge, and `over` once no further round may start. */
   readonly phase: 'training' | 'standing' | 'over'
-  /** Attempts to merge it into the run that have failed. */
+  /** The number of failed attempts to merge this work into the run. */
   readonly failures: number
   readonly branch: Branch
 }
@@ -21,32 +21,32 @@ export interface Copy {
   /** Copies with the same number are averaged with each other. */
   readonly exchange: number
   readonly hash: Hash
-  /** The steps in it: those of the run before the parting, and those taken since. */
+  /** The run's steps before the leader was lost. `stints` has the steps that the copy includes beyond those. */
   readonly ran: number
   readonly stints: readonly Stint[]
 }
 
-/** The peers without a leader that this one can reach, as this one sees them. */
+/** This peer's view of its branch. Its companions are the other peers without a leader that it can reach. */
 export interface Branch {
   readonly companions: Readonly<
     Record<PeerId, { readonly heardAt: number; readonly copies: readonly Copy[] }>
   >
   /** This peer's latest copies, oldest first. */
   readonly copies: readonly Copy[]
-  /** How far the exchange of the newest one has come. */
+  /** The progress of the exchange for this peer's newest copy. */
   readonly exchange:
     | { readonly phase: 'done' | 'offered' }
     | { readonly phase: 'fetching' | 'fetched'; readonly theirs: Copy }
-  /** When this peer last told the others of itself; null if it has not. */
+  /** When this peer last announced itself to the others; null if it has not yet. */
   readonly toldAt: number | null
 }
 
 export const noBranch: Branch = { companions: {}, copies: [], exchange: { phase: 'done' }, toldAt: null }
 
-/** An average of two copies, to be carried over to the model that has trained on since. */
+/** A weighted average of two copies. Its difference from `own` is added to the model, which has trained on since. */
 export interface Mix {
   readonly own: Hash
   readonly theirs: Hash
-  /** The weight of theirs. */
+  /** The weight of the companion's copy, from 0 to 1. */
   readonly weight: number
 }

@@ -1,4 +1,9 @@
-// If the run allows it, a worker that has not heard from a leader for a while trains on without one.
+// Training without a leader, which `run.apart: train` allows.
+//
+// A worker that has not heard a leader for `apartMs` plans its own rounds, and follows the run's schedule and stop rule
+// as far as it knows them. It writes nothing to the ledger, so Raft's guarantees are not affected. It averages its
+// model with the peers that it can reach (branch.ts), and merges the result once there is a leader again
+// (returning.ts).
 
 import type { PeerId } from '../../../base/ids.js'
 import { hash32, stream, uniform } from '../../../base/random.js'
@@ -18,16 +23,16 @@ import { changeApart, changeWorker, emit, report, type StepContext, warn } from 
 import { branchSize, exchangeOf, offerCopy, tendBranch } from './branch.js'
 import { noBranch, type TrainedApart } from './state.js'
 
-/** Also for what was trained before a restart. */
+/** Sets up the state for training without a leader, either afresh or from what was saved before a restart. */
 export function restoreApart(ctx: StepContext, trained: TrainedApart): void {
   changeWorker(ctx, { apart: { trained, phase: 'standing', failures: 0, branch: noBranch } })
 }
 
-/** Starts another round without a leader, if there is still none. Runs repeatedly. */
+/** Starts another round if there is still no leader. It is called by the rejoin timer and after each such round. */
 export function trainApartIfDue(ctx: StepContext): void {
   if (!mayTrainApart(ctx)) return
   const isFirst = ctx.state.worker.apart === null
-  if (isFirst) restoreApart(ctx, progressAtParting(ctx.state))
+  if (isFirst) restoreApart(ctx, progressAtLeaderLoss(ctx.state))
   const {
     worker: { apart },
     setup,
@@ -38,7 +43,7 @@ export function trainApartIfDue(ctx: StepContext): void {
   if (reason !== null) return stopApart(ctx, reason)
   if (isFirst) reportProgress(ctx, trained, null)
   changeApart(ctx, { phase: 'training' })
-  const from = trained.steps === 0 ? startOf(ctx.state, trained) : null
+  const from = trained.steps === 0 ? startingPoint(ctx.state, trained) : null
   emit(ctx, {
     type: 'train-apart',
     from,
@@ -68,14 +73,14 @@ function mayTrainApart({ state, at }: StepContext): boolean {
  * The state of the run when this worker lost its leader. A replica takes it from its ledger, other workers
  * from what they last heard.
  */
-function progressAtParting({ replica, worker, ran }: PeerState): TrainedApart {
+function progressAtLeaderLoss({ replica, worker, ran }: PeerState): TrainedApart {
   const isSound = replica !== null && replica.healing === null
   const since = isSound ? replica.applied : worker.base
   return { since, ran: replica?.ledger.steps ?? ran, steps: 0, rounds: 0 }
 }
 
-/** Starts from everything that this worker has moved, even if the version does not include all of it. */
-function startOf({ worker }: PeerState, { since: base }: Apart) {
+/** The starting point of the first round: the base version, and the worker's own contributions that it lacks. */
+function startingPoint({ worker }: PeerState, { since: base }: Apart) {
   const lacking = worker.pending.filter(({ version }) => version === null || version > base)
   return { base, without: lacking.map(({ manifest }) => manifest.assignment) }
 }
@@ -87,7 +92,7 @@ function startOf({ worker }: PeerState, { since: base }: Apart) {
  */
 function nextRound({ self, run, shardSizes, scheduleSteps }: PeerSetup, trained: TrainedApart): RoundApart {
   const { since, ran, steps, rounds, others = [] } = trained
-  const order = hash32(run.seed, since, ...codesOf(self.id))
+  const order = hash32(run.seed, since, ...charCodes(self.id))
   const none = shardSizes.map(() => 0)
   const shard = draw(probabilities(shardSizes, none), uniform(order, stream.apart, rounds))
   const share = (ran + steps + stepsBeyond(others)) / sum(scheduleSteps)
@@ -97,20 +102,20 @@ function nextRound({ self, run, shardSizes, scheduleSteps }: PeerSetup, trained:
   return { shard: 0, position: steps, steps: Math.max(leastSteps(self.home, run), most), order }
 }
 
-/** With a recipe, the learning rate follows the run's end as far as this worker can tell. */
+/** With a recipe, adds the round's learning rates, which decay towards this worker's estimate of the run's end. */
 function withPlan(ctx: StepContext, round: RoundApart, trained: TrainedApart): RoundApart {
   const { setup, replica, worker } = ctx.state
   const { run, tokensPerStep } = setup
   if (run.recipe === undefined) return round
   const { position, steps } = round
-  const reached = reachedBy(setup, trained)
+  const reached = progressWithBranch(setup, trained)
   const horizon = horizonOf(
     run,
     ruleOf(ctx),
     { ...reached, tokensPerStep, pass: passIn(ctx.state), time: timeLimitOf(ctx) },
     { versions: 1, steps, ms: worker.speed ? (1000 * steps) / worker.speed : null },
   )
-  // These steps take whole batches.
+  // These steps read whole batches, so a learning rate that was tuned for a split batch does not apply.
   const tuned = run.inner.split ? undefined : replica?.ledger.tuned
   const usual = tuned?.tuning.innerRate ?? innerRate(setup, lengthOf(horizon, steps))
   const peak = usual * rateFactorOf(setup.self.home, setup)
@@ -120,28 +125,30 @@ function withPlan(ctx: StepContext, round: RoundApart, trained: TrainedApart): R
 
 type RoundApart = Omit<Round, 'theta'>
 
-const codesOf = (id: PeerId): readonly number[] => Array.from(id, (letter) => letter.charCodeAt(0))
+const charCodes = (id: PeerId): readonly number[] => Array.from(id, (letter) => letter.charCodeAt(0))
 
-/** How far the run is with what a branch has trained. Each round of each peer counts as a version. */
-function reachedBy({ run }: PeerSetup, { since, ran, steps, rounds, others = [] }: TrainedApart) {
+/** The run's progress including this branch's work. Each round of each peer counts as a version. */
+function progressWithBranch({ run }: PeerSetup, { since, ran, steps, rounds, others = [] }: TrainedApart) {
   const more = stepsBeyond(others)
   return { version: since + rounds + Math.floor(more / run.localSteps), steps: ran + steps + more }
 }
 
-/** Epochs that a site takes without a leader. More would outweigh the sites that are not in its branch. */
+/**
+ * The maximum number of epochs that a site trains without a leader. More would outweigh the sites outside its branch.
+ */
 const passesOfHome = 2
 
-/** The run's stop rule also applies to a branch. */
+/** Returns why no further round may start without a leader, or null. The run's stop rule also applies to a branch. */
 function reasonToStop(ctx: StepContext, trained: TrainedApart): string | null {
   const { setup, beganAt, worker } = ctx.state
   const { home } = setup.self
-  // Each machine would share its own model, and the site's steps would count several times.
+  // If all machines of a site trained, each would expose its own model, and the site's steps would count several times.
   if (siteOf(setup.self) !== setup.self.id) return 'only the first machine of a site trains without one'
   if (home !== undefined && worker.base === 0 && trained.ran === 0) return 'the run has not begun'
   if (home !== undefined && trained.steps >= passesOfHome * home.passSteps)
     return `a site trains for at most ${passesOfHome} epochs without the others`
   return stopReason(ruleOf(ctx), {
-    ledger: reachedBy(setup, trained),
+    ledger: progressWithBranch(setup, trained),
     tokensPerStep: setup.tokensPerStep,
     pass: passIn(ctx.state),
     loss: null,
@@ -174,7 +181,7 @@ export function onApartFailed(ctx: StepContext, reason: string): void {
   if (ctx.state.worker.apart?.phase === 'training') stopApart(ctx, reason)
 }
 
-/** There is other work now. A round in progress is aborted, and earlier ones are kept. */
+/** Suspends training without a leader. A round in progress is aborted, and finished rounds are kept for the merge. */
 export function pauseApart(ctx: StepContext): void {
   const { apart } = ctx.state.worker
   if (apart === null) return
@@ -183,7 +190,10 @@ export function pauseApart(ctx: StepContext): void {
   changeWorker(ctx, { apart: null })
 }
 
-/** There is a leader again. A worker on standby gets no round that would reset this, but may train in the next partition. */
+/**
+ * Forgets, once there is a leader again, that this worker could not train without one. Its next round would do that
+ * too, but a worker on standby gets no round, and may have to train in the next partition.
+ */
 export function resetApartIfUnused(ctx: StepContext): void {
   const { apart } = ctx.state.worker
   if (apart?.phase === 'over' && apart.trained.steps === 0) pauseApart(ctx)

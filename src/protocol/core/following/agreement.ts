@@ -1,5 +1,9 @@
-// Equal versions must have equal digests. If replicas disagree, the majority of the voters is right, and
-// those in the minority stop and recover from a snapshot, even the leader. Without a majority, the run ends.
+// Detects and repairs replicas whose outer state has diverged, for example after a flipped bit.
+//
+// Equal versions must have equal digests. If a replica reports a different digest from the leader's, the leader opens
+// an inquiry: it asks all voters for their digest of that version, and assigns no rounds meanwhile. The digest of the
+// majority wins, and the other replicas recover from a snapshot. A leader in the minority steps down first. If every
+// voter has a digest and none has a majority, the run ends.
 
 import type { Hash, PeerId, Version } from '../../../base/ids.js'
 import { doubtMs, silenceMs } from '../deadlines.js'
@@ -20,16 +24,13 @@ export function ownStateDigest({ state }: StepContext, version: Version): Hash |
   return state.replica.made.findLast((one) => one.version === version)?.stateDigest ?? null
 }
 
-/**
- * The leader announced a version's digests. A replica with a different state reports it, and is told who is
- * right.
- */
+/** Records the digests that the leader has announced for a version, and compares this replica's state with them. */
 export function onVersionAnnounced(ctx: StepContext, { version, digest, stateDigest }: VersionReady): void {
   rememberAnnounced(ctx, version, digest, stateDigest)
   compareOwn(ctx, version)
 }
 
-/** This replica completed an outer step, so its result can be compared with the leader's. */
+/** Sends a pulse at once if this replica's digest of a version differs from the leader's, so that an inquiry begins. */
 export function compareOwn(ctx: StepContext, version: Version): void {
   const mine = ownStateDigest(ctx, version)
   const theirs = announcedOf(ctx.state, version)?.stateDigest
@@ -38,8 +39,8 @@ export function compareOwn(ctx: StepContext, version: Version): void {
 }
 
 /**
- * Compares what a replica holds with the leader's own state. If they differ, the leader asks all voters, as
- * it may be wrong itself and would spread the error with its next snapshot. Plain workers are ignored.
+ * Compares the digest in a replica's pulse with the leader's own. If they differ, the leader asks all voters, as it may
+ * be wrong itself and would spread the error with its next snapshot. A plain worker cannot cause an inquiry.
  */
 export function compareWithMember(ctx: StepContext, from: PeerId, { held }: Pulse): void {
   const { lead, epoch, term } = ctx.state
@@ -50,11 +51,11 @@ export function compareWithMember(ctx: StepContext, from: PeerId, { held }: Puls
   const short = (digest: Hash) => digest.slice(0, 12)
   const reason = `its version ${held.version} has digest ${short(held.stateDigest)} instead of ${short(mine)}`
   refuse(ctx, 'outer state', nameOf(ctx, from), reason)
-  const votes = voters(ctx).includes(from)
-  if (!votes && lead.head.members.get(from)?.replica !== true) return
-  if (!votes && lead.confirmed !== null && held.version <= lead.confirmed)
+  const isFromVoter = voters(ctx).includes(from)
+  if (!isFromVoter && lead.head.members.get(from)?.replica !== true) return
+  if (!isFromVoter && lead.confirmed !== null && held.version <= lead.confirmed)
     return send(ctx, from, { type: 'heal', epoch, term, version: held.version, stateDigest: mine })
-  if (votes && lead.inquiry?.version === held.version) return noteAnswer(ctx, from, held.stateDigest)
+  if (isFromVoter && lead.inquiry?.version === held.version) return noteAnswer(ctx, from, held.stateDigest)
   // Only one inquiry runs at a time, and no rounds are assigned meanwhile.
   if (lead.inquiry !== null) return
   const answers = { [ctx.state.setup.self.id]: mine, [from]: held.stateDigest }
@@ -63,7 +64,7 @@ export function compareWithMember(ctx: StepContext, from: PeerId, { held }: Puls
   decideInquiry(ctx)
 }
 
-/** This voter agrees on the version asked about or a later one, so its earlier states were right too. */
+/** Counts a voter for the leader's digest if it agrees on the disputed version, or on a later one that builds on it. */
 function noteAgreement(ctx: StepContext, from: PeerId, version: Version): void {
   const inquiry = ctx.state.lead?.inquiry
   if (inquiry != null && version >= inquiry.version)
@@ -80,15 +81,15 @@ function askPendingVoters(ctx: StepContext): void {
       send(ctx, voter, { type: 'want-digest', epoch, term, version: inquiry.version })
 }
 
-/** Whether the voters had their time to settle an inquiry. Those that have not answered at all get longer. */
+/** Whether an inquiry has timed out. The timeout is longer while some voter has not answered at all. */
 function isOverdue(ctx: StepContext, { answers, since }: Inquiry): boolean {
   const allHaveAnswered = voters(ctx).every((voter) => answers[voter] !== undefined)
   return ctx.at - since >= (allHaveAnswered ? doubtMs : silenceMs)
 }
 
 /**
- * While voters disagree, the leader's state may be wrong and must not spread. But if they cannot settle it, one of
- * them has to be restored or replaced, and that takes a snapshot.
+ * Whether the leader refuses to serve snapshots, because its state is disputed and must not spread. It serves them
+ * again once the inquiry is overdue, as a voter then has to be restored or replaced, which takes a snapshot.
  */
 export function withholdsSnapshots(ctx: StepContext): boolean {
   const inquiry = ctx.state.lead?.inquiry
@@ -96,9 +97,9 @@ export function withholdsSnapshots(ctx: StepContext): boolean {
 }
 
 /**
- * Asks again with every heartbeat. If some voters no longer remember the version, the inquiry is dropped, and
- * a later version will show the difference. If only silent voters are missing, it lasts until they return or
- * are replaced.
+ * Repeats an open inquiry with every heartbeat. If it is overdue and some voter has no digest of the version, it is
+ * dropped, and a later version will show the difference again. If only silent voters are missing, it stays open until
+ * they return or are replaced.
  */
 export function repeatInquiry(ctx: StepContext): void {
   const inquiry = ctx.state.lead?.inquiry
@@ -126,42 +127,45 @@ function noteAnswer(ctx: StepContext, from: PeerId, digest: Hash | null): void {
   decideInquiry(ctx)
 }
 
-/** Decides the inquiry once a majority agrees on a state. The others then recover from a snapshot. */
+/** Closes the inquiry once a digest has a majority, and ends the run if all voters have answered without one. */
 function decideInquiry(ctx: StepContext): void {
   const { lead, replica, setup } = ctx.state
   const inquiry = lead?.inquiry
   if (inquiry == null || replica === null) return
-  // This takes a majority of all voters together, even during a change between two sets: a set of one would
+  // During joint consensus, the majority is taken over the union of both sets, because a set with a single voter would
   // always agree with itself.
   const all = { ...replica.configuration, voters: voters(ctx), next: null }
-  const right = digestsOf(inquiry).find((digest) => isMajority(all, votersWith(inquiry, digest)))
-  if (right !== undefined) return settle(ctx, inquiry, right)
+  const majorityDigest = digestsOf(inquiry).find((digest) => isMajority(all, votersWith(inquiry, digest)))
+  if (majorityDigest !== undefined) return resolveInquiry(ctx, inquiry, majorityDigest)
   const { version, answers } = inquiry
   if (voters(ctx).some((voter) => answers[voter] == null)) return
   changeLead(ctx, { inquiry: null })
-  const held = digestsOf(inquiry).map((digest) => `${digest.slice(0, 12)} on ${names(ctx, inquiry, digest)}`)
+  const held = digestsOf(inquiry).map(
+    (digest) => `${digest.slice(0, 12)} on ${namesWithDigest(ctx, inquiry, digest)}`,
+  )
   const reason = `no majority of the voters agrees on version ${version}: ${held.join(', ')}`
   refuse(ctx, `version ${version}`, setup.self.name, reason)
   if (lead?.head.finished === null) propose(ctx, { kind: 'finish', reason, ok: false })
 }
 
-function settle(ctx: StepContext, inquiry: Inquiry, right: Hash): void {
+/** Makes every replica that answered with another digest than the majority's recover, including the leader. */
+function resolveInquiry(ctx: StepContext, inquiry: Inquiry, majorityDigest: Hash): void {
   const { setup, epoch, term } = ctx.state
   const { version, answers } = inquiry
   changeLead(ctx, { inquiry: null })
   for (const [peer, digest] of Object.entries(answers) as [PeerId, Hash | null][])
-    if (digest !== null && digest !== right && peer !== setup.self.id)
-      send(ctx, peer, { type: 'heal', epoch, term, version, stateDigest: right })
-  if (answers[setup.self.id] === right) {
+    if (digest !== null && digest !== majorityDigest && peer !== setup.self.id)
+      send(ctx, peer, { type: 'heal', epoch, term, version, stateDigest: majorityDigest })
+  if (answers[setup.self.id] === majorityDigest) {
     changeLead(ctx, { confirmed: version })
     return assignIfDue(ctx)
   }
-  const reason = `version ${version} differs from that of the majority (${names(ctx, inquiry, right)})`
+  const reason = `version ${version} differs from that of the majority (${namesWithDigest(ctx, inquiry, majorityDigest)})`
   stepDown(ctx, reason)
   recoverFromSnapshot(ctx, reason)
 }
 
-/** Most voters have a different state from this replica. */
+/** Recovers from a snapshot if this replica's state differs from the majority's, which has `stateDigest`. */
 export function onHeal(ctx: StepContext, version: Version, stateDigest: Hash): void {
   const mine = ownStateDigest(ctx, version)
   if (mine === null || mine === stateDigest) return
@@ -179,7 +183,7 @@ const digestsOf = ({ answers }: Inquiry): readonly Hash[] => [
 const votersWith = ({ answers }: Inquiry, digest: Hash): readonly PeerId[] =>
   (Object.keys(answers) as PeerId[]).filter((peer) => answers[peer] === digest)
 
-const names = (ctx: StepContext, inquiry: Inquiry, digest: Hash): string =>
+const namesWithDigest = (ctx: StepContext, inquiry: Inquiry, digest: Hash): string =>
   votersWith(inquiry, digest)
     .map((peer) => nameOf(ctx, peer))
     .join(' and ')

@@ -12,7 +12,11 @@ import { payloadBytes } from './compressing.js'
 export const benchmarkBatch = ({ splitting }: PeerSetup): BatchShare | undefined =>
   splitting && smallestBatch(splitting)
 
-/** @param peer the other end of the link */
+/**
+ * Times a download, or a few steps if the worker is idle.
+ *
+ * @param peer the other end of the link
+ */
 export function startBenchmark(ctx: StepContext, peer: PeerId, of: BenchmarkKind): void {
   const { setup, worker, paused, leaving, finishing } = ctx.state
   if (leaving || finishing !== null) return

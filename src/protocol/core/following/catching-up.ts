@@ -1,5 +1,4 @@
-// How a replica that lacks part of the ledger gets the corresponding parameters: from the contributions
-// applied meanwhile, or from a snapshot of the outer state.
+// Decides whether a lagging replica catches up by applying the missing contributions or by fetching a snapshot.
 
 import type { Index, Version } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
@@ -30,13 +29,17 @@ export function cheapestCatchUp(payloads: readonly number[], snapshot: number): 
   return { by: 'snapshot', reason: `a snapshot takes ${megabytes(snapshot)}, the ${lacks}` }
 }
 
-/** @param last index of the last entry in the replica's log; null if it has no log */
+/**
+ * Chooses, on the leader, how another replica catches up.
+ *
+ * @param last index of the last entry in the replica's log; null if it has no log
+ */
 export function chooseCatchUp(ctx: StepContext, last: Index | null): CatchingUp {
   const { lead, replica } = ctx.state
   if (last === null) return { by: 'snapshot', reason: 'it has no log' }
   if (replica === null || last < replica.base.index)
     return { by: 'snapshot', reason: "the leader's log no longer has the entries it needs" }
-  // A copy of the leader's state could not tell who is right.
+  // A replica that copied the leader's state could not act as an independent witness in the inquiry.
   if (lead?.inquiry != null)
     return { by: 'entries', reason: 'the voters disagree about the outer state, so it computes its own' }
   const lacked = replica.log.filter(({ index }) => index > last)
@@ -48,7 +51,8 @@ const spareBytes = 256e6
 
 /**
  * Whether the leader should keep its oldest entries for a replica that is catching up. In a fast run, every snapshot
- * would otherwise be out of date when it arrives. Their payloads may take as much space as two snapshots.
+ * would otherwise be out of date when it arrives. The entries' payloads may take `spareBytes` or the size of two
+ * snapshots, whichever is more.
  */
 export function isNeededToCatchUp(ctx: StepContext, oldest: readonly Entry[]): boolean {
   const { lead, replica } = ctx.state
@@ -64,18 +68,20 @@ export function isNeededToCatchUp(ctx: StepContext, oldest: readonly Entry[]): b
 }
 
 /** A healthy replica is at most this many versions behind, or two for every member if that is more. */
-const usualLag = 16
+const maxHealthyLag = 16
 
 /**
- * Whether a round should download its base version instead of waiting until this replica has computed it. A replica that
- * is slower than the leader would otherwise get there after the round's deadline, every time.
+ * Whether a round should download its base version instead of waiting until this replica has computed it. A replica
+ * that computes more slowly than the leader would otherwise miss the deadline of every round.
  */
 export function isFarBehind(ctx: StepContext, replica: Replica, base: Version): boolean {
   const lag = base - replica.applied
-  if (lag <= usualLag || lag <= 2 * presentMembers(replica.ledger).length) return false
+  if (lag <= maxHealthyLag || lag <= 2 * presentMembers(replica.ledger).length) return false
   const thetaBytes = ctx.state.setup.parameters * Float32Array.BYTES_PER_ELEMENT
   // Over a slow link, even many well-compressed contributions arrive sooner than the model.
-  return replica.queue.length > usualLag || lag * (payloadSizes(ctx, replica.log).at(-1) ?? 0) > thetaBytes
+  return (
+    replica.queue.length > maxHealthyLag || lag * (payloadSizes(ctx, replica.log).at(-1) ?? 0) > thetaBytes
+  )
 }
 
 const payloadSizes = (ctx: StepContext, entries: readonly Entry[]): number[] =>

@@ -1,4 +1,4 @@
-// How this worker's contributions are encoded: as the run specifies, or as the worker's connection allows.
+// Chooses the codec of this worker's contributions: the run's fixed codec, or one that suits the worker's link.
 
 import type { CodecName } from '../../../base/codec-names.js'
 import { chooseCodec, transfersKept } from '../../outer/compression.js'
@@ -31,7 +31,7 @@ export function codecFor(
   return choice.codec
 }
 
-/** Measures the connection: a contribution sent from here got its verdict, so the time that took is known. */
+/** Records the time from publishing a contribution to its verdict, from which the link's speed is estimated. */
 export function measureTransfer(ctx: StepContext, { manifest, publishedAt }: Pending): void {
   if (publishedAt === null) return
   const transfer = { bytes: manifest.bytes, ms: ctx.at - publishedAt }

@@ -1,4 +1,4 @@
-// Peers that may hold data that this one lacks, in the order in which to ask them.
+// Chooses donors: the peers from which this peer tries to download data, in order of preference.
 
 import { indexOf, type PeerId } from '../../../base/ids.js'
 import { uniform } from '../../../base/random.js'
@@ -21,9 +21,9 @@ export function donorsOf({ state }: Pick<StepContext, 'state'>, worker: PeerId |
 }
 
 /**
- * In a crowd, a worker asks one of the workers that it is connected to for the start of its round. That one is
- * fetching the same, and answers once it has it. It has a smaller id, so nobody waits in a circle. A member of a
- * team asks its head.
+ * Chooses the worker to ask first for a round's base version. A team member asks its team head. In a crowd, a worker
+ * asks a connected worker, which is fetching the same version and answers once it has it. That neighbour must have a
+ * smaller id, so that workers never wait for each other in a cycle.
  */
 export function neighboursFor(
   { state: { connected, replicas, setup } }: StepContext,
@@ -37,7 +37,7 @@ export function neighboursFor(
   return { neighbours: before.slice(at, at + 1) }
 }
 
-/** At the end of a run, all workers fetch the model at once. Those of a crowd begin with different replicas. */
+/** The donors of the final model. All workers fetch it at once, so in a crowd they begin with different replicas. */
 export function holdersOfModel(ctx: StepContext): readonly PeerId[] {
   const { worker, setup } = ctx.state
   const donors = donorsOf(ctx, null)

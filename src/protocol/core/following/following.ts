@@ -1,5 +1,9 @@
-// A replica follows the leader's log: it accepts entries that continue its own log, once their payloads are
-// durable, and commits as far as the leader says (Raft, section 5.3).
+// The follower's side of log replication (Raft, section 5.3).
+//
+// A replica accepts entries that continue its log, replaces uncommitted entries that conflict with them, and commits as
+// far as the leader has. Unlike in plain Raft, an entry names its payloads only by hash, and they travel separately. An
+// entry is appended and acknowledged only once its payloads are durable here, and all later entries wait behind it. So
+// a majority of the voters has the payloads of every committed entry, and any new leader can apply it.
 
 import type { Hash, Index, PeerId } from '../../../base/ids.js'
 import { type Entry, payloadsOf } from '../ledger/entries.js'
@@ -10,10 +14,10 @@ import { change, changeReplica, emit, type StepContext, send } from '../step-con
 import { donorsOf } from './donors.js'
 import { abandonReplica, commitToReplica } from './replica.js'
 
-/** Most entries that may wait for one payload. Later ones are sent again once it has arrived. */
+/** The maximum number of entries that wait for one payload. The leader resends later entries once it has arrived. */
 const maxWaiting = 1_000
 
-/** Handles entries from the leader. Returns those that became committed on this peer. */
+/** Handles Raft's AppendEntries. Returns the entries that became committed on this peer. */
 export function onAppend(ctx: StepContext, from: PeerId, append: Append): readonly Entry[] {
   const { replica } = ctx.state
   if (replica === null) return []
@@ -40,22 +44,27 @@ function acceptEntries(ctx: StepContext, from: PeerId, prev: Index, entries: rea
   const first = entries.findIndex(
     ({ index, term }) => index > replica.base.index && termAt(replica, index) !== term,
   )
-  const news = first < 0 ? [] : entries.slice(first)
-  if (news.length > 0 && news[0].index <= replica.ledger.index) {
-    abandonReplica(ctx, `entry ${news[0].index} is committed here, and the leader has another`)
+  const newEntries = first < 0 ? [] : entries.slice(first)
+  if (newEntries.length > 0 && newEntries[0].index <= replica.ledger.index) {
+    abandonReplica(ctx, `entry ${newEntries[0].index} is committed here, and the leader has another`)
     return false
   }
-  const known = (entries.at(-1)?.index ?? prev) - news.length
-  changeReplica(ctx, { matched: Math.max(matchedBefore(replica, news[0]), known), waiting: null })
-  persistEntries(ctx, from, news, known)
+  const known = (entries.at(-1)?.index ?? prev) - newEntries.length
+  changeReplica(ctx, { matched: Math.max(matchedBefore(replica, newEntries[0]), known), waiting: null })
+  persistEntries(ctx, from, newEntries, known)
   return true
 }
 
-/** Once entries are replaced, the log only matches the leader's up to the first of them. */
+/** The matched index that remains valid if the log is overwritten from the entry `first` on. */
 const matchedBefore = ({ matched }: Replica, first: Entry | undefined): Index =>
   first === undefined ? matched : Math.min(matched, first.index - 1)
 
-/** Makes entries durable whose payloads are held. The rest waits for the first missing payload. */
+/**
+ * Appends entries up to the first that lacks a payload, and acknowledges them once they are durable. The rest is held
+ * back.
+ *
+ * @param known the index up to which the log matches the leader's without these entries
+ */
 function persistEntries(ctx: StepContext, from: PeerId, entries: readonly Entry[], known: Index): void {
   const { replica } = ctx.state
   if (replica === null) return
@@ -66,22 +75,25 @@ function persistEntries(ctx: StepContext, from: PeerId, entries: readonly Entry[
   const configuration = taken.length > 0 ? configurationOf(longer, replica.ledger) : replica.configuration
   change(ctx, { replica: { ...longer, configuration, matched: Math.max(replica.matched, matched) } })
   const thenSend = [{ to: from, message: acknowledgement(ctx, true, matched) }]
-  // Also needed without new entries, as earlier ones may still be on their way to the disk.
+  // Even without new entries, the acknowledgement has to wait for earlier writes that may still be in progress.
   emit(ctx, { type: 'persist', hard: null, entries: taken, thenSend })
   if (missing >= 0) holdBack(ctx, entries.slice(missing))
 }
 
-/** Holds entries back until the payload named by the first of them is durable. They do not count before that. */
+/**
+ * Keeps entries out of the log until the payload that the first of them lacks is durable, and requests that payload.
+ */
 function holdBack(ctx: StepContext, entries: readonly Entry[]): void {
   const { replica } = ctx.state
   const [first] = entries
   const payload = replica === null || first === undefined ? undefined : missingPayload(replica, first)
   if (replica === null || payload === undefined) return
-  const asked = replica.waiting?.payload === payload
+  const isRequested = replica.waiting?.payload === payload
   changeReplica(ctx, { waiting: { entries: entries.slice(0, maxWaiting), payload } })
   const worker = first.kind === 'apply' ? first.worker : null
-  if (asked) return
-  // One that is rounds late comes over a slow link. Waiting for its copy would hold up everyone's next round.
+  if (isRequested) return
+  // A contribution that is more than a round stale probably comes over a slow link. Waiting for it to arrive by gossip
+  // would delay everyone's next round, so it is fetched from the donors at once.
   const isLate =
     first.kind === 'apply' && first.staleness > (replica.ledger.tuned?.tuning.bufferSize ?? Infinity)
   emit(ctx, {
@@ -92,18 +104,20 @@ function holdBack(ctx: StepContext, entries: readonly Entry[]): void {
   })
 }
 
-/** Whether a worker is in the leader's cluster and this peer is not, so that a second copy would be no faster. */
+/** Whether the worker and the leader are in the same remote cluster, so that fetching from the leader is no faster. */
 function sharesLinkWithLeader({ replica, leader, setup }: PeerState, worker: PeerId): boolean {
   if (!setup.run.outer.aggregate || leader === null) return false
-  const [workers, leaders] = [worker, leader].map((id) => replica?.ledger.members.get(id)?.cluster)
-  return workers === leaders && leaders !== setup.self.cluster
+  const [workerCluster, leaderCluster] = [worker, leader].map(
+    (id) => replica?.ledger.members.get(id)?.cluster,
+  )
+  return workerCluster === leaderCluster && leaderCluster !== setup.self.cluster
 }
 
 /** The first payload named by an entry that this replica does not hold. */
 const missingPayload = ({ payloads }: Replica, entry: Entry): Hash | undefined =>
   payloadsOf(entry).find((payload) => !payloads.includes(payload))
 
-/** A payload is durable, so the entries that waited for it can be accepted. */
+/** Records that a payload is durable, and accepts the entries that waited for it. */
 export function onPayloadHeld(ctx: StepContext, payload: Hash): void {
   const { replica, leader } = ctx.state
   if (replica === null) return
@@ -112,17 +126,19 @@ export function onPayloadHeld(ctx: StepContext, payload: Hash): void {
   if (waiting?.payload !== payload) return
   changeReplica(ctx, { waiting: null })
   const before = waiting.entries[0].index - 1
-  // The log is longer if these entries replace some of an earlier leader's.
+  // The log extends beyond `before` if these entries replace entries of an earlier leader.
   if (leader !== null && lastPoint(replica).index >= before)
     acceptEntries(ctx, leader, before, waiting.entries)
 }
 
-/** The payload could not be fetched. The next heartbeat leads to another request for it. */
+/** Discards the entries that waited for a failed download. The leader sends them again after the next heartbeat. */
 export function onPayloadFailed(ctx: StepContext, payload: Hash): void {
   if (ctx.state.replica?.waiting?.payload === payload) changeReplica(ctx, { waiting: null })
 }
 
-/** The leader has committed up to `commit`, so whatever matches its log up to there is committed here too. */
+/**
+ * Commits up to the leader's commit index, as far as the log is known to match. Returns the newly committed entries.
+ */
 export function commitUpTo(ctx: StepContext, commit: Index): readonly Entry[] {
   const { replica } = ctx.state
   if (replica === null) return []

@@ -15,36 +15,37 @@ import { askToJoin, continueAsWorker, giveUpReplica, trustIfCertified } from './
 import { offerSoon } from './offering.js'
 import { abandonReplica } from './replica.js'
 
-/** Number of intervals between signs of life from the leader that are kept. */
+/** The number of heartbeat intervals from which the election timeout is estimated. */
 const gapsKept = 16
 
 /**
- * Checks a message that claims to come from the leader. Peers that may not lead and leaders of earlier terms
- * are refused. The sender's identity comes from the connection, the current term from earlier messages.
+ * Checks a message that claims to come from the leader, and returns whether to handle it. It is refused if its sender
+ * may not lead, or if its term or generation is over. Otherwise this peer follows the sender, and repeats to a new
+ * leader whatever the previous one may have left unanswered. The connection authenticates `from`.
  */
 export function acceptFromLeader(ctx: StepContext, from: PeerId, message: LeaderMessage): boolean {
   if (message.type === 'welcome') trustIfCertified(ctx, from, message)
-  if (isLeftBehind(ctx, from, message)) {
+  if (isStuckInDeadTerm(ctx, from, message)) {
     if (message.type === 'welcome') continueAsWorker(ctx)
     else giveUpReplica(ctx)
     forgetTerm(ctx)
   }
   const { state } = ctx
-  const no = leaderProblem(ctx, from, message)
-  if (no !== null) {
+  const problem = leaderProblem(ctx, from, message)
+  if (problem !== null) {
     if (message.type === 'welcome' && !state.joined) change(ctx, { unverifiedLeader: from })
-    refuse(ctx, message.type, nameOf(ctx, from), no)
+    refuse(ctx, message.type, nameOf(ctx, from), problem)
     reportNewerTerm(ctx, from, message)
     if (message.type === 'heartbeat' && !mayLead(ctx, from)) askWhoLeads(ctx)
     return false
   }
   if (message.epoch > state.epoch) {
     enterEpoch(ctx, from, message)
-    // This peer joins again, as the message was meant for a replica that it no longer is.
+    // The message was meant for the replica that this peer has just discarded, so the peer has to join again first.
     if (state.replica !== null) return false
   }
   if (state.unverifiedLeader !== null) change(ctx, { unverifiedLeader: null })
-  const isNew = message.term > ctx.state.term || ctx.state.leader === null
+  const isNewLeader = message.term > ctx.state.term || ctx.state.leader === null
   if (message.term > ctx.state.term) {
     beginTerm(ctx, message.term)
     persistTerm(ctx)
@@ -52,13 +53,13 @@ export function acceptFromLeader(ctx: StepContext, from: PeerId, message: Leader
   if (ctx.state.leader !== from) change(ctx, { leader: from, campaign: null, gaps: [] })
   const gap = ctx.at - ctx.state.heardLeaderAt
   const gaps =
-    message.type === 'heartbeat' && !isNew ? [...ctx.state.gaps, gap].slice(-gapsKept) : ctx.state.gaps
-  // Messages sent by gossip also reach peers that the leader has evicted.
+    message.type === 'heartbeat' && !isNewLeader ? [...ctx.state.gaps, gap].slice(-gapsKept) : ctx.state.gaps
+  // Gossip also reaches evicted peers, so it must not reset the timeout after which they ask to join again.
   const isGossip = message.type === 'entries' || message.type === 'version'
-  if (isNew || !isGossip) change(ctx, { heardLeaderAt: ctx.at, gaps })
+  if (isNewLeader || !isGossip) change(ctx, { heardLeaderAt: ctx.at, gaps })
   // A message that was in transit when the connection closed does not prove that the leader is still alive.
   if (state.connected.includes(from)) restartElectionTimer(ctx)
-  if (!isNew) return true
+  if (!isNewLeader) return true
   offerSoon(ctx)
   reportLatestLoss(ctx)
   announceLeaving(ctx)
@@ -66,7 +67,7 @@ export function acceptFromLeader(ctx: StepContext, from: PeerId, message: Leader
   return true
 }
 
-/** An unknown peer claims to lead. It may have become a voter while this peer was away, as others would know. */
+/** Asks who leads after a heartbeat from an unknown peer, which may have become a voter while this peer was away. */
 function askWhoLeads(ctx: StepContext): void {
   if (!ctx.state.joined || ctx.state.lead !== null || leaderIsAlive(ctx)) return
   change(ctx, { joined: false })
@@ -74,8 +75,8 @@ function askWhoLeads(ctx: StepContext): void {
 }
 
 /**
- * Tells a leader of an earlier term that there is a later one. Otherwise, a voter that ran for leader in vain
- * would be stuck in its own term for as long as the others are content with their leader.
+ * Tells the leader of an earlier term about this voter's later term. Otherwise a voter that lost an election would keep
+ * refusing that leader for as long as the other voters follow it.
  */
 function reportNewerTerm(ctx: StepContext, to: PeerId, message: LeaderMessage): void {
   const { epoch, term, replica, setup } = ctx.state
@@ -84,6 +85,7 @@ function reportNewerTerm(ctx: StepContext, to: PeerId, message: LeaderMessage): 
   send(ctx, to, { type: 'appended', epoch, term, ok: false, index: replica.matched })
 }
 
+/** Returns why the sender cannot be the current leader, or null if it can. */
 function leaderProblem(ctx: StepContext, from: PeerId, { epoch, term }: LeaderMessage): string | null {
   const { state } = ctx
   if (epoch < state.epoch) return `epoch ${epoch} ended with a forced recovery`
@@ -103,10 +105,10 @@ function loggedLeader({ replica, epoch, term }: PeerState): PeerId | null {
 }
 
 /**
- * Whether the run went on without this replica while it was stuck in a later term that never had a leader. Nobody
- * listens to its term any more, and as a plain worker or a revoked peer it has no need of one.
+ * Whether this replica was demoted or turned away while it was stuck in a later term that never had a leader. The other
+ * peers now ignore its term, so it has to give that term up before it can accept the leader's answer.
  */
-function isLeftBehind(ctx: StepContext, from: PeerId, message: LeaderMessage): boolean {
+function isStuckInDeadTerm(ctx: StepContext, from: PeerId, message: LeaderMessage): boolean {
   const { replica, epoch, term, lead, heardLeaderAt } = ctx.state
   const isReplaced = message.type === 'turned-away' || (message.type === 'welcome' && !message.replica)
   if (!isReplaced || replica === null || lead !== null) return false
@@ -114,7 +116,7 @@ function isLeftBehind(ctx: StepContext, from: PeerId, message: LeaderMessage): b
   return message.term >= replica.ledger.term && mayLead(ctx, from)
 }
 
-/** The run was recovered by force without this peer's vote, so its data may contradict the run's. */
+/** Moves to a later recovery generation. A replica discards its log, which may contradict the recovered run's. */
 function enterEpoch(ctx: StepContext, from: PeerId, { epoch, term }: LeaderMessage): void {
   const { replica } = ctx.state
   change(ctx, { epoch, term, vote: null, leader: from, campaign: null, lead: null })

@@ -1,4 +1,7 @@
-// A peer stopped by its user hands over its duties before it leaves.
+// Graceful shutdown: a peer that is stopped hands over its duties before it leaves.
+//
+// A leader transfers its leadership, a voter waits for its removal, and a plain worker fetches the newest model. The
+// `leaving` timer bounds each of these waits, and a second request to stop ends the peer at once.
 import { leavingMs, silenceMs } from '../deadlines.js'
 import { configureIfDue } from '../leading/configuring.js'
 import { successorOf, transferLeadership } from '../leading/leadership-transfer.js'
@@ -10,13 +13,13 @@ import { isElectable } from '../terms.js'
 import { fetchNewestModel, hasNewestModel } from './newest.js'
 import { stopWork } from './worker.js'
 
-const stopped = 'stopped by its user'
+const defaultReason = 'stopped by its user'
 
 /**
- * Ctrl-C: everything durable is kept, a round in progress is returned, and leadership is handed over. If all
- * peers stop together, no one can take over: the voters would remove each other until one votes alone.
+ * Begins the shutdown, as after Ctrl-C. The round in progress is dropped, and everything durable is kept. If all peers
+ * stop `together`, nothing is handed over, because the voters would remove each other until only one was left.
  */
-export function onStopRequested(ctx: StepContext, together: boolean, reason = stopped): void {
+export function onStopRequested(ctx: StepContext, together: boolean, reason = defaultReason): void {
   if (ctx.state.leaving) return leave(ctx)
   stopWork(ctx)
   if (together) return leave(ctx)
@@ -27,8 +30,8 @@ export function onStopRequested(ctx: StepContext, together: boolean, reason = st
     emit(ctx, { type: 'set-timer', name: 'leaving', afterMs: silenceMs })
     return configureIfDue(ctx)
   }
-  const owes = isElectable(ctx.state) || !hasNewestModel(ctx.state)
-  const mustWait = ctx.state.lead === null ? owes && hasLeader(ctx) : successor !== null
+  const hasDuties = isElectable(ctx.state) || !hasNewestModel(ctx.state)
+  const mustWait = ctx.state.lead === null ? hasDuties && hasLeader(ctx) : successor !== null
   change(ctx, { leaving: reason })
   if (ctx.state.lead === null) toLeader(ctx, { type: 'leave', reason })
   else if (successor !== null) transferLeadership(ctx, successor, reason)
@@ -36,7 +39,7 @@ export function onStopRequested(ctx: StepContext, together: boolean, reason = st
   emit(ctx, { type: 'set-timer', name: 'leaving', afterMs: isVoteNeeded(ctx) ? silenceMs : leavingMs })
 }
 
-/** Whether the voters that stay need this one even to remove it, because others are absent. */
+/** Whether the other connected voters lack a quorum without this peer, so that they need it to commit its removal. */
 const isVoteNeeded = ({ state: { replica, setup, connected } }: StepContext): boolean =>
   replica !== null && isIndispensable(replica.configuration, setup.self.id, connected)
 
@@ -47,7 +50,7 @@ function canHandOver({ state: { replica, lead, connected, setup, finishing } }: 
   return presentReplicas(lead?.head ?? replica.ledger).some(({ id }) => connected.includes(id))
 }
 
-/** A leader that is stopping does not wait for successors that have gone themselves. */
+/** Ends a leaving peer that has neither a leader to wait for nor a replica to hand over to. */
 export function leaveIfNoSuccessor(ctx: StepContext): void {
   if (ctx.state.leaving && !hasLeader(ctx) && !canHandOver(ctx)) leave(ctx)
 }
@@ -55,13 +58,13 @@ export function leaveIfNoSuccessor(ctx: StepContext): void {
 const hasLeader = ({ state: { leader, connected } }: StepContext): boolean =>
   leader !== null && connected.includes(leader)
 
-/** Lets a leaving worker fetch the newest version, if that takes no longer than handing over its duties. */
+/** Fetches an announced version if this peer needs it. A leaving peer waits up to `leavingMs` for the download. */
 export function fetchModelBeforeLeaving(ctx: StepContext, message: VersionReady | ModelReady): void {
   if (!fetchNewestModel(ctx, message) || !ctx.state.leaving) return
   emit(ctx, { type: 'set-timer', name: 'leaving', afterMs: leavingMs })
 }
 
-/** The leader has evicted this peer, or there is no leader to do so, so there is nothing left to wait for. */
+/** Ends a leaving peer once it has the newest model and, if it is a replica, is evicted and not needed for a quorum. */
 export function leaveIfFree(ctx: StepContext): void {
   const { leaving, replica, setup } = ctx.state
   if (!leaving || !hasNewestModel(ctx.state)) return
@@ -78,12 +81,12 @@ export function announceLeaving(ctx: StepContext): void {
   if (!leaving) return
   toLeader(ctx, { type: 'leave', reason: leaving })
   if (replica === null || isVoter(replica.configuration, setup.self.id)) return
-  // The vote is handed over, and only voters are told of their eviction, so there is no point in waiting for that.
+  // This replica has no vote to hand over. Only voters are told of their eviction, so it does not wait for that.
   emit(ctx, { type: 'set-timer', name: 'leaving', afterMs: hasNewestModel(ctx.state) ? 0 : leavingMs })
 }
 
 export function leave(ctx: StepContext): void {
   if (ctx.state.ended) return
   change(ctx, { ended: true })
-  emit(ctx, { type: 'end', outcome: 'stopped', reason: ctx.state.leaving || stopped })
+  emit(ctx, { type: 'end', outcome: 'stopped', reason: ctx.state.leaving || defaultReason })
 }

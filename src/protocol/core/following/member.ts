@@ -1,4 +1,12 @@
 // A member's relation to its leader: it finds the leader, joins, answers heartbeats and catches up.
+//
+// A peer repeats `join` until the leader answers with `welcome`, which says whether it is a replica and whether it
+// needs a snapshot. Other peers answer with `redirect`. Joining again is harmless, so it is also how a peer recovers
+// from an eviction, a silent leader or a corrupt state.
+//
+// A peer that was away for long may know none of the current replicas, and then refuses the real leader. If it has no
+// vote, it starts over after a timeout. A voter's log may be needed, so it requires evidence first: a second member
+// that confirms the leader or, as a last resort, the leader's certificates.
 
 import type { Hash, PeerId, Version } from '../../../base/ids.js'
 import { keysOf } from '../../../base/records.js'
@@ -28,9 +36,9 @@ import { fetchSnapshot, installSnapshot, logEnd, startNextStep } from './replica
 import { subscribeAsReplica } from './subscriptions.js'
 import { getBaseVersion, rejoinIfEvicted, workerOnEntry } from './worker.js'
 
-/** Most replicas kept from what others reported. */
+/** The maximum number of replicas that a peer remembers from redirects. */
 const maxReplicas = 64
-/** How long a voter waits for a leader that it knows, or for a witness, before a certificate is enough. */
+/** How long a voter waits for a known leader or a witness before it trusts an unknown leader's certificates. */
 export const unwitnessedMs = 3 * silenceMs
 
 /**
@@ -38,39 +46,41 @@ export const unwitnessedMs = 3 * silenceMs
  *
  * @param others peers to ask if no leader is known
  */
-export function askToJoin(ctx: StepContext, others = whoMayKnow(ctx)): void {
+export function askToJoin(ctx: StepContext, others = peersToAsk(ctx)): void {
   const { joined, ready, leader, setup, connected, finishing, leaving, lead } = ctx.state
   if (!ready || joined || finishing !== null || leaving) return
-  const join = joinOf(ctx.state)
+  const join = joinMessage(ctx.state)
   const known = leader !== null && (connected.includes(leader) || leader === setup.self.id)
   if (known) send(ctx, leader, join)
   else for (const peer of others) send(ctx, peer, join)
-  if (lead === null) emit(ctx, { type: 'set-timer', name: 'rejoin', afterMs: askAgainMs(ctx.state) })
+  if (lead === null) emit(ctx, { type: 'set-timer', name: 'rejoin', afterMs: joinRetryMs(ctx.state) })
 }
 
-const askAgainMs = ({ worker, replica }: PeerState): number =>
+const joinRetryMs = ({ worker, replica }: PeerState): number =>
   worker.inCrowd && replica === null ? beatsPerCrowdBeat * heartbeatMs : heartbeatMs
 
-/** A crowd in which all asked all would keep its voters too busy to elect a leader. So each asks one, in turn. */
-function whoMayKnow({ state, at }: StepContext): readonly PeerId[] {
+/**
+ * The peers to ask who leads. In a crowd, a peer asks one at a time, or the voters would be too busy to elect anyone.
+ */
+function peersToAsk({ state, at }: StepContext): readonly PeerId[] {
   const { connected, worker } = state
   if (!worker.inCrowd) return connected
-  const turn = Math.floor(at / askAgainMs(state)) % connected.length
+  const turn = Math.floor(at / joinRetryMs(state)) % connected.length
   return connected.slice(turn, turn + 1)
 }
 
-/** The others learn this peer's new addresses like the old ones, from its admission. */
+/** Joins again after this peer's addresses have changed, because other peers learn addresses from `admit` entries. */
 export function onMoved(ctx: StepContext, addresses: readonly string[]): void {
   const { setup } = ctx.state
   change(ctx, { setup: { ...setup, self: { ...setup.self, addresses } }, joined: false })
   askToJoin(ctx)
 }
 
-function joinOf(state: PeerState): Join {
+function joinMessage(state: PeerState): Join {
   const { setup, worker, replica } = state
   const { name, cluster, role, addresses, home, through = null } = setup.self
   const holding = assignmentsOf(state)
-  // Vectors that must not be used do not count, as a snapshot will replace them.
+  // A replica with unusable vectors reports no log, so that the leader offers it a snapshot.
   const log = replica?.healing == null ? logEnd(state) : null
   const { speed } = worker
   return {
@@ -88,12 +98,15 @@ function joinOf(state: PeerState): Join {
   }
 }
 
-/** Runs with the rejoin timer. After twenty silent heartbeats, the leader has evicted this peer, or is gone. */
+/**
+ * Handles the rejoin timer. A leader that has been silent for `silenceMs` is gone or has evicted this peer, so the peer
+ * asks to join again, and may begin to train without a leader.
+ */
 export function watchLeader(ctx: StepContext): void {
   const { joined, lead, leader, heardLeaderAt } = ctx.state
   if (lead !== null) return
   change(ctx, { referredTo: null })
-  // An admitted voter has no leader once it has learned of a later term.
+  // A voter that has learned of a later term has no leader but is still `joined`, and has to time out too.
   if ((joined || leader !== null) && ctx.at - heardLeaderAt > silenceMs) {
     const message = `No sign of life from the leader for ${silenceMs / 1000} s; asking other peers who leads now.`
     if (joined) warn(ctx, message)
@@ -108,9 +121,8 @@ export function watchLeader(ctx: StepContext): void {
 }
 
 /**
- * Whether this peer's knowledge is out of date: no known replica has led for a while, but another peer claims
- * to. All known replicas may have been replaced while this peer was away. A voter needs more than
- * such a claim (`isVouchedFor`, `trustIfCertified`), as the run may need its vote and its data.
+ * Whether this peer should assume that all replicas it knows were replaced, because none of them has led for a while. A
+ * voter never assumes that, as the run may need its vote and its log (see `isVouchedFor` and `trustIfCertified`).
  */
 function isOutdated({ state, at }: StepContext): boolean {
   const { heardLeaderAt, replica, setup } = state
@@ -135,7 +147,7 @@ function joinFromScratch(ctx: StepContext, stranger: PeerId): void {
   forgetTerm(ctx)
 }
 
-/** Another peer says who leads. This is only a hint: the leader named has to answer for itself. */
+/** Handles another peer's hint about who leads. The named leader is followed only once it has answered itself. */
 export function onRedirect(
   ctx: StepContext,
   from: PeerId,
@@ -151,18 +163,18 @@ export function onRedirect(
       ctx,
       replicas.filter(({ peer }) => peer === leader),
     )
-  const isNews = leader !== null && leader !== state.leader && term >= state.term
-  if (!isNews || leader === state.setup.self.id || leader === from) return
-  // Every neighbour names the same leader.
+  const isNewLeader = leader !== null && leader !== state.leader && term >= state.term
+  if (!isNewLeader || leader === state.setup.self.id || leader === from) return
+  // Many peers may name the same leader, which is asked only once until the rejoin timer runs again.
   if (!state.connected.includes(leader) || leader === state.referredTo) return
   change(ctx, { referredTo: leader })
-  send(ctx, leader, joinOf(state))
+  send(ctx, leader, joinMessage(state))
 }
 
 /**
- * Whether a voter whose fellow replicas have all been replaced may believe a peer that claims to lead. It takes a
- * second member who says the same. Both need the right to become replicas, so that peers with a ticket for workers
- * cannot mislead a voter, not even together.
+ * Whether a voter may believe an unknown leader because a second member, the witness, confirms its claim. Both must
+ * have the right to become replicas, so that peers with tickets for workers cannot mislead a voter even if they
+ * collude.
  */
 function isVouchedFor({ state, at }: StepContext, claimant: PeerId, witness: PeerId): boolean {
   const { replica, unverifiedLeader, heardLeaderAt } = state
@@ -203,14 +215,15 @@ export function trustIfCertified(
   )
 }
 
-/** The ledger after all entries of the log, committed or not. After a restart, only the snapshot is known to be. */
+/** The ledger state after the whole log, including entries that are not known to be committed, as after a restart. */
 export const wholeLedger = (replica: Replica): LedgerState =>
   entriesFrom(replica, replica.ledger.index + 1).reduce(applyEntry, replica.ledger)
 
 /**
- * A known replica names others that may lead: they became voters while this peer was away.
+ * Records replicas that a trusted peer has named. They may have become voters while this peer was away, and so may
+ * lead.
  *
- * @param isCurrent whether that replica has a leader, so that its list overrides what others have said
+ * @param isCurrent whether that peer has a leader, so that its list overrides what others have said
  */
 function learnReplicas(ctx: StepContext, replicas: readonly Address[], isCurrent = false): void {
   const { state } = ctx
@@ -220,22 +233,23 @@ function learnReplicas(ctx: StepContext, replicas: readonly Address[], isCurrent
   const told =
     replica === null || (!isCurrent && state.replicasAt > replica.ledger.replicasAt) ? state.replicas : []
   const before = told.filter(({ peer }) => !replicas.some((other) => other.peer === peer))
-  // Valid until this peer's own ledger has something newer.
+  // On a replica, the list is valid until its own ledger records the next change of replicas.
   const replicasAt = replica === null ? state.replicasAt : replica.ledger.index + 1
   change(ctx, { replicas: [...replicas, ...before].slice(0, maxReplicas), replicasAt })
 }
 
+/** Handles this peer's admission: takes the role that the leader has given it, and fetches a snapshot if necessary. */
 export function onWelcome(ctx: StepContext, welcome: Welcome): void {
   const { setup, joined, installing } = ctx.state
   const { replicas, replicasAt, revoked, snapshot } = welcome
-  // This answers a request sent before the peer found its vectors to be wrong. Those need a snapshot.
+  // This welcome answers a request from before the vectors were found unusable, so it lacks the snapshot they need.
   if (welcome.replica && snapshot === null && ctx.state.replica?.healing != null) return
   change(ctx, { joined: true, replicas, replicasAt })
   dialReplicas(ctx, replicas)
   for (const who of revoked) emit(ctx, { type: 'shut-out', who })
   emit(ctx, { type: 'set-timer', name: 'rejoin', afterMs: silenceMs })
   if (!welcome.replica) {
-    // Making room for a replica in another cluster is no cause for a warning.
+    // With aggregation, a replica is routinely demoted to make room for one in another cluster, so there is no warning.
     if (joined && setup.run.outer.aggregate && ctx.state.replica !== null) giveUpReplica(ctx)
     else continueAsWorker(ctx)
     return getBaseVersion(ctx)
@@ -243,9 +257,9 @@ export function onWelcome(ctx: StepContext, welcome: Welcome): void {
   // A worker may become a replica long after it joined.
   if (!joined || (ctx.state.replica === null && !installing)) subscribeAsReplica(ctx, setup.clusters)
   if (installing) return
-  if (snapshot !== null && !holds(ctx, snapshot.version, welcome.logBase))
+  if (snapshot !== null && !needsNoSnapshot(ctx, snapshot.version, welcome.logBase))
     return fetchSnapshot(ctx, snapshot.version, snapshot.stateDigest)
-  // The offer was made while another snapshot was being installed, so the replica continues from that one.
+  // This replica already has what the snapshot offers, so it asks for the entries that follow its log instead.
   if (snapshot !== null) reportLogEnd(ctx)
   getBaseVersion(ctx)
 }
@@ -258,14 +272,18 @@ export function continueAsWorker(ctx: StepContext): void {
   giveUpReplica(ctx)
 }
 
-/** The data stays on disk: a voter that abstains does no harm, but one that forgets might. */
+/** Stops acting as a replica. The log stays on disk: a voter that abstains is safe, but one that forgets is not. */
 export function giveUpReplica(ctx: StepContext): void {
   change(ctx, { replica: null, installing: false })
   dropRule(ctx)
 }
 
-/** Whether this peer's outer state is sound, and at least as new as this version or within reach of entries. */
-const holds = ({ state: { replica } }: StepContext, version: Version, logBase = Infinity): boolean =>
+/** Whether this replica's state is usable, and either has reached `version` or can catch up from the leader's log. */
+const needsNoSnapshot = (
+  { state: { replica } }: StepContext,
+  version: Version,
+  logBase = Infinity,
+): boolean =>
   replica !== null &&
   replica.healing === null &&
   (replica.applied >= version || replica.ledger.index >= logBase)
@@ -280,7 +298,7 @@ function reportLogEnd(ctx: StepContext): void {
 export function onHeartbeat(ctx: StepContext, from: PeerId, heartbeat: Heartbeat): void {
   change(ctx, { beganAt: ctx.at - heartbeat.elapsedMs, ran: heartbeat.steps ?? ctx.state.ran })
   const { joined, replica, replicasAt } = ctx.state
-  if (replica !== null) follow(ctx, commitUpTo(ctx, heartbeat.index))
+  if (replica !== null) handleCommittedEntries(ctx, commitUpTo(ctx, heartbeat.index))
   // A worker that does not know all replicas asks for them, as one of them may be the next leader.
   if (joined && replica === null && replicasAt < heartbeat.replicasAt) {
     change(ctx, { joined: false })
@@ -296,7 +314,7 @@ export function onHeartbeat(ctx: StepContext, from: PeerId, heartbeat: Heartbeat
 
 /** Handles entries for this replica's log, and acts on those that became committed. */
 export function onEntriesAppended(ctx: StepContext, from: PeerId, append: Append): void {
-  follow(ctx, onAppend(ctx, from, append))
+  handleCommittedEntries(ctx, onAppend(ctx, from, append))
 }
 
 export function onSnapshotInstalled(
@@ -312,17 +330,17 @@ export function onSnapshotInstalled(
   persistTerm(ctx)
   restartElectionTimer(ctx)
   rejoinIfEvicted(ctx, ledger)
-  holdReport(ctx, ledger)
+  fetchPendingReport(ctx, ledger)
   getBaseVersion(ctx)
   validateIfDue(ctx)
   concludeIfReady(ctx)
 }
 
 /**
- * The bytes of a cluster's report do not belong to any version, but without them no one can tell how much of
- * the cluster's progress was reported.
+ * Fetches the payload of the cluster's pending report, which a snapshot does not include. Without it, this replica
+ * could not tell how much of the cluster's progress has been reported.
  */
-function holdReport(ctx: StepContext, { parent }: LedgerState): void {
+function fetchPendingReport(ctx: StepContext, { parent }: LedgerState): void {
   const payload = parent?.report?.payload
   if (payload === undefined || ctx.state.replica?.payloads.includes(payload)) return
   emit(ctx, { type: 'hold-payload', payload, donors: donorsOf(ctx, null) })
@@ -336,20 +354,20 @@ export function onSnapshotFailed(ctx: StepContext, reason: string): void {
   concludeIfReady(ctx)
 }
 
-/** Committed entries for this peer's worker, received by gossip or directly. A replica also has them in its log. */
+/** Handles committed entries that were sent to this peer's worker. A replica also gets them through its log. */
 export function onEntries(ctx: StepContext, { term, entries }: Entries): void {
   for (const entry of entries) handleCommitted(ctx, entry, term)
   concludeIfReady(ctx)
 }
 
-function follow(ctx: StepContext, committed: readonly Entry[]): void {
+function handleCommittedEntries(ctx: StepContext, committed: readonly Entry[]): void {
   if (committed.length === 0) return
   for (const entry of committed) handleCommitted(ctx, entry, ctx.state.term)
   validateIfDue(ctx)
   concludeIfReady(ctx)
 }
 
-/** A finish entry from an earlier term is history: the run has been resumed since. */
+/** Acts on a committed entry. A `finish` entry of an earlier term is ignored, as the run has been resumed since. */
 function handleCommitted(ctx: StepContext, entry: Entry, term: number): void {
   workerOnEntry(ctx, entry)
   if (entry.kind === 'finish' && entry.term === term) beginFinish(ctx, entry)

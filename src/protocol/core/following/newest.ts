@@ -1,6 +1,7 @@
-// Makes sure that every peer ends up with the model: those without its outer state fetch the newest version
-// before they end or leave. In a hierarchical run, this is the model of the upper swarm, and workers of a
-// cluster also fetch the versions that their cluster merges.
+// Makes sure that every peer ends up with the newest model.
+//
+// A peer without the outer state fetches the newest version before it ends or leaves. In a hierarchical run, that is
+// the upper swarm's model, and a cluster's workers also fetch the upper versions that their cluster merges on the way.
 
 import type { PeerId, Version } from '../../../base/ids.js'
 import type { Model } from '../events.js'
@@ -12,19 +13,19 @@ import { change, emit, report, type StepContext, send, warn } from '../step-cont
 import { holdersOfModel } from './donors.js'
 
 /**
- * While the run is in progress, a worker in a cluster waits this many times as long as its last fetch took
- * before the next one, as its connection has other work.
+ * Between two downloads of the upper swarm's model, a worker waits this many times as long as the last one took. So
+ * these downloads occupy its link for at most a twentieth of the time.
  */
-const restFactor = 19
+const fetchPauseFactor = 19
 
-/** Whether this peer stands for a cluster in the upper swarm. It ends before the cluster and gives it the model. */
+/** Whether this is a cluster's speaker in the upper swarm. It ends before the cluster, and hands it the final model. */
 export const isCluster = ({ isUpper, self }: PeerSetup): boolean => isUpper === true && self.role === 'worker'
 
 const isInCluster = ({ setup }: PeerState): boolean => setup.run.hierarchy !== undefined
 
 /**
- * The leader of a cluster gets the model from the upper swarm. Holders of the upper swarm's state get it with
- * their own cluster.
+ * Whether this peer gets the model without fetching it here. A replica computes it, a cluster's leader gets it from its
+ * speaker, and a holder in the upper swarm gets it through its own cluster.
  */
 function needsNoModel(state: PeerState): boolean {
   if (isInCluster(state)) return state.lead !== null
@@ -35,7 +36,7 @@ function needsNoModel(state: PeerState): boolean {
 export const hasNewestModel = (state: PeerState): boolean =>
   needsNoModel(state) || (state.newest?.isLast === true && state.newest.phase !== 'fetching')
 
-/** At the end, a cluster's leader waits for the final version of the upper swarm, to pass it on to the others. */
+/** Whether this peer leads a finished cluster, and still waits for the upper swarm's final version to pass it on. */
 export const awaitsFinalModel = (state: PeerState): boolean =>
   isInCluster(state) && state.lead?.upper.over === null && state.finishing?.ok === true
 
@@ -66,7 +67,7 @@ export function announceCurrentModel(ctx: StepContext, to: PeerId): void {
   send(ctx, to, { type: 'version', epoch, term: lead.term, version, digest, stateDigest })
 }
 
-/** The cluster has merged a version of the upper swarm. The replicas have it, so only the workers are told. */
+/** Announces an upper version that the cluster has merged to its plain workers. The replicas already have it. */
 export function announceMergedModel(ctx: StepContext, entry: MergeEntry): void {
   const model = modelOf(entry)
   if (ctx.state.lead === null || model === null) return
@@ -87,7 +88,11 @@ function lastMerged({ log, digest }: Replica): Model {
 const modelOf = ({ round, payload }: MergeEntry): Model | null =>
   payload === null ? null : { version: round.base, digest: payload }
 
-/** @returns whether to wait for this version; repeated announcements change nothing */
+/**
+ * Fetches an announced version if this peer needs it. Repeated announcements change nothing.
+ *
+ * @returns whether the announcement gives this peer a new download to wait for
+ */
 export function fetchNewestModel(ctx: StepContext, { version, digest }: VersionReady | ModelReady): boolean {
   const { newest, finishing, leaving } = ctx.state
   const isLast = finishing !== null || leaving !== false
@@ -105,17 +110,21 @@ export function fetchNewestModel(ctx: StepContext, { version, digest }: VersionR
   return version > 0
 }
 
-/** Rounds of a flat run start from its model anyway. Only workers in a cluster have to fetch it separately. */
+/** Whether a download is due before the run ends. In a flat run it never is, as rounds start from the model anyway. */
 function mayFetch({ state, at }: StepContext): boolean {
   const { newest } = state
   return isInCluster(state) && (newest === null || (newest.phase !== 'fetching' && at >= newest.restsUntil))
 }
 
-/** @param problem why the version is unavailable; null if it has arrived */
+/**
+ * Handles the end of a download of the newest version.
+ *
+ * @param problem why the version is unavailable; null if it has arrived
+ */
 export function onModelFetched(ctx: StepContext, version: Version, problem: string | null): void {
   const { newest, setup, replica, installing } = ctx.state
   if (newest?.phase !== 'fetching' || newest.version !== version) return
-  const restsUntil = ctx.at + restFactor * (ctx.at - newest.askedAt)
+  const restsUntil = ctx.at + fetchPauseFactor * (ctx.at - newest.askedAt)
   change(ctx, { newest: { ...newest, phase: problem === null ? 'held' : 'missed', restsUntil } })
   // A peer that has become a replica meanwhile reports each version as it computes it, beginning with an earlier one.
   const isReplica = replica !== null || installing

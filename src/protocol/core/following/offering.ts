@@ -1,5 +1,8 @@
-// A worker's finished contributions: published, offered again until there is a verdict, and kept until a
-// version includes them.
+// Delivers a worker's finished contributions to the leader.
+//
+// A contribution is durable before it is published. Gossip may lose it and the leader may change, so the worker offers
+// it again, with exponential backoff, until it learns the verdict. The ledger settles each assignment only once, so a
+// repeated offer is never applied twice.
 
 import type { AssignmentId, PeerId, Version } from '../../../base/ids.js'
 import { reofferMs } from '../deadlines.js'
@@ -32,26 +35,30 @@ export function addPending(
   changeWorker(ctx, { pending: [...worker.pending, ...more], over, speed, offers: 0 })
 }
 
+/** Publishes a contribution by gossip, unless it is a part that must stay in its site. */
 export function publish(ctx: StepContext, manifest: Manifest): void {
-  if (manifest.staysInSite) return withhold(ctx, manifest)
+  if (manifest.staysInSite) return giveUpPart(ctx, manifest)
   const { cluster } = ctx.state.setup.self
   emit(ctx, { type: 'publish-contribution', topic: { kind: 'gradients', cluster }, manifest })
 }
 
-/** A part that has no head to go to is given up. Outside its site, it would reveal more than the site's average does. */
-function withhold(ctx: StepContext, { assignment }: Manifest): void {
+/** Gives up a part that no team head will average. Outside its site, it would reveal more than the average does. */
+function giveUpPart(ctx: StepContext, { assignment }: Manifest): void {
   const reason = "its steps did not get into its site's contribution"
   toLeader(ctx, { type: 'give-up', assignment, reason, isTrained: true })
   onPublished(ctx, assignment)
 }
 
-/** The leader names the head, but a site does not rely on it for who may see a part. */
+/**
+ * Tells the team head that a part is ready. A site does not trust the leader's choice of team head, so its parts go
+ * only to a peer whose certificates show that it belongs to the site.
+ */
 export function sendPart(ctx: StepContext, head: PeerId, manifest: Manifest): void {
   if (!manifest.staysInSite || ctx.state.worker.headInSite === head)
     send(ctx, head, { type: 'part-ready', manifest })
 }
 
-/** The head that this worker relies on for a round; null if it has none, or cannot reach it. */
+/** The team head that this worker relies on for a round; null if it has none, or cannot reach it. */
 export const headFor = ({ worker: { teamRound }, connected }: PeerState, id: AssignmentId): PeerId | null =>
   teamRound?.assignment === id && connected.includes(teamRound.head) ? teamRound.head : null
 
@@ -62,21 +69,21 @@ export const unsettled = ({ worker }: PeerState): readonly Pending[] =>
 export const isUnsettled = (state: PeerState, id: AssignmentId): boolean =>
   unsettled(state).some(({ manifest }) => manifest.assignment === id)
 
-/** A verdict can now be expected. While chunks are still leaving, an offer would have them sent twice. */
+/** Starts the wait for a verdict once publishing has ended. An earlier offer would have the chunks sent twice. */
 export function onPublished(ctx: StepContext, id: AssignmentId): void {
   const { worker } = ctx.state
   if (worker.offers > 0 || !isUnsettled(ctx.state, id)) return
   emit(ctx, { type: 'set-timer', name: 'reoffer', afterMs: reofferMs(0) })
 }
 
-/** There is a new leader, or it can be reached again, so contributions are offered again without delay. */
+/** Offers the unsettled contributions again at once, for example to a new leader, and resets the backoff. */
 export function offerSoon(ctx: StepContext): void {
   if (unsettled(ctx.state).length === 0) return
   changeWorker(ctx, { offers: 0 })
   emit(ctx, { type: 'set-timer', name: 'reoffer', afterMs: 0 })
 }
 
-/** There is still no verdict: chunks may have been lost in gossip, or the leader may have changed. */
+/** Offers the unsettled contributions again, as gossip may have lost chunks or the leader may have changed. */
 export function onReofferDue(ctx: StepContext): void {
   const waiting = unsettled(ctx.state)
   if (waiting.length === 0) return
@@ -87,26 +94,30 @@ export function onReofferDue(ctx: StepContext): void {
     if (head !== null) sendPart(ctx, head, manifest)
     if (ctx.state.worker.collecting?.assignment === manifest.assignment) continue
     if (!manifest.staysInSite) toLeader(ctx, { type: 'offer', manifest })
-    else if (head === null) withhold(ctx, manifest)
+    else if (head === null) giveUpPart(ctx, manifest)
   }
   emit(ctx, { type: 'set-timer', name: 'reoffer', afterMs: reofferMs(offers) })
 }
 
 /**
- * Deletes contributions that are no longer needed. A round that continues from them needs them until a
- * version includes them. Otherwise the verdict is enough.
+ * Deletes applied contributions. If another round is about to start, a contribution is kept until the held version
+ * includes it, because that round would otherwise have to subtract it from its base version.
  *
  * @param held the version that this peer starts its rounds from; null if it holds none itself
  */
 export function forgetApplied(ctx: StepContext, held: Version | null): void {
   const { pending, ahead, now } = ctx.state.worker
-  const goesOn = ahead.length > 0 || now.phase === 'fetching'
+  const hasNextRound = ahead.length > 0 || now.phase === 'fetching'
   for (const { manifest, version } of pending)
-    if (version !== null && (!goesOn || (held !== null && version <= held)))
+    if (version !== null && (!hasNextRound || (held !== null && version <= held)))
       forget(ctx, manifest.assignment, 'apply')
 }
 
-/** @param outcome null if the leader no longer knows it */
+/**
+ * Deletes a settled contribution.
+ *
+ * @param outcome null if the leader no longer knows the verdict
+ */
 export function forget(ctx: StepContext, assignment: AssignmentId, outcome: Verdict['kind'] | null): void {
   const { pending } = ctx.state.worker
   const one = pending.find(({ manifest }) => manifest.assignment === assignment)

@@ -1,4 +1,4 @@
-// A paused peer stops training at once. It still votes, leads and relays, so the run goes on even with a single voter.
+// Pauses and resumes a peer's training. A paused peer still votes, leads and relays, so the run can continue.
 
 import { pauseApart } from '../apart/training.js'
 import { change, report, type StepContext } from '../step-context.js'
@@ -12,7 +12,7 @@ export function onPauseRequested(ctx: StepContext, paused: boolean): void {
   report(ctx, { type: 'paused', member: setup.self.name, paused })
   // A leader's own worker sends no pulses, so it has to ask for a round that it dropped and that is still open.
   if (!paused) return lead === null ? undefined : askToJoin(ctx)
-  // A merge is short, and others wait for their turn.
+  // A merge is allowed to finish, because it is short and other workers wait for their turn.
   const rounds = worker.now.phase === 'idle' ? worker.ahead : [worker.now.assignment]
   if (rounds.every(({ merge }) => merge === undefined)) stopTraining(ctx)
   else pauseApart(ctx)

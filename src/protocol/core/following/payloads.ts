@@ -10,17 +10,17 @@ import { changeReplica, emit, type StepContext } from '../step-context.js'
 export function dropPayloads(ctx: StepContext, payloads: readonly Hash[]): void {
   const { replica } = ctx.state
   if (replica === null || payloads.length === 0) return
-  const named = payloadsNamed(replica)
+  const named = referencedPayloads(replica)
   const dropped = payloads.filter((payload) => !named.has(payload))
   if (dropped.length === 0) return
   changeReplica(ctx, { payloads: replica.payloads.filter((payload) => !dropped.includes(payload)) })
   emit(ctx, { type: 'drop-payloads', payloads: dropped })
 }
 
-/** Payloads kept for entries that are held back. A replica that is further behind fetches the rest again. */
+/** The number of payloads kept for entries that are held back. A replica that lags further fetches the rest again. */
 const maxPayloadsAhead = 8
 
-function payloadsNamed({ log, queue, waiting, arrived, ledger }: Replica): ReadonlySet<Hash> {
+function referencedPayloads({ log, queue, waiting, arrived, ledger }: Replica): ReadonlySet<Hash> {
   const entries = [...log, ...queue.map(({ entry }) => entry)]
   const report = ledger.parent?.report ?? null
   return new Set([
@@ -31,7 +31,7 @@ function payloadsNamed({ log, queue, waiting, arrived, ledger }: Replica): Reado
   ])
 }
 
-/** Entries that were held back may have been given up, in a new term for example. Their payloads go with them. */
+/** Deletes the payloads of entries that were held back before this event and have been discarded, as in a new term. */
 export function dropAbandonedPayloads(ctx: StepContext, waited: Replica['waiting']): void {
   const { replica } = ctx.state
   if (waited === null || replica === null || replica.waiting === waited) return
@@ -39,12 +39,15 @@ export function dropAbandonedPayloads(ctx: StepContext, waited: Replica['waiting
   dropPayloads(ctx, held)
 }
 
-/** Spares the leader of a cluster, which holds reports and upper versions before an entry names them. */
+/** Deletes unreferenced payloads, except on a cluster's leader, which stores payloads before an entry names them. */
 export function dropStrayPayloads(ctx: StepContext, payloads: readonly Hash[]): void {
   if (ctx.state.lead === null || ctx.state.setup.run.hierarchy === undefined) dropPayloads(ctx, payloads)
 }
 
-/** Entries that a new leader has replaced need their payloads until they are gone from the disk, too. */
+/**
+ * Deletes the payloads of entries that a new leader has overwritten. This waits until the whole log is durable, because
+ * a crash before that could bring the old entries back.
+ */
 export function dropReplacedPayloads(ctx: StepContext, durable: LogPoint): void {
   const { replica } = ctx.state
   if (replica === null) return

@@ -1,4 +1,4 @@
-// What a worker reports about itself: its assignments and what it is doing.
+// The pulse: a member's answer to a heartbeat, which says what it holds and what it is doing.
 
 import type { AssignmentId } from '../../../base/ids.js'
 import { turnRequest } from '../apart/returning.js'
@@ -20,7 +20,7 @@ export function assignmentsOf(state: PeerState): readonly AssignmentId[] {
   ]
 }
 
-/** Whether a replica is on its way to the final version. */
+/** Whether this replica is still fetching or computing versions that it lacks. */
 function isCatchingUp({ replica, installing }: PeerState): boolean {
   if (installing) return true
   if (replica === null || replica.broken !== null || replica.healing !== null) return false
@@ -39,13 +39,14 @@ const isBusyEnding = (state: PeerState): boolean =>
 export const isJudging = (state: PeerState): boolean =>
   awaitsValidation(state) && (state.setup.examples !== undefined || delegateOf(state) !== null)
 
+/** The phase that this peer reports. At the end of a run, `fetching` asks the leader to wait for any remaining work. */
 export function phaseOf(state: PeerState): Pulse['phase'] {
   if (state.finishing !== null && isBusyEnding(state)) return 'fetching'
   const { phase } = state.worker.now
   return phase === 'idle' && unsettled(state).length > 0 ? 'offering' : phase
 }
 
-/** The leader expires a paused member's rounds, so it is told only once the finished ones have their verdicts. */
+/** Whether to tell the leader of a pause. That expires all open rounds, so finished rounds get their verdicts first. */
 export const asksForPause = (state: PeerState): boolean =>
   state.paused && unsettled(state).every(({ manifest }) => manifest.apart !== undefined)
 
@@ -53,14 +54,14 @@ export const asksForPause = (state: PeerState): boolean =>
 export function pulse(state: PeerState, beat: number): Pulse {
   const { replica, worker, epoch, term } = state
   const index = replica?.waiting?.entries.at(-1)?.index ?? replica?.matched ?? 0
-  const sound = replica !== null && replica.healing === null
+  const hasUsableState = replica !== null && replica.healing === null
   return {
     type: 'pulse',
     epoch,
     term,
     beat,
     index,
-    held: sound ? { version: replica.applied, stateDigest: replica.stateDigest } : null,
+    held: hasUsableState ? { version: replica.applied, stateDigest: replica.stateDigest } : null,
     phase: phaseOf(state),
     assignments: assignmentsOf(state),
     step: worker.now.phase === 'training' ? worker.now.step : 0,

@@ -1,4 +1,11 @@
-// A replica processes committed entries in order, and takes the outer steps they require one at a time.
+// A replica applies committed entries, computes their outer steps, and keeps snapshots.
+//
+// Committing an entry updates the ledger at once. If the entry changes theta, its outer step is queued, and the steps
+// are computed one at a time in ledger order, so every replica gets the same bits. Snapshots are saved regularly. The
+// log is compacted only up to the second newest, so the replica can still restart if the newest is damaged.
+//
+// A replica whose vectors are wrong or too far behind replaces them with the leader's snapshot, but keeps its log
+// (`recoverFromSnapshot`). It deletes the log only if that may contradict the run's history (`abandonReplica`).
 
 import { type AssignmentId, type Hash, indexOf, type Version } from '../../../base/ids.js'
 import { tableOf } from '../../../base/table.js'
@@ -27,16 +34,16 @@ import { followClusters } from './subscriptions.js'
 import { reportTuned } from './tuned.js'
 import { dropRound } from './worker.js'
 
-/** Digests kept for comparison, both announced and computed ones. A replica is rarely further behind. */
+/** The number of announced and of computed digests that are kept for comparison. A replica rarely lags further. */
 const digestsKept = 64
-/** Wait before an outer step whose payload was unavailable is tried again, as donors may come back. */
+/** The delay before an outer step whose payload was unavailable is retried, as donors may come back. */
 const retryMs = 1_000
 /**
- * An outer step that failed this many times will not succeed. Its payload must be covered by a snapshot, so
- * the replica fetches one.
+ * After this many failures of an outer step, a follower fetches a snapshot. The donors have probably compacted the
+ * entry and deleted its payload.
  */
 const maxFailures = 10
-/** Most outer steps that may be queued. A replica further behind than this catches up faster with a snapshot. */
+/** The maximum number of queued outer steps. A replica that is further behind catches up faster with a snapshot. */
 const maxQueued = 256
 /** Number of entries after which a snapshot is due even if there were few new versions. */
 export const entriesPerSnapshot = 1_000
@@ -73,7 +80,7 @@ export function replicaOf({ ledger, digest, stateDigest, base, log, payloads }: 
   }
 }
 
-/** Adds one committed entry. The caller makes sure that it is the next one. */
+/** Applies a committed entry to the ledger, and queues its outer step. It must be the entry after `ledger.index`. */
 export function commitToReplica(ctx: StepContext, entry: Entry): void {
   const { replica } = ctx.state
   if (replica === null) return
@@ -88,7 +95,7 @@ export function commitToReplica(ctx: StepContext, entry: Entry): void {
   if (entry.kind === 'apply' && entry.apart !== undefined) changeReplica(ctx, { returned: entry.version })
   if (changesTheta(entry)) {
     changeReplica(ctx, { queue: [...replica.queue, { entry, ledger }] })
-    // A crowd's contributions of one round are committed together, so that many are no lag.
+    // A crowd's contributions to one round are committed together, so one queued step per member is normal.
     if (ctx.state.lead === null && replica.queue.length >= Math.max(maxQueued, presentMembers(ledger).length))
       return recoverFromSnapshot(ctx, `it is ${replica.queue.length} versions behind`)
     startNextStep(ctx)
@@ -96,12 +103,12 @@ export function commitToReplica(ctx: StepContext, entry: Entry): void {
     saveIfDue(ctx, ledger.version, ledger, false)
 }
 
-/** Every replica tells its own user when the run will end, for example for a progress bar. */
+/** Reports a changed stop rule. Every replica does so, because its own user's progress bar depends on the rule. */
 export function reportRule(ctx: StepContext, { stop }: LedgerState): void {
   if (stop !== undefined) report(ctx, { type: 'stop-rule', stop })
 }
 
-/** The verdict on a contribution is committed. Its payload can be deleted unless the entry names it. */
+/** Forgets a received contribution whose verdict is committed, and deletes its payload unless the verdict names it. */
 function settleArrival(ctx: StepContext, entry: Verdict): void {
   const { replica } = ctx.state
   const arrival = replica?.arrived.get(entry.assignment)
@@ -111,7 +118,7 @@ function settleArrival(ctx: StepContext, entry: Verdict): void {
   dropPayloads(ctx, [arrival.manifest.payload])
 }
 
-/** No verdicts will follow for rounds that the snapshot covers, and nothing names their payloads. */
+/** Forgets the received contributions that an installed snapshot has settled, as their verdicts will never arrive. */
 function forgetSettled(ctx: StepContext): void {
   const { replica } = ctx.state
   if (replica === null) return
@@ -122,14 +129,14 @@ function forgetSettled(ctx: StepContext): void {
 /** Whether a replica that does not lead knows that a round is settled. */
 export function isSettled({ ledger, log }: Replica, assignment: AssignmentId): boolean {
   if (ledger.open.get(assignment) !== undefined) return false
-  // Rounds not in the ledger yet were just assigned, and their entries are on the way.
+  // A round that the ledger does not know yet was just assigned, and is not settled unless the log has its verdict.
   return (
     log.some((entry) => verdictsOf(entry).some((one) => one.assignment === assignment)) ||
     indexOf(assignment) <= ledger.index
   )
 }
 
-/** The vectors of the next version are ready. */
+/** Records a finished outer step and starts the next. Returns false if the result is no longer wanted. */
 export function onOuterApplied(ctx: StepContext, version: Version, digest: Hash, stateDigest: Hash): boolean {
   const { replica } = ctx.state
   if (replica === null || !replica.busy || replica.healing !== null || version !== replica.applied + 1)
@@ -177,8 +184,8 @@ function saveIfDue(ctx: StepContext, version: Version, ledger: LedgerState, isNe
 }
 
 /**
- * A snapshot is durable, so the log can drop what the previous one covers. The previous snapshot is kept as a
- * fallback in case the new one is damaged.
+ * Compacts the log up to the previous snapshot once a new one is durable. The previous snapshot stays as a fallback in
+ * case the new one is damaged.
  */
 export function onSnapshotSaved(ctx: StepContext, point: LogPoint): void {
   const { replica } = ctx.state
@@ -188,7 +195,7 @@ export function onSnapshotSaved(ctx: StepContext, point: LogPoint): void {
   // Entries that may not be committed are never dropped.
   if (newest === undefined || newest.index > replica.ledger.index || newest.index <= replica.base.index)
     return
-  // A voter that is behind needs the entries to compute a state of its own, which may settle the dispute.
+  // During an inquiry, a lagging voter needs the entries to compute its own digest, which may decide the dispute.
   if (ctx.state.lead?.inquiry != null) return
   const covered = entriesFrom(replica, replica.base.index + 1, newest.index - replica.base.index)
   if (replica.log.length < entriesPerSnapshot && isNeededToCatchUp(ctx, covered)) return
@@ -215,7 +222,7 @@ export function installSnapshot(
   if (!continues) {
     const { payloads, arrived } = replica ?? replicaOf(held)
     change(ctx, { replica: { ...replicaOf(held), payloads, arrived } })
-    // Ordered after pending writes for the log that this one replaces.
+    // The compaction is carried out after any pending writes to the replaced log.
     emit(ctx, { type: 'compact', base: point })
   } else {
     const { base, log, payloads, arrived, matched } = replica
@@ -233,7 +240,7 @@ export function installSnapshot(
   report(ctx, { type: 'digest', version: ledger.version, digest, stateDigest })
 }
 
-/** A snapshot does not contain terms and votes. The peer keeps those it knows. */
+/** A placeholder, as a snapshot has no term or vote. `replicaOf` ignores it, so the peer keeps its own. */
 const unknownHardState: HeldState['hard'] = { term: 0, vote: null, epoch: 0 }
 
 /** Records the digests that the leader announced for a version. */
@@ -269,9 +276,8 @@ export function fetchSnapshot(ctx: StepContext, version: Version, stateDigest: H
 }
 
 /**
- * This replica's vectors must not be used, and the leader's snapshot will replace them. The log is kept, as
- * others depend on what this replica acknowledged. A round that started from these vectors is dropped without
- * notice, and the leader assigns it again.
+ * Marks this replica's vectors as unusable, and joins again to get the leader's snapshot. The log is kept, as the
+ * quorum may depend on entries that this replica acknowledged. The current round is dropped, and the leader resends it.
  */
 export function recoverFromSnapshot(ctx: StepContext, reason: string): void {
   refuse(ctx, 'own outer state', null, `${reason}; recovering from the leader's snapshot`)
@@ -281,7 +287,7 @@ export function recoverFromSnapshot(ctx: StepContext, reason: string): void {
   emit(ctx, { type: 'set-timer', name: 'rejoin', afterMs: 0 })
 }
 
-/** This peer's ledger contradicts that of the run, so none of it can be kept. */
+/** Deletes this replica's log and snapshots, which may contradict the run's history, and joins again from scratch. */
 export function abandonReplica(ctx: StepContext, reason: string): void {
   refuse(ctx, 'own ledger', null, `${reason}; joining the run again from scratch`)
   dropRound(ctx)

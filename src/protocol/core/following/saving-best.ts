@@ -1,5 +1,7 @@
-// Makes sure that every peer ends up with the best version. Replicas save it as soon as the ledger names it. At the
-// end the leader names it to everyone, and those who lack it fetch it.
+// Makes sure that every peer ends up with the best version.
+//
+// Replicas save it as soon as the ledger names it. At the end of the run, the leader announces it to all peers, and
+// those that lack it fetch it.
 
 import type { Version } from '../../../base/ids.js'
 import type { Candidate } from '../ledger/best.js'
@@ -23,14 +25,18 @@ export function saveResult(ctx: StepContext, best: Candidate, firstLoss: number 
   emit(ctx, { type: 'keep-best', best, firstLoss, donors: donorsOf(ctx, null) })
 }
 
-/** The leader names the best version until this peer has answered. */
+/** Saves the best version that the leader has announced. The leader repeats the message until this peer confirms. */
 export function onBestNamed(ctx: StepContext, { best, firstLoss }: BestNamed): void {
   if (ctx.state.finishing === null) return
   saveResult(ctx, best, firstLoss)
   if (!isSavingResult(ctx.state)) toLeader(ctx, { type: 'kept', version: best.version })
 }
 
-/** @param problem why the version is unavailable; null if it is on disk */
+/**
+ * Tells the leader that this peer has saved the best version, or cannot get it.
+ *
+ * @param problem why the version is unavailable; null if it is on disk
+ */
 export function onBestStored(ctx: StepContext, version: Version, problem: string | null): void {
   if (ctx.state.result?.version !== version) return
   change(ctx, { result: { version, isPending: false } })

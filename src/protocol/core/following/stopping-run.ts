@@ -11,7 +11,7 @@ import { mayLead } from '../terms.js'
 import { onStopRequested } from './leaving.js'
 import { isCluster } from './newest.js'
 
-/** Plain workers are not trusted, so they can stop only themselves. */
+/** Whether this peer may stop the whole run. Plain workers other than the founder can stop only themselves. */
 export const mayStopRun = ({ replica, setup }: PeerState): boolean =>
   replica !== null || setup.self.id === setup.founder
 
@@ -21,16 +21,21 @@ export function onStopRun(ctx: StepContext, from: PeerId, { by }: StopRun): void
   if (isCluster(setup)) return
   if (from !== setup.founder && !mayLead(ctx, from))
     return refuse(ctx, 'stop', nameOf(ctx, from), 'it is neither the founder nor a replica')
-  // A peer that was still starting reads the order minutes late, when the others may have been resumed.
+  // A peer that was still starting may read the order minutes late. It does not forward the order then, because the
+  // other peers may have been resumed since.
   const hasJustStarted = !joined && lead === null && ctx.at - heardLeaderAt < doubtMs
   stopWithRun(ctx, by, !hasJustStarted)
 }
 
-/** @param passesOn whether to repeat the order, for peers that its sender does not reach */
+/**
+ * Stops this peer as part of the whole run, and tells all connected peers.
+ *
+ * @param passesOn whether to forward the order, for peers that its sender does not reach
+ */
 export function stopWithRun(ctx: StepContext, by: string, passesOn = true): void {
-  const orders = passesOn && mayStopRun(ctx.state)
+  const forwardsOrder = passesOn && mayStopRun(ctx.state)
   for (const peer of ctx.state.connected)
-    send(ctx, peer, orders ? { type: 'stop-run', by } : { type: 'stopping' })
+    send(ctx, peer, forwardsOrder ? { type: 'stop-run', by } : { type: 'stopping' })
   report(ctx, { type: 'run-stopped', by })
   onStopRequested(ctx, true)
 }

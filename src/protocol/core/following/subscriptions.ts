@@ -7,12 +7,12 @@ import type { Topic } from '../messages.js'
 import type { PeerState } from '../state.js'
 import { emit, type StepContext } from '../step-context.js'
 
-const gradientsOf = (cluster: string): Topic => ({ kind: 'gradients', cluster })
+const gradientsTopic = (cluster: string): Topic => ({ kind: 'gradients', cluster })
 
 /** Without `run.outer.aggregate`, every replica receives every contribution by gossip. */
 function subscribeToGradients(ctx: StepContext, clusters: readonly string[]): void {
   if (ctx.state.setup.run.outer.aggregate) return
-  for (const cluster of clusters) emit(ctx, { type: 'subscribe', topic: gradientsOf(cluster) })
+  for (const cluster of clusters) emit(ctx, { type: 'subscribe', topic: gradientsTopic(cluster) })
 }
 
 export function subscribeAsReplica(ctx: StepContext, clusters: readonly string[]): void {
@@ -33,17 +33,18 @@ export function updateSubscriptions(ctx: StepContext, before: PeerState): void {
   const { ready, replica, lead } = ctx.state
   const hasSameRole = ready === before.ready && (lead === null) === (before.lead === null)
   if (hasSameRole && replica?.ledger === before.replica?.ledger) return
-  resubscribe(ctx, clustersHeard(before), clustersHeard(ctx.state))
+  resubscribe(ctx, subscribedClusters(before), subscribedClusters(ctx.state))
 }
 
 function resubscribe(ctx: StepContext, old: readonly string[], now: readonly string[]): void {
   for (const cluster of now)
-    if (!old.includes(cluster)) emit(ctx, { type: 'subscribe', topic: gradientsOf(cluster) })
+    if (!old.includes(cluster)) emit(ctx, { type: 'subscribe', topic: gradientsTopic(cluster) })
   for (const cluster of old)
-    if (!now.includes(cluster)) emit(ctx, { type: 'unsubscribe', topic: gradientsOf(cluster) })
+    if (!now.includes(cluster)) emit(ctx, { type: 'unsubscribe', topic: gradientsTopic(cluster) })
 }
 
-function clustersHeard({ ready, replica, lead, setup }: PeerState): readonly string[] {
+/** The clusters whose contributions a replica gets by gossip: all if it is a receiver, and otherwise only its own. */
+function subscribedClusters({ ready, replica, lead, setup }: PeerState): readonly string[] {
   if (!ready || replica === null) return []
   const { id, cluster } = setup.self
   const isReceiver = lead !== null || receiverOf(replica.ledger, setup.self) === id

@@ -9,7 +9,7 @@ import type { Tuned } from '../reports.js'
 import type { PeerState } from '../state.js'
 import { changeWorker, emit, report, type StepContext } from '../step-context.js'
 
-/** By the committed entries; null without a ledger, or without a choice in it. */
+/** The recipe's committed settings; null if this peer is not a replica, or the recipe has not chosen any. */
 export function tunedOf({ replica, setup: { run } }: PeerState): Tuned | null {
   if (replica?.ledger.tuned === undefined) return null
   const { tuning, reason } = replica.ledger.tuned
@@ -30,7 +30,7 @@ export function reportTuned(ctx: StepContext): void {
   if (tuned !== null) report(ctx, { type: 'tuned', index: ctx.state.replica?.ledger.index ?? 0, ...tuned })
 }
 
-/** A worker gets another share of a batch. It acts once, although the entry may arrive several times. */
+/** Handles a change of this worker's batch share. It takes effect once, although the entry may arrive several times. */
 export function takeShare(ctx: StepContext, { index, batch: { share } }: EntryOf<'split'>): void {
   const { worker, setup } = ctx.state
   if (index <= (worker.splitAt ?? 0) || setup.splitting === undefined) return

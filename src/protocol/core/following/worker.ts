@@ -1,5 +1,11 @@
-// A worker's rounds: it accepts an assignment, gets the base version, trains, offers the contribution and
-// waits for the verdict. If the run allows it, it meanwhile continues with rounds assigned in advance.
+// A worker's rounds, from the assignment to the verdict.
+//
+// The worker gets the base version from its own replica or from other peers, trains, and hands in the contribution,
+// which offering.ts delivers. If the run allows it, the worker continues with rounds assigned in advance while it waits
+// for the verdict. If a download or the training fails, it gives the round up, and the leader reassigns the data.
+//
+// Entries reach a worker by gossip, by direct messages and through its replica's log, so they may arrive repeatedly or
+// out of order. Their handlers have to be idempotent.
 
 import { type AssignmentId, indexOf, type PeerId, type Version } from '../../../base/ids.js'
 import { maxSteps } from '../../inner/round-plan.js'
@@ -64,8 +70,8 @@ export function workerOnEntry(ctx: StepContext, entry: Entry): void {
       break
     case 'revoke':
       if (!entry.alone) emit(ctx, { type: 'shut-out', who: entry.who })
-      // The leader itself gives the reason when asked.
-      if (entry.who === self && isStaying(ctx)) askAgain(ctx)
+      // A revoked peer asks to join again, so that the leader turns it away with the reason.
+      if (entry.who === self && isStaying(ctx)) scheduleRejoin(ctx)
       break
     case 'no-op':
     case 'configure':
@@ -87,15 +93,15 @@ export function workerOnEntry(ctx: StepContext, entry: Entry): void {
 const isStaying = ({ state }: StepContext): boolean => state.finishing === null && !state.leaving
 
 /**
- * Accepts an assignment. A round that continues another waits until that one is trained. Any other round
- * replaces everything in progress, but first the worker has to learn the outcome of its earlier
- * contributions, as it affects what it keeps of them.
+ * Accepts an assignment. A round that continues another is queued behind it. Any other round replaces everything in
+ * progress. It starts only once all earlier contributions have their verdicts, which determine what the worker keeps of
+ * those contributions.
  */
 function acceptAssignment(ctx: StepContext, assignment: Assignment): void {
   const { worker, finishing, leaving } = ctx.state
   if (finishing !== null || leaving) return
   if (ctx.state.paused && assignment.merge === undefined) return
-  // Only repeats the message, as another round may have started since.
+  // The leader has missed that this round was given up. Only the message is repeated, as another round may be running.
   const gaveUp = worker.gaveUp.find((round) => round.assignment === assignment.id)
   if (gaveUp !== undefined) return toLeader(ctx, { type: 'give-up', ...gaveUp, ...turnRequest(ctx.state) })
   if (worker.over.includes(assignment.id) || assignmentsOf(ctx.state).includes(assignment.id)) return
@@ -108,11 +114,11 @@ function acceptAssignment(ctx: StepContext, assignment: Assignment): void {
     offerSoon(ctx)
   } else changeWorker(ctx, { ahead: [...worker.ahead, assignment].sort(byAge) })
   startNextRound(ctx)
-  if (ctx.state.worker.ahead.includes(assignment)) fetchAhead(ctx, assignment)
+  if (ctx.state.worker.ahead.includes(assignment)) prefetchBase(ctx, assignment)
 }
 
-/** Fetches the base version early: when the previous round ends, no one may have that version any more. */
-function fetchAhead(ctx: StepContext, { base: version, baseDigest: digest }: Assignment): void {
+/** Prefetches the base version of a queued round, as the replicas may have dropped it by the time the round starts. */
+function prefetchBase(ctx: StepContext, { base: version, baseDigest: digest }: Assignment): void {
   const donors = donorsOf(ctx, null)
   if (ctx.state.replica === null && !ctx.state.installing && donors.length > 0)
     emit(ctx, { type: 'fetch-theta', version, digest, donors })
@@ -134,8 +140,8 @@ function startNextRound(ctx: StepContext): void {
 }
 
 /**
- * Starts training at once if this peer's replica holds the base version. A round that continues another may
- * also start from a newer version. The state must be the one assigned, or the work would be wasted.
+ * Starts the round if this peer's replica holds the base version with the assigned digest, and returns whether it did.
+ * A round that continues another may also start from a newer version.
  */
 export function startIfHeld(ctx: StepContext): boolean {
   const { worker, replica } = ctx.state
@@ -150,8 +156,8 @@ export function startIfHeld(ctx: StepContext): boolean {
 }
 
 /**
- * Starts training at once if the base version is held. Otherwise, it waits for this peer's replica or fetches
- * the version. Before the welcome, it is not known which, as the welcome may bring a snapshot.
+ * Gets the base version of the current round: starts at once if it is held, waits if this peer's replica will compute
+ * it, and otherwise downloads it. That choice waits for the leader's welcome, which may bring a snapshot.
  */
 export function getBaseVersion(ctx: StepContext): void {
   const { worker, replica, installing, joined, lead } = ctx.state
@@ -182,8 +188,8 @@ export function getBaseVersion(ctx: StepContext): void {
 }
 
 /**
- * Whether a round was assigned before a restart. Its steps are lost, and a replica that has a newer version
- * by now would have to repeat them from an old one.
+ * Whether a round was assigned before this replica restarted. Its steps are lost, and repeating them from an outdated
+ * base version is not worth a download.
  */
 function wasInterrupted({ setup: { held } }: PeerState, assignment: AssignmentId): boolean {
   return held !== null && indexOf(assignment) <= (held.log.at(-1)?.index ?? held.base.index)
@@ -194,7 +200,7 @@ export function onTeammateLost(ctx: StepContext, peer: PeerId): void {
   if (leaveTeamOf(ctx, peer)) getBaseVersion(ctx)
 }
 
-/** A head stops waiting for its team's contributions, and a member for its head's download. */
+/** Handles the team timer. A team head stops waiting for parts, and a member stops waiting for the head's download. */
 export function onTeamTimer(ctx: StepContext): void {
   const { teamRound } = ctx.state.worker
   if (teamRound === undefined) return aggregateIfDue(ctx, true)
@@ -224,9 +230,8 @@ export function onThetaFailed(ctx: StepContext, version: Version, reason: string
 }
 
 /**
- * Starts training from a version minus the worker's own contributions that the version lacks. This carries on
- * what the worker has moved meanwhile, x = theta_new + (x - theta_end), so that its next pseudo-gradient
- * covers only that round's own steps.
+ * Starts training from version `base` minus the worker's own pseudo-gradients that this version lacks. The worker thus
+ * keeps its local progress, x = theta_new + (x - theta_end), and its next pseudo-gradient covers only the new steps.
  */
 function startRound(ctx: StepContext, assignment: Assignment, base: Version): void {
   forgetApplied(ctx, base)
@@ -237,7 +242,7 @@ function startRound(ctx: StepContext, assignment: Assignment, base: Version): vo
     if (!startMerge(ctx, assignment, assignment.merge)) giveUp(ctx, assignment.id, 'it has nothing to add')
     return
   }
-  // A site does not rely on the leader for this.
+  // A very short round would reveal too much about a site's data, so the site enforces the minimum itself.
   const { self, run } = ctx.state.setup
   if (self.home !== undefined && isTooShort(assignment, leastSteps(self.home, run)))
     return giveUp(ctx, assignment.id, 'the round has fewer tokens than run.data.leastTokens')
@@ -247,6 +252,7 @@ function startRound(ctx: StepContext, assignment: Assignment, base: Version): vo
   if (assignment.plan?.validates) validateIfDue(ctx, assignment.base)
 }
 
+/** Whether a round may take fewer than `least` steps, as any timed round may. */
 function isTooShort(round: Assignment, least: number): boolean {
   return round.plan?.forMs !== undefined || maxSteps(round) < least
 }
@@ -262,12 +268,12 @@ export function onStepped(ctx: StepContext, id: AssignmentId, step: number, loss
   if (now.phase !== 'training' || now.assignment.id !== id) return
   changeWorker(ctx, { now: { ...now, step } })
   const { base: version } = now
-  // A round that ends at a time may take more steps than expected.
+  // A timed round may take more steps than expected.
   const steps = Math.max(step, now.assignment.steps)
   report(ctx, { type: 'step-loss', assignment: id, version, step, steps, loss, ms })
 }
 
-/** The contribution is durable. It is kept and offered again until its verdict is known. */
+/** Hands in the durable contribution of a finished round. It is kept and offered again until its verdict is known. */
 export function onTrained(ctx: StepContext, manifest: Manifest): void {
   const { now } = ctx.state.worker
   if (now.phase !== 'training' || now.assignment.id !== manifest.assignment) return
@@ -281,13 +287,13 @@ export function onTrained(ctx: StepContext, manifest: Manifest): void {
   startNextRound(ctx)
 }
 
-/** The round failed on this peer because of a non-finite loss or an engine error, so its result is never sent. */
+/** Gives up a round that failed here, because of a non-finite loss or an engine error. Its result is never sent. */
 export function onTrainingFailed(ctx: StepContext, id: AssignmentId, reason: string): void {
   const { now } = ctx.state.worker
   if (now.phase !== 'training' || now.assignment.id !== id) return
   refuse(ctx, 'own round', ctx.state.setup.self.name, reason)
   if (isMerging(ctx.state, id)) onMergeFailed(ctx)
-  // An error may name the text's file, or quote it.
+  // An error message may name or quote a private dataset, so a site does not send it to the leader.
   giveUp(ctx, id, isPrivate(ctx.state.setup.run) ? 'its round failed; its own log says why' : reason)
 }
 
@@ -299,7 +305,11 @@ function giveUp(ctx: StepContext, assignment: AssignmentId, reason: string): voi
   startNextRound(ctx)
 }
 
-/** @param version the version that the contribution produced, if it was applied */
+/**
+ * Handles the verdict on one of this worker's rounds, which may be queued, in progress or finished.
+ *
+ * @param version the version that the contribution produced, if it was applied
+ */
 export function onVerdict(
   ctx: StepContext,
   id: AssignmentId,
@@ -334,28 +344,25 @@ export function onVerdict(
 }
 
 /**
- * A snapshot may show that this peer was evicted while it was away, for which it never received an entry. That is no
- * cause for a warning, as the snapshot may be older than the peer's return.
+ * Joins again if a snapshot shows this peer as evicted, since it will never receive that entry. There is no warning, as
+ * the snapshot may be older than the peer's readmission.
  */
 export function rejoinIfEvicted(ctx: StepContext, { members }: LedgerState): void {
   const own = members.get(ctx.state.setup.self.id)
-  if (own?.present === false && isStaying(ctx)) askAgain(ctx)
+  if (own?.present === false && isStaying(ctx)) scheduleRejoin(ctx)
 }
 
 function rejoin(ctx: StepContext, reason: string): void {
   warn(ctx, `The leader removed this peer from the run (${reason}). Asking to rejoin.`)
-  askAgain(ctx)
+  scheduleRejoin(ctx)
 }
 
-function askAgain(ctx: StepContext): void {
+function scheduleRejoin(ctx: StepContext): void {
   change(ctx, { joined: false })
   emit(ctx, { type: 'set-timer', name: 'rejoin', afterMs: 0 })
 }
 
-/**
- * The vectors that a round started from must not be used. The round is dropped without notice, and starts
- * again when its entry is resent.
- */
+/** Drops the current and queued rounds without telling the leader. They start again if it resends their entries. */
 export function dropRound(ctx: StepContext): void {
   const { now } = ctx.state.worker
   if (now.phase === 'training') emit(ctx, { type: 'abort-training' })
@@ -365,7 +372,7 @@ export function dropRound(ctx: StepContext): void {
 export function stopTraining(ctx: StepContext): void {
   dropRound(ctx)
   pauseApart(ctx)
-  // It may be training between two rounds, or running a benchmark.
+  // Even an idle worker may be training between two rounds, or running a benchmark.
   const { overlap, split } = ctx.state.setup.run.inner
   if (overlap || split) emit(ctx, { type: 'abort-training' })
 }

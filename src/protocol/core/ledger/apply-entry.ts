@@ -1,4 +1,9 @@
-// Applies ledger entries, one after the other, to the part of the outer state that is not a vector.
+// The replicated state machine: computes the next ledger state from an entry.
+//
+// Every replica applies the same entries in the same order, so the result must depend on nothing but the state and the
+// entry. An `assign` entry opens a round and reserves its data. Exactly one verdict (`apply`, `refuse` or `expire`)
+// settles the round, and returns the data that was not trained to its shard. A second verdict or a skipped version is a
+// bug, and throws. The vectors are updated separately, by the outer steps in following/replica.ts.
 
 import type { AssignmentId, PeerId } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
@@ -38,16 +43,20 @@ import { stepsBeyond, unionOfStints } from './stints.js'
 /** If calibrations differ by more than this factor, the engine or device has changed. Load has less effect. */
 const maxSpeedRatio = 2
 
-/** Verdicts kept per worker to repeat when needed. This is more than the rounds a worker can have in progress. */
+/**
+ * The number of verdicts kept for a worker that may have missed them. It exceeds the rounds that can be open at once.
+ */
 const settledKept = 16
 
-/** Number of contributions whose distance is kept. The usual distance changes with the learning rate. */
-const movedKept = 32
+/**
+ * The number of recent update norms that are kept. Older ones say little, as the norm changes with the learning rate.
+ */
+const updateNormsKept = 32
 
 /** Measured speeds kept per worker. Their median is its running estimate, as Eq. 6 needs a robust one. */
 const speedsKept = 5
 
-/** The state after one more entry. Throws if the entry is out of order, as the caller has lost its place. */
+/** Returns the ledger state after one more entry. Throws if the entry's index or term is out of order. */
 export function applyEntry(state: LedgerState, entry: Entry): LedgerState {
   if (entry.index !== state.index + 1) {
     throw new Error(`Ledger entry ${entry.index} does not follow entry ${state.index}.`)
@@ -85,13 +94,13 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
       return withMember({ ...state, revoked }, gone)
     }
     case 'assign':
-      return { ...withOpen(reserve(state, entry.assignment), entry.assignment), window: entry.window }
+      return { ...withOpen(reserveData(state, entry.assignment), entry.assignment), window: entry.window }
     case 'apply':
       return applyContribution(state, entry)
     case 'refuse':
-      return writeOff(withMoved(state, entry), entry)
+      return settleFailedRound(withUpdateNorm(state, entry), entry)
     case 'expire':
-      return writeOff(state, entry)
+      return settleFailedRound(state, entry)
     case 'validate':
       return { ...withHomeLosses(state, entry.homes), validation: withValidation(state.validation, entry) }
     case 'report':
@@ -101,7 +110,7 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
         )
       return { ...state, parent: { ...state.parent, report: entry.manifest, contributions: 0, losses: 0 } }
     case 'merge':
-      return applyMerge(state, entry)
+      return applyUpperMerge(state, entry)
     case 'limit':
       return { ...state, stop: entry.stop }
     case 'tune': {
@@ -111,16 +120,16 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
       return { ...state, tuned: { tuning, reason, window, since } }
     }
     case 'pause': {
-      // The rounds that it gave back were no failures, and others may take the data that was saved for it.
+      // Rounds that expired because of the pause do not count as failures, and the member's reserved data is released.
       const { ahead: _, ...member } = memberOf(state, entry.peer)
       return withMember(state, { ...member, paused: entry.paused, failures: member.refusals })
     }
     case 'split': {
       const member = state.members.get(entry.worker)
       if (member === undefined) return state
-      const { ahead: _, ...resting } = member
-      // As in a pause, a round that standby takes back is no failure.
-      const kept = entry.batch.share === 0 ? { ...resting, failures: member.refusals } : member
+      const { ahead: _, ...withoutReservation } = member
+      // As with a pause, a round that expired because of standby does not count as a failure.
+      const kept = entry.batch.share === 0 ? { ...withoutReservation, failures: member.refusals } : member
       return withMember(state, { ...kept, batch: entry.batch, splitAt: entry.index })
     }
     case 'speed':
@@ -130,13 +139,14 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
   }
 }
 
+/** Records a validation loss and updates the best version, unless this version or a later one has a loss already. */
 export function withValidation(
   before: LedgerState['validation'],
   { version, loss, candidate, homes }: ValidateEntry,
 ): LedgerState['validation'] {
   const { first, last } = before
   if (last !== null && version <= last.version) return before
-  // The best version for other sites may know nothing of these.
+  // If the sites or their datasets have changed, the losses are not comparable, so the best version is forgotten.
   const { best: _, ...withoutBest } = before
   const kept: typeof before = areComparable(before.homes, homes) ? before : withoutBest
   const after = { ...kept, first: first ?? loss, last: { version, loss }, ...(homes && { homes }) }
@@ -153,7 +163,7 @@ function admit(state: LedgerState, entry: EntryOf<'admit'>): LedgerState {
   const replicasAt = changesReplicas ? entry.index : state.replicasAt
   const clusters = withCluster(state, entry.cluster)
   return withMember(
-    { ...withOwnShard(state, entry), replicasAt, clusters },
+    { ...withSiteShard(state, entry), replicasAt, clusters },
     {
       id: entry.peer,
       name: entry.name,
@@ -180,8 +190,11 @@ function admit(state: LedgerState, entry: EntryOf<'admit'>): LedgerState {
   )
 }
 
-/** A site's positions go on even if its dataset has changed, as a round may still be open. */
-function withOwnShard(state: LedgerState, { peer, through, home }: EntryOf<'admit'>): LedgerState {
+/**
+ * Creates or resizes the shard of the admitted peer's site, or removes it if no machine has the dataset any more. The
+ * shard keeps its positions even if the dataset has changed, because a round may still be open on it.
+ */
+function withSiteShard(state: LedgerState, { peer, through, home }: EntryOf<'admit'>): LedgerState {
   const owner = siteOf({ id: peer, through })
   const known = state.shards.find((shard) => shard.owner === owner)
   if (home === undefined)
@@ -198,7 +211,8 @@ function isOtherDevice({ rehearsed }: Member, speed: number | null): boolean {
   return speed > rehearsed * maxSpeedRatio || speed * maxSpeedRatio < rehearsed
 }
 
-function reserve(state: LedgerState, assignment: Assignment): LedgerState {
+/** Removes an assignment's data from the free intervals of its shard. */
+function reserveData(state: LedgerState, assignment: Assignment): LedgerState {
   if (assignment.steps === 0) return state
   const shard = shardsFor(state, assignment.worker)[assignment.shard]
   const free = outside(freeIntervals(shard), intervalsOf(assignment))
@@ -219,8 +233,8 @@ function applyContribution(before: LedgerState, entry: EntryOf<'apply'>): Ledger
   checkVersion(before, entry)
   let state = withInheritedSteps(before, entry)
   for (const one of [entry, ...(entry.parts ?? []).map((part) => ({ ...entry, ...part }))]) {
-    const credited = credit(withMerged(withHomeSteps(withMoved(state, one), one), one), one)
-    state = giveBack(credited, openRound(state, one.assignment), one.steps)
+    const credited = creditRound(withMergedSteps(withHomeSteps(withUpdateNorm(state, one), one), one), one)
+    state = returnUnreadData(credited, requireOpenRound(state, one.assignment), one.steps)
   }
   return {
     ...state,
@@ -229,11 +243,14 @@ function applyContribution(before: LedgerState, entry: EntryOf<'apply'>): Ledger
       sum: state.staleness.sum + entry.staleness,
       max: Math.max(state.staleness.max, entry.staleness),
     },
-    parent: state.parent === null ? null : collected(state.parent, entry.loss),
+    parent: state.parent === null ? null : withCollectedLoss(state.parent, entry.loss),
   }
 }
 
-/** A round that started from the newest version continues the longest chain of steps, whoever took them. */
+/**
+ * Updates the worker's `inheritedSteps`. A round that started from the newest version continues the longest chain of
+ * sequential steps, whichever workers took them.
+ */
 function withInheritedSteps(state: LedgerState, { worker, staleness, apart }: ApplyEntry): LedgerState {
   const member = state.members.get(worker)
   if (member === undefined || staleness > 0 || apart !== undefined) return state
@@ -243,10 +260,11 @@ function withInheritedSteps(state: LedgerState, { worker, staleness, apart }: Ap
     : state
 }
 
-function credit(state: LedgerState, entry: EntryOf<'apply'>): LedgerState {
+/** Settles a round as applied, and adds its steps to the totals of the worker and of the run. */
+function creditRound(state: LedgerState, entry: EntryOf<'apply'>): LedgerState {
   const { version } = entry
   const steps = entry.steps + (entry.apart?.steps ?? 0)
-  const round = openRound(state, entry.assignment)
+  const round = requireOpenRound(state, entry.assignment)
   const { share, cost } = round.plan?.batch ?? { share: 1, cost: 1 }
   const batches = (state.stepFraction ?? 0) + steps * share
   const credited = (member: Member): Member => ({
@@ -267,15 +285,16 @@ function credit(state: LedgerState, entry: EntryOf<'apply'>): LedgerState {
   }
 }
 
-const collected = (parent: UpperPosition, loss: number): UpperPosition => ({
+const withCollectedLoss = (parent: UpperPosition, loss: number): UpperPosition => ({
   ...parent,
   contributions: parent.contributions + 1,
   losses: parent.losses + loss,
 })
 
-function writeOff(state: LedgerState, entry: EntryOf<'refuse' | 'expire'>): LedgerState {
+/** Settles a round that was refused or has expired, and returns all its data to the shard. */
+function settleFailedRound(state: LedgerState, entry: EntryOf<'refuse' | 'expire'>): LedgerState {
   const settlement = { assignment: entry.assignment, outcome: entry.kind, version: null }
-  // A turn to merge has no data, and its end says nothing about the worker's rounds.
+  // A merge turn reserves no data, and its failure does not count against the worker.
   if (state.open.get(entry.assignment)?.merge !== undefined) return settle(state, settlement)
   const isRefused = entry.kind === 'refuse'
   const failed = (member: Member): Member => ({
@@ -284,18 +303,21 @@ function writeOff(state: LedgerState, entry: EntryOf<'refuse' | 'expire'>): Ledg
     refusals: isRefused ? member.refusals + 1 : member.refusals,
   })
   const settled = settle(state, settlement, isRefused && entry.stale ? undefined : failed)
-  return giveBack(settled, openRound(state, entry.assignment), 0)
+  return returnUnreadData(settled, requireOpenRound(state, entry.assignment), 0)
 }
 
 /** Records how far a contribution moved the parameters, if the entry says so. */
-function withMoved(state: LedgerState, { worker, moved }: EntryOf<'apply' | 'refuse'>): LedgerState {
+function withUpdateNorm(state: LedgerState, { worker, moved }: EntryOf<'apply' | 'refuse'>): LedgerState {
   return moved === undefined
     ? state
-    : { ...state, moved: [...(state.moved ?? []), { worker, ...moved }].slice(-movedKept) }
+    : { ...state, moved: [...(state.moved ?? []), { worker, ...moved }].slice(-updateNormsKept) }
 }
 
-/** Steps taken without a leader move each common shard along its schedule, or the learning rate would go back to where they began. */
-function withMerged(state: LedgerState, { apart }: EntryOf<'apply'>): LedgerState {
+/**
+ * Records the steps that a merge brings from training without a leader. They advance each shared shard in proportion to
+ * its size, as the learning rate schedule would otherwise fall back to where the leader was lost.
+ */
+function withMergedSteps(state: LedgerState, { apart }: EntryOf<'apply'>): LedgerState {
   if (apart?.stints === undefined) return state
   const sizes = state.shards.map(({ size, owner }) => (owner === undefined ? size : 0))
   const size = sum(sizes)
@@ -306,7 +328,8 @@ function withMerged(state: LedgerState, { apart }: EntryOf<'apply'>): LedgerStat
   return { ...state, shards, merged: unionOfStints(state.merged ?? [], apart.stints) }
 }
 
-function applyMerge(state: LedgerState, entry: EntryOf<'merge'>): LedgerState {
+/** Records that a cluster has started a round of the upper swarm. */
+function applyUpperMerge(state: LedgerState, entry: EntryOf<'merge'>): LedgerState {
   checkVersion(state, entry)
   const { round, version } = entry
   // Contributions collected while the report was in transit count towards the next one.
@@ -333,21 +356,25 @@ function checkVersion(state: LedgerState, entry: EntryOf<'apply' | 'merge'>): vo
   )
 }
 
-function openRound({ open }: LedgerState, id: AssignmentId): Assignment {
+function requireOpenRound({ open }: LedgerState, id: AssignmentId): Assignment {
   const round = open.get(id)
   if (round === undefined)
     throw new Error(`Assignment ${id} is already settled; only the first verdict counts.`)
   return round
 }
 
-/** @param judged further changes that the verdict makes to the worker */
+/**
+ * Closes an open round, and records its outcome in the worker's history.
+ *
+ * @param updateWorker further changes that the verdict makes to the worker
+ */
 function settle(
   state: LedgerState,
   settlement: Settlement,
-  judged: (worker: Member) => Member = (worker) => worker,
+  updateWorker: (worker: Member) => Member = (worker) => worker,
 ): LedgerState {
   const { assignment: id } = settlement
-  const { worker } = openRound(state, id)
+  const { worker } = requireOpenRound(state, id)
   const rest = openAssignmentsOf(state, worker).filter((one) => one.id !== id)
   const openByWorker =
     rest.length > 0 ? state.openByWorker.set(worker, rest) : state.openByWorker.delete(worker)
@@ -355,11 +382,11 @@ function settle(
   const member = state.members.get(worker)
   if (member === undefined) return settled
   const latest = [...member.settled, settlement].slice(-settledKept)
-  return withMember(settled, { ...judged(member), settled: latest })
+  return withMember(settled, { ...updateWorker(member), settled: latest })
 }
 
-/** Returns the data of a round to its shard, but for the steps that count. */
-function giveBack(state: LedgerState, assignment: Assignment, taken: number): LedgerState {
+/** Returns a round's data to its shard, except for what its first `taken` steps have read. */
+function returnUnreadData(state: LedgerState, assignment: Assignment, taken: number): LedgerState {
   const left = unread(assignment, taken)
   if (left.length === 0) return state
   const shard = shardsFor(state, assignment.worker)[assignment.shard]
@@ -367,8 +394,8 @@ function giveBack(state: LedgerState, assignment: Assignment, taken: number): Le
 }
 
 /**
- * Merges adjacent intervals, which would otherwise only get shorter. If the last one reaches the end of the
- * reserved range, it becomes unreserved.
+ * Merges adjacent returned intervals, so that they do not fragment ever further. If the last interval reaches the end
+ * of the reserved range, that range shrinks instead.
  */
 function mergeAdjacent(shard: Shard): Shard {
   const returned: Interval[] = []
@@ -387,7 +414,10 @@ function withShard(state: LedgerState, before: Shard, after: Shard): LedgerState
   return { ...state, shards: state.shards.map((shard) => (shard === before ? after : shard)) }
 }
 
-/** The epochs of a changed dataset count from zero again. */
+/**
+ * The dataset record of an admitted machine. With a new or changed dataset, it takes over the progress of a machine of
+ * its site that has the same revision. If there is none, the epochs count from zero.
+ */
 function admittedHome(
   state: LedgerState,
   { peer, through, index }: EntryOf<'admit'>,
@@ -416,7 +446,7 @@ function withHome(
     )
 }
 
-/** A merge brings steps of every site in its branch. */
+/** Adds a contribution's steps to its worker's site. A merge adds steps to every site that was in its branch. */
 function withHomeSteps(state: LedgerState, { worker, steps, apart }: ApplyEntry): LedgerState {
   const merged = (apart?.stints ?? []).map((stint) => ({
     ...stint,
@@ -438,8 +468,9 @@ const withHomeLosses = (state: LedgerState, losses: readonly HomeLoss[] = []): L
     state,
   )
 
-/** Whether two means are over the same texts, and so can be compared. */
+/** Whether two mean losses cover the same sites and dataset revisions, so that they can be compared. */
 function areComparable(one: readonly HomeLoss[] = [], other: readonly HomeLoss[] = []): boolean {
-  const textsOf = (losses: readonly HomeLoss[]) => losses.map(({ peer, revision }) => [peer, revision]).sort()
-  return String(textsOf(one)) === String(textsOf(other))
+  const datasetsOf = (losses: readonly HomeLoss[]) =>
+    losses.map(({ peer, revision }) => [peer, revision]).sort()
+  return String(datasetsOf(one)) === String(datasetsOf(other))
 }

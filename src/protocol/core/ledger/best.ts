@@ -1,6 +1,7 @@
-// Which validated version of a run is the best one, and when a rising loss is more than noise.
+// Early stopping: tracks the best validated version, and decides when a rising loss is more than noise.
 import type { Hash, Version } from '../../../base/ids.js'
 
+/** A validated version that may be the run's best. */
 export interface Candidate {
   readonly version: Version
   /** Nats per token on the validation set. */
@@ -11,34 +12,38 @@ export interface Candidate {
 
 /** The latest version whose loss was not clearly above the lowest one. */
 export interface Best extends Candidate {
+  /** The lowest loss of any candidate so far. */
   readonly lowest: number
-  /** Validations since then, except for those at which the loss was coming down again. */
+  /** The number of validations since this version, not counting those whose loss was below the previous one. */
   readonly rises: number
 }
 
-/** In plain text, so many tokens count as one example, like the answers of one conversation. */
+/** In plain text, this many tokens count as one example, like the answers of one conversation. */
 export const tokensPerExample = 32
-/** With fewer examples, a few answers that are confidently wrong make the loss rise while the others improve. */
+/** Early stopping needs this many examples. With fewer, a few confidently wrong answers can dominate the loss. */
 export const minExamples = 30
 /**
- * A loss at a high learning rate often rises once or twice and recovers. A fine-tune has five to ten validations,
- * so by the third rise the rate has begun to fall.
+ * The number of rises that counts as overfitting. At a high learning rate, the loss often rises once or twice and
+ * recovers. A fine-tune has five to ten validations, so by the third rise the rate has begun to fall.
  */
 export const patience = 3
 
-/** All versions are measured on the same examples, so most of the error of a high loss is common to them. */
-const widestMargin = 0.05
+/**
+ * The margin's cap, in nats. All versions are measured on the same examples, so most of their sampling error cancels.
+ */
+const maxMargin = 0.05
 
 /**
- * How far a loss may be above the lowest one by chance: about one standard error. A mean loss L mostly comes from a
- * share L / 5 of tokens that cost some 5 nats, so a token has a variance of 5 L, and an answer of ten tokens L / 2.
+ * How far a loss may exceed the lowest loss by chance, which is about one standard error. The estimate assumes that a
+ * mean loss L comes from a fraction L / 5 of tokens that cost 5 nats each. A token's loss then has a variance of about
+ * 5 L, and the mean over an answer of ten tokens has a variance of L / 2.
  */
 export const marginOf = (lowest: number, examples: number): number =>
-  Math.min(widestMargin, Math.sqrt(Math.max(0, lowest) / 2 / examples))
+  Math.min(maxMargin, Math.sqrt(Math.max(0, lowest) / 2 / examples))
 
 /**
- * The best version after the validation of another trained one. A later version has learned more, so it wins unless
- * it is worse beyond noise.
+ * Returns the best version after another validation. A later version has learned more, so it wins unless its loss
+ * exceeds the lowest by more than the margin.
  *
  * @param previous the loss of the validation before this one
  * @param examples the number of held-out examples that the loss is a mean of

@@ -12,7 +12,7 @@ export interface Delta {
   readonly codec: CodecName
 }
 
-/** A broadcast, and the delta that led to it; null if it began at theta. */
+/** One link in the chain of broadcasts: its digest, and the delta that produced it, or null if it is theta itself. */
 export interface Link {
   readonly digest: Hash
   readonly delta: Delta | null
@@ -23,9 +23,12 @@ export interface Link {
 /** How a worker gets the broadcast that its round starts from. */
 export interface Broadcast {
   readonly digest: Hash
-  /** The way from the vector that it was last assigned, or from zeros (null); absent if it has to fetch the whole. */
+  /**
+   * The deltas to add to the worker's previous broadcast, which has this digest, or to zeros if the digest is null. If
+   * they are absent, the worker fetches the whole vector.
+   */
   readonly since?: { readonly digest: Hash | null; readonly deltas: readonly Delta[] }
 }
 
-/** Eight deltas in 4 bits are larger than the whole. */
+/** The maximum length of a chain of deltas. Eight 4-bit deltas would be larger than the uncompressed vector. */
 export const deltasKept = 7

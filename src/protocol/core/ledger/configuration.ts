@@ -1,9 +1,9 @@
-// Voter sets: majorities of one or two sets, when to change the set, and what losing a voter would mean.
+// Voter sets: quorums under joint consensus, and the choice of the next set.
 import type { PeerId } from '../../../base/ids.js'
 import type { Configuration } from './ledger.js'
 
 /** Possible sizes of a voter set. An even size tolerates no more failures than the odd one below it. */
-const sizes = [5, 3, 1] as const
+const voterSetSizes = [5, 3, 1] as const
 
 type VoterSets = Pick<Configuration, 'voters' | 'next'>
 
@@ -13,7 +13,7 @@ export const isVoter = ({ voters, next }: VoterSets, peer: PeerId): boolean =>
 export const allVoters = ({ voters, next }: Configuration): readonly PeerId[] =>
   next === null ? voters : [...new Set([...voters, ...next])]
 
-/** Whether these peers form a majority of every set in force. */
+/** Whether these peers are a quorum: a majority of the voters and, during joint consensus, of the next set too. */
 export function isMajority({ voters, next }: VoterSets, peers: readonly PeerId[]): boolean {
   return [voters, ...(next === null ? [] : [next])].every(
     (set) => set.filter((voter) => peers.includes(voter)).length > set.length / 2,
@@ -23,13 +23,13 @@ export function isMajority({ voters, next }: VoterSets, peers: readonly PeerId[]
 /**
  * Whether nothing could be committed without this voter, not even its replacement.
  *
- * @param there the peers present, with or without this one
+ * @param presentPeers the peers present, with or without this one
  */
-export const isIndispensable = (sets: VoterSets, voter: PeerId, there: readonly PeerId[]): boolean =>
+export const isIndispensable = (sets: VoterSets, voter: PeerId, presentPeers: readonly PeerId[]): boolean =>
   isVoter(sets, voter) &&
   !isMajority(
     sets,
-    there.filter((peer) => peer !== voter),
+    presentPeers.filter((peer) => peer !== voter),
   )
 
 /** The largest value that a majority of every set has reached, where `of` returns the value of a voter. */
@@ -42,29 +42,28 @@ export function majorityHas({ voters, next }: Configuration, of: (voter: PeerId)
 export interface Candidate {
   readonly id: PeerId
   readonly cluster: string
-  /** The leader has not evicted it. It may be silent, but not for long. */
+  /** Whether it is still a member, which it stays during a short silence. */
   readonly present: boolean
-  /** It is disconnected or has not answered the latest heartbeats, so it may be gone for good. */
+  /** Whether it is disconnected or has missed the latest heartbeats, so that it may be gone for good. */
   readonly silent?: boolean
-  /** It announced that it is leaving. */
+  /** Whether it has announced that it is leaving. */
   readonly left: boolean
-  /** It has been connected without a gap for long enough, and has what the leader has. */
+  /** Whether it may become a voter: it has answered steadily for long enough, and has caught up with the leader. */
   readonly proved: boolean
 }
 
 /**
- * Returns a better voter set than the current one and the reason for it, or null to keep the current one. The
- * set grows to three and five as replicas prove themselves, and replaces voters that are gone. It only
- * shrinks by voters that announced their departure: those that fell silent may come back, and a set that
- * shrank at every silence would end at two.
+ * Returns a better voter set and the reason for it, or null to keep the current set. The set grows to three and five as
+ * replicas prove reliable, and absent voters are replaced. It shrinks only if voters announce that they leave. Silent
+ * voters may come back, so dropping them would give up fault tolerance needlessly.
  *
- * @param most the largest number of voters wanted
+ * @param maxVoters the largest number of voters wanted
  */
 export function betterVoters(
   { voters, next }: Configuration,
   leader: PeerId,
   replicas: readonly Candidate[],
-  most: number,
+  maxVoters: number,
 ): { readonly voters: readonly PeerId[]; readonly reason: string } | null {
   if (next !== null || !voters.includes(leader)) return null
   const known = new Map(replicas.map((replica) => [replica.id, replica]))
@@ -72,23 +71,26 @@ export function betterVoters(
   const others = voters
     .filter((voter) => voter !== leader)
     .sort((a, b) => Number(isSilent(a)) - Number(isSilent(b)))
-  const here = [leader, ...others.filter((voter) => known.get(voter)?.present === true)]
+  const presentVoters = [leader, ...others.filter((voter) => known.get(voter)?.present === true)]
   const left = voters.filter((voter) => known.get(voter)?.left === true)
   const spare = replicas.filter(({ id, proved, present }) => proved && present && !voters.includes(id))
   const staying = voters.length - left.length
-  const possible = largestVoterSet(Math.min(most, here.length + spare.length))
+  const possible = largestVoterSet(Math.min(maxVoters, presentVoters.length + spare.length))
   const size = Math.max(possible, largestVoterSet(staying))
-  const kept = [...here, ...voters.filter((voter) => !here.includes(voter) && !left.includes(voter))]
+  const kept = [
+    ...presentVoters,
+    ...voters.filter((voter) => !presentVoters.includes(voter) && !left.includes(voter)),
+  ]
   const wanted = fillWithSpares(kept.slice(0, size), spare, size, leader, known)
   if (wanted.length !== size || sameSet(wanted, voters)) return null
-  // Nothing could be committed any more, not even another change.
+  // With a silent majority, nothing could be committed any more, not even another change of voters.
   if (2 * wanted.filter(isSilent).length > size) return null
-  return { voters: wanted, reason: reasonFor(voters, wanted, left, here) }
+  return { voters: wanted, reason: describeChange(voters, wanted, left, presentVoters) }
 }
 
 /** The largest possible voter set among this many peers. */
-export function largestVoterSet(most: number): number {
-  return sizes.find((size) => size <= most) ?? 1
+export function largestVoterSet(maxVoters: number): number {
+  return voterSetSizes.find((size) => size <= maxVoters) ?? 1
 }
 
 /**
@@ -115,11 +117,11 @@ function fillWithSpares(
   return wanted
 }
 
-function reasonFor(
+function describeChange(
   before: readonly PeerId[],
   after: readonly PeerId[],
   left: readonly PeerId[],
-  here: readonly PeerId[],
+  presentVoters: readonly PeerId[],
 ): string {
   if (after.length > before.length)
     return `${after.length} replicas have proved reliable: ${toleranceOf(after.length)}`
@@ -127,7 +129,7 @@ function reasonFor(
     return `${left.length === 1 ? 'a voter' : `${left.length} voters`} left, and there is no replica to replace ${left.length === 1 ? 'it' : 'them'}`
   return before.some((voter) => left.includes(voter))
     ? 'a replica replaces a voter that left'
-    : `a replica replaces a voter that disappeared (${here.length} of ${before.length} were present)`
+    : `a replica replaces a voter that disappeared (${presentVoters.length} of ${before.length} were present)`
 }
 
 const sameSet = (a: readonly PeerId[], b: readonly PeerId[]): boolean =>

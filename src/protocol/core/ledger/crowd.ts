@@ -1,22 +1,22 @@
-// From what size on a swarm is a crowd, in which not everybody talks to everybody, and how large it may be.
+// The size limits of a swarm, and when it becomes a crowd, which avoids all-to-all communication.
 import type { PeerId } from '../../../base/ids.js'
 import { allVoters } from './configuration.js'
 import { type LedgerState, presentMembers } from './ledger.js'
 
-/** Up to this many peers connect to each other and hear each other's assignments, which costs each of them n. */
+/** The largest swarm that is not a crowd. Its peers all connect to each other and hear each other's assignments. */
 export const maxCircle = 16
 
-/** Most members of one swarm at a time. Its leader has a connection to each. */
+/** The maximum number of members of a swarm at one time. The leader has a connection to each. */
 export const maxMembers = 1_000
 
-/** An upper swarm is none: it has one worker in each cluster, and each cluster has its own topic. */
+/** Whether a swarm is a crowd. An upper swarm never is, as each of its workers is a cluster with its own topic. */
 export const isCrowd = (ledger: LedgerState, { isUpper }: { readonly isUpper?: boolean }): boolean =>
   !isUpper && presentMembers(ledger).length > maxCircle
 
-/** Spreads the members of a crowd over this many turns. */
+/** Hashes a peer's id to a number below `turns`, to spread the load of a crowd. */
 export const turnOf = (id: PeerId, turns: number): number => id.charCodeAt(id.length - 1) % turns
 
-/** Most clusters that a run can have at a time. Each replica subscribes to a topic for each, and a status lists them all. */
+/** The maximum number of clusters at one time. Each has a gossip topic for the replicas, and a row in the status. */
 export const maxClusters = 40
 
 /** The clusters of the genesis, and those that members have named since. */
@@ -39,15 +39,15 @@ export const clustersInUse = (
   ...new Set([...setup.clusters, ...(ledger === undefined ? [] : occupiedClusters(ledger))]),
 ]
 
-/** The ledger's clusters once a member has joined this one. Empty ones are forgotten when the list is full. */
+/** The ledger's clusters after a member has joined `cluster`. Empty clusters are dropped when the list is full. */
 export function withCluster(ledger: LedgerState, cluster: string): readonly string[] {
   const { clusters = [] } = ledger
   if (clusters.includes(cluster)) return clusters
   return [...new Set(clusters.length < maxClusters ? clusters : occupiedClusters(ledger)).add(cluster)]
 }
 
-/** Where peers go that would need a new cluster when there are too many. They may be far apart, so they form no team. */
+/** The cluster of peers whose own cluster would exceed `maxClusters`. They may be far apart, so they form no team. */
 export const ungrouped = 'ungrouped'
 
-/** Most machines in a team. Its head sends the model to each, so a larger cluster has several teams. */
+/** The maximum size of a team. The team head sends the model to every member, so a larger cluster has several teams. */
 export const maxTeam = 16

@@ -9,7 +9,7 @@ import { refuse, report, type StepContext } from '../step-context.js'
 import type { AppliedRound, Entry } from './entries.js'
 import { type LedgerState, memberOf, siteOf } from './ledger.js'
 
-/** `before` is the ledger state without the entry. */
+/** Reports a committed entry. `before` is the ledger state that the entry was applied to. */
 export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState): void {
   switch (entry.kind) {
     case 'no-op':
@@ -32,8 +32,9 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
       const member = memberOf(before, entry.peer)
       const { name, cluster, home } = member
       report(ctx, { type: 'left', name, id: entry.peer, cluster, reason: entry.reason })
-      const goesOn = home && findSite(before, siteOf(member))?.machines.some((one) => one !== member)
-      if (home !== undefined && home.steps > 0 && !goesOn && entry.peer !== ctx.state.setup.self.id)
+      const hasOtherMachines =
+        home && findSite(before, siteOf(member))?.machines.some((one) => one !== member)
+      if (home !== undefined && home.steps > 0 && !hasOtherMachines && entry.peer !== ctx.state.setup.self.id)
         warnOfAbsence(ctx, name)
       break
     }
@@ -106,7 +107,7 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
       refuse(ctx, 'contribution', nameOf(ctx, entry.worker), `${entry.assignment}: ${entry.reason}`)
       break
     case 'expire':
-      // Its worker reports why a turn to merge went unused.
+      // The worker itself reports why a merge turn went unused.
       if (before.open.get(entry.assignment)?.merge !== undefined) break
       report(ctx, {
         type: 'expired',

@@ -1,4 +1,7 @@
-// The part of the outer state that is not a vector, computed deterministically from the ledger's entries.
+// The ledger state, which is all that replicas agree on except for the vectors, and queries on it.
+//
+// It is computed deterministically from the ledger's entries (see apply-entry.ts). Snapshots store it as JSON, so its
+// field names are part of the storage format.
 
 import {
   type AssignmentId,
@@ -19,6 +22,7 @@ import type { Assignment, HomeLoss, InvitationUsed, Role, TuneEntry, UpperRound,
 import type { Manifest, Moved } from './manifest.js'
 import type { Stint } from './stints.js'
 
+/** A peer that has been admitted to the run. Its record stays after it has left. */
 export interface Member {
   readonly id: PeerId
   readonly name: string
@@ -28,11 +32,11 @@ export interface Member {
   readonly role: Role
   /** False from an eviction until the next admission. */
   readonly present: boolean
-  /** It announced its departure or was revoked, so no one waits for it. */
+  /** Whether the member announced its departure or was revoked, so that nobody waits for it to return. */
   readonly left: boolean
-  /** Why it was revoked without the members that it had invited. */
+  /** The reason for its revocation, if it was revoked while the members that it had invited could stay. */
   readonly revokedAlone?: string
-  /** Its user has paused it. */
+  /** Whether its user has paused its training. */
   readonly paused?: boolean
   /** How it joined, if an invitation was needed. */
   readonly through: InvitationUsed | null
@@ -40,15 +44,15 @@ export interface Member {
   readonly rehearsed: number | null
   /** Measured steps per second of the latest rounds, oldest first, converted to whole batches. */
   readonly speeds: readonly number[]
-  /** Its share of a batch that is split; all of one by default. */
+  /** Its share of a split batch; absent if it trains on whole batches. */
   readonly batch?: BatchShare
   /** The index of the entry that gave it this share. */
   readonly splitAt?: Index
-  /** Between its rounds: the data that it trains on meanwhile, which is saved for its next one. */
+  /** With overlap, the data that it trains on between two rounds, which is reserved for its next round. */
   readonly ahead?: { readonly shard: number; readonly intervals: readonly Interval[] }
   /** Number of local steps applied. */
   readonly steps: number
-  /** Steps of others that its rounds have built on beyond its own, for instance from before it joined. */
+  /** How many steps of other workers precede its own in a sequential chain, such as those from before it joined. */
   readonly inheritedSteps?: number
   readonly contributions: number
   /** Consecutive failed assignments, whether expired or refused. */
@@ -57,19 +61,20 @@ export interface Member {
   readonly refusals: number
   /** Outcomes of the worker's latest assignments, oldest first. */
   readonly settled: readonly Settlement[]
-  /** Set in a private run, if the member has a dataset. */
+  /** In a federated run, the member's dataset and its site's progress on it; absent if it has no dataset. */
   readonly home?: HomeState
 }
 
-/** The machines of a site that have the same dataset all have the same steps and losses here. */
+/** A site's progress on a dataset. All machines of the site with that dataset have the same steps and losses here. */
 export interface HomeState extends Home {
-  /** The entry with which the machine changed to this dataset. A site trains on its newest one. */
+  /** The index of the entry at which the machine changed to this dataset. A site trains on its newest dataset. */
   readonly changedAt?: Index
-  /** The first and the latest validation loss on it. */
+  /** The first and the latest validation loss on this dataset. */
   readonly firstLoss?: number
   readonly loss?: number
 }
 
+/** The outcome of a round that has a verdict. */
 export interface Settlement {
   readonly assignment: AssignmentId
   readonly outcome: Verdict['kind']
@@ -77,18 +82,19 @@ export interface Settlement {
   readonly version: Version | null
 }
 
+/** A part of the training data. A position below `reserved` counts as trained unless it is assigned or returned. */
 export interface Shard {
-  /** Set for a private dataset. Only this site trains on it, so its lost intervals wait for that site. */
+  /** The site that owns this private dataset. No other site trains on it, not even on its returned intervals. */
   readonly owner?: PeerId
   /** Number of sequences, |D_i| of Eq. 2. */
   readonly size: number
   /** Local steps assigned from the shard's start. n_i is this minus returned steps, times the batch size. */
   readonly reserved: number
-  /** Intervals returned by lost workers, to be trained by others. */
+  /** The intervals that were assigned but not trained, in order. They are assigned again before new data. */
   readonly returned: readonly Interval[]
 }
 
-/** The voters. While `next` is set, both sets need a majority. */
+/** The voters. During joint consensus, `next` is the new set, and a quorum needs a majority of both sets. */
 export interface Configuration {
   readonly voters: readonly PeerId[]
   readonly next: readonly PeerId[] | null
@@ -101,7 +107,7 @@ export interface Configuration {
 export interface UpperPosition {
   /** The newest version of the upper swarm whose theta was merged. */
   readonly version: Version
-  /** The cluster's own epoch at the time of that merge. */
+  /** The cluster's own recovery generation at the time of that merge. */
   readonly epoch: Epoch
   /** The cluster's current round in the upper swarm. */
   readonly round: UpperRound | null
@@ -112,11 +118,12 @@ export interface UpperPosition {
   readonly report: Manifest | null
 }
 
+/** The state after all entries up to `index`. `term` is the term of the last of them. */
 export interface LedgerState {
   readonly index: Index
   readonly term: Term
   readonly leader: PeerId | null
-  /** How long the run had been in progress when the term began, in ms. */
+  /** How long the run had been in progress, in ms, according to the latest entry that records this. */
   readonly elapsedMs: number
   readonly configuration: Configuration
   /** Index of the newest entry that changed the set of replicas. */
@@ -128,36 +135,37 @@ export interface LedgerState {
   /** Permanently revoked peers and invitations, with the reason. */
   readonly revoked: Readonly<Record<PeerId, string>>
   readonly shards: readonly Shard[]
-  /** Open assignments. Those assigned to one worker in advance continue each other. */
+  /** The assignments without a verdict. If a worker has several, each continues the one before it. */
   readonly open: Table<AssignmentId, Assignment>
   /** The same assignments, by worker. */
   readonly openByWorker: Table<PeerId, readonly Assignment[]>
   /** Number of the latest grace window that led to assignments. */
   readonly window: number
-  /** Local steps applied by all workers together. Those on parts of a batch count by their share. */
+  /** The local steps applied by all workers, rounded down. A step on part of a batch counts as that fraction. */
   readonly steps: number
-  /** What those add up to beyond the whole number. */
+  /** The fraction that was rounded off `steps`, which is carried into the next contribution. */
   readonly stepFraction?: number
   readonly staleness: { readonly sum: number; readonly max: number }
   readonly validation: {
     readonly first: number | null
     readonly last: { readonly version: Version; readonly loss: number } | null
-    /** The loss of version 0. `first` is that of a later one if this got lost. */
+    /** The loss of version 0. If that was never recorded, `first` is the loss of a later version. */
     readonly initial?: number
-    /** Absent until a trained version is validated, and in runs that do not look for their best. */
+    /** Absent until a trained version is validated, and in runs that do not track their best version. */
     readonly best?: Best
-    /** In a private run: what `last` is the mean of. */
+    /** In a federated run, the losses of the sites, of which `last` is the mean. */
     readonly homes?: readonly HomeLoss[]
   }
-  /** Null until the first round of an upper swarm, and always null if there is none. */
+  /** This cluster's position in the upper swarm; null before its first round there, and in a flat run. */
   readonly parent: UpperPosition | null
   readonly finished: { readonly reason: string; readonly ok: boolean } | null
   /** The current stop rule, if it was changed since the run was founded. */
   readonly stop?: StopConfig
-  /** What the run's recipe chose last, and why; absent without one. */
+  /** The recipe's latest settings and the reason for them; absent in a run without a recipe. */
   readonly tuned?: Pick<TuneEntry, 'tuning' | 'reason'> & {
-    /** The windows after which it chose this, and after which N last changed. */
+    /** The grace window after which these settings were chosen. */
     readonly window: number
+    /** The grace window after which the buffer size N or the number of machines last changed. */
     readonly since: number
   }
   /**
@@ -165,7 +173,9 @@ export interface LedgerState {
    * before the first.
    */
   readonly moved?: readonly (Moved & { readonly worker: PeerId })[]
-  /** What the run includes of each peer's latest time without a leader; absent before the first merge. */
+  /**
+   * For each peer, the steps from its latest period without a leader that are merged; absent before the first merge.
+   */
   readonly merged?: readonly Stint[]
 }
 
@@ -193,7 +203,7 @@ export function emptyLedger(shardSizes: readonly number[], founder: PeerId): Led
   }
 }
 
-/** A peer that an entry or an open round names, and that therefore has been admitted. */
+/** Returns a member that must exist, for example because an entry or an open round names it. */
 export function memberOf({ members }: LedgerState, id: PeerId): Member {
   const member = members.get(id)
   if (member === undefined) throw new Error(`${id} is not a member of the run.`)
@@ -214,7 +224,7 @@ export const keepsFailing = ({ failures }: Member): boolean => failures >= 2
 
 export const standsBy = ({ batch, paused = false }: Member): boolean => paused || batch?.share === 0
 
-/** Where a batch is split, only a lone worker's round has a fixed number of steps. */
+/** Whether a round was planned for a single worker. With a split batch, only such a round has a fixed length. */
 export const isLoneRound = ({ plan }: Assignment): boolean => plan !== undefined && plan.forMs === undefined
 
 /** Whether a lone worker's round ends early, because the batch was split after it had been assigned. */
@@ -233,11 +243,11 @@ const groups = {
 }
 type Group = keyof typeof groups
 
-/** A leader needs these lists for every message, and most entries only replace one member in them. */
-const listsOf = memoized((_: LedgerState['members']) => new Map<Group, readonly Member[]>())
+/** Caches the member lists of a table. A leader needs them for every message, and most entries change one member. */
+const cachedLists = memoized((_: LedgerState['members']) => new Map<Group, readonly Member[]>())
 
 export function memberList(members: LedgerState['members'], group: Group = 'all'): readonly Member[] {
-  const lists = listsOf(members)
+  const lists = cachedLists(members)
   const known = lists.get(group)
   if (known !== undefined) return known
   const list = group === 'all' ? [...members.values()] : memberList(members).filter(groups[group])
@@ -245,13 +255,14 @@ export function memberList(members: LedgerState['members'], group: Group = 'all'
   return list
 }
 
+/** Adds or replaces a member. A cached list is carried over unless an existing member enters or leaves its group. */
 export function withMember(state: LedgerState, member: Member): LedgerState {
   const [before, members] = [state.members.get(member.id), state.members.set(member.id, member)]
-  for (const [group, list] of listsOf(state.members)) {
+  for (const [group, list] of cachedLists(state.members)) {
     const isIn = groups[group](member)
-    if (before === undefined) listsOf(members).set(group, isIn ? [...list, member] : list)
+    if (before === undefined) cachedLists(members).set(group, isIn ? [...list, member] : list)
     else if (isIn === groups[group](before))
-      listsOf(members).set(group, isIn ? list.with(list.indexOf(before), member) : list)
+      cachedLists(members).set(group, isIn ? list.with(list.indexOf(before), member) : list)
   }
   return { ...state, members }
 }
@@ -273,7 +284,7 @@ const mostStepsOf = memoized((members: LedgerState['members']) =>
   memberList(members).reduce((most, { steps }) => Math.max(most, steps), 0),
 )
 
-/** The longest chain of steps that each built on the one before. Peers that take turns add to the same chain. */
+/** The length of the longest chain of steps that build on each other. Peers that take turns extend the same chain. */
 export const sequentialSteps = ({ members }: LedgerState): number => sequentialStepsOf(members)
 
 const sequentialStepsOf = memoized((members: LedgerState['members']) =>
@@ -283,19 +294,21 @@ const sequentialStepsOf = memoized((members: LedgerState['members']) =>
   ),
 )
 
-/** A site has the id of its first machine. The others name it in their tickets. */
+/**
+ * The id of a member's site, which is that of the site's first machine. Its other machines have it in their tickets.
+ */
 export const siteOf = ({ id, through }: Pick<Member, 'id'> & Partial<Pick<Member, 'through'>>): PeerId =>
   through?.limits?.site ?? id
 
 export type HomeMember = Member & { readonly home: HomeState }
 
-/** Those of a site that have a dataset, present or not. */
+/** The machines of a site that have a dataset, whether or not they are present. */
 export const machinesOf = ({ members }: LedgerState, site: PeerId): readonly HomeMember[] =>
   memberList(members).filter(
     (member): member is HomeMember => member.home !== undefined && siteOf(member) === site,
   )
 
-/** The shards that a worker trains on: its site's if it has any, or else the common ones. Assignments count among these. */
+/** The shards that a worker trains on: its site's, or else the shared ones. `Assignment.shard` indexes this list. */
 export function shardsFor({ shards, members }: LedgerState, worker: PeerId): readonly Shard[] {
   const site = siteOf(members.get(worker) ?? { id: worker })
   const own = shards.filter(({ owner }) => owner === site)
@@ -310,20 +323,20 @@ export function nextInterval(shard: Shard, steps: number): Interval {
     : { position: left.position, steps: Math.min(left.steps, steps) }
 }
 
-/** Most returned intervals in one round. A round leaves fewer behind, so they do not pile up. */
+/** The maximum number of returned intervals in one round. A round returns fewer, so they do not pile up. */
 export const maxReturnedIntervals = 6
 
-/** The data that is not assigned: intervals that were returned, then the endless rest. */
+/** The unassigned data of a shard: the returned intervals, followed by an unbounded interval of new data. */
 export const freeIntervals = ({ reserved, returned }: Shard): readonly Interval[] => [
   ...returned,
   { position: reserved, steps: Number.POSITIVE_INFINITY },
 ]
 
 /**
- * Data for this many steps: what the worker has begun, intervals that were returned, then new ones.
+ * Chooses the data for this many steps: first what the worker has already begun, then returned intervals, then new
+ * data. `own` and `others` are the intervals that this worker and the other workers train on between their rounds.
  *
- * @param share of a batch in each step
- * @param begun the data that this worker and the others train on between their rounds
+ * @param share the fraction of a batch that each step reads
  */
 export function nextIntervals(
   shard: Shard,

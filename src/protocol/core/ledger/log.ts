@@ -27,16 +27,16 @@ export function entryAt({ base, log }: Log, index: Index): Entry | undefined {
 }
 
 /**
- * Up to `most` entries starting at `first`, or none if `most` is negative. `first` must not be earlier than
+ * Up to `maxEntries` entries starting at `first`, or none if `maxEntries` is negative. `first` must not be earlier than
  * the first entry the log still has.
  */
 export function entriesFrom(
   { base, log }: Log,
   first: Index,
-  most = Number.POSITIVE_INFINITY,
+  maxEntries = Number.POSITIVE_INFINITY,
 ): readonly Entry[] {
   const start = first - base.index - 1
-  return log.slice(start, start + Math.max(0, most))
+  return log.slice(start, start + Math.max(0, maxEntries))
 }
 
 /** Replaces everything from the first of these entries on. */
@@ -53,12 +53,12 @@ export function compacted<L extends Log>(log: L, base: LogPoint): L {
   return { ...log, base, log: log.log.slice(base.index - log.base.index) }
 }
 
-/** Whether a log ending at `a` has at least everything that one ending at `b` has (Raft, section 5.4.1). */
+/** Whether a log that ends at `a` is at least as up to date as a log that ends at `b` (Raft, section 5.4.1). */
 export function atLeastAsComplete(a: LogPoint, b: LogPoint): boolean {
   return a.term > b.term || (a.term === b.term && a.index >= b.index)
 }
 
-/** The voters according to the newest entry in the log, committed or not, or else to the ledger state. */
+/** The voters according to the newest `configure` entry in the log, committed or not, or else to the ledger state. */
 export function configurationOf({ log }: Log, { configuration }: LedgerState): Configuration {
   const entry = log.findLast((candidate) => candidate.kind === 'configure')
   if (entry?.kind !== 'configure' || entry.index <= configuration.index) return configuration

@@ -22,34 +22,34 @@ export interface Manifest {
   readonly norm: number
   /** Measured local steps per second, including emulated slowdown. */
   readonly speed: number
-  /** How long it had trained already when the round began, if the run overlaps training with transfers. */
+  /** With overlap, how long the worker had already been training when the round began. */
   readonly aheadMs?: number
-  /** Where a batch is split: the time that loading, encoding and saving took beside the steps. */
+  /** With a split batch, the time that the worker spent loading, encoding and saving. */
   readonly busyMs?: number
   /** Mean training loss over the round, in nats per token. */
   readonly loss: number
   /** Set if this merges a model that was trained without a leader. */
   readonly apart?: Apart & { readonly measured?: Measured }
-  /** Set if the payload is a team's average: the rounds in it, the head's own first. */
+  /** Set if the payload is a team's average: the rounds that it includes, beginning with the team head's. */
   readonly parts?: readonly Part[]
-  /** The rounds of a site whose updates its head found malformed. */
+  /** In a site, the rounds whose updates the team head found invalid. */
   readonly invalid?: readonly AssignmentId[]
-  /** Set for a machine's part of its site's contribution. It is stored with it, and so holds after a restart. */
+  /** Set on a machine's part, which must not leave its site. The flag is stored, so it also holds after a restart. */
   readonly staysInSite?: true
 }
 
 /** One machine's contribution to the average of its team. */
 export interface Part
   extends Pick<Manifest, 'assignment' | 'steps' | 'norm' | 'speed' | 'aheadMs' | 'busyMs' | 'loss'> {
-  /** How long it waited at the head for the others. */
+  /** How long the part waited at the team head for the other parts. */
   readonly waitedMs?: number
-  /** Its cosine similarity with the next part, or of the last with the first, if the run watches its workers. */
+  /** Its cosine similarity with the next part, in cyclic order; absent if the run does not compare its workers. */
   readonly cosine?: number
 }
 
 export const partsOf = (manifest: Manifest): readonly Part[] => manifest.parts ?? [manifest]
 
-/** What a merge chose, and the validation loss of the run's model before and after it, if anything is held out. */
+/** The model that a merge chose and, if there is a validation set, the run's loss before and after the merge. */
 export interface Measured {
   readonly choice: MergeChoice
   readonly before?: number
@@ -61,7 +61,7 @@ export interface Rejoined {
   readonly since: Version
   /** Local steps of its whole branch. */
   readonly steps: number
-  /** Null if another peer had brought the branch's model already. */
+  /** Null if another peer had already merged the branch's model. */
   readonly measured: Measured | null
 }
 
@@ -69,6 +69,6 @@ export interface Rejoined {
 export interface Moved {
   /** Euclidean norm of what was sent. */
   readonly norm: number
-  /** Sum of the learning rates of its steps. */
+  /** The sum of its steps' learning rates. For a user's loop it is the number of steps, and for a plain gradient 1. */
   readonly reach: number
 }

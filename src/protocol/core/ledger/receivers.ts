@@ -4,7 +4,7 @@ import type { PeerId } from '../../../base/ids.js'
 import { ungrouped } from './crowd.js'
 import { type LedgerState, type Member, presentReplicas } from './ledger.js'
 
-/** The receiver of a replica's cluster: the leader in its own, elsewhere the replica that joined first. */
+/** The receiver of a replica's cluster: the leader if it is in that cluster, or else the replica that joined first. */
 export function receiverOf(
   ledger: LedgerState,
   { id: peer, cluster }: Pick<Member, 'id' | 'cluster'>,

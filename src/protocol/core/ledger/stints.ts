@@ -1,5 +1,8 @@
-// Counts the steps that peers took without a leader. Models are mixed and passed on, so the same steps may reach the
-// run by several ways. Naming who took them lets each count once.
+// Counts the steps that peers took without a leader.
+//
+// The peers of a branch average their models, so the same steps may reach the run through several peers. Each model
+// therefore carries a list of stints, which works like a vector clock: it says how many steps of each peer the model
+// includes. Comparing two lists shows which steps are new, so that each step counts once.
 import type { PeerId, Version } from '../../../base/ids.js'
 
 /** The first `steps` local steps that a peer took after it lost its leader at version `since`. */
@@ -17,20 +20,20 @@ export interface Apart {
   readonly ran: number
   /** Number of local steps that it took without a leader. */
   readonly steps: number
-  /** What its model includes of the other peers in its branch; absent if nothing. */
+  /** The steps of other peers in its branch that its model includes; absent if there are none. */
   readonly others?: readonly Stint[]
 }
 
-/** Most stints in a list, one per peer. Two such lists fit in a message. */
+/** The maximum length of a list of stints, which has one per peer. Two such lists fit in a message. */
 export const maxStints = 256
 
-/** Everything that has gone into a peer's model. */
+/** All stints that a peer's model includes. The peer's own stint comes last. */
 export const stintsOf = (peer: PeerId, { since, steps, others = [] }: Apart): readonly Stint[] => [
   ...others.filter((other) => other.peer !== peer).slice(1 - maxStints),
   { peer, since, steps },
 ]
 
-/** The steps of these stints that `known` lacks. A peer's later stint supersedes its earlier ones. */
+/** The number of steps in `stints` that `known` lacks. A peer's later stint supersedes its earlier ones. */
 export function stepsBeyond(stints: readonly Stint[], known: readonly Stint[] = []): number {
   let total = 0
   for (const { peer, since, steps } of stints) {
@@ -42,9 +45,9 @@ export function stepsBeyond(stints: readonly Stint[], known: readonly Stint[] = 
 }
 
 export function unionOfStints(known: readonly Stint[], more: readonly Stint[]): readonly Stint[] {
-  const news = more.filter((stint) => stepsBeyond([stint], known) > 0)
-  const rest = known.filter(({ peer }) => !news.some((stint) => stint.peer === peer))
-  return [...rest, ...news].slice(-maxStints)
+  const newer = more.filter((stint) => stepsBeyond([stint], known) > 0)
+  const rest = known.filter(({ peer }) => !newer.some((stint) => stint.peer === peer))
+  return [...rest, ...newer].slice(-maxStints)
 }
 
 /** The weight of a model in an average with another: its share of the steps that only one of them includes. */

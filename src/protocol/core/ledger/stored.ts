@@ -1,5 +1,6 @@
-// The ledger's state as snapshots store it: JSON, with each private shard inside its owner's record, if
-// that has a dataset.
+// Converts the ledger state to and from the JSON that snapshots store.
+//
+// In that format, a site's shard is nested in the record of the site's first machine, if that machine has a dataset.
 
 import type { PeerId } from '../../../base/ids.js'
 import { entriesOf } from '../../../base/records.js'

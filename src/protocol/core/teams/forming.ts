@@ -17,12 +17,15 @@ import { type LedgerState, type Member, memberOf } from '../ledger/ledger.js'
 import type { StepContext } from '../step-context.js'
 import { groupOf } from './grouping.js'
 
-/** A worker that failed or is doubted sends its own contribution, so that it can be judged by it. */
-function groupNow(ctx: StepContext, lead: LeaderState, id: PeerId): string | null {
+/**
+ * The cluster or site in which a worker can join a team now, or null. A worker that has failed or is under suspicion
+ * trains alone, so that the leader can check its contribution separately.
+ */
+function eligibleGroup(ctx: StepContext, lead: LeaderState, id: PeerId): string | null {
   const { run, self } = ctx.state.setup
   const member = memberOf(lead.head, id)
   const group = groupOf(member, lead.head, run)
-  // The machines of a site never send their own.
+  // The machines of a site never send their contributions separately.
   if (isPrivate(run)) return group
   if (group === null || member.failures > 0 || isDoubted(ctx, id)) return null
   // A replica cannot train until it has its snapshot.
@@ -30,8 +33,8 @@ function groupNow(ctx: StepContext, lead: LeaderState, id: PeerId): string | nul
 }
 
 /**
- * The idle workers that should wait for others of their cluster. Of two that are out of step, one has to wait for at most
- * half a round. Rounds that belong to a window meet at its end anyway.
+ * The idle workers that should wait for busy workers of their cluster, to form a team with them. Waiting up to half a
+ * round is enough to align any two workers. Rounds that belong to a grace window end together anyway.
  */
 export function awaitingTeam(
   ctx: StepContext,
@@ -44,13 +47,13 @@ export function awaitingTeam(
   const trainMs = (1000 * (lead.head.tuned?.tuning ?? run).localSteps) / (fastestOf(lead.head) ?? Infinity)
   const gapsMs = new Map<string | null, number>()
   for (const round of lead.head.open.values()) {
-    const group = round.plan?.window === undefined ? groupNow(ctx, lead, round.worker) : null
+    const group = round.plan?.window === undefined ? eligibleGroup(ctx, lead, round.worker) : null
     if (group === null) continue
     const gapMs = Math.abs((expectedEnd(lead, round, ctx.at) ?? Infinity) - ctx.at)
     gapsMs.set(group, Math.min(gapMs, gapsMs.get(group) ?? Infinity))
   }
   return idle.filter(
-    (id) => (gapsMs.get(groupNow(ctx, lead, id)) ?? Infinity) <= (trainMs + overheadOf(lead, id)) / 2,
+    (id) => (gapsMs.get(eligibleGroup(ctx, lead, id)) ?? Infinity) <= (trainMs + overheadOf(lead, id)) / 2,
   )
 }
 
@@ -62,11 +65,12 @@ export function teamsAmong(
 ): readonly (readonly PeerId[])[] {
   const groups = new Map<string, Member[]>()
   for (const id of workers) {
-    const group = keepsUp(lead, id) ? groupNow(ctx, lead, id) : null
+    const group = keepsUp(lead, id) ? eligibleGroup(ctx, lead, id) : null
     const key = group === null ? id : `group ${group}`
     groups.set(key, [...(groups.get(key) ?? []), memberOf(lead.head, id)])
   }
-  // A replica has the model already. Otherwise the head should stay the same, as it keeps what compression has lost.
+  // A replica is the best team head, as it already has the model. Ties are broken by id, so that the same machine stays
+  // the head and its error feedback is not lost.
   const rank = ({ id, replica, role }: Member) =>
     id === ctx.state.setup.self.id ? 0 : replica ? 1 : role === 'worker' ? 3 : 2
   return [...groups.values()].flatMap((members) => {
@@ -77,11 +81,11 @@ export function teamsAmong(
   })
 }
 
-/** A machine that needs more than a timed round for one step would hold up its team. */
+/** Whether a machine is fast enough for a team, which it would delay if one step took far longer than a timed round. */
 const keepsUp = ({ head, rounds: { cadence } }: LeaderState, id: PeerId): boolean =>
   cadence === null || 1000 / (speedOf(memberOf(head, id)) ?? Infinity) <= lateFactor * cadence.everyMs
 
-/** The members of a team that get the exact model from their head. */
+/** The members of a team that get the exact theta instead of the broadcast, because their team head is a replica. */
 export const servedByReplica = (
   ledger: LedgerState,
   [head, ...others]: readonly PeerId[],
@@ -90,7 +94,7 @@ export const servedByReplica = (
 /** A machine may take this many times as long as expected before its team goes on without it. */
 const lateFactor = 1.5
 
-/** How long a head waits for the others after its own round. */
+/** How long a team head waits for the other members after finishing its own round. */
 export function teamWaitMs(
   lead: LeaderState,
   run: RunConfig,
@@ -107,7 +111,7 @@ export function teamWaitMs(
   return Math.ceil(lateFactor * slowestMs - roundMs + 2 * heartbeatMs)
 }
 
-/** With the recipe, a round counts by its tokens. Otherwise all count the same, as in Alg. 3. */
+/** A round and its weight in the team's average: by tokens with the recipe, and otherwise equal, as in Alg. 3. */
 export const teamRoundOf = ({ id, worker, plan }: Assignment): TeamRound => ({
   assignment: id,
   worker,

@@ -1,4 +1,4 @@
-// Which workers count as one, in a run that aggregates the contributions of each cluster or site.
+// Decides which workers can form a team, in a run that aggregates the contributions of each cluster or site.
 
 import { memoized } from '../../../base/memoized.js'
 import { sum } from '../../../base/statistics.js'
@@ -19,7 +19,10 @@ const spansClusters = memoized((present: readonly Member[]) =>
   present.some(({ cluster }) => cluster !== present[0].cluster),
 )
 
-/** What a worker shares with its possible teammates; null if it has none. Within a single cluster there is nothing to save. */
+/**
+ * The site or cluster within which a worker forms teams; null if it forms none. A run with a single cluster has no
+ * teams, because there is no traffic between clusters to save.
+ */
 export function groupOf(member: Member, ledger: LedgerState, run: RunConfig): string | null {
   if (isPrivate(run)) return siteOf(member)
   const { cluster } = member
@@ -36,11 +39,11 @@ function groupSizes(ledger: LedgerState, run: RunConfig): ReadonlyMap<string | n
   return sizes
 }
 
-/** How many workers usually send nothing themselves, because a head does it for them. */
+/** The number of workers that usually publish nothing, because a team head includes their parts in its average. */
 export const teammatesIn = (ledger: LedgerState, run: RunConfig): number =>
   sum([...groupSizes(ledger, run).values()].map((size) => size - Math.ceil(size / maxTeam)))
 
-/** The share of one worker that these machines of a team count as, where all workers have the same weight. */
+/** The fraction of a full team that these rounds make up. It is their weight if a full team counts as one worker. */
 export function shareOfTeam(rounds: readonly Assignment[], ledger: LedgerState, run: RunConfig): number {
   const size = groupSizes(ledger, run).get(groupOf(memberOf(ledger, rounds[0].worker), ledger, run)) ?? 1
   return Math.min(1, rounds.length / Math.min(size, maxTeam))

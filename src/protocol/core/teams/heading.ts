@@ -1,5 +1,8 @@
-// The head of a team passes the base version on, collects the others' contributions, and publishes their average as its
-// own. Nothing of that is durable: each machine keeps its contribution until the verdict, and can still send it itself.
+// The team head's side of a round.
+//
+// The head passes the base version on, collects the members' contributions, and publishes their average as its own.
+// None of this state is durable. Each member keeps its contribution until the verdict and, outside a site, publishes it
+// itself if the head is lost.
 
 import type { AssignmentId, PeerId } from '../../../base/ids.js'
 import { isUnsettled, publish } from '../following/offering.js'
@@ -9,16 +12,17 @@ import type { Manifest } from '../ledger/manifest.js'
 import type { Collecting } from '../state.js'
 import { changeWorker, emit, type StepContext, send } from '../step-context.js'
 
+/** Tells the team's members that they can fetch the base version from this peer. */
 export function announceBase(ctx: StepContext, { team }: Assignment): void {
   for (const { worker, assignment } of team?.rounds.slice(1) ?? [])
     send(ctx, worker, { type: 'base-ready', assignment, through: ctx.state.setup.self.through ?? null })
 }
 
-/** A machine of the team, perhaps this one, has finished its round. */
+/** Records a finished part. The team head's own part starts the timeout for the others. */
 export function onPartReady(ctx: StepContext, from: PeerId, manifest: Manifest): void {
   const { collecting } = ctx.state.worker
   const { assignment } = manifest
-  if (collecting === undefined || readyIn(collecting, assignment) !== undefined) return
+  if (collecting === undefined || findReadyPart(collecting, assignment) !== undefined) return
   if (!collecting.rounds.some((one) => one.assignment === assignment && one.worker === from)) return
   changeWorker(ctx, { collecting: { ...collecting, ready: [...collecting.ready, { manifest, at: ctx.at }] } })
   if (assignment === collecting.assignment)
@@ -26,10 +30,10 @@ export function onPartReady(ctx: StepContext, from: PeerId, manifest: Manifest):
   aggregateIfDue(ctx)
 }
 
-const readyIn = ({ ready }: Collecting, id: AssignmentId) =>
+const findReadyPart = ({ ready }: Collecting, id: AssignmentId) =>
   ready.find(({ manifest }) => manifest.assignment === id)
 
-/** A round that has a verdict must not be in the average. */
+/** Removes a settled round, which must not be in the average. If it is the team head's own round, collecting ends. */
 export function dropFromTeam(ctx: StepContext, id: AssignmentId): void {
   const { collecting } = ctx.state.worker
   if (collecting === undefined) return
@@ -48,7 +52,7 @@ export function aggregateIfDue(ctx: StepContext, isOverdue = false): void {
     (one) => one.worker === setup.self.id || connected.includes(one.worker),
   )
   const parts = awaited.flatMap((round) => {
-    const ready = readyIn(collecting, round.assignment)
+    const ready = findReadyPart(collecting, round.assignment)
     if (ready === undefined) return []
     const { manifest, at } = ready
     return {
@@ -63,6 +67,7 @@ export function aggregateIfDue(ctx: StepContext, isOverdue = false): void {
   emit(ctx, { type: 'cancel-timer', name: 'team' }, { type: 'aggregate', parts })
 }
 
+/** Replaces the team head's pending contribution with the team's average, and publishes that. */
 export function onAggregated(ctx: StepContext, made: Manifest): void {
   const manifest = made.staysInSite ? leavingSite(made) : made
   const { collecting, pending } = ctx.state.worker

@@ -1,4 +1,4 @@
-// The leader checks every round in a team's average as if it had come alone.
+// The leader checks every part of a team's average as if it were a separate contribution.
 
 import type { AssignmentId } from '../../../base/ids.js'
 import { maxSteps } from '../../inner/round-plan.js'
@@ -17,14 +17,16 @@ export interface JudgedPart {
   readonly problem: string | null
 }
 
+/** Checks the number of steps and the norm of one round's contribution. */
 export function judgePart(part: Part, round: Assignment, ledger: LedgerState, setup: PeerSetup): JudgedPart {
   const problem = stepsProblem(part.steps, round, setup.run)
-  // A cluster's report is the sum of many outer steps, whose contributions were already checked there.
+  // A cluster's report is the sum of many outer steps, whose contributions the cluster's leader has already checked.
   if (problem !== null || setup.isUpper) return { part, round, problem }
   const moved = movedBy(part.norm, round, setup, part.steps)
   return { part, round, moved, problem: implausible(moved, round, ledger, setup) }
 }
 
+/** Returns why this number of steps does not fit the assignment, or null if it does. */
 export function stepsProblem(steps: number, assignment: Assignment, run: RunConfig): string | null {
   const most = maxSteps(assignment)
   // A user's loop may end at any step, and so may a lone worker whose batch gets split. A merge has no steps.
@@ -36,8 +38,8 @@ export function stepsProblem(steps: number, assignment: Assignment, run: RunConf
 }
 
 /**
- * The rounds in an average, or why it is refused. No member is blamed on its head's word: after a refusal, each sends its
- * own contribution and is judged by that.
+ * Returns the checked parts of an average, or why it is refused. A member is never blamed for what its team head
+ * reports: after a refusal, each member sends its own contribution, which is checked separately.
  */
 export function judgeTeam(
   { parts = [], norm }: Manifest,
@@ -63,7 +65,7 @@ export function judgeTeam(
   return problems.every((one) => one !== null) ? { reason: problems[0], blamesHead: true } : team
 }
 
-/** Whether a round's head may still deliver it. Fetching it as well would send it over the slow link twice. */
+/** Whether the team head may still deliver this round. Fetching it too would send it over the slow link twice. */
 export function comesWithTeam(ledger: LedgerState, id: AssignmentId): boolean {
   const head = ledger.open.get(id)?.head
   return (

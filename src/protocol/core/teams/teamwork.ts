@@ -1,5 +1,7 @@
-// A worker's round in a team. It gets the base version from the head and hands its contribution to it. If the head is
-// lost, or has gone on without it, it finishes the round like any other worker.
+// A team member's side of a round.
+//
+// The member gets the base version from the team head, and hands its contribution to the head. If the head is lost or
+// has sent the average without it, the member finishes the round like a worker without a team.
 
 import { type AssignmentId, type Index, indexOf, type PeerId } from '../../../base/ids.js'
 import { headFor, onPublished, publish, sendPart, unsettled } from '../following/offering.js'
@@ -10,10 +12,10 @@ import type { PeerState } from '../state.js'
 import { changeWorker, emit, type StepContext } from '../step-context.js'
 import { onPartReady } from './heading.js'
 
-/** A member waits for its head's download for this share of its deadline, which leaves time for one of its own. */
+/** The fraction of its deadline for which a member waits for the team head's download, before it starts its own. */
 const waitingShare = 0.25
 
-/** A new round replaces the team of the previous one. */
+/** Takes the role in a team that a new assignment gives this worker, and forgets the previous round's team. */
 export function joinTeam(ctx: StepContext, round: Assignment): void {
   const { id: assignment, head, headAddresses: addresses, team } = round
   changeWorker(ctx, {
@@ -32,6 +34,7 @@ export function joinTeam(ctx: StepContext, round: Assignment): void {
   emit(ctx, { type: 'set-timer', name: 'team', afterMs: waitingShare * round.deadlineMs })
 }
 
+/** Whether this member still waits for its team head to announce the base version of a round. */
 export const awaitsHead = (state: PeerState, id: AssignmentId): boolean =>
   headFor(state, id) !== null && state.worker.baseAtHead !== id
 
@@ -48,7 +51,12 @@ export function handIn(ctx: StepContext, manifest: Manifest): void {
   onPublished(ctx, manifest.assignment)
 }
 
-/** The head's round is over or the head is gone, so a contribution that it has not delivered is published here. */
+/**
+ * Stops relying on a team head that is gone or whose round is settled, and publishes any contribution that it has not
+ * delivered. Returns whether this worker was relying on that head.
+ *
+ * @param at the index of the verdict on the head's round; a verdict from before this worker's assignment is ignored
+ */
 export function leaveTeamOf(ctx: StepContext, head: PeerId, at: Index = Number.POSITIVE_INFINITY): boolean {
   const { teamRound } = ctx.state.worker
   if (teamRound?.head !== head || at < indexOf(teamRound.assignment)) return false

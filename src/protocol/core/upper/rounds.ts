@@ -1,5 +1,8 @@
-// A cluster as a worker of the upper swarm: its leader starts the rounds assigned there, reports what the
-// cluster has moved, and merges theta. Everything that the next leader needs to continue is in the ledger.
+// A cluster's rounds as a worker of the upper swarm, in a hierarchical run.
+//
+// When the upper swarm assigns a round, the cluster's leader proposes a `merge` entry, which mixes the upper theta into
+// the cluster's. After the assigned number of contributions, it proposes a `report` entry with the cluster's progress.
+// Both are in the cluster's ledger, so a new leader continues the same round and sends the same report.
 
 import type { AssignmentId, Hash } from '../../../base/ids.js'
 import type { UpperOffer } from '../events.js'
@@ -15,13 +18,13 @@ import { changeUpper, emit, refuse, type StepContext, warn } from '../step-conte
 /** A cluster's speed is measured over a period with this many contributions per member on average. */
 const contributionsPerMember = 4
 
-/** The upper swarm assigned a round to this cluster. Its theta has arrived and is durable under its digest. */
+/** Handles a round that the upper swarm has assigned to this cluster. Its theta is already durable here. */
 export function onUpperRound(ctx: StepContext, offer: UpperOffer): void {
   changeUpper(ctx, { offer })
   advanceUpperRound(ctx)
 }
 
-/** The upper swarm has ended, so there is nowhere to report to any more. */
+/** Finishes the cluster's run, because the upper swarm has ended. */
 export function onUpperFinished(
   ctx: StepContext,
   { reason, ok, model }: NonNullable<LeaderState['upper']['over']>,
@@ -30,7 +33,9 @@ export function onUpperFinished(
   advanceUpperRound(ctx)
 }
 
-/** Does whatever is due now. Without a lease, the next heartbeat tries again. */
+/**
+ * Proceeds with the finish, merge or report that is due. If the leader has no lease, the next heartbeat tries again.
+ */
 export function advanceUpperRound(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   if (setup.run.hierarchy === undefined || !mayPropose(ctx)) return
@@ -47,17 +52,17 @@ function startUpperRound(ctx: StepContext): void {
   const { round, digest, verdict } = offer
   const { parent } = lead.head
   const afresh = lacksEarlierReports(lead.head)
-  // A swarm recovered by force may reuse the name of a lost round, so the base version has to match too.
+  // After a forced recovery, the upper swarm may reuse the id of a lost round, so the base version has to match too.
   if (parent?.round?.id === round.id && parent.version === round.base && !afresh)
     return changeUpper(ctx, { offer: null })
   const sent = afresh ? null : appliedReport(lead.head, verdict)
-  // Every cluster starts from the upper swarm's first theta. A forced recovery can go back to an older one.
-  const isNews = round.base !== (parent?.version ?? 0) || sent !== null || afresh
+  // Every cluster starts from upper version 0. Any other base is new, even an older one after a forced recovery.
+  const needsMerge = round.base !== (parent?.version ?? 0) || sent !== null || afresh
   // A leader that started from a snapshot may lack the payload of an earlier report, and an entry must never
   // be proposed without its payloads.
-  if (isNews && !holdsAll(ctx, replica, sent === null ? [digest] : [digest, sent.payload])) return
-  const version = lead.head.version + (isNews ? 1 : 0)
-  propose(ctx, { kind: 'merge', round, payload: isNews ? digest : null, sent, afresh, version })
+  if (needsMerge && !ensurePayloads(ctx, replica, sent === null ? [digest] : [digest, sent.payload])) return
+  const version = lead.head.version + (needsMerge ? 1 : 0)
+  propose(ctx, { kind: 'merge', round, payload: needsMerge ? digest : null, sent, afresh, version })
   const reported = parent === null ? [{ at: ctx.at, contributions: 0 }] : lead.upper.reported
   changeUpper(ctx, { offer: null, reporting: null, reported })
   if (!afresh) return
@@ -72,13 +77,16 @@ function startUpperRound(ctx: StepContext): void {
 const lacksEarlierReports = ({ parent, configuration }: LedgerState): boolean =>
   parent !== null && parent.epoch < configuration.epoch
 
-function holdsAll(ctx: StepContext, { payloads }: Replica, named: readonly Hash[]): boolean {
+/** Returns whether all these payloads are durable here, and requests those that are not. */
+function ensurePayloads(ctx: StepContext, { payloads }: Replica, named: readonly Hash[]): boolean {
   const missing = named.filter((payload) => !payloads.includes(payload))
   for (const payload of missing) emit(ctx, { type: 'hold-payload', payload, donors: donorsOf(ctx, null) })
   return missing.length === 0
 }
 
-/** A report counts as delivered only if it was applied. Otherwise the next report includes its content. */
+/**
+ * The pending report if the upper swarm has applied it. Otherwise this is null, and the next report makes up for it.
+ */
 function appliedReport({ parent }: LedgerState, verdict: UpperOffer['verdict']): MergeEntry['sent'] {
   const report = parent?.report ?? null
   if (report === null || verdict?.outcome !== 'apply') return null
@@ -100,7 +108,7 @@ function reportIfDue(ctx: StepContext): void {
     type: 'make-report',
     round,
     codec: setup.run.hierarchy?.codec ?? 'fp32',
-    speed: speedOf(lead, ctx.at, contributions),
+    speed: clusterSpeed(lead, ctx.at, contributions),
     loss: losses / contributions,
   })
 }
@@ -109,14 +117,14 @@ function reportIfDue(ctx: StepContext): void {
  * The cluster's speed in contributions per second. Workers that train in parallel contribute in bursts, so a
  * single report would make a cluster look several times faster than it is, and the others slow in comparison.
  */
-function speedOf(lead: LeaderState, now: number, collected: number): number {
+function clusterSpeed(lead: LeaderState, now: number, collected: number): number {
   const contributions = collected + (lead.upper.reported.at(-1)?.contributions ?? 0)
-  const [since = { at: lead.since, contributions: 0 }] = milestonesOf(lead, contributions)
+  const [since = { at: lead.since, contributions: 0 }] = recentReports(lead, contributions)
   return (contributions - since.contributions) / (Math.max(1, now - since.at) / 1000)
 }
 
-/** The milestones since each member has contributed several times, or all of them until that has happened. */
-function milestonesOf(
+/** The recent reports over which speed is measured: enough to span `contributionsPerMember`, or else all of them. */
+function recentReports(
   { head, upper: { reported } }: LeaderState,
   contributions: number,
 ): LeaderState['upper']['reported'] {
@@ -125,7 +133,7 @@ function milestonesOf(
   return reported.slice(Math.max(0, first))
 }
 
-/** The report's bytes are durable. Once an entry names them, any later leader sends the same report. */
+/** Proposes a report whose payload is durable. Once the entry is committed, any later leader sends the same report. */
 export function onReportMade(ctx: StepContext, manifest: Manifest): void {
   const { lead, replica } = ctx.state
   const parent = lead?.head.parent ?? null
@@ -134,11 +142,11 @@ export function onReportMade(ctx: StepContext, manifest: Manifest): void {
   if (parent?.round?.id !== manifest.assignment || parent.report !== null || !mayPropose(ctx)) return
   propose(ctx, { kind: 'report', manifest })
   const contributions = parent.contributions + (lead.upper.reported.at(-1)?.contributions ?? 0)
-  const reported = [...milestonesOf(lead, contributions), { at: ctx.at, contributions }]
+  const reported = [...recentReports(lead, contributions), { at: ctx.at, contributions }]
   changeUpper(ctx, { reported })
 }
 
-/** The next heartbeat tries again. */
+/** Handles a report that could not be encoded. The next heartbeat tries again. */
 export function onReportFailed(ctx: StepContext, round: AssignmentId, reason: string): void {
   refuse(ctx, 'own report', ctx.state.setup.self.name, `${round}: ${reason}`)
   if (ctx.state.lead?.upper.reporting === round) changeUpper(ctx, { reporting: null })

@@ -17,26 +17,26 @@ export type SpeakerAction =
 
 /** What a change in a peer's state means for the cluster's worker in the upper swarm. */
 export function speakerActions(before: PeerState, after: PeerState): readonly SpeakerAction[] {
-  const [spoke, speaks] = [speaksFor(before), speaksFor(after)]
-  const report = reportOf(after)
+  const [spoke, speaks] = [isSpeaker(before), isSpeaker(after)]
+  const report = pendingReport(after)
   if (!speaks) return spoke ? [...conclusion(after), { type: 'end' }] : []
   if (!spoke) return [{ type: 'begin', holding: report === null ? [] : [report] }]
-  const news: SpeakerAction[] = []
-  if (report !== null && reportOf(before)?.payload !== report.payload)
-    news.push({ type: 'contribute', manifest: report })
-  return news
+  const actions: SpeakerAction[] = []
+  if (report !== null && pendingReport(before)?.payload !== report.payload)
+    actions.push({ type: 'contribute', manifest: report })
+  return actions
 }
 
 /**
- * The committed report for a round of the upper swarm. After a change of leader, the new worker starts that
- * round again and may find it already reported. The base version must match too: a swarm recovered by force
- * may reuse the name of a round that it lost.
+ * The committed report for a round of the upper swarm. After a change of leader, the new speaker starts that round
+ * again and may find it already reported. The base version must match too, as the upper swarm may reuse the id of a
+ * lost round after a forced recovery.
  */
 export function reportOfRound(
   state: PeerState,
   { id, base }: Pick<Assignment, 'id' | 'base'>,
 ): Manifest | null {
-  const report = reportOf(state)
+  const report = pendingReport(state)
   return report?.assignment === id && report.base === base ? report : null
 }
 
@@ -46,7 +46,7 @@ function conclusion(state: PeerState): readonly SpeakerAction[] {
 }
 
 /** A leader speaks for its cluster once entries of earlier terms are settled. */
-const speaksFor = ({ lead, ended }: PeerState): boolean => lead?.ready === true && !ended
+const isSpeaker = ({ lead, ended }: PeerState): boolean => lead?.ready === true && !ended
 
 /** A committed report that is still without a verdict. */
-const reportOf = ({ replica }: PeerState): Manifest | null => replica?.ledger.parent?.report ?? null
+const pendingReport = ({ replica }: PeerState): Manifest | null => replica?.ledger.parent?.report ?? null
