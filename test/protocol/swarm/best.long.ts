@@ -1,4 +1,4 @@
-// A fine-tune whose loss turns upwards: it is said, may end the run, and every peer ends up with the best version.
+// A fine-tune that overfits: the user is warned, the run may stop early, and every peer keeps the best version.
 import assert from 'node:assert/strict'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import type { SimulatedTask } from '../../../src/lab/simulator/task.js'
@@ -10,7 +10,7 @@ const worker = { name: 'dave', cluster: 'meadow', secondsPerStep: 0.2, role: 'wo
 const holder = { name: 'erin', cluster: 'lake', secondsPerStep: 0.2, role: 'holder' } as const
 const devices = [...trio, worker, holder]
 
-/** Every round moves theta up. The held-out loss is lowest at `optimum`. */
+/** A toy task in which every round increases theta. The validation loss is lowest at `optimum`. */
 const taskOf = (optimum: number): SimulatedTask => ({
   dimensions: 1,
   initial: () => Float32Array.of(0),
@@ -47,7 +47,7 @@ function assertAllKeep(swarm: SimulatedSwarm, version: number, but = ''): void {
 }
 
 describe('A fine-tune whose loss rises', () => {
-  it('ends early if its user named no end, and all peers keep the best version', async () => {
+  it('stops early with automatic epochs, and all peers keep the best version', async () => {
     const swarm = await fineTune({ stop: { epochs: 'auto' } }).run(600_000)
     const [{ reason, versions: made, ok }] = swarm.of('run-finished')
     const best = bestOf(swarm)
@@ -58,19 +58,19 @@ describe('A fine-tune whose loss rises', () => {
     assert.match(warnings(swarm)[0], /has risen from 1\.\d+ at version \d+ .* the run ends if/)
   })
 
-  it('goes on without a warning if it learns labels', async () => {
+  it('continues without a warning if it trains a classifier', async () => {
     const swarm = await fineTune({ stop: { epochs: 'auto' }, isLastResult: true }).run(600_000)
     assert.deepEqual([swarm.of('run-finished')[0].versions, warnings(swarm)], [versions, []])
   })
 
   for (const [when, options, said] of [
-    ['its user named an end', {}, /goes on to the end that was set/],
+    ['the user set the stop rule', {}, /goes on to the end that was set/],
     [
       'the validation set is too small',
       { examples: 12, stop: { epochs: 'auto' } },
       /the validation set is too small/,
     ],
-    ['another peer than the leader validates', { validation: { by: 'carol' } }, /is kept/],
+    ['a peer other than the leader validates', { validation: { by: 'carol' } }, /is kept/],
   ] as const)
     it(`warns once and goes on if ${when}`, async () => {
       const swarm = await fineTune(options).run(600_000)
@@ -80,7 +80,7 @@ describe('A fine-tune whose loss rises', () => {
       assertAllKeep(swarm, bestOf(swarm))
     })
 
-  it('leaves the best version with the others if its leader is lost at any point of the end', async () => {
+  it('keeps the best version on the other peers if the leader crashes while the run is ending', async () => {
     const ending = async () => {
       const swarm = fineTune()
       return await swarm.runUntil(() => swarm.invariants.ledger.finished !== null)
@@ -119,7 +119,7 @@ describe('A fine-tune whose loss falls to the end', () => {
     assert.deepEqual(warnings(swarm), [])
   })
 
-  it('waits for a final validation that takes longer than anyone waits for a silent peer', async () => {
+  it('waits for a final validation that outlasts the timeout for silent peers', async () => {
     const swarm = fineTune({ optimum: 10 })
     await swarm.runUntil(() => swarm.invariants.ledger.version === versions - 1)
     const handle = swarm.handle.bind(swarm)

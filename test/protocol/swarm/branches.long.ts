@@ -1,4 +1,4 @@
-// Peers that lose their leader together train one model, and the run takes it in once.
+// Peers that lose their leader together average their models, and the run merges their steps exactly once.
 import assert from 'node:assert/strict'
 import type { PeerId } from '../../../src/base/ids.js'
 import { sum } from '../../../src/base/statistics.js'
@@ -11,7 +11,7 @@ const stride = 0.001
 type Loss = (theta: Float32Array) => number
 
 /** Each worker moves a coordinate of its own, so a model shows whose steps it has, and with what weight. */
-const footprints = (loss: Loss): SimulatedTask => ({
+const taskWithAxisPerWorker = (loss: Loss): SimulatedTask => ({
   dimensions: names.length,
   initial: () => new Float32Array(names.length),
   train: (_, { steps }, __, worker: PeerId) => ({
@@ -26,20 +26,20 @@ async function begin(peers: number, changes: Record<string, unknown> = {}, loss:
     devices: names
       .slice(0, peers)
       .map((name) => ({ name, cluster: 'lake', secondsPerStep: name === slow ? 0.2 : 0.1 })),
-    task: footprints(loss),
+    task: taskWithAxisPerWorker(loss),
     changes: {
       ...{ apart: 'train', merge: 'average', replicas: 1, startPeers: peers, localSteps: 50 },
       ...{ stop: { versions: 100_000 }, ...changes },
     },
   }).startAll()
-  await passed(swarm, 12)
+  await runFor(swarm, 12)
   return swarm
 }
 
-const passed = (swarm: SimulatedSwarm, seconds: number) => swarm.run(swarm.clock.now + 1_000 * seconds)
+const runFor = (swarm: SimulatedSwarm, seconds: number) => swarm.run(swarm.clock.now + 1_000 * seconds)
 
-/** Cuts these peers off from the others. Returns what connects them again. */
-function part({ peers, network }: SimulatedSwarm, ...group: string[]): () => void {
+/** Partitions these peers from the others. Returns a function that heals the partition. */
+function partition({ peers, network }: SimulatedSwarm, ...group: string[]): () => void {
   const all = [...peers.values()]
   const lines = all.flatMap((a) =>
     all.filter((b) => group.includes(a.name) !== group.includes(b.name)).map((b) => [a, b]),
@@ -69,10 +69,10 @@ function assertNear(actual: number, expected: number, share = 0.05): void {
 
 describe('Peers that are cut off together', () => {
   for (const group of [names.slice(1, 3), names.slice(1, 5)])
-    it(`all get an equal share of the steps of each, if there are ${group.length}`, async () => {
+    it(`each hold the average of all their updates, if there are ${group.length}`, async () => {
       const swarm = await begin(5)
-      part(swarm, ...group)
-      await passed(swarm, 1_000)
+      partition(swarm, ...group)
+      await runFor(swarm, 1_000)
       for (const name of group) {
         assert.equal(latest(swarm, name).peers, group.length)
         const model = await modelOf(swarm, name)
@@ -81,10 +81,10 @@ describe('Peers that are cut off together', () => {
       }
     })
 
-  it('keep nine tenths of their pace, as do the others, and are back within ten seconds with one transfer', async () => {
+  it('keep 90 % of their speed, as do the others, and rejoin within ten seconds with a single merge', async () => {
     const swarm = await begin(4)
-    const heal = part(swarm, 'carol', 'dave')
-    await passed(swarm, 600)
+    const heal = partition(swarm, 'carol', 'dave')
+    await runFor(swarm, 600)
     for (const name of ['carol', 'dave']) assert.ok(latest(swarm, name).steps > 0.9 * 6_000)
     assert.ok(swarm.invariants.ledger.steps > 0.9 * 12_000)
     heal()
@@ -95,12 +95,12 @@ describe('Peers that are cut off together', () => {
     assertNear(merges(swarm)[0].steps, latest(swarm, 'carol').steps + latest(swarm, 'dave').steps)
   })
 
-  it('count what they shared once, if their branch splits and returns in parts', async () => {
+  it('have their shared steps counted once if their branch splits and returns in parts', async () => {
     const swarm = await begin(3)
     swarm.crash('alice')
-    await passed(swarm, 200)
-    const heal = part(swarm, 'carol')
-    await passed(swarm, 200)
+    await runFor(swarm, 200)
+    const heal = partition(swarm, 'carol')
+    await runFor(swarm, 200)
     assert.equal(latest(swarm, 'bob').peers, 1)
     swarm.start('alice')
     await rejoined(swarm, 1)
@@ -112,28 +112,28 @@ describe('Peers that are cut off together', () => {
     )
   })
 
-  it("stop when their steps together have met the run's rule", async () => {
+  it('stop when their combined steps meet the stop rule', async () => {
     const swarm = await begin(3, { stop: { steps: 10_000 } })
     swarm.crash('alice')
-    await passed(swarm, 1_000)
+    await runFor(swarm, 1_000)
     assertNear(latest(swarm, 'bob').steps + latest(swarm, 'carol').steps, 10_000)
   })
 
   it('continue from the better model if they meet late and the average is worse than both', async () => {
     const swarm = await begin(3, {}, ([, bob, carol]) => 100 + 10 * Math.min(bob, carol) - bob)
     swarm.crash('alice')
-    const heal = part(swarm, 'carol')
-    await passed(swarm, 500)
+    const heal = partition(swarm, 'carol')
+    await runFor(swarm, 500)
     heal()
-    await passed(swarm, 40)
+    await runFor(swarm, 40)
     const [, ofBob, ofCarol] = await modelOf(swarm, 'carol')
     assert.ok(ofBob > 4.5 && ofCarol < 0.5, `${ofBob} and ${ofCarol}`)
   })
 
-  it('do not listen to a peer with a ticket for workers', async () => {
+  it('ignore a peer with a ticket for workers', async () => {
     const swarm = await begin(3)
     for (const name of ['alice', 'carol']) swarm.crash(name)
-    await passed(swarm, 30)
+    await runFor(swarm, 30)
     const { id: from } = swarm.peer('carol')
     const companions = (limits: { role?: 'worker' }) => {
       const message = {
@@ -148,32 +148,32 @@ describe('Peers that are cut off together', () => {
   })
 })
 
-describe('Three homes that each trained alone and return at the same moment', () => {
-  async function parted(changes: Record<string, unknown> = {}): Promise<SimulatedSwarm> {
+describe('Three peers that each trained alone and return at the same moment', () => {
+  async function afterPartition(changes: Record<string, unknown> = {}): Promise<SimulatedSwarm> {
     const swarm = await begin(3, { replicas: 3, ...changes }, undefined, 'carol')
     assert.equal(votersOf(swarm).length, 3)
     for (const name of names.slice(0, 3)) swarm.cut(name)
-    await passed(swarm, 1_000)
+    await runFor(swarm, 1_000)
     for (const name of names.slice(0, 3)) swarm.mend(name)
     return swarm
   }
 
   async function assertAveraged(swarm: SimulatedSwarm): Promise<void> {
     await rejoined(swarm, 3)
-    await passed(swarm, 1)
+    await runFor(swarm, 1)
     const steps = names.slice(0, 3).map((name) => latest(swarm, name).steps)
     const theta = swarm.peer('bob').held(swarm.state('bob').replica?.applied ?? 0)?.outer.theta ?? []
     for (const [at, own] of steps.entries()) assertNear(theta[at] / (stride * own), own / sum(steps))
     assert.equal(sum(merges(swarm).map((merge) => merge.steps)), sum(steps))
   }
 
-  it('end at the average by steps, whatever the codec', async () => {
-    await assertAveraged(await parted({ compression: { codec: 'topk' } }))
+  it('are merged into their average weighted by steps, even with a lossy codec', async () => {
+    await assertAveraged(await afterPartition({ compression: { codec: 'topk' } }))
   })
 
   for (const kind of ['assign', 'apply'])
-    it(`do so even if the leader dies as it proposes to ${kind} the first merge`, async () => {
-      const swarm = await parted()
+    it(`are averaged even if the leader dies as it proposes to ${kind} the first merge`, async () => {
+      const swarm = await afterPartition()
       const isProposed = () =>
         swarm
           .state(swarm.leader() ?? 'alice')
@@ -183,20 +183,20 @@ describe('Three homes that each trained alone and return at the same moment', ()
       await swarm.runUntil(isProposed, swarm.clock.now + 60_000)
       const leader = swarm.leader() ?? assert.fail('nobody leads')
       swarm.crash(leader)
-      await passed(swarm, 2)
+      await runFor(swarm, 2)
       swarm.start(leader)
       await assertAveraged(swarm)
     })
 
-  it('are all merged before a run ends whose time was up in the night', async () => {
-    const swarm = await parted({ stop: { minutes: 10 } })
-    await passed(swarm, 120)
+  it('are all merged before the run ends if its time limit expired during the partition', async () => {
+    const swarm = await afterPartition({ stop: { minutes: 10 } })
+    await runFor(swarm, 120)
     assert.deepEqual(outcomes(swarm), { alice: 'finished', bob: 'finished', carol: 'finished' })
     assert.equal(merges(swarm).length, 3)
   })
 })
 
-describe('By default, the run continues from a model that is clearly the best:', () => {
+describe('By default, a merge chooses the candidate with the clearly lowest loss:', () => {
   const losses: Record<string, Loss> = {
     run: ([, bob]) => bob,
     branch: ([alice]) => alice,
@@ -206,13 +206,13 @@ describe('By default, the run continues from a model that is clearly the best:',
   for (const [choice, loss] of Object.entries(losses))
     it(`the ${choice}`, async () => {
       const swarm = await begin(2, { merge: undefined }, loss)
-      const heal = part(swarm, 'bob')
-      await passed(swarm, 300)
+      const heal = partition(swarm, 'bob')
+      await runFor(swarm, 300)
       heal()
       await rejoined(swarm, 1)
       assert.deepEqual(choices(swarm), [choice])
       assert.equal(merges(swarm).length, choice === 'run' ? 0 : 1)
-      await passed(swarm, 1)
+      await runFor(swarm, 1)
       const theta = swarm.peer('alice').held(swarm.state('alice').replica?.applied ?? 0)?.outer.theta
       assert.ok(Math.abs(loss(theta ?? assert.fail()) - (swarm.of('rejoined')[0].measured?.after ?? 0)) < 0.1)
       assert.equal(swarm.peer('bob').disk.apart, null)

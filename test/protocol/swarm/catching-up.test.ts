@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { entriesPerSnapshot } from '../../../src/protocol/core/following/replica.js'
 import { simulate, trio } from './swarms.js'
 
-/** The founder makes about ten versions a second. */
+/** A run in which a snapshot takes `ms` to download, while the founder makes about ten versions a second. */
 function withDownloadsOf(ms: number) {
   const swarm = simulate({
     devices: [
@@ -21,7 +21,7 @@ function withDownloadsOf(ms: number) {
 }
 
 describe("The leader's log", () => {
-  it('keeps the entries after a snapshot until its replica has them', async () => {
+  it('keeps the entries after a snapshot until the replica that downloads it has caught up', async () => {
     const swarm = await withDownloadsOf(6_000).run(15_000)
     const [leader, joiner] = ['alice', 'bob'].map((name) => swarm.state(name).replica ?? assert.fail(name))
     assert.ok(joiner.applied >= leader.applied - 2, `version ${joiner.applied} of ${leader.applied}`)
@@ -35,7 +35,7 @@ describe("The leader's log", () => {
   })
 })
 
-describe('A replica whose outer steps are slower than the leader makes versions', () => {
+describe('A replica that computes versions more slowly than the leader', () => {
   it('keeps training, from versions that it downloads', async () => {
     const swarm = simulate({
       devices: [{ ...trio[0], secondsPerStep: 0.05 }, trio[1]],

@@ -9,11 +9,11 @@ import { votersOf } from './swarms.js'
 const settledMs = 8_000
 
 /** Runs until the cluster reaches a given point of a round. Then its leader dies and is restarted. */
-async function losingTheSpeaker(point: (run: SimulatedHierarchy) => boolean): Promise<SimulatedHierarchy> {
+async function runWithSpeakerCrash(point: (run: SimulatedHierarchy) => boolean): Promise<SimulatedHierarchy> {
   return await (await lost(point)).run(latestMs)
 }
 
-/** The same, up to the election of a new leader. */
+/** Like `runWithSpeakerCrash`, but returns as soon as the cluster has a new leader. */
 async function lost(point: (run: SimulatedHierarchy) => boolean): Promise<SimulatedHierarchy> {
   const run = hierarchy({ changes: { stop: { versions: 60 } } }).startAll()
   await run.run(settledMs)
@@ -27,7 +27,7 @@ async function lost(point: (run: SimulatedHierarchy) => boolean): Promise<Simula
   return run
 }
 
-const clusterStandingOf = (run: SimulatedHierarchy) => run.cluster('south').invariants.ledger.parent
+const upperPosition = (run: SimulatedHierarchy) => run.cluster('south').invariants.ledger.parent
 
 describe('A hierarchical run', () => {
   // A run without faults, examined in several ways.
@@ -76,7 +76,7 @@ describe('A hierarchical run', () => {
     }
   })
 
-  it('lets equally fast clusters collect as much as the file says, whatever arrived while a report was sent', async () => {
+  it('assigns equally fast clusters about the configured number of contributions, despite a high latency', async () => {
     const devices = nine.map((device) => ({ ...device, secondsPerStep: 0.1 }))
     const network = { ...quietNetwork, betweenMs: 500 }
     const run = await hierarchy({ devices, network, changes: { stop: { versions: 60 } } })
@@ -118,41 +118,41 @@ describe('A hierarchical run', () => {
 })
 
 describe('A cluster whose leader is lost', () => {
-  it('before it reports continues the same round with the next leader', async () => {
-    const run = await losingTheSpeaker(
-      (at) => (clusterStandingOf(at)?.contributions ?? 0) >= 2 && clusterStandingOf(at)?.report === null,
+  it('continues the same round under the next leader if it had not reported yet', async () => {
+    const run = await runWithSpeakerCrash(
+      (at) => (upperPosition(at)?.contributions ?? 0) >= 2 && upperPosition(at)?.report === null,
     )
     assertWholeRun(run, 60)
   })
 
-  it("before it reports has the next leader send the report, even if it was made before the round's theta arrived", async () => {
-    const slowly = (run: SimulatedHierarchy, bytesPerSecond: number) => {
+  it("sends the report even if it is ready before the next leader has fetched the round's theta", async () => {
+    const setBandwidth = (run: SimulatedHierarchy, bytesPerSecond: number) => {
       run.upper.network.model = { ...run.upper.network.model, bytesPerSecond }
     }
     const run = await lost(
-      (at) => (clusterStandingOf(at)?.contributions ?? 0) >= 2 && clusterStandingOf(at)?.report === null,
+      (at) => (upperPosition(at)?.contributions ?? 0) >= 2 && upperPosition(at)?.report === null,
     )
-    slowly(run, 1)
-    await run.runUntil(() => clusterStandingOf(run)?.report != null)
-    const payload = clusterStandingOf(run)?.report?.payload
-    slowly(run, Number.POSITIVE_INFINITY)
+    setBandwidth(run, 1)
+    await run.runUntil(() => upperPosition(run)?.report != null)
+    const payload = upperPosition(run)?.report?.payload
+    setBandwidth(run, Number.POSITIVE_INFINITY)
     assertWholeRun(await run.run(latestMs), 60)
     assert.ok(accounts(run, 'south').applied.some((applied) => applied === payload))
   })
 
-  it('while its report is in transit has the identical bytes sent again', async () => {
+  it('resends the identical bytes if its report was in transit', async () => {
     let payload: string | undefined
-    const run = await losingTheSpeaker((at) => {
-      payload = clusterStandingOf(at)?.report?.payload
+    const run = await runWithSpeakerCrash((at) => {
+      payload = upperPosition(at)?.report?.payload
       return payload !== undefined
     })
     assertWholeRun(run, 60)
     assert.ok(accounts(run, 'south').applied.some((applied) => applied === payload))
   })
 
-  it('before it merges the result of its report has the next leader merge it, once', async () => {
-    const run = await losingTheSpeaker((at) => {
-      const report = clusterStandingOf(at)?.report ?? null
+  it('merges the result of an applied report exactly once, under the next leader', async () => {
+    const run = await runWithSpeakerCrash((at) => {
+      const report = upperPosition(at)?.report ?? null
       return report !== null && accounts(at, 'south').applied.includes(report.payload)
     })
     assertWholeRun(run, 60)

@@ -25,7 +25,7 @@ describe('A swarm with four-bit contributions', () => {
     })
   }
 
-  it('sends an eighth of the bytes and learns as much as an exact one', async () => {
+  it('sends an eighth of the bytes of fp32, and reaches the same loss within 2 %', async () => {
     const lossOf = ({ swarm, task }: TroubledRun) => {
       const theta = swarm.peers.get('alice')?.held(60)?.outer.theta ?? assert.fail()
       return task.evaluate(theta).loss
@@ -50,8 +50,8 @@ describe('A swarm with four-bit contributions', () => {
   })
 })
 
-describe('A swarm that only sends the largest values', () => {
-  it('ends with the same state everywhere, and the rest in the residuals', async () => {
+describe('A swarm with top-k compression', () => {
+  it('finishes on every peer, and keeps all unsent values in the residuals', async () => {
     const run = await compressed({ codec: 'topk', density: 0.1 })
     assert.deepEqual(outcomes(run.swarm), finished)
     assertNothingIsLost(run)

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { simulate, votersOf } from './swarms.js'
 
 describe('Replicas that are only connected through the leader', () => {
-  it('do not vote, as they could elect no one without it, but do once they are connected', async () => {
+  it('become voters only once they are connected to each other', async () => {
     const swarm = simulate({ changes: { stop: { versions: 100_000 } } }).startAll()
     const pair = ['bob', 'carol'].map((name) => swarm.peer(name))
     const tell = (type: 'connected' | 'disconnected') => {

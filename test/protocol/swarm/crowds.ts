@@ -20,7 +20,7 @@ export function describeCrowd(peers: number): void {
     }
     const swarm = simulate({ devices: equals(peers, 0.2), changes })
 
-    it('trains and keeps every promise', async () => {
+    it('trains to the end without violating an invariant', async () => {
       const before = process.cpuUsage()
       await swarm.startAll().run(60_000)
       const { user, system } = process.cpuUsage(before)
@@ -41,7 +41,7 @@ export function describeCrowd(peers: number): void {
   })
 }
 
-/** Unequal devices. In each cluster the first three may hold the state, and the others came by a link. */
+/** Devices of unequal speed. In each cluster, the first three may become replicas, and the others are plain workers. */
 export const crowdOf = (peers: number, clusters = 1): Device[] =>
   Array.from({ length: peers }, (_, at) => ({
     name: `peer-${at}`,
@@ -65,7 +65,7 @@ export interface Costs {
   readonly ms: number
 }
 
-/** A run by the recipe, in which a tenth of the workers is lost in every round, and back in the next. */
+/** Measures a run with the recipe in which a tenth of the workers crash in every round, and are back in the next. */
 export async function costsOf(peers: number, rounds: number): Promise<Costs> {
   const roundMs = 30_000
   const devices = crowdOf(peers)
@@ -98,7 +98,7 @@ export async function costsOf(peers: number, rounds: number): Promise<Costs> {
   const trafficOf = (name: string) => swarm.peer(name).meter.until(Number.POSITIVE_INFINITY)
   const { sent, received } = trafficOf('peer-0')
   const replay = () => events.reduce((state, event) => step(state, event)[0], createPeer(setup))
-  // This one also warms up the code, which would otherwise count against the smaller swarm.
+  // This untimed replay also warms up the JIT compiler, which would otherwise count against the smaller swarm.
   const last = replay()
   const times = [1, 2, 3].map(() => {
     const before = process.cpuUsage()
@@ -140,16 +140,16 @@ export function describeGrowth(few: number, many: number, rounds: number): void 
       for (const { name, outcome } of large.swarm.peers.values()) assert.equal(outcome, 'finished', name)
     })
 
-    it(`costs its leader no more bytes for a contribution, and no more memory for a member, than one of ${few}`, () => {
+    it(`costs its leader no more bytes per contribution or memory per member than a crowd of ${few}`, () => {
       for (const cost of ['sent', 'received', 'stateBytes'] as const)
         assert.ok(large[cost] < 1.1 * small[cost], `${cost}: ${large[cost]} against ${small[cost]}`)
     })
 
-    it('downloads less than a third from the leader', () => {
+    it('gets less than a third of its downloads from the leader', () => {
       assert.ok(large.served < 1 / 3, String(large.served))
     })
 
-    it('needs one broadcast for a window, however many join in it', () => {
+    it('needs one broadcast per grace window, however many workers join during it', () => {
       assert.ok(large.broadcasts < 1.5, String(large.broadcasts))
     })
   })

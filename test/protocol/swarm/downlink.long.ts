@@ -1,4 +1,4 @@
-// Workers without the outer state follow the model by coded changes.
+// Downlink compression: workers without the outer state follow the model by compressed deltas.
 import assert from 'node:assert/strict'
 import { sha256 } from '../../../src/base/node/sha256.js'
 import { sum } from '../../../src/base/statistics.js'
@@ -31,8 +31,8 @@ const downloaded = (swarm: SimulatedSwarm) => swarm.peer(worker).meter.until(swa
 const lossOf = (swarm: SimulatedSwarm) => swarm.of('run-finished')[0].loss ?? assert.fail('no loss')
 const int4 = { compression: { downlink: 'int4' } }
 
-describe('A coded downlink', () => {
-  it('costs a worker two whole models and 4 bits per value and round, and the run no loss', async () => {
+describe('Downlink compression', () => {
+  it('costs a worker two whole models plus 4 bits per value and round, and raises the loss by under 1 %', async () => {
     const [exact, coded] = [swarmWith({}), swarmWith(int4)]
     await exact.swarm.run()
     await coded.swarm.run()
@@ -75,7 +75,7 @@ describe('A coded downlink', () => {
     assert.deepEqual(swarm.of('warning'), [])
   })
 
-  it('gives a slow worker all the deltas that it missed, or the whole if that is less', async () => {
+  it('sends a slow worker the deltas that it missed, or the whole broadcast if that is smaller', async () => {
     const deltasAt = async (slower: number) => {
       const lines: TraceLine[] = []
       const unequal = [
@@ -95,7 +95,7 @@ describe('A coded downlink', () => {
     assert.equal(sum(await deltasAt(12)), 0)
   })
 
-  it('is not made if all peers are replicas', async () => {
+  it('is not used if all peers are replicas', async () => {
     const lines: TraceLine[] = []
     await simulate({ changes: int4, trace: record(lines) })
       .startAll()
@@ -111,13 +111,13 @@ describe('A coded downlink', () => {
       return codecs().at(-1)
     }
 
-    it('is coded like the contributions, but never by top-k', async () => {
+    it('uses the codec of the contributions, but never top-k', async () => {
       assert.equal(await lastCodec({}), undefined)
       assert.equal(await lastCodec({ compression: { codec: 'int8' } }), 'int8')
       assert.equal(await lastCodec({ compression: { codec: 'topk' } }), 'int4')
     })
 
-    it('follows the lines that the workers measure, with the codec auto', async () => {
+    it('adapts to the measured link speed with the codec auto', async () => {
       const changes = { compression: { codec: 'auto' } }
       assert.equal(await lastCodec(changes, { ...quietNetwork, bytesPerSecond: 1_500 }), 'int4')
       const { swarm, rounds } = swarmWith({ ...recipe, ...changes })
@@ -125,7 +125,7 @@ describe('A coded downlink', () => {
       assert.equal(rounds().at(-1)?.broadcast, undefined)
     })
 
-    it('stays exact for rounds that are assigned in advance', async () => {
+    it('is off if rounds are assigned in advance', async () => {
       const changes = { compression: { codec: 'int4' }, grace: 'auto', roundsAhead: 1 }
       assert.equal(await lastCodec(changes), undefined)
     })

@@ -1,4 +1,4 @@
-// The end of a run: it is summed up whoever is lost, and everyone gets the final version.
+// The end of a run: it gets a summary whichever peer is lost, and every peer gets the final version.
 
 import assert from 'node:assert/strict'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
@@ -30,7 +30,7 @@ describe('A run that has ended', () => {
     for (const name of Object.keys(everybody)) assert.equal(newestOf(swarm, name), versions, name)
   })
 
-  it('is summed up with its last version and loss, however long the outer step to it takes', async () => {
+  it('has its last version and loss in the summary, however long the last outer step takes', async () => {
     const swarm = simulate({ devices: [trio[0]], changes: { startPeers: 1, stop: { versions } } })
     const handle = swarm.handle.bind(swarm)
     swarm.handle = (peer, news) => {
@@ -44,7 +44,7 @@ describe('A run that has ended', () => {
     assert.ok(swarm.of('warning').every(({ message }) => !message.includes('in time')))
   })
 
-  it('is summed up by another peer if its leader is lost at any point of this', async () => {
+  it('is summarized by another peer if its leader crashes at any time before the summary', async () => {
     const whole = await ending()
     const began = whole.clock.now
     const endedAt = (await whole.run(120_000)).of('run-finished')[0].at
@@ -130,7 +130,7 @@ describe('The stop rule of a run', () => {
     return swarm.runUntil(() => swarm.invariants.ledger.configuration.voters.length === 3)
   }
 
-  it('belongs to the run, so that it outlasts the founder that set it', async () => {
+  it('stays in force after the peer that set it has crashed', async () => {
     const swarm = await started()
     swarm.ask('alice', asked)
     await swarm.run(swarm.clock.now + 1_000)
@@ -141,7 +141,7 @@ describe('The stop rule of a run', () => {
     assert.equal(swarm.of('run-finished').at(-1)?.versions, asked.versions)
   })
 
-  it('is that of its file again if the run is restarted after its end', async () => {
+  it('reverts to the rule in the swarm file if a finished run is restarted', async () => {
     const swarm = await started()
     const few = { versions: swarm.invariants.ledger.version + 2 }
     swarm.ask('alice', few)

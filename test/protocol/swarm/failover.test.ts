@@ -47,7 +47,7 @@ describe('A leader that dies, with three voters', () => {
     assert.equal(new Set(verdicts.map(({ assignment }) => assignment)).size, verdicts.length)
   })
 
-  it('takes no acknowledged contribution with it, nor any work that others do meanwhile', async () => {
+  it('causes no round of another worker to expire', async () => {
     const swarm = await withThreeVoters()
     await swarm.run(threeAt + 1_000)
     swarm.crash('alice')
@@ -117,7 +117,7 @@ describe('A leader that dies before its own disk has the entry that makes it the
   // The others have it long before.
   const devices = equals(3).map((device, i) => ({ ...device, diskSlowness: i === 0 ? 50 : 1 }))
 
-  it('leads again with the help of a peer that has the entry, and is then no longer a voter', async () => {
+  it('leads again after the removed voter that has the entry has led briefly', async () => {
     const swarm = simulate({ devices, seed: 4, changes: { stop: { versions: 100_000 } } }).startAll()
     await swarm.runUntil(() => votersOf(swarm) === 3)
     swarm.stop('peer-2')

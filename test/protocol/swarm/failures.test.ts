@@ -46,7 +46,7 @@ describe('A worker whose contributions are not finite', () => {
     assert.deepEqual(outcomes(swarm), { alice: 'finished', bob: 'finished', carol: 'finished' })
   })
 
-  it('is revoked after a minute or two of attempts, even if it has rounds in advance', async () => {
+  it('is revoked after a minute or two of attempts, even with rounds assigned in advance', async () => {
     for (const roundsAhead of [0, 2]) {
       const swarm = simulate({
         changes: { roundsAhead, stop: { versions: 100_000 } },
@@ -91,7 +91,7 @@ describe('A run in which every worker fails', () => {
 })
 
 describe('A round that takes far longer than expected', () => {
-  it('expires at its deadline, and the worker gets twice as long for the next', async () => {
+  it('expires at its deadline, and the worker gets another round', async () => {
     const swarm = await simulate({ changes: { stop: { versions: 400 } } })
       .startAll()
       .run(3_000)

@@ -49,7 +49,7 @@ describe('Nobody is reported as faulty', () => {
     )
   })
 
-  it('if a worker joins after the others have learned a tiny dataset by heart', async () => {
+  it('if a worker joins after the others have overfitted a tiny dataset', async () => {
     const scheduleSteps = [5_000, 5_000]
     const pattern = (length: number) => Uint16Array.from({ length }, (_, at) => at % 7)
     const tokens = { train: pattern(2_000), heldOut: pattern(500), vocabulary: 16 }

@@ -29,7 +29,7 @@ describe('A single worker whose outer step applies contributions unchanged', () 
     ['topk', 2, 0],
     ['topk', 2, 0.5],
   ] as const)
-    it(`trains as if nothing were sent at all, by ${codec} with ${roundsAhead} rounds ahead, mixing ${mixing}`, async () => {
+    it(`follows the same trajectory as local training, with ${codec}, ${roundsAhead} rounds ahead and mixing ${mixing}`, async () => {
       const task = new Watched()
       const swarm = simulate({
         task,
@@ -56,7 +56,7 @@ describe('A single worker whose outer step applies contributions unchanged', () 
 
 describe('A worker that merges its fragment', () => {
   for (const mixing of [0, 0.25])
-    it(`keeps ${mixing} of its own position there, and follows theta everywhere else`, async () => {
+    it(`keeps a share of ${mixing} of its own parameters in that fragment, and adds theta's change elsewhere`, async () => {
       const task = new Watched()
       const fragments = { count: 3, mixing }
       const outer = { method: 'sgd', learningRate: 0.3 }
@@ -184,7 +184,7 @@ describe('A swarm that sends fragments', () => {
     assert.equal(new Set(swarm.of('applied').map(({ fragment }) => fragment)).size, 3)
   })
 
-  it('learns as much as one that sends everything at once', async () => {
+  it('reaches the loss of a swarm without fragments within 5 %', async () => {
     const lossOf = async (fragments?: { count: number }) => {
       const task = new Watched()
       const outer = { method: 'sgd', learningRate: 0.5 }

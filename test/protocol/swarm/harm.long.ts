@@ -1,5 +1,5 @@
-// Workers that harm, and honest ones, with real gradients on text. SKEIN_CORPUS names another text than the built-in
-// stories, and SKEIN_HONEST_RUNS a number of honest runs.
+// Faulty and honest workers, with real gradients on text.
+// SKEIN_CORPUS names a dataset to use instead of the built-in stories, and SKEIN_HONEST_RUNS the number of honest runs.
 import assert from 'node:assert/strict'
 import { uniform } from '../../../src/base/random.js'
 import { mean, sum } from '../../../src/base/statistics.js'
@@ -28,9 +28,14 @@ devices: { count: ${secondsPerStep.length}, secondsPerStep: ${JSON.stringify(sec
 const ofType = <Type extends RunRecord['type']>(records: readonly RunRecord[], type: Type) =>
   records.filter((record): record is Extract<RunRecord, { type: Type }> => record.type === type)
 
-type Harm = 'its negative' | 'noise of the usual size' | 'its first one again' | 'a copy' | 'another text'
+type Harm =
+  | 'its negative'
+  | 'noise of the usual size'
+  | 'its first update again'
+  | 'a copy'
+  | 'updates on other data'
 
-/** One trainer serves all workers. The faulty one is told by its round, from the leader's records. */
+/** Corrupts the fifth worker's updates. All workers share a trainer, so the leader's records identify its rounds. */
 function harming(harm: Harm): Pick<TrialOptions, 'open' | 'record'> & { records: RunRecord[] } {
   const records: RunRecord[] = []
   const open: TrialOptions['open'] = async (setup, warn) => {
@@ -47,15 +52,15 @@ function harming(harm: Harm): Pick<TrialOptions, 'open' | 'record'> & { records:
     return {
       ...own,
       train: async (round, onStep) => {
-        const isIts = ({ shard, position }: typeof round | Extract<RunRecord, { type: 'assigned' }>) =>
+        const isThisRound = ({ shard, position }: typeof round | Extract<RunRecord, { type: 'assigned' }>) =>
           shard === round.shard && position === round.position
-        const isFaulty = ofType(records, 'assigned').findLast(isIts)?.worker === 'home-5'
-        const result = await (isFaulty && harm === 'another text' ? other : own).train(round, onStep)
+        const isFaulty = ofType(records, 'assigned').findLast(isThisRound)?.worker === 'home-5'
+        const result = await (isFaulty && harm === 'updates on other data' ? other : own).train(round, onStep)
         const g = await copyOf(result.gradient)
         if (!isFaulty) latest = g
         else first ??= g
-        if (!isFaulty || harm === 'another text') return result
-        const sent = { 'its first one again': first, 'a copy': latest ?? g }[harm as string]
+        if (!isFaulty || harm === 'updates on other data') return result
+        const sent = { 'its first update again': first, 'a copy': latest ?? g }[harm as string]
         return { ...result, gradient: sent ?? nonsense[harm as keyof typeof nonsense](g, round.position) }
       },
     }
@@ -78,30 +83,30 @@ describe('A model that five unequal workers train', () => {
   const harms: Harm[] = [
     'its negative',
     'noise of the usual size',
-    'its first one again',
+    'its first update again',
     'a copy',
-    'another text',
+    'updates on other data',
   ]
   for (const harm of harms)
-    it(`ends within 5 % of the run without one of the two fastest, if that sends ${harm}`, async () => {
+    it(`ends within 5 % of the loss of the four honest workers if a fast fifth sends ${harm}`, async () => {
       const losses: number[] = []
-      let shutOut = 0
+      let revocations = 0
       for (const seed of seeds) {
         const { records, ...options } = harming(harm)
         await trials.run(fileOf(seed, [...honest, 1], more), [], { ...options, corpus })
         losses.push(lossIn(records))
         const revoked = ofType(records, 'refused').filter(({ what }) => what === 'peer')
         for (const { from } of revoked) assert.equal(from, 'home-5')
-        shutOut += revoked.length
+        revocations += revoked.length
       }
-      console.log(`      ${harm}: ${mean(losses).toFixed(3)}, shut out in ${shutOut} of ${seeds.length}`)
+      console.log(`      ${harm}: ${mean(losses).toFixed(3)}, revoked in ${revocations} of ${seeds.length}`)
       for (const [at, loss] of losses.entries())
         assert.ok(loss < 1.05 * without[at], `${loss}, not ${without[at]}`)
     })
 })
 
 describe('Honest workers with speeds of 1 to 10', () => {
-  it(`are never shut out in ${honestRuns} runs`, async () => {
+  it(`are never revoked in ${honestRuns} runs`, async () => {
     const totals = { applied: 0, refused: 0, inARow: 0, probed: 0, steps: 0 }
     for (let seed = 1000 * firstSeed; seed < 1000 * firstSeed + honestRuns; seed++) {
       const pick = <Value>(what: number, values: readonly Value[]) =>
@@ -131,7 +136,7 @@ describe('Honest workers with speeds of 1 to 10', () => {
       for (const record of records) {
         if (record.type === 'applied') row.delete(record.worker)
         if (record.type !== 'refused') continue
-        assert.notEqual(record.what, 'peer', `seed ${seed}: ${record.from} was shut out: ${record.reason}`)
+        assert.notEqual(record.what, 'peer', `seed ${seed}: ${record.from} was revoked: ${record.reason}`)
         row.set(record.from, (row.get(record.from) ?? 0) + 1)
         totals.inARow = Math.max(totals.inARow, ...row.values())
         totals.refused++

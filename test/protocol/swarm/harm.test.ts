@@ -17,7 +17,7 @@ const inner = { learningRate: 0.002, minLearningRate: 0.002, warmupSteps: 1 }
 const changes = { inner, startPeers: 5, outer: { bufferSize: 5, momentum: 0.5 }, stop: { versions: 100 } }
 const options = { devices: equals(5, 1), dimensions, changes }
 
-/** Each worker also goes its own way, as in real training. */
+/** The toy task with independent noise on every update, as in real training. */
 const noisyToy = () =>
   gotWrong(
     toyOf(simulate(options)),
@@ -82,7 +82,7 @@ describe('A worker that harms the run', () => {
     )
   })
 
-  it('is refused but stays if it is the founder, and counts again once it is mended', async () => {
+  it('is refused but not revoked if it is the founder, and is accepted again once it is repaired', async () => {
     const mended: Nonsense = (g, round) => (round < 9 ? g.map((value) => -value) : g)
     const swarm = await withCulprit(mended, 'peer-0', {
       changes: { ...changes, stop: { versions: 150 } },
@@ -92,7 +92,7 @@ describe('A worker that harms the run', () => {
     assert.ok(applied(swarm, 'peer-0').filter(({ version }) => version > 50).length > 1)
   })
 
-  it('by sending what another has sent is refused from the second time on, but not revoked, as equal data may do that', async () => {
+  it("has its duplicates of another worker's updates refused from the second on, but is not revoked", async () => {
     let latest: Float32Array
     const remembered = gotWrong(
       noisyToy(),
@@ -118,11 +118,11 @@ describe('A worker that harms the run', () => {
 
   const holder = { ...options.devices[0], name: 'holder', role: 'holder' } as const
   const withoutProbes = {
-    'nothing is held out': { changes: { ...changes, data: { heldOut: 0 } } },
+    'there is no validation set': { changes: { ...changes, data: { heldOut: 0 } } },
     'a holder leads': { devices: [holder, ...options.devices] },
   }
   for (const [when, more] of Object.entries(withoutProbes))
-    it(`is only warned of, once, if ${when}`, async () => {
+    it(`causes one warning and no refusal if ${when}`, async () => {
       const swarm = await withCulprit(nonsense['its negative'], 'peer-4', more).run()
       const [warning, ...others] = swarm.of('warning')
       assert.match(warning.message, /of peer-4 point against.*skein revoke RUN-FOLDER peer-4$/)
@@ -161,7 +161,7 @@ describe("A suspect's contribution, while another is probed", () => {
     assert.deepEqual([waits(0.1, 8), waits(0.1, 300)], [true, false])
   })
 
-  it('waits among any number if it points against the others', () => {
+  it('waits among any number of suspects if its cosine similarity is negative', () => {
     assert.equal(waits(-0.1, 300), true)
   })
 })
@@ -177,7 +177,7 @@ describe('A probe of an update that raises the loss', () => {
 })
 
 describe('Honest workers that agree', () => {
-  it('cost the leader no probe', async () => {
+  it('are never probed', async () => {
     const lines: TraceLine[] = []
     await simulate({ ...options, task: noisyToy(), trace: record(lines) })
       .startAll()
@@ -187,7 +187,7 @@ describe('Honest workers that agree', () => {
 })
 
 describe('A machine whose cosines are about zero', () => {
-  // An honest one, late in a fine-tune of 4.9M parameters.
+  // These are the cosines of an honest machine, late in a fine-tune of 4.9M parameters.
   const own = [0.024, -0.006, 0.007, -0.001, -0.004, 0.023, -0.006, -0.001].map((cosine) => ({
     other: peerId('other'),
     cosine,

@@ -75,7 +75,7 @@ export function assertAllFinished(run: SimulatedHierarchy): void {
         assert.equal(outcome, 'finished', `${name} ended as ${outcome}`)
 }
 
-/** Virtual time that is enough for all of them. */
+/** A limit on virtual time that is enough for every hierarchical run in the tests. */
 export const latestMs = 600_000
 
 export function assertWholeRun(run: SimulatedHierarchy, versions: number): void {

@@ -1,11 +1,11 @@
-// Laws of hierarchical runs: whatever happens at whatever time, they end with everything that was reported.
+// Property tests of hierarchical runs: under random faults, they finish and count every report exactly once.
 import fc from 'fast-check'
 import type { SimulatedHierarchy } from '../../../src/lab/simulator/hierarchy.js'
 import { assertWholeRun, hierarchy, latestMs, nine } from './hierarchies.js'
 import { itIsALaw } from './parts.js'
 
 /** Clusters far apart, on links that lose and duplicate messages. */
-const bad = {
+const lossyNetwork = {
   latencyMs: 1,
   betweenMs: 60,
   jitterMs: 20,
@@ -14,15 +14,15 @@ const bad = {
   bytesPerSecond: Number.POSITIVE_INFINITY,
 }
 
-/** Any run, up to this many versions, with faults. */
+/** The property that a run of this many versions completes correctly under randomly drawn faults. */
 const anyRun = <T>(
   versions: number,
   events: fc.Arbitrary<T[]>,
-  befall: (run: SimulatedHierarchy, events: T[]) => void,
+  scheduleFaults: (run: SimulatedHierarchy, events: T[]) => void,
 ) =>
   fc.asyncProperty(fc.integer({ min: 1, max: 2 ** 20 }), events, async (seed, drawn) => {
-    const run = hierarchy({ seed, network: bad, changes: { stop: { versions } } }).startAll()
-    befall(run, drawn)
+    const run = hierarchy({ seed, network: lossyNetwork, changes: { stop: { versions } } }).startAll()
+    scheduleFaults(run, drawn)
     assertWholeRun(await run.run(latestMs), versions)
   })
 
@@ -65,7 +65,7 @@ function strike(run: SimulatedHierarchy, { kind, atMs, forMs, whom }: Fault, str
     if (name === null || [...struck].some((other) => other !== 'a disk')) return
     if (kind === 'wipe' && struck.has('a disk')) return
     struck.add(name)
-    const undo = doTo(run, kind, name)
+    const undo = injectFault(run, kind, name)
     if (kind === 'wipe') struck.add('a disk')
     run.clock.after(forMs, () => {
       undo()
@@ -74,7 +74,7 @@ function strike(run: SimulatedHierarchy, { kind, atMs, forMs, whom }: Fault, str
   })
 }
 
-function doTo(run: SimulatedHierarchy, kind: Fault['kind'], name: string): () => void {
+function injectFault(run: SimulatedHierarchy, kind: Fault['kind'], name: string): () => void {
   switch (kind) {
     case 'kill':
     case 'wipe':
@@ -90,8 +90,12 @@ function doTo(run: SimulatedHierarchy, kind: Fault['kind'], name: string): () =>
   }
 }
 
-/** @param some parts of each law */
-export function describeHierarchyLaws(some: readonly number[]): void {
+/**
+ * Declares the property tests. `partNumbers` selects which of their batches of random cases run.
+ *
+ * @param partNumbers parts of each law
+ */
+export function describeHierarchyLaws(partNumbers: readonly number[]): void {
   describe('A hierarchical run whose peers are lost and come back at any time', () => {
     const law = anyRun(60, kills, (run, kills) => {
       for (const { atMs, backMs, whom } of kills) {
@@ -103,7 +107,7 @@ export function describeHierarchyLaws(some: readonly number[]): void {
         })
       }
     })
-    itIsALaw('neither loses a cluster report nor counts one twice', some, 4, law)
+    itIsALaw('neither loses a cluster report nor counts one twice', partNumbers, 4, law)
   })
 
   describe('A hierarchical run whose peers are lost, cut off or stalled and come back at any time', () => {
@@ -111,6 +115,6 @@ export function describeHierarchyLaws(some: readonly number[]): void {
       const struck = new Set<string>()
       for (const fault of faults) strike(run, fault, struck)
     })
-    itIsALaw('neither loses a cluster report nor counts one twice', some, 2, law)
+    itIsALaw('neither loses a cluster report nor counts one twice', partNumbers, 2, law)
   })
 }

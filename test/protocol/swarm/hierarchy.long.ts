@@ -1,4 +1,4 @@
-// The laws of hierarchical runs.
+// Runs the property tests of hierarchical runs.
 import { describeHierarchyLaws } from './hierarchy-laws.js'
 import { parts } from './parts.js'
 

@@ -1,4 +1,4 @@
-// Private runs in virtual time: each home trains on its own text, has its share, and validates the common model.
+// Federated runs in virtual time: each site takes its share of steps on its own dataset, and validates the model.
 import assert from 'node:assert/strict'
 import { sum } from '../../../src/base/statistics.js'
 import type { SimulationOptions } from '../../../src/lab/simulator/options.js'
@@ -10,14 +10,14 @@ import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 interface Setting extends Partial<Omit<SimulationOptions, 'run'>> {
   readonly run?: object
   readonly data?: object
-  /** Steps in a pass over each text. */
+  /** The steps in an epoch of each site's dataset. */
   readonly sizes?: readonly number[]
   readonly changes?: Readonly<Record<string, (device: Device) => Partial<Device>>>
 }
 
 const names = ['anser', 'branta', 'cygnus']
 
-/** The smallest text is on the fastest machine. */
+/** A federated run in which the smallest dataset is on the fastest machine. */
 function homes({ run: own, data, sizes = [100, 70, 30], changes = {}, ...options }: Setting = {}) {
   const run = runSchema.parse({
     ...{ recipe: 'auto', given: ['inner.learningRate'], startPeers: 3, stop: { epochs: 4 }, ...own },
@@ -32,7 +32,7 @@ function homes({ run: own, data, sizes = [100, 70, 30], changes = {}, ...options
   return new SimulatedSwarm({ run, devices, figures: { ...toyFigures(run), examples: 40 }, ...options })
 }
 
-/** What a peer was last told, with the homes in the order of their names. */
+/** The latest table of sites that a peer has reported, sorted by name. */
 function tableOf(swarm: SimulatedSwarm, peer = 'anser') {
   const table = swarm.of('homes').findLast((one) => one.peer === peer) ?? assert.fail(`${peer} has no table`)
   return { ...table, homes: table.homes.toSorted((a, b) => a.name.localeCompare(b.name)) }
@@ -52,8 +52,8 @@ function assertNear(values: readonly number[], expected: readonly number[], tole
   )
 }
 
-describe('The shares of homes', () => {
-  it('follow the sizes of their texts, whatever their speeds', async () => {
+describe('The shares of sites', () => {
+  it('are proportional to their dataset sizes, whatever their speeds', async () => {
     const swarm = await homes().startAll().run()
     assertNear(column(swarm, 'share'), [0.5, 0.35, 0.15], 0.01)
     assertNear(column(swarm, 'passes'), [4, 4, 4], 0.1)
@@ -61,14 +61,14 @@ describe('The shares of homes', () => {
     swarm.invariants.work.checkIntervals(swarm.invariants.ledger)
   })
 
-  it('follow them in a run that ends at a time too', async () => {
+  it('are proportional to their dataset sizes also in a run with a time limit', async () => {
     const swarm = await homes({ run: { stop: { minutes: 0.3 } } })
       .startAll()
       .run()
     assertNear(column(swarm, 'share'), [0.5, 0.35, 0.15], 0.02)
   })
 
-  it('are equal if the run says so, unless a small text would be read far too often', async () => {
+  it('are equal with shares: equal, unless a small dataset would get far too many epochs', async () => {
     const data = { shares: 'equal' }
     assertNear(column(await homes({ data }).startAll().run(), 'share'), [0.33, 0.33, 0.33], 0.01)
     const [, , passes] = column(
@@ -87,7 +87,7 @@ describe('The shares of homes', () => {
     assertNear(column(swarm, 'share'), [0.125, 0.25, 0.625], 0.03)
   })
 
-  it('let a tiny text rest, as no round has fewer than the least tokens', async () => {
+  it('let a site with a tiny dataset skip rounds rather than train on fewer than run.data.leastTokens', async () => {
     const swarm = await homes({ sizes: [400, 400, 8], data: { leastTokens: 2_000 } })
       .startAll()
       .run()
@@ -97,14 +97,14 @@ describe('The shares of homes', () => {
     assertNear(column(swarm, 'passes'), [4, 4, 4], 0.6)
   })
 
-  it('keep the model among their texts, where DyLU pulls it to the fastest', async () => {
+  it('give the largest and slowest site a much lower loss by size than by speed', async () => {
     const lossOfLargest = async (shares: string) =>
       tableOf(await homes({ data: { shares } }).startAll().run()).homes[0].loss ?? Number.NaN
     assert.ok((await lossOfLargest('size')) < 0.5 * (await lossOfLargest('speed')))
   })
 })
 
-describe('A home that is away', () => {
+describe('A site that is away', () => {
   async function asleep() {
     const swarm = homes().startAll()
     await swarm.run(2_000)
@@ -112,14 +112,14 @@ describe('A home that is away', () => {
     return swarm.run(60_000)
   }
 
-  it('is waited for once the others are through, and the run says so', async () => {
+  it('is waited for once the others have finished their epochs, with a warning', async () => {
     const swarm = await asleep()
     assert.deepEqual([tableOf(swarm, 'branta').awaited, swarm.invariants.ledger.finished], [['cygnus'], null])
     assertNear(column(swarm, 'passes'), [4, 4, 0.4], 0.2)
     assert.equal(warnings(swarm, /^While cygnus is away.* makes up/).length, 1)
   })
 
-  it('makes up for it on its return, while the others go on at half their pace', async () => {
+  it('makes up its missed steps on its return, while the others continue at half their pace', async () => {
     const swarm = await asleep()
     swarm.resume('cygnus')
     await swarm.run()
@@ -135,7 +135,7 @@ describe('A home that is away', () => {
     assert.deepEqual(outcomes(await swarm.run()), ['finished', 'finished', 'stopped'])
   })
 
-  it('begins its passes anew with a changed text, but never makes the others take more than twice theirs', async () => {
+  it('restarts its epochs if its dataset has changed, but at most doubles the epochs of the others', async () => {
     const swarm = homes().startAll()
     const { device } = swarm.peer('cygnus')
     for (let revision = 1; revision <= 4; revision++) {
@@ -160,8 +160,8 @@ describe('A home that is away', () => {
   })
 })
 
-describe('The validation of a private run', () => {
-  it("gives every member each home's loss on the last version, and the run their mean by shares", async () => {
+describe('The validation of a federated run', () => {
+  it("reports each site's final loss to every member, and their mean weighted by shares as the run's loss", async () => {
     const swarm = await homes({ changes: { cygnus: () => ({ role: 'worker' }) } })
       .startAll()
       .run()
@@ -180,7 +180,7 @@ describe('The validation of a private run', () => {
     assert.ok(swarm.of('validated').length >= 8)
   })
 
-  it('goes on while a home is slow to validate, and keeps the first loss of that one', async () => {
+  it("continues while a site is slow to validate, and keeps that site's first loss", async () => {
     const swarm = await homes({ changes: { cygnus: () => ({ validationMs: 12_000 }) } })
       .startAll()
       .run()
@@ -189,7 +189,7 @@ describe('The validation of a private run', () => {
     assert.ok(swarm.of('validated').length >= 8, `${swarm.of('validated').length} validations`)
   })
 
-  it('chooses the best version among those that a late home has judged', async () => {
+  it('chooses the best version only among those that a late site has validated too', async () => {
     const swarm = homes({ run: { startPeers: 1 }, sizes: [100, 100] })
     swarm.start('anser')
     await swarm.run(15_000)
@@ -201,7 +201,7 @@ describe('The validation of a private run', () => {
     assert.equal(swarm.peer('branta').disk.best?.version, swarm.peer('anser').disk.best?.version)
   })
 
-  it('is off without held-out data, also for the merge of a home that trained apart', async () => {
+  it('is off without a validation set, also for the merge of a site that trained without a leader', async () => {
     const swarm = homes({ run: { apart: 'train' }, data: { heldOut: 0 } })
     for (const { device } of swarm.peers.values())
       Object.assign(device.home?.task ?? {}, { evaluate: () => assert.fail('there is nothing to evaluate') })
@@ -214,7 +214,7 @@ describe('The validation of a private run', () => {
     assert.deepEqual([swarm.of('validated'), warnings(swarm, /evaluate/)], [[], []])
   })
 
-  it('tells a home once that it is worse off, and nobody else', async () => {
+  it('warns only the affected site, once, if the model has become worse on its data', async () => {
     const content = ({ home }: Device) => ({ home: home && { ...home, text: { ...home.text, baseLoss: 0 } } })
     const swarm = await homes({ changes: { cygnus: content } })
       .startAll()
@@ -226,7 +226,7 @@ describe('The validation of a private run', () => {
   })
 })
 
-describe('A private run with faults', () => {
+describe('A federated run with faults', () => {
   it('keeps its shares and losses when the leader is lost', async () => {
     const swarm = homes().startAll()
     await swarm.run(8_000)
@@ -244,7 +244,7 @@ describe('A private run with faults', () => {
     assert.deepEqual(outcomes(swarm), finished)
   })
 
-  it('bounds what a home trains apart, averages it in, and counts it for that home', async () => {
+  it('limits the steps that a site takes without a leader, merges them by average, and credits that site', async () => {
     const swarm = homes({ run: { apart: 'train' } }).startAll()
     await swarm.run(2_000)
     swarm.cut('cygnus')
@@ -257,7 +257,7 @@ describe('A private run with faults', () => {
     assert.deepEqual(outcomes(await swarm.run()), finished)
   })
 
-  it('does not wait for a home that was shut out', async () => {
+  it('does not wait for a revoked site', async () => {
     const swarm = homes().startAll()
     await swarm.run(2_000)
     swarm.handle(swarm.peer('anser'), {
@@ -269,7 +269,7 @@ describe('A private run with faults', () => {
     assert.deepEqual([outcomes(swarm)[0], tableOf(swarm).homes.length], ['finished', 2])
   })
 
-  it('takes a home that moves the model a hundred times as far as the others, but not one that computes nonsense', async () => {
+  it("accepts a site's updates at 100 times the norm of the others, but refuses implausibly large ones", async () => {
     const calm = ({ home }: Device): Partial<Device> => {
       const { task, text } = home ?? assert.fail('no home')
       const train: typeof task.train = async (...round) => {
@@ -284,7 +284,7 @@ describe('A private run with faults', () => {
     assert.match((await broken.startAll().run(3_000)).of('refused')[0].reason, /moves the parameters/)
   })
 
-  it("keeps a home's errors to itself", async () => {
+  it("does not send a site's error messages to other peers", async () => {
     const swarm = homes({ sabotage: (peer) => (peer === 'cygnus' ? 'engine-fails' : null) })
     await swarm.startAll().run()
     const quoting = swarm.reports.filter((report) => JSON.stringify(report).includes('the engine failed'))
@@ -292,7 +292,7 @@ describe('A private run with faults', () => {
     assert.equal(outcomes(swarm)[0], 'finished')
   })
 
-  it('turns away a peer without a text, unless it only holds the model', async () => {
+  it('turns away a peer without a dataset, unless it is a holder', async () => {
     const joining = async (role: Device['role']) =>
       homes({ run: { startPeers: 2 }, changes: { cygnus: () => ({ home: undefined, role }) } })
         .startAll()

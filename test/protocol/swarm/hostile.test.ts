@@ -29,7 +29,11 @@ function manifestOf(changes: Partial<Manifest>): Manifest {
  * A run in which `from` sends `message` to `to` every 100 ms, and what `to` reported as refused from it. Only
  * Alice is a replica, as workers are expected to lie, but replicas are not.
  */
-async function under(from: string, to: string, make: (swarm: ReturnType<typeof simulate>) => Message) {
+async function runWithForgedMessages(
+  from: string,
+  to: string,
+  make: (swarm: ReturnType<typeof simulate>) => Message,
+) {
   const swarm = await simulate({ changes: { replicas: 1 } })
     .startAll()
     .run(1_300)
@@ -66,7 +70,7 @@ describe('A message that only a leader may send', () => {
   const snapshot = { version: 7, stateDigest: digest }
   const forged: [string, LeaderMessage][] = [
     ['a heartbeat with a higher term', { type: 'heartbeat', ...fenced, ...beat }],
-    ['a heartbeat with a higher epoch', { type: 'heartbeat', ...fenced, ...beat, epoch: 3 }],
+    ['a heartbeat with a later recovery generation', { type: 'heartbeat', ...fenced, ...beat, epoch: 3 }],
     ['a finish', { type: 'entries', ...fenced, entries: [finish] }],
     ['an eviction', { type: 'entries', ...fenced, entries: [evict] }],
     [
@@ -89,7 +93,7 @@ describe('A message that only a leader may send', () => {
   for (const [what, message] of forged) {
     it(`is refused from a worker, by workers and by the leader: ${what}`, async () => {
       for (const to of ['carol', 'alice']) {
-        const { swarm, refused } = await under('bob', to, () => message)
+        const { swarm, refused } = await runWithForgedMessages('bob', to, () => message)
         assert.equal(refused.length, 10)
         assert.ok(refused.every(({ reason }) => reason === 'it is not a voter'))
         assert.deepEqual(swarm.of('left'), [])
@@ -98,8 +102,8 @@ describe('A message that only a leader may send', () => {
     })
   }
 
-  it('is refused if it comes in the name of the actual leader', async () => {
-    const { refused } = await under('bob', 'carol', () => ({
+  it("is refused from a worker that uses the current leader's term", async () => {
+    const { refused } = await runWithForgedMessages('bob', 'carol', () => ({
       type: 'heartbeat',
       ...fenced,
       ...beat,
@@ -128,14 +132,14 @@ describe('An election', () => {
 
   it('cannot be started, won or disturbed by peers that do not vote', async () => {
     for (const message of [ask, vote]) {
-      const { swarm, refused } = await under('bob', 'alice', () => message)
+      const { swarm, refused } = await runWithForgedMessages('bob', 'alice', () => message)
       assert.ok(refused.every(({ from, reason }) => from === 'bob' && reason === 'it is not a voter'))
       assert.deepEqual([swarm.state('alice').term, swarm.of('deposed')], [1, []])
     }
   })
 
   it('cannot be forced by redirects, as the peer named has to answer for itself', async () => {
-    const { swarm } = await under('bob', 'carol', () => ({
+    const { swarm } = await runWithForgedMessages('bob', 'carol', () => ({
       type: 'redirect',
       epoch: 0,
       term: 99,
@@ -148,7 +152,7 @@ describe('An election', () => {
 
 describe('A contribution', () => {
   it('is refused for an assignment that belongs to another worker', async () => {
-    const { refused } = await under('bob', 'alice', (swarm) => ({
+    const { refused } = await runWithForgedMessages('bob', 'alice', (swarm) => ({
       type: 'offer',
       manifest: manifestOf({ assignment: openOf(swarm, 'id-carol')?.id ?? assignmentId(1) }),
     }))
@@ -157,14 +161,14 @@ describe('A contribution', () => {
   })
 
   it('is refused for an assignment that never existed', async () => {
-    const { refused } = await under('bob', 'alice', () => ({
+    const { refused } = await runWithForgedMessages('bob', 'alice', () => ({
       type: 'offer',
       manifest: manifestOf({ assignment: assignmentId(12345) }),
     }))
     assert.equal(refused[0].reason, 'a12345: there is no such open assignment')
   })
 
-  it('is pulled once at a time, however many payloads are offered for one assignment', async () => {
+  it('is downloaded one payload at a time, however many are offered for its assignment', async () => {
     let count = 0
     const pulls: number[] = []
     const swarm = simulate({
@@ -194,7 +198,7 @@ describe('A contribution', () => {
 
 describe('A worker', () => {
   it("cannot give up another worker's round", async () => {
-    const { swarm } = await under('bob', 'alice', (running) => ({
+    const { swarm } = await runWithForgedMessages('bob', 'alice', (running) => ({
       type: 'give-up',
       assignment: openOf(running, 'id-carol')?.id ?? assignmentId(1),
       reason: 'because',
@@ -203,7 +207,7 @@ describe('A worker', () => {
   })
 
   it('cannot validate unless the run names it as the validator', async () => {
-    const { swarm, refused } = await under('bob', 'alice', () => ({
+    const { swarm, refused } = await runWithForgedMessages('bob', 'alice', () => ({
       type: 'validated',
       version: 1e9,
       loss: 1e-9,
@@ -216,7 +220,7 @@ describe('A worker', () => {
     assert.ok(swarm.of('run-finished')[0].loss !== 1e-9)
   })
 
-  it('that validates cannot validate a version that does not exist', async () => {
+  it('cannot report the loss of a version that does not exist, even as the validator', async () => {
     const swarm = simulate({ changes: { validation: { by: 'bob' }, stop: { loss: 1e-6, versions: 24 } } })
     await swarm.startAll().run(1_300)
     swarm.inject('bob', 'alice', { type: 'validated', version: 1_000, loss: 1e-9 })
@@ -225,7 +229,7 @@ describe('A worker', () => {
     assert.equal(swarm.of('run-finished')[0].versions, 24)
   })
 
-  it('is only sent everything again if it is a member', async () => {
+  it('has its pulses and final statistics ignored unless it is a member', async () => {
     const stranger = simulate()
     stranger.start('alice')
     await stranger.run(500)
@@ -253,7 +257,7 @@ describe('A worker', () => {
     assert.equal(lead?.ending.finalStats.size, 0)
   })
 
-  it('loses nothing by joining again and again, or by answering for an earlier term', async () => {
+  it('loses no round by joining repeatedly', async () => {
     const join: Message = {
       type: 'join',
       name: 'bob',
@@ -265,13 +269,13 @@ describe('A worker', () => {
       addresses: [],
       through: null,
     }
-    const { swarm } = await under('bob', 'alice', () => join)
+    const { swarm } = await runWithForgedMessages('bob', 'alice', () => join)
     assert.deepEqual(swarm.of('expired'), [])
     assert.equal(swarm.of('joined').length, 3)
   })
 })
 
-describe('A bit that flips in memory', () => {
+describe('A flipped bit in the memory', () => {
   const withThreeVoters = () => {
     const swarm = simulate({ changes: { stop: { versions: 60 } } }).startAll()
     return swarm.runUntil(() => swarm.state('alice').replica?.ledger.configuration.voters.length === 3)
@@ -293,7 +297,7 @@ describe('A bit that flips in memory', () => {
     assert.deepEqual(outcomes(swarm), finished)
   })
 
-  it('of a voter does no harm if that later falls back to a snapshot which it saved with the bit', async () => {
+  it('of a voter is repaired even if the voter later falls back to a snapshot with that bit', async () => {
     const changes = { stop: { versions: 90 }, checkpoints: { everyVersions: 1 } }
     const swarm = simulate({ changes }).startAll()
     await swarm.runUntil(() => swarm.state('alice').replica?.ledger.configuration.voters.length === 3)

@@ -12,14 +12,14 @@ describe('A run with slower machines', () => {
     alone = await secondsToEnd(fineTune(together(1), 1_000))
   })
 
-  it('is hardly longer because they vote over slow links', async () => {
+  it('takes at most 5 % longer if they vote over slow links', async () => {
     const swarm = fineTune(together(1, 300, 300), 20)
     const seconds = await secondsToEnd(swarm)
     assert.equal(swarm.invariants.ledger.configuration.voters.length, 3)
     assert.ok(seconds <= 1.05 * alone, `${seconds} s, and ${alone} s alone`)
   })
 
-  it('sends only the result to those that join shortly before its end', async () => {
+  it('sends no snapshot to machines that join shortly before its end', async () => {
     const late = { secondsPerStep: 300, joinsAt: 1_100 }
     const swarm = fineTune([...together(1), late, late], 10)
     const seconds = await secondsToEnd(swarm)
@@ -27,7 +27,7 @@ describe('A run with slower machines', () => {
     assert.ok(seconds <= alone + downloadSeconds(10), `${seconds} s, and ${alone} s alone`)
   })
 
-  it('keeps that bound when three slow machines share links of 10 Mbit/s with a fast one', async () => {
+  it('takes at most 5 % and one download longer with three slow machines on links of 10 Mbit/s', async () => {
     for (const machines of [together(18, 1, 18, 18), together(300, 300, 300, 1)]) {
       const seconds = await secondsToEnd(fineTune(machines, 10))
       assert.ok(seconds <= 1.05 * alone + downloadSeconds(10), `${seconds} s, and ${alone} s alone`)
@@ -35,7 +35,7 @@ describe('A run with slower machines', () => {
   })
 
   it("ends on all peers within 1.05 times the fastest machine's time, plus one download", async () => {
-    // Each factor in speed is equally likely.
+    // Speeds are drawn from a log-uniform distribution.
     const speed = fc.integer({ min: 0, max: 20 }).map((power) => 300 ** (power / 20))
     const machine = fc.record({ secondsPerStep: speed, joinsAt: fc.integer({ min: 1, max: 400 }) })
     const machines = fc.array(machine, { minLength: 2, maxLength: 4 })

@@ -3,7 +3,7 @@ import type { Mutant } from './mutants.js'
 import type { placementLaws } from './placement-laws.js'
 import type { teamLaws } from './team-laws.js'
 
-/** A rule of teams or of placement. Storms pass without it, but a law does not. */
+/** A rule whose absence the storms do not detect. The targeted test named by `law` has to fail without it. */
 export type LawMutant<Laws = typeof teamLaws> = Omit<Mutant, 'seed'> & { readonly law: keyof Laws }
 
 export const placementMutants: readonly LawMutant<typeof placementLaws>[] = [

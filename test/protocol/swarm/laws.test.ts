@@ -1,5 +1,4 @@
-// All outer methods and their laws, driven through the whole protocol: the result of a simulated swarm is
-// compared with the plain algorithm, written down here once more.
+// Runs the outer optimizers through the whole protocol, and compares the results with reference implementations.
 import assert from 'node:assert/strict'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import { equals, simulate, thetaAt, toyOf } from './swarms.js'
@@ -82,8 +81,8 @@ describe('Equal devices, N = k, c = 0, one grace window per round', () => {
 })
 
 /**
- * theta of every version if `update` is applied to each contribution in order, from the version that its
- * round began with.
+ * The expected theta of every version: `update` is applied to each contribution in order, whose pseudo-gradient is
+ * recomputed from the version that its round started from.
  */
 function thetasBy(
   swarm: SimulatedSwarm,
@@ -139,7 +138,7 @@ describe('Outer SGD', () => {
 })
 
 describe('c = 0 and N > 1', () => {
-  it('moves theta by g / N alone between milestones, and by the momentum once every N contributions', async () => {
+  it('moves theta by g / N with every contribution, and by the momentum once every N contributions', async () => {
     const swarm = await trained({ bufferSize: 3, learningRate: 0.7, momentum: 0.9 }, 15)
     let m: number[] = []
     let delta: number[] = []

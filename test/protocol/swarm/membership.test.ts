@@ -143,7 +143,7 @@ describe('A peer that leaves', () => {
     assert.deepEqual(outcomes(swarm), { alice: 'finished', bob: 'finished', carol: 'stopped' })
   })
 
-  it('does not leave the others waiting in a window that only it kept open', async () => {
+  it('does not leave the others waiting in a grace window that was open only for it', async () => {
     for (const atMs of moments(900, 2_400, 25)) {
       const swarm = await simulate({ changes: { grace: 600 } })
         .startAll()
@@ -268,7 +268,7 @@ describe('The stop rule', () => {
 })
 
 describe('A swarm with more peers than replicas', () => {
-  it('outlives its voters one after the other, as another member replaces each of them', async () => {
+  it('survives the loss of its voters one after the other, as another member replaces each', async () => {
     const swarm = simulate({ devices: equals(6), changes: { stop: { versions: 100_000 } } }).startAll()
     await swarm.run(12_000)
     for (let losses = 0; losses < 3; losses++) {

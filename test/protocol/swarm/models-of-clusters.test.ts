@@ -1,5 +1,4 @@
-// The model of a hierarchical run is that of the upper swarm. Peers of its clusters get it even though they
-// do not hold its state.
+// The peers of a cluster get the upper swarm's model, although they do not hold its outer state.
 import assert from 'node:assert/strict'
 import type { SimulatedHierarchy } from '../../../src/lab/simulator/hierarchy.js'
 import { hierarchy, latestMs, nine } from './hierarchies.js'

@@ -1,4 +1,4 @@
-// Checks that the storms are effective: if any one safety rule is disabled, some seed breaks a promise.
+// Mutation tests: if any one rule of the protocol is disabled, a storm or a targeted test has to fail.
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -54,7 +54,7 @@ describe('Storms', () => {
       })
 })
 
-/** A seed, and then later ones that have its features, since any change to the core changes what a seed does. */
+/** Yields a seed and then later seeds with the same features, as any change to the core changes what a seed does. */
 function* seedsLike(first: number): Generator<number> {
   const wanted = scenarioOf(first).run
   for (let seed = first, found = 0; found < mostSeeds; seed++) {
@@ -70,7 +70,7 @@ function* seedsLike(first: number): Generator<number> {
 
 const passingSeeds = new Set<number>()
 
-/** A storm that fails anyway says nothing about a mutant. */
+/** Whether a storm passes on the unchanged code. If it fails there too, it says nothing about a mutant. */
 async function passesUnchanged(seed: number): Promise<boolean> {
   if (!passingSeeds.has(seed) && (await unchangedStorm(seed)).broken === null) passingSeeds.add(seed)
   return passingSeeds.has(seed)

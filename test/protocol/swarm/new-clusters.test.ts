@@ -12,7 +12,7 @@ const swarmOf = (clusters: readonly string[], known = clusters.slice(0, 1)) =>
   })
 
 describe('A cluster with a new name', () => {
-  it('reaches every replica by gossip, whether that learns of it by an entry, a snapshot or its disk', async () => {
+  it('is subscribed to by every replica, whether it learns the name from an entry, a snapshot or its disk', async () => {
     const swarm = swarmOf(['north', 'south', 'north', 'east'])
     for (const [i, name] of [...swarm.peers.keys()].entries()) {
       swarm.start(name)
@@ -39,7 +39,7 @@ describe('A cluster with a new name', () => {
     assert.equal(await roundsOf(['north']), await roundsOf(['north', 'east']))
   })
 
-  it('is refused beyond the limit, with the names that work', async () => {
+  it('is refused beyond the limit of clusters, with a list of the existing names', async () => {
     const known = Array.from({ length: maxClusters }, (_, i) => `lab-${i}`)
     const swarm = await swarmOf(['lab-0', 'east'], known).startAll().run(2_000)
     assert.equal(swarm.peer('peer-1').outcome, 'turned-away')

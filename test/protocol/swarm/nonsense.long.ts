@@ -1,4 +1,4 @@
-// One worker in five computes nonsense while a real model is trained: the cost of each kind of nonsense.
+// Measures how each kind of corrupt update from one worker in five affects the loss of a real model.
 import assert from 'node:assert/strict'
 import { mean } from '../../../src/base/statistics.js'
 import { RealTask } from '../../../src/lab/simulator/real-task.js'
@@ -49,11 +49,11 @@ describe('A real model with one faulty worker in five (extended)', () => {
       return losses
     }
     const without = await runs(4, null)
-    tell('without it', without)
+    printMeanLoss('without it', without)
     const losses = new Map<string, number[]>()
     for (const [what, how] of Object.entries(nonsense)) losses.set(what, await runs(5, how))
     await trainer.close()
-    for (const [what, withIt] of losses) tell(what, withIt)
+    for (const [what, withIt] of losses) printMeanLoss(what, withIt)
     for (const [what, withIt] of losses)
       for (const [i, seed] of SEEDS.entries())
         assert(
@@ -63,6 +63,6 @@ describe('A real model with one faulty worker in five (extended)', () => {
   })
 })
 
-function tell(what: string, losses: readonly number[]): void {
+function printMeanLoss(what: string, losses: readonly number[]): void {
   console.log(`      ${what}: ${mean(losses).toFixed(3)} nats per token`)
 }

@@ -1,15 +1,15 @@
-// One worker in five computes nonsense: the effect on the model.
+// One worker in five sends corrupt updates, which must not affect the model.
 import assert from 'node:assert/strict'
 import { gotWrong, nonsense } from './nonsense.js'
 import { equals, simulate, toyOf } from './swarms.js'
 
 const run = { devices: equals(5), changes: { startPeers: 5, stop: { versions: 500 } } }
-const hot = (worker: string) => worker === 'id-peer-4'
+const isFaulty = (worker: string) => worker === 'id-peer-4'
 
 describe('A worker that sends a thousand times its gradient', () => {
   const swarm = simulate({
     ...run,
-    task: gotWrong(toyOf(simulate(run)), hot, nonsense['a thousand times too large']),
+    task: gotWrong(toyOf(simulate(run)), isFaulty, nonsense['a thousand times too large']),
   })
   before(() => swarm.startAll().run(600_000))
 
@@ -24,7 +24,7 @@ describe('A worker that sends a thousand times its gradient', () => {
     )
   })
 
-  it('leaves the model as good as without it', async () => {
+  it('raises the final loss by less than 5 %', async () => {
     const without = await simulate({ ...run, devices: equals(4), changes: { ...run.changes, startPeers: 4 } })
       .startAll()
       .run(600_000)

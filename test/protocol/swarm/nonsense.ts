@@ -1,4 +1,4 @@
-// Workers whose machines compute nonsense, derived from what they would have sent.
+// Ways to corrupt a worker's pseudo-gradients, as a faulty machine might.
 
 import { normal } from '../../../src/base/random.js'
 import type { SimulatedTask, TrainedRound } from '../../../src/lab/simulator/task.js'
@@ -16,7 +16,7 @@ export const nonsense = {
   },
 } satisfies Record<string, Nonsense>
 
-/** The task with wrong results from some workers. */
+/** Wraps a task so that `how` corrupts the updates of the workers that `by` selects. */
 export function gotWrong<Task extends SimulatedTask>(
   task: Task,
   by: (worker: string) => boolean,

@@ -1,8 +1,8 @@
-// Bytes count once a line has carried them, however many are waiting.
+// The simulator counts bytes once a link has carried them, however many are queued.
 import assert from 'node:assert/strict'
 import { PassedBytes } from '../../../src/lab/simulator/meter.js'
 
-describe('Bytes that wait for a line', () => {
+describe('Bytes that are queued on a link', () => {
   it('count as they are transferred, in a queue of any length', () => {
     const passed = new PassedBytes()
     // Twice as many bytes are sent as the line can carry.
@@ -13,7 +13,7 @@ describe('Bytes that wait for a line', () => {
     )
   })
 
-  it('count at once if the line has no limit', () => {
+  it('count at once if the link has unlimited bandwidth', () => {
     const passed = new PassedBytes()
     passed.add(7, { fromMs: 5, untilMs: 5 }, 5)
     assert.equal(passed.until(5), 7)

@@ -59,7 +59,7 @@ describe('A peer that only holds the model', () => {
     assert.ok(swarm.of('applied').every(({ worker }) => trainers.includes(worker)))
   })
 
-  it('is turned away with a ticket for peers that train', async () => {
+  it('is turned away if it has a ticket for workers', async () => {
     const swarm = begin(10)
     swarm.start('alice')
     await swarm.runUntil(() => versionOf(swarm, 'alice') >= 1)
@@ -75,7 +75,7 @@ describe('A peer that only holds the model', () => {
 })
 
 describe('Two peers whose only voter is stopped', () => {
-  it('continue with the other one, and with both when it is back', async () => {
+  it('continue under the other peer, and both train once the first is back', async () => {
     const swarm = simulate({
       devices: devices.slice(0, 2),
       changes: { startPeers: 2, stop: { versions: 60 } },

@@ -12,7 +12,7 @@ function setPaused(swarm: SimulatedSwarm, paused: boolean, ...peers: string[]): 
   for (const name of peers) swarm.handle(swarm.peer(name), { type: 'pause-requested', paused })
 }
 
-/** Who completes a round in the time to come. */
+/** Runs for `forMs`, and returns the peers that completed a round in that time. */
 async function training(swarm: SimulatedSwarm, forMs: number): Promise<string[]> {
   const before = swarm.of('contributed').length
   await swarm.run(swarm.clock.now + forMs)
@@ -64,7 +64,7 @@ describe('A paused peer', () => {
       swarm.invariants.work.checkIntervals(swarm.invariants.ledger)
     })
 
-  it('takes its round again if it continues before the leader knows', async () => {
+  it('restarts its round if it is unpaused before the leader learns of the pause', async () => {
     const swarm = await simulate({ changes: endless }).startAll().run(7_300)
     for (const paused of [true, false]) setPaused(swarm, paused, ...names)
     assert.deepEqual(await training(swarm, 3_000), names)

@@ -1,3 +1,4 @@
+// Runs the tests of replica placement on the unchanged code. `mutations.long.ts` checks that they can fail.
 import { placementLaws } from './placement-laws.js'
 
 describe('Among the replicas of several clusters', () => {

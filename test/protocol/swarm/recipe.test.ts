@@ -1,4 +1,4 @@
-// Runs with a recipe in virtual time: the leader follows who trains, keeps rounds together and plans the end.
+// Runs with a recipe in virtual time: the leader retunes as workers change, aligns their rounds and plans the end.
 import assert from 'node:assert/strict'
 import { sum } from '../../../src/base/statistics.js'
 import { LinkQueues } from '../../../src/protocol/swarmfile/link-queues.js'
@@ -40,7 +40,7 @@ describe('A run with a recipe', () => {
     assert.equal(swarm.of('tuned')[0].outer, undefined)
   })
 
-  it('follows speeds that waver less and less often', async () => {
+  it('is retuned at growing intervals if speeds fluctuate', async () => {
     const devices = equals(2).map((device, seed) => ({ ...device, jitter: { spread: 1, seed } }))
     const { swarm, entries } = withRecipe({ startPeers: 2, stop: { minutes: 2 } }, { devices })
     await swarm.startAll().run()
@@ -48,7 +48,7 @@ describe('A run with a recipe', () => {
     assert.ok(length > 2 && length <= 2 + Math.log2(swarm.invariants.ledger.window), String(length))
   })
 
-  it('keeps rounds together on noisy clocks, with one momentum update for each window', async () => {
+  it('keeps rounds aligned despite noisy step times, with one momentum update per grace window', async () => {
     const devices = [0.1, 0.15, 0.3, 0.5].map((secondsPerStep, i) => ({
       ...{ name: `peer-${i}`, cluster: 'lake', secondsPerStep, jitter: { spread: 0.33, seed: i } },
     }))
@@ -65,7 +65,7 @@ describe('A run with a recipe', () => {
     assert.ok(Math.min(...differences) < 0 && Math.max(...differences) > 0, 'steps follow the clock')
   })
 
-  it('reads all data that its rounds leave, with more workers than shards', async () => {
+  it('reassigns the data that timed rounds leave unread, with more workers than shards', async () => {
     const changes = { startPeers: 5, data: { shards: 1 }, stop: { minutes: 0.5 } }
     const { swarm } = withRecipe(changes, { devices: equals(5) })
     await swarm.startAll().run()
@@ -73,12 +73,12 @@ describe('A run with a recipe', () => {
     assert.ok(shards[0].reserved < steps + 100, `${shards[0].reserved} reserved for ${steps} steps`)
   })
 
-  it('does not wait for a worker behind a thin line, and gives its old contributions little weight', async () => {
+  it('does not wait for a worker on a slow link, and gives its stale contributions little weight', async () => {
     const devices = [...equals(3), { name: 'far', cluster: 'meadow', secondsPerStep: 0.1 }]
     const lines = new LinkQueues([{ between: ['lake', 'meadow'], bytesPerSecond: 16, latencyMs: 40 }])
     const changes = { startPeers: 4, stop: { minutes: 1 } }
     const { swarm, entries } = withRecipe(changes, { devices, lines })
-    // The near ones come first, and so are the replicas.
+    // The nearby peers join first, so that they become the replicas.
     for (const { name } of equals(3)) swarm.start(name)
     await swarm.run(500)
     swarm.start('far')
@@ -98,7 +98,7 @@ describe('A run with a recipe', () => {
     )
   })
 
-  it('gives many workers behind thin lines no more weight together than one', async () => {
+  it('gives all workers on slow links together at most the weight of one worker', async () => {
     const far = equals(6).map((device) => ({ ...device, name: `far-${device.name}`, cluster: 'meadow' }))
     const lines = new LinkQueues([{ between: ['lake', 'meadow'], bytesPerSecond: 60, latencyMs: 40 }])
     const changes = {
@@ -114,7 +114,7 @@ describe('A run with a recipe', () => {
     assert.ok(sum(theirs.slice(-6).map(({ weight }) => weight)) <= 1.1)
   })
 
-  it('leaves most of the weight with one fast worker, also in a crowd of slow ones', async () => {
+  it('gives most of the weight to one fast worker among many slow ones', async () => {
     const devices = equals(8, 0.2).map((device, i) =>
       i === 3 ? { ...device, secondsPerStep: 0.02 } : device,
     )
@@ -126,7 +126,7 @@ describe('A run with a recipe', () => {
     assert.ok(steps >= 95 && weight > 0.6, `${steps} steps with a weight of ${weight}`)
   })
 
-  it('has its lowest rate at the end of its time, whoever leads, and follows a later change of the end', async () => {
+  it('decays the learning rate towards its time limit, even if the limit and the leader change', async () => {
     const { swarm } = withRecipe({ stop: { minutes: 1 } })
     const rateAt = (ms: number) => swarm.of('assigned').findLast(({ at }) => at <= ms)?.learningRate ?? 0
     await swarm.startAll().run(45_000)
@@ -142,7 +142,7 @@ describe('A run with a recipe', () => {
     assert.ok(last > 149_000 && last < 151_000, `the last contribution counted at ${last} ms`)
   })
 
-  it('takes exactly the steps of its limit alone, the same on any clock', async () => {
+  it('takes exactly its step limit with a single worker, and gives the same digest at any speed', async () => {
     const run = async (secondsPerStep: number) => {
       const { swarm } = withRecipe(
         { startPeers: 1, stop: { steps: 100 } },
@@ -156,7 +156,7 @@ describe('A run with a recipe', () => {
     assert.deepEqual(await run(0.7), fast)
   })
 
-  it("counts the user's N, and takes no more than the user's steps", async () => {
+  it('respects the buffer size N and the local steps that the user set', async () => {
     const given = ['inner.learningRate', 'localSteps', 'outer.bufferSize']
     const { swarm, entries } = withRecipe({ given, outer: { bufferSize: 2 } })
     await swarm.startAll().run()
@@ -164,7 +164,7 @@ describe('A run with a recipe', () => {
       assert.deepEqual([weight, tuned?.isMilestone, steps <= 10], [0.5, version % 2 === 0, true])
   })
 
-  it('lets the rate of a peer without a leader fall towards the end, too', async () => {
+  it('also decays the learning rate of a peer without a leader', async () => {
     const rates: number[] = []
     const { swarm } = withRecipe(
       { replicas: 1, apart: 'train', stop: { minutes: 1 } },
@@ -196,6 +196,6 @@ describe('A run without a recipe', () => {
     assert.deepEqual(others, [])
   })
 
-  it('is not warned if N is near it, or if its method has none', async () =>
+  it('is not warned if N is near the number of workers, or if its outer optimizer has no buffer', async () =>
     assert.deepEqual([await warnings(3, {}), await warnings(1, { method: 'sgd' })], [[], []]))
 })

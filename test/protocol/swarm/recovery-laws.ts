@@ -51,7 +51,7 @@ export const recoveryLaws = {
   "trial rounds take less than 5 % of a site's time": async () => {
     const swarm = await sites(shortRounds).startAll().run(80_000)
     const [first, second, fastest] = lab.map((name) => stepsOf(swarm, name))
-    // The others are half as fast, so each of their steps adds the time of one.
+    // The other machines are half as fast, so each of their steps costs one extra step's time of the fastest.
     assert.ok(first > 0 && second > 0 && first + second < 0.05 * fastest, `${[first, second, fastest]}`)
   },
 

@@ -156,7 +156,7 @@ describe('A worker that dies and comes back', () => {
     assert.ok(swarm.of('applied').some(({ assignment }) => assignment === open))
   })
 
-  it('without its disk is a new peer with the same name, and its round goes to others', async () => {
+  it('joins as a new peer with the same name if it has lost its disk, and its round expires', async () => {
     const swarm = await simulate({ changes: { localSteps: 30 } })
       .startAll()
       .run(2_000)

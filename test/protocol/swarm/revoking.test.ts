@@ -7,11 +7,11 @@ import { equals, simulate, votersOf } from './swarms.js'
 const reason = 'its key was stolen'
 
 /** What `skein revoke` does on a voter's machine. */
-function order(swarm: SimulatedSwarm, by: string, who: string): void {
+function requestRevocation(swarm: SimulatedSwarm, by: string, who: string): void {
   swarm.handle(swarm.peer(by), { type: 'shut-out-requested', who: swarm.peer(who).id, reason })
 }
 
-const isOut = (swarm: SimulatedSwarm, name: string) =>
+const isRevoked = (swarm: SimulatedSwarm, name: string) =>
   swarm.invariants.ledger.revoked[swarm.peer(name).id] !== undefined
 
 /** Makes another peer the leader, as the founder cannot be revoked. */
@@ -35,9 +35,9 @@ describe('A leader that is to be revoked', () => {
     const swarm = await begun()
     const leader = await ledByAnother(swarm, 'peer-0')
     const before = swarm.clock.now
-    order(swarm, votersOf(swarm).find((name) => name !== leader) ?? assert.fail(), leader)
-    await swarm.runUntil(() => isOut(swarm, leader), before + 5_000)
-    assert.ok(isOut(swarm, leader))
+    requestRevocation(swarm, votersOf(swarm).find((name) => name !== leader) ?? assert.fail(), leader)
+    await swarm.runUntil(() => isRevoked(swarm, leader), before + 5_000)
+    assert.ok(isRevoked(swarm, leader))
     assert.match(
       swarm.of('deposed').at(-1)?.reason ?? '',
       /^it is being revoked: its key was stolen; handing over/,
@@ -54,9 +54,9 @@ describe('A leader that is to be revoked', () => {
   it('is revoked at its own request, too', async () => {
     const swarm = await begun()
     const leader = await ledByAnother(swarm, 'peer-0')
-    order(swarm, leader, leader)
-    await swarm.runUntil(() => isOut(swarm, leader), swarm.clock.now + 5_000)
-    assert.ok(isOut(swarm, leader))
+    requestRevocation(swarm, leader, leader)
+    await swarm.runUntil(() => isRevoked(swarm, leader), swarm.clock.now + 5_000)
+    assert.ok(isRevoked(swarm, leader))
   })
 
   it('keeps leading while the others have no majority without it, and is revoked once they do', async () => {
@@ -67,13 +67,13 @@ describe('A leader that is to be revoked', () => {
     const other = votersOf(swarm).find((name) => name !== leader && name !== 'peer-0') ?? assert.fail()
     swarm.crash(other)
     await swarm.run(swarm.clock.now + 15_000)
-    order(swarm, 'peer-0', leader)
+    requestRevocation(swarm, 'peer-0', leader)
     await swarm.run(swarm.clock.now + 15_000)
     assert.equal(swarm.leader(), leader)
-    assert.ok(!isOut(swarm, leader))
+    assert.ok(!isRevoked(swarm, leader))
     swarm.start(other)
     await swarm.run(swarm.clock.now + 15_000)
-    assert.ok(isOut(swarm, leader))
+    assert.ok(isRevoked(swarm, leader))
     assert.notEqual(swarm.leader(), null)
   })
 })

@@ -17,7 +17,7 @@ const trainings = (lines: readonly TraceLine[], peer: string): EffectOf<'train'>
     .filter((line) => line.peer === peer)
     .flatMap(({ effects }) => effects.filter((effect) => effect.type === 'train'))
 
-function coversAll(swarm: SimulatedSwarm): void {
+function assertNoDataLost(swarm: SimulatedSwarm): void {
   const { shards: length } = swarm.options.run.data
   const empty = emptyLedger(
     Array.from({ length }, () => 1_000),
@@ -38,7 +38,7 @@ async function leaderless(roundsAhead: number) {
   for (const name of ['bob', 'carol']) swarm.start(name)
   const backAt = swarm.clock.now
   await swarm.run(backAt + 200_000)
-  coversAll(swarm)
+  assertNoDataLost(swarm)
   return { swarm, finished: finished.map(({ assignment }) => assignment) }
 }
 

@@ -7,7 +7,7 @@ import { outcomes } from './swarms.js'
 describe('Any schedule of crashes, partitions, stalls, losses and delays', () => {
   itHoldsOfAnySchedule(parts(1, 2))
 
-  it('does not exclude a peer that only knows voters that are gone, as it eventually believes others', async () => {
+  it('readmits a peer after all voters that it knew are gone', async () => {
     const plan: Schedule = {
       seed: 1,
       replicas: 3,

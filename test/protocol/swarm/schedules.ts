@@ -1,5 +1,5 @@
-// Random schedules of faults: whatever happens, all promises hold, and once the faults stop, the run
-// finishes. A failure prints the seed and the schedule. Pass them to `replay` to reproduce it.
+// Under random schedules of faults, all invariants hold, and the run finishes once the faults stop.
+// A failure prints the seed and the schedule. Pass them to `replay` to reproduce it.
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { peerId } from '../../../src/base/ids.js'
@@ -136,12 +136,16 @@ const law = fc.asyncProperty(schedule, async (plan) => {
   assert.ok(idleMs < 15_000, `nothing was applied for ${idleMs} ms`)
 })
 
-/** @param some parts of the law */
-export function itHoldsOfAnySchedule(some: readonly number[]): void {
+/**
+ * Declares the property test. `partNumbers` selects which of its batches of random cases run.
+ *
+ * @param partNumbers parts of the law
+ */
+export function itHoldsOfAnySchedule(partNumbers: readonly number[]): void {
   const numRuns = Number(process.env.SKEIN_SCHEDULES ?? 5)
   itIsALaw(
-    'keeps every promise, and once the faults stop, the run finishes on every peer',
-    some,
+    'violates no invariant, and once the faults stop, the run finishes on every peer',
+    partNumbers,
     numRuns,
     law,
   )

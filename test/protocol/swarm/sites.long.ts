@@ -18,7 +18,7 @@ function changeDataset(swarm: SimulatedSwarm, name: string): void {
 }
 
 describe('A site of several machines', () => {
-  it('gives steps again to a machine that was too slow for any, once it has recovered', async () => {
+  it('assigns steps again to a machine that was too slow, once it has recovered', async () => {
     const changes = [
       { atMs: 0, factor: 100 },
       { atMs: 5_000, factor: 1 },
@@ -50,7 +50,7 @@ describe('A site of several machines', () => {
     swarm.invariants.work.checkIntervals(ledger)
   })
 
-  it('moves the model towards its data as far as one machine would, and sooner', async () => {
+  it('reaches about the same loss as with one machine, in less time', async () => {
     const alone = sites()
     for (const name of ['clinic', 'lab-1']) alone.start(name)
     const both = [await alone.run(), await sites().startAll().run()]
@@ -74,7 +74,7 @@ describe('A site of several machines', () => {
     assert.deepEqual([swarm.of('homes').at(-1)?.awaited, swarm.of('assigned')], [1, []])
   })
 
-  it('leaves machines out rather than give one fewer than run.data.leastTokens', async () => {
+  it('leaves machines idle rather than assign any of them fewer than run.data.leastTokens', async () => {
     const swarm = await sites({ data: { leastTokens: 6_000 } })
       .startAll()
       .run()
@@ -125,7 +125,7 @@ describe('A site of several machines', () => {
     assert.match(swarm.of('refused')[0].reason, /differs from that of its site, lab-1/)
   })
 
-  it('does not take a member of another site', async () => {
+  it('refuses a machine that already belongs to another site', async () => {
     const swarm = await sites({ changes: { 'lab-3': { site: undefined } } })
       .startAll()
       .run(2_000)
@@ -135,7 +135,7 @@ describe('A site of several machines', () => {
     assert.match(swarm.of('refused')[0].reason, /cannot change its site/)
   })
 
-  it('changes its dataset with one machine, and each other one waits until it has that too', async () => {
+  it('switches to a new dataset when one machine does, and the others wait until they have it too', async () => {
     const swarm = await sites().startAll().run(8_000)
     changeDataset(swarm, 'lab-2')
     swarm.start('lab-2')
@@ -212,7 +212,7 @@ describe('What leaves a site', () => {
       assert.deepEqual([verdict?.kind, epochs(swarm)], ['expire', [4, 4]])
     })
 
-  it('does not go to a head whose certificates are for another site, whatever the leader says', async () => {
+  it('does not go to a team head whose certificates are for another site, whatever the leader says', async () => {
     const swarm = sites({ run: { replicas: 1 } }).startAll()
     const memory = swarm.peer('lab-2').memory ?? assert.fail('it is not running')
     const { hear } = memory

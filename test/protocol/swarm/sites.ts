@@ -15,7 +15,7 @@ export interface Setting extends Partial<Omit<SimulationOptions, 'run'>> {
 
 export const lab = ['lab-1', 'lab-2', 'lab-3']
 
-/** A site of one fast machine, which leads, and one of three, the last of them twice as fast. All are in one cluster. */
+/** Two sites in one cluster: the clinic has one machine and leads, and the lab has three, the last twice as fast. */
 export function sites({ run: own, data, changes = {}, ...options }: Setting = {}) {
   const run = runSchema.parse({
     recipe: 'auto',

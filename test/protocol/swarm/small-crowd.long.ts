@@ -21,7 +21,7 @@ describe('A peer that joins late', () => {
     await swarm.run(120_000)
   })
 
-  it('has trained a round within the time of two after joining, and takes part until the end', () => {
+  it("contributes within two rounds' time of joining, and keeps taking part", () => {
     const [joined] = swarm.of('joined').filter(({ name }) => name === late)
     const [assigned] = swarm.of('assigned').filter(({ worker }) => worker === late)
     const applied = swarm.of('applied').filter(({ worker }) => worker === late)
@@ -39,7 +39,7 @@ describe('A peer that joins late', () => {
   })
 })
 
-/** ms from each of a worker's contributions to its next assignment. */
+/** The time from each of a worker's contributions to its next assignment, in ms. */
 function pauses(swarm: SimulatedSwarm, name: string, fromMs: number, untilMs: number): number[] {
   const given = swarm.of('assigned').filter(({ worker }) => worker === name)
   return swarm

@@ -1,4 +1,4 @@
-// Workers that split a global batch, train on while their contributions travel, and join without a snapshot.
+// Workers that split a global batch, overlap training with transfers, and join without a snapshot.
 
 import assert from 'node:assert/strict'
 import { sum } from '../../../src/base/statistics.js'
@@ -27,7 +27,7 @@ async function finished(...setting: Parameters<typeof splitting>) {
   return { swarm, entries, ledger, ms: swarm.of('applied').at(-1)!.at }
 }
 
-/** A thousand values stand for the 8.7M of adapters for a model of 360M parameters. */
+/** Residential links, on which 1,024 values take as long as the 8.7M adapter parameters of a 360M model. */
 const homeLines = (bytesPerSecond = 1.25e6): Partial<SimulationOptions> => ({
   dimensions: 1024,
   lines: new LinkQueues([{ within: 'lake', bytesPerSecond, latencyMs: 40 }], 8.7e6 / 1024),
@@ -35,7 +35,7 @@ const homeLines = (bytesPerSecond = 1.25e6): Partial<SimulationOptions> => ({
 const compression = { codec: 'int4' }
 
 describe('A split batch', () => {
-  it('lets four workers read the data of one in a third of the virtual time', async () => {
+  it("lets four workers finish in about a third of a single worker's virtual time", async () => {
     const [one, four] = [await finished(1), await finished(4)]
     assert.deepEqual(one.entries('split'), [])
     assert.ok(four.ledger.steps < 154, `${four.ledger.steps} batches`)
@@ -46,7 +46,7 @@ describe('A split batch', () => {
     )
   })
 
-  it('weighs contributions by their tokens', async () => {
+  it('weights contributions by their tokens', async () => {
     const devices = equals(2).map((device, i) => ({ ...device, secondsPerStep: 1 + i }))
     const { swarm, entries } = await finished(2, {}, { devices })
     const round = swarm.of('applied').slice(6, 8)
@@ -55,7 +55,7 @@ describe('A split batch', () => {
       assert.ok(Math.abs(weight - batches[i] / sum(batches)) < 0.05, `${weight} for ${batches}`)
   })
 
-  it('follows a friend who comes and goes, and keeps the settings of the user', async () => {
+  it("is divided again when a worker joins or leaves, and keeps the user's settings", async () => {
     const { swarm, entries } = splitting(2, {
       startPeers: 1,
       given: ['inner.learningRate', 'inner.weightDecay'],
@@ -82,7 +82,7 @@ describe('A split batch', () => {
       assert.ok(intervals.flatMap(Object.values).every(Number.isInteger), 'whole batches begin where rows do')
   })
 
-  it("ends the founder's long round when friends come, and counts it in full", async () => {
+  it("cuts the founder's long round short when others join, and applies it with weight 1", async () => {
     const { swarm, entries } = splitting(4, { startPeers: 1, stop: { steps: 300 } })
     swarm.start('peer-0')
     await swarm.run(8_000)
@@ -96,7 +96,7 @@ describe('A split batch', () => {
     swarm.invariants.work.checkIntervals(swarm.invariants.ledger)
   })
 
-  it('adapts the outer step as soon as the shares even out, if the founder was busy when its friend came', async () => {
+  it('retunes the outer momentum as soon as the shares even out after a slowdown of the founder', async () => {
     for (const busyMs of [15_000, 25_000, 35_000, 45_000]) {
       const [founder, friend] = equals(2, 1)
       const changes = [
@@ -120,7 +120,7 @@ describe('A split batch', () => {
     }
   })
 
-  it('tells a machine that would not help to stand by, until the other leaves', async () => {
+  it('puts a much slower machine on standby until the faster one leaves', async () => {
     const devices = equals(2).map((device, i) => ({ ...device, secondsPerStep: [3, 0.1][i] }))
     const { swarm } = splitting(2, { replicas: 1, stop: { steps: 120 } }, { devices })
     await swarm.startAll().run(10_000)
@@ -135,8 +135,8 @@ describe('A split batch', () => {
   })
 })
 
-describe('On home lines', () => {
-  it('overlap turns the time of transfers into steps that count', async () => {
+describe('On residential links', () => {
+  it('overlap keeps a worker training during its transfers', async () => {
     const rateOf = async (overlap: boolean) => {
       const changes = {
         compression,
@@ -170,7 +170,7 @@ describe('On home lines', () => {
     },
   })
 
-  it('a short run makes up for its long rounds with epochs, and all workers keep the beat', async () => {
+  it('a short run compensates for its long rounds with more epochs, and staleness stays low', async () => {
     const [near, far] = [await finished(3, short, withEpochs(125e6)), await finished(3, short, withEpochs())]
     assert.match(near.ledger.finished!.reason, /^5 epochs/)
     assert.match(far.ledger.finished!.reason, /^8 epochs/)
@@ -182,7 +182,7 @@ describe('On home lines', () => {
     )
   })
 
-  it('a machine whose link would delay the end stands by, and fetches no snapshot', async () => {
+  it('a machine whose link would delay the end goes on standby, and fetches no snapshot', async () => {
     const [alone, both] = [
       await finished(1, short, withEpochs()),
       await finished(2, short, withEpochs(0.2e6)),
@@ -197,7 +197,7 @@ describe('On home lines', () => {
     assert.equal(entries('apply').at(-3)?.weight, 1)
   })
 
-  it('a late joiner trains from a twelfth of a snapshot, and becomes a replica later', async () => {
+  it('a late joiner starts training without a snapshot, and becomes a replica later', async () => {
     const { swarm } = splitting(2, { compression, startPeers: 1, stop: { minutes: 14 } }, homeLines())
     swarm.start('peer-0')
     await swarm.run(70_000)

@@ -1,4 +1,4 @@
-// A judgement that a machine or its link is too slow needs more than one measurement, and can be withdrawn.
+// A slow machine or link is put on standby only after several measurements, and returns once it has recovered.
 
 import assert from 'node:assert/strict'
 import type { SimulationOptions } from '../../../src/lab/simulator/options.js'
@@ -73,10 +73,10 @@ async function joinedAt(atMs: number, own: Parameters<typeof pair>[0]) {
 }
 
 describe('Standby', () => {
-  it('does not follow from one stalled round', async () => {
+  it('is not triggered by one stalled round', async () => {
     const { swarm, entries } = pair({})
     await swarm.startAll().run(1)
-    // After the calibration, and before the first round.
+    // The slowdown begins after the calibration, and before the first round.
     Object.assign(swarm.peer('friend').device, slow(1000, 0, 30_000))
     await swarm.run(60_000)
     const speeds = entries('apply').map(({ speed }) => speed)
@@ -84,7 +84,7 @@ describe('Standby', () => {
     assert.deepEqual(standbys(swarm), [])
   })
 
-  it('does not follow from one stalled transfer, which a benchmark of the link disproves', async () => {
+  it('is not triggered by one stalled transfer if a benchmark shows that the link is fast', async () => {
     const { swarm } = pair(
       { friend: { secondsPerStep: 10 } },
       { ...firstUploadTakes(170), figures: { ...figures, realParameters: 8e6 } },
@@ -133,7 +133,7 @@ describe('Standby', () => {
 })
 
 describe('Rounds that were lengthened for a slow link', () => {
-  it('are short again as soon as it has recovered', async () => {
+  it('become short again as soon as the link has recovered', async () => {
     const { swarm, entries } = pair({}, firstUploadTakes(300))
     await swarm.startAll().run(2 * twoMinutes)
     const [usual, long, last] = entries('tune').map(({ tuning }) => tuning.localSteps)
@@ -151,13 +151,13 @@ describe('A busy processor', () => {
 })
 
 describe("The founder's long round", () => {
-  it('ends early for a joiner that is too slow to change its share', async () => {
+  it("ends early even if the joiner is too slow to change the founder's share", async () => {
     const { entries } = await joinedAt(5_000, { friend: { secondsPerStep: 8 } })
     assert.equal(entries('split')[0].batch.share, 1)
     assert.deepEqual([entries('apply')[0].steps < 8, entries('apply')[0].weight], [true, 1])
   })
 
-  it('is taken back for a joiner that is 300 times faster', async () => {
+  it('is reassigned to a joiner that is 300 times faster', async () => {
     const { swarm, entries } = await joinedAt(5_000, { founder: { secondsPerStep: 300 } })
     assert.deepEqual(
       swarm.of('assigned').map(({ worker }) => worker),

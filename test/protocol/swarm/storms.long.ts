@@ -1,4 +1,4 @@
-// Thousands of swarms under faults drawn from a seed: no promise is broken, and everything is exercised.
+// Thousands of swarms under faults drawn from a seed: no invariant is violated, and every kind of fault occurs.
 
 import assert from 'node:assert/strict'
 import { coverageLines } from '../../../src/cli/commands/storm.js'
@@ -28,7 +28,7 @@ function testStorms(count: number): void {
     console.log(coverageLines(coverage()).join('\n'))
   })
 
-  it('break no promise', async () => {
+  it('violate no invariant', async () => {
     const broken = halves.flatMap((half) => half.broken)
     if (broken.length === 0) return
     const all = broken.map(({ seed, what }) => `seed ${seed}: ${what}`).join('\n')
@@ -56,7 +56,7 @@ function testStorms(count: number): void {
 
 describe('Storms in which users pause their peers', () => {
   for (const first of [firstSeedWithPauses, firstSeedWithTeams + firstSeedWithPauses])
-    it(`break no promise from seed ${first}`, async () => {
+    it(`violate no invariant from seed ${first}`, async () => {
       const { broken, coverage } = await storms({ first, count: 15, threads: 2 })
       assert.deepEqual(broken, [])
       assert.deepEqual(missing(coverage, 'entry', ['pause']), [])
@@ -69,7 +69,7 @@ describe('Storms that reach rare states of clusters and sites', () => {
     27_182_812_628,
   ]
   for (const seed of seeds)
-    it(`break no promise with seed ${seed}`, async () => assert.equal((await storm(seed)).broken, null))
+    it(`violate no invariant with seed ${seed}`, async () => assert.equal((await storm(seed)).broken, null))
 })
 
 const missing = (coverage: Coverage, group: string, kinds: readonly string[]): readonly string[] =>

@@ -4,7 +4,7 @@ import { replay } from '../../../src/lab/simulator/storms/replay.js'
 import { storm } from '../../../src/lab/simulator/storms/storm.js'
 
 describe('A storm', () => {
-  it('is the same every time, to the last event', async () => {
+  it('is deterministic for its seed', async () => {
     for (const seed of [21, 27, 37]) assert.deepEqual(await storm(seed), await storm(seed))
   })
 

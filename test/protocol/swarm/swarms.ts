@@ -70,7 +70,7 @@ export function votersOf({ invariants: { ledger } }: SimulatedSwarm): readonly s
   return ledger.configuration.voters.map((id) => memberOf(ledger, id).name)
 }
 
-/** A trace that records every message of one type as seen by its receiver. */
+/** A trace that appends every line to `lines`. */
 export function record(lines: TraceLine[]): (line: TraceLine) => void {
   return (line) => lines.push(line)
 }

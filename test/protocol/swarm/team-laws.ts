@@ -48,7 +48,7 @@ const distinct = <One>(all: readonly One[]) => [...new Set(all)].sort()
 const failedIn = ({ invariants: { committed } }: SimulatedSwarm) =>
   committed.flatMap((entry) => (entry.kind === 'expire' || entry.kind === 'refuse' ? entry.worker : []))
 
-/** Every machine always sends the same, so that models can be compared whichever data it is given. */
+/** A task in which each machine always sends the same update, so that models do not depend on the assigned data. */
 function fixedUpdates() {
   let task = toyOf(labs().swarm) as SimulatedTask
   for (const [at, { id }] of [...labs().swarm.peers.values()].entries())
@@ -77,7 +77,7 @@ async function distanceToFlat(
   return Math.max(...ours.map((value, i) => Math.abs(value - theirs[i])))
 }
 
-/** A machine goes wrong after three rounds. Returns how many of its later ones are applied in an average. */
+/** Corrupts a machine's updates after three rounds. Returns how many corrupt updates are applied in an average. */
 async function withCulprit(name: string, how: Nonsense) {
   const dimensions = 512
   const noisy = gotWrong(
@@ -169,7 +169,7 @@ export const teamLaws = {
   async 'what compression loses of an average is sent with the next'() {
     const outer = { method: 'buffered-sgd', learningRate: 1 }
     const changes = { compression: { codec: 'int4' }, outer: { ...outer, aggregate: true, bufferSize: 2 } }
-    // Half a step of the codec, however many rounds there are.
+    // The error stays within half a quantization step, however many rounds there are.
     assert.ok((await distanceToFlat(changes, { ...outer, bufferSize: 6 }, 40)) < 0.015 / 14)
   },
 

@@ -1,3 +1,4 @@
+// Runs the tests of teams on the unchanged code. `mutations.long.ts` checks that they can fail.
 import { teamLaws } from './team-laws.js'
 
 describe('Where a cluster is one worker', () => {

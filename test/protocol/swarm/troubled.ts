@@ -91,20 +91,20 @@ export async function troubled({ compression, roundsAhead, fragments: count, unt
 
 export type TroubledRun = Awaited<ReturnType<typeof troubled>>
 
-/** A worker's residual at the end is whatever it did not send of its rounds, except for failed ones. */
+/** Asserts that each worker's residual is the sum of its pseudo-gradients minus what it sent, without failed rounds. */
 export function assertNothingIsLost({ swarm, task, sent }: TroubledRun): void {
   for (const [name, { id, disk }] of swarm.peers) {
     const { residual = null } = disk.workerRecord ?? {}
-    const inVain = new Set(
+    const failedRounds = new Set(
       swarm.invariants.committed.flatMap((entry) =>
         entry.kind === 'refuse' || entry.kind === 'expire' ? [entry.assignment] : [],
       ),
     )
-    // The last one may still have been in transit when the run ended.
+    // A worker's last contribution may still have been in transit when the run ended.
     const rounds = swarm.invariants.committed.flatMap((entry) => {
       if (entry.kind !== 'assign' || entry.assignment.worker !== id) return []
       const { id: round } = entry.assignment
-      return sent.has(round) && !inVain.has(round) ? [round] : []
+      return sent.has(round) && !failedRounds.has(round) ? [round] : []
     })
     const applied = swarm.invariants.committed.filter(
       (entry) => entry.kind === 'apply' && entry.worker === id,

@@ -14,7 +14,7 @@ describe('The choices of a recipe', () => {
       assert.ok(swarm.of('tuned').some(({ peer, outer }) => peer === name && outer?.bufferSize === 3))
   })
 
-  it('leave out an outer step that the user chose', async () => {
+  it('omit the outer step if the user chose another outer optimizer', async () => {
     const told = (await run({ method: 'buffered-sgd' })).of('tuned')
     assert.ok(told.length > 0 && told.every(({ outer }) => outer === undefined))
   })

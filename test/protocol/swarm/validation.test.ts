@@ -43,7 +43,7 @@ describe('The first validations', () => {
     assert.deepEqual(await versions(['validation.everyVersions']), [0, 26, 30])
   })
 
-  it('give the result its initial loss, even if training is over before that is known', async () => {
+  it('give the best version its initial loss, even if training ends before version 0 is validated', async () => {
     const firstLosses: (number | null)[] = []
     const swarm = simulate({
       figures,

@@ -16,7 +16,7 @@ function windowsOf(swarm: ReturnType<typeof simulate>) {
 }
 
 describe('A grace window', () => {
-  it('includes all peers again and again if they start together', async () => {
+  it('includes all peers in every round if they start together', async () => {
     const swarm = await simulate({ changes: { localSteps: 30 } })
       .startAll()
       .run()
@@ -44,7 +44,7 @@ describe('A grace window', () => {
     assert.ok(waits.filter((wait) => wait < 50).length >= waits.length / 2, `alice waited ${waits} ms`)
   })
 
-  it('also includes workers on a slow line if the run aligns rounds', async () => {
+  it('also includes workers on a slow link if the run aligns rounds', async () => {
     const devices = ['alice', 'bob'].map((name) => ({ name, cluster: name, secondsPerStep: 0.1 }))
     const network = { ...quietNetwork, betweenMs: 1_000 }
     const shared = async (align: boolean): Promise<number> => {

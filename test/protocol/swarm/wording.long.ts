@@ -1,4 +1,4 @@
-// Whatever happens in a run is put into words without gaps: in transcripts, in the terminal and on the live page.
+// No text about a run shows a missing value, whether in transcripts, in the terminal or on the live page.
 import assert from 'node:assert/strict'
 import { recordOf } from '../../../src/lab/experiments/virtual/virtual-records.js'
 import type { TraceLine } from '../../../src/lab/simulator/options.js'
@@ -12,7 +12,7 @@ import { Paper, show } from '../../views/terminal/paper.js'
 import { hierarchy, latestMs } from './hierarchies.js'
 import { parts } from './parts.js'
 
-/** What JavaScript prints in place of a value that is missing or is no text. */
+/** What JavaScript prints for a value that is missing or is not a string. */
 const gap = /\b(undefined|null)\b|\[object /
 
 function assertNoGaps(lines: readonly string[]): void {
@@ -36,8 +36,8 @@ function onPage(records: readonly EventRecord[]): readonly string[] {
   return [...new Set(lines)]
 }
 
-describe('The words for what happens', () => {
-  it('in a storm have no gaps', async () => {
+describe('The printed output', () => {
+  it('of a storm never contains undefined, null or [object Object]', async () => {
     for (const seed of parts(1, 30)) {
       const lines: TraceLine[] = []
       await storm(seed, (line) => lines.push(line))
@@ -52,7 +52,7 @@ describe('The words for what happens', () => {
     }
   })
 
-  it('in a hierarchical run have no gaps', async () => {
+  it('of a hierarchical run never contains undefined, null or [object Object]', async () => {
     const records: EventRecord[] = []
     await hierarchy({ report: (report, swarm) => records.push(recordOf(report, swarm)) })
       .startAll()

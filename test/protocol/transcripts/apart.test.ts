@@ -1,4 +1,4 @@
-// Golden transcripts of peers that train apart. See transcripts.test.ts for how to regenerate them.
+// Golden transcripts of peers that train without a leader. See transcripts.test.ts for how to regenerate them.
 import assert from 'node:assert/strict'
 import { trio } from '../swarm/swarms.js'
 import { assertGolden, pass, Scene, untilVoters, versionOf } from './scene.js'
@@ -35,21 +35,21 @@ describe('The transcript', () => {
     assertGolden('two-friends', scene)
   })
 
-  it('of three homes whose lines fail for a night', async () => {
+  it('of three peers whose links fail for a night', async () => {
     const scene = new Scene(
-      'Three homes lose each other for a night. Each trains on, and the run merges all three.',
+      'Three peers lose each other for a night. Each trains on, and the run merges all three.',
       {
         changes: { apart: 'train', merge: 'average', localSteps: 100, stop: { versions: 100_000 } },
       },
     )
     const merged = () => scene.swarm.of('applied').filter(({ apart }) => apart !== undefined)
     await scene.before('alice, bob and carol train, and all three vote', untilVoters(3))
-    await scene.before('their lines fail', (swarm) => {
+    await scene.before('their links fail', (swarm) => {
       for (const { name } of trio) swarm.cut(name)
     })
     await scene.before('the night passes, shortened to half an hour', pass(1_800_000))
     await scene.show(
-      'the lines are back: they elect a leader, and take turns to merge what they learned',
+      'the links are back: they elect a leader, and take turns to merge what they learned',
       async (swarm) => {
         for (const { name } of trio) swarm.mend(name)
         await swarm.runUntil(() => merged().length === 3, swarm.clock.now + 600_000)
@@ -61,6 +61,6 @@ describe('The transcript', () => {
         .sort(),
       ['alice', 'bob', 'carol'],
     )
-    assertGolden('three-homes', scene)
+    assertGolden('three-peers-apart', scene)
   })
 })

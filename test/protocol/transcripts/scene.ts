@@ -1,5 +1,4 @@
-// A scene consists of commands to a simulated swarm, each described in words, and a transcript of what the
-// shown ones caused.
+// A scene runs described commands on a simulated swarm, and records a transcript of the commands that it shows.
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -73,7 +72,7 @@ export const untilVoters =
       const configuration = name === null ? undefined : swarm.state(name).replica?.ledger.configuration
       return configuration?.next === null && configuration.voters.length === count
     })
-    // Lets the effects of that finish.
+    // The messages and writes that follow the change of voters need a moment to finish.
     await pass(100)(swarm)
   }
 
