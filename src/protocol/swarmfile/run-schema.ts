@@ -201,13 +201,13 @@ export const runSchema = z.strictObject({
   hierarchy: hierarchySchema
     .optional()
     .describe(
-      'Makes each cluster a swarm of its own under an upper swarm. By default all peers form a single flat swarm.',
+      'A research feature that makes each cluster a swarm of its own under an upper swarm. By default all peers form a single flat swarm.',
     ),
   compression: compressionSchema.prefault({}),
   fragments: fragmentsSchema
     .optional()
     .describe(
-      'Makes each contribution cover only one fragment of the parameters, in turn. By default it covers all of them.',
+      'A research feature that makes each contribution cover only one fragment of the parameters, in turn. By default it covers all of them.',
     ),
   localSteps: count.default(30).describe('H: local steps per round of the fastest worker.'),
   dylu: z
@@ -233,7 +233,7 @@ export const runSchema = z.strictObject({
     .max(8)
     .default(0)
     .describe(
-      'Number of further rounds that a worker may train while its contribution is in transit or there is no leader.',
+      'A research feature: the number of further rounds that a worker may train while its contribution is in transit or there is no leader.',
     ),
   apart: z
     .enum(['wait', 'train'])
