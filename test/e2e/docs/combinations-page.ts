@@ -1,9 +1,8 @@
 // Generates docs/reference/combinations.md from the table of features.
 import { type Rule, rules } from '../../../src/protocol/swarmfile/combinations.js'
 import { type FeatureId, features } from '../../../src/protocol/swarmfile/features.js'
-import { named, verdictOn } from '../../protocol/swarmfile/pairs.js'
+import { named } from '../../protocol/swarmfile/pairs.js'
 
-const marks = { works: '✓', reduced: '~', off: 'off', refused: '✗' }
 /** Where the key alone does not say how a feature is turned on. */
 const spelled: Partial<Record<FeatureId, string>> = {
   private: '`--private`',
@@ -26,35 +25,38 @@ const nameOf = (id: FeatureId): string => features[id].name ?? features[id].labe
 const table = (head: readonly string[], rows: readonly (readonly string[])[]): string =>
   [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n')
 
-/** Rules with the same cause and reason share a row. */
-function rowsOf(...kinds: Rule['kind'][]): string[][] {
-  const rows = new Map<string, Rule[]>()
-  for (const rule of rules.filter(({ kind }) => kinds.includes(kind)))
-    rows.set(rule.by + rule.reason, [...(rows.get(rule.by + rule.reason) ?? []), rule])
-  return [...rows.values()].map((same) => [
-    nameOf(same[0].by),
-    same.map(({ of }) => nameOf(of)).join(', '),
-    same[0].reason.replace(/run(\.\w+)+/g, '`$&`'),
-  ])
+/** Joins the cells of one column, for rows that agree in all the others. */
+function merged(rows: readonly string[][], column: number, separator: string): string[][] {
+  const groups = new Map<string, string[]>()
+  for (const row of rows) {
+    const key = row.toSpliced(column, 1).join('|')
+    const earlier = groups.get(key)
+    groups.set(key, earlier?.with(column, earlier[column] + separator + row[column]) ?? row)
+  }
+  return [...groups.values()]
 }
 
-const matrix = table(
-  ['feature', 'turned on by', ...named.slice(0, -1).map((_, at) => `${at + 1}`)],
-  named.map((one, row) => [
-    `${row + 1}. ${nameOf(one)}`,
-    settingOf(one),
-    ...named.slice(0, -1).map((other, column) => (column < row ? marks[verdictOn([one, other])] : '')),
-  ]),
+/** Rules with the same cause and reason share a row, and so do causes with the same consequences. */
+function rowsOf(kind: Rule['kind']): string[][] {
+  const rows = rules
+    .filter((rule) => rule.kind === kind)
+    .map(({ by, of, reason }) => [nameOf(by), nameOf(of), reason.replace(/run(\.\w+)+/g, '`$&`')])
+  return merged(merged(rows, 1, ', '), 0, ' or ')
+}
+
+const settings = table(
+  ['feature', 'turned on by'],
+  named.map((id) => [nameOf(id), settingOf(id)]),
 )
 
 export const combinationsPage = (): string => `# Which features combine
 
-This page is generated from the table that skein checks every run against.
+Any two of these features work together, unless the pair is [refused](#refused), or one of them is [off](#off) or
+[reduced](#reduced). This page is generated from the table that skein checks every run against.
 
-Two features either work together (✓), or one of them is [reduced](#reduced) (~) or [off](#off), or the pair is
-[refused](#refused) (✗). When a run starts, it prints what is off or reduced.
+${settings}
 
-${matrix}
+Hierarchies, fragments and rounds ahead are [research features](../swarms.md#research-features).
 
 ## Refused
 
@@ -78,7 +80,7 @@ ${table(['with', 'this is off', 'because'], rowsOf('disables'))}
 
 ${table(['with', 'this is reduced', 'how'], rowsOf('reduces'))}
 
-These apply to the default runs, and are not printed:
+A run reports those at its start, but not the following, which apply to the default runs:
 
 ${table(['with', 'this is reduced', 'how'], rowsOf('affects'))}
 `

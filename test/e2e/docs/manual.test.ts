@@ -1,4 +1,4 @@
-// Checks that errors and help texts point to files that the user has.
+// Checks that errors and help texts point to files that the user has, and that the manual quotes real messages.
 import assert from 'node:assert/strict'
 import { join, relative, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -9,7 +9,7 @@ import { checksOf } from '../../../src/cli/output/doctor-checks.js'
 import { commandNames } from '../../../src/cli/program.js'
 import { answer } from '../../cli/answers.js'
 import { packaged } from './packaged.js'
-import { textOf } from './pages.js'
+import { quotedIn, rowsIn, textOf } from './pages.js'
 
 const root = fileURLToPath(packageRoot)
 const keysPath = join(root, 'docs', 'reference', 'keys.md')
@@ -51,6 +51,18 @@ describe('The manual', () => {
     const problem = { what: 'it has a problem', remedy: "see skein's docs/reference/keys.md" }
     const [{ remedy }] = checksOf({ about: 'unreadable', name: 'file', problem })
     assert.equal(remedy, `see ${keysPath}`)
+  })
+
+  it('quotes only messages that are in the source code as symptoms', () => {
+    const source = globSync('src/**/*.ts', { cwd: root }).map(textOf).join('\n')
+    const quoted = rowsIn('docs/troubleshooting.md')
+      .flatMap(([symptom]) => quotedIn(symptom))
+      .flatMap((message) => message.split('...'))
+    assert.notDeepEqual(quoted, [])
+    assert.deepEqual(
+      quoted.filter((part) => !source.includes(part)),
+      [],
+    )
   })
 
   it('has every page that source code, swarm files and service files mention', () => {

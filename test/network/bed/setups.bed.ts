@@ -1,4 +1,4 @@
-// Setups that docs/networks.md describes: containers, IPv6, two links, and cloned machines.
+// Setups that the manual describes: containers, IPv6, two links, and cloned machines.
 import assert from 'node:assert/strict'
 import { cpSync } from 'node:fs'
 import { readStatus } from '../../../src/peer/status/last-status.js'
