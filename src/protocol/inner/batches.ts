@@ -1,5 +1,7 @@
-// Selects the tokens that a local step reads. The choice depends only on the seed, the shard and the position
-// in it, so that any worker can continue a shard where another one stopped.
+// Selects the tokens that a local step reads. The choice depends only on the seed, the shard and the position in the
+// shard, so any worker can continue a shard where another worker stopped.
+//
+// A negative token is masked: the model reads it as input, but it is not a target of the loss.
 
 import { hash32, permute, stream, uniform } from '../../base/random.js'
 import type { TokenArray, Tokens } from '../../base/tokens.js'
@@ -18,7 +20,7 @@ export function shardAt(tokens: number, index: number, shards: number): Shard {
 }
 
 /**
- * Sizes |D_i| of all shards, in sequences of `context` predicted tokens.
+ * Returns the size |D_i| of each shard, counted in sequences of `context` targets.
  *
  * @param tokens number of training tokens
  * @throws UserError if a shard is shorter than one sequence
@@ -26,30 +28,29 @@ export function shardAt(tokens: number, index: number, shards: number): Shard {
 export function shardSizes(tokens: number, shards: number, context: number): number[] {
   return Array.from({ length: shards }, (_, index) => {
     const { length } = shardAt(tokens, index, shards)
-    if (length <= context) throw tooShort(tokens, shards, context)
+    if (length <= context) throw shardTooShortError(tokens, shards, context)
     return Math.floor(length / context)
   })
 }
 
-function tooShort(tokens: number, shards: number, context: number): UserError {
-  const most = Math.floor(tokens / (context + 1))
+function shardTooShortError(tokens: number, shards: number, context: number): UserError {
+  const max = Math.floor(tokens / (context + 1))
   return new UserError(
     'data',
     `with ${tokens} training tokens in ${shards} shards, a shard would be shorter than one sequence of ${context + 1} tokens`,
-    most >= 1
-      ? `use at most ${most} shards (run.data.shards), a larger corpus, or a shorter context (run.model.context)`
+    max >= 1
+      ? `use at most ${max} shards (run.data.shards), a larger corpus, or a shorter context (run.model.context)`
       : 'use a larger corpus, or a shorter context (run.model.context)',
   )
 }
 
 /**
- * The batch of one local step: [batch, context + 1] token ids, row by row. In each row, the last `context`
+ * Returns the batch of one local step as [batch, context + 1] token ids, row by row. In each row, the last `context`
  * tokens are the targets for the first `context` tokens.
  *
- * Every epoch divides the shard into windows again, starting from a random offset, and visits each window
- * once in random order. The shard is read as a ring, so that tokens near its ends are read as often as all
- * others. If a window has nothing to predict, for example in the middle of a long question, the next one that
- * does is read instead.
+ * Every epoch divides the shard into windows again, starting from a random offset, and visits each window once in
+ * random order. The shard is read as a ring, so that tokens near its ends are read as often as all others. If a window
+ * has no target, for example in the middle of a long prompt, the next window with a target is read instead.
  *
  * @param position local steps taken on the shard before this one
  * @throws UserError if the shard is shorter than one sequence
@@ -64,17 +65,17 @@ export function batchOf(
   seed: number,
 ): Int32Array {
   const { start, length } = shardAt(tokens.length, shardIndex, shards)
-  if (length <= context) throw tooShort(tokens.length, shards, context)
+  if (length <= context) throw shardTooShortError(tokens.length, shards, context)
   const windows = Math.floor(length / context)
   const ids_BT1 = new Int32Array(batch * (context + 1))
   for (let row = 0; row < batch; row++) {
-    const point = position * batch + row
-    const epoch = Math.floor(point / windows)
+    const sequenceIndex = position * batch + row
+    const epoch = Math.floor(sequenceIndex / windows)
     const offset = Math.floor(uniform(seed, stream.dataOffset, shardIndex, epoch) * length)
     const order = hash32(seed, stream.dataOrder, shardIndex, epoch)
-    const window = permute(point % windows, windows, order)
+    const window = permute(sequenceIndex % windows, windows, order)
     const ids_T1 = ids_BT1.subarray(row * (context + 1), (row + 1) * (context + 1))
-    readFirst(ids_T1, windows, (ahead) => {
+    readWindowWithTargets(ids_T1, windows, (ahead) => {
       const begin = (offset + ((window + ahead) % windows) * context) % length
       const untilEnd = Math.min(context + 1, length - begin)
       ids_T1.set(tokens.subarray(start + begin, start + begin + untilEnd))
@@ -85,72 +86,75 @@ export function batchOf(
   return ids_BT1
 }
 
-/** Reads windows until one of them has something to predict. */
-function readFirst(ids_T1: Int32Array, windows: number, read: (ahead: number) => void): void {
+/** Loads consecutive windows into the row, and stops at the first window that has a target. */
+function readWindowWithTargets(ids_T1: Int32Array, windows: number, read: (ahead: number) => void): void {
   for (let ahead = 0; ahead < windows; ahead++) {
     read(ahead)
     if (ids_T1.some((id, i) => i > 0 && id >= 0)) return
   }
 }
 
-/** Batches created on request, as all batches of a long text may not fit in memory. */
+/** A list of batches that are created on demand, because all batches of a large dataset may not fit in memory. */
 export interface Batches {
   readonly count: number
-  /** The batch with this index, starting at 0. */
+  /** Returns the batch with this index, counting from 0. */
   at(index: number): Int32Array
-  /** The conversations in each of its rows, if the data has them. */
+  /** Returns the conversations in each row of a batch. Only datasets of conversations have this method. */
   conversationsAt?(index: number): readonly (readonly TokenArray[])[]
 }
 
-/** What a step reads of batches that are split. */
+/** The fraction of a batch that one worker reads in a step when workers split the batch. */
 export interface Part {
+  /** The conversations of this part, repacked into rows. */
   readonly rows: readonly (readonly TokenArray[])[]
-  /** The numbers of the whole batches' rows that begin in it. Each row begins in exactly one part. */
+  /** The numbers of the unsplit rows that begin in this part. Each unsplit row begins in exactly one part. */
   readonly begun: readonly number[]
-  /** The flat array. */
+  /** The same rows as the flat array that the model takes. */
   readonly batch: Int32Array
 }
 
+/** A deterministic data loader: the same arguments give the same batch on every worker. */
 export interface Reading {
-  /** Sizes |D_i| of all shards, in rows. @throws UserError if a shard would be empty */
+  /** Returns the size |D_i| of each shard, in rows. @throws UserError if a shard would be empty */
   shardSizes(shards: number): number[]
   /**
-   * The batch of one local step as a flat array.
+   * Returns the batch of one local step as a flat array.
    *
    * @param position local steps taken on the shard before this one
    */
   batch(rows: number, shard: number, shards: number, position: number, seed: number): Int32Array
-  /** The conversations in each row of that batch, if the data has them. */
+  /** Returns the conversations in each row of a step's batch. Only datasets of conversations have this method. */
   conversations?(...step: Parameters<Reading['batch']>): readonly (readonly TokenArray[])[]
-  /** The conversations in fractions of batches, packed anew; only if the model packs them. */
+  /** Returns the conversations in fractional intervals of a shard. Only packed datasets have this method. */
   part?(rows: number, shard: number, shards: number, data: readonly Interval[], seed: number): Part
-  /** At most this many held-out batches, the same ones every time. The last may have fewer rows. */
+  /** Returns at most `batches` validation batches, which are the same on every call. The last may have fewer rows. */
   heldOut(rows: number, batches: number): Batches
 }
 
-/** Requests all batches there are. The last one may have fewer rows. */
+/** The batch count that requests the whole validation set, including an incomplete last batch. */
 export const allBatches = Number.MAX_SAFE_INTEGER
 
-/** Plans how to take batches with at most this many rows from the validation set. */
-export function heldOutRows(held: number, most: number, batches: number) {
-  const rows = Math.min(most, held)
-  const whole = Math.floor(held / rows)
-  const all = batches === allBatches ? held : rows * Math.min(batches, whole)
+/** Selects evenly spaced rows of the validation set, for up to `batches` batches of at most `max` rows each. */
+export function heldOutRows(availableRows: number, max: number, batches: number) {
+  const rows = Math.min(max, availableRows)
+  const fullBatches = Math.floor(availableRows / rows)
+  const totalRows = batches === allBatches ? availableRows : rows * Math.min(batches, fullBatches)
   return {
-    count: Math.ceil(all / rows),
-    /** Number of rows in a batch. */
-    rowsIn: (batch: number): number => Math.min(rows, all - batch * rows),
-    /** Position of a row in the validation set, spread evenly. */
-    place: (batch: number, row: number): number => Math.floor(((batch * rows + row) * held) / all),
+    count: Math.ceil(totalRows / rows),
+    /** Returns the number of rows in a batch. */
+    rowsIn: (batch: number): number => Math.min(rows, totalRows - batch * rows),
+    /** Maps a row of a batch to its index in the validation set. */
+    place: (batch: number, row: number): number =>
+      Math.floor(((batch * rows + row) * availableRows) / totalRows),
   }
 }
 
 /**
- * Batches of the validation set, [rows, context + 1] each, spread evenly over it and the same every time. No
- * two sequences share a target. If the part is small, there are fewer batches, or a single one with fewer
- * rows.
+ * Returns validation batches of shape [rows, context + 1], which are spread evenly over the validation set and
+ * are the same on every call. Their windows do not overlap. A small validation set gives fewer batches, or a
+ * single batch with fewer rows.
  *
- * @throws UserError if the part is shorter than one sequence
+ * @throws UserError if the validation set is shorter than one sequence
  */
 export function heldOutBatches(tokens: Tokens, batch: number, context: number, batches: number): Batches {
   const windows = Math.floor((tokens.length - 1) / context)
@@ -168,7 +172,7 @@ export function heldOutBatches(tokens: Tokens, batch: number, context: number, b
     for (let row = 0; row < rows; row++) {
       const window = place(index, row)
       const ids_T1 = ids_BT1.subarray(row * (context + 1), (row + 1) * (context + 1))
-      readFirst(ids_T1, windows, (ahead) => {
+      readWindowWithTargets(ids_T1, windows, (ahead) => {
         const first = ((window + ahead) % windows) * context
         ids_T1.set(tokens.subarray(first, first + context + 1))
       })

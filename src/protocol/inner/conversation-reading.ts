@@ -1,5 +1,5 @@
-// Reads conversations as rows. Every epoch shuffles those of a shard and packs them anew, so each is read once in an
-// epoch, and in other company each time.
+// The data loader for conversations. Every epoch shuffles the conversations of a shard and packs them into rows again,
+// so each conversation is read once per epoch, with different neighbours each time.
 
 import { hash32, permute, stream, uniform } from '../../base/random.js'
 import type { TokenArray, Tokens } from '../../base/tokens.js'
@@ -15,32 +15,32 @@ export function readConversations(train: Tokens, heldOut: Tokens, packing: Packi
     rows.map((row) => row.map((one) => tokensOfSequence(tokens, one)))
   const batchOf = (rows: readonly (readonly TokenArray[])[]): Int32Array =>
     flatBatch(rows.map((row) => (size === undefined ? paddedRow(row[0], context) : packedRow(row, size))))
-  const known = new Map<number, Epochs>()
+  const rowsByShard = new Map<number, Epochs>()
   let inOrder: Sequence[][] | undefined
   let atRandom: Sequence[][] | undefined
   const conversations: NonNullable<Reading['conversations']> = (rows, shard, shards, position, seed) => {
-    let epochs = known.get(shard)
+    let epochs = rowsByShard.get(shard)
     if (epochs?.seed !== seed) {
       const { start, length } = shardAt(train.length, shard, shards)
       epochs = new Epochs(
         train,
-        learnable(train, context, start, start + length),
+        sequencesWithTargets(train, context, start, start + length),
         packing,
         shard,
         seed,
         dropout,
       )
-      known.set(shard, epochs)
+      rowsByShard.set(shard, epochs)
     }
     return Array.from({ length: rows }, (_, row) => epochs.row(position * rows + row))
   }
-  const heldRows = (batches: number): Sequence[][] => {
+  const validationRows = (batches: number): Sequence[][] => {
     if (packing.shuffled && batches !== allBatches) {
-      // Neighbours in a sorted file are alike, so a few rows of them would miss most labels.
-      atRandom ??= inRows(heldOut, shuffled(learnable(heldOut, context), stream.validation), size)
+      // Adjacent examples of a sorted file are similar, so a few unshuffled rows would miss most labels.
+      atRandom ??= inRows(heldOut, shuffled(sequencesWithTargets(heldOut, context), stream.validation), size)
       return atRandom
     }
-    inOrder ??= inRows(heldOut, learnable(heldOut, context), size)
+    inOrder ??= inRows(heldOut, sequencesWithTargets(heldOut, context), size)
     return inOrder
   }
   return {
@@ -52,12 +52,12 @@ export function readConversations(train: Tokens, heldOut: Tokens, packing: Packi
       ((rows, shard, shards, data, seed) => {
         const spans = data.map(({ position, steps }) => [position * rows, (position + steps) * rows] as const)
         const rowAt = (number: number) => conversations(1, shard, shards, number, seed)[0]
-        const packed = filled(conversationsIn(spans, rowAt), size)
+        const packed = packInOrder(conversationsIn(spans, rowAt), size)
         const begun = spans.flatMap(([from, to]) => integersIn(from, to))
         return { rows: packed, begun, batch: batchOf(packed) }
       }),
     heldOut: (most, batches) => {
-      const all = heldRows(batches)
+      const all = validationRows(batches)
       const takesAll = packing.shuffled && all.length <= most * batches
       const { count, rowsIn, place } = heldOutRows(all.length, most, takesAll ? allBatches : batches)
       const conversationsAt = (batch: number) =>
@@ -76,7 +76,10 @@ const shuffled = (sequences: readonly Sequence[], key: number): Sequence[] =>
 const integersIn = (from: number, to: number): number[] =>
   Array.from({ length: Math.ceil(to) - Math.ceil(from) }, (_, i) => Math.ceil(from) + i)
 
-/** The conversations of row r lie evenly spaced in [r, r + 1). If none is in the spans, the nearest is read again. */
+/**
+ * Returns the conversations in fractional ranges of rows. The conversations of row r have evenly spaced positions in
+ * [r, r + 1). A step must not be empty, so if the ranges contain none, the nearest conversation is read again.
+ */
 function conversationsIn(
   spans: readonly (readonly [from: number, to: number])[],
   rowAt: (number: number) => readonly TokenArray[],
@@ -94,8 +97,8 @@ function conversationsIn(
   return [row[Math.floor((from % 1) * row.length)]]
 }
 
-/** Rows of this size that hold the conversations in their order. */
-function filled(conversations: readonly TokenArray[], size: RowSize): TokenArray[][] {
+/** Packs conversations into rows in their given order, and starts a new row whenever the next one does not fit. */
+function packInOrder(conversations: readonly TokenArray[], size: RowSize): TokenArray[][] {
   const rows: TokenArray[][] = [[]]
   for (const one of conversations) {
     const longer = [...rows[rows.length - 1], one]
@@ -105,17 +108,19 @@ function filled(conversations: readonly TokenArray[], size: RowSize): TokenArray
   return rows
 }
 
-function learnable(...where: Parameters<typeof sequencesIn>): Sequence[] {
+function sequencesWithTargets(...where: Parameters<typeof sequencesIn>): Sequence[] {
   const found = [...sequencesIn(...where)].filter(({ targets }) => targets > 0)
   if (found.length === 0) throw new Error('A part of the data has no answer that fits in the context.')
   return found
 }
 
-/** The rows of a shard, epoch after epoch. */
+/** The endless sequence of a shard's rows, which are numbered consecutively across epochs. */
 class Epochs {
-  /** The number of each epoch's first row, as far as known. Epochs differ by a row or two. */
-  readonly #firsts = [0]
+  /** The number of the first row of each epoch so far. Packing depends on the order, so epochs differ in length. */
+  readonly #firstRows = [0]
+  /** The rows of the most recently used epoch. */
   #packed: { readonly epoch: number; readonly rows: readonly Sequence[][] } | null = null
+  /** The token ids that prompt dropout never removes. They are computed on first use. */
   #common: ReadonlySet<number> | undefined
 
   constructor(
@@ -128,11 +133,11 @@ class Epochs {
   ) {}
 
   row(number: number): readonly TokenArray[] {
-    const firsts = this.#firsts
-    while (firsts[firsts.length - 1] <= number)
-      firsts.push(firsts[firsts.length - 1] + this.#rowsOf(firsts.length - 1).length)
-    const epoch = firsts.findLastIndex((first) => first <= number)
-    const row = [...this.#read(this.#rowsOf(epoch)[number - firsts[epoch]])]
+    const firstRows = this.#firstRows
+    while (firstRows[firstRows.length - 1] <= number)
+      firstRows.push(firstRows[firstRows.length - 1] + this.#rowsOf(firstRows.length - 1).length)
+    const epoch = firstRows.findLastIndex((first) => first <= number)
+    const row = [...this.#read(this.#rowsOf(epoch)[number - firstRows[epoch]])]
     const { seed, shard, dropout } = this
     if (dropout === 0) return row
     this.#common ??= commonIds(this.#read(this.sequences))

@@ -1,25 +1,25 @@
-// Finds the conversations in a sequence of tokens, and distributes them over rows.
+// Finds the conversations in a stream of tokens, and packs them into rows.
 import { isStart, type TokenArray, type Tokens } from '../../base/tokens.js'
 import { type RowSize, sharedSlots } from './packed-row.js'
 
-/** A conversation, or a piece of other text that stands between conversations. */
+/** The location of a conversation in the token stream, or of a piece of plain text between conversations. */
 export interface Sequence {
   readonly begin: number
-  /** Up to its last target that the model can see. 0 if there is none. */
+  /** The number of tokens up to and including the last target that fits in the context, or 0 if no target fits. */
   readonly length: number
   readonly targets: number
-  /** Its length if the context had no limit. */
+  /** The length that the sequence would have without truncation to the context. */
   readonly whole: number
 }
 
-/** Plain text is cut into pieces of at most this many targets, as longer ones would only make the rows dearer. */
-const maxOfPlain = 512
-const readAtOnce = 2 ** 18
+/** Plain text is cut into pieces of at most this many targets, because longer rows would only cost more attention. */
+const maxPlainTextTargets = 512
+const tokensPerRead = 2 ** 18
 
 /**
- * The sequences of the documents that begin in [begin, end).
+ * Yields the sequences of the documents that begin in [begin, end). The last document may extend beyond `end`.
  *
- * @param context most tokens that a model sees at once
+ * @param context the model's context length, to which conversations are truncated
  */
 export function* sequencesIn(
   tokens: Tokens,
@@ -28,10 +28,10 @@ export function* sequencesIn(
   end = tokens.length,
 ): Generator<Sequence> {
   let open: { begin: number; length: number; targets: number; whole: number } | null = null
-  for (let first = begin; first < tokens.length; first += readAtOnce) {
-    const some = tokens.subarray(first, first + readAtOnce)
-    for (let at = first; at < first + some.length; at++) {
-      const token = some[at - first]
+  for (let first = begin; first < tokens.length; first += tokensPerRead) {
+    const chunk = tokens.subarray(first, first + tokensPerRead)
+    for (let at = first; at < first + chunk.length; at++) {
+      const token = chunk[at - first]
       if (isStart(token)) {
         if (open !== null) yield open
         if (at >= end) return
@@ -40,7 +40,7 @@ export function* sequencesIn(
         if (at >= end) return
       } else if (token >= 0) {
         const isPlain = open.targets === at - open.begin - 1
-        if (isPlain && open.targets === Math.min(context, maxOfPlain)) {
+        if (isPlain && open.targets === Math.min(context, maxPlainTextTargets)) {
           yield open
           open = { begin: at - 1, length: 0, targets: 0, whole: 0 }
         }
@@ -57,36 +57,38 @@ export function* sequencesIn(
 export const tokensOfSequence = (tokens: Tokens, { begin, length }: Sequence): TokenArray =>
   tokens.subarray(begin, begin + length)
 
-/** A sample of the sequences that begin before `end`, spread evenly, as files are often sorted. */
+/** Samples the sequences that begin before `end`. The sample is evenly spaced, because files are often sorted. */
 export function someConversations(
   tokens: Tokens,
   context: number,
   end = tokens.length,
-  most = 2_000,
+  maxCount = 2_000,
 ): TokenArray[] {
   const all = [...sequencesIn(tokens, context, 0, end)].filter(({ targets }) => targets > 0)
-  const count = Math.min(most, all.length)
+  const count = Math.min(maxCount, all.length)
   return Array.from({ length: count }, (_, i) =>
     tokensOfSequence(tokens, all[Math.floor((i * all.length) / count)]),
   )
 }
 
+/** A row that can still take sequences. */
 interface OpenRow {
   readonly sequences: Sequence[]
+  /** The sequence that was added last, with which the next one may share a prefix. */
   last: TokenArray | undefined
-  /** Still free. */
+  /** The numbers of slots and targets that are still free. */
   slots: number
   targets: number
 }
 
-/** With more rows to choose from, they are hardly any fuller. */
-const openRows = 16
+/** Packing considers only this many recent rows. More candidates would hardly reduce the padding. */
+const maxOpenRows = 16
 
 /**
- * Puts each sequence into the row where it takes the fewest slots, the oldest of those that are equal. One that is
- * larger than the size gets a row of its own.
+ * Packs sequences greedily. Each goes into the open row with which it shares the longest prefix, among those that have
+ * room; ties go to the oldest row. A sequence that exceeds `size` gets a row of its own.
  *
- * @param size undefined for one sequence in each row
+ * @param size undefined to put each sequence into a separate row
  */
 export function inRows(
   tokens: Tokens,
@@ -97,8 +99,8 @@ export function inRows(
   const rows: Sequence[][] = []
   const open: OpenRow[] = []
   for (const sequence of sequences) {
-    const own = tokensOfSequence(tokens, sequence)
-    const slotsIn = ({ last }: OpenRow) => own.length - 1 - sharedSlots(last, own)
+    const ids = tokensOfSequence(tokens, sequence)
+    const slotsIn = ({ last }: OpenRow) => ids.length - 1 - sharedSlots(last, ids)
     const { targets } = sequence
     let [row] = open
       .filter((one) => targets <= one.targets && slotsIn(one) <= one.slots)
@@ -106,11 +108,11 @@ export function inRows(
     if (row === undefined) {
       row = { sequences: [], last: undefined, ...size }
       rows.push(row.sequences)
-      if (open.push(row) > openRows) open.shift()
+      if (open.push(row) > maxOpenRows) open.shift()
     }
     row.slots -= slotsIn(row)
     row.targets -= targets
-    row.last = own
+    row.last = ids
     row.sequences.push(sequence)
   }
   return rows

@@ -1,8 +1,8 @@
-// Exact match from one forward pass: greedy decoding writes an answer if each of its tokens, the ending included, is the
-// likeliest after those before it.
+// Computes exact match from one forward pass, without generating. Greedy decoding reproduces an answer exactly if each
+// of its tokens, including the end-of-turn tokens, is the most likely one given the preceding tokens.
 import { idOf, type TokenArray } from '../../base/tokens.js'
 
-/** Both are token ids. */
+/** An answer that greedy decoding would not reproduce. Both fields hold token ids. */
 export interface WrongAnswer {
   /** The conversation up to this answer. */
   readonly prompt: Int32Array
@@ -22,7 +22,11 @@ export interface ExactMatch {
 
 export const rightOf = ({ count, wrong }: JudgedAnswers): number => count - wrong.length
 
-/** The counts behind a classifier's accuracy; undefined for other models. @param tokens the number of samples */
+/**
+ * Converts a classifier's accuracy back to counts. Returns undefined for other models.
+ *
+ * @param tokens the number of samples
+ */
 export const classifiedOf = ({
   accuracy,
   tokens,
@@ -32,7 +36,7 @@ export const classifiedOf = ({
 }): ExactMatch | undefined =>
   accuracy === undefined ? undefined : { right: Math.round(accuracy * tokens), of: tokens }
 
-/** Where the answers of a conversation begin and end. A piece of plain text has none. */
+/** Returns the token range of each answer in a conversation. Plain text has no prompt, and so no answers. */
 export function answerSpans(tokens: TokenArray): (readonly [from: number, to: number])[] {
   const spans: [number, number][] = []
   for (let at = 1; at < tokens.length; at++) {
@@ -44,7 +48,11 @@ export function answerSpans(tokens: TokenArray): (readonly [from: number, to: nu
   return spans
 }
 
-/** @param likeliest the model's choice at each target of these conversations */
+/**
+ * Counts the answers in the conversations, and collects those with a mispredicted token.
+ *
+ * @param likeliest the model's most likely token at each target, in order
+ */
 export function judgedAnswers(
   conversations: readonly TokenArray[],
   likeliest: readonly number[],

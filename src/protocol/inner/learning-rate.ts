@@ -1,4 +1,5 @@
-// The inner learning rate: by Eq. 3, whose schedule belongs to the shard, not to the worker; or as a recipe plans it.
+// Computes the inner learning rate. Without a recipe it follows Eq. 3, whose schedule advances with the shard rather
+// than with the worker. With a recipe, the plan of each round contains its rates.
 import type { InnerConfig } from '../swarmfile/inner-schema.js'
 import type { Planned } from './round-plan.js'
 
@@ -45,7 +46,7 @@ export function scheduledRate(
   return learningRateAt(position, { peak, min, warmupSteps, totalSteps: scheduleSteps[shard] })
 }
 
-/** The learning rate of a step in a round, counting from 1. */
+/** Returns the learning rate of a step in a round. Steps count from 1. */
 export function rateAt(schedules: Schedules, round: Planned, step: number): number {
   const { shard, position, steps, plan } = round
   if (plan === undefined) return scheduledRate(schedules, { shard, position: position + step - 1 })
@@ -54,7 +55,7 @@ export function rateAt(schedules: Schedules, round: Planned, step: number): numb
   return warm * (from + (to - from) * Math.min(1, (step - 1) / steps))
 }
 
-/** T_i for every shard: its share, by size, of the local steps of all workers. */
+/** Returns T_i for every shard, by dividing the local steps of all workers in proportion to the shard sizes. */
 export function shardScheduleSteps(totalSteps: number, shardSizes: readonly number[]): number[] {
   const whole = shardSizes.reduce((sum, size) => sum + size, 0)
   return shardSizes.map((size) => (totalSteps * size) / whole)

@@ -1,5 +1,6 @@
-// Decides what a worker does in one local step: follow the gradient, send it, or, occasionally in PALSGD
-// (arXiv 2504.18454), pull its parameters back towards those at the start of the round.
+// Decides what a worker does in one local step. It usually takes an optimizer step. In data-parallel training it only
+// computes the gradient, and in PALSGD (arXiv 2504.18454) it occasionally pulls its parameters x back towards xbar,
+// their values at the start of the round.
 
 import { stream, uniform } from '../../base/random.js'
 import type { InnerConfig } from '../swarmfile/inner-schema.js'
@@ -20,9 +21,11 @@ export type LocalStep =
   | { readonly kind: 'pull'; readonly share: number }
 
 /**
- * Determined by seed, shard and position, so that a round can be repeated. With probability p, the step is a
- * pull by gamma eta / p, otherwise a gradient step with learning rate gamma / (1 - p). On average, this gives
- * the gradient step at gamma and the step for the proximal term eta/2 |x - xbar|^2.
+ * Chooses a step from the seed, the shard and the position alone, so that a round is reproducible.
+ *
+ * In PALSGD, the step is a pull by gamma eta / p with probability p, and otherwise a gradient step with
+ * learning rate gamma / (1 - p). In expectation, this is gradient descent at rate gamma on the loss plus the
+ * proximal term eta/2 |x - xbar|^2.
  *
  * @param step number of the step in the round, starting at 1
  */
@@ -40,7 +43,7 @@ export function localStep(rules: LocalRules, round: Planned, step: number): Loca
   return { kind: 'descent', learningRate: learningRate / (1 - p) }
 }
 
-/** Number of the first steps of a round that compute a gradient. The others take almost no time in comparison. */
+/** Counts how many of a round's first `taken` steps compute a gradient. Pulls take almost no time in comparison. */
 export function gradientsIn(rules: LocalRules, round: Planned, taken = round.steps): number {
   if (rules.inner.pull === undefined) return taken
   const steps = Array.from({ length: taken }, (_, i) => localStep(rules, round, i + 1))

@@ -1,11 +1,12 @@
-// What Muon has to compute for a model, and how much longer that makes a step. The rule is in src/training/model/muon.ts.
+// A cost model for Muon: which matrices it orthogonalizes, and how much longer that makes a step. The optimizer itself
+// is in src/training/model/muon.ts.
 import { sum } from '../../base/statistics.js'
 import { gptPresets } from '../swarmfile/gpt-presets.js'
 import type { InnerConfig } from '../swarmfile/inner-schema.js'
 import { type LlamaSizes, llamaPresets } from '../swarmfile/llama-presets.js'
 import type { ModelChoice } from '../swarmfile/model-schema.js'
 
-/** Only of these kinds is it known which parameters are the matrices of blocks, and which of those are fused. */
+/** Muon has to know which tensors are the blocks' matrices and which are fused. Only these kinds define that. */
 export const supportsMuon = ({ kind }: { readonly kind: string }): boolean =>
   kind === 'gpt' || kind === 'llama'
 
@@ -13,14 +14,14 @@ export const supportsMuon = ({ kind }: { readonly kind: string }): boolean =>
 export type BlockSizes = Pick<LlamaSizes, 'width' | 'heads' | 'headSize'> &
   Partial<Pick<LlamaSizes, 'keyHeads' | 'hidden'>>
 
-/** A tensor that holds one matrix, or several side by side. */
+/** A tensor that holds one matrix, or several that are concatenated along their columns. */
 export interface SideBySide {
   readonly rows: number
-  /** Of each matrix. */
+  /** The number of columns of each matrix. */
   readonly columns: readonly number[]
 }
 
-/** The weights of a block, by their names within it. */
+/** Returns the shapes of a block's weights, keyed by their names within the block. */
 export function blockWeights(sizes: BlockSizes): Readonly<Record<string, SideBySide>> {
   const { width, heads, keyHeads = heads, headSize = width / heads, hidden } = sizes
   const [queries, keys] = [heads * headSize, keyHeads * headSize]
@@ -34,31 +35,34 @@ export function blockWeights(sizes: BlockSizes): Readonly<Record<string, SideByS
 }
 
 /**
- * The five Newton-Schulz steps, in stretches that work on the Gram matrix alone. That takes fewer operations
- * if one side is over 1.5 times the other. A stretch of more than three steps would lose the small singular
- * values to the rounding of float32.
+ * Divides the five Newton-Schulz iterations into groups, and returns the size of each group. The iterations of a group
+ * work on the Gram matrix alone, which takes fewer operations if one side of the matrix is over 1.5 times the other. A
+ * group of more than three would lose the small singular values to float32 rounding.
  */
 export const stretchesOf = (small: number, large: number): readonly number[] =>
   large > 1.5 * small ? [3, 2] : [1, 1, 1, 1, 1]
 
-/** Multiply-adds that orthogonalize one matrix. */
+/** Counts the multiply-adds that it takes to orthogonalize one matrix. */
 function multiplyAdds(rows: number, columns: number): number {
   const [small, large] = [Math.min(rows, columns), Math.max(rows, columns)]
   return sum(stretchesOf(small, large).map((steps) => small ** 2 * (2 * large + (4 * steps - 3) * small)))
 }
 
-/** What takes time besides products, as so many multiply-adds. Fitted to the processor time of `onnx-cpu`. */
-const BESIDES_PRODUCTS = {
-  /** For each token and each value of the residual stream in a block. */
+/**
+ * The costs other than matrix products, in equivalent multiply-adds. They were fitted to the CPU time of `onnx-cpu`.
+ */
+const OVERHEAD = {
+  /** The cost per token, block and element of the residual stream. */
   value: 1350,
-  /** To start the operators of a block, and those of Muon. */
+  /** The fixed costs per step of launching the operators of one block, and those of Muon. */
   block: 20e6,
   muon: 25e6,
 }
 
 /**
- * The time of a local step relative to one with AdamW, on a CPU.
- * @param vocabulary number of distinct tokens; bytes by default
+ * Estimates the time of a local step on a CPU, relative to a step with AdamW.
+ *
+ * @param vocabulary the vocabulary size, by default that of the byte tokenizer
  */
 export function stepCost(
   model: ModelChoice,
@@ -73,13 +77,13 @@ export function stepCost(
     sum(Object.values(weights).flatMap(({ rows, columns }) => columns.map((one) => of(rows, one))))
   const attention = 1.5 * context * weights['attention.out.weight'].rows
   // The backward pass has two products for each one of the forward pass.
-  const block = 3 * (total((rows, columns) => rows * columns) + attention) + BESIDES_PRODUCTS.value * width
+  const block = 3 * (total((rows, columns) => rows * columns) + attention) + OVERHEAD.value * width
   const token = layers * block + 3 * vocabulary * width
-  const withAdamw = batch * context * token + layers * BESIDES_PRODUCTS.block
-  return 1 + (layers * total(multiplyAdds) + BESIDES_PRODUCTS.muon) / withAdamw
+  const withAdamw = batch * context * token + layers * OVERHEAD.block
+  return 1 + (layers * total(multiplyAdds) + OVERHEAD.muon) / withAdamw
 }
 
-/** The preset with its overrides. */
+/** Returns the sizes of a model's preset, overridden by any sizes that the model sets itself. */
 export function sizesOf(model: ModelChoice): BlockSizes & Pick<LlamaSizes, 'layers' | 'context'> {
   const presets: Readonly<Record<string, ReturnType<typeof sizesOf>>> =
     model.kind === 'llama' ? llamaPresets : gptPresets

@@ -1,6 +1,6 @@
-// Fetches shards on demand for a peer that only has the parts of a corpus that it trains on.
+// Loads shards on demand, for a peer that downloads only the parts of a dataset that it trains on.
 
-/** Reads each shard once, when it is first needed. */
+/** Wraps `read` so that each shard is read only once. Concurrent callers share the same read. */
 export function oncePerShard<Rest extends readonly unknown[]>(
   read: (shard: number, ...rest: Rest) => Promise<void>,
 ): typeof read {

@@ -1,39 +1,45 @@
-// A row that holds several conversations. They form a tree: what one begins with like the one before it, such as a
-// system prompt, is there only once. A token sees those on its path from the root, which are just those of its own
-// conversation, so loss and gradient are the same as for each conversation alone.
+// The format of a packed row, which holds several conversations as a prefix tree.
+//
+// If a conversation starts with the same tokens as its predecessor, such as a system prompt, that prefix is stored only
+// once. A token attends only to the tokens on its path from the root, which are exactly the earlier tokens of its own
+// conversation. So loss and gradient are the same as if each conversation had its own row.
 import { sum } from '../../base/statistics.js'
 import { idOf, type TokenArray } from '../../base/tokens.js'
 
 /**
- * A row is five lists. For each of its `slots`: a token, its position in its conversation, and its reach, the number
- * of later slots that see it. For each of its `targets`: the slot that predicts it, and the token, or -1 if unused.
+ * The capacity of a packed row. A slot holds one input token, and a target is a token to be predicted.
+ *
+ * A row consists of five lists. Three have an entry per slot: the token, its position in its conversation, and its
+ * reach, which is the number of later slots that attend to it. Two have an entry per target: the slot that predicts it,
+ * and the expected token, or -1 if the entry is unused.
  */
 export interface RowSize {
   readonly slots: number
   readonly targets: number
   /**
-   * Room for the targets of replayed conversations (replay.ts), in three more lists after those of the slots: the slot
-   * that predicts each, its weight, and the `width` values of the base's mean embedding there.
+   * The capacity for targets of replayed conversations (see replay.ts). They take three more lists, which follow the
+   * lists of the slots: the slot that predicts each target, its loss weight, and the `width` values of the base model's
+   * mean output embedding at that position.
    */
   readonly replay?: { readonly targets: number; readonly width: number }
 }
 
-/** Rows hold integers, so real numbers are stored as multiples of these. */
+/** Rows hold integers, so replay weights and mean embeddings are stored in fixed point, with these units. */
 export const replayUnits = { weight: 2 ** -16, mean: 2 ** -24 } as const
 
 /**
- * The ranges of int8 weights, the wider first. Without VNNI, an x86 processor adds the products of two neighbouring weights
- * in 16 bits, which can saturate. So in the reduced range, their sum stays within 128.
+ * The value ranges of int8 weights, widest first. Without VNNI, an x86 processor adds the products of two adjacent
+ * weights in 16 bits, which can saturate. The reduced range prevents that by keeping the sum of each pair within 128.
  */
 export const int8Ranges = ['full', 'reduced'] as const
 export type Int8Range = (typeof int8Ranges)[number]
 
-/** A conversation that the base wrote. */
+/** A replay sample: a conversation that the base model generated. */
 export interface Replayed {
   readonly tokens: Int32Array
-  /** For each target, the rows of the head averaged by the base's probabilities: [targets, width]. */
+  /** For each target, the rows of the output layer averaged by the base model's probabilities: [targets, width]. */
   readonly means: Float32Array
-  /** Set if the means were computed with int8 weights. */
+  /** The range of the int8 weights with which the means were computed. It is absent if int8 was not used. */
   readonly int8?: Int8Range
 }
 
@@ -43,11 +49,14 @@ export const packedLength = ({ slots, targets, replay }: RowSize): number =>
 /** How many entries of each kind of list are used. The rest of a row is padding. */
 export type RowUse = Readonly<Record<'slots' | 'targets' | 'replayed', number>>
 
-/** How many targets of replay a row has. */
+/** Counts the replay targets in a row. */
 export const replayedIn = (row: Int32Array, size: RowSize): number =>
   listsOf(row, size).weights.findLastIndex((weight) => weight > 0) + 1
 
-/** The most that any row of a batch uses. Slots after the last prediction have no effect on the loss. */
+/**
+ * Returns the maximum use of each list over the rows of a batch. Slots after the last one that predicts a target count
+ * as unused, because they cannot affect the loss.
+ */
 export function usedIn(batch: Int32Array, size: RowSize): RowUse {
   const used = { slots: 0, targets: 0, replayed: 0 }
   for (const row of rowsOfBatch(batch, packedLength(size))) {
@@ -59,7 +68,7 @@ export function usedIn(batch: Int32Array, size: RowSize): RowUse {
   return used
 }
 
-/** Views of a row's lists. */
+/** Splits a row into its lists, which are views of the row's memory. */
 export function listsOf(row: Int32Array, { slots, targets, replay = { targets: 0, width: 0 } }: RowSize) {
   let end = 0
   const next = (length: number): Int32Array => {
@@ -78,7 +87,10 @@ export function listsOf(row: Int32Array, { slots, targets, replay = { targets: 0
   }
 }
 
-/** The last token of a conversation is only predicted, so it takes no slot. */
+/**
+ * Returns the length of the prefix that two adjacent conversations share. The last token of a conversation is only a
+ * target, so it takes no slot and cannot be shared.
+ */
 export function sharedSlots(before: TokenArray | undefined, next: TokenArray): number {
   if (before === undefined) return 0
   const most = Math.min(before.length, next.length) - 1
@@ -94,9 +106,10 @@ export const targetsIn = (conversations: readonly TokenArray[]): number =>
   sum(conversations.map((tokens) => tokens.subarray(1).filter((token) => token >= 0).length))
 
 /**
- * All conversations must fit.
+ * Encodes conversations, followed by replay samples, as one packed row.
  *
- * @param weight of a replayed target in the loss, where any other has 1
+ * @param weight the loss weight of each replay target, relative to an ordinary target
+ * @throws Error if they do not all fit
  */
 export function packedRow(
   conversations: readonly TokenArray[],
@@ -140,7 +153,7 @@ export function packedRow(
   return row
 }
 
-/** A row of `context + 1` tokens with one conversation, for models that cannot keep several apart. */
+/** Pads one conversation to a row of `context + 1` tokens, for models that do not support packing. */
 export function paddedRow(tokens: TokenArray, context: number): Int32Array {
   const row = new Int32Array(context + 1).fill(-1)
   row.set(tokens)

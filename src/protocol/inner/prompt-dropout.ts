@@ -1,8 +1,8 @@
-// Leaves out random tokens of prompts, so that a classifier cannot rely on single words of its few examples.
+// Prompt dropout: removes random prompt tokens, so that a classifier with few examples cannot rely on single words.
 import { idOf, type TokenArray } from '../../base/tokens.js'
 import { sharedSlots } from './packed-row.js'
 
-/** The ids that occur in every conversation, which include those of the chat template. */
+/** Returns the token ids that occur in every conversation. They include the tokens of the chat template. */
 export function commonIds(conversations: Iterable<TokenArray>): ReadonlySet<number> {
   let common: Set<number> | undefined
   for (const tokens of conversations) {
@@ -13,9 +13,10 @@ export function commonIds(conversations: Iterable<TokenArray>): ReadonlySet<numb
 }
 
 /**
- * Answers and common ids stay. So does a beginning that neighbours share, or they might no longer fit in their row.
+ * Applies dropout to the conversations of a row. Answers and `common` ids are always kept. So is any prefix that
+ * adjacent conversations share, because they might not fit in the row if their prefixes diverged.
  *
- * @param isDropped decides for each other token, by its conversation's place in the row and its own place in that
+ * @param isDropped decides about each remaining token, given its conversation's index and its position in it
  */
 export function withDropout(
   row: readonly TokenArray[],

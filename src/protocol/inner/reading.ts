@@ -1,4 +1,4 @@
-// How a run reads its training data: as rows of batches, whatever the data is.
+// Creates the data loader for a run's dataset, which consists of conversations, plain text or labelled samples.
 
 import { hash32, permute, stream } from '../../base/random.js'
 import type { Tokens } from '../../base/tokens.js'
@@ -13,8 +13,9 @@ type Parts<Kind> = Readonly<Record<'train' | 'heldOut', Kind>>
 export type ReadableSplit = Parts<Tokens> & Pick<TokenSplit, 'sample' | 'packing'>
 
 /**
- * @param rowLength integers that the model takes per row: for text the number of tokens, otherwise the values
- * of a sample and its class
+ * Chooses the data loader that suits the dataset.
+ *
+ * @param rowLength the number of integers in a row: its tokens for text, or a sample's values plus its class
  */
 export function readingOf(
   { sample, packing, ...parts }: ReadableSplit,
@@ -30,7 +31,7 @@ export function readingOf(
   throw new Error('Samples must be in memory.')
 }
 
-/** A row is `context` tokens and the one that follows. All but the first are targets. */
+/** Reads plain text in rows of `context + 1` tokens, of which all but the first are targets. */
 function readText({ train, heldOut }: Parts<Tokens>, context: number): Reading {
   return {
     shardSizes: (shards) => shardSizes(train.length, shards, context),
@@ -46,19 +47,19 @@ function readSamples({ train, heldOut }: Parts<Uint16Array>, rowLength: number):
   const samples = recordCount(train, rowLength)
   return {
     shardSizes: (shards) => {
-      if (samples < shards) throw tooFew(samples, shards)
+      if (samples < shards) throw tooFewSamplesError(samples, shards)
       return Array.from({ length: shards }, (_, index) => shardAt(samples, index, shards).length)
     },
     batch: (rows, index, shards, position, seed) => {
       const { start, length } = shardAt(samples, index, shards)
       return batchOfRecords(train, rowLength, rows, (row) => {
-        const point = position * rows + row
-        const order = hash32(seed, stream.dataOrder, index, Math.floor(point / length))
-        return start + permute(point % length, length, order)
+        const sampleIndex = position * rows + row
+        const order = hash32(seed, stream.dataOrder, index, Math.floor(sampleIndex / length))
+        return start + permute(sampleIndex % length, length, order)
       })
     },
-    heldOut: (most, batches) => {
-      const { count, rowsIn, place } = heldOutRows(recordCount(heldOut, rowLength), most, batches)
+    heldOut: (maxRows, batches) => {
+      const { count, rowsIn, place } = heldOutRows(recordCount(heldOut, rowLength), maxRows, batches)
       const at = (batch: number) =>
         batchOfRecords(heldOut, rowLength, rowsIn(batch), (row) => place(batch, row))
       return { count, at }
@@ -77,7 +78,7 @@ function batchOfRecords(
   return batch
 }
 
-function tooFew(samples: number, shards: number): UserError {
+function tooFewSamplesError(samples: number, shards: number): UserError {
   return new UserError(
     'data',
     `${samples} samples are too few for ${shards} shards`,

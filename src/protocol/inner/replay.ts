@@ -1,5 +1,6 @@
-// Replay against forgetting: every row of a step also holds a conversation or two that the base wrote, and the step
-// minimizes loss + weight * KL(base || model) on their answers, both as means over their tokens.
+// Replay, which reduces forgetting in a fine-tune. The free slots of each training row are filled with conversations
+// that the base model generated. A step minimizes loss + weight * KL(base || model), where the loss is a mean over the
+// dataset's targets, and the divergence is a mean over the tokens of the replayed answers.
 import { hash32, permute, stream } from '../../base/random.js'
 import { sum } from '../../base/statistics.js'
 import type { TokenArray } from '../../base/tokens.js'
@@ -15,30 +16,30 @@ import {
   targetsIn,
 } from './packed-row.js'
 
-/** The most conversations that a peer replays. */
+/** The maximum number of conversations in a peer's replay pool. */
 export const MAX_REPLAYED = 512
 
-/** What the base is asked to write. All lists are token ids. */
+/** The instructions by which the base model generates replay samples. All lists hold token ids. */
 export interface ReplayScript {
-  /** How many conversations. */
+  /** The number of conversations to generate. */
   readonly count: number
   readonly seed: number
-  /** What all of them begin with. */
+  /** The prefix with which every conversation begins. */
   readonly start: readonly number[]
-  /** Tokens of each after that. */
+  /** The maximum number of tokens of a conversation after the prefix. */
   readonly length: number
-  /** Each of these ends a message. */
+  /** The stop tokens, each of which ends a message. */
   readonly ends: readonly number[]
-  /** Without it, the base writes plain text. */
+  /** The structure of a conversation. If it is absent, the base model generates plain text. */
   readonly chat?: {
-    /** What stands between a question and its answer. */
+    /** The template's tokens between a question and its answer. */
     readonly toAnswer: readonly number[]
-    /** A question ends after one of these, or at its greatest length. */
+    /** A generated question ends after one of these tokens, or after `questionLength` tokens. */
     readonly questionMarks: readonly number[]
     readonly questionLength: number
     /** A sample of the dataset's questions. */
     readonly questions: readonly (readonly number[])[]
-    /** The tokens that many of its answers begin with. The base's answers are given one of them. */
+    /** Common first tokens of the dataset's answers, which are used to start the base model's answers. */
     readonly firstWords: readonly number[]
   }
 }
@@ -48,16 +49,17 @@ export interface ReplaySetup {
   readonly script: ReplayScript
   /** The size of a row with room for replay. */
   readonly row: Required<RowSize>
-  /** The most slots that replay takes in a row; by default all that are free. */
+  /** The maximum number of slots that replay takes in a row. By default it takes all free slots. */
   readonly slots?: number
 }
 
 type Rows = readonly (readonly TokenArray[])[]
 
 /**
- * Reads the same batches as `data`, in rows of the size for replay. Those for training are filled up from `pool`.
+ * Wraps a data loader so that it returns the same data in rows with room for replay. Training rows are filled with
+ * samples from `pool`, and validation rows get none.
  *
- * @param context of the windows of plain text
+ * @param context the length of a window, if the dataset is plain text
  */
 export function withReplay(
   data: Reading,
@@ -66,14 +68,19 @@ export function withReplay(
   pool: () => readonly Replayed[],
 ): Reading {
   const windows = (batch: Int32Array): Rows => rowsOfBatch(batch, context + 1).map((row) => [row])
-  /** @param numbers of the rows that get replay, from the first on */
-  const filledUp = (rows: Rows, numbers: readonly number[], order: number, weight: number): Int32Array => {
+  /** Adds replay samples to the first `numbers.length` rows. Each row's number determines which samples it gets. */
+  const packWithReplay = (
+    rows: Rows,
+    numbers: readonly number[],
+    order: number,
+    weight: number,
+  ): Int32Array => {
     const added = rows.map((row, i) =>
-      i < numbers.length ? fitting(row, size, slots, drawn(pool(), numbers[i], order)) : [],
+      i < numbers.length ? takeWhileFitting(row, size, slots, drawSamples(pool(), numbers[i], order)) : [],
     )
-    const each =
+    const weightPerTarget =
       (weight * targetsIn(rows.flat())) / Math.max(1, targetsIn(added.flat().map(({ tokens }) => tokens)))
-    return flatBatch(rows.map((row, i) => packedRow(row, size, added[i], each)))
+    return flatBatch(rows.map((row, i) => packedRow(row, size, added[i], weightPerTarget)))
   }
   const { part } = data
   return {
@@ -81,14 +88,15 @@ export function withReplay(
     batch: (...step) => {
       const [count, shard, , position, seed] = step
       const rows = data.conversations?.(...step) ?? windows(data.batch(...step))
-      return filledUp(
+      return packWithReplay(
         rows,
         rows.map((_, i) => position * count + i),
         hash32(seed, stream.replay, shard),
         weight,
       )
     },
-    // A row's replay is not split. It goes to one part, where it weighs as much more as that part is smaller.
+    // The replay samples of a row are not split: the part in which the row begins gets all of them. Their loss is
+    // scaled by 1 / batch share, so that on average they have the same weight as in an unsplit batch.
     part:
       part &&
       ((...step) => {
@@ -98,7 +106,7 @@ export function withReplay(
         return {
           rows,
           begun,
-          batch: filledUp(rows, begun, hash32(seed, stream.replay, shard), weight * factor),
+          batch: packWithReplay(rows, begun, hash32(seed, stream.replay, shard), weight * factor),
         }
       }),
     heldOut: (...which) => {
@@ -109,22 +117,25 @@ export function withReplay(
   }
 }
 
-/** The candidates for a row. Each place in a row goes through the whole pool before it repeats a conversation. */
-function* drawn(pool: readonly Replayed[], row: number, order: number): Generator<Replayed> {
+/**
+ * Yields the replay samples for a row, in the order in which they are added. Over consecutive rows, the k-th sample
+ * runs through a permutation of the whole pool before it repeats.
+ */
+function* drawSamples(pool: readonly Replayed[], row: number, order: number): Generator<Replayed> {
   const { length } = pool
   for (let place = 0; place < length; place++)
     yield pool[permute(row % length, length, hash32(order, stream.replay, place, Math.floor(row / length)))]
 }
 
-/** As many candidates as the row has room for. The last one may lose the end of its answer. */
-function fitting(
+/** Takes as many candidates as the row has room for. The answer of the last sample may be truncated. */
+function takeWhileFitting(
   row: readonly TokenArray[],
   size: Required<RowSize>,
-  most: number,
+  maxSlots: number,
   candidates: Iterable<Replayed>,
 ): Replayed[] {
   const taken: Replayed[] = []
-  let slots = Math.min(most, size.slots - slotsIn(row))
+  let slots = Math.min(maxSlots, size.slots - slotsIn(row))
   let { targets } = size.replay
   for (const { tokens, means } of candidates) {
     const before = taken.at(-1)?.tokens ?? row.at(-1)

@@ -1,28 +1,31 @@
-// What a round of a run with a recipe is told besides its steps: its data, its learning rates, and when it ends.
+// The plan of a round in a run with a recipe: which data the round reads, its learning rates, and when it ends.
+//
+// Two units occur here. Intervals of data are measured in full batches, while a round counts optimizer steps. They
+// differ only if workers split a batch, because each step then reads a fraction of a full batch.
 
 import { sum } from '../../base/statistics.js'
 
-/** A range of a shard, measured in local steps with a whole batch. */
+/** A range of a shard. Both fields count full batches, and may be fractional if workers split a batch. */
 export interface Interval {
   readonly position: number
   readonly steps: number
 }
 
-/** The learning rate goes in a line `from` the round's start `to` its expected end. */
+/** The learning rates of a round, which change linearly from `from` at its start to `to` at its expected end. */
 export interface Rates {
   readonly from: number
   readonly to: number
-  /** Steps that the run has taken, one after the other. The warm-up continues from there. */
+  /** The number of sequential steps that the run has already taken. The warm-up continues from this count. */
   readonly warmed: number
-  /** The length of the warm-up, in place of `inner.warmupSteps`. */
+  /** The length of the warm-up, which overrides `inner.warmupSteps`. */
   readonly warmupSteps?: number
 }
 
-/** A worker's part of a batch that is split. */
+/** The fraction of a batch that a worker reads in each step when workers split the batch. */
 export interface BatchShare {
-  /** A multiple of `shareUnit`, so that positions add up exactly. */
+  /** The fraction itself. It is a multiple of `shareUnit`, so that data positions add up without rounding errors. */
   readonly share: number
-  /** The time of such a step, where a whole batch takes 1. */
+  /** The duration of a step with this share, relative to a step with a full batch. */
   readonly cost: number
 }
 
@@ -36,22 +39,25 @@ export interface BatchSettings {
 }
 
 export interface RoundPlan {
-  /** The data, in the order in which it is read. The round ends when it runs out. */
+  /** The data of the round, in the order in which it is read. The round ends at the latest when the data runs out. */
   readonly intervals: readonly Interval[]
   readonly rates: Rates
-  /** Set if the round also ends once it has trained for this long. */
+  /** The training time after which a timed round ends, even if data is left. */
   readonly forMs?: number
-  /** Set if each step reads only a part of a batch. */
+  /** The worker's share of a split batch. It is absent if each step reads a full batch. */
   readonly batch?: BatchShare
-  /** In place of the run's. */
+  /** Optimizer settings that override those of the run. */
   readonly adamw?: BatchSettings
-  /** This many steps of the data are for training on until the next round, which then begins with them. */
+  /**
+   * The number of steps at the end of `intervals` that are reserved for overlap. The worker may take this many steps
+   * while it waits for its next round, and they count towards that round.
+   */
   readonly ahead?: number
-  /** For a user's loop: the share of the run that is over at the round's start, and at its expected end. */
+  /** For a user's training loop, the fraction of the run that is complete at the round's start and expected end. */
   readonly progress?: readonly [from: number, to: number]
 }
 
-/** A round of any run. */
+/** The data and length of a round. Without a plan, it reads `steps` consecutive batches from `position`. */
 export interface Planned extends Interval {
   readonly shard: number
   readonly plan?: RoundPlan
@@ -63,12 +69,12 @@ export const intervalsOf = ({ position, steps, plan }: Omit<Planned, 'shard'>): 
 /** The share of a batch that each step reads. */
 export const batchShareOf = ({ plan }: Pick<Planned, 'plan'>): number => plan?.batch?.share ?? 1
 
-/** The most steps that a round may take. */
+/** Returns the maximum number of steps that a round's data allows, excluding the steps reserved for overlap. */
 export const maxSteps = (round: Planned): number =>
   Math.floor(sum(intervalsOf(round).map(({ steps }) => steps)) / batchShareOf(round)) -
   (round.plan?.ahead ?? 0)
 
-/** The data that is left after some steps of a round. */
+/** Returns the data of a round that is still unread after `taken` steps. */
 export function unread(round: Planned, taken: number): Interval[] {
   let before = 0
   return intervalsOf(round).flatMap(({ position, steps }) => {
@@ -78,28 +84,31 @@ export function unread(round: Planned, taken: number): Interval[] {
   })
 }
 
-/** The data that a step reads, counting from 1. */
+/** Returns the data that a step reads. Steps count from 1. */
 export const dataAt = (round: Planned, step: number): Interval[] =>
   firstSteps(unread(round, step - 1), batchShareOf(round))
 
-/** The position in the shard that a step reads, counting from 1. */
+/** Returns the position in the shard at which a step reads. Steps count from 1. */
 export const positionAt = (round: Planned, step: number): number =>
   round.plan === undefined ? round.position + step - 1 : unread(round, step - 1)[0].position
 
-/** A round may end this share of its time late, rather than a whole step early. */
+/** A timed round may overrun by this fraction of its duration, rather than end almost a whole step early. */
 export const lateShare = 0.1
 
-/** The number of steps that end closest to a time, without being too late. At least one. */
+/** Returns the number of steps whose duration is closest to `forMs` within the allowed overrun, but at least 1. */
 export const stepsIn = (forMs: number, stepMs: number): number =>
   Math.max(1, Math.floor(Math.min(forMs + stepMs / 2, forMs * (1 + lateShare)) / stepMs))
 
-/** Whether a round goes on after `taken` steps in `ms`. */
+/** Decides whether a round takes another step, given that its first `taken` steps lasted `ms`. */
 export function shouldContinue(round: Planned, taken: number, ms: number): boolean {
   const forMs = round.plan?.forMs
   return taken < maxSteps(round) && (taken === 0 || forMs === undefined || taken < stepsIn(forMs, ms / taken))
 }
 
-/** A copy of a round that ends after `taken` steps instead of at a time. */
+/**
+ * Returns a copy of a round that ends after `taken` steps instead of at a deadline. A round without a
+ * plan is unchanged.
+ */
 export function cutAt<One extends Planned>(round: One, taken: number): One {
   if (round.plan === undefined) return round
   const { rates, batch, adamw } = round.plan
@@ -107,7 +116,7 @@ export function cutAt<One extends Planned>(round: One, taken: number): One {
   return { ...round, plan: { rates, intervals, ...(batch && { batch }), ...(adamw && { adamw }) } }
 }
 
-/** The rest of a round after `taken` steps, with the same data and learning rates. */
+/** Returns the remainder of a round after `taken` steps, which continues its data and its learning rate schedule. */
 export function restOf(round: Planned & { readonly plan: RoundPlan }, taken: number): Required<Planned> {
   const { shard, steps, plan } = round
   const { from, to, warmed } = plan.rates
@@ -125,7 +134,7 @@ export function restOf(round: Planned & { readonly plan: RoundPlan }, taken: num
   }
 }
 
-/** As much of the intervals as these steps read. */
+/** Truncates a list of intervals to a total length of `steps`. */
 export function firstSteps(intervals: readonly Interval[], steps: number): Interval[] {
   let left = steps
   return intervals.flatMap((interval) => {
@@ -135,7 +144,7 @@ export function firstSteps(intervals: readonly Interval[], steps: number): Inter
   })
 }
 
-/** What is left of the intervals without the `removed` ones. An interval may be endless. */
+/** Subtracts the `removed` intervals from a list of intervals. An interval may have infinite length. */
 export const outside = (intervals: readonly Interval[], removed: readonly Interval[]): readonly Interval[] =>
   removed.reduce(
     (left, gap) =>

@@ -1,5 +1,5 @@
-// Chooses context and rows for the conversations that are there. All rows of a run have one size, by which
-// engines plan their memory.
+// Fits the context length and the row size to a dataset's conversations. All rows of a run have the same size, so that
+// engines can plan their memory in advance.
 import { mean, sum } from '../../base/statistics.js'
 import type { Tokens } from '../../base/tokens.js'
 import type { Packing } from '../swarmfile/genesis.js'
@@ -7,11 +7,11 @@ import { inRows, type Sequence, sequencesIn, tokensOfSequence } from './conversa
 import { type RowSize, sharedSlots } from './packed-row.js'
 
 export interface RowPreferences {
-  /** The context may grow from the first to the second. */
+  /** The minimum and maximum context length. */
   readonly contexts: readonly [least: number, most: number]
-  /** Conversations in a step. */
+  /** The desired number of conversations per step. */
   readonly batch: number
-  /** Whether the model can keep several conversations in a row apart. */
+  /** Whether the model supports packing several conversations into a row. */
   readonly packs: boolean
   /** Whether a step skips padding, so that rows need not be filled to the length of the longest conversation. */
   readonly trims?: boolean
@@ -19,48 +19,59 @@ export interface RowPreferences {
 
 export interface Fit {
   readonly packing: Packing
-  /** Rows in a step. */
+  /** The number of rows per step. */
   readonly batch: number
-  /** Conversations longer than the context: how many lose their end, and how many all their answers. */
+  /**
+   * Statistics on truncation. Among `of` conversations, `cut` lose some of their targets and `lost` lose all. The
+   * longest conversation has `longest` tokens.
+   */
   readonly tooLong: Readonly<Record<'of' | 'cut' | 'lost' | 'longest', number>>
 }
 
-/** Beyond what they share, rows get no longer for the sake of the batch: attention costs the square of their length. */
-const usualSlots = 512
-/** Conversations that are enough to tell how they pack. */
-const sampled = 4_000
+/**
+ * A batch is spread over several rows once it needs more slots than this, not counting the shared prefix, because the
+ * cost of attention is quadratic in the row length.
+ */
+const preferredMaxSlots = 512
+/** A sample of this many conversations is enough to estimate how densely a dataset packs. */
+const sampleSize = 4_000
 
-/** @param unread for a corpus of which only the validation set has been read: the number of its training tokens */
+/**
+ * Chooses the context length, the row size and the number of rows per step.
+ *
+ * @param train the training tokens. If they have not been read, `unread` is their count, and all statistics are
+ *   estimated from the validation set.
+ */
 export function fitRows(
   train: Tokens | { readonly unread: number },
   heldOut: Tokens,
-  wishes: RowPreferences,
+  preferences: RowPreferences,
 ): Fit {
   const isUnread = 'unread' in train
   const tokens = isUnread ? heldOut : train
   const parts = isUnread || train === heldOut ? [heldOut] : [train, heldOut]
   const find = (context: number) => parts.map((part) => [...sequencesIn(part, context)])
-  const context = contextFor(find(wishes.contexts[1]).flat(), wishes)
+  const context = chooseContext(find(preferences.contexts[1]).flat(), preferences)
   const found = find(context)
   const all = found.flat()
   const [trained, held = trained] = found.map((part) => part.filter(({ targets }) => targets > 0))
   const long = all.filter(({ whole }) => whole > context + 1)
   const cut = long.filter(({ targets }) => targets > 0).length
-  const tooLong = { of: all.length, cut, lost: long.length - cut, longest: most(all, ({ whole }) => whole) }
+  const tooLong = { of: all.length, cut, lost: long.length - cut, longest: maxOf(all, ({ whole }) => whole) }
 
-  const count = Math.min(sampled, trained.length)
+  const count = Math.min(sampleSize, trained.length)
   const sample = Array.from({ length: count }, (_, i) => trained[Math.floor((i * trained.length) / count)])
   const largest = isUnread
     ? { slots: context, targets: context }
-    : { slots: most(all, ({ length }) => length - 1), targets: most(all, ({ targets }) => targets) }
-  const sized = (least: RowSize) =>
-    wishes.packs && count > 0 ? sizeFor(tokens, sample, least, wishes.batch) : undefined
+    : { slots: maxOf(all, ({ length }) => length - 1), targets: maxOf(all, ({ targets }) => targets) }
+  const sized = (minimum: RowSize) =>
+    preferences.packs && count > 0 ? chooseRowSize(tokens, sample, minimum, preferences.batch) : undefined
   const full = sized(largest)
   const row = full && { slots: full.slots, targets: full.targets }
-  const fill = wishes.trims ? sized({ slots: 0, targets: 0 }) : undefined
-  const inRow = count / Math.max(1, inRows(tokens, sample, fill ?? row).length)
+  const fill = preferences.trims ? sized({ slots: 0, targets: 0 }) : undefined
+  const perRow = count / Math.max(1, inRows(tokens, sample, fill ?? row).length)
   const conversations = Math.round(trained.length * (isUnread ? train.unread / heldOut.length : 1))
-  const rows = Math.round(conversations / inRow)
+  const rows = Math.round(conversations / perRow)
   const answerTokens = Math.round(mean(sample.map(({ targets }) => targets)))
   return {
     packing: {
@@ -72,43 +83,51 @@ export function fitRows(
       ...(row !== undefined && { row }),
       ...(fill !== undefined && { fill }),
     },
-    batch: Math.max(1, Math.min(rows, Math.round(wishes.batch / inRow))),
+    batch: Math.max(1, Math.min(rows, Math.round(preferences.batch / perRow))),
     tooLong,
   }
 }
 
-/** Enough for every conversation, except a few that are far longer than the rest and would slow down every step. */
-function contextFor(sequences: readonly Sequence[], { contexts: [least, limit] }: RowPreferences): number {
+/** Chooses a context length that fits every conversation, except for rare outliers that would slow down every step. */
+function chooseContext(
+  sequences: readonly Sequence[],
+  { contexts: [minimum, limit] }: RowPreferences,
+): number {
   const lengths = Int32Array.from(sequences, ({ whole }) => whole - 1).sort()
-  const bound = Math.max(usualSlots, 2 * lengths[Math.floor(0.99 * lengths.length)])
+  const bound = Math.max(preferredMaxSlots, 2 * lengths[Math.floor(0.99 * lengths.length)])
   const needed = lengths.findLast((length) => length <= bound) ?? 0
-  return needed <= least ? least : Math.min(limit, roundedUp(needed, 32))
+  return needed <= minimum ? minimum : Math.min(limit, roundUp(needed, 32))
 }
 
-function sizeFor(
+/** Chooses a row size of at least `largest`, such that `batch` average conversations fill a whole number of rows. */
+function chooseRowSize(
   tokens: Tokens,
   sample: readonly Sequence[],
   largest: RowSize,
   batch: number,
 ): NonNullable<Packing['fill']> {
   const read = sample.map((one) => tokensOfSequence(tokens, one))
-  // Far apart in the sample, as neighbours in a file are often alike and will not be neighbours in a row.
+  // The shared prefix is measured between distant examples. Adjacent ones are often similar, but
+  // shuffling separates them.
   const other = (i: number) => (read.length < 2 ? undefined : read[(i + (read.length >> 1)) % read.length])
   const shared = mean(read.map((one, i) => sharedSlots(other(i), one)))
-  const own = Math.max(1, mean(sample.map(({ length }) => length - 1)) - shared)
-  const wanted = Math.min(batch, sample.length) * own
-  const slots = roundedUp(Math.max(largest.slots, shared + wanted / Math.ceil(wanted / usualSlots)), 8)
-  const inRow = Math.min(sample.length, (slots - shared) / own)
-  const usual = (inRow * sum(sample.map(({ targets }) => targets))) / sample.length
-  // With room to spare, as a target costs less than a slot.
+  const unsharedSlots = Math.max(1, mean(sample.map(({ length }) => length - 1)) - shared)
+  const wanted = Math.min(batch, sample.length) * unsharedSlots
+  const slots = roundUp(Math.max(largest.slots, shared + wanted / Math.ceil(wanted / preferredMaxSlots)), 8)
+  const perRow = Math.min(sample.length, (slots - shared) / unsharedSlots)
+  const expectedTargets = (perRow * sum(sample.map(({ targets }) => targets))) / sample.length
+  // Targets get 15 % of spare capacity, because an unused target costs less than an unused slot.
   return {
     slots,
     shared: Math.round(shared),
-    targets: roundedUp(Math.max(largest.targets, Math.min(1.15 * usual, Math.max(slots, usual))), 8),
+    targets: roundUp(
+      Math.max(largest.targets, Math.min(1.15 * expectedTargets, Math.max(slots, expectedTargets))),
+      8,
+    ),
   }
 }
 
-const most = (sequences: readonly Sequence[], of: (one: Sequence) => number): number =>
+const maxOf = (sequences: readonly Sequence[], of: (one: Sequence) => number): number =>
   sequences.reduce((largest, one) => Math.max(largest, of(one)), 0)
 
-const roundedUp = (value: number, unit: number): number => unit * Math.ceil(value / unit)
+const roundUp = (value: number, unit: number): number => unit * Math.ceil(value / unit)

@@ -1,4 +1,5 @@
-// Samples are stored as byte records with the values of a sample and its class, padded to whole tokens.
+// The storage format of labelled samples. Each record has one byte per value and one for the class, and is padded to a
+// whole number of 16-bit tokens.
 
 const BYTES_PER_TOKEN = Uint16Array.BYTES_PER_ELEMENT
 

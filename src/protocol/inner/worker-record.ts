@@ -1,5 +1,8 @@
-// What a worker stores about its rounds, so that after a restart it can send the same bytes again and
-// continue from the same state.
+// The durable state of a worker. Every round is saved before it is reported, so that after a restart the worker can
+// offer the same contribution again, and continue with the same optimizer state and residual.
+//
+// The residual is the compression error that error feedback adds to the next pseudo-gradient. It is updated on the
+// assumption that a round will be applied. If the round is refused or expires, its change to the residual is undone.
 
 import type { AssignmentId } from '../../base/ids.js'
 import type { Vector } from '../../base/vectors.js'
@@ -16,13 +19,13 @@ export interface FinishedContribution {
 /** The results of one round. */
 export interface FinishedRound<Values extends Vector = Float32Array> {
   readonly contribution: FinishedContribution
-  /** Null if it is not stored with every round. */
+  /** The inner optimizer's state, or null if it is not saved with this round. */
   readonly inner: InnerState<Values> | null
-  /** What the codec lost, to be sent with the next pseudo-gradient (error feedback); null if nothing was lost. */
+  /** The residual before and after this round was encoded, or null if all encoding has been lossless. */
   readonly residual: Residual<Values> | null
   /** Parameters at the end of the round; null if no round continues from them. */
   readonly thetaEnd: Float32Array | null
-  /** How far the worker stays away from theta, in runs that use mixing. */
+  /** The offset that the worker keeps from theta, in runs that mix local and global fragments. */
   readonly drift?: Float32Array
 }
 
@@ -37,7 +40,7 @@ export interface WorkerRecord {
   readonly contributions: readonly OpenContribution[]
   /** The inner optimizer's state after the newest round; null if it was not stored with it. */
   readonly inner: InnerState | null
-  /** Everything that codecs have lost so far, without refused or expired rounds; null if nothing was lost. */
+  /** The accumulated compression error, excluding refused and expired rounds, or null if there is none. */
   readonly residual: Float32Array | null
   /** Parameters at the end of the newest round. */
   readonly thetaEnd: { readonly assignment: AssignmentId; readonly theta: Float32Array } | null
@@ -47,7 +50,7 @@ export interface WorkerRecord {
   readonly takenIn?: { readonly assignment: AssignmentId; readonly fragment: number }
 }
 
-/** Storage for these records. */
+/** The storage interface for a worker's rounds and their verdicts. */
 export interface WorkerRecords {
   /** False if the next round may be saved without the inner state. */
   readonly needsInner?: boolean
@@ -57,24 +60,24 @@ export interface WorkerRecords {
   settle(assignment: AssignmentId, outcome: Verdict['kind']): Promise<void>
 }
 
-/** A stored round. */
+/** The bookkeeping for a stored round, which decides when the round can be deleted. */
 export interface SavedRound {
-  /** Increases with every stored round. */
+  /** A number that increases with every stored round. */
   readonly sequence: number
   readonly assignment: AssignmentId
-  /** Null until the verdict is known. */
+  /** The verdict on the round, or null until it is known. */
   readonly outcome: Verdict['kind'] | null
   /** Sequence number of the newest round at the time of the verdict; null until then. */
   readonly settledAt: number | null
 }
 
 /**
- * Whether a stored round is no longer needed. An applied or repeated round is superseded by any newer one. A
- * round with any other verdict is superseded by a round newer than that verdict. The newest round is always
- * kept, as are refused or expired ones that it may have built on: it continued from the residual that their
- * encoding had left.
+ * Decides whether a stored round can be deleted. The newest round is always kept. An older round is superseded if it
+ * was applied, or if its assignment was trained again. A refused or expired round is superseded only by a round that
+ * was stored after the verdict: the residual of any earlier round still includes the failed round's change, which a
+ * restart has to undo.
  *
- * @param newer rounds stored after it, oldest first
+ * @param newer the rounds that were stored after this round, oldest first
  */
 export function isSuperseded(
   { outcome, settledAt, assignment }: SavedRound,
@@ -86,10 +89,12 @@ export function isSuperseded(
   return settledAt !== null && newest.sequence > settledAt
 }
 
-/** Combines stored rounds into a worker's record, one at a time and oldest first, because they are large. */
+/**
+ * Rebuilds a worker's record from its stored rounds. Rounds are large, so they are added one at a time, oldest first.
+ */
 export class RecordOfRounds {
   readonly #contributions: OpenContribution[] = []
-  /** Residuals to undo: of failed rounds that the newest round built on, or of the newest round itself. */
+  /** The residual changes of refused or expired rounds, which the newest round's residual still includes. */
   readonly #undone: Residual[] = []
   #newest: FinishedRound | null = null
   #isApplied = false
@@ -102,7 +107,7 @@ export class RecordOfRounds {
     else if (outcome !== 'apply' && residual !== null) this.#undone.push(residual)
   }
 
-  /** The combined record, or null if there were no rounds. */
+  /** Returns the combined record, or null if no round was added. */
   whole(): WorkerRecord | null {
     if (this.#newest === null) return null
     const { contribution, inner, residual, thetaEnd: theta, drift } = this.#newest
@@ -110,7 +115,7 @@ export class RecordOfRounds {
     return {
       contributions: this.#contributions,
       inner,
-      // From newest to oldest. If only the newest round is undone, the result is exactly the residual before it.
+      // Rounds are undone from newest to oldest. Undoing only the newest restores the previous residual exactly.
       residual: residual === null ? null : this.#undone.reduceRight(withoutRound, residual.after),
       thetaEnd: theta === null ? null : { assignment, theta },
       ...(drift !== undefined && { drift }),

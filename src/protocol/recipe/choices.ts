@@ -1,4 +1,4 @@
-// `run.recipe` in a swarm file: which keys the recipe chooses, and which of them the user has set instead.
+// Determines which settings the recipe (`run.recipe`) chooses. A key that the user has set always takes precedence.
 
 import { sizesOf, stepCost, supportsMuon } from '../inner/muon-work.js'
 import { type Genesis, mayValidateOnTrained } from '../swarmfile/genesis.js'
@@ -7,25 +7,26 @@ import type { RunConfig } from '../swarmfile/run-schema.js'
 import { group } from '../swarmfile/unvalidated.js'
 import { type RecipeKey, recipeKeys } from './keys.js'
 
-/** Whether the recipe chooses this value. */
+/** Whether the recipe chooses the value of a key, which it does unless the user has set that key. */
 export const isChosen = ({ recipe, given = [] }: RunConfig, key: RecipeKey): boolean =>
   recipe !== undefined && !given.includes(key)
 
 /**
  * Whether a run has a recipe and starts from a trained model.
  *
- * @param isWarm for a peer, which need not know the path of that model
+ * @param isWarm overrides `run.warmStart`, for peers that do not know the path of the initial model
  */
 export const isFineTune = (run: RunConfig, isWarm = run.warmStart !== undefined): boolean =>
   run.recipe !== undefined && isWarm
 
-/** Whether adapters are trained as a classifier. The sites of a private run may have other kinds of data. */
+/** Whether the run trains adapters as a classifier. A federated run never does, as its sites' datasets may differ. */
 export const learnsLabels = (run: RunConfig, packing: { readonly labels?: true } | undefined): boolean =>
   packing?.labels === true && run.adapter !== undefined && !isPrivate(run)
 
 /**
- * Whether the validation loss cannot choose a fine-tune's result. A classifier's accuracy may improve while its loss rises,
- * and the loss says little about examples that an earlier stage trained on.
+ * Whether a fine-tune's result is its last version, because the validation loss cannot identify the best. A
+ * classifier's accuracy may improve while its loss rises, and the loss is misleading on examples that an
+ * earlier stage trained on.
  */
 export const isLastResult = ({
   run,
@@ -35,8 +36,8 @@ export const isLastResult = ({
   learnsLabels(run, data.packing) || mayValidateOnTrained({ data, continues })
 
 /**
- * Completes a run that has a recipe. Once defaults are filled in, a value that was typed looks like one that was
- * not, so the typed ones are listed.
+ * Adds the recipe's stop rule and inner optimizer to a run, and records in `given` which keys the user has set. That
+ * list is needed because an explicit value cannot be told from a default once the defaults are filled in.
  *
  * @param written `run` as it is in the file, with `--set` applied
  */
@@ -46,33 +47,43 @@ export function withRecipe(run: RunConfig, written: unknown): RunConfig {
     key.split('.').reduce((at, part) => group(at)[part], written) !== undefined
   const stop = isFineTune(run) && !isWritten('stop') ? ({ epochs: 'auto' } as const) : run.stop
   const listed = { ...run, stop, given: run.given ?? recipeKeys.filter(isWritten) }
-  return isChosen(listed, 'inner.method') && doesMuonWin(run)
+  return isChosen(listed, 'inner.method') && prefersMuon(run)
     ? { ...listed, inner: { ...run.inner, method: 'muon' } }
     : listed
 }
 
-/** AdamW took more than twice Muon's steps to the same loss wherever it was tried. */
-const maxCost = 2
-/** A trained model this wide comes from elsewhere, most likely from AdamW, and Muon was not tried on such. */
-const foreignWidth = 256
-/** The head makes Muon cheaper in comparison. Its size is not known yet, so a small one is assumed. */
-const smallVocabulary = 4096
+/**
+ * Muon is chosen if its step costs at most this many AdamW steps. In all trials, AdamW needed over twice as many steps.
+ */
+const maxMuonStepCost = 2
+/**
+ * A pretrained model of at least this width was probably trained elsewhere with AdamW. Muon is untested on such models.
+ */
+const minPretrainedWidth = 256
+/**
+ * The vocabulary size to assume before the tokenizer is loaded. A small one is conservative, because a larger output
+ * layer reduces Muon's relative cost.
+ */
+const assumedVocabulary = 4096
 
-/** Decided once for the whole run, as the two optimizers keep different states. */
-function doesMuonWin({ model, inner, data, warmStart, adapter }: RunConfig): boolean {
+/** Whether Muon is expected to beat AdamW. The choice holds for the whole run, as the two keep different states. */
+function prefersMuon({ model, inner, data, warmStart, adapter }: RunConfig): boolean {
   if (
     !supportsMuon(model) ||
     adapter !== undefined ||
-    (warmStart !== undefined && sizesOf(model).width >= foreignWidth)
+    (warmStart !== undefined && sizesOf(model).width >= minPretrainedWidth)
   )
     return false
   return (
-    stepCost(model, { ...inner, method: 'muon' }, data.tokenizer === 'byte' ? 256 : smallVocabulary) <=
-    maxCost
+    stepCost(model, { ...inner, method: 'muon' }, data.tokenizer === 'byte' ? 256 : assumedVocabulary) <=
+    maxMuonStepCost
   )
 }
 
-/** The recipe only tunes delayed Nesterov on whole pseudo-gradients. Plain gradients take the inner schedule's rate. */
+/**
+ * Whether the recipe tunes the outer step, which it can do only for delayed Nesterov with c = 0 and without fragments.
+ * If workers send plain gradients, the outer step follows the inner learning rate schedule instead.
+ */
 export const tunesOuter = ({ recipe, inner, outer, fragments }: RunConfig): boolean =>
   recipe !== undefined &&
   inner.method !== 'gradient' &&

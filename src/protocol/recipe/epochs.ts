@@ -1,22 +1,28 @@
-// A run's length in epochs.
+// Chooses the number of epochs for `epochs: auto`, and converts epochs to steps.
 import type { StopConfig } from '../swarmfile/stop-schema.js'
 
+/** The length of an epoch, and the number of epochs that suits the dataset. */
 export interface Pass {
-  /** Local steps that read all data once. */
+  /** The number of local steps in one epoch. */
   readonly steps: number
-  /** The epochs that `epochs: auto` stands for. */
+  /** The number of epochs that `epochs: auto` stands for. */
   readonly auto: number
 }
 
-/** Data that takes this many steps is read once, a quarter of it twice, and so on. */
+/** A dataset of this many steps gets one epoch. The limit follows a square root, so a quarter of the data gets two. */
 const onePass = 700
-/** Short answers are facts, which have to be seen often. Long ones are memorized after two epochs. */
+/**
+ * The number of epochs is also limited by sqrt(this constant / answer length). Short answers tend to be facts, which
+ * need many repetitions, while a model overfits on long answers after two epochs.
+ */
 const answerOfOnePass = { whole: 400, adapters: 1_200 }
 const [passesOfText, mostPasses] = [2, 8]
 
 /**
- * @param answerTokens targets in a conversation, on average; undefined for other data
- * @param hasAdapters those learn facts more slowly
+ * Chooses the number of epochs for a single worker, from the size of the dataset and the length of its answers.
+ *
+ * @param answerTokens the mean number of targets per conversation, or undefined for other data
+ * @param hasAdapters whether the run trains adapters, which learn facts more slowly than a full fine-tune
  */
 export function passOf(steps: number, answerTokens = Number.POSITIVE_INFINITY, hasAdapters = false): Pass {
   const byAnswers = Math.max(
@@ -27,30 +33,31 @@ export function passOf(steps: number, answerTokens = Number.POSITIVE_INFINITY, h
 }
 
 /** A classifier's accuracy still rises when its loss no longer falls, so it gets more epochs. */
-const ofLabels = { most: 6, onePass: 10_000 }
+const classifierLimits = { most: 6, onePass: 10_000 }
 
 export const passOfLabels = (steps: number): Pass => ({
   steps,
-  auto: Math.max(1, Math.round(Math.min(ofLabels.most, Math.sqrt(ofLabels.onePass / steps)))),
+  auto: Math.max(1, Math.round(Math.min(classifierLimits.most, Math.sqrt(classifierLimits.onePass / steps)))),
 })
 
-/** Adapters learn the form of answers at once, and their facts only after about this many steps in a row. */
-const stepsOfAdapters = 150
+/** Adapters pick up the style of answers at once, but need about this many sequential steps to learn their facts. */
+const adapterSequentialSteps = 150
 
 /**
- * The automatic epochs of n workers: sqrt(n) times those of one, as their mean keeps only a share of what each has
- * learned. A short run of adapters gets up to n times as many, since steps side by side do not replace those in a row.
+ * Returns the automatic number of epochs for n workers. It is sqrt(n) times that of a single worker, because averaging
+ * keeps only part of what each worker has learned. A short run with adapters gets up to n times as many, because
+ * parallel steps do not replace sequential ones.
  */
 export function passesTogether({ steps, auto }: Pass, workers: number, hasAdapters: boolean): number {
-  const inRow = hasAdapters ? workers * Math.min(1, stepsOfAdapters / (auto * steps)) : 1
-  return Math.round(auto * Math.max(Math.sqrt(workers), inRow))
+  const sequentialFactor = hasAdapters ? workers * Math.min(1, adapterSequentialSteps / (auto * steps)) : 1
+  return Math.round(auto * Math.max(Math.sqrt(workers), sequentialFactor))
 }
 
-/** Undefined if the rule does not count epochs, or nothing is known about them. */
+/** Returns the stop rule's number of epochs. It is undefined if there is none, or if `auto` cannot be resolved yet. */
 export const passesOf = ({ epochs }: StopConfig, pass: Pass | undefined): number | undefined =>
   epochs === 'auto' ? pass?.auto : epochs
 
-/** Local steps of all workers until the rule's epochs are over. */
+/** Converts the stop rule's epochs to local steps, summed over all workers. */
 export function stepsOfPasses(stop: StopConfig, pass: Pass | undefined): number | undefined {
   const passes = passesOf(stop, pass)
   return pass === undefined || passes === undefined ? undefined : Math.ceil(passes * pass.steps)

@@ -11,18 +11,19 @@ import { isChosen, isFineTune, learnsLabels } from './choices.js'
 import { type Pass, passesOf, stepsOfPasses } from './epochs.js'
 import { adapterWeightDecay, type ModelFacts, promptDropoutFor } from './tuning.js'
 
-/** Steps that an epoch over plain text should have. */
+/** On plain text, the batch size is reduced until an epoch has at least this many steps. */
 const minStepsPerPass = 25
 /** The warm-up takes at most this share of a run. */
 const warmupShare = 0.1
-const usual = innerSchema.parse({})
+const defaults = innerSchema.parse({})
 
-/** The length of the warm-up in a run of so many steps. */
-export const warmupFor = (steps: number, most = usual.warmupSteps): number =>
-  Math.min(most, Math.ceil(warmupShare * steps))
+/** Returns the number of warm-up steps for a run of the given length. */
+export const warmupFor = (steps: number, maxSteps = defaults.warmupSteps): number =>
+  Math.min(maxSteps, Math.ceil(warmupShare * steps))
 
 interface DatasetFacts {
   readonly tokens: TokenSplit
+  /** The batch size in rows, if packing has determined it. */
   readonly rowsPerStep?: number
   readonly isSmall: boolean
   /** The model's context length. */
@@ -31,26 +32,32 @@ interface DatasetFacts {
   readonly isTimed?: boolean
 }
 
-/** @throws UserError if the settings contradict each other */
+/**
+ * Fits the shards, the batch size, the context length, replay, overlap and batch splitting to the dataset.
+ *
+ * @throws UserError if the settings contradict each other
+ */
 export function fitToDataset(
   written: RunConfig,
   { tokens, rowsPerStep, isSmall, context, isTimed }: DatasetFacts,
 ): RunConfig {
   const { packing } = tokens
-  // A round stays in its shard, so in small shards it would read the same rows again and again.
-  const isOne = isSmall && isChosen(written, 'data.shards') && (packing ?? written.stop.epochs) !== undefined
-  const batch = rowsPerStep ?? (isTimed ? written.inner.batch : rowsOfText(written, tokens, context))
+  // A small dataset gets a single shard. A round never leaves its shard, so in a tiny one it would
+  // repeat the same rows.
+  const usesOneShard =
+    isSmall && isChosen(written, 'data.shards') && (packing ?? written.stop.epochs) !== undefined
+  const batch = rowsPerStep ?? (isTimed ? written.inner.batch : batchSizeForText(written, tokens, context))
   return withValues(written, {
-    'inner.minLearningRate': minRateOf(written),
-    ...(isOne && { 'data.shards': 1 }),
+    'inner.minLearningRate': fitMinLearningRate(written),
+    ...(usesOneShard && { 'data.shards': 1 }),
     'inner.batch': batch,
-    ...teamwork(written, packing),
+    ...chooseSplitAndOverlap(written, packing),
     ...(choosesReplay(written) && { 'inner.replay': packing?.labels ? 0 : replayWeight }),
     ...(packing !== undefined && packing.context !== context && { 'model.context': packing.context }),
   })
 }
 
-/** Warm-up and regularization, for a run that counts epochs. */
+/** Fits the warm-up, prompt dropout and weight decay to the length of a run whose stop rule counts epochs. */
 export function fitToLength(model: ModelFacts, pass?: Pass, packing?: Packing): RunConfig {
   const { run } = model
   const steps = stepsOfPasses(run.stop, pass)
@@ -73,18 +80,28 @@ export function fitToLength(model: ModelFacts, pass?: Pass, packing?: Packing): 
   })
 }
 
-/** A file that lists several clusters has to ask for it, because it changes how much work a version stands for. */
+/**
+ * Turns on aggregation within clusters by default. A swarm file that lists several clusters has to opt in, because
+ * aggregation changes how much work a version stands for.
+ */
 export const withAggregation = (run: RunConfig, listedClusters: number): RunConfig =>
   run.recipe !== undefined && listedClusters === 1 && allows(run, 'aggregate')
     ? withValues(run, { 'outer.aggregate': run.outer.aggregate ?? true })
     : run
 
-/** Only a founder has `warmStart`. So the sites of a private run keep its choice, also if it was founded without replay. */
+/**
+ * Whether the recipe decides about replay. Only the founder has `warmStart`, so the other sites of a federated run
+ * never decide, and keep the founder's setting even if the run has no replay.
+ */
 const choosesReplay = (run: RunConfig): boolean =>
   isFineTune(run) && run.inner.replay === undefined && allows(run, 'replay')
 
-/** Whether workers split a batch, and overlap training with transfers. @throws UserError if asked for in vain */
-function teamwork(run: RunConfig, packing: Packing | undefined): FittedValues {
+/**
+ * Decides whether workers split a batch, and whether they overlap training with transfers.
+ *
+ * @throws UserError if the user has turned on either feature and the run cannot use it
+ */
+function chooseSplitAndOverlap(run: RunConfig, packing: Packing | undefined): FittedValues {
   const { split, overlap } = run.inner
   const canOverlap = allows(run, 'overlap')
   const canSplit = allows(run, 'split') && packing?.fill !== undefined
@@ -104,24 +121,29 @@ function teamwork(run: RunConfig, packing: Packing | undefined): FittedValues {
   }
 }
 
-/** In large steps, a few epochs over a short text would be over before the model has moved. */
-function rowsOfText(run: RunConfig, tokens: TokenSplit, context: number): number {
+/** Returns the batch size for plain text. With large batches, a few epochs on a short text would be too few steps. */
+function batchSizeForText(run: RunConfig, tokens: TokenSplit, context: number): number {
   const { batch } = run.inner
   if (run.stop.epochs === undefined || !isChosen(run, 'inner.batch') || tokens.sample !== undefined)
     return batch
   return Math.max(1, Math.min(batch, Math.floor(tokens.train.length / context / minStepsPerPass)))
 }
 
-/** The rate must never rise above its peak. */
-function minRateOf(run: RunConfig): number {
-  const { learningRate: peak, minLearningRate: least } = run.inner
-  if (least <= peak || isChosen(run, 'inner.learningRate')) return least
+/**
+ * Returns a minimum learning rate that does not exceed the peak. If the user's peak is below the default minimum, the
+ * minimum is scaled down with it.
+ *
+ * @throws UserError if the user has set a minimum above the peak
+ */
+function fitMinLearningRate(run: RunConfig): number {
+  const { learningRate: peak, minLearningRate: minimum } = run.inner
+  if (minimum <= peak || isChosen(run, 'inner.learningRate')) return minimum
   // Only a run with a recipe records which keys were written.
-  const isDefault = least === usual.minLearningRate && !run.given?.includes('inner.minLearningRate')
-  if (isDefault) return Number((peak * (least / usual.learningRate)).toPrecision(6))
+  const isDefault = minimum === defaults.minLearningRate && !run.given?.includes('inner.minLearningRate')
+  if (isDefault) return Number((peak * (minimum / defaults.learningRate)).toPrecision(6))
   throw new UserError(
     'config',
-    `run.inner.minLearningRate is ${least}, above the peak of ${peak} in run.inner.learningRate, so the rate would rise to the end`,
+    `run.inner.minLearningRate is ${minimum}, above the peak of ${peak} in run.inner.learningRate, so the rate would rise to the end`,
     'lower it, or leave it out with --set run.inner.minLearningRate=null',
   )
 }

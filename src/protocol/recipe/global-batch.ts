@@ -1,4 +1,8 @@
-// The global batch of workers that split it, and each one's share. Sizes are in batches of a machine that trains alone.
+// Chooses the global batch size of workers that split a batch, and each worker's share of it.
+//
+// If every worker took a full batch, more workers would mean fewer optimizer steps on the same data, which hurts a
+// short fine-tune. Splitting the batch makes each step faster instead. All sizes here are relative to a full batch,
+// which is the batch of a machine that trains alone.
 
 import { sum } from '../../base/statistics.js'
 import { type BatchShare, shareUnit } from '../inner/round-plan.js'
@@ -6,15 +10,15 @@ import type { Packing } from '../swarmfile/genesis.js'
 import { innerSchema } from '../swarmfile/inner-schema.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 
-/** What the data says about smaller batches. */
+/** The properties of a dataset that limit how finely its batches can be split. */
 export interface Splitting {
-  /** The share of a step's time that they do not save. */
+  /** The fraction of a full step's time that does not shrink with the batch. */
   readonly fixed: number
-  /** In a whole batch, on average. */
+  /** The mean number of conversations in a full batch. */
   readonly conversations: number
 }
 
-/** Widening the base and updating the adapters take about as long as this many tokens. */
+/** Dequantizing the base model and updating the adapters take about as long as processing this many tokens. */
 const fixedTokens = 20
 
 export const splittingOf = ({ fill, conversations, rows }: Packing, batch: number): Splitting | undefined =>
@@ -23,105 +27,121 @@ export const splittingOf = ({ fill, conversations, rows }: Packing, batch: numbe
     conversations: (batch * conversations) / rows,
   }
 
-/** The critical batch size grows with the data. It is taken to be the run's batches over this number. */
+/**
+ * The critical batch size grows with the dataset. It is estimated as the run's total batches divided by this number.
+ */
 const criticalSteps = 75
-/** Adapters need about this many steps in a row, whatever their batch size. */
+/** Adapters need about this many sequential steps, whatever their batch size. */
 export const fewestSteps = 120
-/** Even the shortest run gets this global batch, which has a conversation for each of eight machines. */
-const alwaysAllowed = 1.25
-/** A machine with less than this share of the fastest one's speed adds less than its contributions cost the others. */
+/** Even the shortest run may use a global batch of this size, which has a conversation for each of eight machines. */
+const minGlobalBatch = 1.25
+/** A machine below this fraction of the fastest speed gets no share, as its contributions cost more than they add. */
 export const leastSpeed = 1 / 20
-/** Larger parts would often not fit in the rows of a whole batch. */
-const largestPart = 0.8
+/** A larger share is rounded up to a full batch, because after repacking it would often need an extra row. */
+const maxPartialShare = 0.8
 
-const leastShareOf = ({ conversations }: Splitting): number =>
+const minShareOf = ({ conversations }: Splitting): number =>
   Math.min(1, shareUnit * Math.ceil(1 / conversations / shareUnit))
 
-function batchOf(part: number, { fixed }: Splitting): BatchShare {
-  const share = part > largestPart ? 1 : part
+function shareWithCost(part: number, { fixed }: Splitting): BatchShare {
+  const share = part > maxPartialShare ? 1 : part
   return { share, cost: 1 - (1 - fixed) * (1 - share) }
 }
 
 /** The smallest share that a worker can get, which holds one conversation. */
-export const smallestBatch = (splitting: Splitting): BatchShare => batchOf(leastShareOf(splitting), splitting)
+export const smallestBatch = (splitting: Splitting): BatchShare =>
+  shareWithCost(minShareOf(splitting), splitting)
 
 /**
- * Shares in proportion to speed, of at least one conversation. Machines that would not help get 0.
+ * Divides the global batch in proportion to speed. A share holds at least one conversation, and a machine that would
+ * not help gets a share of 0.
  *
- * A step of each of n machines takes f + (1 - f) G / n, and a loss takes 1 + C / G times the fewest steps, where C is the
- * critical batch size (arXiv 1812.06162). Their product is least at the global batch G = sqrt(C n f / (1 - f)).
+ * With n machines, a global batch G and a fixed cost f, a step takes f + (1 - f) G / n. Reaching a given loss takes 1 +
+ * C / G times the minimum number of steps, where C is the critical batch size (arXiv 1812.06162). The product of the
+ * two is smallest at G = sqrt(C n f / (1 - f)).
  *
- * @param speeds with whole batches, in any unit, in the order in which machines are wanted
- * @param batches that the run reads in all
+ * @param speeds each machine's speed with full batches, in any unit. Earlier machines have priority.
+ * @param batches the total number of full batches in the run
  */
 export function batchShares(speeds: readonly number[], batches: number, splitting: Splitting): BatchShare[] {
   const { fixed } = splitting
-  const least = leastShareOf(splitting)
-  const largest = Math.max(alwaysAllowed, batches / fewestSteps)
+  const minShare = minShareOf(splitting)
+  const maxGlobalBatch = Math.max(minGlobalBatch, batches / fewestSteps)
   const fastest = Math.max(...speeds)
   let taken = 0
   const useful = speeds.map((speed) =>
-    speed >= leastSpeed * fastest && ++taken * least <= largest ? speed / fastest : 0,
+    speed >= leastSpeed * fastest && ++taken * minShare <= maxGlobalBatch ? speed / fastest : 0,
   )
   const machines = sum(useful)
   const best = Math.sqrt(((batches / criticalSteps) * machines * fixed) / (1 - fixed))
-  const global = Math.min(Math.max(alwaysAllowed, best), largest, machines)
+  const global = Math.min(Math.max(minGlobalBatch, best), maxGlobalBatch, machines)
   return useful.map((speed) => {
-    const part = Math.max(least, shareUnit * Math.round((global * speed) / machines / shareUnit))
-    return batchOf(speed === 0 ? 0 : part, splitting)
+    const part = Math.max(minShare, shareUnit * Math.round((global * speed) / machines / shareUnit))
+    return shareWithCost(speed === 0 ? 0 : part, splitting)
   })
 }
 
-/** With fewer rounds, workers that split a batch learn clearly less from the same data. */
+/** In a run with fewer rounds than this, workers that split a batch learn clearly less from the same data. */
 export const leastRounds = 24
 
-/** The factor on the epochs that makes up for having only this many rounds. */
+/** Returns the multiplier on the number of epochs that compensates for a run with too few rounds. */
 export const epochFactorFor = (rounds: number): number => Math.max(1, leastRounds / rounds) ** 0.3
 
-interface Linked {
-  /** Whole batches per second. */
+interface LinkedMachine {
+  /** The machine's speed in full batches per second. */
   readonly speed: number
-  /** The shortest round that its transfers fit in. */
+  /** The duration of the shortest round in which the machine can complete its transfers. */
   readonly roundSeconds: number
 }
 
 /**
- * Links that allow fewer rounds than this are busy for much of each one, so the fastest machine often waits for a late
- * transfer. The others make up for that only if they add a fifth to its speed.
+ * Links count as slow if they allow fewer rounds per run than this. They are then busy for much of each round,
+ * so the fastest machine often waits for a late transfer. Other machines make up for that only if they add a
+ * fifth to its speed.
  */
 const roundsOnFastLinks = 4 * leastRounds
-const leastGainOnSlowLinks = 1.2
+const minGainOnSlowLinks = 1.2
 
-/** The machines that end the run soonest. A slow link makes the rounds of all longer, which may cost more than it adds. */
-export function soonestTeam<One extends Linked>(
+/**
+ * Selects the machines that would finish the run soonest. A slow link lengthens everyone's rounds, which may
+ * cost more than its machine adds. So the candidates are the k machines with the best links, for each k, and
+ * the fastest machine alone.
+ */
+export function soonestTeam<One extends LinkedMachine>(
   machines: readonly One[],
   batches: number,
   { fixed }: Splitting,
 ): One[] {
-  const nearest = machines.toSorted((a, b) => a.roundSeconds - b.roundSeconds)
+  const byLinkSpeed = machines.toSorted((a, b) => a.roundSeconds - b.roundSeconds)
   const fastest = Math.max(...machines.map(({ speed }) => speed))
   let best = { size: 0, seconds: 1 / fastest }
-  let [together, most] = [0, 0]
-  for (const [i, { speed, roundSeconds }] of nearest.entries()) {
-    together += speed
-    most = Math.max(most, speed)
-    const perBatch = fixed / most + (1 - fixed) / together
+  let [totalSpeed, topSpeed] = [0, 0]
+  for (const [i, { speed, roundSeconds }] of byLinkSpeed.entries()) {
+    totalSpeed += speed
+    topSpeed = Math.max(topSpeed, speed)
+    const perBatch = fixed / topSpeed + (1 - fixed) / totalSpeed
     const rounds = (batches * perBatch) / roundSeconds
-    if (i > 0 && rounds < roundsOnFastLinks && together < leastGainOnSlowLinks * most) continue
+    if (i > 0 && rounds < roundsOnFastLinks && totalSpeed < minGainOnSlowLinks * topSpeed) continue
     const seconds = perBatch * epochFactorFor(rounds)
     if (seconds <= best.seconds) best = { size: i + 1, seconds }
   }
   return best.size > 0
-    ? nearest.slice(0, best.size)
-    : nearest.filter(({ speed }) => speed === fastest).slice(0, 1)
+    ? byLinkSpeed.slice(0, best.size)
+    : byLinkSpeed.filter(({ speed }) => speed === fastest).slice(0, 1)
 }
 
-const usual = innerSchema.parse({})
-/** The outer momentum already averages over rounds. With the usual beta1 as well, a gradient would act far too late. */
+const defaults = innerSchema.parse({})
+/**
+ * beta1 for a split batch. The outer momentum already averages over rounds, so the default would delay
+ * gradients too much.
+ */
 const splitBeta1 = 0.5
 
-/** beta2 keeps its half-life in tokens (arXiv 2507.07101). A value that is listed as given or is not the default stays. */
+/**
+ * Returns AdamW's betas for a batch share. beta2 is scaled to keep its half-life in tokens (arXiv 2507.07101). A beta
+ * is left unchanged if `run.given` lists it or if it differs from the default.
+ */
 export const betasFor = ({ inner: { beta1, beta2 }, given = [] }: RunConfig, share: number) => ({
-  beta1: beta1 === usual.beta1 && !given.includes('inner.beta1') ? splitBeta1 : beta1,
-  beta2: beta2 === usual.beta2 && !given.includes('inner.beta2') ? beta2 ** share : beta2,
+  beta1: beta1 === defaults.beta1 && !given.includes('inner.beta1') ? splitBeta1 : beta1,
+  beta2: beta2 === defaults.beta2 && !given.includes('inner.beta2') ? beta2 ** share : beta2,
 })

@@ -1,6 +1,6 @@
 // The keys of `run` whose defaults the recipe replaces.
 
-/** A run of an earlier release does not list these in `run.given`, even if its file sets them. */
+/** A run that an earlier release founded does not list these keys in `run.given`, even if its swarm file sets them. */
 export const laterRecipeKeys = ['inner.beta1', 'inner.beta2'] as const
 
 export const recipeKeys = [

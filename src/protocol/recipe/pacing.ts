@@ -13,7 +13,7 @@ import { isChosen } from './choices.js'
  */
 export type Pacing = 'counted' | 'synchronous' | 'timed' | 'quotas'
 
-/** The recipe times the rounds, unless the user's settings ask for another pacing. */
+/** Returns a run's pacing. With the recipe, rounds are timed unless the user's settings require another pacing. */
 export function pacingOf(run: RunConfig): Pacing {
   if (isPrivate(run) && run.data.shares !== 'speed') return 'quotas'
   if (run.grace === 'all') return 'synchronous'

@@ -1,14 +1,15 @@
-// The processor time that a round takes beside its steps. docs/measurements.md has the machine.
+// Estimates the CPU time that a round takes in addition to its steps. docs/measurements.md describes the machine on
+// which the constants were measured.
 
 import { isLarge } from '../outer/memory.js'
 
-/** Milliseconds for a million parameters. */
+/** The costs in milliseconds per million parameters. */
 const perMillion = { contributing: 80, outerStep: 45 }
 
-/** A worker encodes and saves its contribution, and loads the next version. */
+/** Estimates how long a worker takes to encode and save its contribution, and to load the next version. */
 export const contributingMs = (parameters: number): number => (perMillion.contributing * parameters) / 1e6
 
-/** A replica checks, stores and applies one contribution. */
+/** Estimates how long a replica takes to check, store and apply one contribution. */
 export const outerStepMs = (parameters: number): number => (perMillion.outerStep * parameters) / 1e6
 
 /** Whether a peer trains so many parameters on a GPU that copying and encoding them takes as long as several steps. */

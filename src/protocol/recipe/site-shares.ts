@@ -1,5 +1,8 @@
-// How sites share the steps of a private run. Under DyLU the dataset on the fastest machine would rule, and a small one
-// would be memorized. So each site has a quota, and all work through theirs at the same pace.
+// Divides the steps of a federated run among its sites, and weights their contributions.
+//
+// DyLU assigns steps by speed, so the dataset on the fastest machine would dominate, and the model would overfit on a
+// small dataset. Instead, each site gets a quota of steps per epoch of the run, and all sites work through their quotas
+// at the same pace. While a site that has fallen behind catches up, the others slow down.
 
 import { sum } from '../../base/statistics.js'
 import { leastTokensOf } from '../swarmfile/private.js'
@@ -8,17 +11,17 @@ import type { StopConfig } from '../swarmfile/stop-schema.js'
 import { passesOf, passOf } from './epochs.js'
 import { pacingOf } from './pacing.js'
 
-/** All that a site tells the others about its dataset. */
+/** The summary of a site's dataset. It is all that the site discloses about its data when it joins. */
 export interface HomeText {
-  /** Those to train on. */
+  /** The number of training tokens. */
   readonly tokens: number
-  /** Local steps that read them once. */
+  /** The number of local steps in one epoch over this dataset. */
   readonly passSteps: number
-  /** Targets in a conversation, on average; absent for plain text. */
+  /** The mean number of targets per conversation. It is absent for plain text. */
   readonly answerTokens?: number
-  /** Held-out examples that a validation measures. */
+  /** The number of examples that a validation evaluates. */
   readonly examples: number
-  /** A keyed hash, which changes when the dataset does. */
+  /** A keyed hash of the dataset, which shows when the dataset has changed. */
   readonly revision: number
   /** The validation loss of the model that the run began with, if the site can measure it by itself. */
   readonly baseLoss?: number
@@ -26,17 +29,19 @@ export interface HomeText {
 
 export interface Home {
   readonly text: HomeText
-  /** Local steps on this dataset that the run has. */
+  /** The number of local steps on this dataset that the run includes so far. */
   readonly steps: number
 }
 
+/** Returns the minimum length of a site's round. An update from too few tokens would reveal its training data. */
 export const leastSteps = ({ tokens, passSteps }: HomeText, run: Pick<RunConfig, 'data'>): number =>
   Math.ceil((leastTokensOf(run) * passSteps) / tokens)
 
+/** A site's share of the run's steps, and its progress. */
 export interface Quota {
-  /** Its steps in one epoch of the run. */
+  /** The site's steps in one epoch of the run, which may be more or fewer than one epoch over its own dataset. */
   readonly size: number
-  /** Epochs of the run that it has done. */
+  /** The number of the run's epochs that the site has completed, including fractions. */
   readonly done: number
   readonly leastSteps: number
 }
@@ -44,55 +49,66 @@ export interface Quota {
 export interface Quotas {
   readonly quotas: readonly Quota[]
   /**
-   * What `epochs: auto` stands for. Only one site knows each fact, and its contributions count in part, so the largest
-   * takes as many steps as one machine would on all datasets.
+   * The number of epochs that `epochs: auto` stands for. Each fact is known to only one site, whose
+   * contributions have only part of the weight. So the largest site takes about as many steps as one machine
+   * would on all datasets together.
    */
   readonly auto: number
-  /** Epochs after which the run ends; infinite if something else ends it. */
+  /** The number of epochs after which the run ends. It is infinite if the stop rule does not count epochs. */
   readonly passes: number
 }
 
-/** The run takes at most this many times the epochs of one machine, and with equal shares a dataset those of all on average. */
+/**
+ * The limit on repeating data. `epochs: auto` is at most this many times the epochs of a single machine. With equal
+ * shares, a site also reads its dataset at most this many times per epoch of the run.
+ */
 const maxRepeats = 4
 
-/** `run.data.homeSteps` of a new fine-tune: about what facts need to be learned. */
+/** The default of `run.data.homeSteps` in a new fine-tune, which is about the number of steps needed to learn facts. */
 export const usualHomeSteps = 150
-/** The longer the answers, the fewer epochs until they are only memorized. */
+/**
+ * The limits on a small site's steps: a fraction of the largest site's steps, a number of epochs, and a product of
+ * epochs and answer length, because a model overfits sooner on longer answers.
+ */
 const smallHome = { ofLargest: 0.5, passes: 32, passesTimesAnswer: 600 }
 
 /**
- * The steps that a small dataset needs. On one machine, its examples stand in the same batches as those that they must be
- * told apart from. A site by itself learns to give its answers to every question, which the next round of the others
- * undoes. Only many such exchanges tie an answer to its question, and a share by size has too few.
+ * Returns the minimum number of steps for a small dataset of conversations.
  *
- * @param ofLargest the steps of the largest dataset
+ * In centralized training, its examples share batches with the examples from which the model must distinguish them. A
+ * site on its own teaches the model to give that site's answers to every question, and the next round of the other
+ * sites undoes this. It takes many such exchanges to tie an answer to its question, and a quota in proportion to size
+ * would have too few.
+ *
+ * @param largestSteps the total steps of the largest dataset
  */
 export const neededSteps = (
   { passSteps, answerTokens }: HomeText,
-  ofLargest: number,
+  largestSteps: number,
   wanted: number,
 ): number =>
   answerTokens === undefined
     ? 0
     : Math.min(
         wanted,
-        smallHome.ofLargest * ofLargest,
+        smallHome.ofLargest * largestSteps,
         passSteps * Math.min(smallHome.passes, smallHome.passesTimesAnswer / answerTokens),
       )
 
+/** Computes the quota of each site, in the given order, and the length of the run in epochs. */
 export function quotasOf(homes: readonly Home[], run: RunConfig, stop: StopConfig): Quotas {
   const whole = sum(homes.map(({ text }) => text.passSteps))
   // Short answers need more epochs than plain text.
   const autos = homes.map(({ text }) => passOf(whole, text.answerTokens, run.adapter !== undefined).auto)
   const most = Math.max(1, ...autos)
-  const ofLargest = Math.max(...homes.map(({ text }, i) => text.passSteps * autos[i]))
+  const largestSteps = Math.max(...homes.map(({ text }, i) => text.passSteps * autos[i]))
   const wanted = pacingOf(run) === 'quotas' ? (run.data.homeSteps ?? 0) : 0
   const quotas = homes.map(({ text, steps }, i) => {
     const size =
       run.data.shares === 'equal'
         ? Math.min(whole / homes.length, maxRepeats * text.passSteps)
         : stop.epochs === 'auto'
-          ? Math.max(text.passSteps * (autos[i] / most), neededSteps(text, ofLargest, wanted) / most)
+          ? Math.max(text.passSteps * (autos[i] / most), neededSteps(text, largestSteps, wanted) / most)
           : text.passSteps
     return { size, done: steps / size, leastSteps: leastSteps(text, run) }
   })
@@ -100,32 +116,33 @@ export function quotasOf(homes: readonly Home[], run: RunConfig, stop: StopConfi
   return { quotas, auto, passes: passesOf(stop, { steps: whole, auto }) ?? Number.POSITIVE_INFINITY }
 }
 
+/** Returns the size of each quota relative to the largest. */
 export function sharesOfLargest(quotas: readonly Quota[]): number[] {
   const largest = Math.max(...quotas.map(({ size }) => size))
   return quotas.map(({ size }) => size / largest)
 }
 
-/** Whether a site lacks enough steps for another round. */
+/** Whether a site has enough of its quota left for another round. A site that has not trained yet always does. */
 export const owes = ({ size, done, leastSteps }: Quota, passes: number): boolean =>
   (passes - done) * size >= Math.max(1, leastSteps / 2) || done === 0
 
-/** The epochs of the site that is furthest behind; null if none owes any. */
+/** Returns the completed epochs of the site that is furthest behind, or null if all sites have met their quotas. */
 export function levelOf(quotas: readonly Quota[], passes: number): number | null {
   const owing = quotas.filter((quota) => owes(quota, passes))
   return owing.length === 0 ? null : Math.min(...owing.map(({ done }) => done))
 }
 
-/** While one site catches up, the others go on at this pace, or the model would forget their datasets. */
+/** While a site catches up, the others continue at this relative pace, so that the model does not forget their data. */
 const paceAhead = 0.5
-/** But never beyond this many times the run's epochs. */
+/** A site that is ahead never exceeds this multiple of the run's epochs. */
 const maxPasses = 2
 
 /**
- * The steps of a site's next round; 0 if it rests.
+ * Returns the number of steps in a site's next round, or 0 if the site skips the round.
  *
- * @param level from `levelOf`
- * @param stride epochs that a round adds
- * @param round its number
+ * @param level the completed epochs of the site that is furthest behind
+ * @param stride the epochs that a full round adds
+ * @param round the number of the round
  */
 export function stepsOfHome(
   { size, done, leastSteps }: Quota,
@@ -135,44 +152,52 @@ export function stepsOfHome(
   const steps = Math.max(leastSteps, Math.round(due))
   if (done <= level) return steps
   if (done + steps / size > maxPasses * passes) return 0
-  // A small dataset takes part in only some rounds, as none may be shorter.
+  // A round has a minimum length, so a site that is due fewer steps takes part in only every n-th round.
   return due >= leastSteps || round % Math.ceil(leastSteps / due) === 0 ? steps : 0
 }
 
 /**
- * Divides a site's steps by the speeds of its machines. Each takes at least `least`, as its update may be all that leaves
- * the site if the others fail. Machines at the end of the list are left out if they would get fewer.
+ * Divides a site's steps among its machines in proportion to speed. Each machine takes at least `minSteps`, because if
+ * the others fail, its update leaves the site without being averaged. Machines are dropped from the end of the list
+ * until that holds, or only one is left.
  */
-export function divideSteps(steps: number, speeds: readonly number[], least: number): readonly number[] {
+export function divideSteps(steps: number, speeds: readonly number[], minSteps: number): readonly number[] {
   const upTo = (count: number) => Math.round((steps * sum(speeds.slice(0, count))) / sum(speeds))
   const parts = speeds.map((_, i) => upTo(i + 1) - upTo(i))
-  return parts.length > 1 && Math.min(...parts) < least
-    ? divideSteps(steps, speeds.slice(0, -1), least)
+  return parts.length > 1 && Math.min(...parts) < minSteps
+    ? divideSteps(steps, speeds.slice(0, -1), minSteps)
     : parts
 }
 
-/** Most that the weights of a round may add up to: what all datasets teach alike would overshoot. */
-const maxWeight = 1.5
-
-/** From scratch, a dataset with a share s of the largest counts s to this power times as much, up to a weight of `most`. */
-const smallTexts = { power: -0.45, most: 2 }
+/** The limit on the sum of a round's base weights. A larger sum would overshoot where all datasets agree. */
+const maxTotalWeight = 1.5
 
 /**
- * The weight of a site's contribution. The steps already follow the shares, so a round as a whole goes as far as the
- * largest dataset alone. But in one place, the optimizer scales up the rare gradients of a small dataset, which a model that
- * knows nothing yet depends on.
- *
- * @param own its place among the quotas
+ * From scratch, the weight of a dataset with s times the largest quota is multiplied by s^power, and capped at `most`.
  */
-export function homeWeight(quotas: readonly Quota[], own: number, isWarm = false): number {
+const smallDatasetBoost = { power: -0.45, most: 2 }
+
+/**
+ * Returns the weight of a site's contribution. The steps already reflect the quotas, so all sites have the same base
+ * weight, with which a round moves the model about as far as the largest site would alone.
+ *
+ * Training from scratch boosts small sites. In centralized training, the adaptive optimizer would scale up the rare
+ * gradients of a small dataset, and an untrained model depends on that.
+ *
+ * @param index the site's index in `quotas`
+ */
+export function homeWeight(quotas: readonly Quota[], index: number, isWarm = false): number {
   const shares = sharesOfLargest(quotas)
-  const weight = Math.min(1 / sum(shares), maxWeight / quotas.length)
-  return isWarm ? weight : Math.min(smallTexts.most, weight * (shares[own] ?? 1) ** smallTexts.power)
+  const weight = Math.min(1 / sum(shares), maxTotalWeight / quotas.length)
+  return isWarm
+    ? weight
+    : Math.min(smallDatasetBoost.most, weight * (shares[index] ?? 1) ** smallDatasetBoost.power)
 }
 
 /**
- * How many of one machine's steps a step stands for when a site's machines take them side by side. Its learning rate is
- * scaled by this, and momentum decays as in so many steps. A larger weight for the average would overshoot instead.
+ * Returns the number of sequential steps that one step stands for when a site's machines train in parallel. It is k for
+ * k equal machines. The learning rate is multiplied by this number, and the momentum decays as it would in that many
+ * steps. Giving the machines' average a larger weight instead would overshoot.
  */
 export const strideOf = (steps: readonly number[]): number =>
   sum(steps) ** 2 / sum(steps.map((own) => own ** 2))

@@ -1,5 +1,13 @@
-// The recipe: the settings that a person would tune, from what the leader knows. docs/limits.md says how its
-// constants were found.
+// The recipe, which chooses hyperparameters from the model, the length of the run and the leader's measurements.
+//
+// `tuningFor` first chooses the round length: short rounds keep the workers' models close together, while long rounds
+// lose less time to communication. The round length determines how much each worker can contribute, and so the
+// effective number of machines. The outer learning rate, the momentum and the inner learning rate follow from that. A
+// value that the user has set is never changed.
+//
+// The leader records the result in the ledger, so replicas do not depend on measurements of their own. Unless stated
+// otherwise, lengths and times are measured in steps of the fastest worker. The constants are empirical, and
+// docs/limits.md says how they were found.
 
 import { sum } from '../../base/statistics.js'
 import { sizesOf } from '../inner/muon-work.js'
@@ -13,104 +21,112 @@ import { pacingOf } from './pacing.js'
 import type { HomeText } from './site-shares.js'
 import { batchesOf, type Measured, machinesOf, sharesOf } from './worker-weights.js'
 
-/** The settings in force. Those that the user gave are repeated here. */
+/** The hyperparameters that are currently in force, including those that the user has set. */
 export interface Tuning {
   /** N: contributions per momentum update. */
   readonly bufferSize: number
-  /** Set if more machines train than there are contributions in a round, because clusters send averages. */
+  /** The number of training machines. It is present only if teams make it exceed the contributions per round. */
   readonly machines?: number
   /** H: steps of the fastest worker in a round. */
   readonly localSteps: number
   readonly outerRate: number
   readonly momentum: number
-  /** The inner learning rate between warm-up and decay. */
+  /** The peak inner learning rate, which applies between warm-up and decay. */
   readonly innerRate: number
-  /** Versions between validations. */
+  /** The number of versions between validations. */
   readonly validateEvery: number
-  /** Set if workers split a batch: the one of all together, and the weight decay that suits it. */
+  /** If workers split a batch, the global batch size in full batches, and the weight decay that suits it. */
   readonly split?: { readonly globalBatch: number; readonly weightDecay: number }
-  /** On the automatic epochs, if a split batch has long rounds. */
+  /** The multiplier on the automatic number of epochs, which compensates for long rounds with a split batch. */
   readonly epochFactor?: number
 }
 
-/** What the recipe knows of the model. */
+/** The inputs of the recipe that stay the same throughout a run. */
 export interface ModelFacts {
   readonly run: RunConfig
   readonly parameters: number
   readonly tokensPerStep: number
   /** Whether the run started from a trained model. */
   readonly isWarm?: boolean
-  /** What that model is taught; undefined if it has nothing to forget. */
+  /** The kind of data in a fine-tune. It is undefined if the initial model has no knowledge that it could forget. */
   readonly newData?: 'answers' | 'text'
   /** How much the frozen linear layers amplify a random input; undefined if the founder has not measured it. */
   readonly weightGain?: number
 }
 
+/** All inputs of the recipe, including the leader's current measurements. */
 export interface RunFacts extends ModelFacts {
   readonly workers: readonly Measured[]
-  /** In each round; by default one from each worker. */
+  /** The number of contributions per round. By default each worker sends one. */
   readonly contributions?: number
-  /** Whether even a lone worker would wait after each round: for other machines that vote, or for the host of its GPU. */
+  /** Whether even a single worker would wait after each round, either for remote voters or for its GPU's host. */
   readonly commitsSlowly?: boolean
-  /** Time per round that every worker loses, in steps of the fastest. */
+  /** The time between rounds that every worker loses, in steps of the fastest worker. */
   readonly pause: number
-  /** Processor time that a round costs a replica, in the same unit. */
+  /** The CPU time that a replica spends per round on encoding and outer steps, in steps of the fastest worker. */
   readonly upkeep?: number
-  /** Set if the leader trains on a GPU, whose host may need longer for the upkeep than a round lasts. */
+  /** Whether the leader trains on a GPU whose host may need longer for `upkeep` than a round lasts. */
   readonly hasSlowHost?: boolean
-  /** The factor that is in force; undefined unless the run chooses its epochs. */
+  /** The current multiplier on the number of epochs. It is undefined unless the stop rule is `epochs: auto`. */
   readonly epochFactor?: number
-  /** The end of the run, as seen with rounds of `defaultSteps`. */
+  /** The run's progress, assuming rounds of `defaultSteps` steps. It is null if the end cannot be predicted. */
   readonly horizon: Horizon | null
 }
 
-/** The length of rounds if their number is what ends the run: shorter ones would make it learn less. */
+/**
+ * The default round length. A run that ends after a number of versions never gets less, as it would then train less.
+ */
 export const defaultSteps = 30
-/** Shorter rounds would send more than a twentieth of what data-parallel training does. */
+/** The usual minimum round length. Shorter rounds would exceed a twentieth of the traffic of data-parallel training. */
 const minSteps = 10
-/** Longer rounds gain no time, unless a line is slow, and lose more work when a machine fails. */
+/**
+ * The usual maximum round length. Longer rounds save time only on slow links, and lose more work if a machine fails.
+ */
 const maxSteps = 200
-/** A run of this many rounds learns about as much as one of more. */
+/** Dividing a run into more rounds than this hardly improves its result. */
 const enoughRounds = 200
-/** However slow the lines, the models have to meet a few times. */
+/** However slow the links are, rounds are doubled only while the run still has this many. */
 const minRounds = 8
-/** A fine-tune on little data still needs a few versions, to choose the best of them. */
+/** A fine-tune on a small dataset still gets about this many rounds, so that there are versions to choose from. */
 const minOfPasses = 5
-/** Each site's round undoes some of what the others taught, so their models have to meet often. */
+/** A federated run gets about this many rounds or more, because each site's round partly undoes those of the others. */
 const minOfHomes = 24
-/** A run that ends after a number of versions takes longer with each doubling of its rounds. */
-const countedDoublings = 3
-/** What is left of a run's progress if its rounds are twice as long. */
-const afterDoubling = { together: 0.92, alone: 0.98 }
-/** n machines reach a loss about n to this power times as soon as one. */
+/** A run that ends after a number of versions doubles its rounds at most this often, as each doubling prolongs it. */
+const maxDoublingsByVersions = 3
+/** The fraction of the progress per step that remains each time the round length doubles. */
+const efficiencyPerDoubling = { together: 0.92, alone: 0.98 }
+/** With n machines, the speedup to a given loss is about n to this power. */
 const speedupPower = 0.4
-/** Steps of the fastest worker that are assumed for a run whose end cannot be foreseen. */
-const endlessSteps = 30_000
+/** The length to assume for a run whose end cannot be predicted. */
+const assumedRunLength = 30_000
 
 export function tuningFor(facts: RunFacts): Tuning {
   const { run, workers, horizon, contributions = workers.length } = facts
-  const localSteps = isChosen(run, 'localSteps') ? roundSteps(facts) : run.localSteps
+  const localSteps = isChosen(run, 'localSteps') ? chooseRoundLength(facts) : run.localSteps
   const length = lengthOf(horizon, localSteps)
   const machines = machinesOf(sharesOf(workers, localSteps))
   const bufferSize = isChosen(run, 'outer.bufferSize') ? Math.max(1, contributions) : run.outer.bufferSize
   const isSplit = run.inner.split && workers.length > 1
   const epochFactor = run.inner.split ? nextEpochFactor(facts, length, localSteps) : 1
-  const divided = isSplit ? forGlobalBatch(facts, length, epochFactor) : null
-  const outer = divided?.outer ?? outerStep(machines)
+  const splitTuning = isSplit ? tuneForSplitBatch(facts, length, epochFactor) : null
+  const outer = splitTuning?.outer ?? chooseOuterStep(machines)
   return {
     bufferSize,
     ...(contributions < workers.length && { machines: workers.length }),
     localSteps,
     outerRate: isChosen(run, 'outer.learningRate') ? outer.rate : run.outer.learningRate,
     momentum: isChosen(run, 'outer.momentum') ? outer.momentum : run.outer.momentum,
-    innerRate: divided?.innerRate ?? innerRate(facts, length, machines),
-    ...(divided && { split: divided.split }),
+    innerRate: splitTuning?.innerRate ?? innerRate(facts, length, machines),
+    ...(splitTuning && { split: splitTuning.split }),
     ...(epochFactor > 1 && { epochFactor }),
     validateEvery: validateEvery(facts, bufferSize, localSteps),
   }
 }
 
-/** It can only change before the learning rate decays, and must leave room for the whole decay. */
+/**
+ * Returns the new multiplier on the number of epochs. It is frozen once the learning rate has begun to decay, and never
+ * shortens the run so much that the decay would be cut.
+ */
 function nextEpochFactor(
   { epochFactor, horizon, workers }: RunFacts,
   length: number,
@@ -122,46 +138,54 @@ function nextEpochFactor(
   // A very short run has few rounds too, but workers do not drift apart in so few steps.
   const rounds = Math.max(fewestSteps, length / epochFactor) / localSteps
   const wanted = Math.min(workers.length, epochFactorFor(rounds))
-  return rounded(Math.max(1, wanted, used * epochFactor))
+  return toTwoDigits(Math.max(1, wanted, used * epochFactor))
 }
 
-/** AdamW divides by the noise of a worker's own gradient, so the mean of n workers needs a rate of up to sqrt(n) times. */
+/**
+ * With a split batch, the inner learning rate grows as the number of workers n to this power. AdamW normalizes by the
+ * noise of each worker's own gradient, so the mean of n workers needs a rate up to sqrt(n) times as high.
+ */
 const splitPower = 0.4
 
-/** Settings with which workers that split a batch go about as far on the same data as one does alone. */
-function forGlobalBatch(facts: RunFacts, length: number, epochFactor: number) {
+/** Scales the settings so that workers that split a batch move about as far on the same data as a single worker. */
+function tuneForSplitBatch(facts: RunFacts, length: number, epochFactor: number) {
   const { run, workers } = facts
   const batches = batchesOf(workers)
   const globalBatch = sum(batches)
   const alone = innerRate(facts, length * globalBatch)
   const machines = globalBatch / Math.max(...batches)
   const factor = isChosen(run, 'inner.learningRate') ? machines ** splitPower : 1
-  const outer = outerStep(machines)
+  const outer = chooseOuterStep(machines)
   const stride = (factor * outer.rate) / (1 - outer.momentum)
   const { weightDecay } = run.inner
   return {
-    innerRate: factor === 1 ? alone : rounded(alone * factor),
+    innerRate: factor === 1 ? alone : toTwoDigits(alone * factor),
     outer,
     split: {
-      globalBatch: rounded(globalBatch),
+      globalBatch: toTwoDigits(globalBatch),
       weightDecay: isChosen(run, 'inner.weightDecay')
-        ? rounded((weightDecay * globalBatch) / stride / epochFactor)
+        ? toTwoDigits((weightDecay * globalBatch) / stride / epochFactor)
         : weightDecay,
     },
   }
 }
 
-/** Steps of the fastest worker in the whole run. */
+/** Estimates the length of the whole run, in steps of the fastest worker. */
 export const lengthOf = (horizon: Horizon | null, localSteps: number): number =>
-  horizon === null ? endlessSteps : (horizon.by === 'versions' ? localSteps : defaultSteps) / horizon.perRound
+  horizon === null
+    ? assumedRunLength
+    : (horizon.by === 'versions' ? localSteps : defaultSteps) / horizon.perRound
 
 const roundOfPasses = (length: number): number => Math.min(defaultSteps, Math.ceil(length / minOfPasses))
 
-/** As short as is worth it, and doubled while slow links lose more than longer rounds do. */
-function roundSteps(facts: RunFacts): number {
+/**
+ * Chooses the round length H. It starts from the shortest useful length, and takes the number of doublings with the
+ * best estimated progress per second: longer rounds lose less time to transfers, but learn less per step.
+ */
+function chooseRoundLength(facts: RunFacts): number {
   const { run, workers, pause, horizon } = facts
   const length = lengthOf(horizon, defaultSteps)
-  const isCounted = horizon?.by === 'versions'
+  const endsByVersions = horizon?.by === 'versions'
   const isAlone = workers.length <= 1
   const usualFewest = isAlone ? defaultSteps : minSteps
   const ofPasses =
@@ -169,34 +193,41 @@ function roundSteps(facts: RunFacts): number {
       ? Math.min(minSteps, Math.ceil(length / minOfHomes))
       : roundOfPasses(length)
   const fewest = horizon?.by === 'passes' ? ofPasses : usualFewest
-  const shortest = isCounted ? defaultSteps : Math.round(within(length / enoughRounds, fewest, maxSteps))
-  if (run.inner.overlap && !isAlone && !isCounted) return overlappedSteps(facts, length, shortest)
-  if (run.inner.overlap && facts.commitsSlowly && !isCounted)
-    return Math.max(shortest, loneSteps(facts, length))
-  // A seed then gives the same model whatever the clock says. But a GPU would spend most of its time on the exchange.
+  const shortest = endsByVersions ? defaultSteps : Math.round(clamp(length / enoughRounds, fewest, maxSteps))
+  if (run.inner.overlap && !isAlone && !endsByVersions) return roundLengthWithOverlap(facts, length, shortest)
+  if (run.inner.overlap && facts.commitsSlowly && !endsByVersions)
+    return Math.max(shortest, roundLengthOfSingleWorker(facts, length))
+  // A single worker ignores timings, so that its seed alone determines the model. An external trainer is an exception,
+  // because a GPU would then spend most of its time on the exchange.
   if (isAlone && horizon?.by !== 'time' && !isExternal(run)) return shortest
-  const kept = isAlone ? afterDoubling.alone : afterDoubling.together
+  const efficiency = isAlone ? efficiencyPerDoubling.alone : efficiencyPerDoubling.together
   const progress = (doublings: number): number => {
     const steps = shortest * 2 ** doublings
     const shares = sharesOf(workers, steps)
-    // Longer rounds make such a run longer, so it should not get them just because a machine is busy.
-    const busy = isCounted ? 1 : steps / (steps + pause)
-    return busy * Math.max(...shares) * machinesOf(shares) ** speedupPower * kept ** doublings
+    // If the run ends after a number of versions, longer rounds prolong it, so a busy machine must not cause them.
+    const busy = endsByVersions ? 1 : steps / (steps + pause)
+    return busy * Math.max(...shares) * machinesOf(shares) ** speedupPower * efficiency ** doublings
   }
-  const most = isCounted ? countedDoublings : Math.log2(length / minRounds / shortest)
+  const most = endsByVersions ? maxDoublingsByVersions : Math.log2(length / minRounds / shortest)
   let best = 0
   for (let doublings = 1; doublings <= most; doublings++)
     if (progress(doublings) > progress(best)) best = doublings
   return shortest * 2 ** best
 }
 
-/** The most of a round that its transfers may last, so that they end in time also if they are slower than usual. */
+/**
+ * Transfers may take at most this fraction of a round, so that they finish in time even if they are slower than usual.
+ */
 export const transferShare = 0.65
-/** The most of a round that its upkeep may take, unless the run would have too few rounds. */
+/** Encoding and outer steps may take at most this fraction of a round, unless that would leave too few rounds. */
 const upkeepShare = 0.05
 
-/** Transfers cost no time then, so a round only has to outlast them. Lines that are too slow for any round do not count. */
-function overlappedSteps(
+/**
+ * Chooses the round length for workers that train during transfers. Transfers cost no time then, so a round
+ * only has to outlast them. Without a split batch, a link that is too slow even for the longest allowed round
+ * is ignored, unless all links are.
+ */
+function roundLengthWithOverlap(
   { run, workers, pause, upkeep = 0, hasSlowHost, epochFactor = 1 }: RunFacts,
   length: number,
   usual: number,
@@ -208,60 +239,75 @@ function overlappedSteps(
     run.inner.split ? Math.min(maxSteps, length / enoughRounds) : usual,
     Math.min(Math.max(minSteps, upkeep / upkeepShare), length / epochFactor / leastRounds),
     Math.min(longest, ...transfers),
-    // A GPU trains during the upkeep, as it does during transfers.
+    // A GPU keeps training during encoding and outer steps, so a round only has to outlast them.
     hasSlowHost ? Math.min(longest, upkeep / transferShare) : 0,
-    // Where the batch is split, such workers stand by instead.
+    // With a split batch every link counts, because a worker whose link is too slow is put on standby.
     ...transfers.map((needed) => (run.inner.split || needed <= longest ? Math.min(longest, needed) : 0)),
   )
   return Math.ceil(steps)
 }
 
 /**
- * A lone worker drifts apart from nobody. So if commits are slow, its rounds grow until the time of a commit hardly
- * matters, as long as enough versions are left to validate.
+ * Chooses the round length of a single worker whose commits are slow. It cannot diverge from other workers, so its
+ * rounds grow until the commit time is negligible, as long as enough versions are left to validate.
  */
-const loneSteps = ({ pause, upkeep = 0 }: RunFacts, length: number): number =>
+const roundLengthOfSingleWorker = ({ pause, upkeep = 0 }: RunFacts, length: number): number =>
   Math.floor(Math.min((pause + upkeep) / upkeepShare, length / minValidations, maxSteps))
 
-/** The mean of more machines has less noise, so momentum can carry it further. Alone, the step is the worker's own. */
-function outerStep(machines: number): { rate: number; momentum: number } {
+/**
+ * Chooses the outer learning rate and momentum. The mean of more machines is less noisy, so it tolerates more momentum.
+ * A single machine gets rate 1 and no momentum, which adopts its parameters unchanged.
+ */
+function chooseOuterStep(machines: number): { rate: number; momentum: number } {
   const together = 1 - 1 / machines
-  return { rate: rounded(1 - 0.2 * together), momentum: rounded(0.72 * together) }
+  return { rate: toTwoDigits(1 - 0.2 * together), momentum: toTwoDigits(0.72 * together) }
 }
 
-/** The best rate of Muon in the run that it was fitted on, and the powers by which it follows each quantity. */
-const fitted = { rate: 0.016, parameters: 110_000, tokens: 512, length: 350 }
+/**
+ * A reference run and its best Muon learning rate. Other runs scale that rate by power laws with the exponents below.
+ */
+const referenceRun = { rate: 0.016, parameters: 110_000, tokens: 512, length: 350 }
 const powers = { parameters: -0.4, tokens: 0.2, length: -1 / 3 }
 const rateFactors = { adamw: 0.35, warm: 0.25 }
-/** Nothing is known about a custom model. One without norms can diverge at the rates that suit a Llama. */
-const maxForOwn = 3e-3
-/** The rate of a fine-tune, with either optimizer. A higher rate learns little more, and forgets much more. */
+/**
+ * The maximum learning rate for a custom model, which may lack normalization and diverge at rates that suit a Llama.
+ */
+const maxCustomModelRate = 3e-3
+/**
+ * The learning rates of a full fine-tune with either optimizer. Higher rates learn little more, and forget much more.
+ */
 const fineTune = { rates: { answers: 1e-3, text: 3.5e-4 }, parameters: -1 / 3, length: 150, machines: 4 }
-/** The rate of adapters, at the width that it was chosen for. */
+/** The learning rates of adapters at a reference width, and the exponent by which they scale with the width. */
 const adapters = { rates: { answers: 1e-3, text: 3.5e-4 }, width: 576, power: -0.5 }
 
-/** That rate suits SmolLM2, whose weights are unusually large: all its sizes have at least this gain. */
+/**
+ * The adapter rates were fitted on SmolLM2, whose weights are unusually large: all its sizes have at least this gain.
+ */
 const gains = { fitted: 4, least: 0.25 }
 
-/** An update should be in proportion to the weights that it is added to. It is a product of two trained matrices, hence the root. */
-const byWeights = ({ weightGain = gains.fitted }: ModelFacts): number =>
-  Math.sqrt(within(weightGain, gains.least, gains.fitted) / gains.fitted)
+/**
+ * Scales the adapter learning rate so that updates are in proportion to the frozen weights. A LoRA update is the
+ * product of two trained matrices, so the rate follows the square root of the gain.
+ */
+const weightGainFactor = ({ weightGain = gains.fitted }: ModelFacts): number =>
+  Math.sqrt(clamp(weightGain, gains.least, gains.fitted) / gains.fitted)
 
 /**
- * The inner learning rate between warm-up and decay.
+ * Chooses the peak inner learning rate, which applies between warm-up and decay.
  *
- * @param length steps of the fastest worker in the whole run
+ * @param length the length of the whole run, in steps of the fastest worker
+ * @param machines the effective number of machines
  */
-export function innerRate(subject: ModelFacts, length: number, machines = 1): number {
-  const { run, parameters, tokensPerStep, isWarm } = subject
-  const newData = subject.newData ?? (run.adapter && 'text')
+export function innerRate(modelFacts: ModelFacts, length: number, machines = 1): number {
+  const { run, parameters, tokensPerStep, isWarm } = modelFacts
+  const newData = modelFacts.newData ?? (run.adapter && 'text')
   if (!isChosen(run, 'inner.learningRate')) return run.inner.learningRate
   // Smaller models and shorter runs gain nothing from a still higher rate.
-  const size = Math.max(1, parameters / fitted.parameters)
-  const byLength = Math.max(1, length / fitted.length) ** powers.length
+  const size = Math.max(1, parameters / referenceRun.parameters)
+  const byLength = Math.max(1, length / referenceRun.length) ** powers.length
   if (newData !== undefined) {
-    // Machines that share a few epochs take fewer steps each, so those have to go further.
-    const together = within(
+    // Machines that share a few epochs take fewer steps each, so each step has to be larger.
+    const together = clamp(
       fineTune.length / length,
       machines ** powers.tokens,
       Math.min(machines, fineTune.machines),
@@ -269,24 +315,26 @@ export function innerRate(subject: ModelFacts, length: number, machines = 1): nu
     const alone =
       run.adapter === undefined
         ? fineTune.rates[newData] * size ** fineTune.parameters
-        : adapters.rates[newData] * (widthOf(run) / adapters.width) ** adapters.power * byWeights(subject)
-    return rounded(alone * byLength * together)
+        : adapters.rates[newData] *
+          (widthOf(run) / adapters.width) ** adapters.power *
+          weightGainFactor(modelFacts)
+    return toTwoDigits(alone * byLength * together)
   }
-  const rate = rounded(
-    fitted.rate *
+  const rate = toTwoDigits(
+    referenceRun.rate *
       size ** powers.parameters *
       byLength *
-      within((machines * tokensPerStep) / fitted.tokens, 1 / 8, 64) ** powers.tokens *
+      clamp((machines * tokensPerStep) / referenceRun.tokens, 1 / 8, 64) ** powers.tokens *
       (run.inner.method === 'muon' ? 1 : rateFactors.adamw) *
       (isWarm ? rateFactors.warm : 1),
   )
-  return run.model.kind === 'own' ? Math.min(rate, maxForOwn) : rate
+  return run.model.kind === 'own' ? Math.min(rate, maxCustomModelRate) : rate
 }
 
 const widthOf = ({ model }: RunConfig): number =>
   model.kind === 'transformers' ? (model.width ?? adapters.width) : sizesOf(model).width
 
-/** The factor on the run's rate for a site, whose dataset may be of another kind than the founder's. */
+/** Returns a site's multiplier on the learning rate. It is 1 unless its kind of data differs from the founder's. */
 export function rateFactorOf(text: HomeText | undefined, { run, newData }: ModelFacts): number {
   const usual = newData ?? (run.adapter && 'text')
   if (text === undefined || usual === undefined || !isChosen(run, 'inner.learningRate')) return 1
@@ -294,26 +342,35 @@ export function rateFactorOf(text: HomeText | undefined, { run, newData }: Model
   return rates[text.answerTokens === undefined ? 'text' : 'answers'] / rates[usual]
 }
 
-/** Rate times decay, summed over a run; and the steps of a run below which it is less. */
+/**
+ * The target for learning rate * weight decay * steps, without and with replay. A run shorter than `steps` counts as
+ * that long, so it decays less in total.
+ */
 const adapterDecay = { sum: 1.2, withReplay: 0.36, steps: 100 }
-/** The decay of every site acts on what all have taught, and none knows the others when it starts. */
+/**
+ * The number of sites to assume. Each site's weight decay shrinks the shared adapters, but a site has to choose its
+ * decay before it knows the other sites.
+ */
 const assumedHomes = 3
 
 /**
- * The weight decay of adapters, which pulls the model back to its base, so that it forgets far less. It follows the
- * length of the run, as a long one must still remember its first data at the end. Replay does most of that work.
+ * Chooses the weight decay of adapters, which pulls the model back to its base and so reduces forgetting. A longer run
+ * gets less decay, because it must still remember its first examples at the end. So does a run with replay, which
+ * already prevents most forgetting.
  */
-export function adapterWeightDecay(subject: ModelFacts, length: number): number {
+export function adapterWeightDecay(modelFacts: ModelFacts, length: number): number {
   const sum =
-    adapterDecay[subject.run.inner.replay ? 'withReplay' : 'sum'] /
-    (isPrivate(subject.run) ? assumedHomes : 1)
-  return rounded(sum / innerRate(subject, length) / Math.max(length, adapterDecay.steps))
+    adapterDecay[modelFacts.run.inner.replay ? 'withReplay' : 'sum'] /
+    (isPrivate(modelFacts.run) ? assumedHomes : 1)
+  return toTwoDigits(sum / innerRate(modelFacts, length) / Math.max(length, adapterDecay.steps))
 }
 
-/** Prompts that are read more often need more variation. */
-export const promptDropoutFor = (epochs: number): number => rounded(within(0.03 * (epochs - 1), 0, 0.15))
+/** Chooses the prompt dropout rate, which grows with the number of times that each prompt is read. */
+export const promptDropoutFor = (epochs: number): number => toTwoDigits(clamp(0.03 * (epochs - 1), 0, 0.15))
 
-/** Validating takes at most this share of the leader's time, unless the run would then be validated too seldom. */
+/**
+ * Validation takes at most this fraction of the leader's time, unless the run would get fewer than `minValidations`.
+ */
 const validatingShare = 0.02
 const minValidations = 8
 
@@ -327,7 +384,8 @@ function validateEvery(
   if (!isChosen(run, 'validation.everyVersions')) return everyVersions
   // A forward pass takes a third of a step.
   const steps = Math.min(batches / 3 / validatingShare, length / minValidations)
-  // Other machines change the length of rounds. Rounding down would then validate more often than one machine does.
+  // The round length depends on the other machines here. Rounding up avoids validating more often than
+  // a single machine.
   if (run.inner.split && (workers > 1 || commitsSlowly))
     return workers * Math.ceil(Math.max(steps, roundOfPasses(length)) / localSteps)
   return Math.max(
@@ -336,11 +394,16 @@ function validateEvery(
   )
 }
 
-/** Share of a run during which the learning rate falls, and the share of the rate that is left at the end. */
+/** The learning rate decays over the last `decayShare` of a run, down to `finalShare` of its peak. */
 const decayShare = 0.6
 const finalShare = 0.02
 
-/** The inner learning rates after warm-up, so many rounds from now: they hold, then fall in a line. */
+/**
+ * Returns the inner learning rates at two points of the run, ignoring warm-up. The rate stays at `peak`, and
+ * then decays linearly.
+ *
+ * @param rounds the two points, in rounds from now
+ */
 export function ratesBetween(
   horizon: Horizon | null,
   rounds: readonly [number, number],
@@ -352,7 +415,7 @@ export function ratesBetween(
     ? finalShare * peak
     : Math.min(peak, run.inner.minLearningRate)
   const [from, to] = rounds.map(
-    (ahead) => least + (peak - least) * within((1 - done - ahead * perRound) / decayShare, 0, 1),
+    (ahead) => least + (peak - least) * clamp((1 - done - ahead * perRound) / decayShare, 0, 1),
   )
   return { from, to }
 }
@@ -360,22 +423,26 @@ export function ratesBetween(
 export const hasSameWorkers = (a: Tuning, b: Tuning): boolean =>
   a.bufferSize === b.bufferSize && a.machines === b.machines
 
-/** Measurements waver. Settings follow only changes that matter, or every round would have an entry. */
+/**
+ * Whether two tunings differ enough to replace one with the other. Measurements are noisy, so without these thresholds
+ * every round would add a ledger entry.
+ */
 export function differ(a: Tuning, b: Tuning): boolean {
-  const isApart = (key: Exclude<keyof Tuning, 'split' | 'epochFactor' | 'machines'>, factor: number) =>
+  const differsBy = (key: Exclude<keyof Tuning, 'split' | 'epochFactor' | 'machines'>, factor: number) =>
     a[key] > b[key] * factor || b[key] > a[key] * factor
   return (
-    isApart('localSteps', 1.3) ||
-    isApart('innerRate', 1.2) ||
-    isApart('validateEvery', 2) ||
+    differsBy('localSteps', 1.3) ||
+    differsBy('innerRate', 1.2) ||
+    differsBy('validateEvery', 2) ||
     Math.abs(a.momentum - b.momentum) > 0.05 ||
     Math.abs(a.outerRate - b.outerRate) > 0.1
   )
 }
 
-const within = (value: number, least: number, most: number): number => Math.min(most, Math.max(least, value))
-const rounded = (value: number): number => Number(value.toPrecision(2))
+const clamp = (value: number, least: number, most: number): number => Math.min(most, Math.max(least, value))
+const toTwoDigits = (value: number): number => Number(value.toPrecision(2))
 
+/** Explains a tuning to the user in one line. */
 export function reasonFor({ localSteps, split, epochFactor }: Tuning, facts: RunFacts): string {
   const { run, workers, horizon, isWarm, newData } = facts
   const shares = sharesOf(workers, localSteps)

@@ -1,54 +1,60 @@
-// What unequal workers are worth together, and how much each counts in an outer step.
+// Computes the effective number of machines among unequal workers, and the weight of each worker in an outer step.
 import { sum } from '../../base/statistics.js'
 
-/** What the leader has measured of a worker. */
+/** The leader's measurements of a worker. */
 export interface Measured {
-  /** Steps per second, as a share of the fastest worker's. */
+  /** The worker's steps per second, relative to the fastest worker. */
   readonly speed: number
-  /** Time per round that it loses to transfers beyond what everyone does, in steps of the fastest worker. */
+  /**
+   * The time per round that this worker loses beyond the pause common to all workers, in steps of the fastest worker.
+   */
   readonly overhead: number
-  /** Where a batch is split: the whole time of its transfers in the same unit, without delays from a busy processor. */
+  /** With a split batch, the worker's total transfer time in the same unit, excluding delays from a busy CPU. */
   readonly transfer?: number
-  /** Set if it trains on during that time. */
+  /** Whether the worker keeps training during its transfers. */
   readonly overlaps?: boolean
-  /** Its share of a batch, if workers split one. */
+  /** The worker's share of a full batch, if workers split the batch. */
   readonly batch?: number
 }
 
-/** A worker that could train for less than this share of a round takes several rounds' time for one of its own. */
+/** A worker that could train for less than this fraction of a round gets rounds that span several deadlines. */
 export const leastBusy = 0.25
 
-/** The steps that each worker takes in a round of `steps`, as a share of those; 0 if its link cannot keep up. */
+/** Returns the fraction of `steps` that each worker completes in a round, or 0 if its link cannot keep up. */
 export const sharesOf = (workers: readonly Measured[], steps: number): number[] =>
   workers.map(({ speed, overhead, overlaps }) => {
     const busy = 1 - overhead / steps
     return busy < leastBusy ? 0 : speed * (overlaps ? 1 : busy)
   })
 
-/** The batches that each worker reads while the fastest takes a step. */
+/** Returns the number of full batches that each worker reads while the fastest worker takes one step. */
 export const batchesOf = (workers: readonly Measured[]): number[] =>
   workers.map(({ speed, batch = 1 }) => speed * batch)
 
 const moment = (shares: readonly number[], power: number): number =>
   sum(shares.map((share) => share ** power))
 
-/** The number of equal machines whose mean has as little noise as the weighted mean of these. */
+/**
+ * Returns the effective number of machines: the number of equal machines whose mean has as little noise as the weighted
+ * mean of workers with these shares.
+ */
 export const machinesOf = (shares: readonly number[]): number =>
   moment(shares, 3) === 0 ? 1 : Math.max(1, moment(shares, 2) ** 2 / moment(shares, 3))
 
-/** Most that the weights of a round may add up to. Where even few steps reach the minimum, more would overshoot. */
-const maxWeight = 1.1
+/** The limit on the sum of a round's weights. A larger sum would overshoot where even a few steps reach the minimum. */
+const maxTotalWeight = 1.1
 
 /**
- * The weight of a contribution in its round. It is in proportion to its steps, and such that the round as a whole goes
- * as far as its fastest worker alone: the plain mean of a fast and a slow worker would halve the fast one's progress.
+ * Returns the weight of a contribution, which is proportional to its steps. The weights are normalized so that a round
+ * moves the model about as far as its fastest worker would alone. The plain mean of a fast and a very slow worker would
+ * halve the fast worker's progress.
  */
 export function weightOf(share: number, shares: readonly number[]): number {
-  const most = Math.max(...shares)
-  if (!(most > 0)) return 1
-  return Math.min(share, most) / Math.max(moment(shares, 2) / most, sum(shares) / maxWeight)
+  const maxShare = Math.max(...shares)
+  if (!(maxShare > 0)) return 1
+  return Math.min(share, maxShare) / Math.max(moment(shares, 2) / maxShare, sum(shares) / maxTotalWeight)
 }
 
-/** The weight where workers split a batch: the contribution's share of the tokens that a round is expected to learn. */
+/** Returns the weight of a contribution with a split batch, which is its share of the round's expected tokens. */
 export const weightByTokens = (share: number, batch: number, workers: readonly Measured[]): number =>
   Math.min(1, (Math.min(1, share) * batch) / sum(batchesOf(workers)))

@@ -123,8 +123,8 @@ describe('The sizes of shards', () => {
   })
 })
 
-describe('The held-out batches', () => {
-  it('are contiguous sequences that share no targets, spread over the whole part', () => {
+describe('The validation batches', () => {
+  it('are contiguous sequences that share no targets, spread over the whole validation set', () => {
     const sizes = fc.record({
       context: fc.integer({ min: 1, max: 20 }),
       batch: fc.integer({ min: 1, max: 6 }),
@@ -169,7 +169,7 @@ describe('The held-out batches', () => {
     )
   })
 
-  it('are refused for a part shorter than one sequence, with a remedy', () => {
+  it('are refused for a validation set shorter than one sequence, with a remedy', () => {
     assert.throws(
       () => heldOutBatches(numbered(10), 4, 10, 2),
       (error) =>

@@ -26,7 +26,7 @@ describe('A worker that chooses its codec', () => {
     assert.equal(chooseCodec({ ...facts(1), roundMs: null }).codec, 'int8')
   })
 
-  it('picks the most exact codec whose transfer fits behind the local steps', () => {
+  it('picks the most exact codec whose transfer is short enough for the round', () => {
     assert.deepEqual(
       [30, 14, 7, 3.2, 1.7, 0.2].map((rate) => choice(rate)),
       ['fp32', 'bf16', 'int8', 'int8', 'int4', 'topk'],

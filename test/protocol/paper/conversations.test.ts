@@ -1,4 +1,4 @@
-// Conversations are read whole: each once in an epoch, packed into rows that fit them.
+// Packing conversations into rows: each conversation is read whole, once per epoch.
 
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
@@ -17,13 +17,13 @@ import { withReplay } from '../../../src/protocol/inner/replay.js'
 import { fitRows, type RowPreferences } from '../../../src/protocol/inner/row-size.js'
 import { passesOf, passOf } from '../../../src/protocol/recipe/epochs.js'
 
-const asked = (ids: readonly number[]): number[] => ids.map((id) => -1 - id)
+const masked = (ids: readonly number[]): number[] => ids.map((id) => -1 - id)
 const streamOf = (all: readonly (readonly number[])[]): Int32Array =>
   Int32Array.from(all.flatMap(([first, ...rest]) => [asStart(first), ...rest]))
 const filled = (length: number, id: number): number[] => Array(length).fill(id)
-const wishes: RowPreferences = { contexts: [16, 4096], batch: 8, packs: true }
+const preferences: RowPreferences = { contexts: [16, 4096], batch: 8, packs: true }
 
-/** Each target of a row, after the tokens that its slot sees. */
+/** Lists each target of a row, preceded by the tokens that its slot attends to. */
 function predictionsIn(row: Int32Array, { slots, targets }: RowSize): string[] {
   const [ids, positions, reaches] = [0, 1, 2].map((list) => row.subarray(list * slots, (list + 1) * slots))
   return [...row.subarray(3 * slots + targets)].flatMap((target, i) => {
@@ -41,18 +41,18 @@ function predictionsIn(row: Int32Array, { slots, targets }: RowSize): string[] {
 const predictionsOf = (tokens: readonly number[]): string[] =>
   tokens.flatMap((token, at) => (token < 0 ? [] : [`${tokens.slice(0, at).map(idOf)} ${token}`]))
 
-/** Few ids, so that beginnings are often alike. */
+/** The vocabulary is tiny, so that conversations often share a prefix. */
 const ids = (minLength: number) => fc.array(fc.integer({ min: 0, max: 2 }), { minLength, maxLength: 6 })
 const conversation = fc
   .array(fc.tuple(ids(2), ids(1)), { minLength: 1, maxLength: 3 })
-  .map((turns) => turns.flatMap(([question, answer]) => [...asked(question), ...answer]))
+  .map((turns) => turns.flatMap(([question, answer]) => [...masked(question), ...answer]))
 
 describe('Conversations in rows', () => {
   it('have every answer predicted once in an epoch, from its own conversation and nothing else', () => {
     fc.assert(
       fc.property(fc.array(conversation, { minLength: 1, maxLength: 30 }), fc.nat(), (all, seed) => {
         const [train, heldOut] = [streamOf(all), streamOf(all.slice(0, 3))]
-        const { packing } = fitRows(train, heldOut, wishes)
+        const { packing } = fitRows(train, heldOut, preferences)
         const size = packing.row ?? assert.fail()
         const reading = readingOf({ train, heldOut, packing }, packedLength(size))
         const expected = all.flatMap(predictionsOf).sort()
@@ -73,7 +73,7 @@ describe('Conversations in rows', () => {
     )
   })
 
-  it('belong to exactly one shard, wherever it ends', () => {
+  it('belong to exactly one shard, wherever the shard boundary falls', () => {
     fc.assert(
       fc.property(fc.array(conversation, { minLength: 1 }), fc.nat(), (all, place) => {
         const tokens = streamOf(all)
@@ -86,7 +86,7 @@ describe('Conversations in rows', () => {
     )
   })
 
-  it('hold a shared beginning once', () => {
+  it('store a shared prefix only once', () => {
     const row = packedRow([Int32Array.of(-8, -9, -2, 5), Int32Array.of(-8, -9, -3, 6)], {
       slots: 5,
       targets: 3,
@@ -101,16 +101,16 @@ describe('Conversations in rows', () => {
     assert.deepEqual([...row], lists.flat())
   })
 
-  it('are alone in their row, and padded, for a model that cannot keep them apart', () => {
+  it('get a padded row each if the model does not support packing', () => {
     const train = streamOf([[-2, -3, 4]])
-    const { packing } = fitRows(train, train, { ...wishes, contexts: [4, 4], packs: false })
+    const { packing } = fitRows(train, train, { ...preferences, contexts: [4, 4], packs: false })
     assert.deepEqual(
       [...readingOf({ train, heldOut: train, packing }, 5).batch(1, 0, 1, 0, 0)],
       [-2, -3, 4, -1, -1],
     )
   })
 
-  it('leave no target of plain text between them out, however long it is', () => {
+  it('keep every target of plain text between them, however long the text is', () => {
     const pieces = [...sequencesIn(streamOf([filled(21, 1), [-2, -2, 3]]), 8)]
     assert.deepEqual(
       pieces.map(({ begin, targets }) => [begin, targets]),
@@ -125,16 +125,16 @@ describe('Conversations in rows', () => {
 })
 
 describe('The rows of a run on conversations', () => {
-  /** With a system prompt of 100 tokens. */
+  /** Builds a conversation with a system prompt of 100 tokens. */
   const chat = (i: number, question = 20, answer = 10) => [
-    ...asked([...filled(100, 0), ...filled(question, 1 + i)]),
+    ...masked([...filled(100, 0), ...filled(question, 1 + i)]),
     ...filled(answer, 1),
   ]
   const many = Array.from({ length: 200 }, (_, i) => chat(i))
   const fitted = (all: readonly number[][], more?: Partial<RowPreferences>) =>
-    fitRows(streamOf(all), streamOf([chat(0)]), { ...wishes, ...more })
+    fitRows(streamOf(all), streamOf([chat(0)]), { ...preferences, ...more })
 
-  it('hold one batch of what is there, whatever the context allows', () => {
+  it('are sized for one batch of the actual conversations, however long the context is', () => {
     for (const contexts of [
       [512, 512],
       [4096, 4096],
@@ -144,19 +144,19 @@ describe('The rows of a run on conversations', () => {
     }
   })
 
-  it('are several in a step if conversations are long', () => {
+  it('hold a batch in several rows if conversations are long', () => {
     const { packing, batch } = fitted(many.map((_, i) => chat(i, 500, 400)))
     assert.deepEqual([packing.context, packing.row, batch], [1024, { slots: 1000, targets: 464 }, 8])
   })
 
-  it('do not grow for one conversation that is far longer than all others, which is counted', () => {
+  it('do not grow for outliers, which are counted as truncated or lost', () => {
     const { packing, tooLong } = fitted([...many, chat(0, 20, 3000), chat(1, 2000)])
     assert.equal(packing.context, 160)
     assert.deepEqual(tooLong, { of: 203, cut: 1, lost: 1, longest: 3120 })
     assert.equal(packing.conversations, 201)
   })
 
-  it('are read more often the fewer and shorter they are, unless the passes are given', () => {
+  it('get more epochs for a smaller dataset and shorter answers, unless the epochs are given', () => {
     assert.deepEqual(
       [2, 25, 125, 5000].map((steps) => passesOf({ epochs: 'auto' }, passOf(steps, 5))),
       [8, 5, 2, 1],
@@ -173,11 +173,18 @@ describe('The rows of a run on conversations', () => {
 describe('Prompt dropout', () => {
   function readingWith(all: readonly number[][], dropout: number) {
     const train = streamOf(all)
-    return readingOf({ train, heldOut: train, packing: fitRows(train, train, wishes).packing }, 0, dropout)
+    return readingOf(
+      { train, heldOut: train, packing: fitRows(train, train, preferences).packing },
+      0,
+      dropout,
+    )
   }
 
-  it('leaves out its share of the questions, and nothing of template, answers or held-out data', () => {
-    const all = Array.from({ length: 80 }, (_, i) => [...asked([1, 2, ...filled(20, 10 + i), 3, 4]), 100 + i])
+  it('drops prompt tokens at its rate, but no tokens of the template, the answers or the validation set', () => {
+    const all = Array.from({ length: 80 }, (_, i) => [
+      ...masked([1, 2, ...filled(20, 10 + i), 3, 4]),
+      100 + i,
+    ])
     const reading = readingWith(all, 0.25)
     const read = reading.conversations!(20, 0, 1, 0, 1).flat()
     for (const tokens of read) {
@@ -199,20 +206,20 @@ describe('Prompt dropout', () => {
 })
 
 describe('Rows whose padding is skipped', () => {
-  const short = Array.from({ length: 80 }, (_, i) => [...asked([1, 2, ...filled(8, 10 + i)]), 100 + i])
+  const short = Array.from({ length: 80 }, (_, i) => [...masked([1, 2, ...filled(8, 10 + i)]), 100 + i])
   function readingWith(all: readonly number[][]) {
     const train = streamOf(all)
-    const { packing } = fitRows(train, train, { ...wishes, trims: true })
+    const { packing } = fitRows(train, train, { ...preferences, trims: true })
     return { size: packing.row!, reading: readingOf({ train, heldOut: train, packing }, 0) }
   }
 
-  it('stay short beside one long conversation', () => {
-    const { size, reading } = readingWith([...short, [...asked(filled(300, 5)), 6]])
+  it('stay short even if the dataset has one long conversation', () => {
+    const { size, reading } = readingWith([...short, [...masked(filled(300, 5)), 6]])
     const slots = Array.from({ length: 7 }, (_, step) => usedIn(reading.batch(1, 0, 1, step, 1), size).slots)
     assert.ok(size.slots >= 300 && median(slots) < 100, `${slots}`)
   })
 
-  it('can be read in parts, which together have each conversation and each row once', () => {
+  it('can be split into parts that cover each conversation and each row exactly once', () => {
     const { reading } = readingWith(short)
     for (const steps of [1 / 4, 3 / 8, 3 / 4]) {
       const parts = Array.from({ length: 6 / steps }, (_, i) =>
@@ -229,7 +236,7 @@ describe('Rows whose padding is skipped', () => {
     }
   })
 
-  it('give every part something to learn, in rows that hold it', () => {
+  it('give every part at least one target, and never overflow', () => {
     const sixtyFourths = (min: number, max: number) => fc.integer({ min, max }).map((count) => count / 64)
     const interval = fc.record({ position: sixtyFourths(0, 500), steps: sixtyFourths(1, 63) })
     fc.assert(
@@ -240,10 +247,10 @@ describe('Rows whose padding is skipped', () => {
     )
   })
 
-  it('share their replay: one part in four has it, at the weight of the whole row', () => {
+  it('put all replay samples of a row into its first part, with the weight that they have in the whole row', () => {
     const { size, reading } = readingWith(short)
     const row = { ...size, slots: size.slots + 2, replay: { targets: 1, width: 1 } }
-    const pool = [{ tokens: Int32Array.of(...asked([1, 2, 3]), 4), means: Float32Array.of(0) }]
+    const pool = [{ tokens: Int32Array.of(...masked([1, 2, 3]), 4), means: Float32Array.of(0) }]
     const replaying = withReplay(reading, 16, { row, weight: 0.5 }, () => pool)
     const weights = [0, 1, 2, 3].map(
       (i) => listsOf(replaying.part!(1, 0, 1, [{ position: i / 4, steps: 1 / 4 }], 1).batch, row).weights[0],

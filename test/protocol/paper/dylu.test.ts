@@ -64,7 +64,7 @@ describe('Aligned steps', () => {
   it('are unchanged if rounds end together anyway', () => {
     assert.equal(alignedSteps(20, 1, 20_000, { firstMs: 40_000, everyMs: 20_000 }), 20)
   })
-  it('are fewer on a slow line', () => {
+  it('are fewer on a slow link', () => {
     assert.equal(alignedSteps(20, 1, 26_000, { firstMs: 20_000, everyMs: 20_000 }), 14)
   })
   it('are at least one, however little time there is', () => {
@@ -102,7 +102,7 @@ describe('A self-reported speed', () => {
   it('is accepted if the arrival time allows it', () => assert.equal(clampSpeed(12, 10, 1000), 12))
   it('is at least the number of steps divided by the time since the assignment', () =>
     assert.equal(clampSpeed(3, 10, 1000), 10))
-  it('is at most four times that', () => assert.equal(clampSpeed(1e6, 10, 1000), 40))
+  it('is at most four times the observed speed', () => assert.equal(clampSpeed(1e6, 10, 1000), 40))
   it('counts as the lowest possible speed if it is not a positive number', () => {
     for (const lie of [Number.NaN, -5, 0, Number.NEGATIVE_INFINITY])
       assert.equal(clampSpeed(lie, 10, 1000), 10)

@@ -1,4 +1,4 @@
-// The global batch and its shares.
+// The size of the global batch, the workers' shares of it, and the settings that depend on them.
 
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
@@ -14,17 +14,17 @@ const sharesOf = (speeds: number[], batches: number) =>
   batchShares(speeds, batches, data).map(({ share }) => share)
 
 describe('The global batch', () => {
-  it('is sqrt(C n f / (1 - f)), divided by speed', () => {
+  it('is sqrt(C n f / (1 - f)), and is shared in proportion to speed', () => {
     // C = 675 / 75 = 9
     assert.deepEqual(sharesOf([2, 2, 2, 1, 1], 675), [0.75, 0.75, 0.75, 0.375, 0.375])
   })
 
-  it('leaves a short run 120 steps, and no work for more machines than it has conversations', () => {
+  it('is small enough for a short run to take 120 steps, and uses at most one machine per conversation', () => {
     const shares = sharesOf(new Array(12).fill(1), 150)
     assert.deepEqual([150 / sum(shares), ...shares.slice(-3)], [120, 1 / 8, 0, 0])
   })
 
-  it('gives the fastest machine work, and none more than a faster one or less than a conversation', () => {
+  it('always includes the fastest machine, with shares that follow speed and are 0 or at least one conversation', () => {
     const speeds = fc.array(fc.integer({ min: 1, max: 100 }), { minLength: 1, maxLength: 40 })
     fc.assert(
       fc.property(speeds, fc.oneof(fc.nat(5_000), fc.constant(Infinity)), (some, batches) => {
@@ -40,7 +40,7 @@ describe('The global batch', () => {
     )
   })
 
-  it("keeps the half-life of beta2 in tokens (arXiv 2507.07101), unless it is the user's", () => {
+  it('keeps the half-life of the default beta2 in tokens (arXiv 2507.07101)', () => {
     assert.ok(Math.abs(betasFor(runSchema.parse({}), 1 / 4).beta2 ** 4 - 0.95) < 1e-12)
   })
 
@@ -61,7 +61,7 @@ describe('The global batch', () => {
 })
 
 describe('The epochs of a split batch', () => {
-  /** Four workers, in a run that has `length` steps without further epochs. */
+  /** Returns the epoch factor for four workers, in a run that has `length` steps before the factor is applied. */
   const factorOf = (localSteps: number, done: number, epochFactor?: number, length = 120) =>
     tuningFor({
       run: runSchema.parse({ recipe: 'auto', inner: { split: true }, localSteps, given: ['localSteps'] }),
@@ -81,7 +81,8 @@ describe('The epochs of a split batch', () => {
     assert.equal(factorOf(20, 0), 1)
   })
 
-  it('stay as they are if few rounds come from a short run', () => assert.equal(factorOf(2, 0, 1, 26), 1))
+  it('do not grow if the run has few rounds only because it is short', () =>
+    assert.equal(factorOf(2, 0, 1, 26), 1))
 
   it('fall again if a link recovers, as far as that leaves room for the decay of the learning rate', () => {
     assert.deepEqual(

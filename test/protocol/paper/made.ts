@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import type { OuterState } from '../../../src/protocol/outer/optimizer.js'
 import { type OuterConfig, outerSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 
-/** The options of a swarm file that only sets these. */
+/** Returns the default outer options with these overrides. */
 export const outerOptions = (some: Partial<OuterConfig> = {}): OuterConfig => outerSchema.parse(some)
 
 /** Vectors from a linear congruential generator: multiples of 2^-23 in [-1, 1), times a power of two. */
@@ -33,7 +33,7 @@ export function assertClose(
   }
 }
 
-/** Equal numbers. 0 and -0 count as equal. */
+/** Asserts exact equality, except that 0 and -0 count as equal. */
 export function assertSame(actual: ArrayLike<number>, expected: ArrayLike<number>): void {
   assertClose(actual, expected, 0)
 }

@@ -1,4 +1,4 @@
-// Muon written out in float64, one matrix at a time, and how far the steps of an engine are from it.
+// A reference implementation of Muon in float64, and a measure of how far an engine's steps deviate from it.
 
 import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
 import type { PlacedTensor } from '../../../src/protocol/vectors/layout.js'
@@ -11,10 +11,12 @@ import { llama } from '../../../src/training/model/llama.js'
 import { resolveLlama } from '../../../src/training/model/llama-sizes.js'
 import type { Model } from '../../../src/training/model/model.js'
 
-/** With a norm that clips every gradient, and a decay that shows. */
+/** These options clip every gradient, and have a weight decay that is large enough to detect. */
 export const muonOptions = innerSchema.parse({ method: 'muon', clip: 0.5, weightDecay: 0.5 })
 
-/** A Llama with grouped keys and a head after its blocks, and a GPT whose tensors do not fill whole SIMD vectors. */
+/**
+ * A Llama with grouped-query attention and an untied output layer, and a GPT whose tensors do not fill SIMD vectors.
+ */
 export const muonModels: readonly Model[] = [
   llama(resolveLlama({ preset: 'nano', width: 16, hidden: 40, context: 8, ownHead: true }, 31)),
   gpt(resolveModel({ preset: 'nano', width: 15, heads: 3, layers: 1, context: 8 }, 31)),
@@ -39,7 +41,7 @@ export function newtonSchulz(matrix: Matrix): Matrix {
   return x
 }
 
-/** For each of Muon's matrices in a tensor, the places of its values in the flat parameters. */
+/** Returns, for each of Muon's matrices in a tensor, the indices of its values in the flat parameters. */
 function matricesIn({ name, shape, offset }: PlacedTensor, { decoder }: Model): Matrix[] {
   if (!name.startsWith('block.') || shape.length !== 2) return []
   const [rows, columns] = shape
@@ -82,8 +84,8 @@ function updated(
 }
 
 /**
- * The largest error of a tensor in three steps, relative to how far the step moves it. The engine must have
- * `muonOptions`. Biases are left out: those of keys have no effect, so AdamW follows rounding errors there.
+ * Returns the largest error of any tensor in three steps, relative to the size of its update. The engine must use
+ * `muonOptions`. Biases are excluded: key biases have no effect on the loss, so AdamW amplifies rounding errors there.
  */
 export async function distanceFromMuon(engine: Engine, model: Model): Promise<number> {
   const { layout, rowLength, vocabulary } = model

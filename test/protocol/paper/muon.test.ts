@@ -1,4 +1,4 @@
-// Muon (Jordan et al., with the scale of arXiv 2502.16982) in training steps, against the rule written out.
+// Compares Muon (Jordan et al., with the scale of arXiv 2502.16982) with a reference implementation.
 import assert from 'node:assert/strict'
 import * as tf from '@tensorflow/tfjs-core'
 import { stepCost } from '../../../src/protocol/inner/muon-work.js'
@@ -40,7 +40,7 @@ describe('Muon', () => {
     }
   })
 
-  it('leaves a matrix without momentum where it is', () => {
+  it('gives a zero update for zero momentum', () => {
     const [direction] = orthogonalized([tf.zeros([4, 9])])
     assert.ok(direction.dataSync().every((value) => value === 0))
   })

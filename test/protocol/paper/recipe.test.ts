@@ -37,7 +37,7 @@ describe("The recipe's outer step", () => {
   const delayed = outerOptimizer('delayed-nesterov')
   const vector = (seed: number) => Float32Array.from({ length: 6 }, (_, i) => Math.sin(seed * 7 + i))
 
-  it('is Alg. 3 with c = 0, bit for bit, if N equal workers come in every round', () => {
+  it('is Alg. 3 with c = 0, bit for bit, if N equal workers contribute in every round', () => {
     const N = 4
     const options = outerOptions({ bufferSize: N, learningRate: 0.8, momentum: 0.6, activation: 0 })
     let [published, tuned] = [0, 0].map(() => initialState(vector(0), delayed))
@@ -54,7 +54,7 @@ describe("The recipe's outer step", () => {
     }
   })
 
-  it("takes a lone worker's round as it is, whatever momentum the others left", () => {
+  it("applies a single worker's update unchanged, whatever momentum earlier workers left", () => {
     const { outerRate: learningRate, momentum } = chosen({})
     const state = { theta: vector(1), slots: { momentum: vector(2), buffer: vector(3) }, phase: 2 }
     const optimizer = optimizerFor({ method: delayed.name }, false, {
@@ -73,12 +73,12 @@ describe("The recipe's outer step", () => {
 describe('The weights of a round', () => {
   it('are 1/N for equal workers', () => assert.equal(weightOf(1, [1, 1, 1, 1]), 1 / 4))
 
-  it('let a worker ten times slower take nothing from the progress of a fast one', () => {
+  it("preserve a fast worker's progress beside a worker that is ten times slower", () => {
     const shares = [1, 0.1]
     assert.ok(Math.abs(sum(shares.map((share) => share * weightOf(share, shares))) - 1) < 1e-12)
   })
 
-  it('add up to between 1 and 1.1, and count no more machines than there are', () =>
+  it('add up to between 1 and 1.1, with an effective number of machines of at most the real number', () =>
     fc.assert(
       fc.property(
         fc.array(fc.double({ min: 0.001, max: 1, noNaN: true }), { minLength: 1, maxLength: 40 }),
@@ -90,12 +90,12 @@ describe('The weights of a round', () => {
       ),
     ))
 
-  it('leave out a worker whose line takes most of the round', () =>
+  it('exclude a worker whose transfers take most of the round', () =>
     assert.deepEqual(sharesOf([...equal(1), ...equal(1, 5), ...equal(1, 9)], 10), [1, 0.5, 0]))
 })
 
 describe('The recipe', () => {
-  it('follows the number of workers with N, momentum and the inner rate', () => {
+  it('raises N, the momentum and the inner learning rate with the number of workers', () => {
     const [one, three, eight] = [1, 3, 8].map((count) => chosen({ workers: equal(count) }))
     assert.deepEqual([one.bufferSize, three.bufferSize, eight.bufferSize], [1, 3, 8])
     assert.deepEqual([one.momentum, three.momentum, eight.momentum], [0, 0.48, 0.63])
@@ -118,29 +118,29 @@ describe('The recipe', () => {
     assert.equal(chosen({ ...facts, horizon: passes(20) }).localSteps, 4)
   })
 
-  it('gives a custom model no more than the usual rate', () => {
+  it('caps the learning rate of a custom model at the default', () => {
     const own = { ...run, model: { ...run.model, kind: 'own' } } as const
     assert.equal(chosen({ run: own }).innerRate, 3e-3)
   })
 
-  it('keeps a given least rate from lifting the rate above its peak', () => {
+  it('does not let an explicit minimum learning rate exceed the peak', () => {
     const given = runSchema.parse({ recipe: 'auto', given: ['inner.minLearningRate'] })
     assert.deepEqual(ratesBetween(lasting(30), [0, 1], 2e-5, given), { from: 2e-5, to: 2e-5 })
   })
 
-  it('lengthens rounds if most lines are slow, but not for one slow line among fast ones', () => {
+  it('lengthens rounds if most links are slow, but not for one slow link among fast ones', () => {
     const steps = (far: number, near: number) =>
       chosen({ workers: [...equal(near), ...equal(far, 10)] }).localSteps
     assert.deepEqual([steps(0, 3), steps(1, 3), steps(2, 1)], [10, 10, 40])
   })
 
-  it('lengthens rounds that mostly pause, unless that would lengthen the run', () => {
+  it('lengthens rounds if the pauses between them are long, unless the run ends after a number of versions', () => {
     const counted = { by: 'versions', done: 0, perRound: 0.02 } as const
     assert.equal(chosen({ workers: equal(3), pause: 10 }).localSteps, 80)
     assert.equal(chosen({ workers: equal(3), pause: 10, horizon: counted }).localSteps, 30)
   })
 
-  it('lengthens the rounds of a lone worker that pauses only if a time ends the run', () => {
+  it("lengthens a single worker's rounds for long pauses only if the run has a time limit", () => {
     const steps = { ...lasting(10_000), by: 'steps' } as const
     assert.equal(chosen({ pause: 10, horizon: lasting(10_000) }).localSteps, 400)
     assert.equal(chosen({ pause: 10, horizon: steps }).localSteps, 50)
@@ -160,7 +160,7 @@ describe('The recipe', () => {
     })
   })
 
-  it('goes by the limit that will end the run first', () => {
+  it('measures progress by the limit that will end the run first', () => {
     const standing = { version: 10, steps: 300, tokensPerStep: 512, time: { elapsedMs: 1000, leftMs: 3000 } }
     const by = (stop: object) => horizonOf(run, stop, standing, { versions: 3, steps: 90, ms: 100 })
     assert.deepEqual(by({ versions: 1000 }), { by: 'time', done: 0.25, perRound: 0.025 })
@@ -171,7 +171,7 @@ describe('The recipe', () => {
     )
   })
 
-  it('holds the rate, then lets it fall to a fiftieth at the end', () => {
+  it('holds the learning rate, and then decays it to 2 % of the peak', () => {
     const at = (done: number) => ratesBetween({ by: 'time', done, perRound: 0.1 }, [0, 1], 1, run).from
     assert.deepEqual(
       [0, 0.4, 0.7, 1, 2].map((done) => Number(at(done).toFixed(6))),
@@ -192,12 +192,12 @@ describe('A planned round', () => {
     plan: { intervals, rates: { from: 1, to: 0.5, warmed: 18 }, forMs: 400 },
   }
 
-  it('continues the one warm-up of the run, on whatever shard', () => {
+  it("continues the run's warm-up, regardless of the shard", () => {
     const rates = [1, 2, 3, 5, 6].map((step) => rateAt({ inner: run.inner, scheduleSteps: [] }, round, step))
     assert.deepEqual(rates, [0.95, 0.875, 0.75, 0.5, 0.5])
   })
 
-  it('reads its intervals in order, and leaves the rest', () => {
+  it('reads its intervals in order, and tracks the unread data', () => {
     assert.deepEqual(
       [1, 2, 3, 6].map((step) => positionAt(round, step)),
       [7, 8, 20, 23],
@@ -206,7 +206,7 @@ describe('A planned round', () => {
     assert.equal(maxSteps(cutAt(round, 3)), 3)
   })
 
-  it('ends with the step closest to its time, after one step at least and with its data at the latest', () => {
+  it('ends with the step closest to its deadline, but takes at least one step and never exceeds its data', () => {
     const taken = (stepMs: number) =>
       [0, 1, 2, 3, 4, 5, 6].find((steps) => !shouldContinue(round, steps, steps * stepMs))
     assert.deepEqual([1, 90, 105, 250, 5000].map(taken), [6, 4, 4, 1, 1])

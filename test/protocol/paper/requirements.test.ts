@@ -1,5 +1,5 @@
-// How fast a connection must be to keep devices busy, and how much memory they need: scaling laws of local
-// SGD across clusters and on the edge (arXiv 2409.13198).
+// How fast a connection must be to keep devices busy, by the scaling laws of local SGD across clusters and on the edge
+// (arXiv 2409.13198).
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { exchangeSeconds, minimumRate } from '../../../src/lab/experiments/requirements.js'
@@ -11,7 +11,7 @@ const exchanges = fc.record({
   latencySeconds: fc.double({ min: 0, max: 10, noNaN: true }),
 })
 
-describe('The lowest rate for a utilisation u', () => {
+describe('The minimum bandwidth for a utilisation u', () => {
   it('makes H t_step / (H t_step + t_comm) equal to u, for a ring and for a leader', () => {
     const share = fc.double({ min: 0.01, max: 0.99, noNaN: true })
     fc.assert(

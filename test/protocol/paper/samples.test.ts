@@ -46,7 +46,7 @@ describe('The batches of samples', () => {
     )
   })
 
-  it('have the same size in the held-out part, with each sample once, spread over all of them', () => {
+  it('have equal sizes in the validation set, and are spread evenly over it without repeating a sample', () => {
     const data = readingOf({ train: numbered(1), heldOut: numbered(100), sample: [3] }, 4)
     const few = allOf(data.heldOut(4, 5)).map(numbersIn)
     assert.deepEqual(

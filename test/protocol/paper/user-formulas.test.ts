@@ -80,7 +80,7 @@ describe('Formulas in a swarm file', () => {
     assert.throws(() => outerOf({ method: './mine.mjs' }), /write them in run.outer.formulas/)
   })
 
-  it('that are damaged anywhere are either refused by the schema of the genesis, or take steps', () => {
+  it('with random edits are either rejected by the schema or run without an error', () => {
     const damage = fc.oneof(fc.string({ maxLength: 3 }), fc.string({ unit: 'binary', maxLength: 2 }))
     const outcomes = new Set<boolean>()
     fc.assert(

@@ -34,7 +34,7 @@ const text = fc
   .array(fc.tuple(fc.constantFrom('theta', 'g', 'm', 'constructor', 'x'), expression(2)), { maxLength: 4 })
   .map((lines) => ['x = k', ...lines.map((line) => line.join(' = '))].join('\n'))
 
-/** Always valid. One slot has a name that every object inherits. */
+/** Generates valid formulas. One slot is named `constructor`, to detect clashes with inherited properties. */
 export const anyFormulas: fc.Arbitrary<Formulas> = fc.tuple(text, text).map(([step, milestone]) => ({
   slots: ['m', 'constructor'],
   constants: { k: 0.3 },
