@@ -1,4 +1,5 @@
-// Saves what a peer trains by itself while there is no leader, as a checkpoint that can already be used.
+// Saves the model that a peer trains without a leader. The file is an ordinary checkpoint, so commands can use it
+// before the run has merged it.
 
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
@@ -11,7 +12,7 @@ import { reasonOf } from '../runtime/reason.js'
 import { apartPath, loadCheckpoint } from './checkpoints.js'
 import { type CheckpointedRun, writeApart } from './run-checkpoints.js'
 
-/** The share of time that writing may take. A crash loses only the rounds since the last write. */
+/** Writing takes at most this fraction of the time. A crash loses only the rounds since the last write. */
 const writingShare = 0.04
 
 const trainedSchema = z.object({ ...apartFields, rounds: z.int().nonnegative() })
@@ -22,29 +23,29 @@ interface ApartModel {
 }
 
 export class ApartCheckpointer implements ApartRecords {
-  /** The latest state; null if the run includes everything. */
+  /** The latest model, which may be newer than the file. It is null if there is nothing left to merge. */
   #latest: ApartModel | null = null
   #isWritten = true
-  #nextMs = 0
-  readonly #turns = new SerialQueue()
+  #nextWriteMs = 0
+  readonly #queue = new SerialQueue()
   readonly #path: string
 
   constructor(
     private readonly run: CheckpointedRun,
     private readonly peer: string,
     private readonly warn: (message: string) => void,
-    /** In ms. */
+    /** A monotonic clock, in ms. */
     private readonly now: () => number = () => performance.now(),
   ) {
     this.#path = apartPath(run.folder, peer)
   }
 
-  /** What the run is not yet known to include; null if nothing. */
+  /** The training that the run is not yet known to have merged, or null if there is none. */
   get trained(): TrainedApart | null {
     return this.#latest?.trained ?? null
   }
 
-  /** Restores what an earlier start left. */
+  /** Loads the checkpoint after a restart. A file that is damaged or from another run is ignored with a warning. */
   async restore(): Promise<void> {
     if (!existsSync(this.#path)) return
     try {
@@ -60,7 +61,7 @@ export class ApartCheckpointer implements ApartRecords {
   async keep(position: Float32Array, trained: TrainedApart): Promise<void> {
     this.#latest = { position, trained }
     this.#isWritten = false
-    if (this.now() >= this.#nextMs) await this.#turns.take(() => this.#write())
+    if (this.now() >= this.#nextWriteMs) await this.#queue.take(() => this.#write())
   }
 
   async position(): Promise<Float32Array> {
@@ -70,15 +71,15 @@ export class ApartCheckpointer implements ApartRecords {
 
   async forget(): Promise<void> {
     this.#latest = null
-    await this.#turns.take(() => rm(this.#path, { force: true }))
+    await this.#queue.take(() => rm(this.#path, { force: true }))
   }
 
-  /** Writes everything to disk before the peer stops. */
+  /** Writes the latest model before the peer stops, if its write was deferred. */
   async close(): Promise<void> {
-    await this.#turns.take(() => this.#write())
+    await this.#queue.take(() => this.#write())
   }
 
-  /** What to tell the user if the run ended without this work; null if it includes everything. */
+  /** Returns the warning for a run that ended before it merged this model, or null if there is nothing to merge. */
   leftOut(): string | null {
     if (this.#latest === null) return null
     const { steps } = this.#latest.trained
@@ -98,6 +99,6 @@ export class ApartCheckpointer implements ApartRecords {
       )
     }
     const endedMs = this.now()
-    this.#nextMs = endedMs + (endedMs - beganMs) / writingShare
+    this.#nextWriteMs = endedMs + (endedMs - beganMs) / writingShare
   }
 }

@@ -1,4 +1,4 @@
-// `best.json` beside a run's checkpoints: it names the best version, which is then never removed.
+// Reads and writes `best.json`, which names the best version among a run's checkpoints and protects it from pruning.
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as z from 'zod'
@@ -11,7 +11,7 @@ const bestSchema = z.object({
   loss: z.number(),
   /** The loss of the version that the run began with. */
   firstLoss: z.number().nullable(),
-  /** Whether commands use it instead of the newest version, as in a fine-tune. */
+  /** Whether commands use this version instead of the newest by default, as in a fine-tune. */
   isResult: z.boolean(),
 })
 
@@ -25,7 +25,12 @@ export async function markBest(folder: string, best: BestCheckpoint): Promise<vo
   await writeFileAtomically(pathIn(folder), [new TextEncoder().encode(`${JSON.stringify(best)}\n`)])
 }
 
-/** Null if no version is marked. Its checkpoint may be missing, if this machine never had it. @throws StoreError */
+/**
+ * Reads which version is marked as the best, or returns null if none is. The checkpoint of that version may be missing,
+ * if this machine never had it.
+ *
+ * @throws StoreError
+ */
 export async function markedBest(folder: string): Promise<BestCheckpoint | null> {
   const path = pathIn(folder)
   try {

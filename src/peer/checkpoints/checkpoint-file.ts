@@ -1,4 +1,4 @@
-// Uses a checkpoint where it is on disk, so that a large one is neither held in memory nor written twice.
+// Reads and updates a checkpoint file in place, so that a large model is neither loaded into memory nor written twice.
 
 import { type FileHandle, open } from 'node:fs/promises'
 import { vectorIn } from '../../base/node/file-vector.js'
@@ -12,30 +12,32 @@ import { errorCode, storeError } from '../store/store-error.js'
 const lengthBytes = 8
 const pieceBytes = 4 * 2 ** 20
 
-/** As wide as the longest number in JSON. */
+/** The width of a loss in the metadata, which is the length of the longest number in JSON. */
 const lossWidth = 25
 
-/** A loss in the metadata, with room for any other. */
+/** Formats a loss at a fixed width, so that any other loss can later overwrite it in place. */
 export const lossText = (loss: number | null): string => JSON.stringify(loss).padEnd(lossWidth)
 
-/** The bytes of a checkpoint's theta, which its tensors are in order; null if there is no such file. */
+/** Opens a checkpoint's tensor data, which are the bytes of theta in order. Returns null if there is no checkpoint. */
 export function openTheta(path: string): Promise<(Content & { close(): void }) | null> {
-  return opened(path, 'r', async (handle, first, size) => ({
-    bytes: size - first,
-    read: (start, end) => readBetween(handle, first + start, first + end),
+  return withCheckpointFile(path, 'r', async (handle, dataOffset, size) => ({
+    bytes: size - dataOffset,
+    read: (start, end) => readBetween(handle, dataOffset + start, dataOffset + end),
     close: () => void handle.close(),
   }))
 }
 
-/** Like `openTheta`, as a vector that any thread can read. */
+/** Returns a checkpoint's parameters as a file-backed vector that any thread can read, or null if there is none. */
 export function thetaIn(path: string): Promise<Vector | null> {
-  return opened(path, 'r', async (handle, position, size) => {
+  return withCheckpointFile(path, 'r', async (handle, position, size) => {
     await handle.close()
     return vectorIn({ file: path, position, length: (size - position) / Float32Array.BYTES_PER_ELEMENT })
   })
 }
 
-/** Whether a checkpoint has exactly these parameters. After a recovery, a version's number may stand for others. */
+/**
+ * Whether a checkpoint has exactly these parameters. Its version number is no proof, as a recovery may reuse numbers.
+ */
 export async function holdsTheta(path: string, theta: Vector): Promise<boolean> {
   const content = await openTheta(path)
   if (content === null) return false
@@ -54,40 +56,40 @@ export async function holdsTheta(path: string, theta: Vector): Promise<boolean> 
 }
 
 /**
- * Fills in losses that became known after a checkpoint was written; null leaves one as it is.
+ * Writes losses into the header of an existing checkpoint. A loss of null leaves the stored value unchanged.
  *
- * @returns false if there is no such file, or it has no room for them because an earlier skein wrote it
+ * @returns false if the file is missing, or if an earlier release wrote it without fixed-width fields
  */
 export async function noteLosses(
   path: string,
   losses: { readonly loss: number | null; readonly firstLoss: number | null },
 ): Promise<boolean> {
-  const noted = await opened(path, 'r+', async (handle, first) => {
-    const header = Buffer.alloc(first)
+  const isUpdated = await withCheckpointFile(path, 'r+', async (handle, dataOffset) => {
+    const header = Buffer.alloc(dataOffset)
     await readAll(handle, header, 0)
     const text = header.toString('latin1')
-    const places = Object.entries(losses).map(([key, loss]) => {
+    const fields = Object.entries(losses).map(([key, loss]) => {
       const found = new RegExp(`"${key}":"[^"]{${lossWidth}}"`).exec(text)
       return { loss, at: found === null ? null : found.index + `"${key}":"`.length }
     })
-    for (const { loss, at } of places)
+    for (const { loss, at } of fields)
       if (loss !== null && at !== null) await writeAll(handle, Buffer.from(lossText(loss)), at)
     await handle.close()
-    return places.every(({ at }) => at !== null)
+    return fields.every(({ at }) => at !== null)
   })
-  return noted ?? false
+  return isUpdated ?? false
 }
 
 /**
- * Null if the file is missing or no checkpoint.
+ * Opens a checkpoint and calls `use` with it. Returns null if the file is missing or is not a safetensors file.
  *
- * @param use gets the position of the first tensor, and has to close the file unless it throws
+ * @param use receives the offset of the tensor data, and is responsible for closing the file unless it throws
  * @throws StoreError
  */
-async function opened<Result>(
+async function withCheckpointFile<Result>(
   path: string,
   flags: 'r' | 'r+',
-  use: (handle: FileHandle, first: number, size: number) => Promise<Result>,
+  use: (handle: FileHandle, dataOffset: number, size: number) => Promise<Result>,
 ): Promise<Result | null> {
   let handle: FileHandle | undefined
   try {

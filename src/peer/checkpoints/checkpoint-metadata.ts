@@ -1,4 +1,4 @@
-// The metadata of a checkpoint, which is what makes its parameters usable as a model.
+// Builds the metadata of a checkpoint, which describes the model, tokenizer and origin of its parameters.
 import type { RunId, Version } from '../../base/ids.js'
 import { chatml, chatmlFor } from '../../data/chat/chatml.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
@@ -40,11 +40,11 @@ export function metadataOf(
   }
 }
 
-/** The template of a run's conversations; undefined if it has none. */
+/** Returns a run's chat template, or undefined if it has none. */
 export function templateOfRun(
   { run, data }: MetadataSource['genesis'],
   tokenizer: Tokenizer | null,
 ): string | undefined {
-  const usual = tokenizer === null || (data.rules ?? 1) < 3 ? chatml : chatmlFor(tokenizer)
-  return run.data.template ?? (data.learned === 'answers' ? usual : undefined)
+  const defaultTemplate = tokenizer === null || (data.rules ?? 1) < 3 ? chatml : chatmlFor(tokenizer)
+  return run.data.template ?? (data.learned === 'answers' ? defaultTemplate : undefined)
 }

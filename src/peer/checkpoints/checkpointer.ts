@@ -1,5 +1,11 @@
-// Saves the newest and the best model that a peer has, whoever leads the run. Peers that share a run folder write
-// one at a time, and only what is not there yet.
+// Saves the newest and the best version that a peer has, whether or not it leads the run.
+//
+// The newest version is written in the background, at a limited rate, so versions may be skipped and a failure only
+// causes a warning. Other writes are required, and throw if they fail: the run's scheduled checkpoints, the best
+// version, and the newest version when the peer stops.
+//
+// Peers may share a run folder. They take a lock to write, and do not rewrite a checkpoint that already has the same
+// parameters. All operations of one peer are serialized.
 
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -16,18 +22,20 @@ import { listVersions, versionPath } from '../store/versioned-files.js'
 import { markBest, markedBest } from './best-checkpoint.js'
 import { holdsTheta, noteLosses, openTheta, thetaIn } from './checkpoint-file.js'
 
-/** The share of time that writing may take during the run, because the disk has other work to do. */
+/** Background writes take at most this fraction of the time, because the disk has other work to do. */
 const writingShare = 0.02
 /** How long to wait before checking again whether another peer has finished writing. */
-const lookAgainMs = 20
-/** How long a stopping peer waits for another writer; then it writes anyway, since writes are atomic. */
-const patienceMs = 10_000
+const lockRetryMs = 20
+/** How long a required write waits for the lock. It then proceeds without the lock, since writes are atomic. */
+const lockTimeoutMs = 10_000
 
 interface Model {
   readonly version: Version
-  /** Undefined if it is no longer held. */
+  /** Loads the parameters, or returns undefined if they are no longer held. */
   readonly theta: () => Promise<Vector | undefined>
-  /** Set for a broadcast, which is approximate: it never overwrites a checkpoint, and the exact version replaces it. */
+  /**
+   * Whether the parameters are a broadcast, which never overwrites a checkpoint and is replaced by the exact version.
+   */
   readonly isApproximate?: boolean
 }
 
@@ -43,54 +51,62 @@ export interface CheckpointerParts {
   ) => Promise<string>
   /** Removes the checkpoints that are no longer needed. */
   readonly prune: () => Promise<void>
-  /** The loss of a version, if it was validated and this peer knows. */
+  /** Returns a version's validation loss, or null if this peer does not know it. */
   readonly lossOf: (version: Version) => number | null
-  /** The loss of the version that the run began with, if this peer knows. */
+  /** Returns the validation loss of the initial model, or null if this peer does not know it. */
   readonly firstLoss: () => number | null
   /** Whether commands use the best version instead of the newest. */
   readonly isBestResult: boolean
   readonly report: (report: Report) => void
-  /** In ms. */
+  /** A monotonic clock, in ms. */
   readonly now?: () => number
 }
 
 export class Checkpointer implements BestStore {
   #newest: Model | null = null
+  /** The version of the latest write attempt. The newest version is not written again while it equals this one. */
   #written: Version = 0
+  /** The version of the latest `checkpoint` report. */
   #reported: Version = 0
-  /** The latest version for which this peer wrote a broadcast, until it has written the version itself. */
+  /** The version whose checkpoint this peer wrote from a broadcast, and which the exact parameters may replace. */
   #approximate: Version | null = null
-  readonly #turns = new SerialQueue()
-  #isWaiting = false
+  readonly #queue = new SerialQueue()
+  #isWriteScheduled = false
   #isClosed = false
-  #nextMs = 0
+  #nextWriteMs = 0
 
   constructor(private readonly parts: CheckpointerParts) {}
 
-  /** This peer has a new version, which will be written soon unless a newer one replaces it. */
+  /** Schedules a background write of a new version. If a newer version is offered first, only that one is written. */
   readonly offer = (version: Version, theta: Model['theta'], isExact = true): void => {
     this.#newest = { version, theta, isApproximate: !isExact }
     if (isExact && version === this.#approximate) this.#written = 0
-    if (this.#isWaiting || version === 0) return
-    this.#isWaiting = true
-    const waitMs = Math.max(0, this.#nextMs - this.#now())
+    if (this.#isWriteScheduled || version === 0) return
+    this.#isWriteScheduled = true
+    const waitMs = Math.max(0, this.#nextWriteMs - this.#now())
     void after(waitMs, undefined, { ref: false }).then(() => {
-      this.#isWaiting = false
-      if (!this.#isClosed) void this.#turns.take(() => this.#writeNewest(false)).catch(() => {})
+      this.#isWriteScheduled = false
+      if (!this.#isClosed) void this.#queue.take(() => this.#writeNewest(false)).catch(() => {})
     })
   }
 
   /** Writes and reports a version for which the run requires a checkpoint. @throws StoreError */
   async keep(version: Version, theta: Vector, loss: number | null): Promise<void> {
-    await this.#turns.take(() => this.#require({ version, theta: async () => theta }, loss))
+    await this.#queue.take(() => this.#writeRequired({ version, theta: async () => theta }, loss))
   }
 
-  /** Marks a version as the best, and writes it unless it is there. @throws StoreError */
+  /**
+   * Marks a version as the best, and writes its checkpoint unless that exists. The mark moves to an earlier version
+   * only at the end of the run, when the effect has donors.
+   *
+   * @returns whether the version is now both marked and on disk
+   * @throws StoreError
+   */
   keepBest({ best, firstLoss, donors }: EffectOf<'keep-best'>, theta: Model['theta']): Promise<boolean> {
     const { folder, prune, report, isBestResult: isResult } = this.parts
     const { version, loss } = best
     const keep = async () => {
-      // Another peer in this folder is further on, or this one repeats its log after a restart.
+      // A later version is marked if another peer in this folder is ahead, or if this peer is replaying its log.
       if (donors === null && version < ((await markedBest(folder))?.version ?? 0)) return false
       const path = await this.#save({ version, theta }, loss, firstLoss)
       await markBest(folder, { version, loss, firstLoss, isResult })
@@ -99,38 +115,43 @@ export class Checkpointer implements BestStore {
       report({ type: 'best', version, loss, firstLoss, isResult, path })
       return true
     }
-    return this.#turns.take(() => this.#alone(keep))
+    return this.#queue.take(() => this.#withLock(keep))
   }
 
-  /** Adds its loss to the checkpoint of a version, if there is one. @throws StoreError */
+  /** Records a validation loss in the version's checkpoint, if that exists. @throws StoreError */
   async validated(version: Version, loss: number): Promise<void> {
     const { folder, firstLoss } = this.parts
-    await this.#turns.take(() => noteLosses(versionPath(folder, version), { loss, firstLoss: firstLoss() }))
+    await this.#queue.take(() => noteLosses(versionPath(folder, version), { loss, firstLoss: firstLoss() }))
   }
 
-  /** The bytes of a version's theta; null if it is not on disk. @throws StoreError */
+  /** Opens the bytes of a version's parameters, or returns null if they are not on disk. @throws StoreError */
   open(version: Version): ReturnType<typeof openTheta> {
-    return this.#turns.take(() => openTheta(versionPath(this.parts.folder, version)))
+    return this.#queue.take(() => openTheta(versionPath(this.parts.folder, version)))
   }
 
-  /** Reads a version from its file, for as long as that is kept. Undefined if it is not on disk. @throws StoreError */
+  /**
+   * Returns a version as a vector that reads from its checkpoint, and so is valid only until that is pruned. Returns
+   * undefined if the version is not on disk.
+   *
+   * @throws StoreError
+   */
   async read(version: Version): Promise<Vector | undefined> {
-    return (await this.#turns.take(() => thetaIn(versionPath(this.parts.folder, version)))) ?? undefined
+    return (await this.#queue.take(() => thetaIn(versionPath(this.parts.folder, version)))) ?? undefined
   }
 
-  /** The newest version that this peer has, if any. @throws StoreError */
+  /** Returns the parameters of the newest offered version, from memory or else from disk. @throws StoreError */
   async newest(): Promise<Vector | undefined> {
     const model = this.#newest
     return model === null ? undefined : ((await model.theta()) ?? this.read(model.version))
   }
 
-  /** Writes the newest version to disk before the peer stops. One that arrives later is not written. @throws StoreError */
+  /** Writes the newest version before the peer stops, and ends background writes. @throws StoreError */
   async close(): Promise<void> {
     this.#isClosed = true
-    await this.#turns.take(() => this.#writeNewest(true))
+    await this.#queue.take(() => this.#writeNewest(true))
   }
 
-  /** Names the newest checkpoint, if it was written in passing. */
+  /** Reports the newest version's checkpoint if it exists but is unreported, as it is after a background write. */
   reportNewest(): void {
     const version = this.#newest?.version ?? 0
     const path = versionPath(this.parts.folder, version)
@@ -153,43 +174,49 @@ export class Checkpointer implements BestStore {
       this.parts.report({ type: 'warning', message: `Could not save a checkpoint: ${reasonOf(error)}` })
     }
     const endedMs = this.#now()
-    this.#nextMs = endedMs + (endedMs - beganMs) / writingShare
+    this.#nextWriteMs = endedMs + (endedMs - beganMs) / writingShare
   }
 
   /**
-   * @param mustBe waits for other writers and reports the checkpoint; otherwise the write may be left to the
-   * next version
+   * Writes a version, but usually not if the folder already has that version or a newer one.
+   *
+   * @param isRequired whether to wait for the lock and report the checkpoint. Otherwise the write is skipped while
+   *   another peer is writing.
    */
-  async #write(model: Model, mustBe: boolean): Promise<void> {
+  async #write(model: Model, isRequired: boolean): Promise<void> {
     const { folder, lossOf, firstLoss } = this.parts
     const { version, isApproximate } = model
-    const least = version === this.#approximate && !isApproximate ? version + 1 : version
-    const isThere = async () => (await listVersions(folder)).some((file) => file.version >= least)
-    if (!mustBe && (await isThere())) return
-    const lock = await this.#lock(mustBe)
-    if (lock === null && !mustBe) return
+    const minVersion = version === this.#approximate && !isApproximate ? version + 1 : version
+    const isOnDisk = async () => (await listVersions(folder)).some((file) => file.version >= minVersion)
+    if (!isRequired && (await isOnDisk())) return
+    const lock = await this.#lock(isRequired)
+    if (lock === null && !isRequired) return
     try {
       const loss = isApproximate ? null : lossOf(version)
-      // Another peer has written it meanwhile.
-      if (loss === null && (await isThere())) return
+      // Another peer may have written it meanwhile. Without a loss to add, there is then nothing to do.
+      if (loss === null && (await isOnDisk())) return
       this.#approximate = isApproximate ? version : null
       const path = await this.#save(model, loss, firstLoss())
-      if (mustBe && path !== null) this.#report(version, path)
+      if (isRequired && path !== null) this.#report(version, path)
     } finally {
-      // The version itself may have arrived meanwhile.
+      // If the exact parameters arrived while their broadcast was being written, they still have to be written.
       if (!isApproximate || this.#newest === model) this.#written = version
       await lock?.release()
     }
   }
 
-  async #require(model: Model, loss: number | null): Promise<void> {
+  async #writeRequired(model: Model, loss: number | null): Promise<void> {
     const { version } = model
-    const path = await this.#alone(() => this.#save(model, loss, this.parts.firstLoss()))
+    const path = await this.#withLock(() => this.#save(model, loss, this.parts.firstLoss()))
     this.#written = version
     if (path !== null) this.#report(version, path)
   }
 
-  /** Writes a version, or only its losses if it is there. @returns its path; null if this peer does not have it */
+  /**
+   * Writes a checkpoint, or only updates its losses if the file already has these parameters.
+   *
+   * @returns its path, or null if the version is neither in memory nor on disk
+   */
   async #save(
     { version, theta }: Model,
     loss: number | null,
@@ -203,12 +230,12 @@ export class Checkpointer implements BestStore {
       return existsSync(path) ? path : null
     }
     return whileKept(values, async () => {
-      const isThere = (await holdsTheta(path, values)) && (await noteLosses(path, losses))
-      return isThere ? path : this.parts.write(version, values, loss, firstLoss)
+      const isOnDisk = (await holdsTheta(path, values)) && (await noteLosses(path, losses))
+      return isOnDisk ? path : this.parts.write(version, values, loss, firstLoss)
     })
   }
 
-  async #alone<Result>(work: () => Promise<Result>): Promise<Result> {
+  async #withLock<Result>(work: () => Promise<Result>): Promise<Result> {
     const lock = await this.#lock(true)
     try {
       return await work()
@@ -217,14 +244,17 @@ export class Checkpointer implements BestStore {
     }
   }
 
-  /** Null if another process is writing to this folder. */
+  /**
+   * Takes the folder's write lock. Returns null if another writer holds it, at once or after the
+   * timeout if `waits` is set.
+   */
   async #lock(waits: boolean): Promise<FolderLock | null> {
-    const endMs = this.#now() + patienceMs
+    const endMs = this.#now() + lockTimeoutMs
     for (;;) {
       const lock = await tryLock(join(this.parts.folder, 'writer'))
       if ('release' in lock) return lock
       if (!waits || this.#now() > endMs) return null
-      await after(lookAgainMs)
+      await after(lockRetryMs)
     }
   }
 

@@ -1,4 +1,5 @@
-// Checkpoints: a version's parameters as named tensors, for sampling, evaluation, warm starts and other uses.
+// Reads, writes and prunes checkpoints. A checkpoint is a safetensors file with a version's parameters as named
+// tensors, which is used for sampling, evaluation and warm starts.
 
 import { stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -34,9 +35,9 @@ export interface CheckpointMetadata {
   readonly specialTokens?: unknown
   /** The model that the run started from and the manifest of its data, as plain data. */
   readonly origin?: unknown
-  /** If the parameters are adapters: their settings and their base, as plain data. */
+  /** The adapter settings and the frozen base model, as plain data. It is absent unless the parameters are adapters. */
   readonly adapted?: unknown
-  /** What a peer trained by itself from that version, as plain data; absent for a version of the run. */
+  /** The training without a leader since `version`, as plain data. It is absent for a regular version of the run. */
   readonly apart?: unknown
 }
 
@@ -50,10 +51,10 @@ export interface Checkpoint {
 const format = 'skein-1'
 
 /**
- * Writes the checkpoint of a version and removes all others but the newest `keep` and the best.
+ * Writes the checkpoint of a version, and removes all other checkpoints except the newest `keep` and the best.
  *
- * @param every multiples of this version number are kept, any other only until there is a newer one
- * @returns its path
+ * @param every the interval of scheduled checkpoints. Any other version is kept only until there is a newer one.
+ * @returns the path of the new checkpoint
  * @throws StoreError
  */
 export async function saveCheckpoint(
@@ -70,7 +71,7 @@ export async function saveCheckpoint(
   return path
 }
 
-/** Removes all but the newest `keep`, the best, and those that are `spared`. @throws StoreError */
+/** Removes all checkpoints except the newest `keep`, the best, and the `spared` versions. @throws StoreError */
 export async function pruneCheckpoints(
   folder: string,
   keep: number,
@@ -97,7 +98,7 @@ async function writeCheckpoint(
   await writeSafetensors(path, tensors, metadataEntries(metadata))
 }
 
-/** A checkpoint as the bytes of its file. */
+/** Serializes a checkpoint in memory. */
 export const checkpointBytes = (
   theta: Float32Array,
   layout: Layout,
@@ -124,7 +125,7 @@ const metadataEntries = (metadata: CheckpointMetadata): Readonly<Record<string, 
 
 const apartName = /^apart-.+\.safetensors$/
 
-/** Saves what a peer trained by itself until the run has merged it. @throws StoreError */
+/** Saves the model that a peer has trained without a leader, replacing its previous one. @throws StoreError */
 export async function saveApart(
   folder: string,
   peer: string,
@@ -138,8 +139,8 @@ export async function saveApart(
 export const apartPath = (folder: string, peer: string): string => join(folder, `apart-${peer}.safetensors`)
 
 /**
- * Path of the newest checkpoint in a folder, whether from the run or from a peer training by itself; null if
- * there is none.
+ * Returns the path of the newest checkpoint in a folder, or null if there is none. Models that were trained without a
+ * leader count too, and are compared with the newest version by modification time.
  *
  * @throws StoreError
  */
@@ -152,7 +153,7 @@ export async function latestCheckpoint(folder: string): Promise<string | null> {
   return written.sort((a, b) => b.at - a.at)[0].path
 }
 
-/** In ms; 0, so older than all others, if the file has been removed meanwhile. */
+/** Returns a file's modification time in ms, or 0 if the file has been removed in the meantime. */
 async function writtenAt(path: string): Promise<number> {
   try {
     return (await stat(path)).mtimeMs
@@ -188,7 +189,7 @@ export async function loadCheckpoint(
   return { theta, metadata }
 }
 
-/** Reads no parameters. @throws StoreError */
+/** Reads a checkpoint's metadata without loading its parameters. @throws StoreError */
 export const checkpointMetadata = async (path: string): Promise<CheckpointMetadata | null> =>
   metadataOf(path, await readSafetensors(path, false))
 

@@ -1,4 +1,4 @@
-// Which of a run's checkpoints a command uses.
+// Chooses which of a run's checkpoints a command uses.
 import { basename } from 'node:path'
 import { UserError } from '../../base/user-error.js'
 import { listVersions } from '../store/versioned-files.js'
@@ -9,15 +9,15 @@ export type CheckpointChoice = 'best' | 'last' | number
 
 export interface ChosenCheckpoint {
   readonly path: string
-  /** What the user should know about it; null if it is simply the one asked for, or the newest. */
+  /** An explanation of the choice for the user, or null if the choice needs none. */
   readonly note: string | null
 }
 
 /**
- * Null if the folder has no checkpoint.
+ * Chooses a checkpoint in a folder, or returns null if the folder has none.
  *
- * @param choice by default the best version of a fine-tune, and the newest of any other run
- * @throws UserError if the one asked for is not there
+ * @param choice by default the best version of a fine-tune, and the newest version of any other run
+ * @throws UserError if the requested checkpoint does not exist
  */
 export async function chooseCheckpoint(
   folder: string,
@@ -46,7 +46,7 @@ export async function chooseCheckpoint(
   if (newest === undefined || (choice === undefined && best?.isResult !== true)) return last
   if (best === null) return { path: (file ?? newest).path, note: null }
   const why = file
-    ? noteOn(best, newest.version)
+    ? describeBest(best, newest.version)
     : `Using version ${newest.version}, the newest: this machine does not have version ${best.version}, the best.`
   const more = isVersion ? '' : ` A newer checkpoint ${unvalidated}: ${latest}`
   return { path: (file ?? newest).path, note: why + more }
@@ -54,7 +54,7 @@ export async function chooseCheckpoint(
 
 const unvalidated = 'was trained without a leader and has not been validated'
 
-function noteOn({ version, loss, firstLoss }: BestCheckpoint, newest: number): string {
+function describeBest({ version, loss, firstLoss }: BestCheckpoint, newest: number): string {
   const other = version === newest ? '' : `; the newest is version ${newest}`
   const used = `Using version ${version}, the run's best (validation loss ${loss.toFixed(3)})${other}.`
   if (firstLoss === null || loss < firstLoss) return used

@@ -1,4 +1,5 @@
-// How far a fine-tune has moved on general conversations, which are neither trained on nor replayed.
+// Measures a fine-tune's drift: how much its predictions have changed on general conversations that are neither
+// trained on nor replayed.
 import { sum } from '../../base/statistics.js'
 import type { Vector } from '../../base/vectors.js'
 import { endTokensOf } from '../../data/chat/end-tokens.js'
@@ -9,7 +10,7 @@ import type { Trainer } from '../../protocol/ports/trainer.js'
 import type { RecordOf } from '../../protocol/records.js'
 import { answerTo } from './questions.js'
 
-/** Written by a language model. They only supply contexts in which two models are compared. */
+/** These conversations were written by a language model. They only supply contexts in which two models are compared. */
 const conversations = [
   ['What is a ladder used for?', 'A ladder is used to reach high places.'],
   ['Where do camels live?', 'Camels live in the deserts of Africa and Asia.'],
@@ -28,9 +29,10 @@ const conversations = [
 const EXAMPLE_TOKENS = 16
 
 /**
- * Null if the model's context is too short for all of them.
+ * Returns the fraction of answer positions at which the two models' most likely tokens differ, and both models' answers
+ * to the question that changed most. Returns null if no conversation fits in the context.
  *
- * @param source the chat template of the model that the run began with; without one, they are read as plain text
+ * @param source the initial model's chat template. Without a template, the conversations are read as plain text.
  */
 export async function driftBetween(
   before: Vector,
@@ -48,17 +50,19 @@ export async function driftBetween(
   const texts = conversations.map(([, answer], i) =>
     Int32Array.of(...prompts[i].map((id) => -1 - id), ...tokenizer.encode(answer, true)),
   )
-  const [was, is] = [await engine.predict(before, texts), await engine.predict(after, texts)]
-  if (was.flat().length === 0) return null
-  const changes = was.map((tokens, i) => tokens.filter((token, at) => token !== is[i][at]).length)
-  const shares = changes.map((count, i) => (was[i].length === 0 ? -1 : count / was[i].length))
-  const most = shares.indexOf(Math.max(...shares))
-  const [question, expected] = conversations[most]
+  const [oldTokens, newTokens] = [await engine.predict(before, texts), await engine.predict(after, texts)]
+  if (oldTokens.flat().length === 0) return null
+  const changes = oldTokens.map(
+    (tokens, i) => tokens.filter((token, at) => token !== newTokens[i][at]).length,
+  )
+  const shares = changes.map((count, i) => (oldTokens[i].length === 0 ? -1 : count / oldTokens[i].length))
+  const mostChanged = shares.indexOf(Math.max(...shares))
+  const [question, expected] = conversations[mostChanged]
   const endings = template === null ? endsOf(tokenizer).map((id) => [id]) : endTokensOf(template, tokenizer)
-  const asked = { question, expected, prompt: prompts[most], length: EXAMPLE_TOKENS, endings }
+  const asked = { question, expected, prompt: prompts[mostChanged], length: EXAMPLE_TOKENS, endings }
   const answerOf = async (theta: Vector) => (await answerTo(asked, theta, engine, tokenizer)).answer
   return {
-    changed: sum(changes) / was.flat().length,
+    changed: sum(changes) / oldTokens.flat().length,
     example: { question, before: await answerOf(before), after: await answerOf(after) },
   }
 }

@@ -1,5 +1,4 @@
-// A second engine beside the training one: it validates while training goes on, and writes samples of what
-// the model has learned.
+// Validates versions and generates samples from them. It uses a second engine, so that training continues meanwhile.
 
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Version } from '../../base/ids.js'
@@ -17,34 +16,41 @@ import { type Dataset, tokensToShow } from '../dataset/dataset.js'
 import { driftBetween } from './drift.js'
 import { answerTo, type Question } from './questions.js'
 
-/** Long enough to judge the model, short enough not to hold anything up. */
+/** Prompts and samples are long enough to judge the model, but short enough not to delay the run. */
 const PROMPT_TOKENS = 24
 const sample = { most: 160, least: 24, temperature: 0.8 } as const
-/** Larger models generate shorter samples, which would otherwise delay the end of a run by minutes. */
-const SLOW_WEIGHTS = 2e8
+/**
+ * Above this many weights, samples get proportionally shorter. They would otherwise delay the end of a run by minutes.
+ */
+const LARGE_MODEL_WEIGHTS = 2e8
 /** The share of time that samples may take before the run ends, because the cores are needed for training. */
 const sampleShare = 0.04
 
-/** In tokens. Longer answers hardly ever match to the letter, however good they are. */
+/**
+ * Exact match is reported up to this mean answer length in tokens. Longer answers rarely match, however good they are.
+ */
 const SHORT_ANSWER = 32
 
 /** How much of the validation set to search for a question. */
 const SEARCHED_TOKENS = 4_096
 
-/** The first words of a text or, in conversations whose starts are not marked, the whole first question. */
+/** Returns the first masked prompt in the validation set, or its first few tokens if it is plain text. */
 function promptIn(heldOut: Tokens): readonly number[] {
   const tokens = [...heldOut.subarray(0, SEARCHED_TOKENS)]
-  const asked = tokens.findIndex((token) => token < 0)
-  const answered = tokens.findIndex((token, i) => i > asked && token >= 0)
-  const prompt = asked < 0 || answered < 0 ? tokens.slice(0, PROMPT_TOKENS) : tokens.slice(asked, answered)
+  const promptStart = tokens.findIndex((token) => token < 0)
+  const answerStart = tokens.findIndex((token, i) => i > promptStart && token >= 0)
+  const prompt =
+    promptStart < 0 || answerStart < 0
+      ? tokens.slice(0, PROMPT_TOKENS)
+      : tokens.slice(promptStart, answerStart)
   return prompt.map(idOf)
 }
 
 export class Evaluation {
   #opened: Promise<Trainer> | null = null
-  #latest: { readonly version: Version; readonly written: Promise<void> } | null = null
+  #latestSample: { readonly version: Version; readonly written: Promise<void> } | null = null
   #questions: readonly Question[] | null = null
-  #hasBefore = false
+  #hasInitialAnswers = false
   #lowestLoss = Number.POSITIVE_INFINITY
   /** When the next sample may be written, in terms of `now`. */
   #nextSampleMs = 0
@@ -52,30 +58,30 @@ export class Evaluation {
   readonly #closed = new AbortController()
 
   /**
-   * @param beside the name of the training engine
-   * @param findQuestions those to show answers to; without any, a sample continues the validation set
+   * @param trainingEngine the name of the training engine, which validation uses too
+   * @param findQuestions returns the questions for samples. If there are none, a sample continues validation text.
    */
   constructor(
     private readonly run: Pick<RunConfig, 'validation' | 'data'>,
     private readonly setup: TrainerSetup,
-    private readonly beside: string,
+    private readonly trainingEngine: string,
     private readonly dataset: Dataset,
     private readonly findQuestions: () => readonly Question[],
     private readonly report: (report: Report) => void,
     private readonly open: typeof openTrainer = openTrainer,
-    /** In ms. */
+    /** A monotonic clock, in ms. */
     private readonly now: () => number = () => performance.now(),
   ) {}
 
   /**
-   * Leaves the cores to training for a while. With a large model, validating version 0 beside the first step would
-   * double the wait for the first loss.
+   * Delays opening the engine, so that training has all cores for a while. With a large model, validating version 0
+   * during the first step would double the wait for the first training loss.
    */
   holdBack(ms: number): void {
     this.#notBeforeMs = this.now() + ms
   }
 
-  /** Opened on first use. */
+  /** Returns the validation engine, which is opened on first use. */
   readonly engine = (): Promise<Trainer> => {
     this.#opened ??= this.#open()
     return this.#opened
@@ -85,33 +91,43 @@ export class Evaluation {
     const waitMs = this.#notBeforeMs - this.now()
     if (waitMs > 0) await pause(waitMs, undefined, { signal: this.#closed.signal })
     const { device } = this.setup
-    const own = { engine: this.beside, device: takesDevice(this.beside, device) ? device : null }
+    const own = {
+      engine: this.trainingEngine,
+      device: takesDevice(this.trainingEngine, device) ? device : null,
+    }
     const warn = (message: string) => this.report({ type: 'warning', message })
     return this.open({ ...this.setup, ...own, slowdown: 1, onlyReads: true }, warn)
   }
 
-  /** Writes a sample once per version: how it continues the validation set, or answers held-out questions. */
+  /**
+   * Generates and reports answers to validation questions, or a continuation of validation text. Consecutive calls for
+   * the same version share one sample.
+   */
   writeSample(version: Version, theta: Vector, seed: number): Promise<void> {
-    if (this.#latest?.version !== version)
-      this.#latest = { version, written: whileKept(theta, () => this.#write(version, theta, seed)) }
-    return this.#latest.written
+    if (this.#latestSample?.version !== version)
+      this.#latestSample = {
+        version,
+        written: whileKept(theta, () => this.#generateSample(version, theta, seed)),
+      }
+    return this.#latestSample.written
   }
 
-  async #write(version: Version, theta: Vector, seed: number): Promise<void> {
+  async #generateSample(version: Version, theta: Vector, seed: number): Promise<void> {
     const { tokenizer, tokens } = this.dataset
     if (tokenizer === null) return
     const engine = await this.engine()
-    if (this.#asked.length > 0) {
+    if (this.#sampleQuestions.length > 0) {
       const answers: Answered[] = []
-      for (const question of this.#asked) answers.push(await answerTo(question, theta, engine, tokenizer))
-      this.#hasBefore ||= version === 0
+      for (const question of this.#sampleQuestions)
+        answers.push(await answerTo(question, theta, engine, tokenizer))
+      this.#hasInitialAnswers ||= version === 0
       return this.report({ type: 'answers', version, answers, ...(await this.#exactMatch(theta)) })
     }
     const prompt = promptIn(tokensToShow(tokens))
     const endings = endsOf(tokenizer).map((id) => [id])
     const { most, least, temperature } = sample
     const { parameters, frozen = parameters } = engine.info
-    const length = Math.max(least, Math.round(most * Math.min(1, SLOW_WEIGHTS / frozen)))
+    const length = Math.max(least, Math.round(most * Math.min(1, LARGE_MODEL_WEIGHTS / frozen)))
     const generated = await engine.generate(theta, { length, temperature, prompt, endings, seed })
     this.report({
       type: 'sample',
@@ -127,7 +143,7 @@ export class Evaluation {
     return exact === undefined ? {} : { exact }
   }
 
-  /** Measures the validation set. The exact match comes from the same forward pass. */
+  /** Computes the validation loss and, where it applies, the exact match from the same forward pass. */
   async evaluate(theta: Vector, batches: number) {
     const { answers, ...measured } = await (await this.engine()).evaluate(theta, batches)
     const exact =
@@ -142,34 +158,38 @@ export class Evaluation {
     return packing !== undefined && packing.heldOut > 0 && packing.answerTokens <= SHORT_ANSWER
   }
 
-  /** Compares the result of a fine-tune with the model that it began with. @throws Error if that cannot be done */
+  /**
+   * Reports how far a fine-tune's result has drifted from the initial model.
+   *
+   * @throws Error if that cannot be measured
+   */
   async compare(start: Vector, version: Version, theta: Vector): Promise<void> {
     const { tokenizer } = this.dataset
     if (tokenizer === null) return
-    // Version 0 was validated by another peer, or before a restart.
-    if (!this.#hasBefore && this.#asked.length > 0) await this.#write(0, start, 0)
+    // The initial model's answers are missing if version 0 was validated by another peer, or before a restart.
+    if (!this.#hasInitialAnswers && this.#sampleQuestions.length > 0) await this.#generateSample(0, start, 0)
     const drift = await driftBetween(start, theta, await this.engine(), tokenizer, this.run.data.template)
     if (drift === null) throw new Error("the run's sequences are too short for the general conversations")
     this.report({ type: 'drift', version, ...drift })
   }
 
-  get #asked(): readonly Question[] {
+  get #sampleQuestions(): readonly Question[] {
     this.#questions ??= this.findQuestions()
     return this.#questions
   }
 
   /**
-   * Occasionally writes a sample from a version that is better than all before it. A trained model that a run
-   * starts from answers the questions too, for comparison.
+   * Generates a sample from a version with a new lowest loss, if the time budget for samples allows it. In a warm
+   * start, version 0 answers the questions too, as a baseline.
    *
-   * @param theta called if a sample is due; undefined if the version is no longer held
+   * @param theta loads the parameters if a sample is due, or returns undefined if they are no longer held
    */
   async showProgress(
     { version, loss }: { readonly version: Version; readonly loss: number },
     theta: () => Promise<Vector | undefined>,
     { seed, isWarm }: { readonly seed: number; readonly isWarm: boolean },
   ): Promise<void> {
-    if (version === 0 ? !isWarm || this.#asked.length === 0 : loss >= this.#lowestLoss) return
+    if (version === 0 ? !isWarm || this.#sampleQuestions.length === 0 : loss >= this.#lowestLoss) return
     if (version > 0) this.#lowestLoss = loss
     const beganMs = this.now()
     if (beganMs < this.#nextSampleMs) return

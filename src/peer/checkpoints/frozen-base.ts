@@ -1,4 +1,4 @@
-// Finds the base of a run with adapters on this machine, or makes it again from the model that it came from.
+// Finds the frozen base model of a run with adapters on this machine, or rebuilds it from the original model.
 import { existsSync } from 'node:fs'
 import { readdir, readFile, realpath, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -16,27 +16,30 @@ import { writeFileAtomically } from '../store/atomic.js'
 import { ensureFolder } from '../store/versioned-files.js'
 
 export interface BaseListener extends HubListener {
-  /** Receives the progress of rounding a model, from 0 to 1. */
+  /** Receives the progress of quantizing a model, from 0 to 1. */
   rounding?(done: number): void
 }
 
 export const baseIn = (checkpoints: string): string => join(checkpoints, 'base.bin')
 
-/** Puts a model's base into the cache. A model in a folder is quantized only once, as that can take minutes. */
+/**
+ * Writes a model to the cache as a frozen base. A model in a folder is quantized only once, as that can take minutes.
+ */
 export function baseOf(
   { model, vocabulary, tensors, baseFolder }: WholeModel & { readonly baseFolder?: string },
   bits: BaseBits,
   listener?: BaseListener,
 ): Promise<FrozenBase> {
   const write = () => writeBase(tensors, decoderOf(model, vocabulary), bits, listener?.rounding)
-  return baseFolder === undefined ? write() : rememberedBase(baseFolder, bits, write)
+  return baseFolder === undefined ? write() : memoizeBase(baseFolder, bits, write)
 }
 
 /**
- * The path of the base; null if it is neither here nor public.
+ * Returns the path of a frozen base, after rebuilding it from its public model if this machine does not have it.
+ * Returns null if the base is neither local nor public.
  *
  * @param checkpoints the folder of the run's checkpoints
- * @throws UserError if the public model cannot be fetched, or gives another base
+ * @throws UserError if the public model cannot be downloaded, or has different weights
  */
 export async function ownOrPublicBase(
   frozen: FrozenBase,
@@ -59,7 +62,7 @@ export async function ownOrPublicBase(
   )
 }
 
-/** The base of a checkpoint with adapters. @throws UserError if there is none */
+/** Returns the path of the frozen base that a checkpoint's adapters need. @throws UserError if it is unavailable */
 export async function checkpointBase(
   checkpoint: string,
   frozen: FrozenBase,
@@ -75,32 +78,44 @@ export async function checkpointBase(
   )
 }
 
-/** A base that is not public has to outlive the cache. The link takes no space, unless the two are on different disks. */
+/**
+ * Stores a base beside the checkpoints if it is not public, because it could not be downloaded again after the cache is
+ * cleared. The file is linked, so it takes no extra space unless the cache is on another disk.
+ */
 export async function keepBase(frozen: FrozenBase, checkpoints: string): Promise<void> {
   const [kept, cached] = [baseIn(checkpoints), cachedBase(frozen)]
   if (frozen.from === undefined && !existsSync(kept) && existsSync(cached)) await copyToCache(kept, cached)
 }
 
-/** Caches the base of a model's folder until its files change. `write` makes it if it is unknown or damaged. */
-async function rememberedBase(
+/**
+ * Returns the cached base of a model folder. Calls `write` if the folder has changed, or the base is
+ * missing or damaged.
+ */
+async function memoizeBase(
   folder: string,
   bits: BaseBits,
   write: () => Promise<FrozenBase>,
 ): Promise<FrozenBase> {
-  const notes = join(userCache(process.env), 'skein', 'rounded')
-  const note = join(notes, `${sha256(Buffer.from(`${bits} ${await stampOf(folder)}`))}.json`)
-  const known = await readFile(note, 'utf8')
+  const indexFolder = join(userCache(process.env), 'skein', 'rounded')
+  const indexFile = join(
+    indexFolder,
+    `${sha256(Buffer.from(`${bits} ${await fingerprintFolder(folder)}`))}.json`,
+  )
+  const known = await readFile(indexFile, 'utf8')
     .then((text) => frozenBaseSchema.parse(JSON.parse(text)))
     .catch(() => null)
   if (known !== null && (await findBase(known)) !== null) return known
   const made = await write()
-  await ensureFolder(notes)
-  await writeFileAtomically(note, [Buffer.from(JSON.stringify(made))])
+  await ensureFolder(indexFolder)
+  await writeFileAtomically(indexFile, [Buffer.from(JSON.stringify(made))])
   return made
 }
 
-/** Changes with every write to the model's files, even one that restores their dates. */
-async function stampOf(folder: string): Promise<string> {
+/**
+ * Returns a fingerprint that changes with every write to a model's files, even if their modification
+ * times are restored.
+ */
+async function fingerprintFolder(folder: string): Promise<string> {
   const names = (await readdir(folder)).filter((name) => /^config\.json$|\.safetensors/.test(name)).sort()
   const stamps = names.map(async (name) => {
     const file = await stat(join(folder, name), { bigint: true }).catch(() => null)

@@ -7,7 +7,7 @@ import { loadCustomModel } from '../../training/model/custom/load.js'
 import { architectureOf, type DataShape } from '../../training/model/kinds.js'
 import { initialParameters } from './warm-start.js'
 
-/** What to read, and for which model. */
+/** The location of the initial model, and the architecture that its parameters must fit. */
 export interface InitialModelRequest {
   readonly from: string
   readonly model: ModelChoice
@@ -16,13 +16,13 @@ export interface InitialModelRequest {
 
 export type InitialModelReader = { read: typeof read }
 
-const elsewhere = {
+const noTrainer = {
   initial: () => Promise.reject(new Error('random parameters have to come from the trainer')),
 }
 
 async function read({ from, model, data }: InitialModelRequest): Promise<Float32Array> {
   await loadCustomModel(model)
-  return initialParameters(from, architectureOf(model, data), elsewhere)
+  return initialParameters(from, architectureOf(model, data), noTrainer)
 }
 
 serve(parentPort, { read })

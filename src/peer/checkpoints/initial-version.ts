@@ -1,4 +1,4 @@
-// The run's initial parameters, made or found on this machine, which saves early members a download.
+// Computes or loads a run's initial parameters locally, so that a peer that joins early need not download them.
 
 import { ServiceThread } from '../../base/node/thread-calls.js'
 import { optimizerIn } from '../../protocol/outer/optimizer.js'
@@ -17,31 +17,34 @@ export async function readInitialModel(model: InitialModelRequest): Promise<Floa
   return thread.call('read', [model]).finally(() => thread.close())
 }
 
-/** Fewer fit in the first chunk of a snapshot, which has the ledger and is fetched anyway. */
+/** A smaller model gains nothing: it fits in a snapshot's first chunk, which holds the ledger and is fetched anyway. */
 const minParameters = 2 ** 14
 
 export class InitialVersion {
-  /** @param theta makes or finds the parameters; null if only members have them */
+  /** @param theta computes or loads the initial parameters, or returns null if they can only be downloaded */
   constructor(
     private readonly parameters: number,
     private readonly outer: RunConfig['outer'],
     private readonly theta: () => Promise<Float32Array | null>,
   ) {}
 
-  /** Content to compare with what is about to be fetched. Chunks that are identical are not transferred. */
+  /** Returns a local prediction of the content to be downloaded. Chunks that match it are not transferred. */
   async deltaBase(name: BulkName): Promise<Pick<FetchOptions, 'deltaBase'>> {
     if (this.parameters < minParameters || !('version' in name)) return {}
-    // Later snapshots still share their zeros: the buffer of delayed Nesterov is empty after every cycle.
+    // For a later snapshot, only zeros can be predicted: the buffer of delayed Nesterov is zero after every cycle.
     const theta = name.version === 0 ? await this.theta() : null
     if (name.kind === 'theta') return theta === null ? {} : { deltaBase: bytesUnder(theta) }
     const bytes = bytesUnder(theta ?? new Float32Array())
     const zeros = optimizerIn(this.outer).slots.length * bytes.length
-    return { deltaBase: (length) => endingIn(bytes, zeros, length) }
+    return { deltaBase: (length) => predictSnapshot(bytes, zeros, length) }
   }
 }
 
-/** Lays out theta as in an initial snapshot: the vectors come last, theta first, the others all zeros. */
-function endingIn(theta: Uint8Array, zeros: number, bytes: number): BulkContent {
+/**
+ * Predicts an initial snapshot, which ends with theta followed by the optimizer's zeroed slots. The
+ * header is left zero.
+ */
+function predictSnapshot(theta: Uint8Array, zeros: number, bytes: number): BulkContent {
   const at = bytes - zeros - theta.length
   return {
     bytes,

@@ -1,4 +1,4 @@
-// Where a model comes from: the model that its run started from, and the sizes of the run's data.
+// The provenance of a model: the base model that its run started from, and the size of the run's dataset.
 import { readFile } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
 import { parse } from 'yaml'
@@ -8,7 +8,7 @@ import { type BaseModel, baseModelSchema } from '../../protocol/swarmfile/base-m
 import { publicAddress } from '../pretrained/hub-model.js'
 import type { CheckpointMetadata } from './checkpoints.js'
 
-/** The tag by which skein recognises the cards of its own exports. */
+/** The tag by which skein recognises the model cards of its own exports. */
 export const SKEIN_TAG = 'skein'
 
 const originSchema = z.object({
@@ -27,18 +27,18 @@ const originSchema = z.object({
 
 export type Origin = z.infer<typeof originSchema>
 
-/** Empty for a checkpoint that does not say. */
+/** Reads the provenance from a checkpoint's metadata. The result is empty if the checkpoint does not record any. */
 export const originIn = (metadata: CheckpointMetadata | null): Origin =>
   originSchema.safeParse(metadata?.origin).data ?? {}
 
-/** A transformers folder as a base. For one of skein's exports, that is the base which its card names. */
+/** Describes a transformers folder as a base model. If skein exported it, the base named in its model card is used. */
 export async function baseModelIn(folder: string): Promise<BaseModel> {
   const [card, address] = await Promise.all([frontMatterOf(folder), publicAddress(folder)])
   const own = address === null ? { name: basename(resolve(folder)) } : hubModel(address)
   const isExport = address === null && [card.tags].flat().includes(SKEIN_TAG) && 'base_model' in card
   const base = baseModelSchema.parse({
     ...(isExport ? { name: card.base_model, isIndirect: true } : own),
-    // A list means that any of them applies.
+    // A list of licences means that any one of them may be chosen.
     license: [card.license].flat()[0],
     licenseName: card.license_name,
     licenseLink: card.license_link,
@@ -46,10 +46,10 @@ export async function baseModelIn(folder: string): Promise<BaseModel> {
   return Object.fromEntries(Object.entries(base).filter(([, value]) => value !== undefined))
 }
 
-/** In characters. With their benchmarks, the longest have a few ten thousand. */
+/** The limit on front matter, in characters. Even model cards with benchmark results have only tens of thousands. */
 const LONGEST_FRONT_MATTER = 500_000
 
-/** Empty if the folder has no card with readable front matter. */
+/** Parses the front matter of a folder's model card. The result is empty if it is missing or unreadable. */
 async function frontMatterOf(folder: string): Promise<Record<string, unknown>> {
   try {
     const text = (await readFile(join(folder, 'README.md'), 'utf8')).slice(0, LONGEST_FRONT_MATTER)

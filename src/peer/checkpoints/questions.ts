@@ -1,4 +1,4 @@
-// A few held-out questions, to show how a model answers them.
+// Picks a few questions from the validation set, and generates a model's answers to them.
 
 import { idOf, isStart, type Tokens } from '../../base/tokens.js'
 import type { Vector } from '../../base/vectors.js'
@@ -12,7 +12,7 @@ import { askedIn, frameOf } from '../pretrained/chat-frame.js'
 import { type MetadataSource, templateOfRun } from './checkpoint-metadata.js'
 
 const QUESTIONS = 3
-/** How much of the validation set to search for them. */
+/** The number of validation tokens that are searched for questions. */
 const SEARCHED_TOKENS = 2 ** 16
 /** Generating competes with training for the cores, so an answer may be only a little longer than the expected one. */
 const answerTokens = { spare: 8, most: 48 }
@@ -21,12 +21,12 @@ const QUESTION_CHARACTERS = 240
 export interface Question extends Omit<Answered, 'answer'> {
   /** The conversation up to where its first answer begins. */
   readonly prompt: readonly number[]
-  /** Most tokens to generate. */
+  /** The maximum number of tokens to generate. */
   readonly length: number
   readonly endings: readonly (readonly number[])[]
 }
 
-/** None if the run does not learn answers. */
+/** Returns the sample questions of a run, or none if it does not train on the answers of conversations. */
 export function questionsOf(
   genesis: MetadataSource['genesis'],
   { tokens, tokenizer }: Dataset,
@@ -35,7 +35,7 @@ export function questionsOf(
   return questionsIn(tokensToShow(tokens), tokenizer, templateOf(templateOfRun(genesis, tokenizer)))
 }
 
-/** The first questions that differ; none if the tokens do not show where conversations begin. */
+/** Returns the first few distinct questions, or none if the starts of conversations are not marked in the tokens. */
 export function questionsIn(
   heldOut: Tokens,
   tokenizer: Tokenizer,
@@ -55,27 +55,31 @@ export function questionsIn(
     const to = conversation.findIndex((token, at) => at > from && token < 0)
     const prompt = conversation.slice(0, from).map(idOf)
     const answer = withoutEnding(conversation.slice(from, to < 0 ? undefined : to), endings)
-    const question = shortened(askedIn(tokenizer.decode(prompt), frame))
-    const expected = textOf(tokenizer, answer.slice(0, answerTokens.most), answer.length > answerTokens.most)
+    const question = truncateMiddle(askedIn(tokenizer.decode(prompt), frame))
+    const expected = decodeAnswer(
+      tokenizer,
+      answer.slice(0, answerTokens.most),
+      answer.length > answerTokens.most,
+    )
     const length = Math.min(answerTokens.most, answer.length + answerTokens.spare)
     if (!questions.has(question)) questions.set(question, { question, expected, prompt, length, endings })
   }
   return [...questions.values()]
 }
 
-/** The likeliest answer, token by token. */
+/** Generates an answer by greedy decoding. */
 export async function answerTo(
-  { question, expected, ...order }: Question,
+  { question, expected, ...request }: Question,
   theta: Vector,
   engine: Pick<Trainer, 'generate'>,
   tokenizer: Tokenizer,
 ): Promise<Answered> {
-  const tokens = await engine.generate(theta, { ...order, temperature: 0, seed: 0 })
-  return { question, expected, answer: textOf(tokenizer, tokens, tokens.length >= order.length) }
+  const tokens = await engine.generate(theta, { ...request, temperature: 0, seed: 0 })
+  return { question, expected, answer: decodeAnswer(tokenizer, tokens, tokens.length >= request.length) }
 }
 
-const textOf = (tokenizer: Tokenizer, tokens: readonly number[], isCut: boolean): string =>
-  `${tokenizer.decode(tokens).trim()}${isCut ? '…' : ''}`
+const decodeAnswer = (tokenizer: Tokenizer, tokens: readonly number[], isTruncated: boolean): string =>
+  `${tokenizer.decode(tokens).trim()}${isTruncated ? '…' : ''}`
 
 export function withoutEnding(answer: readonly number[], endings: Question['endings']): readonly number[] {
   const ending = endings.find((one) => one.every((id, i) => answer.at(i - one.length) === id))
@@ -83,7 +87,7 @@ export function withoutEnding(answer: readonly number[], endings: Question['endi
 }
 
 /** A long question often follows its context, so truncation keeps both ends. */
-function shortened(question: string): string {
+function truncateMiddle(question: string): string {
   const characters = [...question]
   if (characters.length <= QUESTION_CHARACTERS) return question
   const half = QUESTION_CHARACTERS / 2

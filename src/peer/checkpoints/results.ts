@@ -1,4 +1,4 @@
-// What a peer has to show for its run: checkpoints, and samples of what they write.
+// Produces the results of a peer's run: its checkpoints, and samples of the model's output.
 
 import type { Version } from '../../base/ids.js'
 import { type Vector, whileKept } from '../../base/vectors.js'
@@ -13,10 +13,10 @@ import { Checkpointer } from './checkpointer.js'
 import type { Evaluation } from './evaluation.js'
 import { type CheckpointedRun, pruneCheckpointsOf, writeCheckpoint } from './run-checkpoints.js'
 
-/** The peer's part in the run. */
+/** Access to the state and the versions of a running peer. */
 export interface HeldRun {
   readonly state: PeerState
-  /** Undefined if the version is no longer in memory. */
+  /** Returns a version's parameters, or undefined if they are no longer in memory. */
   theta(version: Version): Promise<Vector | undefined>
 }
 
@@ -24,7 +24,7 @@ export class Results {
   readonly keeper: Checkpointer
   readonly #isBestResult: boolean
 
-  /** @param held null until the peer has started */
+  /** @param held returns the running peer, or null until it has started */
   constructor(
     private readonly run: CheckpointedRun,
     private readonly isWarm: boolean,
@@ -47,20 +47,22 @@ export class Results {
     })
   }
 
-  /** Shows what the model has learned so far, on the peer that validates. */
+  /** Handles a validation by this peer: generates a sample if one is due, and records the loss in the checkpoint. */
   validated(evaluation: Evaluation, validated: Extract<Report, { type: 'validated' }>): void {
     const { version, loss } = validated
-    const of = { seed: this.run.genesis.run.seed, isWarm: this.isWarm }
-    // The end of the run interrupts this. Any other problem will show up in the next validation or checkpoint.
+    const options = { seed: this.run.genesis.run.seed, isWarm: this.isWarm }
+    // Errors are ignored. The end of the run may interrupt this work, and other problems recur in the next
+    // validation or checkpoint.
     if (!isPrivate(this.run.genesis.run))
-      evaluation.showProgress(validated, async () => this.held()?.theta(version), of).catch(() => {})
+      evaluation.showProgress(validated, async () => this.held()?.theta(version), options).catch(() => {})
     this.keeper.validated(version, loss).catch(() => {})
   }
 
   /**
-   * Writes a sample from the run's result, on every site, or else on the leader or the peer that validates for it.
+   * Generates the final sample from the run's result, and measures the drift of a fine-tune. In a federated run every
+   * site does this, and otherwise only the leader or the peer that validates for it.
    *
-   * @param start gives the model that the run began with, to which a fine-tune is compared
+   * @param start loads the initial model, with which a fine-tune is compared
    */
   async writeSample(evaluation: Evaluation, state: PeerState, start: () => Promise<Vector>): Promise<void> {
     const { setup, lead, replica, result } = state

@@ -1,4 +1,4 @@
-// A run's checkpoints: the parameters of a version, along with everything needed to use them.
+// Writes and opens a run's checkpoints together with the files that they need: tokenizer, custom model and frozen base.
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import * as z from 'zod'
@@ -25,7 +25,13 @@ export interface CheckpointedRun extends MetadataSource {
   readonly folder: string
 }
 
-/** @param loss null if this version was not validated @returns its path @throws StoreError */
+/**
+ * Writes a version's checkpoint and its supporting files, and prunes older checkpoints.
+ *
+ * @param loss null if this version was not validated
+ * @returns the path of the checkpoint
+ * @throws StoreError
+ */
 export async function writeCheckpoint(
   run: CheckpointedRun,
   version: Version,
@@ -41,13 +47,13 @@ export async function writeCheckpoint(
   return path
 }
 
-/** Removes those that the run does not keep. @throws StoreError */
+/** Removes the checkpoints that `run.checkpoints` does not keep. @throws StoreError */
 export function pruneCheckpointsOf({ genesis, folder }: CheckpointedRun): Promise<void> {
   const { keep, everyVersions } = genesis.run.checkpoints
   return pruneCheckpoints(folder, keep, everyVersions)
 }
 
-/** Saves what a peer trained by itself and the run does not include yet. @throws StoreError */
+/** Saves a model that a peer has trained without a leader and that the run has not merged yet. @throws StoreError */
 export async function writeApart(
   run: CheckpointedRun,
   peer: string,
@@ -59,33 +65,33 @@ export async function writeApart(
   await saveModelFiles(run)
 }
 
-/** Stores the files that are not on every machine, without which the run cannot be used or resumed. */
+/** Saves any custom tokenizer, custom model and private base, which are needed to use or resume the run. */
 export async function saveModelFiles({
   genesis: { run, frozen },
   tokenizer,
   folder,
 }: Pick<CheckpointedRun, 'genesis' | 'tokenizer' | 'folder'>): Promise<void> {
-  if (tokenizer !== null) await keepTokenizer(tokenizer, join(folder, 'tokenizer.json'))
+  if (tokenizer !== null) await saveTokenizer(tokenizer, join(folder, 'tokenizer.json'))
   if (run.model.module !== undefined) await saveCustomModel(run.model.module, join(folder, 'model.mjs'))
   if (frozen !== undefined) await keepBase(frozen, folder)
 }
 
-/** Saves the tokenizer, without which checkpoints are useless. */
-async function keepTokenizer(tokenizer: Tokenizer, path: string): Promise<void> {
+/** Saves a tokenizer, unless it is built in or has been saved already. */
+async function saveTokenizer(tokenizer: Tokenizer, path: string): Promise<void> {
   if (isBuiltinTokenizer(tokenizer.name) || existsSync(path)) return
   await ensureFolder(dirname(path))
   await writeFileAtomically(path, [new TextEncoder().encode(tokenizer.json())])
 }
 
-const beside = (checkpoint: string, name: string): string => join(dirname(checkpoint), name)
+const siblingPath = (checkpoint: string, name: string): string => join(dirname(checkpoint), name)
 
 /**
- * The model of a checkpoint, with the path of its program on this machine.
+ * Returns a checkpoint's model. A custom model is loaded from the module beside the checkpoint.
  *
- * @throws UserError if that is missing or different
+ * @throws UserError if the module is missing or has different content
  */
 export async function checkpointModel(checkpoint: string, model: ModelChoice): Promise<ModelChoice> {
-  const path = beside(checkpoint, 'model.mjs')
+  const path = siblingPath(checkpoint, 'model.mjs')
   if (model.module === undefined || existsSync(path)) return customModelAmong([path], model)
   throw new UserError(
     'storage',
@@ -95,14 +101,14 @@ export async function checkpointModel(checkpoint: string, model: ModelChoice): P
 }
 
 /**
- * The tokenizer that a checkpoint was trained with.
+ * Opens the tokenizer that a checkpoint was trained with.
  *
- * @param name the name in its metadata
- * @throws UserError if the file beside the checkpoint is missing or a different tokenizer
+ * @param name the tokenizer's name in the checkpoint's metadata
+ * @throws UserError if the file beside the checkpoint is missing or is a different tokenizer
  */
 export async function checkpointTokenizer(checkpoint: string, name: string): Promise<Tokenizer> {
   if (isBuiltinTokenizer(name)) return openTokenizer(name)
-  const path = beside(checkpoint, 'tokenizer.json')
+  const path = siblingPath(checkpoint, 'tokenizer.json')
   const remedy = 'copy tokenizer.json there from the checkpoints of its run'
   if (!existsSync(path))
     throw new UserError('data', `${checkpoint} needs its tokenizer, but there is no ${path}`, remedy)
@@ -124,13 +130,13 @@ export interface CheckpointedModel {
 
 const adaptedSchema = z.object({ adapter: adapterSchema, frozen: frozenBaseSchema }).optional()
 
-/** The configured sizes along with the shape of the data, which together determine the others. */
+/** The model's configuration and the shape of its data, which together determine the shapes of all tensors. */
 const sizesSchema = modelSchema
   .extend({ vocabulary: z.number().int().positive(), sample: z.array(z.number()).optional() })
   .refine((model) => isOfLanguage(model) || model.sample !== undefined)
   .transform(({ vocabulary, sample, ...model }) => ({ model, data: { vocabulary, sample } }))
 
-/** Null if the metadata does not describe the model. */
+/** Parses the description of the model in a checkpoint's metadata, or returns null if it is missing or invalid. */
 export function checkpointedModel(metadata: CheckpointMetadata | null): CheckpointedModel | null {
   const sizes = sizesSchema.safeParse(metadata?.model)
   const tokenizer = dataSchema.shape.tokenizer.safeParse(metadata?.tokenizer)

@@ -16,7 +16,7 @@ import { chooseCheckpoint } from './chosen-checkpoint.js'
 import { type BaseListener, checkpointBase } from './frozen-base.js'
 import { type CheckpointedModel, checkpointedModel, checkpointTokenizer } from './run-checkpoints.js'
 
-/** With adapters, its tensors are those of their base. */
+/** A decoder that has been opened. If it has adapters, `tensors` holds the base model without them. */
 export interface StoredModel extends PretrainedModel {
   readonly adapters?: Adapters
   /** The folder in which transformers saved the tensors. */
@@ -25,19 +25,19 @@ export interface StoredModel extends PretrainedModel {
   readonly frozen?: FrozenBase & { readonly path: string }
 }
 
-/** Whether it is a folder of another program, and not one of skein's checkpoints. */
-export const isForeign = (place: string): boolean => isPeft(place) || isPretrained(place)
+/** Whether a path is a transformers or PEFT folder, rather than one of skein's checkpoints. */
+export const isForeign = (location: string): boolean => isPeft(location) || isPretrained(location)
 
-export const hasAdapters = async (place: string): Promise<boolean> =>
-  isForeign(place)
-    ? isPeft(place)
-    : (await checkpointMetadata(await checkpointAt(place)))?.adapted !== undefined
+export const hasAdapters = async (location: string): Promise<boolean> =>
+  isForeign(location)
+    ? isPeft(location)
+    : (await checkpointMetadata(await checkpointAt(location)))?.adapted !== undefined
 
-/** @param place a folder, or a checkpoint @throws UserError if it has no GPT or Llama */
-export async function openStoredModel(place: string, listener?: BaseListener): Promise<StoredModel> {
-  if (isPeft(place)) return openPeft(place, listener)
-  if (isPretrained(place)) return { ...(await openPretrained(place)), baseFolder: place }
-  const path = await checkpointAt(place)
+/** Opens the decoder in a folder or checkpoint. @throws UserError if it is not a supported decoder */
+export async function openStoredModel(location: string, listener?: BaseListener): Promise<StoredModel> {
+  if (isPeft(location)) return openPeft(location, listener)
+  if (isPretrained(location)) return { ...(await openPretrained(location)), baseFolder: location }
+  const path = await checkpointAt(location)
   const {
     model,
     data,
@@ -57,7 +57,7 @@ export async function openStoredModel(place: string, listener?: BaseListener): P
   return { ...common, tensors, adapters: { adapter, theta }, frozen: { ...frozen, path: base } }
 }
 
-/** The tensors of a model that computes the same without adapters. */
+/** Returns a model's tensors with its adapters, if any, merged into the weights. */
 export const mergedTensors = ({
   model,
   vocabulary,
@@ -79,7 +79,7 @@ export function contentOf(metadata: CheckpointMetadata | null, path: string): Ch
   )
 }
 
-/** @throws UserError if there is none */
+/** Resolves a run folder or a file to the path of a checkpoint. @throws UserError if there is no checkpoint */
 export async function checkpointAt(from: string): Promise<string> {
   const found = await stat(from).catch(() => null)
   const path = found?.isDirectory() ? (await chooseCheckpoint(runPaths(from).checkpoints))?.path : from

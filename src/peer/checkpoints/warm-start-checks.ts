@@ -1,4 +1,4 @@
-// Refuses to start a run from a model with other sizes, another tokenizer or other adapters.
+// Checks that the model from which a run starts has the run's sizes, tokenizer and adapter settings.
 import { UserError } from '../../base/user-error.js'
 import { isBuiltinTokenizer } from '../../data/open-tokenizer.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
@@ -13,7 +13,7 @@ import { portableModel } from '../../training/model/custom/load.js'
 import { architectureOf, type DataShape, resolveAny } from '../../training/model/kinds.js'
 import { decoderOf } from '../pretrained/pretrained.js'
 
-/** What a run should start from. */
+/** The location of an initial model, and the run's model, data shape and tokenizer, which it must match. */
 export interface WarmStartRequest {
   readonly from: string
   readonly model: ModelChoice
@@ -26,9 +26,9 @@ export const layoutOf = ({ model, data }: Sized): Layout => architectureOf(model
 export function checkAdapters(
   { from, model, data }: WarmStartRequest,
   own: AdapterConfig,
-  its: AdapterConfig,
+  stored: AdapterConfig,
 ): void {
-  const [here, there] = [own, its].map((adapter) => {
+  const [here, there] = [own, stored].map((adapter) => {
     const layers = targetsOf(decoderOf(model, data.vocabulary), adapter).map(({ weight }) => layerOf(weight))
     return canonicalJson({ rank: adapter.rank, alpha: adapter.alpha, targets: [...new Set(layers)] })
   })
@@ -41,14 +41,16 @@ export function checkAdapters(
 }
 
 /**
- * Describes how a model differs from the one it should start from, in kind, sizes or program; '' if it does
- * not. Shapes are not enough, because they are the same for models that differ only in their number of heads.
- * A GPT for shorter texts can start from one for longer texts, using its first positions.
+ * Describes how a run's model differs from its initial model in kind, sizes or custom module, or returns '' if they
+ * match. Comparing tensor shapes is not enough, because they do not show the number of attention heads. A GPT may have
+ * a shorter context than its initial model, and then uses the first position embeddings.
  */
-export function modelDifference(wanted: Sized, its: Sized): string {
-  const sizes = [wanted, its].map(({ model, data }): { readonly context?: number } => sizesFor(model, data))
+export function modelDifference(wanted: Sized, stored: Sized): string {
+  const sizes = [wanted, stored].map(({ model, data }): { readonly context?: number } =>
+    sizesFor(model, data),
+  )
   const isShorter = wanted.model.kind === 'gpt' && (sizes[0].context ?? 0) <= (sizes[1].context ?? 0)
-  const [here, there] = [wanted, its].map(({ model }, i) => {
+  const [here, there] = [wanted, stored].map(({ model }, i) => {
     const context = isShorter ? sizes[0].context : sizes[i].context
     return canonicalJson({ kind: model.kind, ...sizes[i], context, module: portableModel(model).module })
   })
@@ -58,7 +60,7 @@ export function modelDifference(wanted: Sized, its: Sized): string {
 function sizesFor(model: ModelChoice, data: DataShape): object {
   if (model.kind === 'gpt' || model.kind === 'own') return sizesOf(model, data.vocabulary)
   const { kind, config } = resolveAny(model, data)
-  // With rotary positions, a model is the same whatever the length of its texts.
+  // With rotary position embeddings, the parameters do not depend on the context length.
   return kind === 'llama' ? { ...config, context: undefined, positions: undefined } : config
 }
 
@@ -66,30 +68,30 @@ type Sized = Pick<WarmStartRequest, 'model' | 'data'>
 
 export function checkSizes(
   { from, model, data }: WarmStartRequest,
-  itsModel: ModelChoice,
-  itsData: DataShape,
+  storedModel: ModelChoice,
+  storedData: DataShape,
 ): void {
-  const difference = modelDifference({ model, data }, { model: itsModel, data: itsData })
+  const difference = modelDifference({ model, data }, { model: storedModel, data: storedData })
   if (difference === '') return
   throw new UserError(
     'config',
     `run.warmStart: ${from} contains a different model from the one that the run trains: ${difference}`,
-    useBoth,
+    mismatchRemedy,
   )
 }
 
-export function otherTokenizer({ from, tokenizer }: WarmStartRequest, its: string): UserError {
-  const [own, other] = [tokenizer?.name ?? '', its].map(shortName)
+export function otherTokenizer({ from, tokenizer }: WarmStartRequest, stored: string): UserError {
+  const [own, other] = [tokenizer?.name ?? '', stored].map(shortName)
   return new UserError(
     'config',
     `run.warmStart: ${from} was trained with the tokenizer ${other}, but this run uses ${own}`,
-    useBoth,
+    mismatchRemedy,
   )
 }
 
-/** Shortened, because a tokenizer file is named by the hash of its content. */
+/** Abbreviates the name of a custom tokenizer, which is the hash of its file. */
 const shortName = (tokenizer: string): string =>
   isBuiltinTokenizer(tokenizer) ? tokenizer : `${tokenizer.slice(0, 12)}...`
 
-const useBoth =
+const mismatchRemedy =
   'start with skein up FILE --from FOLDER, which also uses the sizes and tokenizer from there, or set run.model and run.data.tokenizer'

@@ -1,4 +1,4 @@
-// The initial parameters of a run: random ones from its seed, or those of an existing model.
+// Provides a run's initial parameters, which are either random or come from an existing model (a warm start).
 
 import { existsSync } from 'node:fs'
 import type { Hash } from '../../base/ids.js'
@@ -44,6 +44,8 @@ import {
 } from './warm-start-checks.js'
 
 /**
+ * Returns the parameters of version 0. In a run with adapters, these are the stored adapters or else new ones.
+ *
  * @param from a run folder, a checkpoint, or a folder in the format of transformers or PEFT (`run.warmStart`)
  * @throws UserError if there is nothing to start from
  */
@@ -56,28 +58,31 @@ export async function initialParameters(
   const place = await ensureLocalModel(from)
   if (frozen !== undefined)
     return (await hasAdapters(place)) ? (await openStoredModel(place)).adapters!.theta : trainer.initial()
-  if (await isConverted(place)) return wholeTheta(await openStoredModel(place), layout)
-  let its = layout
+  if (await needsConversion(place)) return mergedParameters(await openStoredModel(place), layout)
+  let storedLayout = layout
   const { theta } = await loadCheckpoint(await checkpointAt(place), (metadata) => {
     const known = checkpointedModel(metadata)
-    // Other kinds may need a program that may not be loaded here.
-    if (known?.model.kind === 'gpt') its = architectureOf(known.model, known.data).layout
-    return its
+    // Only a GPT's layout may differ from the run's. Other kinds may need a custom module, which may
+    // not be loaded here.
+    if (known?.model.kind === 'gpt') storedLayout = architectureOf(known.model, known.data).layout
+    return storedLayout
   })
-  return withFewerRows(theta, its, layout)
+  return withFewerRows(theta, storedLayout, layout)
 }
 
-/** Whether the parameters are stored in another form than that of a run which trains all weights. */
-const isConverted = async (place: string): Promise<boolean> => isForeign(place) || hasAdapters(place)
+/** Whether a stored model needs conversion for a full fine-tune, because it has another format or unmerged adapters. */
+const needsConversion = async (place: string): Promise<boolean> => isForeign(place) || hasAdapters(place)
 
-async function wholeTheta(stored: StoredModel, layout: Layout): Promise<Float32Array> {
+async function mergedParameters(stored: StoredModel, layout: Layout): Promise<Float32Array> {
   const { model, vocabulary } = stored
   const theta = await thetaOf({ model, vocabulary, tensors: mergedTensors(stored) })
   return withFewerRows(theta, architectureOf(model, { vocabulary }).layout, layout)
 }
 
 /**
- * What a run's genesis says about its warm start; empty if it has none. With adapters, it stores their base.
+ * Returns the genesis fields that describe a warm start, or none for a run from scratch. In a run with adapters, this
+ * also writes the frozen base to the cache.
+ *
  * @throws like `warmStartDigest`
  */
 export async function warmStartOf(
@@ -85,7 +90,7 @@ export async function warmStartOf(
   dataset: Pick<Dataset, 'tokens' | 'tokenizer' | 'manifest'>,
   listener?: BaseListener,
 ): Promise<Start> {
-  const start = await startOf(run, dataset, listener)
+  const start = await loadFirstVersion(run, dataset, listener)
   if (start === null) return {}
   const { place, theta, stored } = start
   const origin = isForeign(place) ? null : originIn(await checkpointMetadata(await checkpointAt(place)))
@@ -101,25 +106,27 @@ export async function warmStartOf(
     ...(weightGain && { weightGain }),
     ...(run.adapter === undefined
       ? await addressOf(run.warmStart!, listener)
-      : { frozen: await frozenOf(stored!, run.adapter, listener), allowsInt8: true }),
+      : { frozen: await prepareFrozenBase(stored!, run.adapter, listener), allowsInt8: true }),
   }
 }
 
-/** The model to name in cards. It is indirect if an earlier run or its adapters lie in between. */
+/**
+ * Returns the base model for model cards. It is marked as indirect if the run starts from a fine-tune of that model.
+ */
 async function baseModelOf({ place, stored }: FirstVersion, origin: Origin | null): Promise<BaseModel> {
   if (origin !== null) return { ...origin.base, isIndirect: true }
   const folder = stored?.baseFolder ?? place
   return { ...(await baseModelIn(folder)), ...(folder !== place && { isIndirect: true }) }
 }
 
-/** Where other peers get the model; empty if it is not public. */
+/** Returns the address from which other peers can download the model. The result is empty if it is not public. */
 async function addressOf(from: string, listener?: HubListener): Promise<Pick<Start, 'warmStartFrom'>> {
   const warmStartFrom = await publicAddress(from, listener)
   return warmStartFrom === null ? {} : { warmStartFrom }
 }
 
-/** Puts the base into the cache. */
-async function frozenOf(
+/** Writes the frozen base to the cache. A checkpoint's own base is reused if it has the requested precision. */
+async function prepareFrozenBase(
   stored: StoredModel,
   { baseBits }: AdapterConfig,
   listener?: BaseListener,
@@ -133,7 +140,10 @@ async function frozenOf(
   return { ...(await baseOf(stored, baseBits, listener)), ...(from !== null && { from }) }
 }
 
-/** People save a new model with transformers to choose its sizes. The first step moves every gain from 1. */
+/**
+ * Whether a model is freshly initialized, as when a user saves a new model with transformers just to choose its sizes.
+ * All normalization gains of such a model are exactly 1, and the first training step would change them.
+ */
 function isUntrained(theta: Float32Array, { tensors }: Layout): boolean {
   const gains = tensors.filter(({ name }) => /\.(gain|delta)$/.test(name))
   // Some families store the difference from 1.
@@ -143,9 +153,9 @@ function isUntrained(theta: Float32Array, { tensors }: Layout): boolean {
 }
 
 /**
- * A digest that identifies a warm start wherever its file is; undefined if the run has none.
+ * Returns the digest of a warm start's parameters, which does not depend on their path, or undefined without one.
  *
- * @param listener told about anything that has to be fetched first
+ * @param listener receives the progress of downloads
  * @throws UserError if there is nothing to start from, or its model or tokenizer differs from the run's
  */
 export async function warmStartDigest(
@@ -153,7 +163,7 @@ export async function warmStartDigest(
   dataset: Pick<Dataset, 'tokens' | 'tokenizer'>,
   listener?: HubListener,
 ): Promise<Hash | undefined> {
-  const start = await startOf(run, dataset, listener)
+  const start = await loadFirstVersion(run, dataset, listener)
   return start === null ? undefined : digestVector(start.theta, sha256)
 }
 
@@ -164,23 +174,23 @@ interface FirstVersion {
   readonly stored?: StoredModel
 }
 
-/** Null if the parameters come from the seed alone. */
-async function startOf(
+/** Loads the initial model and checks it against the run. Returns null if the run starts from scratch. */
+async function loadFirstVersion(
   { warmStart, model, adapter, seed }: RunConfig,
   { tokens, tokenizer }: Pick<Dataset, 'tokens' | 'tokenizer'>,
   listener: HubListener = silentListener,
 ): Promise<FirstVersion | null> {
-  if (warmStart === undefined && adapter !== undefined) throw noBase()
+  if (warmStart === undefined && adapter !== undefined) throw missingBaseError()
   if (warmStart === undefined) return null
   const place = await ensureLocalModel(warmStart, listener)
   const wanted: WarmStartRequest = { from: place, model, data: tokens, tokenizer }
-  if (adapter === undefined && !(await isConverted(place)))
-    return { place, theta: await fromCheckpoint(wanted) }
+  if (adapter === undefined && !(await needsConversion(place)))
+    return { place, theta: await loadMatchingCheckpoint(wanted) }
   const stored = await openStoredModel(place, listener)
   if (stored.tokenizer !== null && tokenizer !== null && !sameTokens(stored.tokenizer, tokenizer))
     throw otherTokenizer(wanted, stored.tokenizer.name)
   checkSizes(wanted, stored.model, { vocabulary: stored.vocabulary })
-  if (adapter === undefined) return { place, stored, theta: await wholeTheta(stored, layoutOf(wanted)) }
+  if (adapter === undefined) return { place, stored, theta: await mergedParameters(stored, layoutOf(wanted)) }
   if (stored.adapters !== undefined) checkAdapters(wanted, adapter, stored.adapters.adapter)
   return {
     place,
@@ -189,16 +199,16 @@ async function startOf(
   }
 }
 
-const noBase = (): UserError =>
+const missingBaseError = (): UserError =>
   new UserError(
     'config',
     'run.adapter trains adapters for a trained model, but none is given',
     'name one with --from, as in --from hf://HuggingFaceTB/SmolLM2-135M-Instruct; to train from scratch, use skein up solo',
   )
 
-async function fromCheckpoint(wanted: WarmStartRequest): Promise<Float32Array> {
+async function loadMatchingCheckpoint(wanted: WarmStartRequest): Promise<Float32Array> {
   const layout = layoutOf(wanted)
-  let its = layout
+  let storedLayout = layout
   const { theta } = await loadCheckpoint(await checkpointAt(wanted.from), (metadata) => {
     const { tokenizer } = wanted
     // Files from other programs have no metadata, so the names and shapes of the tensors have to be enough.
@@ -206,8 +216,8 @@ async function fromCheckpoint(wanted: WarmStartRequest): Promise<Float32Array> {
       throw otherTokenizer(wanted, metadata.tokenizer)
     const known = checkpointedModel(metadata)
     if (known !== null) checkSizes(wanted, known.model, known.data)
-    if (known?.model.kind === 'gpt') its = layoutOf(known)
-    return its
+    if (known?.model.kind === 'gpt') storedLayout = layoutOf(known)
+    return storedLayout
   })
-  return withFewerRows(theta, its, layout)
+  return withFewerRows(theta, storedLayout, layout)
 }

@@ -1,4 +1,8 @@
-// The head of a team fetches and checks its members' contributions, and encodes their weighted average.
+// Averages a team's contributions on the team head, so that only one payload has to leave the cluster.
+//
+// The team head fetches and checks the part of each member, and encodes their weighted mean with error feedback. A part
+// that is unavailable or invalid is left out with a warning. If averaging fails altogether, the team head reports its
+// own contribution instead, so the core always gets an `aggregated` event.
 
 import type { AssignmentId, Hash } from '../../base/ids.js'
 import { SerialQueue } from '../../base/serial-queue.js'
@@ -35,10 +39,16 @@ interface CheckedPart extends ReadyPart {
   readonly sketch?: Float32Array | null
 }
 
-/** The leader does not learn the norms of a site's parts, so the head has to leave out one that is far too large. */
+/**
+ * In a site, the team head drops a part whose norm is over this many times its own, unless the learning rates allow
+ * that norm. The leader cannot check this, because it does not learn the norms of a site's parts.
+ */
 const maxNormRatio = 10
 
-/** A part that is wrong in itself. If it only differs from the head's, the head may be the one at fault. */
+/**
+ * The error for a malformed part, which is certainly its sender's fault. A part that merely disagrees with the team
+ * head's own gets a plain error, because the team head may be the faulty machine.
+ */
 class InvalidPart extends Error {
   constructor(
     readonly assignment: AssignmentId,
@@ -49,15 +59,17 @@ class InvalidPart extends Error {
 }
 
 export class Aggregates {
-  /** What encoding has lost of the averages that were applied. It is small, so it need not survive a restart. */
+  /** The compression error of the applied averages. It is small, so it need not survive a restart. */
   #residual: Vector | null = null
-  /** Room for that residual and the next. */
-  readonly #memory: WritableVector[] = []
+  /** Two buffers, which alternate between the current residual and the next. */
+  readonly #residualBuffers: WritableVector[] = []
+  /** The average that awaits its verdict. Its residual replaces `#residual` only if it is applied. */
   #latest: { readonly assignment: AssignmentId; readonly coded: Coded } | null = null
-  readonly #turns = new SerialQueue()
+  readonly #queue = new SerialQueue()
 
   constructor(private readonly parts: AggregateParts) {}
 
+  /** Averages the parts of a team. The first part must be this peer's own. */
   make({ parts: team }: EffectOf<'aggregate'>): void {
     const { warn, dispatch } = this.parts
     const own = team[0].manifest
@@ -67,8 +79,8 @@ export class Aggregates {
       warn(`A contribution is left out of this cluster's average: ${reasonOf(error)}`)
       return []
     }
-    void Promise.all(team.map((part) => this.#checked(part, own).catch(leaveOut)))
-      .then((checked) => this.#turns.take(() => this.#average(checked.flat(), own)))
+    void Promise.all(team.map((part) => this.#fetchAndCheck(part, own).catch(leaveOut)))
+      .then((checked) => this.#queue.take(() => this.#average(checked.flat(), own)))
       .catch((error) => {
         warn(`Could not average this cluster's contributions: ${reasonOf(error)}`)
         return own
@@ -88,7 +100,7 @@ export class Aggregates {
     this.#latest = null
   }
 
-  async #checked(part: ReadyPart, own: Manifest): Promise<CheckedPart> {
+  async #fetchAndCheck(part: ReadyPart, own: Manifest): Promise<CheckedPart> {
     const { mesh, format, rounds, world } = this.parts
     const { manifest, worker } = part
     const { assignment, base, payload: hash, bytes: atMost } = manifest
@@ -101,9 +113,9 @@ export class Aggregates {
       rounds.payload(manifest) ?? (await mesh.fetch({ kind: 'payload', hash }, [worker], hash, { atMost }))
     const sketcher = format.isWatched ? new Sketcher(format.parameters) : undefined
     rejectIf(await payloadProblem(manifest, payload, format, world, sketcher))
-    // Checked last, so that an invalid part is reported whatever its size.
-    const usualNorm = own.norm * Math.max(1, manifest.steps / own.steps)
-    if (own.staysInSite && manifest.norm > Math.max(maxNormRatio * usualNorm, part.allowedNorm))
+    // The norm is checked last, so that a malformed part is reported as invalid whatever its norm.
+    const expectedNorm = own.norm * Math.max(1, manifest.steps / own.steps)
+    if (own.staysInSite && manifest.norm > Math.max(maxNormRatio * expectedNorm, part.allowedNorm))
       throw new Error(
         `${assignment}: it moves the parameters over ${maxNormRatio} times as far as this machine's own`,
       )
@@ -118,15 +130,17 @@ export class Aggregates {
       rounds: { coding },
     } = this.parts
     if (team[0]?.manifest !== own || coding === undefined) return own
-    const parts = team.map((part, i) => described(part, team[(i + 1) % team.length]))
+    const parts = team.map((part, i) => summarizePart(part, team[(i + 1) % team.length]))
     if (team.length === 1) return { ...own, parts }
-    while (this.#memory.length < 2)
-      this.#memory.push((await coding.newVector?.(format.parameters)) ?? new Float32Array(format.parameters))
+    while (this.#residualBuffers.length < 2)
+      this.#residualBuffers.push(
+        (await coding.newVector?.(format.parameters)) ?? new Float32Array(format.parameters),
+      )
     this.#latest = null
     const coded = await coding.code({
       gradient: weightedMean(team),
       residual: this.#residual,
-      into: this.#memory.find((vector) => vector !== this.#residual),
+      into: this.#residualBuffers.find((vector) => vector !== this.#residual),
       codec: own.codec,
       density: compression.density,
       feedback: compression.feedback,
@@ -136,7 +150,8 @@ export class Aggregates {
   }
 }
 
-function described({ manifest, waitedMs, sketch }: CheckedPart, next: CheckedPart): Part {
+/** Summarizes a part for the manifest, including its cosine similarity with the next part if both have sketches. */
+function summarizePart({ manifest, waitedMs, sketch }: CheckedPart, next: CheckedPart): Part {
   const { assignment, steps, norm, speed, aheadMs, busyMs, loss } = manifest
   return {
     assignment,

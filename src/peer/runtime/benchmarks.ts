@@ -1,4 +1,4 @@
-// Times the steps and the link of a machine that takes no rounds.
+// Measures the step time and link speed of a machine that gets no rounds, so that the leader notices if it recovers.
 
 import type { PeerId } from '../../base/ids.js'
 import type { EffectOf } from '../../protocol/core/events.js'
@@ -10,9 +10,9 @@ import type { SwarmMesh } from './swarm-mesh.js'
 import type { Work } from './work.js'
 import type { World } from './world.js'
 
-/** A benchmark aims to take this long: enough that latency hardly counts. */
+/** The target duration of a benchmark, which is long enough for latency to be negligible. */
 const targetMs = 1_000
-const mostSteps = 16
+const maxSteps = 16
 /** The first download is this share of a contribution, so that it is brief on a slow link too. */
 const firstShare = 1 / 64
 
@@ -34,7 +34,7 @@ export class Benchmarks {
     const { rounds, dispatch } = this.parts
     const { share = 1, cost = 1 } = batch ?? {}
     const plan = {
-      intervals: [{ position: 0, steps: mostSteps * share }],
+      intervals: [{ position: 0, steps: maxSteps * share }],
       rates: { from: 0, to: 0, warmed: 0 },
       forMs: targetMs,
       ...(share < 1 && { batch }),
@@ -42,28 +42,30 @@ export class Benchmarks {
     this.#run('steps', async () => {
       // Speed does not depend on the parameters, so nothing has to be downloaded.
       const theta = new Float32Array(parameters)
-      const result = await rounds.trial?.({ theta, shard: 0, position: 0, steps: mostSteps, plan })
+      const result = await rounds.trial?.({ theta, shard: 0, position: 0, steps: maxSteps, plan })
       if (result !== undefined) dispatch({ type: 'steps-timed', ms: result.trainMs / result.steps / cost })
     })
   }
 
-  /** Downloads growing amounts of filler, and extrapolates from the last to `bytes`. */
+  /** Downloads growing amounts of filler data, and extrapolates the time for `bytes` from the last download. */
   timeDownload({ from, bytes }: EffectOf<'time-download'>): void {
     const { mesh, world, dispatch } = this.parts
-    const most = Math.min(bytes, maxFillerBytes)
+    const maxBytes = Math.min(bytes, maxFillerBytes)
     this.#run(from, async () => {
-      for (let size = Math.ceil(firstShare * most); ; ) {
+      for (let size = Math.ceil(firstShare * maxBytes); ; ) {
         const beganAt = world.now()
         await mesh.fetch({ kind: 'filler', bytes: size }, [from], null, { atMost: size })
         const ms = world.now() - beganAt
-        if (size === most || ms >= targetMs / 2)
+        if (size === maxBytes || ms >= targetMs / 2)
           return dispatch({ type: 'download-timed', from, ms: (ms * bytes) / size })
-        size = Math.min(most, Math.ceil((size * targetMs) / ms))
+        size = Math.min(maxBytes, Math.ceil((size * targetMs) / ms))
       }
     })
   }
 
-  /** The leader asks again after a failure, so only the first one is reported. */
+  /**
+   * Runs at most one benchmark per subject at a time. The leader retries failures, so only the first gets a warning.
+   */
   #run(subject: PeerId | 'steps', benchmark: () => Promise<void>): void {
     if (this.#running.has(subject)) return
     this.#running.add(subject)

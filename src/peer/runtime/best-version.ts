@@ -1,4 +1,8 @@
-// Gets the best version of a run onto the disk of every replica, and from there to peers that lack it.
+// Saves the best version of a run on every replica, and serves it to peers that lack it.
+//
+// A version becomes the best only once its loss is in the ledger, by which time the outer state may have dropped it. So
+// a replica retains the version that is being validated. If it still misses the best version, it downloads that from
+// another replica, and retries after each validation. At the end of the run, workers fetch it too.
 
 import type { Hash, PeerId, Version } from '../../base/ids.js'
 import { keep, type Vector, whileKept } from '../../base/vectors.js'
@@ -15,22 +19,27 @@ import { vectorBytes } from './payload-check.js'
 import { reasonOf } from './reason.js'
 import type { SwarmMesh } from './swarm-mesh.js'
 
-/** Where a peer keeps the best version. */
+/** The storage in which a peer keeps the best version. */
 export interface BestStore {
   /**
-   * @param theta undefined if the version is not in memory
-   * @returns whether the store has it now
+   * Marks a version as the best, and saves it if necessary.
+   *
+   * @param theta loads the parameters, or returns undefined if they are not in memory
+   * @returns whether the store now has the version
    */
   keepBest(effect: EffectOf<'keep-best'>, theta: () => Promise<Vector | undefined>): Promise<boolean>
-  /** The bytes of a version's theta; null if the store does not have it. */
+  /** Opens the bytes of a version's parameters, or returns null if the store does not have them. */
   open(version: Version): Promise<Uint8Array | BulkContent | null>
 }
 
 export interface BestParts {
-  /** Absent if this peer keeps no checkpoints. */
+  /** The store is undefined if this peer does not save the best version. */
   readonly store: BestStore | undefined
   readonly held: (version: Version) => Promise<Vector | undefined>
-  /** Set if what is held or stored under a version may be its broadcast. */
+  /**
+   * Hashes parameters to verify them. It is present only with downlink compression, where the parameters that a worker
+   * holds for a version may be an approximation.
+   */
   readonly digestOf?: (theta: Vector) => Promise<Hash>
   readonly mesh: Pick<SwarmMesh, 'fetch'>
   readonly parameters: number
@@ -39,22 +48,25 @@ export interface BestParts {
 }
 
 export class BestVersion {
-  /** By the time that its loss is in the ledger, the outer state may have dropped it for newer versions. */
-  #validated: { readonly version: Version; readonly theta: Vector; readonly release: () => void } | null =
+  /** The retained candidate for the best version. It is released once it has been saved or has turned out worse. */
+  #candidate: { readonly version: Version; readonly theta: Vector; readonly release: () => void } | null =
     null
 
   #state: PeerState | null = null
   /** The latest best version that is on this peer's disk. */
   #saved: Version | null = null
-  /** Saves and downloads that are in progress. */
+  /** The number of saves and downloads in progress. */
   #pending = 0
-  /** A missing best version is requested once per validation. This is the version validated before the latest request. */
+  /** The last validated version at the time of the latest download attempt. There is one attempt per validation. */
   #requestedAfter: Version | null = null
   #warnedOf: Version | null = null
 
   constructor(private readonly parts: BestParts) {}
 
-  /** Called after every event, so that the best version does not depend on the validator's disk. */
+  /**
+   * Retains or downloads the best version as needed, so that it is not only on the validator's disk. This is called
+   * after every event.
+   */
   stepped(before: PeerState, state: PeerState): void {
     this.#state = state
     const { replica, finishing } = state
@@ -62,14 +74,14 @@ export class BestVersion {
       return
     if (replica.applied === before.replica?.applied) return
     const { best, last, initial: firstLoss = null } = replica.ledger.validation
-    const isJudged = (this.#validated?.version ?? Infinity) <= (last?.version ?? 0)
-    if (isJudged && this.#pending === 0) this.#forget()
+    const isValidated = (this.#candidate?.version ?? Infinity) <= (last?.version ?? 0)
+    if (isValidated && this.#pending === 0) this.#releaseCandidate()
     if (last !== null && !isValidator(state) && awaitsLoss(state, replica, replica.applied))
       // If the version is gone already, it is fetched once it turns out to be the best.
-      this.#holdUntilJudged(replica.applied).catch(() => {})
+      this.#retainUntilValidated(replica.applied).catch(() => {})
     if (best === undefined || last === null || best.version === this.#saved || best.version > replica.applied)
       return
-    // A replica that is catching up needs its link for that, and may soon compute a better version.
+    // A replica that is catching up needs its bandwidth for the ledger, and may soon compute a better version.
     const isBehind = replica.queue.length > 0 || replica.waiting !== null
     if (isBehind || this.#pending > 0 || last.version === this.#requestedAfter) return
     this.#requestedAfter = last.version
@@ -86,10 +98,10 @@ export class BestVersion {
       .finally(() => this.#pending--)
   }
 
-  /** Keeps the version that another replica is validating, which saves a download if it becomes the best. */
-  async #holdUntilJudged(version: Version): Promise<void> {
-    const theta = this.#validated === null ? await this.parts.held(version) : undefined
-    if (theta !== undefined) this.#validated ??= { version, theta, release: keep(theta) }
+  /** Retains the version that another replica is validating, which saves a download if it becomes the best. */
+  async #retainUntilValidated(version: Version): Promise<void> {
+    const theta = this.#candidate === null ? await this.parts.held(version) : undefined
+    if (theta !== undefined) this.#candidate ??= { version, theta, release: keep(theta) }
   }
 
   async #copyFromReplicas(effect: EffectOf<'keep-best'>, donors: readonly PeerId[]): Promise<void> {
@@ -108,53 +120,54 @@ export class BestVersion {
     )
   }
 
-  /** Holds on to a validated version while `tell` makes its loss known, and until it is saved if it may be the best. */
-  validated(version: Version, theta: Vector, tell: () => void): void {
-    this.#forget()
-    this.#validated = { version, theta, release: keep(theta) }
-    tell()
-    if (version === 0 || this.parts.store === undefined) this.#forget()
+  /** Retains a version that this peer has validated, and then calls `reportLoss`, which may lead to saving it. */
+  validated(version: Version, theta: Vector, reportLoss: () => void): void {
+    this.#releaseCandidate()
+    this.#candidate = { version, theta, release: keep(theta) }
+    reportLoss()
+    if (version === 0 || this.parts.store === undefined) this.#releaseCandidate()
   }
 
-  #forget(): void {
-    this.#validated?.release()
-    this.#validated = null
+  #releaseCandidate(): void {
+    this.#candidate?.release()
+    this.#candidate = null
   }
 
-  /** Undefined if the version is not in memory. */
+  /** Returns a version's parameters, or undefined if they are not in memory. */
   async theta(version: Version): Promise<Vector | undefined> {
-    return this.#validated?.version === version ? this.#validated.theta : this.parts.held(version)
+    return this.#candidate?.version === version ? this.#candidate.theta : this.parts.held(version)
   }
 
   async open(version: Version): Promise<Uint8Array | BulkContent | null> {
     return (await this.parts.store?.open(version)) ?? null
   }
 
+  /** Carries out `keep-best`. The effect has donors only at the end of the run, when the core waits for the outcome. */
   keep(effect: EffectOf<'keep-best'>): void {
     const { dispatch, warn } = this.parts
     const { version } = effect.best
     const done = (problem: string | null) => {
       this.#pending--
-      if (this.#validated?.version === version) this.#forget()
+      if (this.#candidate?.version === version) this.#releaseCandidate()
       if (effect.donors !== null) dispatch({ type: 'best-kept', version, problem })
       else if (problem !== null) warn(`Could not save version ${version}, the best so far: ${problem}`)
     }
     this.#pending++
-    this.#keep(effect).then(
+    this.#saveOrFetch(effect).then(
       () => done(null),
       (error) => done(reasonOf(error)),
     )
   }
 
-  async #keep(effect: EffectOf<'keep-best'>): Promise<void> {
+  async #saveOrFetch(effect: EffectOf<'keep-best'>): Promise<void> {
     const { store } = this.parts
     if (store === undefined) return
     const { best, donors } = effect
     const { version } = best
-    // Kept at once, as the outer state drops a version whose loss is in the ledger.
+    // The parameters are retained at once, because the outer state may drop a version whose loss is in the ledger.
     const own = await this.theta(version)
     const save = async () => {
-      // At the end of the run, it has to be the version itself.
+      // The final result must be the exact parameters, not the approximation of a broadcast.
       if (donors !== null && !(await this.#isExact(best, own))) return false
       return store.keepBest(effect, async () => own)
     }
@@ -174,7 +187,7 @@ export class BestVersion {
     return new Float32Array(buffer, byteOffset, parameters)
   }
 
-  /** Whether the vector or, without one, anything that is stored for the version has the right digest. */
+  /** Verifies the digest of `own`, or else of the stored checkpoint. Returns true if there is nothing to verify. */
   async #isExact({ version, digest }: Candidate, own: Vector | undefined): Promise<boolean> {
     const { digestOf, parameters } = this.parts
     if (digestOf === undefined) return true

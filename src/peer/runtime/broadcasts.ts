@@ -1,4 +1,8 @@
-// The vectors of the broadcast: the leader makes and serves them, and a worker computes them from deltas.
+// Downlink compression: the leader computes and serves broadcasts, and workers reconstruct them from deltas.
+//
+// A broadcast is an approximation of theta. Each delta encodes the difference between theta and the previous broadcast,
+// so it also corrects the error of earlier deltas, and errors do not accumulate. The leader adds the decoded delta to
+// its own copy just as the workers do, so all of them get the same bits and can verify them by a digest.
 
 import type { Hash, Version } from '../../base/ids.js'
 import { ContentHasher } from '../../base/node/content-name.js'
@@ -18,11 +22,13 @@ import { heldAt } from './rounds.js'
 import { Shelf } from './shelf.js'
 import type { World } from './world.js'
 
-/** A worker asks as soon as it is assigned, and a transfer that has begun keeps its content. */
-const wholesKept = 3
+/**
+ * The number of full broadcasts to cache. Workers ask right after an assignment, and open transfers survive eviction.
+ */
+const broadcastsKept = 3
 
 export interface BroadcastTools {
-  /** All codecs, as the way down need not use those of the way up. */
+  /** All codecs, because the downlink may use a codec that contributions do not. */
   readonly codecs: ReadonlyMap<CodecName, Codec>
   readonly newRoom: NewRoom
   readonly world: Pick<World, 'yieldToEventLoop'>
@@ -34,9 +40,9 @@ export interface BroadcastParts extends BroadcastTools {
 }
 
 export class Broadcasts {
-  readonly #wholes = new Shelf(wholesKept)
-  /** A slow worker is still asking for the first of its deltas when the next ones are made. */
-  readonly #deltas = new Shelf(deltasKept + wholesKept)
+  readonly #broadcasts = new Shelf(broadcastsKept)
+  /** Extra deltas are cached, because a slow worker may still need the oldest when newer ones are added. */
+  readonly #deltas = new Shelf(deltasKept + broadcastsKept)
 
   constructor(private readonly parts: BroadcastParts) {}
 
@@ -44,50 +50,58 @@ export class Broadcasts {
     const { term, version } = effect
     const make = async () => {
       const theta = await heldAt(version, () => this.parts.theta(version))
-      return whileKept(theta, () => this.#follow(theta, effect))
+      return whileKept(theta, () => this.#computeNext(theta, effect))
     }
     void make()
       .catch((error) => ({ problem: reasonOf(error) }))
       .then((made) => this.parts.dispatch({ type: 'broadcast-made', term, version, made }))
   }
 
-  /** A broadcast or a delta; null if it is not here. */
+  /** Opens a full broadcast or a delta by its hash, or returns null if it is not cached. */
   open(name: Hash): Uint8Array | BulkContent | null {
-    return this.#wholes.open(name) ?? this.#deltas.open(name)
+    return this.#broadcasts.open(name) ?? this.#deltas.open(name)
   }
 
   clear(): void {
-    this.#wholes.clear()
+    this.#broadcasts.clear()
     this.#deltas.clear()
   }
 
-  async #follow(theta: Vector, { digest, from, codec: name }: EffectOf<'make-broadcast'>): Promise<Link> {
+  /** Computes the next broadcast and its delta. If `from` is null, the broadcast is theta itself and has no delta. */
+  async #computeNext(
+    theta: Vector,
+    { digest, from, codec: name }: EffectOf<'make-broadcast'>,
+  ): Promise<Link> {
     const { codecs, newRoom, world } = this.parts
     const { length } = theta
     const codec = codecNamed(codecs, name)
     const before =
-      from === null ? null : from === 'zeros' ? bytesUnder(new Float32Array(length)) : this.#wholes.open(from)
+      from === null
+        ? null
+        : from === 'zeros'
+          ? bytesUnder(new Float32Array(length))
+          : this.#broadcasts.open(from)
     if (from !== null && before === null) throw new Error('the previous one is gone')
-    const exact = new ContentHasher(fp32.encodedBytes(length))
-    const rooms: NamedRoom[] = []
+    const thetaHasher = new ContentHasher(fp32.encodedBytes(length))
+    const buffers: NamedRoom[] = []
     try {
-      rooms.push(new NamedRoom(newRoom, fp32.encodedBytes(length)))
-      if (before !== null) rooms.push(new NamedRoom(newRoom, codec.encodedBytes(length)))
-      const [whole, delta] = rooms
+      buffers.push(new NamedRoom(newRoom, fp32.encodedBytes(length)))
+      if (before !== null) buffers.push(new NamedRoom(newRoom, codec.encodedBytes(length)))
+      const [whole, delta] = buffers
       await inSlices(world, length, async (start, end) => {
         const values = await sliceOf(theta, start, end)
-        exact.update(bytesUnder(values))
+        thetaHasher.update(bytesUnder(values))
         if (before === null) return whole.append(bytesUnder(values))
         const old = await sliceOf(decoded(before, length), start, end)
-        const moved = values.map((value, i) => value - old[i])
-        if (firstNonFinite(moved) >= 0) throw new Error('it has moved too far')
-        const bytes = codec.encode(moved)
+        const difference = values.map((value, i) => value - old[i])
+        if (firstNonFinite(difference) >= 0) throw new Error('it has moved too far')
+        const bytes = codec.encode(difference)
         delta.append(bytes)
-        whole.append(bytesUnder(added(old, codec.decode(bytes, end - start))))
+        whole.append(bytesUnder(addVectors(old, codec.decode(bytes, end - start))))
       })
-      // Workers can check only the broadcast, so a flipped bit must not get into it.
-      if (exact.name() !== digest) throw new Error('it no longer matches its digest')
-      this.#wholes.add(whole.name(), whole.content)
+      // Workers can verify only the broadcast's digest, so the leader has to detect corruption of theta here.
+      if (thetaHasher.name() !== digest) throw new Error('it no longer matches its digest')
+      this.#broadcasts.add(whole.name(), whole.content)
       if (before !== null) this.#deltas.add(delta.name(), delta.content)
       return {
         digest: whole.name(),
@@ -95,7 +109,7 @@ export class Broadcasts {
         ...(from === 'zeros' && { fromZeros: true }),
       }
     } catch (error) {
-      for (const { content } of rooms) release(content)
+      for (const { content } of buffers) release(content)
       throw error
     } finally {
       if (before !== null) release(before)
@@ -103,16 +117,16 @@ export class Broadcasts {
   }
 }
 
-function added(values: Float32Array, change: Float32Array): Float32Array {
+function addVectors(values: Float32Array, change: Float32Array): Float32Array {
   const sum = new Float32Array(values.length)
   for (let i = 0; i < sum.length; i++) sum[i] = values[i] + change[i]
   return sum
 }
 
 /**
- * Adds deltas to a vector, in their order.
+ * Reconstructs a broadcast by adding deltas to `start`, in order.
  *
- * @throws Error if the result is not the one with this digest
+ * @throws Error if the result does not match `digest`
  */
 export async function afterDeltas(
   start: Vector,
@@ -126,7 +140,7 @@ export async function afterDeltas(
   try {
     await inSlices(world, length, async (from, to) => {
       let values = await sliceOf(start, from, to)
-      for (const change of changes) values = added(values, await sliceOf(change, from, to))
+      for (const change of changes) values = addVectors(values, await sliceOf(change, from, to))
       whole.append(bytesUnder(values))
     })
     if (whole.name() !== digest) throw new Error('the deltas do not lead to the assigned digest')

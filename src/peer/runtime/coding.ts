@@ -1,5 +1,5 @@
-// Encodes a round's pseudo-gradient in slices, so that the thread can do other work in between, and so that neither
-// it nor the residual has to be in memory.
+// Encodes a round's pseudo-gradient with error feedback. It works in slices, so that the event loop stays responsive
+// and neither the pseudo-gradient nor the residual has to be in memory as a whole.
 import type { CodecName } from '../../base/codec-names.js'
 import { chunkBytesOf } from '../../base/content.js'
 import { ContentHasher } from '../../base/node/content-name.js'
@@ -15,33 +15,33 @@ import type { World } from './world.js'
 /** A round's pseudo-gradient before compression. */
 export interface Uncoded {
   readonly gradient: Vector
-  /** What earlier compression lost (error feedback); null if nothing was ever lost. */
+  /** The compression error of earlier rounds, which is added to the pseudo-gradient, or null if there is none. */
   readonly residual: Vector | null
-  /** Receives what is lost now; by default a new array. */
+  /** The buffer for the new residual. By default a new array is allocated. */
   readonly into?: WritableVector
   readonly codec: CodecName
   /** The fragment to send; everything by default. */
   readonly fragment?: Fragment
-  /** The run's density setting, for the codec that needs it. */
+  /** The fraction of values that the `topk` codec sends. */
   readonly density: number
   /** The share of the residual that is kept; all of it by default. */
   readonly feedback?: number
 }
 
-/** A compressed pseudo-gradient, and what stays with the worker. */
+/** A compressed pseudo-gradient, and the residual that the worker keeps. */
 export interface Coded {
   readonly payload: Uint8Array
   readonly cut: ChunkLayout
   /** Norm of the decoded values. */
   readonly norm: number
-  /** Everything that compression has lost so far; null if nothing was ever lost. */
+  /** The accumulated compression error, or null if all encoding has been lossless. */
   readonly residual: Vector | null
 }
 
-/** Where a worker encodes. */
+/** A worker's encoder, and the allocator for its residuals. */
 export interface Coding {
   readonly code: (uncoded: Uncoded) => Promise<Coded>
-  /** Makes room for a residual; in memory by default. */
+  /** Allocates a buffer for a residual. Without this function, residuals are kept in memory. */
   readonly newVector?: (length: number) => Promise<WritableVector>
 }
 
@@ -55,7 +55,7 @@ export async function code(uncoded: Uncoded, world: Pick<World, 'yieldToEventLoo
   const payload = new Uint8Array(bytes)
   const hasher = new ContentHasher(bytes)
   let squares = 0
-  // Blocks are counted from the start of the fragment, so no slice crosses its borders.
+  // A codec's blocks are counted from the start of the fragment, so no slice may cross the fragment's boundaries.
   const ranges = [{ start: 0, end: fragment.start }, fragment, { start: fragment.end, end: gradient.length }]
   for (const range of ranges)
     await inSlices(world, lengthOf(range), async (from, to) => {
@@ -67,11 +67,11 @@ export async function code(uncoded: Uncoded, world: Pick<World, 'yieldToEventLoo
       const before =
         residual === null ? after && new Float32Array(g.length) : await sliceOf(residual, at, end)
       const sent = { start: 0, end: range === fragment ? g.length : 0 }
-      const made = compress(g, before, codec, sent, feedback, { at, squares })
-      if (made.residual !== null) after?.set(made.residual.after, at)
-      if (range === fragment) payload.set(made.payload, codec.encodedBytes(from))
-      hasher.update(made.payload)
-      squares = made.squares
+      const compressed = compress(g, before, codec, sent, feedback, { at, squares })
+      if (compressed.residual !== null) after?.set(compressed.residual.after, at)
+      if (range === fragment) payload.set(compressed.payload, codec.encodedBytes(from))
+      hasher.update(compressed.payload)
+      squares = compressed.squares
     })
   if (!Number.isFinite(squares))
     throw new Error('the pseudo-gradient is too large to be encoded; it is not sent')

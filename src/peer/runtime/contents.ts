@@ -1,4 +1,4 @@
-// Bytes as large as a model, in memory or in a file, and vectors as such bytes. All of it is used in slices.
+// Helpers for byte buffers as large as a model. A buffer may be in memory or in a file, so it is accessed in slices.
 import type { Hash } from '../../base/ids.js'
 import { ContentHasher } from '../../base/node/content-name.js'
 import { inSlices } from '../../base/slices.js'
@@ -9,7 +9,7 @@ import { fp32 } from '../../protocol/vectors/fp32.js'
 import { bytesUnder } from '../../protocol/vectors/vector.js'
 import type { World } from './world.js'
 
-/** Content that is being written. */
+/** A writable buffer of fixed size. */
 export interface Room {
   readonly content: Fetched
   write(bytes: Uint8Array, at: number): void
@@ -21,7 +21,7 @@ export const roomInMemory: NewRoom = (length) => {
   return { content, write: (bytes, at) => content.set(bytes, at) }
 }
 
-/** Fills a room in order, and names its content. */
+/** Fills a buffer sequentially while computing the hash that names its content. */
 export class NamedRoom {
   readonly #room: Room
   readonly #hasher: ContentHasher
@@ -54,9 +54,12 @@ export const asContent = (content: Content): BulkContent =>
     ? { bytes: content.length, read: (start, end) => content.subarray(start, end) }
     : content
 
+/** Closes the file behind some content, if there is one. */
 export const release = (content: Content): void => asContent(content).close?.()
 
-/** The values that a payload decodes to. Slices must begin at whole blocks. */
+/**
+ * Returns a vector that decodes a payload lazily. Each slice that is read must begin at a block boundary of the codec.
+ */
 export const decoded = (content: Content, length: number, codec: Codec = fp32): Vector => ({
   length,
   read: async (from, to) =>

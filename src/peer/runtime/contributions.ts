@@ -1,4 +1,8 @@
-// Payloads of contributions: received, checked, stored if the outer state depends on them, and served.
+// Receives, checks, stores and serves the payloads of contributions.
+//
+// The core sees only manifests and hashes. It is told that a valid payload is here only once the payload is durable, so
+// a replica never acknowledges an entry whose payload a crash could lose. An invalid payload is reported with its
+// problem and is not written to disk. A failed write stops the peer.
 
 import type { Hash, PeerId } from '../../base/ids.js'
 import type { NewEvent } from '../../protocol/core/events.js'
@@ -10,7 +14,7 @@ import { reasonOf } from './reason.js'
 import type { SwarmMesh } from './swarm-mesh.js'
 import type { World } from './world.js'
 
-/** Limits on payloads in memory. The newest always stays, and replicas have older ones on disk. */
+/** The limits of the in-memory cache. The newest payload is never evicted, and replicas have older ones on disk. */
 const memoryLimits = { payloads: 32, bytes: 256 * 2 ** 20 } as const
 
 /** Where a replica stores payloads until a snapshot covers them. */
@@ -21,12 +25,16 @@ export interface DurablePayloads {
 }
 
 export class Contributions {
+  /** The cache of recent payloads, oldest first. */
   readonly #payloads = new Map<Hash, Uint8Array>()
-  /** Payloads being written to disk, each once for every pending write. In a burst they are nowhere else. */
+  /** The payloads being written to disk, with one element per pending write. A burst may evict them from the cache. */
   readonly #writing = new Map<Hash, readonly Uint8Array[]>()
-  /** Payloads that have arrived and are being checked. On a slow link, the entry that names one comes right behind it. */
+  /**
+   * The payloads that have arrived and are being checked. On a slow link, the ledger entry arrives right after its
+   * payload, and must not trigger a second download.
+   */
   readonly #checking = new Set<Hash>()
-  /** Callbacks waiting for payloads that are arriving by gossip, called when one is complete or given up. */
+  /** The callbacks that wait for each incoming payload. They are called once it has arrived or been given up. */
   readonly #waiters = new Map<Hash, (() => void)[]>()
 
   constructor(
@@ -43,27 +51,30 @@ export class Contributions {
     return formatProblem(manifest, this.format) === null
   }
 
-  /** All chunks have arrived. The payload is checked, then stored, and only then reported to the core. */
+  /**
+   * Handles a payload whose chunks have all arrived. It is checked, then stored, and only then reported to the core.
+   */
   async arrived(from: PeerId, manifest: Manifest, payload: Uint8Array): Promise<void> {
     const sketcher = this.format.isWatched ? new Sketcher(this.format.parameters) : undefined
     this.#checking.add(manifest.payload)
     const problem = await payloadProblem(manifest, payload, this.format, this.world, sketcher)
     this.#checking.delete(manifest.payload)
     if (problem === null) {
-      this.#keep(manifest.payload, payload)
+      this.#cache(manifest.payload, payload)
       const sketch = sketcher?.sketch()
       const event = { type: 'contribution', from, manifest, problem, ...(sketch && { sketch }) } as const
-      return this.#tellDurable(manifest.payload, payload, event)
+      return this.#storeAndReport(manifest.payload, payload, event)
     }
-    this.#wake(manifest.payload)
+    this.#wakeWaiters(manifest.payload)
     this.dispatch({ type: 'contribution', from, manifest, problem })
   }
 
   /** Offers this peer's own contribution, which others may pull until its verdict is known. */
   offer(manifest: Manifest, payload: Uint8Array): void {
-    this.#keep(manifest.payload, payload)
+    this.#cache(manifest.payload, payload)
   }
 
+  /** Downloads a contribution from its worker, and then treats it as if it had arrived by gossip. */
   pull(from: PeerId, manifest: Manifest): void {
     const problem = formatProblem(manifest, this.format)
     if (problem !== null) return this.dispatch({ type: 'contribution', from, manifest, problem })
@@ -72,27 +83,30 @@ export class Contributions {
       .catch((error: Error) => this.dispatch({ type: 'pull-failed', manifest, reason: reasonOf(error) }))
   }
 
-  /** The bytes of a committed contribution, from memory, from disk or from one of the donors. */
+  /**
+   * Returns a payload from memory, from disk or from one of the `donors`, which are peers that may have it. If the
+   * payload is already arriving by gossip, this waits for it first, unless `atOnce` is set.
+   */
   async payload(hash: Hash, donors: readonly PeerId[], atOnce = false): Promise<Uint8Array> {
-    const here = await this.held(hash)
-    if (here !== null) return here
+    const local = await this.held(hash)
+    if (local !== null) return local
     const isComing = this.#checking.has(hash) || (!atOnce && this.mesh.arriving(hash))
-    if (isComing && !this.#payloads.has(hash)) await this.#gossip(hash)
+    if (isComing && !this.#payloads.has(hash)) await this.#waitForArrival(hash)
     const arrived = this.#payloads.get(hash)
     if (arrived !== undefined) return arrived
     const fetched = await this.mesh.fetch({ kind: 'payload', hash }, donors, hash, {
       atMost: maxPayloadBytes(this.format),
     })
-    this.#keep(hash, fetched)
+    this.#cache(hash, fetched)
     return fetched
   }
 
-  /** A payload will not arrive by gossip, so those waiting for it fetch it instead. */
+  /** Notes that a payload will not arrive by gossip, so that callers who wait for it download it instead. */
   missed(hash: Hash): void {
-    this.#wake(hash)
+    this.#wakeWaiters(hash)
   }
 
-  /** A payload from this peer's own memory or disk; null if it has none. */
+  /** Returns a payload from this peer's memory or disk, or null if this peer does not have it. */
   async held(hash: Hash): Promise<Uint8Array | null> {
     return this.#payloads.get(hash) ?? this.#writing.get(hash)?.[0] ?? (await this.disk.get(hash))
   }
@@ -105,20 +119,20 @@ export class Contributions {
     } catch (error) {
       return this.dispatch({ type: 'payload-failed', payload, reason: reasonOf(error) })
     }
-    return this.#tellDurable(payload, bytes, { type: 'payload-held', payload })
+    return this.#storeAndReport(payload, bytes, { type: 'payload-held', payload })
   }
 
   /** Stores a payload that this peer itself made from the outer state. It is durable once this resolves. */
   own(payload: Hash, bytes: Uint8Array): Promise<void> {
-    this.#keep(payload, bytes)
-    return this.#tellDurable(payload, bytes, { type: 'payload-held', payload })
+    this.#cache(payload, bytes)
+    return this.#storeAndReport(payload, bytes, { type: 'payload-held', payload })
   }
 
   /**
    * Writes a payload, then reports it. Calls to `drop` during the write are ignored: the core only now learns
    * that the payload is here, and will drop it again.
    */
-  async #tellDurable(hash: Hash, bytes: Uint8Array, event: NewEvent): Promise<void> {
+  async #storeAndReport(hash: Hash, bytes: Uint8Array, event: NewEvent): Promise<void> {
     this.#writing.set(hash, [...(this.#writing.get(hash) ?? []), bytes])
     try {
       await this.disk.put(hash, bytes)
@@ -142,16 +156,16 @@ export class Contributions {
   }
 
   /** Resolves once a payload that is arriving by gossip is complete or given up. */
-  #gossip(hash: Hash): Promise<void> {
+  #waitForArrival(hash: Hash): Promise<void> {
     return new Promise((resolve) => this.#waiters.set(hash, [...(this.#waiters.get(hash) ?? []), resolve]))
   }
 
-  #wake(hash: Hash): void {
+  #wakeWaiters(hash: Hash): void {
     for (const wake of this.#waiters.get(hash) ?? []) wake()
     this.#waiters.delete(hash)
   }
 
-  #keep(hash: Hash, payload: Uint8Array): void {
+  #cache(hash: Hash, payload: Uint8Array): void {
     this.#payloads.delete(hash)
     this.#payloads.set(hash, payload)
     let bytes = 0
@@ -162,6 +176,6 @@ export class Contributions {
       this.#payloads.delete(old)
       bytes -= length
     }
-    this.#wake(hash)
+    this.#wakeWaiters(hash)
   }
 }

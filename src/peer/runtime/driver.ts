@@ -1,4 +1,9 @@
-// Drives one peer: passes events to the core's step function in turn, and carries out the resulting effects.
+// The event loop of a peer, which connects the pure core to the world.
+//
+// The driver stamps each event with the time, passes it to the core's step function, and carries out the resulting
+// effects in order. It is not re-entrant: an event that an effect dispatches waits until all effects of the current
+// event have been started. The driver handles timers and the end of the peer itself, and delegates all other effects.
+// If the core or an effect throws, the driver rejects `ended` and ignores all further events.
 import type { Effect, EffectOf, NewEvent, PeerEvent, TimerName } from '../../protocol/core/events.js'
 import { createPeer, step } from '../../protocol/core/peer.js'
 import type { PeerSetup, PeerState } from '../../protocol/core/state.js'
@@ -9,7 +14,7 @@ export type Ending = EffectOf<'end'>
 /** Effects that the driver does not handle itself. */
 export type OutwardEffect = Exclude<Effect, { type: 'set-timer' | 'cancel-timer' | 'end' }>
 
-/** Observes a peer. */
+/** Hooks for observing a peer's events and state changes. */
 export interface DriverObserver {
   /** Called with every event and the core's decision, before any of its effects are carried out. */
   readonly decided?: (event: PeerEvent, effects: readonly Effect[], after: PeerState) => void
@@ -18,15 +23,15 @@ export interface DriverObserver {
 }
 
 export class Driver {
-  /** Writable because simulations change it, as if the peer had been started differently. */
+  /** The core's current state. It is writable so that simulations can alter a peer's setup. */
   state: PeerState
   readonly #queue: NewEvent[] = []
   readonly #timers = new Map<TimerName, () => void>()
-  #working = false
-  #broken = false
+  #isDispatching = false
+  #hasFailed = false
   #resolve: (ending: Ending) => void = () => {}
   #reject: (error: unknown) => void = () => {}
-  /** How the peer's part ended. Rejects if the core or an effect throws, which is always a bug. */
+  /** Resolves with the outcome when the peer ends. Rejects if the core or an effect throws, which is always a bug. */
   readonly ended = new Promise<Ending>((resolve, reject) => {
     this.#resolve = resolve
     this.#reject = reject
@@ -36,10 +41,10 @@ export class Driver {
     setup: PeerSetup,
     private readonly carryOut: (effect: OutwardEffect) => void,
     private readonly world: Pick<World, 'now' | 'date' | 'later' | 'random'>,
-    private readonly witness: DriverObserver = {},
+    private readonly observer: DriverObserver = {},
   ) {
     this.state = createPeer(setup)
-    // The owner awaits this only later, and the first event may already fail.
+    // The first event may fail before the owner awaits `ended`, which must not count as an unhandled rejection.
     this.ended.catch(() => {})
   }
 
@@ -48,18 +53,19 @@ export class Driver {
    * here is not mistaken for a failure of the caller.
    */
   readonly dispatch: Dispatch = (event) => {
-    if (this.#broken) return
+    if (this.#hasFailed) return
     this.#queue.push(event)
-    if (this.#working) return
-    this.#working = true
+    if (this.#isDispatching) return
+    this.#isDispatching = true
     try {
-      for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) this.#take(next)
+      for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift())
+        this.#processEvent(next)
     } catch (error) {
-      this.#broken = true
+      this.#hasFailed = true
       this.close()
       this.#reject(error)
     } finally {
-      this.#working = false
+      this.#isDispatching = false
     }
   }
 
@@ -68,17 +74,17 @@ export class Driver {
     this.#timers.clear()
   }
 
-  #take(event: NewEvent): void {
+  #processEvent(event: NewEvent): void {
     const before = this.state
-    const taken: PeerEvent = Object.assign({ at: this.world.now(), date: this.world.date() }, event)
-    const [state, effects] = step(before, taken)
+    const stamped: PeerEvent = Object.assign({ at: this.world.now(), date: this.world.date() }, event)
+    const [state, effects] = step(before, stamped)
     this.state = state
-    this.witness.decided?.(taken, effects, state)
-    for (const effect of effects) this.#effect(effect)
-    this.witness.stepped?.(before, state)
+    this.observer.decided?.(stamped, effects, state)
+    for (const effect of effects) this.#runEffect(effect)
+    this.observer.stepped?.(before, state)
   }
 
-  #effect(effect: Effect): void {
+  #runEffect(effect: Effect): void {
     switch (effect.type) {
       case 'set-timer': {
         const { name, afterMs, spreadMs } = effect

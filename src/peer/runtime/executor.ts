@@ -1,4 +1,7 @@
-// Carries out what the core decides, by passing each outward effect to the part responsible for it.
+// Routes each of the core's effects to the component that carries it out, and serves other peers' downloads.
+//
+// Carrying out an effect only starts the work. If the core needs the outcome, the component dispatches it later as an
+// event, such as `validated` or `validation-failed`.
 
 import type { PeerId, Version } from '../../base/ids.js'
 import { type Vector, whileKept } from '../../base/vectors.js'
@@ -26,10 +29,11 @@ import type { Work } from './work.js'
 /** The parameter vectors (theta) that a peer holds. */
 export interface ServedThetas {
   /**
-   * Undefined if the version is no longer held. The vector never changes; a handle has to be kept to stay readable.
+   * Returns a version's parameters, or undefined if they are no longer held. The vector is immutable. A vector in a
+   * file stays readable only while the caller retains it with `keep`.
    */
   theta(version: Version): Promise<Vector | undefined>
-  /** A version's theta, as the bytes that are sent to other peers. */
+  /** Returns a version's parameters as the bytes that are sent to other peers. */
   givenTheta(version: Version): Promise<Uint8Array | BulkContent | undefined>
 }
 
@@ -38,7 +42,7 @@ export interface ExecutorParts {
   readonly states: ServedThetas
   readonly contributions: Contributions
   readonly rounds: Work
-  /** Absent if this peer always waits for a leader. */
+  /** Trains without a leader. It is absent if this peer always waits for a leader. */
   readonly apart?: ApartWork
   readonly duties: Omit<ReplicaDuties<{ readonly ledger: LedgerState }>, never>
   readonly fetches: ModelFetches
@@ -48,26 +52,30 @@ export interface ExecutorParts {
   readonly aggregates: Aggregates
   readonly best: BestVersion
   readonly checkpoint: (version: Version, theta: Vector, loss: number | null) => Promise<void>
-  /** Evaluates on the validation set while training goes on. @param batches those of a validation by default */
+  /**
+   * Evaluates parameters on the validation set while training continues.
+   *
+   * @param batches the number of batches, by default that of a regular validation
+   */
   readonly evaluate: (
     theta: Vector,
     batches?: number,
   ) => Promise<Pick<Evaluation, 'loss' | 'accuracy'> & { readonly exact?: ExactMatch }>
   /** Computes version 0, for a validator that joined later. Set if the peer's setup has `knowsInitialModel`. */
   readonly initialModel?: () => Promise<Vector>
-  /** Reports what this peer did, once all of it is known. */
-  readonly conclude: (say: (account: FinalStats) => void) => void
-  /** Serves what this peer trains on to peers that lack it. */
+  /** Passes this peer's final statistics to the callback, once they are complete. */
+  readonly conclude: (onStats: (stats: FinalStats) => void) => void
+  /** Serves this peer's training data to peers that lack it. */
   readonly corpus: { serve(name: BulkName): Promise<Uint8Array | BulkContent | null> }
-  /** Keeps a peer, or everyone who joined with an invitation, away from this one. */
+  /** Blocks a revoked peer, or all peers that joined with a revoked invitation. */
   readonly shutOut: (who: PeerId) => void
   readonly report: (report: Report) => void
   readonly dispatch: Dispatch
 }
 
 export class Executor {
-  /** The clusters whose contributions this peer receives. A replica also has to receive its own. */
-  readonly #followed = new Set<string>()
+  /** The clusters to whose contributions this peer subscribes. A subscriber also delivers its own to itself. */
+  readonly #subscribedClusters = new Set<string>()
 
   constructor(private readonly parts: ExecutorParts) {}
 
@@ -81,10 +89,10 @@ export class Executor {
       case 'publish':
         return mesh.publish(effect.topic, effect.message)
       case 'subscribe':
-        if (effect.topic.kind === 'gradients') this.#followed.add(effect.topic.cluster)
+        if (effect.topic.kind === 'gradients') this.#subscribedClusters.add(effect.topic.cluster)
         return mesh.subscribe(effect.topic)
       case 'unsubscribe':
-        if (effect.topic.kind === 'gradients') this.#followed.delete(effect.topic.cluster)
+        if (effect.topic.kind === 'gradients') this.#subscribedClusters.delete(effect.topic.cluster)
         return mesh.unsubscribe(effect.topic)
       case 'shut-out':
         return this.parts.shutOut(effect.who)
@@ -153,7 +161,7 @@ export class Executor {
       case 'keep-best':
         return this.parts.best.keep(effect)
       case 'say-farewell':
-        return this.parts.conclude((account) => this.send(effect.to, account))
+        return this.parts.conclude((stats) => this.send(effect.to, stats))
       case 'report':
         return report(effect.report)
       default:
@@ -221,12 +229,13 @@ export class Executor {
     const payload = this.#ownPayload(manifest)
     if (payload === null) return
     contributions.offer(manifest, payload)
-    // At once: a replica that sees the leader's entry before the bytes would pull them a second time.
-    if (this.#followed.size > 0) void contributions.arrived(mesh.self, manifest, payload)
+    // Deliver it locally at once, because a replica that sees the leader's entry before the payload would download it.
+    if (this.#subscribedClusters.size > 0) void contributions.arrived(mesh.self, manifest, payload)
     mesh
       .publishContribution(topic, manifest, payload)
       .catch((error: Error) => {
-        // A lone leader has no one to tell; a worker whose leader is not subscribed offers it again directly.
+        // This is harmless: a sole leader has no receivers, and a worker offers the contribution again
+        // directly to its leader.
         if (error instanceof NoSubscribers) return
         const message = `The contribution could not be sent by gossip (${error.message}); the leader can still fetch it.`
         report({ type: 'warning', message })

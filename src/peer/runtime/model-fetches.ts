@@ -1,4 +1,8 @@
-// Fetches versions of the model, either to start a round from or to keep as the result.
+// Downloads versions of the model, either to start a round from or to keep as the result.
+//
+// If the request names a broadcast, the worker fetches only the deltas since a broadcast that it holds, or else the
+// full broadcast. If that fails, it falls back to the exact parameters, which every replica has. In a crowd or a team,
+// a worker asks its neighbours first, and forwards its own downloads to them.
 
 import type { Hash, PeerId, Version } from '../../base/ids.js'
 import { type Vector, whileKept } from '../../base/vectors.js'
@@ -19,10 +23,10 @@ import type { SwarmMesh } from './swarm-mesh.js'
 export interface FetchedThetas {
   holdsTheta(version: Version): boolean
   /**
-   * Adds a vector received from another peer, in place of any that it fetched for the version. Its file, if it has one, is
-   * closed once it is no longer needed.
+   * Stores downloaded parameters, replacing any earlier download of the same version. This takes ownership of their
+   * file, if they have one, and closes it once it is no longer needed.
    *
-   * @param isExact false for a broadcast
+   * @param isExact false for a broadcast, which only approximates the version
    */
   takeTheta(version: Version, fetched: Fetched, isExact: boolean): Promise<void>
   /** The vector of the newest version held. */
@@ -47,23 +51,24 @@ export interface FetchParts extends BroadcastTools {
 
 type ThetaRequest = Omit<EffectOf<'fetch-theta'>, 'type'>
 
-/** A neighbour that is further behind than this asks the leader. */
-const deltasPassedOn = 2
+/** The number of deltas that a worker caches for its neighbours. A neighbour that is further behind asks the leader. */
+const deltasForwarded = 2
 
 export class ModelFetches {
-  readonly #deltas = new Shelf(deltasPassedOn)
-  /** What neighbours may wait for, by version or by the hash of a delta or broadcast. */
+  readonly #deltas = new Shelf(deltasForwarded)
+  /** The downloads that a neighbour's request may wait for, keyed by version or by the hash of a delta or broadcast. */
   readonly #arriving = new Map<Version | Hash, Promise<unknown>>()
+  /** The requests in progress, keyed by version and digest. */
   readonly #inFlight = new Map<string, Promise<void>>()
-  /** The latest vectors that were fetched, by version. */
-  readonly #taken = new Map<Version, Hash>()
+  /** The digest of each recently downloaded version, which is that of either its broadcast or its exact parameters. */
+  readonly #digests = new Map<Version, Hash>()
 
   constructor(private readonly parts: FetchParts) {}
 
   fetchTheta(effect: EffectOf<'fetch-theta'>): void {
     const { version } = effect
     const { dispatch } = this.parts
-    this.#hold(effect).then(
+    this.#ensureHeld(effect).then(
       () => dispatch({ type: 'theta-ready', version }),
       (error) => dispatch({ type: 'theta-failed', version, reason: reasonOf(error) }),
     )
@@ -72,19 +77,24 @@ export class ModelFetches {
   fetchModel(effect: EffectOf<'fetch-model'>): void {
     const { version } = effect
     const { upperModel, dispatch } = this.parts
-    const got = upperModel === null ? this.#hold(effect) : upperModel(effect)
+    const got = upperModel === null ? this.#ensureHeld(effect) : upperModel(effect)
     got.then(
       () => dispatch({ type: 'model-ready', version }),
       (error) => dispatch({ type: 'model-failed', version, reason: reasonOf(error) }),
     )
   }
 
-  /** Resolves once this version, delta or broadcast is not on its way here any more. */
+  /**
+   * Resolves once the download of a version, delta or broadcast for which neighbours may wait has
+   * ended, if there is one.
+   */
   async arrival(name: Version | Hash): Promise<void> {
     await this.#arriving.get(name)?.catch(() => {})
   }
 
-  /** A delta or a whole broadcast that this worker passes on; null if it is not here. */
+  /**
+   * Opens a delta or a full broadcast to forward it to a neighbour, or returns null if this worker does not have it.
+   */
   async passedOn(name: Hash): Promise<Uint8Array | BulkContent | null> {
     const version = this.#versionWith(name)
     if (version === undefined) return this.#deltas.open(name)
@@ -96,80 +106,84 @@ export class ModelFetches {
   }
 
   #versionWith(digest: Hash | null | undefined): Version | undefined {
-    return [...this.#taken].findLast(([, one]) => one === digest)?.[0]
+    return [...this.#digests].findLast(([, one]) => one === digest)?.[0]
   }
 
-  #awaitable<Result>(name: Version | Hash, arrival: Promise<Result>): Promise<Result> {
+  #trackArrival<Result>(name: Version | Hash, arrival: Promise<Result>): Promise<Result> {
     this.#arriving.set(name, arrival)
     return arrival.finally(() => this.#arriving.delete(name))
   }
 
-  /** Joins a fetch that is already in flight, for instance for the next round's start. */
-  #hold(wanted: ThetaRequest): Promise<void> {
-    const { digest } = wanted.broadcast ?? wanted
-    const key = `${wanted.version} ${digest}`
+  /** Makes sure that this peer holds a version. Concurrent requests for the same parameters share one download. */
+  #ensureHeld(request: ThetaRequest): Promise<void> {
+    const { digest } = request.broadcast ?? request
+    const key = `${request.version} ${digest}`
     const inFlight = this.#inFlight.get(key)
     if (inFlight !== undefined) return inFlight
-    const held = this.#get(wanted).finally(() => this.#inFlight.delete(key))
+    const held = this.#download(request).finally(() => this.#inFlight.delete(key))
     this.#inFlight.set(key, held)
     return held
   }
 
-  async #get(wanted: ThetaRequest): Promise<void> {
-    const { version, digest, broadcast, neighbours } = wanted
+  async #download(request: ThetaRequest): Promise<void> {
+    const { version, digest, broadcast, neighbours } = request
     if (broadcast !== undefined) {
       if (this.#holds(version, broadcast.digest)) return
-      // Of the replicas only the leader has a broadcast, but each has theta, which does as well.
-      const isTaken = this.#broadcast(broadcast, wanted).then(
-        (got) => this.#take(version, broadcast.digest, got, false).then(() => true),
+      // The leader is the only replica with the broadcast. If this download fails, any replica can
+      // supply theta instead.
+      const isStored = this.#downloadBroadcast(broadcast, request).then(
+        (got) => this.#store(version, broadcast.digest, got, false).then(() => true),
         () => false,
       )
-      if (await (neighbours === undefined ? isTaken : this.#awaitable(broadcast.digest, isTaken))) return
+      if (await (neighbours === undefined ? isStored : this.#trackArrival(broadcast.digest, isStored))) return
     }
     if (this.#holds(version, digest)) return
-    const taken = this.#theta(wanted).then((theta) => this.#take(version, digest, theta, true))
-    await (neighbours === undefined ? taken : this.#awaitable(version, taken))
+    const stored = this.#downloadTheta(request).then((theta) => this.#store(version, digest, theta, true))
+    await (neighbours === undefined ? stored : this.#trackArrival(version, stored))
   }
 
-  /** A version that was not fetched is this peer's own, and exact. */
+  /**
+   * Whether this peer holds a version with this digest. A version that it computed itself is exact, and
+   * always suffices.
+   */
   #holds(version: Version, digest: Hash): boolean {
-    return this.parts.states.holdsTheta(version) && (this.#taken.get(version) ?? digest) === digest
+    return this.parts.states.holdsTheta(version) && (this.#digests.get(version) ?? digest) === digest
   }
 
-  async #take(version: Version, digest: Hash, fetched: Fetched, isExact: boolean): Promise<void> {
+  async #store(version: Version, digest: Hash, fetched: Fetched, isExact: boolean): Promise<void> {
     const { states } = this.parts
     await states.takeTheta(version, fetched, isExact)
-    this.#taken.set(version, digest)
-    for (const old of this.#taken.keys()) if (!states.holdsTheta(old)) this.#taken.delete(old)
+    this.#digests.set(version, digest)
+    for (const old of this.#digests.keys()) if (!states.holdsTheta(old)) this.#digests.delete(old)
   }
 
-  async #theta(wanted: ThetaRequest): Promise<Fetched> {
-    const { version, digest } = wanted
+  async #downloadTheta(request: ThetaRequest): Promise<Fetched> {
+    const { version, digest } = request
     const { mesh, states, deltaBase, fragments } = this.parts
-    // If each version changes just one fragment, the newest one held has most of the data.
+    // Each outer step changes only one fragment, so the newest version that is held already has most of the chunks.
     const similar = fragments === 1 ? undefined : await states.newestTheta()
     const name = { kind: 'theta', version } as const
     const hint = similar === undefined ? await deltaBase(name) : { deltaBase: similar }
-    return fromNearest(wanted, (peers) =>
+    return fetchFromNearest(request, (peers) =>
       mesh.fetchLarge(name, peers, digest, { atMost: vectorBytes(this.parts), ...hint }),
     )
   }
 
-  async #broadcast(
+  async #downloadBroadcast(
     { digest, since }: Broadcast,
     { donors, neighbours, isFromHead }: ThetaRequest,
   ): Promise<Fetched> {
     const { mesh, states, codecs, parameters } = this.parts
     const fetch = (hash: Hash, codec: CodecName, first: readonly PeerId[] = []) =>
-      fromNearest({ neighbours: first, donors: donors.slice(0, 1), isFromHead }, (peers) =>
+      fetchFromNearest({ neighbours: first, donors: donors.slice(0, 1), isFromHead }, (peers) =>
         mesh.fetchLarge({ kind: 'payload', hash }, peers, hash, {
           atMost: codecNamed(codecs, codec).encodedBytes(parameters),
         }),
       )
     const fetchDelta = async ({ payload, codec }: Delta): Promise<Uint8Array | BulkContent> => {
       if (neighbours === undefined) return fetch(payload, codec)
-      const shelved = fetch(payload, codec, neighbours).then((delta) => this.#deltas.add(payload, delta))
-      await this.#awaitable(payload, shelved)
+      const cached = fetch(payload, codec, neighbours).then((delta) => this.#deltas.add(payload, delta))
+      await this.#trackArrival(payload, cached)
       return this.#deltas.open(payload) ?? fetch(payload, codec)
     }
     const held = this.#versionWith(since?.digest)
@@ -189,8 +203,11 @@ export class ModelFetches {
   }
 }
 
-/** A download turns to its next donor after a second, which a busy head often takes to answer. */
-function fromNearest(
+/**
+ * Downloads from the neighbours first, and then from the donors. A team head is asked alone, because a download moves
+ * on to its next source after a second, and a busy team head often takes that long to answer.
+ */
+function fetchFromNearest(
   { neighbours = [], donors, isFromHead }: Pick<ThetaRequest, 'neighbours' | 'donors' | 'isFromHead'>,
   fetch: (peers: readonly PeerId[]) => Promise<Fetched>,
 ): Promise<Fetched> {

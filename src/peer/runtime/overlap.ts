@@ -1,5 +1,8 @@
-// Gives any trainer the steps ahead that a user's loop takes by itself. They read the data that the last round left,
-// which the leader saves for the next one.
+// Overlaps training with communication, for any trainer. A user's training loop does the same by itself.
+//
+// After a round, the worker keeps training on that round's unread data, which the leader reserves for its next round.
+// These are the "steps ahead". If the next round does begin with that data, their update is added to the round's base
+// version, and they count as its first steps. Otherwise they are discarded. Either way, no step is contributed twice.
 import { inSlices } from '../../base/slices.js'
 import { sum } from '../../base/statistics.js'
 import { StepsAhead } from '../../base/steps-ahead.js'
@@ -16,12 +19,15 @@ import { subtract } from '../../protocol/vectors/vector.js'
 import type { TimeTracker } from './work.js'
 import type { World } from './world.js'
 
-/** The trainer loads the parameters for each call, so it gets at most this many between two rounds. */
-const mostCalls = 24
+/**
+ * The steps ahead are divided into at most this many calls, because the trainer reloads the parameters for each call.
+ */
+const maxCalls = 24
 
+/** A round's result. `aheadMs` is the part of its training time that was spent before the round began. */
 export type OverlappedResult = RoundResult & { readonly aheadMs?: number }
 
-/** Operations on slices of at most `sliceValues`. */
+/** Vector arithmetic on slices of at most `sliceValues` elements. */
 export interface SliceArithmetic {
   subtract(x: Float32Array, y: Float32Array, into: Float32Array): Promise<void>
   /** Subtracts a pseudo-gradient from `position`, and adds it to `moved`. */
@@ -39,14 +45,15 @@ export const plainArithmetic: SliceArithmetic = {
 }
 
 export class Overlap {
-  /** The parameters after the latest step. Empty until a round is to be followed by steps ahead. */
+  /** The worker's current parameters. The array is empty until the first round that allows steps ahead. */
   #position = new Float32Array()
-  /** The pseudo-gradient of the steps ahead, and then that of their whole round. */
+  /** The accumulated pseudo-gradient of the steps ahead. The rest of their round is then added to it. */
   #moved = new Float32Array()
-  /** The latest round, and the steps that it took. */
+  /** The latest finished round and its number of steps. It is null once steps ahead have been started from it. */
   #last: { readonly round: Planned; readonly steps: number } | null = null
+  /** The steps ahead and the data that they read, until a round adopts them or they are discarded. */
   #ahead: { readonly data: Planned; readonly steps: StepsAhead<readonly StepProgress[]> } | null = null
-  /** Resolves once earlier work no longer uses the trainer or these vectors. */
+  /** Resolves once earlier work no longer uses the trainer, `#position` or `#moved`. */
   #idle: Promise<unknown> = Promise.resolve()
 
   constructor(
@@ -58,22 +65,23 @@ export class Overlap {
     private readonly arithmetic = plainArithmetic,
   ) {}
 
-  /** Takes a round, which includes the steps ahead if it begins with their data. */
+  /** Trains a round. The steps ahead count towards it if it begins with their data. */
   train(
     round: Round,
     attempt: { readonly aborted: boolean },
     onStep: (report: StepProgress) => void,
   ): Promise<OverlappedResult> {
-    if (round.plan?.ahead === undefined && this.#position.length === 0) return this.#call(round, onStep)
+    if (round.plan?.ahead === undefined && this.#position.length === 0) return this.#runTrainer(round, onStep)
     const result = whileKept(round.theta, () => this.#train(round, attempt, onStep))
     this.#idle = result.catch(() => {})
     return result
   }
 
   /**
-   * Trains on from the end of the latest round.
+   * Starts the steps ahead from the end of the latest round, if its plan allows any.
    *
-   * @param resultRead resolves once that round's pseudo-gradient may be overwritten; by default it may be at once
+   * @param resultRead resolves once the caller has read that round's pseudo-gradient, which these steps overwrite. Omit
+   *   it if the pseudo-gradient has been read already.
    */
   goOn(resultRead?: Promise<void>): void {
     const last = this.#last
@@ -81,20 +89,20 @@ export class Overlap {
     const plan = last?.round.plan
     if (last === null || plan?.ahead === undefined) return
     const data = restOf({ ...last.round, plan }, last.steps)
-    const each = this.usesOneCall ? plan.ahead : Math.ceil(plan.ahead / mostCalls)
+    const stepsPerCall = this.usesOneCall ? plan.ahead : Math.ceil(plan.ahead / maxCalls)
     let taken = 0
     const steps = new StepsAhead({
-      most: Math.floor(plan.ahead / each),
+      most: Math.floor(plan.ahead / stepsPerCall),
       step: async (stop) => {
         if (this.usesOneCall) stop.addEventListener('abort', () => this.trainer.cutShort?.())
         const reports: StepProgress[] = []
-        const round = { ...cutAt(restOf(data, taken), each), theta: this.#position }
-        const result = await this.#call(round, (report) => reports.push(report))
+        const round = { ...cutAt(restOf(data, taken), stepsPerCall), theta: this.#position }
+        const result = await this.#runTrainer(round, (report) => reports.push(report))
         if (resultRead !== undefined) await resultRead
         if (taken === 0 && !this.usesOneCall) this.#moved.fill(0)
         await (this.usesOneCall ? this.#setMoved(result.gradient) : this.#advance(result.gradient))
-        taken += each
-        // After an engine has failed, the trainer takes the steps again, and reports them again.
+        taken += stepsPerCall
+        // If an engine fails, the trainer repeats the steps and their reports, so only the last reports count.
         return reports.slice(-result.steps)
       },
     })
@@ -103,12 +111,14 @@ export class Overlap {
 
   /** Discards the steps ahead. Resolves once the trainer is free. */
   drop(): Promise<unknown> {
-    this.#idle = this.#stop()
+    this.#idle = this.#stopStepsAhead()
     return this.#idle
   }
 
-  /** A failure is left to the next round, which meets it again if it lasts. */
-  async #stop(): Promise<readonly StepProgress[]> {
+  /**
+   * Stops the steps ahead and returns their reports. Errors are ignored, as a lasting one also fails the next round.
+   */
+  async #stopStepsAhead(): Promise<readonly StepProgress[]> {
     const stopped = this.#ahead?.steps.stop().catch(() => [])
     this.#ahead = null
     await this.#idle
@@ -120,22 +130,23 @@ export class Overlap {
   ): Promise<OverlappedResult> {
     const beganAt = this.world.now()
     const data = this.#ahead?.data
-    const taken = await this.#stop()
+    const taken = await this.#stopStepsAhead()
     const waitedMs = this.world.now() - beganAt
-    const ahead = data === undefined ? 0 : stepsDone(round, data, taken.length)
+    const ahead = data === undefined ? 0 : countCoveredSteps(round, data, taken.length)
     if (this.#position.length === 0)
       [this.#position, this.#moved] = [0, 1].map(() => new Float32Array(theta.length))
     if (ahead === 0) this.#moved.fill(0)
     await this.#rebase(theta)
     if (attempt.aborted) throw new RoundAborted()
     for (const [i, report] of taken.slice(0, ahead).entries()) onStep({ ...report, step: i + 1 })
-    const rest = await this.#call({ ...shortened(round, ahead, waitedMs), theta: this.#position }, (report) =>
-      onStep({ ...report, step: ahead + report.step }),
+    const rest = await this.#runTrainer(
+      { ...remainingRound(round, ahead, waitedMs), theta: this.#position },
+      (report) => onStep({ ...report, step: ahead + report.step }),
     )
     await this.#advance(rest.gradient)
     const steps = ahead + rest.steps
     this.#last = { round, steps }
-    // As if all steps had been of this round's size.
+    // The time of the steps ahead is estimated from this round's steps, because their batch share may have differed.
     const aheadMs = (ahead * rest.trainMs) / rest.steps
     const losses = taken.slice(0, ahead).map(({ loss }) => loss)
     return {
@@ -148,7 +159,7 @@ export class Overlap {
     }
   }
 
-  async #call(round: Round, onStep: (report: StepProgress) => void): Promise<RoundResult> {
+  async #runTrainer(round: Round, onStep: (report: StepProgress) => void): Promise<RoundResult> {
     const result = await this.trainer.train(round, (report) => {
       this.time.stepped(report)
       onStep(report)
@@ -157,7 +168,7 @@ export class Overlap {
     return result
   }
 
-  /** Adds the steps ahead to a new version. */
+  /** Sets the position to a new version plus the update of the steps ahead. */
   #rebase(theta: Vector): Promise<void> {
     const [position, moved] = [this.#position, this.#moved]
     return inSlices(this.world, theta.length, async (from, to) => {
@@ -166,7 +177,7 @@ export class Overlap {
     })
   }
 
-  /** Leaves the position behind, which the next round computes anew. */
+  /** Sets the accumulated pseudo-gradient. The position is not updated, because the next round recomputes it. */
   #setMoved(gradient: Vector): Promise<void> {
     return inSlices(this.world, gradient.length, async (from, to) =>
       this.#moved.set(await sliceOf(gradient, from, to), from),
@@ -182,13 +193,14 @@ export class Overlap {
   }
 }
 
-/** How many steps of a round have their data read by these steps ahead. At least one is left to take. */
-function stepsDone(round: Planned, ahead: Planned, taken: number): number {
+/** Counts the steps of a round whose data the steps ahead have covered. The round keeps at least one step to take. */
+function countCoveredSteps(round: Planned, ahead: Planned, taken: number): number {
   if (round.plan === undefined || round.shard !== ahead.shard || round.position !== ahead.position) return 0
   return Math.min(maxSteps(round) - 1, Math.floor((taken * batchShareOf(ahead)) / batchShareOf(round)))
 }
 
-function shortened({ plan, ...round }: Planned, steps: number, ms: number): Planned {
+/** Returns what remains of a round after deducting `steps` from its data and `ms` from its time. */
+function remainingRound({ plan, ...round }: Planned, steps: number, ms: number): Planned {
   if (plan === undefined) return round
   const forMs = plan.forMs && Math.max(1, plan.forMs - ms)
   return restOf({ ...round, plan: { ...plan, forMs } }, steps)

@@ -18,7 +18,7 @@ export interface PayloadFormat {
   readonly fragments: number
   /** The codecs that the run allows. */
   readonly codecs: ReadonlyMap<CodecName, Codec>
-  /** Whether the run merges models that were trained apart. Those are always exact. */
+  /** Whether the run merges models that were trained without a leader. Merges use fp32, whatever the run's codecs. */
   readonly merges?: boolean
   /** Whether the leader compares contributions by their sketches. */
   readonly isWatched?: boolean
@@ -27,7 +27,7 @@ export interface PayloadFormat {
 const codecOf = ({ codec, apart }: Pick<Manifest, 'codec' | 'apart'>, { codecs, merges }: PayloadFormat) =>
   merges && apart !== undefined && codec === fp32.name ? fp32 : codecs.get(codec)
 
-/** Why this codec, fragment or size is not valid in the run; null if it is. */
+/** Explains why a manifest's codec, fragment or size is invalid in this run, or returns null if all are valid. */
 export function formatProblem(
   manifest: Pick<Manifest, 'codec' | 'fragment' | 'bytes' | 'apart'>,
   format: PayloadFormat,
@@ -46,7 +46,7 @@ export function formatProblem(
 export const vectorBytes = ({ parameters }: Pick<PayloadFormat, 'parameters'>): number =>
   parameters * Float32Array.BYTES_PER_ELEMENT
 
-/** The size limit for a run's payloads. Theta counts too, since it is a payload when clusters report. */
+/** Returns the size limit for a run's payloads. It allows for uncompressed parameters, which merges use as payloads. */
 export const maxPayloadBytes = ({ parameters, codecs }: PayloadFormat): number =>
   Math.max(
     vectorBytes({ parameters }),
@@ -57,9 +57,10 @@ const valuesIn = (fragment: number | undefined, parameters: number, fragments: n
   lengthOf(fragmentAt(parameters, fragments, fragment ?? 0))
 
 /**
- * Why a contribution's payload is rejected; null if it is valid. It must not change until this resolves.
+ * Checks a payload's format, hash, values and norm. Returns the reason for rejecting it, or null if it is valid. The
+ * caller must not modify the payload until the promise resolves.
  *
- * @param sketcher is given the decoded values
+ * @param sketcher receives the decoded values
  */
 export async function payloadProblem(
   manifest: Manifest,

@@ -1,5 +1,5 @@
-// Computes where a worker starts a round, and the residual that it has not sent yet. Works in
-// slices, so that the thread can do other work in between.
+// Vector arithmetic on a worker's position, which means its local parameters, and on its residual. All operations work
+// in slices, so that the event loop stays responsive.
 
 import { inSlices } from '../../base/slices.js'
 import { sliceOf, type Vector, type WritableVector } from '../../base/vectors.js'
@@ -20,33 +20,36 @@ export interface UnmergedContribution {
   readonly payload: Uint8Array
   readonly codec: Codec
   readonly fragment: Fragment
-  /** How encoding it changed the residual; null if it was lossless. */
+  /** The residual before and after the contribution was encoded, or null if encoding was lossless. */
   readonly residual: Residual<Vector> | null
 }
 
 export class Positions {
   constructor(private readonly world: Pick<World, 'yieldToEventLoop'>) {}
 
-  /** The worker's position after a contribution of all parameters that started at `start`. */
+  /**
+   * Applies one of the worker's own contributions to `start`, including the part that compression lost. The
+   * contribution must cover all parameters.
+   */
   async after(start: Vector, { payload, codec, residual }: UnmergedContribution): Promise<Float32Array> {
-    return this.#made(start.length, async (from, to) => {
+    return this.#buildInSlices(start.length, async (from, to) => {
       const sent = codec.decode(payload.subarray(codec.encodedBytes(from), codec.encodedBytes(to)), to - from)
       return positionAfter(
         await sliceOf(start, from, to),
         sent,
-        residual && (await partOf(residual, from, to)),
+        residual && (await sliceResidual(residual, from, to)),
       )
     })
   }
 
-  /** Where a round ended that started at `start` and moved by `gradient`. */
+  /** Returns `start - gradient`, the parameters at the end of a round with this pseudo-gradient. */
   endOf(start: Vector, gradient: Vector): Promise<Float32Array> {
-    return this.#made(start.length, async (from, to) =>
+    return this.#buildInSlices(start.length, async (from, to) =>
       subtract(await sliceOf(start, from, to), await sliceOf(gradient, from, to)),
     )
   }
 
-  /** start + share (to - from). */
+  /** Returns `start + share * (to - from)`. */
   async moved(
     start: Float32Array,
     share: number,
@@ -60,24 +63,24 @@ export class Positions {
     return moved
   }
 
-  /** Writes the residual without the share of a round that was not applied. */
-  without(residual: Vector, made: Residual<Vector>, into: WritableVector): Promise<void> {
+  /** Undoes the change that a refused or expired round made to the residual, and writes the result to `into`. */
+  without(residual: Vector, change: Residual<Vector>, into: WritableVector): Promise<void> {
     return inSlices(this.world, residual.length, async (from, to) =>
-      into.set(withoutRound(await sliceOf(residual, from, to), await partOf(made, from, to)), from),
+      into.set(withoutRound(await sliceOf(residual, from, to), await sliceResidual(change, from, to)), from),
     )
   }
 
   /**
-   * The worker's position if it continues from theta plus everything that it moved but did not send.
+   * Returns theta plus all of the worker's progress that theta lacks: its residual and its pending contributions.
    *
-   * @param unapplied contributions that the residual counts as applied
+   * @param unapplied contributions that have left the residual but are not in theta yet
    */
   async continuedFrom(
     theta: Vector,
     residual: Vector | null,
     unapplied: readonly UnmergedContribution[],
   ): Promise<Float32Array> {
-    const position = await this.#copied(theta)
+    const position = await this.#copy(theta)
     if (residual !== null)
       await inSlices(this.world, position.length, async (from, to) =>
         subtractInPlace(position, await sliceOf(residual, from, to), from),
@@ -91,45 +94,50 @@ export class Positions {
   }
 
   /**
-   * Removes the drift from a position, in place.
+   * Mixes the worker's own parameters into a position, in place (Streaming DiLoCo). The drift is the resulting offset
+   * from the unmixed position. It is recomputed for the updated fragments, and carried over for the others.
    *
-   * @param standing the state after the latest round; null before the first
-   * @param takenIn fragments whose new theta is in this position but was not in that of the latest round
+   * @param previous the state after the latest round, or null before the first round
+   * @param updatedFragments the fragments whose new theta is in this position but was not in the latest round's
    * @returns the new drift
    */
   async mixed(
     position: Float32Array,
-    standing: MixingState | null,
-    takenIn: ReadonlySet<number>,
+    previous: MixingState | null,
+    updatedFragments: ReadonlySet<number>,
     { count, mixing }: { readonly count: number; readonly mixing: number },
   ): Promise<Float32Array> {
-    const drift = standing === null ? new Float32Array(position.length) : await this.#copied(standing.drift)
+    const drift = previous === null ? new Float32Array(position.length) : await this.#copy(previous.drift)
     for (let index = 0; index < count; index++) {
       const { start, end } = fragmentAt(position.length, count, index)
-      const stood = takenIn.has(index) ? (standing?.end ?? null) : null
+      const previousEnd = updatedFragments.has(index) ? (previous?.end ?? null) : null
       await inSlices(this.world, end - start, (from, to) => {
         const at = (values: Float32Array) => values.subarray(start + from, start + to)
-        mixIn(at(position), at(drift), stood && at(stood), mixing)
+        mixIn(at(position), at(drift), previousEnd && at(previousEnd), mixing)
       })
     }
     return drift
   }
 
-  #copied(values: Vector): Promise<Float32Array> {
-    return this.#made(values.length, (from, to) => sliceOf(values, from, to))
+  #copy(values: Vector): Promise<Float32Array> {
+    return this.#buildInSlices(values.length, (from, to) => sliceOf(values, from, to))
   }
 
-  async #made(
+  async #buildInSlices(
     length: number,
     part: (from: number, to: number) => Promise<Float32Array>,
   ): Promise<Float32Array> {
-    const made = new Float32Array(length)
-    await inSlices(this.world, length, async (from, to) => made.set(await part(from, to), from))
-    return made
+    const result = new Float32Array(length)
+    await inSlices(this.world, length, async (from, to) => result.set(await part(from, to), from))
+    return result
   }
 }
 
-const partOf = async ({ before, after }: Residual<Vector>, from: number, to: number): Promise<Residual> => ({
+const sliceResidual = async (
+  { before, after }: Residual<Vector>,
+  from: number,
+  to: number,
+): Promise<Residual> => ({
   before: await sliceOf(before, from, to),
   after: await sliceOf(after, from, to),
 })

@@ -1,4 +1,6 @@
-// Measures on the validation set what a short step along a contribution does for the model.
+// Probes a suspect worker's contribution: measures how much a short step along it lowers the validation loss,
+// and the same for another worker's contribution. The core compares the two. If a probe cannot be run, the
+// contribution is accepted.
 import type { Version } from '../../base/ids.js'
 import { keep, sliceOf, type Vector, whileKept, wholeOf } from '../../base/vectors.js'
 import type { EffectOf } from '../../protocol/core/events.js'
@@ -10,7 +12,9 @@ import type { Contributions } from './contributions.js'
 import type { Dispatch } from './driver.js'
 import { reasonOf } from './reason.js'
 
-/** Suspects that are in step with the others start from one version, and a slower one from another. */
+/**
+ * The number of base versions to retain: one for suspects in step with the other workers, and one for a slower suspect.
+ */
 const basesKept = 2
 
 export interface ProbeParts {
@@ -27,16 +31,17 @@ export class Probes {
 
   constructor(private readonly parts: ProbeParts) {}
 
+  /** Retains the version from which a suspect's round starts, so that its contribution can be probed later. */
   keepBase(version: Version): void {
-    const keepIt = (theta: Vector | undefined) => {
+    const retain = (theta: Vector | undefined) => {
       if (theta === undefined || this.#bases.has(version)) return
       this.#bases.set(version, { theta, release: keep(theta) })
       for (const old of [...this.#bases.keys()].slice(0, -basesKept)) this.#drop(old)
     }
-    // Without it, only a probe is left out.
+    // A failure is ignored, because it only means that a probe is skipped.
     this.parts
       .theta(version)
-      .then(keepIt)
+      .then(retain)
       .catch(() => {})
   }
 
@@ -46,7 +51,7 @@ export class Probes {
 
   probe(effect: EffectOf<'probe'>): void {
     const { warn, dispatch } = this.parts
-    void this.#gains(effect)
+    void this.#measureGains(effect)
       .catch((error) => {
         warn(
           `Could not test a suspect contribution on the validation set, so it is accepted: ${reasonOf(error)}`,
@@ -56,8 +61,11 @@ export class Probes {
       .then((gains) => dispatch({ type: 'probed', assignment: effect.assignment, gains }))
   }
 
-  /** Null if the version or a payload is gone, as when the worker was not suspected before its round. */
-  async #gains({ base, own, other, batches }: EffectOf<'probe'>): Promise<Gains | null> {
+  /**
+   * Measures by how much each of the two steps lowers the loss. Returns null if the base version or a payload is gone,
+   * which can happen if the worker became a suspect only after its round began.
+   */
+  async #measureGains({ base, own, other, batches }: EffectOf<'probe'>): Promise<Gains | null> {
     const { contributions, codecs, evaluate } = this.parts
     const theta = this.#bases.get(base)?.theta ?? (await this.parts.theta(base))
     if (theta === undefined) return null
@@ -66,15 +74,15 @@ export class Probes {
       for (const { payload, codec, share } of [own, other]) {
         const bytes = await contributions.held(payload)
         if (bytes === null) return null
-        stepped.push(along(theta, decoded(bytes, theta.length, codecNamed(codecs, codec)), share))
+        stepped.push(stepAlong(theta, decoded(bytes, theta.length, codecNamed(codecs, codec)), share))
       }
       const losses: number[] = []
       for (const vector of [theta, ...stepped])
         losses.push((await evaluate(isLarge(theta.length) ? vector : await wholeOf(vector), batches)).loss)
       const [before, ...after] = losses
-      // A loss that is no number is as bad as any.
-      const [ofOwn, ofOther] = after.map((loss) => (Number.isNaN(loss) ? -Infinity : before - loss))
-      return { own: ofOwn, other: ofOther }
+      // A loss of NaN counts as the worst possible result.
+      const [ownGain, otherGain] = after.map((loss) => (Number.isNaN(loss) ? -Infinity : before - loss))
+      return { own: ownGain, other: otherGain }
     })
   }
 
@@ -84,8 +92,8 @@ export class Probes {
   }
 }
 
-/** theta - share * g, computed as it is read. */
-const along = (theta: Vector, g: Vector, share: number): Vector => ({
+/** Returns `theta - share * g` as a vector that is computed lazily. */
+const stepAlong = (theta: Vector, g: Vector, share: number): Vector => ({
   length: theta.length,
   read: async (from, to) => {
     const [start, step] = await Promise.all([sliceOf(theta, from, to), sliceOf(g, from, to)])

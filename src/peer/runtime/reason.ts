@@ -1,4 +1,4 @@
-// Why something failed, in a text short enough for messages to peers and entries in the ledger.
+// Turns an error into a text that is short enough for messages to peers and for ledger entries.
 
 const maxChars = 1_000
 

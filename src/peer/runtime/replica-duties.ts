@@ -1,5 +1,11 @@
-// Carries out a replica's effects: its log, payloads, outer steps and snapshots. Each is durable before the
-// core is told.
+// Carries out a replica's effects on its log, payloads, outer state and snapshots.
+//
+// Two rules keep the core's view correct. First, a write is reported to the core, and messages that depend on it are
+// sent, only once it is durable. Second, installing a snapshot replaces the outer state, so the results of outer steps
+// and saves that began earlier are discarded.
+//
+// A failed write to the log stops the peer. A failed outer step or download is reported to the core unless the error is
+// fatal, and a snapshot that cannot be saved only causes a warning.
 import type { CodecName } from '../../base/codec-names.js'
 import type { Hash, Index, PeerId, Version } from '../../base/ids.js'
 import { heartbeatMs, silenceMs } from '../../protocol/core/deadlines.js'
@@ -19,26 +25,26 @@ import { reasonOf } from './reason.js'
 import type { SwarmMesh } from './swarm-mesh.js'
 import type { World } from './world.js'
 
-/** The ledger's entries and the peer's votes, which become durable in the order of the calls. */
+/** The durable Raft log: the ledger's entries and the peer's votes. Writes become durable in the order of the calls. */
 export interface DurableEntries {
   persist(hard: HardState | null, entries: readonly Entry[]): Promise<void>
   /** Drops the entries up to `base`, or all of them if the log has no such entry or starts later. */
   compact(base: LogPoint): Promise<void>
-  /** Drops all entries once `ready` resolves; votes stay. */
+  /** Drops all entries once `ready` resolves, and restarts the log after `base`. The votes are kept. */
   beginAnew(base: LogPoint, ready: Promise<void>): Promise<void>
 }
 
 /** Versions of the outer state that survive a restart. Calls take effect in order. */
 export interface DurableSnapshots<Whole> {
   save(snapshot: Whole): Promise<void>
-  /** Like `save`, for a snapshot that replaces the current state: later versions become useless. */
+  /** Saves a snapshot that replaces the current state, and deletes the snapshots of later versions. */
   replaceBy(snapshot: Whole): Promise<void>
-  /** Opens a version for reading, for as long as the reader needs; null if there is none. */
+  /** Opens a snapshot, which stays readable until it is closed. Returns null if that version is not stored. */
   open(version: Version): Promise<BulkContent | null>
   clear(): Promise<void>
 }
 
-/** A cluster's report, encoded. */
+/** An encoded report, which is a cluster's contribution to the upper swarm. */
 export interface CodedReport {
   readonly payload: Uint8Array
   readonly cut: ChunkLayout
@@ -46,29 +52,29 @@ export interface CodedReport {
   readonly norm: number
 }
 
-/** The latest versions of the outer state, and the steps from each to the next. */
+/** The recent versions of the outer state, and the operations that create new versions. */
 export interface LatestStates<Whole> {
   /** Whether snapshots are served to other peers from disk. */
   readonly isOnDisk: boolean
   /**
    * Takes the outer step of a committed entry.
    *
-   * @param ledger the state after the entry
-   * @param payloads those that the entry refers to
+   * @param ledger the ledger state after the entry
+   * @param payloads the payloads that the entry refers to
    * @throws VersionBroken if the step results in values that are not finite
    */
   next(entry: OuterBody, ledger: LedgerState, payloads: readonly Uint8Array[]): Promise<StateDigests>
-  /** Encodes what the cluster has moved up to the newest version and not reported yet. */
+  /** Encodes the cluster's progress up to the newest version that it has not yet reported to the upper swarm. */
   report(codec: CodecName): Promise<CodedReport>
-  /** Undefined if the version is no longer held. */
+  /** Returns a version's snapshot, or undefined if the version is no longer held. */
   snapshot(version: Version): Promise<Whole | undefined>
-  /** Keeps a snapshot that is read from disk readable, until the returned function is called. */
+  /** Prevents the files of a version from being deleted until the returned function is called. */
   keepState?(version: Version): () => void
   /** Drops the versions that nobody needs any more. */
   keepOnly?(needed: NeededVersions): void
-  /** A version's snapshot, as the bytes that are sent to other peers. */
+  /** Returns a version's snapshot as the bytes that are sent to other peers. */
   encoded(version: Version): Promise<Uint8Array | undefined>
-  /** The ledger of a received snapshot. @throws Error if the bytes are not a snapshot */
+  /** Reads the ledger state from a received snapshot. @throws Error if the bytes are not a snapshot */
   ledgerIn(bytes: Fetched): LedgerState | Promise<LedgerState>
   /**
    * Replaces the current state with a received snapshot.
@@ -78,7 +84,7 @@ export interface LatestStates<Whole> {
   receive(bytes: Fetched, stateDigest: Hash): Promise<{ readonly ledger: LedgerState } & StateDigests>
 }
 
-/** @param use gets undefined if the version is no longer held */
+/** Calls `use` with a snapshot that stays readable meanwhile, or with undefined if the version is no longer held. */
 export async function withSnapshot<Whole, Result>(
   states: LatestStates<Whole>,
   version: Version,
@@ -114,30 +120,36 @@ export interface ReplicaParts<Whole> {
   readonly fail: (error: unknown) => void
 }
 
-/** Allows for theta, the slots of any outer optimizer, and the ledger, which is much smaller. */
+/** The size limit for a downloaded snapshot. It allows for theta, the slots of any outer optimizer, and the ledger. */
 const maxSnapshotBytes = (parameters: number): number => 8 * vectorBytes({ parameters }) + 64 * 2 ** 20
 
-/** Encoded snapshots to cache, since several joining peers may ask for the same one. */
+/** The number of encoded snapshots to cache, since several joining peers may ask for the same version. */
 const encodedKept = 2
 
-/** Offers come with every heartbeat, so this many last as long as a member may be silent. */
+/**
+ * The leader offers a snapshot with every heartbeat, so this many offers cover the time that a member may be silent.
+ */
 const maxOffersKept = silenceMs / heartbeatMs
 
-/** Snapshots to keep in memory as they are offered, once a replica has asked too late. */
+/** Returns how many offered snapshots to keep in memory after a replica has requested a version that was gone. */
 const offersKept = (parameters: number): number =>
   Math.min(maxOffersKept, Math.ceil(16e6 / vectorBytes({ parameters })))
 
 export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
   readonly #encoded = new Map<Version, Promise<Uint8Array | null>>()
-  /** Snapshots that were encoded when they were offered, and how many more will be. */
+  /** The snapshots that were encoded in advance, at the time when the leader offered them. */
   readonly #offered = new Map<Version, Promise<Uint8Array | null>>()
+  /** The number of future offers whose snapshots will be retained. It is 0 until a request comes too late. */
   #offersToKeep = 0
   /** How many times the state has been replaced; results of work that started earlier are discarded. */
   #installs = 0
   /** Resolves once the latest snapshot has been installed. */
   #installing: Promise<void> = Promise.resolve()
-  /** Counts requests for snapshots. Only the latest is answered, or the core would miss that it replaces the state. */
-  #fetches = 0
+  /**
+   * The number of the latest `fetch-snapshot` effect. Only that effect gets an answer: if an earlier one did, the core
+   * would not expect the later snapshot to replace the state.
+   */
+  #latestRequest = 0
 
   constructor(private readonly parts: ReplicaParts<Whole>) {}
 
@@ -157,10 +169,10 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
     this.parts.log.compact(base).catch(this.parts.fail)
   }
 
-  /** Snapshots are cleared first, because without one the log belongs to no replica any more. */
+  /** Deletes this peer's replica state. The snapshots go first, because a log without one no longer makes a replica. */
   forgetReplica(): void {
     const { log, snapshots, fail } = this.parts
-    this.#supersede()
+    this.#invalidate()
     log.beginAnew({ index: 0, term: 0 }, snapshots.clear()).catch(fail)
   }
 
@@ -189,7 +201,7 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
       })
   }
 
-  /** Null if a snapshot has replaced the state that the step would start from. */
+  /** Takes an outer step. Returns null if a snapshot has meanwhile replaced the state that it would start from. */
   async #apply({ entry, ledger, donors }: EffectOf<'apply-outer'>, installs: number) {
     const { contributions, states } = this.parts
     const payloads = await Promise.all(payloadsOf(entry).map((name) => contributions.payload(name, donors)))
@@ -197,10 +209,7 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
     return installs === this.#installs ? states.next(entry, ledger, payloads) : null
   }
 
-  /**
-   * Encodes what the cluster has moved as a contribution to the upper swarm. It is durable before it is
-   * reported.
-   */
+  /** Encodes the cluster's progress as a contribution to the upper swarm, and stores it before telling the core. */
   makeReport({ round, codec, speed, loss }: EffectOf<'make-report'>): void {
     const { states, contributions, dispatch } = this.parts
     const make = async () => {
@@ -231,7 +240,10 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
     )
   }
 
-  /** The leader has offered this version to a replica. In a fast run, it may be gone before the request arrives. */
+  /**
+   * Retains a version that the leader has offered to a replica, because in a fast run it may be gone before the request
+   * arrives. Retaining is costly, so it begins only after a request has come too late.
+   */
   keepOffered(version: Version): void {
     if (this.#offersToKeep === 0 || this.#offered.has(version)) return
     const { states, parameters, world } = this.parts
@@ -243,13 +255,16 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
       return
     }
     const encoded = states.encoded(version).then((bytes) => bytes ?? null)
-    // A request for it then encodes it again, and gets the error.
+    // If encoding fails, a later request encodes the version again and receives the error.
     encoded.catch(() => this.#offered.delete(version))
     this.#offered.set(version, encoded)
     for (const old of [...this.#offered.keys()].slice(0, -offersKept(parameters))) this.#offered.delete(old)
   }
 
-  /** A version for a replica to start from, encoded once for everyone; a large one comes from a file. */
+  /**
+   * Serves a snapshot to another replica. A small snapshot is encoded once and cached, and a large one
+   * is read from disk.
+   */
   encodedSnapshot(version: Version): Promise<Uint8Array | BulkContent | null> {
     if (this.parts.states.isOnDisk) return this.#snapshotFromFile(version)
     const known = this.#encoded.get(version) ?? this.#offered.get(version)
@@ -269,14 +284,14 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
     return encoded
   }
 
-  /** A transfer may take longer than a version stays in memory, but an open file remains readable. */
+  /** Serves a snapshot from a file, which stays readable even if the transfer outlasts the version. */
   #snapshotFromFile(version: Version): Promise<BulkContent | null> {
     const { states, snapshots } = this.parts
     return withSnapshot(states, version, async (held) => {
       const kept = await snapshots.open(version)
       if (kept === null && held === undefined) this.#offersToKeep = maxOffersKept
       if (kept !== null || held === undefined) return kept
-      // Queued together, because saving a newer snapshot in between could delete this one.
+      // Both calls are queued together, because saving a newer snapshot between them could delete this one.
       const [, opened] = await Promise.all([snapshots.save(held), snapshots.open(version)])
       return opened
     })
@@ -284,17 +299,17 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
 
   fetchSnapshot(effect: EffectOf<'fetch-snapshot'>): void {
     const { dispatch, isFatal, fail } = this.parts
-    const fetch = ++this.#fetches
-    this.#fetch(effect, fetch).catch((error) => {
+    const request = ++this.#latestRequest
+    this.#fetchAndInstall(effect, request).catch((error) => {
       if (isFatal(error)) return fail(error)
-      if (fetch === this.#fetches) dispatch({ type: 'snapshot-failed', reason: reasonOf(error) })
+      if (request === this.#latestRequest) dispatch({ type: 'snapshot-failed', reason: reasonOf(error) })
     })
   }
 
-  /** Fetches a snapshot from the first donor that has the right one. */
-  async #fetch(
-    { version, stateDigest, least, donors }: EffectOf<'fetch-snapshot'>,
-    fetch: number,
+  /** Tries the donors in order, and installs the first snapshot that matches the digest and is recent enough. */
+  async #fetchAndInstall(
+    { version, stateDigest, least: minIndex, donors }: EffectOf<'fetch-snapshot'>,
+    request: number,
   ): Promise<void> {
     const { deltaBase, mesh, parameters, isFatal } = this.parts
     const name = { kind: 'snapshot', version } as const
@@ -305,9 +320,9 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
       try {
         const bytes = await mesh.fetchLarge(name, [donor], null, options)
         fetched = bytes
-        // Superseded by a newer request.
-        if (fetch !== this.#fetches) return
-        const installed = this.#installing.then(() => this.#install(bytes, stateDigest, least, fetch))
+        // A newer request has superseded this one.
+        if (request !== this.#latestRequest) return
+        const installed = this.#installing.then(() => this.#install(bytes, stateDigest, minIndex, request))
         this.#installing = installed.catch(() => {})
         return await installed
       } catch (error) {
@@ -320,21 +335,21 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
     throw failure
   }
 
-  async #install(bytes: Fetched, stateDigest: Hash, least: Index, fetch: number): Promise<void> {
+  async #install(bytes: Fetched, stateDigest: Hash, minIndex: Index, request: number): Promise<void> {
     const { states, snapshots, dispatch } = this.parts
-    // Checked first, because after a failure the core continues from the state that it had.
+    // This check must precede any change, because after a failure the core continues from its previous state.
     const { index } = await states.ledgerIn(bytes)
-    if (index < least) throw new Error(`it ends at entry ${index}, before the end of this peer's own`)
+    if (index < minIndex) throw new Error(`it ends at entry ${index}, before the end of this peer's own`)
     const { ledger, digest } = await states.receive(bytes, stateDigest)
     const snapshot = await states.snapshot(ledger.version)
     if (snapshot === undefined) throw new Error(`version ${ledger.version} is missing`)
     await snapshots.replaceBy(snapshot)
-    this.#supersede()
-    if (fetch === this.#fetches) dispatch({ type: 'snapshot-installed', ledger, digest, stateDigest })
+    this.#invalidate()
+    if (request === this.#latestRequest) dispatch({ type: 'snapshot-installed', ledger, digest, stateDigest })
   }
 
   /** Invalidates everything based on the previous state. */
-  #supersede(): void {
+  #invalidate(): void {
     this.#installs++
     this.#encoded.clear()
     this.#offered.clear()

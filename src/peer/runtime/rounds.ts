@@ -1,4 +1,14 @@
-// Carries out a worker's assignments: trains, stores the contribution durably, then reports it.
+// Carries out a worker's rounds.
+//
+// A round computes its starting parameters, trains, encodes the pseudo-gradient with error feedback, and saves the
+// contribution. Only then is it reported to the core, so a restarted worker can always offer the same bytes again. The
+// contribution is kept until its verdict is known.
+//
+// The residual is updated on the assumption that each contribution will be applied, so the next round need not wait for
+// the verdict. If a contribution is refused or expires, its change to the residual is undone.
+//
+// An aborted round is not reported and leaves the residual unchanged. An error in training or encoding fails only the
+// round, but an error in saving stops the peer.
 
 import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Hash, Version } from '../../base/ids.js'
@@ -22,35 +32,39 @@ import { reasonOf } from './reason.js'
 import type { TimeTracker, Work } from './work.js'
 import type { World } from './world.js'
 
-type KeptRecord = Pick<WorkerRecord, 'contributions' | 'residual'> &
+type RestoredRecord = Pick<WorkerRecord, 'contributions' | 'residual'> &
   Partial<Pick<WorkerRecord, 'thetaEnd' | 'drift' | 'takenIn'>>
 
 /** The part of a run's configuration that a worker's rounds depend on. */
 export type RoundRules = Pick<RunConfig, 'compression' | 'fragments'> &
   Partial<Pick<RunConfig, 'data' | 'inner'>>
 
-/** A round, from its start until it has been reported. */
+/** The cancellation state of a round, from its start until it has been reported. */
 export interface Attempt {
   aborted: boolean
+  /** Whether the round should end after its current step. Unlike an aborted round, it still contributes. */
   isCutShort?: boolean
+  /** Whether this is a benchmark, which any real work aborts. */
   readonly isTrial?: true
 }
 
 interface PendingContribution {
   readonly manifest: Manifest
   readonly bytes: Uint8Array
-  /** How encoding it changed the residual; null if it was lossless. */
+  /** The residual before and after the contribution was encoded, or null if encoding was lossless. */
   readonly residual: Residual<Vector> | null
 }
 
-/** Where a round starts; in a run with mixing, also the drift and the contributions that were applied. */
+/**
+ * The starting parameters of a round. With mixing, it also has their drift and the contributions that were mixed in.
+ */
 interface Start {
   readonly position: Vector
   readonly drift: Float32Array | null
   readonly takenIn: readonly AssignmentId[]
 }
 
-/** A round in progress, with only the parts of its start that are still needed: the position is large. */
+/** A round in progress. Its starting parameters are large, so they are retained only if mixing needs them. */
 interface RunningRound {
   readonly result: Promise<OverlappedResult>
   readonly start: Start | { readonly drift: null }
@@ -60,7 +74,7 @@ export interface RoundParts extends Coding {
   readonly trainer: Pick<Trainer, 'train' | 'abort' | 'cutShort'>
   readonly records: WorkerRecords
   readonly run: RoundRules
-  /** Set if the trainer is a GPU that should not wait while parameters are copied and encoded. */
+  /** Whether the trainer runs on a GPU, which should not wait while the host copies and encodes parameters. */
   readonly hasSlowHost?: boolean
   readonly arithmetic?: SliceArithmetic
   readonly time: TimeTracker
@@ -72,25 +86,27 @@ export interface RoundParts extends Coding {
 }
 
 export class Rounds implements Work {
-  /** Finished contributions that are still needed, oldest first. */
-  readonly #kept = new Map<AssignmentId, PendingContribution>()
-  /** What encoding has lost so far, counting unsettled rounds as applied; null if nothing. */
+  /** The finished contributions that await their verdicts, oldest first. */
+  readonly #pending = new Map<AssignmentId, PendingContribution>()
+  /**
+   * The accumulated compression error, assuming that all pending contributions are applied, or null if there is none.
+   */
   #residual: Vector | null = null
   /** A pool of buffers for residuals, each as large as the parameters, reused once no longer needed. */
-  readonly #memory: WritableVector[] = []
-  /** Residuals of rejected contributions, until they have been taken out of `#residual`. */
-  readonly #undone = new Set<Residual<Vector>>()
-  /** The state after the latest round; null if the run does not use mixing. */
-  #standing: MixingState | null = null
-  /** This worker's contributions that have been applied since then, with their fragments. */
+  readonly #bufferPool: WritableVector[] = []
+  /** The residual changes of rejected contributions that have yet to be undone. Their buffers must not be reused. */
+  readonly #toUndo = new Set<Residual<Vector>>()
+  /** The parameters and drift after the latest round. It is null before the first round, and without mixing. */
+  #mixingState: MixingState | null = null
+  /** The fragment of each of this worker's applied contributions that no finished round has mixed in yet. */
   readonly #appliedFragments = new Map<AssignmentId, number>()
   #attempt: Attempt = { aborted: true }
   /** Why the latest round failed; null if it succeeded. */
   #failure: Error | null = null
-  /** Rounds are encoded and settled in turn, because each changes the residual for the next. */
-  readonly #turns = new SerialQueue()
+  /** Serializes encoding and verdicts, because each of them reads the residual that the previous one left. */
+  readonly #queue = new SerialQueue()
   /** Resolves once the latest result in the trainer's memory has been read; the next round overwrites it. */
-  #taken: Promise<unknown> = Promise.resolve()
+  #resultRead: Promise<unknown> = Promise.resolve()
 
   readonly #positions: Positions
   readonly #overlap: Overlap
@@ -100,13 +116,13 @@ export class Rounds implements Work {
     this.#overlap = new Overlap(parts.trainer, parts.time, parts.world, parts.hasSlowHost, parts.arithmetic)
   }
 
-  /** Restores what survived a restart. */
-  restore({ contributions, residual, thetaEnd, drift, takenIn }: KeptRecord): void {
-    for (const { manifest, payload: bytes, residual: made } of contributions) {
-      this.#kept.set(manifest.assignment, { manifest, bytes, residual: made })
+  /** Restores the pending contributions, the residual and the mixing state after a restart. */
+  restore({ contributions, residual, thetaEnd, drift, takenIn }: RestoredRecord): void {
+    for (const { manifest, payload: bytes, residual: change } of contributions) {
+      this.#pending.set(manifest.assignment, { manifest, bytes, residual: change })
     }
     this.#residual = residual
-    if (thetaEnd && drift) this.#standing = { end: thetaEnd.theta, drift }
+    if (thetaEnd && drift) this.#mixingState = { end: thetaEnd.theta, drift }
     if (takenIn !== undefined) this.#appliedFragments.set(takenIn.assignment, takenIn.fragment)
   }
 
@@ -131,11 +147,11 @@ export class Rounds implements Work {
       if (attempt.aborted) throw new RoundAborted()
       return this.parts.trainer.train({ ...round, isTrial: true }, () => {})
     })
-    this.#taken = result.catch(() => {})
+    this.#resultRead = result.catch(() => {})
     return result
   }
 
-  /** Begins work that `abort` ends. */
+  /** Begins a piece of work that `abort` can cancel. A running benchmark is aborted first. */
   newAttempt(): Attempt {
     if (this.#attempt.isTrial) this.abort()
     this.parts.time.begin()
@@ -163,31 +179,31 @@ export class Rounds implements Work {
   }
 
   payload({ assignment, payload }: Manifest): Uint8Array | null {
-    const kept = this.#kept.get(assignment)
+    const kept = this.#pending.get(assignment)
     return kept?.manifest.payload === payload ? kept.bytes : null
   }
 
   held(hash: Hash): Uint8Array | null {
-    for (const { manifest, bytes } of this.#kept.values()) if (manifest.payload === hash) return bytes
+    for (const { manifest, bytes } of this.#pending.values()) if (manifest.payload === hash) return bytes
     return null
   }
 
-  /** If this peer never learned how a contribution was settled, it counts as not applied. */
+  /** Records a verdict and drops the contribution. If the verdict is unknown, the contribution counts as expired. */
   forget(assignment: AssignmentId, outcome: Verdict['kind'] | null): void {
-    const kept = this.#kept.get(assignment)
+    const kept = this.#pending.get(assignment)
     if (kept === undefined) return
-    this.#kept.delete(assignment)
+    this.#pending.delete(assignment)
     const { fragment } = kept.manifest
     if (outcome === 'apply' && fragment !== undefined && this.#mixing > 0)
       this.#appliedFragments.set(assignment, fragment)
     const undone = outcome === 'apply' ? null : kept.residual
-    if (undone !== null) this.#undone.add(undone)
-    this.#turns
+    if (undone !== null) this.#toUndo.add(undone)
+    this.#queue
       .take(async () => {
         await this.parts.records.settle(assignment, outcome ?? 'expire')
         if (undone === null) return
         this.#residual = await this.#residualWithout(undone)
-        this.#undone.delete(undone)
+        this.#toUndo.delete(undone)
       })
       .catch(this.parts.fail)
   }
@@ -200,17 +216,17 @@ export class Rounds implements Work {
     codec: CodecName,
   ): Promise<void> {
     const beganAt = this.parts.world.now()
-    const begun = await this.#start(attempt, assignment, heldAt(assignment.base, theta), without)
-    if (begun === null) return
-    const result = await begun.result
-    const finished = this.#turns.take(() =>
-      this.#finish(attempt, assignment, begun.start, result, codec, beganAt),
+    const running = await this.#start(attempt, assignment, heldAt(assignment.base, theta), without)
+    if (running === null) return
+    const result = await running.result
+    const finished = this.#queue.take(() =>
+      this.#finish(attempt, assignment, running.start, result, codec, beganAt),
     )
-    this.#taken = finished.catch(() => {})
+    this.#resultRead = finished.catch(() => {})
     await finished
   }
 
-  /** Keeps the version until the trainer has it, as the round may have to wait for its data. */
+  /** Retains the base version until the trainer has received it, because the round may have to wait for its data. */
   async #start(
     attempt: Attempt,
     assignment: Assignment,
@@ -218,23 +234,23 @@ export class Rounds implements Work {
     without: readonly AssignmentId[],
   ): Promise<RunningRound | null> {
     const starting = this.startFrom(held, without)
-    // Avoids an unhandled rejection meanwhile; a failure still fails this round.
+    // This avoids an unhandled rejection before the promise is awaited. An error still fails the round.
     starting.catch(() => {})
-    return whileKept(await held, async () => this.#begin(attempt, assignment, await starting))
+    return whileKept(await held, async () => this.#startTrainer(attempt, assignment, await starting))
   }
 
-  /** Null if the round has been aborted. */
-  async #begin(
+  /** Starts training once the shard and the trainer are ready. Returns null if the round was aborted meanwhile. */
+  async #startTrainer(
     attempt: Attempt,
     { id, shard, position, steps, plan }: Assignment,
     start: Start,
   ): Promise<RunningRound | null> {
     await this.parts.ensureShard(shard)
-    await this.#taken
+    await this.#resultRead
     if (attempt.aborted) return null
     const round = { theta: start.position, shard, position, steps, ...(plan !== undefined && { plan }) }
     const result = this.#overlap.train(round, attempt, ({ step, loss, ms }) => {
-      // The trainer may not have had the round yet when it was told.
+      // Repeat the request, because the first one may have reached the trainer before the round did.
       if (attempt.isCutShort) this.parts.trainer.cutShort?.()
       this.parts.dispatch({ type: 'stepped', assignment: id, step, loss, ms })
     })
@@ -243,14 +259,22 @@ export class Rounds implements Work {
 
   /** Resolves once the trainer's latest result has been read. Steps ahead are discarded. */
   async trainerIsFree(): Promise<void> {
-    await this.#taken
+    await this.#resultRead
     await this.#overlap.drop()
   }
 
+  /**
+   * Computes the parameters from which a round starts. With fragments, they include the unsent progress
+   * in the residual.
+   *
+   * @param held the parameters of the base version
+   * @param without this worker's pending contributions that the base version lacks, which are applied on top of it
+   */
   async startFrom(held: Promise<Vector>, without: readonly AssignmentId[]): Promise<Start> {
     const { fragments } = this.parts.run
-    // Chosen now: anything settled earlier changes the residual first, anything later does not count yet.
-    const own = without.flatMap((id) => this.#kept.get(id) ?? [])
+    // The contributions are selected before any await, so that they match the residual: earlier verdicts are already
+    // queued, and later verdicts will be queued behind this computation.
+    const own = without.flatMap((id) => this.#pending.get(id) ?? [])
     const unapplied = ({ length }: Vector) =>
       own.map(
         ({ manifest, bytes: payload, residual }): UnmergedContribution => ({
@@ -263,15 +287,15 @@ export class Rounds implements Work {
       for (const one of unapplied(position)) position = await this.#positions.after(position, one)
       return { position, drift: null, takenIn: [] }
     }
-    // Avoids an unhandled rejection meanwhile; a failure still fails this round.
+    // This avoids an unhandled rejection before the promise is awaited. An error still fails the round.
     held.catch(() => {})
-    return this.#turns.take(async () => {
+    return this.#queue.take(async () => {
       const theta = await held
       const position = await this.#positions.continuedFrom(theta, this.#residual, unapplied(theta))
       if (this.#mixing === 0) return { position, drift: null, takenIn: [] }
       const takenIn = [...this.#appliedFragments.keys()]
       const taken = new Set(this.#appliedFragments.values())
-      const drift = await this.#positions.mixed(position, this.#standing, taken, fragments)
+      const drift = await this.#positions.mixed(position, this.#mixingState, taken, fragments)
       return { position, drift, takenIn }
     })
   }
@@ -285,15 +309,17 @@ export class Rounds implements Work {
     return { codec, fragment: fragmentAt(parameters, fragmentCount(this.parts.run), fragment) }
   }
 
-  async #residualWithout(made: Residual<Vector> | null): Promise<Vector | null> {
+  /** Returns the residual with one round's change undone. The current residual is not modified. */
+  async #residualWithout(change: Residual<Vector> | null): Promise<Vector | null> {
     const residual = this.#residual
-    if (made === null || residual === null) return residual
-    if (residual === made.after) return made.before
-    const rest = await this.#memoryFor(residual.length)
-    await this.#positions.without(residual, made, rest)
+    if (change === null || residual === null) return residual
+    if (residual === change.after) return change.before
+    const rest = await this.#acquireBuffer(residual.length)
+    await this.#positions.without(residual, change, rest)
     return rest
   }
 
+  /** Encodes, saves and reports a trained round. The residual and the mixing state change only once it is saved. */
   async #finish(
     attempt: Attempt,
     { id, base, fragment, head, team }: Assignment,
@@ -303,16 +329,16 @@ export class Rounds implements Work {
     beganAt: number,
   ) {
     // An earlier contribution for the same assignment was never reported; this one replaces it.
-    const before = await this.#residualWithout(this.#kept.get(id)?.residual ?? null)
+    const before = await this.#residualWithout(this.#pending.get(id)?.residual ?? null)
     if (attempt.aborted) return
     const { gradient, steps, meanLoss: loss, trainMs, aheadMs } = result
-    // Further steps change the inner state, so they have to wait whenever that is saved.
-    const goesOnEarly = this.parts.hasSlowHost && this.parts.records.needsInner === false
-    const inner = goesOnEarly ? null : result.inner
-    if (goesOnEarly) this.#overlap.goOn(this.#turns.settled())
+    // Steps ahead modify the optimizer state, so they can start before the save only if that state is not part of it.
+    const continuesEarly = this.parts.hasSlowHost && this.parts.records.needsInner === false
+    const inner = continuesEarly ? null : result.inner
+    if (continuesEarly) this.#overlap.goOn(this.#queue.settled())
     const { density, feedback } = this.parts.run.compression
-    const of = fragment === undefined ? {} : { fragment }
-    const into = await this.#memoryFor(gradient.length, before)
+    const fragmentField = fragment === undefined ? {} : { fragment }
+    const into = await this.#acquireBuffer(gradient.length, before)
     const {
       payload,
       cut,
@@ -323,7 +349,7 @@ export class Rounds implements Work {
       residual: before,
       into,
       codec,
-      fragment: this.#formatOf({ codec, ...of }, gradient.length).fragment,
+      fragment: this.#formatOf({ codec, ...fragmentField }, gradient.length).fragment,
       density,
       feedback,
     })
@@ -333,7 +359,7 @@ export class Rounds implements Work {
       base,
       steps,
       codec,
-      ...of,
+      ...fragmentField,
       norm,
       speed: (steps * 1000) / trainMs,
       ...(aheadMs !== undefined && { aheadMs }),
@@ -342,25 +368,28 @@ export class Rounds implements Work {
       ...(this.parts.run.data?.at === 'home' &&
         (head ?? team) !== undefined && { staysInSite: true as const }),
     }
-    const made = after === null ? null : { before: before ?? new Float32Array(after.length), after }
-    const standing =
+    const change = after === null ? null : { before: before ?? new Float32Array(after.length), after }
+    const mixingState =
       start.drift === null
         ? null
         : { end: await this.#positions.endOf(start.position, gradient), drift: start.drift }
-    const kept = { thetaEnd: standing?.end ?? null, ...(standing !== null && { drift: standing.drift }) }
+    const kept = {
+      thetaEnd: mixingState?.end ?? null,
+      ...(mixingState !== null && { drift: mixingState.drift }),
+    }
     try {
-      await this.parts.records.save({ contribution: { manifest, payload }, inner, residual: made, ...kept })
-      // It will not be reported, so there will be no verdict either.
+      await this.parts.records.save({ contribution: { manifest, payload }, inner, residual: change, ...kept })
+      // An aborted round is never reported and gets no verdict, so it is marked as expired here.
       if (attempt.aborted) return await this.parts.records.settle(id, 'expire')
     } catch (error) {
       return this.parts.fail(error)
     }
     this.#residual = after
-    this.#standing = standing
+    this.#mixingState = mixingState
     if (start.drift !== null) for (const taken of start.takenIn) this.#appliedFragments.delete(taken)
-    this.#kept.set(id, { manifest, bytes: payload, residual: made })
+    this.#pending.set(id, { manifest, bytes: payload, residual: change })
     this.#failure = null
-    if (!goesOnEarly) this.#overlap.goOn()
+    if (!continuesEarly) this.#overlap.goOn()
     const busyMs = Math.max(0, this.parts.world.now() - beganAt - trainMs + (aheadMs ?? 0))
     this.parts.dispatch({
       type: 'trained',
@@ -368,20 +397,24 @@ export class Rounds implements Work {
     })
   }
 
-  /** @param spared a vector that is in use although no round refers to it yet */
-  async #memoryFor(length: number, spared: Vector | null = null): Promise<WritableVector> {
-    const kept = [...this.#kept.values()].flatMap(({ residual }) => residual ?? [])
-    const needed = [...kept, ...this.#undone].flatMap(({ before, after }) => [before, after])
-    const inUse = new Set([this.#residual, spared, ...needed])
-    const free = this.#memory.find((values) => !inUse.has(values))
+  /**
+   * Returns an unused buffer from the pool, or allocates a new one.
+   *
+   * @param reserved a buffer that is in use although no round refers to it yet
+   */
+  async #acquireBuffer(length: number, reserved: Vector | null = null): Promise<WritableVector> {
+    const kept = [...this.#pending.values()].flatMap(({ residual }) => residual ?? [])
+    const needed = [...kept, ...this.#toUndo].flatMap(({ before, after }) => [before, after])
+    const inUse = new Set([this.#residual, reserved, ...needed])
+    const free = this.#bufferPool.find((values) => !inUse.has(values))
     if (free !== undefined) return free
     const values = (await this.parts.newVector?.(length)) ?? new Float32Array(length)
-    this.#memory.push(values)
+    this.#bufferPool.push(values)
     return values
   }
 }
 
-/** @throws Error if the version is no longer held here */
+/** Loads a version's parameters. @throws Error if this peer no longer holds the version */
 export async function heldAt(version: Version, theta: () => Promise<Vector | undefined>): Promise<Vector> {
   const values = await theta()
   if (values === undefined) throw new Error(`this peer no longer has version ${version}`)

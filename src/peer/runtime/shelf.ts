@@ -1,40 +1,42 @@
-// The latest contents by name, kept for other peers to download.
+// A cache of the most recently added contents, keyed by hash, for other peers to download.
 import type { Hash } from '../../base/ids.js'
 import type { BulkContent, Fetched } from '../../protocol/ports/mesh.js'
 import { release } from './contents.js'
 
-/** A file is closed once it is off the shelf and nobody reads it. */
+/**
+ * Entries are reference-counted, so a file is closed only once it has been evicted and its last reader has closed it.
+ */
 export class Shelf {
-  readonly #all = new Map<Hash, { readonly content: Fetched; users: number }>()
+  readonly #entries = new Map<Hash, { readonly content: Fetched; users: number }>()
 
-  constructor(private readonly size: number) {}
+  constructor(private readonly capacity: number) {}
 
   add(name: Hash, content: Fetched): void {
     this.#remove(name)
-    this.#all.set(name, { content, users: 1 })
-    for (const old of [...this.#all.keys()].slice(0, -this.size)) this.#remove(old)
+    this.#entries.set(name, { content, users: 1 })
+    for (const old of [...this.#entries.keys()].slice(0, -this.capacity)) this.#remove(old)
   }
 
   open(name: Hash): Uint8Array | BulkContent | null {
-    const held = this.#all.get(name)
-    if (held === undefined) return null
-    const { content } = held
+    const entry = this.#entries.get(name)
+    if (entry === undefined) return null
+    const { content } = entry
     if (content instanceof Uint8Array) return content
-    held.users++
-    return { bytes: content.bytes, read: content.read, close: () => leave(held) }
+    entry.users++
+    return { bytes: content.bytes, read: content.read, close: () => dropReference(entry) }
   }
 
   clear(): void {
-    for (const name of [...this.#all.keys()]) this.#remove(name)
+    for (const name of [...this.#entries.keys()]) this.#remove(name)
   }
 
   #remove(name: Hash): void {
-    const held = this.#all.get(name)
-    this.#all.delete(name)
-    if (held !== undefined) leave(held)
+    const entry = this.#entries.get(name)
+    this.#entries.delete(name)
+    if (entry !== undefined) dropReference(entry)
   }
 }
 
-function leave(held: { readonly content: Fetched; users: number }): void {
-  if (--held.users === 0) release(held.content)
+function dropReference(entry: { readonly content: Fetched; users: number }): void {
+  if (--entry.users === 0) release(entry.content)
 }

@@ -40,7 +40,7 @@ export function clusterMesh(mesh: Mesh, swarm: string): SwarmMesh {
   }
 }
 
-/** The network for the upper swarm, where clusters are peers too; `reach` maps them to actual connections. */
+/** Returns the network of the upper swarm, in which clusters count as peers. `reach` maps them to real connections. */
 export function upperMesh(
   mesh: SwarmMesh,
   reach: {
@@ -50,9 +50,9 @@ export function upperMesh(
      * need it.
      */
     readonly published: (message: Message) => void
-    /** Replaces clusters by the peers that speak for them. */
+    /** Replaces the ids of clusters with the ids of their speakers. */
     readonly peers: (donors: readonly PeerId[]) => readonly PeerId[]
-    /** Content that this peer's own cluster holds. */
+    /** Returns content that this peer already holds for its own cluster, or null if it has to be downloaded. */
     readonly here: (name: BulkName) => Promise<Uint8Array | null>
   },
 ): SwarmMesh {

@@ -1,4 +1,5 @@
-// A peer's part in one swarm: its core, the driver, and everything that carries out the core's decisions.
+// Assembles a peer's membership of one swarm: the driver with its core, and the components that carry out its effects.
+// Real peers and simulations both use this class, and supply their own network, storage and trainer.
 
 import type { Version } from '../../base/ids.js'
 import type { LedgerState } from '../../protocol/core/ledger/ledger.js'
@@ -29,7 +30,7 @@ import {
 import type { SwarmMesh } from './swarm-mesh.js'
 import type { World } from './world.js'
 
-/** What a replica stores, and the outer states computed from it. */
+/** A replica's durable storage, and the outer states that are computed from it. */
 export interface ReplicaStore<Whole> {
   readonly log: DurableEntries
   readonly payloads: DurablePayloads
@@ -44,11 +45,11 @@ export interface SwarmPeerParts<Whole>
   readonly world: World
   readonly mesh: Omit<SwarmMesh, 'traffic'>
   readonly deltaBase: DeltaBase
-  /** Makes room for a broadcast or a delta; in memory by default. */
+  /** Allocates the buffer for a broadcast or a delta. By default, buffers are in memory. */
   readonly newRoom?: NewRoom
-  /** Absent if this peer keeps no checkpoints. */
+  /** The storage for the best version. It is absent if this peer keeps no checkpoints. */
   readonly bestStore?: BestStore
-  /** Carries out the rounds that the peer is assigned. */
+  /** Creates the components that carry out the peer's rounds. */
   readonly work: (dispatch: Dispatch) => Pick<ExecutorParts, 'rounds' | 'apart'>
   readonly upperModel: FetchParts['upperModel']
   readonly report: (report: Report) => void
@@ -141,7 +142,7 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
       this.best.stepped(before, after)
       if (after.replica !== before.replica) states.keepOnly?.(neededVersions(after))
       if (before.lead !== null && (after.lead === null || after.ended))
-        for (const ofLeader of [broadcasts, probes]) ofLeader.clear()
+        for (const leaderCache of [broadcasts, probes]) leaderCache.clear()
       if (after.ended) fetches.clear()
     }
     this.driver = new Driver(setup, carryOut, world, { ...parts.witness, stepped })

@@ -1,4 +1,4 @@
-// What a peer reports about itself: how it spent its time, its event-loop delay, and what it sent.
+// Collects a peer's usage statistics: its training time, its event-loop delay and its traffic.
 import type { FinalStats } from '../../protocol/core/messages.js'
 import type { Report } from '../../protocol/core/reports.js'
 import type { Traffic } from '../../protocol/ports/mesh.js'
@@ -30,14 +30,14 @@ export class UsageMeter {
     return this.#endedAt
   }
 
-  /** The first round starts; wall-clock time counts from here. */
+  /** Starts the clock at the first round. Later calls have no effect. */
   begin(): void {
     if (this.#beganAt !== null) return
     this.#beganAt = this.now()
     this.delay?.start()
   }
 
-  /** No more rounds follow. The last validation and the final statistics don't count as lost training time. */
+  /** Stops the clock after the last round, so that the final validation does not count as lost training time. */
   finish(): void {
     this.#endedAt ??= this.now()
     this.delay?.stop()

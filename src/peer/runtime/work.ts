@@ -1,4 +1,4 @@
-// What the runtime needs of a worker, whether that is a trainer or a whole cluster.
+// The interfaces through which the runtime drives a worker's rounds and records their time.
 
 import type { CodecName } from '../../base/codec-names.js'
 import type { AssignmentId, Hash } from '../../base/ids.js'
@@ -11,7 +11,7 @@ import type { Coding } from './coding.js'
 /** Carries out a worker's rounds. */
 export interface Work {
   /**
-   * Trains from a version.
+   * Starts a round. Unless it is aborted, its outcome is dispatched as a `trained` or `training-failed` event.
    *
    * @param theta returns the parameters of the assignment's base version; undefined if it is no longer held
    * @param without the worker's own contributions that the version lacks, and from which the round continues
@@ -24,8 +24,9 @@ export interface Work {
     codec: CodecName,
   ): void
   abort(): void
-  /** Absent if this worker cannot head a team. */
+  /** The encoder for a team's average. It is absent if this worker cannot be a team head. */
   readonly coding?: Coding
+  /** Ends the current round after the step in progress. The round still contributes. */
   cutShort?(): void
   /** Takes steps only to time them. Rejects with RoundAborted if other work begins. */
   trial?(round: Round): Promise<RoundResult>
@@ -33,7 +34,11 @@ export interface Work {
   payload(manifest: Manifest): Uint8Array | null
   /** A finished contribution's payload by its hash, for peers that pull it. */
   held(hash: Hash): Uint8Array | null
-  /** A contribution is no longer needed. @param outcome null if this peer never learned how it was settled */
+  /**
+   * Drops a contribution that is no longer needed.
+   *
+   * @param outcome its verdict, or null if this peer never learned it
+   */
   forget(assignment: AssignmentId, outcome: Verdict['kind'] | null): void
 }
 

@@ -3,7 +3,7 @@
 export interface World {
   /** The peer's monotonic clock, in ms. */
   readonly now: () => number
-  /** Its calendar clock, in ms since 1970. This one can jump, and goes on while the machine sleeps. */
+  /** The peer's wall clock, in ms since 1970. It can jump, and it keeps running while the machine sleeps. */
   readonly date: () => number
   /** Runs a function after a delay; call the result to cancel it. */
   readonly later: (afterMs: number, run: () => void) => () => void

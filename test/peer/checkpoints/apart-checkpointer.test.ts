@@ -1,4 +1,4 @@
-// How what a peer trains by itself is stored on its disk.
+// The checkpoint of a model that a peer trains without a leader.
 import assert from 'node:assert/strict'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -12,11 +12,11 @@ import { runConfig } from '../../protocol/swarm/swarms.js'
 const trained = { since: 4, ran: 900, steps: 60, rounds: 2 }
 const model = { vocabulary: 256, layout: layOut([{ name: 'w', shape: [2], decayed: true }]) }
 
-describe('A keeper of what a peer trains by itself', () => {
+describe('The checkpointer for training without a leader', () => {
   let folder = ''
   let now = 0
   const warnings: string[] = []
-  const keeperOf = (id = 'ab') => {
+  const checkpointerOf = (id = 'ab') => {
     const run = { id, genesis: { run: runConfig(), data: {} }, figures: { model }, tokenizer: null, folder }
     return new ApartCheckpointer(
       run as unknown as CheckpointedRun,
@@ -31,12 +31,12 @@ describe('A keeper of what a peer trains by itself', () => {
   })
   afterEach(() => rm(folder, { recursive: true, force: true }))
 
-  it('restores it after a restart, but not once the run includes it', async () => {
-    const keeper = keeperOf()
-    await keeper.keep(Float32Array.of(1, 2), trained)
-    await keeper.keep(Float32Array.of(3, 4), { ...trained, steps: 90, rounds: 3 })
-    await keeper.close()
-    const again = keeperOf()
+  it('restores the model after a restart, but not once the run has merged it', async () => {
+    const checkpointer = checkpointerOf()
+    await checkpointer.keep(Float32Array.of(1, 2), trained)
+    await checkpointer.keep(Float32Array.of(3, 4), { ...trained, steps: 90, rounds: 3 })
+    await checkpointer.close()
+    const again = checkpointerOf()
     await again.restore()
     assert.deepEqual(again.trained, { ...trained, steps: 90, rounds: 3 })
     assert.deepEqual(await again.position(), Float32Array.of(3, 4))
@@ -46,18 +46,18 @@ describe('A keeper of what a peer trains by itself', () => {
     )
     await again.forget()
     assert.equal(again.leftOut(), null)
-    const after = keeperOf()
+    const after = checkpointerOf()
     await after.restore()
     assert.equal(after.trained, null)
     await assert.rejects(after.position(), /has not trained without a leader/)
     assert.deepEqual(warnings, [])
   })
 
-  it('ignores what is damaged or belongs to a different run, and warns about it', async () => {
-    const keeper = keeperOf('other')
-    await keeper.keep(Float32Array.of(1, 2), trained)
+  it('ignores a file that is damaged or belongs to a different run, with a warning', async () => {
+    const checkpointer = checkpointerOf('other')
+    await checkpointer.keep(Float32Array.of(1, 2), trained)
     const path = apartPath(folder, 'bob')
-    const other = keeperOf()
+    const other = checkpointerOf()
     await other.restore()
     assert.equal(other.trained, null)
     await writeFile(path, (await readFile(path)).subarray(0, 40))

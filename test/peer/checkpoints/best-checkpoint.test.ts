@@ -38,7 +38,7 @@ describe('The checkpoint of the best version', () => {
   })
   afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
-  const keeper = (isBestResult = true) =>
+  const newCheckpointer = (isBestResult = true) =>
     new Checkpointer({
       ...{ folder, isBestResult, lossOf: () => null, firstLoss: () => null },
       write: (version, theta, loss, firstLoss) => {
@@ -50,11 +50,11 @@ describe('The checkpoint of the best version', () => {
       report: (report) => reports.push(report),
     })
   const keepBest = (
-    kept: Checkpointer,
+    checkpointer: Checkpointer,
     version: number,
     { loss = 1.5, isHeld = true, isFinal = false } = {},
   ) =>
-    kept.keepBest(
+    checkpointer.keepBest(
       {
         type: 'keep-best',
         best: { version, loss, digest: digestOf(version) },
@@ -66,16 +66,16 @@ describe('The checkpoint of the best version', () => {
   const versions = async () => (await listVersions(folder)).map(({ version }) => version)
   const loaded = (version: number) => loadCheckpoint(versionPath(folder, version), () => layout)
 
-  /** A run whose best version is 2, and whose last is 9. */
-  async function risen(isBestResult = true, loss = 1.5): Promise<void> {
-    const kept = keeper(isBestResult)
-    await keepBest(kept, 2, { loss })
-    await kept.keep(9, thetaOf(9), 3)
+  /** Saves the checkpoints of a run whose best version is 2 and whose last version is 9. */
+  async function saveOverfittedRun(isBestResult = true, loss = 1.5): Promise<void> {
+    const checkpointer = newCheckpointer(isBestResult)
+    await keepBest(checkpointer, 2, { loss })
+    await checkpointer.keep(9, thetaOf(9), 3)
   }
 
-  it('outlasts newer ones and a restart, until there is a better one', async () => {
-    await risen()
-    const restarted = keeper()
+  it('survives pruning and a restart, until there is a better version', async () => {
+    await saveOverfittedRun()
+    const restarted = newCheckpointer()
     await restarted.keep(12, thetaOf(12), null)
     assert.deepEqual(await versions(), [12, 2])
     assert.deepEqual(await copyOf((await restarted.read(2)) ?? assert.fail()), thetaOf(2))
@@ -86,9 +86,10 @@ describe('The checkpoint of the best version', () => {
 
   it('is not written again when its loss becomes known, by this peer or another in the folder', async () => {
     const loss = -1.2345678901234567e-100
-    await keeper().keep(4, thetaOf(4), null)
-    for (const isHeld of [true, false]) assert.equal(await keepBest(keeper(), 4, { loss, isHeld }), true)
-    await keeper().keep(4, thetaOf(4), loss)
+    await newCheckpointer().keep(4, thetaOf(4), null)
+    for (const isHeld of [true, false])
+      assert.equal(await keepBest(newCheckpointer(), 4, { loss, isHeld }), true)
+    await newCheckpointer().keep(4, thetaOf(4), loss)
     assert.deepEqual(written, [4])
     assert.deepEqual(await loaded(4), {
       theta: thetaOf(4),
@@ -105,35 +106,35 @@ describe('The checkpoint of the best version', () => {
     assert.deepEqual(reports[1], best)
   })
 
-  it('is not the only one that gets its loss', async () => {
-    const kept = keeper()
-    await kept.keep(4, thetaOf(4), null)
-    await kept.validated(4, 2.25)
-    await kept.validated(5, 2)
+  it('is not special in recording its loss: any validated checkpoint does', async () => {
+    const checkpointer = newCheckpointer()
+    await checkpointer.keep(4, thetaOf(4), null)
+    await checkpointer.validated(4, 2.25)
+    await checkpointer.validated(5, 2)
     assert.equal((await loaded(4)).metadata?.loss, 2.25)
   })
 
   it('replaces a file with other parameters, or without room for the loss', async () => {
-    await keeper().keep(4, thetaOf(5), null)
-    await keepBest(keeper(), 4)
+    await newCheckpointer().keep(4, thetaOf(5), null)
+    await keepBest(newCheckpointer(), 4)
     assert.deepEqual((await loaded(4)).theta, thetaOf(4))
     await writeSafetensors(versionPath(folder, 6), [{ name: 'all', shape: [3], data: thetaOf(6) }], {
       loss: 'null',
     })
-    await keepBest(keeper(), 6)
+    await keepBest(newCheckpointer(), 6)
     assert.equal((await loaded(6)).metadata?.loss, 1.5)
   })
 
-  it("gives way to an earlier version only on the leader's final word", async () => {
-    await keepBest(keeper(), 6)
-    await keepBest(keeper(), 4)
+  it('is replaced by an earlier version only at the end of the run', async () => {
+    await keepBest(newCheckpointer(), 6)
+    await keepBest(newCheckpointer(), 4)
     assert.deepEqual(await versions(), [6])
-    await keepBest(keeper(), 4, { isFinal: true })
+    await keepBest(newCheckpointer(), 4, { isFinal: true })
     assert.equal((await chooseCheckpoint(folder))?.path, versionPath(folder, 4))
   })
 
-  it('is what a fine-tune uses, unless another is asked for', async () => {
-    await risen()
+  it('is the default of a fine-tune, unless another checkpoint is requested', async () => {
+    await saveOverfittedRun()
     const note = "Using version 2, the run's best (validation loss 1.500); the newest is version 9."
     assert.deepEqual(await chooseCheckpoint(folder), { path: versionPath(folder, 2), note })
     for (const choice of ['last', 9] as const)
@@ -145,7 +146,7 @@ describe('The checkpoint of the best version', () => {
   })
 
   it('is used by other runs only on request', async () => {
-    await risen(false)
+    await saveOverfittedRun(false)
     assert.deepEqual(await chooseCheckpoint(folder), { path: versionPath(folder, 9), note: null })
     assert.equal((await chooseCheckpoint(folder, 'best'))?.path, versionPath(folder, 2))
   })
@@ -159,41 +160,41 @@ describe('The checkpoint of the best version', () => {
       return path
     }
 
-    it('is still what a fine-tune uses, unless the last one is asked for', async () => {
-      await risen()
+    it('is still the default of a fine-tune, unless the last checkpoint is requested', async () => {
+      await saveOverfittedRun()
       assert.equal(await chosen(), versionPath(folder, 2))
       assert.match(await chosen('last'), /apart-wren/)
     })
 
-    it('gives way to the newest version if it is missing, and to that checkpoint only if there is none', async () => {
-      await risen()
+    it('falls back to the newest version if it is missing, and to the unmerged checkpoint only if there is no version', async () => {
+      await saveOverfittedRun()
       await rm(versionPath(folder, 2))
       assert.equal(await chosen(), versionPath(folder, 9))
       await rm(versionPath(folder, 9))
       assert.match(await chosen(), /apart-wren/)
     })
 
-    it('is not what other runs use', async () => {
-      await risen(false)
+    it('is not the default of a run that is not a fine-tune', async () => {
+      await saveOverfittedRun(false)
       assert.match(await chosen(), /apart-wren/)
     })
   })
 
-  it('is said to be no gain if the initial model was as good', async () => {
-    await risen(true, 4.5)
+  it('comes with a note if it is no better than the initial model', async () => {
+    await saveOverfittedRun(true, 4.5)
     assert.match((await chooseCheckpoint(folder))?.note ?? '', /no better than the model .* \(4\.000\)/)
   })
 
-  it('is said to be missing, or unknown', async () => {
-    await keeper().keep(9, thetaOf(9), 3)
+  it('is reported as unknown if none is marked, and as missing if its file is absent', async () => {
+    await newCheckpointer().keep(9, thetaOf(9), 3)
     await assert.rejects(chooseCheckpoint(folder, 'best'), /is known to be the best/)
-    assert.equal(await keepBest(keeper(), 2, { isHeld: false }), false)
+    assert.equal(await keepBest(newCheckpointer(), 2, { isHeld: false }), false)
     assert.match((await chooseCheckpoint(folder))?.note ?? '', /version 9, the newest: .* not have version 2/)
     await assert.rejects(chooseCheckpoint(folder, 'best'), /does not have version 2/)
   })
 
-  it('is named by a file whose damage is reported', async () => {
-    await risen()
+  it('cannot be chosen if best.json is damaged, and the error says so', async () => {
+    await saveOverfittedRun()
     const path = join(folder, 'best.json')
     writeFileSync(path, readFileSync(path).subarray(0, 9))
     await assert.rejects(chooseCheckpoint(folder), /best\.json is damaged/)

@@ -19,7 +19,7 @@ describe('A fine-tune whose first validated version stays the best', () => {
     }
   }
 
-  it('leaves it with a mere worker too, and commands use it', async () => {
+  it('saves that version on a plain worker too, and commands use it', async () => {
     await nest.start({ name: 'base', founder: true, swarm: tinySwarm({ stop: { versions: 1 } }, ['base']) })
       .ended
     const run = {

@@ -1,4 +1,4 @@
-// Keeping the newest model on the peer's own disk, also if several peers share a folder.
+// A peer saves its newest version to disk, even if several peers share a folder.
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -9,7 +9,7 @@ import { tryLock } from '../../../src/peer/store/folder-lock.js'
 import { listVersions, versionPath } from '../../../src/peer/store/versioned-files.js'
 import type { Report } from '../../../src/protocol/core/reports.js'
 
-describe('A keeper of the model', () => {
+describe('The checkpointer', () => {
   let folder = ''
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'skein-keeper-'))
@@ -17,7 +17,7 @@ describe('A keeper of the model', () => {
   afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
   const values = Float32Array.of(1, 2)
-  function keeper(now = () => 0) {
+  function newCheckpointer(now = () => 0) {
     const reports: Report[] = []
     const written: [Version, number | null][] = []
     const write = async (version: Version, _: unknown, loss: number | null) => {
@@ -40,7 +40,7 @@ describe('A keeper of the model', () => {
   const versions = async () => (await listVersions(folder)).map(({ version }) => version)
 
   it('has written the newest version when it is closed, with its loss, and reports the path', async () => {
-    const { kept, reports, written } = keeper()
+    const { kept, reports, written } = newCheckpointer()
     for (const version of [1, 2, 3, 4]) kept.offer(version, async () => values)
     await kept.close()
     assert.deepEqual(written, [[4, 1.5]])
@@ -49,8 +49,8 @@ describe('A keeper of the model', () => {
     assert.equal(written.length, 1)
   })
 
-  it('replaces a broadcast by the version itself, and never the other way round', async () => {
-    const [worker, other] = [keeper(), keeper()]
+  it('replaces a broadcast with the exact version, and never the reverse', async () => {
+    const [worker, other] = [newCheckpointer(), newCheckpointer()]
     worker.kept.offer(4, async () => values, false)
     await worker.kept.close()
     worker.kept.offer(4, async () => values)
@@ -64,15 +64,15 @@ describe('A keeper of the model', () => {
     assert.deepEqual(other.written, [])
   })
 
-  it('does not save a model that has not learned anything yet', async () => {
-    const { kept } = keeper()
+  it('does not save version 0', async () => {
+    const { kept } = newCheckpointer()
     kept.offer(0, async () => values)
     await kept.close()
     assert.deepEqual(await versions(), [])
   })
 
   it('does not rewrite what another peer in the folder has written, and waits while it writes', async () => {
-    const [one, other] = [keeper(), keeper()]
+    const [one, other] = [newCheckpointer(), newCheckpointer()]
     const writer = await tryLock(join(folder, 'writer'))
     assert.ok('release' in writer)
     one.kept.offer(3, async () => values)
@@ -85,7 +85,7 @@ describe('A keeper of the model', () => {
   })
 
   it('writes a checkpoint that the run requires, even if there is a newer version', async () => {
-    const { kept, written } = keeper()
+    const { kept, written } = newCheckpointer()
     kept.offer(13, async () => values)
     await kept.keep(12, values, 2)
     await kept.close()

@@ -21,7 +21,7 @@ describe('A run that trains a custom model', () => {
   beforeEach(() => nest.open())
   afterEach(() => nest.close())
 
-  it('passes an examination with the file, but not without it', async () => {
+  it("passes the doctor's check with the model's file, but not without it", async () => {
     const examined = async (module: string, ...places: string[]) => {
       const facts: Fact[] = []
       const asked = modelSchema.parse({ kind: 'own', module, preset: 'nano' })

@@ -1,4 +1,4 @@
-// Samples that a model writes while it is still training, as often as their share of the time allows.
+// Samples that are generated during training, as often as their time budget allows.
 
 import assert from 'node:assert/strict'
 import { withSpecialTokens } from '../../../src/data/special-tokens.js'
@@ -50,7 +50,7 @@ describe('Samples during training', () => {
     written = []
   })
 
-  it('come from versions that are better than all before, but never from the first', async () => {
+  it('come from versions with a new lowest loss, but not from an untrained version 0', async () => {
     const shown = evaluation()
     for (const [version, loss] of [5, 4, 4.5, 3].entries()) {
       await shown.showProgress({ version, loss }, theta, fromScratch)
@@ -93,7 +93,7 @@ describe('Samples during training', () => {
     assert.deepEqual(orders, [{ prompt: [0, 65, 66], endings: [[3]] }])
   })
 
-  it('begin with the answers of a trained model, whose time counts too', async () => {
+  it("begin with the initial model's answers in a warm start, which count against the time budget", async () => {
     const shown = evaluation([{ question: 'Who?', expected: 'Geese.', prompt: [1], length: 9, endings: [] }])
     for (const version of [0, 1])
       await shown.showProgress({ version, loss: 1 }, theta, { seed: 1, isWarm: true })

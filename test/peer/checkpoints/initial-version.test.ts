@@ -1,4 +1,4 @@
-// The run's initial parameters, compared with what is fetched for its first version.
+// Predicting a download from the run's initial parameters, so that matching chunks need not be transferred.
 import assert from 'node:assert/strict'
 import { sha256 } from '../../../src/base/node/sha256.js'
 import { InitialVersion } from '../../../src/peer/checkpoints/initial-version.js'
@@ -15,7 +15,7 @@ describe('The first version of a run', () => {
   const theta = Float32Array.from({ length: parameters }, (_, i) => i)
   const first = new InitialVersion(parameters, outer, async () => theta)
 
-  it('is available where it can be made, as theta and as a snapshot without its header', async () => {
+  it('is predicted locally, both as theta and as a snapshot without its header', async () => {
     assert.deepEqual((await first.deltaBase({ kind: 'theta', version: 0 })).deltaBase, bytesUnder(theta))
     const snapshot = encodeSnapshot(firstSnapshot(theta, emptyLedger([1], alice), { outer }, sha256))
     const { deltaBase } = await first.deltaBase({ kind: 'snapshot', version: 0 })
@@ -27,7 +27,7 @@ describe('The first version of a run', () => {
     assert.ok(header > 0 && Buffer.compare(made.subarray(header), snapshot.subarray(header)) === 0)
   })
 
-  it('is only compared with itself, and not made for anything else', async () => {
+  it('is not computed for other versions, other content or a tiny model', async () => {
     const asked = new InitialVersion(parameters, outer, () => assert.fail('it is not needed'))
     assert.deepEqual(await asked.deltaBase({ kind: 'theta', version: 1 }), {})
     assert.deepEqual(await asked.deltaBase({ kind: 'corpus' }), {})
@@ -42,12 +42,12 @@ describe('The first version of a run', () => {
     assert.deepEqual(await deltaBase(3e7).read(2e7, 2e7 + 8), new Uint8Array(8))
   })
 
-  it('is also made for a small model, whose snapshot takes seconds on a home line', async () => {
+  it('is also predicted for a small model, whose snapshot takes seconds on a slow link', async () => {
     const mini = new InitialVersion(320_000, outer, async () => theta.subarray(0, 320_000))
     assert.ok((await mini.deltaBase({ kind: 'snapshot', version: 0 })).deltaBase)
   })
 
-  it('is fetched from members if this peer cannot make it, except for the zeros', async () => {
+  it('is downloaded if this peer cannot compute it, except for the zeros', async () => {
     const theirs = new InitialVersion(parameters, outer, async () => null)
     assert.deepEqual(await theirs.deltaBase({ kind: 'theta', version: 0 }), {})
     const { deltaBase } = await theirs.deltaBase({ kind: 'snapshot', version: 0 })

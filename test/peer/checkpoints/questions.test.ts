@@ -32,21 +32,21 @@ function found(
 
 describe('Held-out questions', () => {
   for (const [what, source] of Object.entries(templates).filter(([what]) => what !== 'no second turn'))
-    it(`are shown without the marks of a template with ${what}`, () => {
+    it(`are shown without the markup of a template with ${what}`, () => {
       for (const earlier of [[], [{ role: 'system', content: 'Be brief.' }]]) {
         const [{ question, expected }] = found(source, [['Who flies?\n\nSay it.', 'Geese.']], earlier)
         assert.deepEqual([question, expected], ['Who flies?\n\nSay it.', 'Geese.'])
       }
     })
 
-  it('are shown as the model reads them if the marks cannot be told', () => {
+  it("are shown with the template's markup if it cannot be identified", () => {
     assert.equal(
       found(templates['no second turn'], [['Who?', 'Geese.']])[0].question,
       '<user>Who?</><assistant>',
     )
   })
 
-  it('are the first three that differ', () => {
+  it('are the first three distinct questions', () => {
     const questions = found(
       turns,
       [...'aabcd'].map((letter) => [letter, 'x']),
@@ -57,11 +57,11 @@ describe('Held-out questions', () => {
     )
   })
 
-  it('are not found in tokens without starts', () => {
+  it('are not found if the starts of conversations are not marked', () => {
     assert.deepEqual(questionsIn(Int32Array.of(-66, 67), byteTokenizer, new ChatTemplate(turns)), [])
   })
 
-  it('get greedy answers that end with the template, and are cut if they are long', async () => {
+  it("get greedy answers that stop at the template's end of turn, and are truncated if they are long", async () => {
     const orders: GenerationRequest[] = []
     const generate = async (_: Float32Array, order: GenerationRequest) => {
       orders.push(order)

@@ -46,7 +46,7 @@ const places: Readonly<Record<string, (folder: string) => Promise<string>>> = {
 }
 
 describe('A run that starts from a custom model', () => {
-  it('needs the same file for it, wherever that is', () =>
+  it('needs the same module, at any path', () =>
     withFolder(async (folder) => {
       const module = fileURLToPath(new URL('peers/own-model.mjs', packageRoot))
       const own = modelSchema.parse({ kind: 'own', module, preset: 'nano' })
@@ -102,7 +102,7 @@ for (const [what, make] of Object.entries(places))
         assert.equal(await started(await make(folder), {}, 'byte'), digestVector(theta, sha256))
       }))
 
-    it('uses the first positions of a GPT if its texts are to be shorter, but never more than there are', () =>
+    it("can shorten a GPT's context by using its first position embeddings, but cannot lengthen it", () =>
       withFolder(async (folder) => {
         const place = await make(folder)
         const short = architectureOf({ ...choice, context: 8 }, { vocabulary }).layout
@@ -159,7 +159,7 @@ for (const [what, make] of Object.entries(places))
       }))
   })
 
-describe('A model to start from', () => {
+describe('The initial model of a warm start', () => {
   it('has nothing to forget if it is untrained, or was trained on the same text', () =>
     withFolder(async (folder) => {
       const manifest = { content: 'a'.repeat(64), vocabulary, trainTokens: 1, heldOutTokens: 1 }

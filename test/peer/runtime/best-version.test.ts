@@ -1,4 +1,4 @@
-// The best version of a run whose workers may hold a broadcast in its place.
+// The final best version must be exact, although a worker may hold only its approximate broadcast.
 import assert from 'node:assert/strict'
 import { peerId } from '../../../src/base/ids.js'
 import { sha256 } from '../../../src/base/node/sha256.js'
@@ -48,7 +48,7 @@ describe('The best version at the end of a run', () => {
     assert.deepEqual(await keptWith(undefined, approximate), { stored: exact, fetches: 1 })
   })
 
-  it('is not fetched if it is here', async () => {
+  it('is not fetched if the exact parameters are in memory or on disk', async () => {
     assert.deepEqual(await keptWith(exact, approximate), { stored: exact, fetches: 0 })
     assert.deepEqual(await keptWith(undefined, exact), { stored: exact, fetches: 0 })
   })

@@ -1,4 +1,4 @@
-// A pseudo-gradient that is encoded in slices gives the same bytes as if it were encoded at once.
+// Encoding a pseudo-gradient in slices gives the same bytes as encoding it at once.
 import assert from 'node:assert/strict'
 import { sha256 } from '../../../src/base/node/sha256.js'
 import { sliceValues } from '../../../src/base/slices.js'
@@ -16,7 +16,7 @@ describe('Encoding in slices', () => {
   const [density, feedback] = [0.05, 0.9]
 
   for (const codec of codecsOf({ codec: 'auto', density }).values())
-    it(`gives the payload, hashes, norm and residual of ${codec.name}, without changing what it is given`, async () => {
+    it(`matches whole-vector ${codec.name} in payload, hashes, norm and residual, and does not modify its inputs`, async () => {
       const untouched = [gradient.slice(), lost.slice()]
       for (const residual of [null, lost])
         for (const fragment of [undefined, fragmentAt(length, 3, 1)]) {
@@ -36,7 +36,7 @@ describe('Encoding in slices', () => {
       assert.deepEqual([gradient, lost], untouched)
     })
 
-  it('refuses values that are not finite, and names them', async () => {
+  it('rejects a value that is not finite, and reports its index', async () => {
     const lastIs = (value: number) => new Float32Array(sliceValues + 2).fill(value, -1)
     const nan = code({ gradient: lastIs(Number.NaN), residual: null, codec: 'int8', density }, realWorld)
     await assert.rejects(nan, /is NaN at parameter 262145; it is not sent/)

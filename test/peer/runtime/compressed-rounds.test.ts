@@ -1,4 +1,4 @@
-// Rounds of a worker whose contributions are compressed: whatever was not sent is not lost.
+// Error feedback in a worker's rounds: what compression drops from one contribution is sent with a later one.
 
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
@@ -86,7 +86,7 @@ describe('Compressed rounds', () => {
   }
 
   for (const where of ['memory', 'a file'])
-    it(`carry over in ${where} what was not sent of applied ones, whatever the order of verdicts and restarts`, () =>
+    it(`eventually send the compression error of applied rounds, for any order of verdicts and restarts, with the residual in ${where}`, () =>
       withQuickDisk(() =>
         fc.assert(
           fc.asyncProperty(fc.array(action, { maxLength: 14 }), (actions) =>
@@ -108,7 +108,7 @@ describe('Compressed rounds', () => {
                   if (act.outcome !== 'apply') truth.delete(id)
                 }
               }
-              // One more round without loss, which sends everything still owed.
+              // A final lossless round sends the whole remaining residual.
               const last = await one.round(new Array<number>(length).fill(0), 'fp32')
               await files.close()
               const counted = one.saved.filter(({ contribution: { manifest } }) => {
@@ -140,7 +140,7 @@ describe('Compressed rounds', () => {
       assert.equal(manifest.norm, norm(codecs.int4.decode(payload, length)))
     }))
 
-  it("continue from this worker's position, not from the server's version of what it sent", async () => {
+  it("continue from the worker's exact parameters, not from its decoded contribution", async () => {
     const starts: Float32Array[] = []
     const g = [1, 0.3]
     const train = async ({ theta: start }: Round) => {
@@ -155,7 +155,7 @@ describe('Compressed rounds', () => {
     for (const [i, value] of starts[1].entries()) assert.ok(Math.abs(value - (theta[i] - g[i])) < 1e-6)
   })
 
-  it('carry over what a refused round leaves, even if the next one was about to be encoded at the time', async () => {
+  it("undo a refused round's change to the residual, even if the next round is already waiting to be encoded", async () => {
     let open = () => {}
     const gate = new Promise<void>((resolve) => (open = resolve))
     const records: WorkerRecords = {
@@ -192,7 +192,7 @@ describe('Compressed rounds', () => {
     for (const [i, value] of befores[3].entries()) assert.ok(Math.abs(value - expected[i]) < 1e-6)
   })
 
-  it('lose nothing if a round is aborted while it is being saved', async () => {
+  it('leave the residual unchanged if a round is aborted while it is being saved', async () => {
     const settled: unknown[] = []
     let tell = () => {}
     const wasSettled = new Promise<void>((resolve) => (tell = resolve))

@@ -60,7 +60,7 @@ describe('An arriving contribution', () => {
     assert.deepEqual(disk.deleted, [manifest.payload])
   })
 
-  it('is at hand while it waits for the disk, however many arrive after it', async () => {
+  it('stays available while it is being written, however many contributions arrive after it', async () => {
     const burst = Array.from({ length: 100 }, (_, at) => contributionOf([3 * (at + 1), 4 * (at + 1)]))
     const written = burst.map(() => new BusyDisk())
     const puts = written.map(({ put }) => put)

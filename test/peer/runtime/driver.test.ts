@@ -7,7 +7,7 @@ import { heartbeatMs, soonMs, soonSpreadMs } from '../../../src/protocol/core/de
 import { createPeer, step } from '../../../src/protocol/core/peer.js'
 import { founder, heldAfter, ledgerOf, other, setupOf, third } from '../../protocol/core/driven.js'
 
-/** A world whose clock stands still but whose timers work. */
+/** A world whose clock is frozen but whose timers work. */
 const still = { ...realWorld, now: () => 0, date: () => 0 }
 const started = { type: 'started', speed: 10, holding: [] } as const
 
@@ -84,7 +84,7 @@ describe('The driver', () => {
     assert.equal(joins.length, 2)
   })
 
-  it("reports how its peer's part ended, and leaves no timer running", async () => {
+  it("reports its peer's outcome, and leaves no timer running", async () => {
     const driver = new Driver(setupOf(other), () => {}, still)
     driver.dispatch(started)
     driver.dispatch({ type: 'stop-requested', together: false })

@@ -150,10 +150,10 @@ describe('A round whose base version is gone', () => {
 
 describe('Fetching a version', () => {
   /** The `deltaBase` options passed to the network when two versions are fetched in turn. */
-  async function atHand(fragments: number): Promise<unknown[]> {
-    const hands: unknown[] = []
+  async function deltaBasesWith(fragments: number): Promise<unknown[]> {
+    const deltaBases: unknown[] = []
     const fetch: Mesh['fetch'] = (_name, _donors, _expected, options) => {
-      hands.push(options?.deltaBase === undefined ? null : [...(options.deltaBase as Uint8Array)])
+      deltaBases.push(options?.deltaBase === undefined ? null : [...(options.deltaBase as Uint8Array)])
       return Promise.resolve(Uint8Array.of(0, 0, 128, 63, 0, 0, 0, 64))
     }
     const { executor, events } = executorOver({ fetch }, fragments)
@@ -161,12 +161,12 @@ describe('Fetching a version', () => {
       executor.carryOut({ type: 'fetch-theta', version, digest: hash('0'.repeat(64)), donors: [bob] })
       await events.next('theta-ready')
     }
-    return hands
+    return deltaBases
   }
 
   it('reuses what the previous version has in common, if the run uses fragments', async () => {
-    assert.deepEqual(await atHand(2), [null, [0, 0, 128, 63, 0, 0, 0, 64]])
-    assert.deepEqual(await atHand(1), [null, null])
+    assert.deepEqual(await deltaBasesWith(2), [null, [0, 0, 128, 63, 0, 0, 0, 64]])
+    assert.deepEqual(await deltaBasesWith(1), [null, null])
   })
 
   it('happens only once if two rounds start from it', async () => {
@@ -182,7 +182,7 @@ describe('Fetching a version', () => {
     assert.equal(fetched, 1)
   })
 
-  it('asks a neighbour first for a whole broadcast, and passes it on to those who wait for it', async () => {
+  it('asks a neighbour first for a full broadcast, and forwards it to waiting peers', async () => {
     const [whole, digest] = [Uint8Array.of(0, 0, 128, 63, 0, 0, 0, 64), hash('b'.repeat(64))]
     const neighbour = peerId('neighbour')
     const asked: unknown[] = []
@@ -221,7 +221,7 @@ describe('A failure with a long message', () => {
 })
 
 describe("A member of a team that fetches its round's version", () => {
-  it('asks its head alone, and the donors only after that has failed', async () => {
+  it('asks only its team head at first, and the donors only if that fails', async () => {
     const asked: (readonly string[])[] = []
     const { executor, events } = executorOver({
       fetchLarge: async (_, peers) => {

@@ -55,7 +55,7 @@ describe('Rounds that send one fragment each', () => {
         life.rounds.forget(id, outcome)
         await done
       },
-      /** @returns the round, and everything it sent, in place */
+      /** @returns the round's id, and its decoded fragment within a full-length vector of zeros */
       round: async (
         from: Float32Array,
         moves: readonly number[],
@@ -104,7 +104,7 @@ describe('Rounds that send one fragment each', () => {
       ))
 
   for (const restarts of [false, true])
-    it(`keep a share of this worker's own position when its fragment comes back${restarts ? ', despite restarts' : ''}`, () =>
+    it(`mix the worker's own parameters into a fragment once its contribution is applied${restarts ? ', despite restarts' : ''}`, () =>
       withFolder(async (folder) => {
         const one = await worker(folder, 0.5)
         const again = async () => {
@@ -128,7 +128,7 @@ describe('Rounds that send one fragment each', () => {
       }))
 
   for (const outcome of ['apply', 'refuse'] as const)
-    it(`start after a contribution that their version lacks, even if the verdict arrives just then: ${outcome}`, async () => {
+    it(`include a pending contribution in their starting parameters, even if its verdict arrives as they start: ${outcome}`, async () => {
       const starts: Float32Array[] = []
       const train = async ({ theta: start }: Round): Promise<RoundResult> => {
         starts.push(inMemory(start).slice())

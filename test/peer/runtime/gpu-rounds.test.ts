@@ -1,4 +1,4 @@
-// A GPU trains on while its host encodes and saves a round, without changing what is saved.
+// A GPU keeps training while its host encodes and saves a round, which must not change what is saved.
 import assert from 'node:assert/strict'
 import { setImmediate as turn } from 'node:timers/promises'
 import { assignmentId } from '../../../src/base/ids.js'
@@ -68,7 +68,7 @@ async function twoRounds({ encodingTurns = 3, needsInner = false, restarts = fal
 }
 
 describe('A worker with a GPU', () => {
-  it('trains on during the encoding, in one call that the next round cuts short', async () => {
+  it('keeps training during encoding, in one call that the next round cuts short', async () => {
     const { calls, first } = await twoRounds()
     assert.deepEqual([first.callsBegun, first.hasInner], [2, false])
     assert.ok(calls[1] > 1 && calls[1] < 9)

@@ -1,4 +1,4 @@
-// Steps between two rounds count for the second, once, and only if it begins with their data.
+// Overlap: steps between two rounds count once, towards the second round, and only if it begins with their data.
 import assert from 'node:assert/strict'
 import { setImmediate as turn } from 'node:timers/promises'
 import { wholeOf } from '../../../src/base/vectors.js'
@@ -7,7 +7,7 @@ import { Overlap } from '../../../src/peer/runtime/overlap.js'
 import { maxSteps, positionAt } from '../../../src/protocol/inner/round-plan.js'
 import type { Trainer } from '../../../src/protocol/ports/trainer.js'
 
-/** After a round on the positions 0 to 2 from theta = 100, and two steps ahead. Each step subtracts its position. */
+/** Trains a round on positions 0 to 2 from theta = 100, and then two steps ahead. Each step subtracts its position. */
 async function afterStepsAhead() {
   const starts: number[] = []
   const train: Trainer['train'] = async (round, onStep) => {
@@ -47,7 +47,7 @@ async function afterStepsAhead() {
 }
 
 describe('Steps ahead', () => {
-  it('are added to the next version, and to its contribution', async () => {
+  it("are added to the next round's base version and to its contribution", async () => {
     const { round } = await afterStepsAhead()
     assert.deepEqual(await round(50, 3), { from: 50 - 3 - 4, moved: 3 + 4 + 5, meanLoss: 4, aheadMs: 20 })
   })
@@ -57,7 +57,7 @@ describe('Steps ahead', () => {
     assert.deepEqual(await round(50, 10), { from: 50, moved: 10 + 11 + 12, meanLoss: 11, aheadMs: 0 })
   })
 
-  it('are taken again once they were dropped', async () => {
+  it('are repeated by the next round if they were discarded', async () => {
     const { overlap, round } = await afterStepsAhead()
     await overlap.drop()
     assert.deepEqual(await round(50, 3), { from: 50, moved: 3 + 4 + 5, meanLoss: 4, aheadMs: 0 })

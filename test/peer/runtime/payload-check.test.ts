@@ -15,12 +15,12 @@ const parameters = sliceValues + 5_000
 const codecs = codecsOf({ codec: 'auto', density: 0.05 })
 const format: PayloadFormat = { parameters, fragments: 1, codecs }
 const g = Float32Array.from({ length: parameters }, (_, i) => Math.sin(i * i))
-const { manifest: likeness } = contributionOf([1])
+const { manifest: template } = contributionOf([1])
 
 function sentBy(codec: CodecName): { manifest: Manifest; payload: Uint8Array } {
   const { payload, norm } = compress(g, null, codecs.get(codec) ?? assert.fail())
   const named = { payload: contentName(payload), bytes: payload.length }
-  return { manifest: { ...likeness, ...named, codec, norm }, payload }
+  return { manifest: { ...template, ...named, codec, norm }, payload }
 }
 
 describe('An arriving payload', () => {
@@ -37,9 +37,9 @@ describe('An arriving payload', () => {
 
     it(`is refused as ${codec} if its norm does not match the decoded values`, async () => {
       const { manifest, payload } = sentBy(codec)
-      const lied = { ...manifest, norm: 1.01 * manifest.norm }
+      const wrongNorm = { ...manifest, norm: 1.01 * manifest.norm }
       assert.match(
-        (await payloadProblem(lied, payload, format, realWorld)) ?? '',
+        (await payloadProblem(wrongNorm, payload, format, realWorld)) ?? '',
         /has norm .*, but its manifest says/,
       )
     })
@@ -58,7 +58,7 @@ describe('An arriving payload', () => {
     const { start, end } = fragmentAt(parameters, 3, 2)
     const { payload, norm } = compress(g, null, codecs.get('int4') ?? assert.fail(), { start, end })
     const named = { payload: contentName(payload), bytes: payload.length, norm }
-    const manifest: Manifest = { ...likeness, ...named, codec: 'int4', fragment: 2 }
+    const manifest: Manifest = { ...template, ...named, codec: 'int4', fragment: 2 }
     const problem = (changes: object, fragments = 3) =>
       payloadProblem({ ...manifest, ...changes }, payload, { ...format, fragments }, realWorld)
     assert.equal(await problem({}), null)

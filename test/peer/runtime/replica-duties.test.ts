@@ -141,7 +141,7 @@ describe('A replica', () => {
     for (const states of open.values()) await states.close()
   })
 
-  it('keeps the snapshots that the leader offers, once a replica has asked too late for one', async () => {
+  it('retains offered snapshots after a replica has requested one that was already gone', async () => {
     const { duties, states } = await dutiesOver({})
     async function askedTenVersionsLater(offered: number) {
       for (let version = offered + 1; version <= offered + 10; version++) {
@@ -216,7 +216,7 @@ describe('A replica', () => {
     assert.deepEqual(events.all, [{ type: 'persisted', index: 1, term: 1 }])
   })
 
-  it('tells an outer step that can never succeed from one whose payload may still become available', async () => {
+  it('distinguishes a permanently failed outer step from one whose payload may still arrive', async () => {
     const fetch = () => Promise.reject(new Error('no peer has it'))
     const { duties, events } = await dutiesOver({ fetch }, 3e38)
     duties.applyOuter(stepWith(hash('f'.repeat(64))))

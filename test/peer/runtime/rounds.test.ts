@@ -49,7 +49,7 @@ describe('A round', () => {
     assert.match((await events.next('training-failed')).reason, /Infinity at parameter 1; it is not sent/)
   })
 
-  it('fails with the reason if its engine does', async () => {
+  it("fails with the engine's error if the engine fails", async () => {
     const { events, rounds } = roundsWith(() => Promise.reject(new Error('out of memory')))
     rounds.train(assignment, from(theta), [], 'fp32')
     assert.equal((await events.next('training-failed')).reason, 'out of memory')
@@ -80,7 +80,7 @@ describe('A round', () => {
 })
 
 describe('A round that continues from contributions which its version lacks', () => {
-  it("starts from this worker's position after them", async () => {
+  it('starts from the base version with those contributions applied', async () => {
     const { events, rounds } = roundsWith(async (round) => {
       assert.deepEqual(round.theta, Float32Array.of(1 - 3 - 0.5, 1 - 4 - 0.25))
       return resultOf([1, 1])

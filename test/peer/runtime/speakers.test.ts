@@ -15,7 +15,7 @@ import { alice, bob } from '../fakes.js'
 
 const carol = peerId('carol')
 const mallory = peerId('mallory')
-const voice = (term: number, epoch = 0, cluster = 'north') => ({ cluster, epoch, term })
+const claimIn = (term: number, epoch = 0, cluster = 'north') => ({ cluster, epoch, term })
 
 const admission = (replicas: readonly PeerId[]): EntryBody => ({
   kind: 'admit',
@@ -63,56 +63,56 @@ describe('A cluster in the upper swarm', () => {
     assert.equal(clusterOfPeer(alice), null)
   })
 
-  it('is represented by the leader of its newest term in the newest epoch', () => {
+  it('is represented by the leader of the newest term in its newest recovery generation', () => {
     const { speakers } = known(alice, bob)
     assert.equal(speakers.of('north'), null)
-    assert.ok(speakers.hear(voice(2), alice))
-    assert.ok(speakers.hear(voice(3), bob))
+    assert.ok(speakers.hear(claimIn(2), alice))
+    assert.ok(speakers.hear(claimIn(3), bob))
     assert.equal(speakers.of('north'), bob)
-    assert.ok(!speakers.hear(voice(2), alice), 'its term is over')
-    assert.ok(speakers.hear(voice(1, 1), alice), 'the cluster has been recovered since')
-    assert.ok(!speakers.hear(voice(3), bob))
+    assert.ok(!speakers.hear(claimIn(2), alice), 'its term is over')
+    assert.ok(speakers.hear(claimIn(1, 1), alice), 'the cluster has been recovered since')
+    assert.ok(!speakers.hear(claimIn(3), bob))
     assert.equal(speakers.of('north'), alice)
   })
 
   it('is not represented by a second peer that claims to lead the same term', () => {
     const { speakers } = known(alice, bob)
-    assert.ok(speakers.hear(voice(2), alice))
-    assert.ok(!speakers.hear(voice(2), bob))
-    assert.ok(speakers.hear(voice(2), alice), 'however often it speaks')
+    assert.ok(speakers.hear(claimIn(2), alice))
+    assert.ok(!speakers.hear(claimIn(2), bob))
+    assert.ok(speakers.hear(claimIn(2), alice), 'however often it speaks')
     assert.deepEqual(speakers.clustersOf(alice), ['north'])
     assert.deepEqual(speakers.clustersOf(bob), [])
   })
 
-  it('cannot be taken over by a peer that is not one of its replicas, whatever term that claims', async () => {
+  it('cannot be taken over by a peer that is not one of its replicas, whatever term the peer claims', async () => {
     const { speakers, follows } = known(alice, bob)
     follows.set(bob, { leader: alice, epoch: 0, term: 2 })
-    assert.ok(speakers.hear(voice(2), alice))
+    assert.ok(speakers.hear(claimIn(2), alice))
     for (let i = 0; i < 3; i++) {
-      assert.ok(!speakers.hear(voice(1_000, 9), mallory))
+      assert.ok(!speakers.hear(claimIn(1_000, 9), mallory))
       await settled()
     }
     assert.equal(speakers.of('north'), alice)
-    assert.ok(speakers.hear(voice(3), bob))
+    assert.ok(speakers.hear(claimIn(3), bob))
   })
 
-  it('can be represented by a peer that it has not named yet, if a replica that it has named follows it', async () => {
+  it('can be represented by an unlisted peer that a listed replica confirms as its leader', async () => {
     const { speakers, follows, asked } = known(alice, bob)
-    assert.ok(speakers.hear(voice(2), alice))
+    assert.ok(speakers.hear(claimIn(2), alice))
     follows.set(bob, { leader: carol, epoch: 0, term: 3 })
-    assert.ok(!speakers.hear(voice(3), carol))
-    assert.ok(!speakers.hear(voice(3), carol))
+    assert.ok(!speakers.hear(claimIn(3), carol))
+    assert.ok(!speakers.hear(claimIn(3), carol))
     assert.deepEqual(asked, [alice, bob], 'only one round of questions at a time')
     await settled()
-    assert.ok(speakers.hear(voice(3), carol))
+    assert.ok(speakers.hear(claimIn(3), carol))
     assert.equal(speakers.of('north'), carol)
   })
 
-  it('does not have its replicas asked more often because several peers claim to lead it', async () => {
+  it('has its replicas queried at a limited rate, however many peers claim to lead it', async () => {
     const world = known(alice, bob)
     const { speakers, follows, asked } = world
     const claim = async (peer: PeerId, term: number) => {
-      const isHeard = speakers.hear(voice(term), peer)
+      const isHeard = speakers.hear(claimIn(term), peer)
       await settled()
       return isHeard
     }
@@ -129,28 +129,28 @@ describe('A cluster in the upper swarm', () => {
   it('is reached through all its replicas until one of them has spoken', () => {
     const { speakers } = known(alice, bob)
     assert.deepEqual(speakers.reach('north'), [alice, bob])
-    speakers.hear(voice(2), bob)
+    speakers.hear(claimIn(2), bob)
     assert.deepEqual(speakers.reach('north'), [bob])
     assert.deepEqual(speakers.reach('south'), [])
   })
 
   it('is represented by the first peer to speak for it, until it is admitted with other replicas', () => {
     const world = new World()
-    assert.ok(world.speakers.hear(voice(1_000), mallory))
+    assert.ok(world.speakers.hear(claimIn(1_000), mallory))
     world.write(admission([alice, bob]))
     assert.equal(world.speakers.of('north'), null)
-    assert.ok(world.speakers.hear(voice(2), alice))
+    assert.ok(world.speakers.hear(claimIn(2), alice))
   })
 
-  it('cannot be represented by a peer that was shut out, and neither can a cluster that the run does not have', async () => {
+  it('cannot be represented by a revoked peer, or at all if it is not part of the run', async () => {
     const world = known(alice, bob).write({ kind: 'revoke', who: alice, reason: 'stolen' })
     const { speakers, follows } = world
     follows.set(bob, { leader: alice, epoch: 0, term: 2 })
     for (let i = 0; i < 2; i++) {
-      assert.ok(!speakers.hear(voice(2), alice))
+      assert.ok(!speakers.hear(claimIn(2), alice))
       await settled()
     }
-    assert.ok(!speakers.hear(voice(2, 0, 'west'), bob))
+    assert.ok(!speakers.hear(claimIn(2, 0, 'west'), bob))
   })
 })
 

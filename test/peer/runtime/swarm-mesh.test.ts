@@ -1,3 +1,4 @@
+// The view that the upper swarm of a hierarchical run has of the network.
 import assert from 'node:assert/strict'
 import { upperMesh } from '../../../src/peer/runtime/swarm-mesh.js'
 import type { Message } from '../../../src/protocol/core/messages.js'

@@ -1,5 +1,9 @@
-// Carries out the rounds of a worker without a leader, each continuing from the previous one, and merges their result
-// with the run's model.
+// Carries out training without a leader, and the merge of its result into the run.
+//
+// There is no outer step without a leader, so each round continues from the parameters at which the previous round
+// ended, possibly averaged with another peer's. Once there is a leader again, the worker evaluates the run's model, its
+// own, their average and the sum of both updates. It contributes the difference between the run's model and the chosen
+// candidate, or declines the merge if the run's model is chosen.
 
 import type { AssignmentId, Hash } from '../../../base/ids.js'
 import { type Vector, wholeOf } from '../../../base/vectors.js'
@@ -32,15 +36,15 @@ export interface ApartParts extends Pick<RoundParts, 'code' | 'time' | 'world' |
   readonly dispatch: Dispatch
 }
 
-type Theta = () => Promise<Vector | undefined>
+type LoadTheta = () => Promise<Vector | undefined>
 
 export class ApartWork {
-  /** Where the first of these rounds began; null after a restart. */
+  /** The parameters at which training without a leader began. They are not stored, so they are null after a restart. */
   #origin: Float32Array | null = null
-  /** Where the latest one ended; null until this is known. */
+  /** The parameters after the latest round, or null if this process has not finished a round without a leader. */
   #position: Float32Array | null = null
-  /** The merge that waits for its verdict. It need not be durable, as it can be made again. */
-  #sent: { readonly manifest: Manifest; readonly payload: Uint8Array } | null = null
+  /** The merge that awaits its verdict. It need not be durable, because it can be computed again. */
+  #pendingMerge: { readonly manifest: Manifest; readonly payload: Uint8Array } | null = null
   readonly #positions: Positions
   readonly #copies: ModelCopies
 
@@ -50,7 +54,7 @@ export class ApartWork {
   }
 
   /** @param theta returns the parameters of the version at which the worker lost its leader */
-  train(effect: EffectOf<'train-apart'>, theta: Theta): void {
+  train(effect: EffectOf<'train-apart'>, theta: LoadTheta): void {
     const attempt = this.parts.rounds.newAttempt()
     this.#copies.keep(effect.keep)
     this.#train(attempt, effect, theta).catch((error: unknown) => {
@@ -68,7 +72,7 @@ export class ApartWork {
   }
 
   /** @param theta returns the parameters of the assignment's base version */
-  merge(effect: EffectOf<'merge-apart'>, theta: Theta): void {
+  merge(effect: EffectOf<'merge-apart'>, theta: LoadTheta): void {
     const attempt = this.parts.rounds.newAttempt()
     this.#copies.keep([])
     this.#merge(attempt, effect, theta).catch((error: unknown) => {
@@ -81,13 +85,15 @@ export class ApartWork {
     })
   }
 
-  /** A merge or a copy, for peers that fetch it. */
+  /** Returns the payload of the pending merge or of a model copy, for peers that fetch it. */
   held(hash: Hash): Uint8Array | null {
-    return this.#sent?.manifest.payload === hash ? this.#sent.payload : this.#copies.held(hash)
+    return this.#pendingMerge?.manifest.payload === hash
+      ? this.#pendingMerge.payload
+      : this.#copies.held(hash)
   }
 
   settle(assignment: AssignmentId): void {
-    if (this.#sent?.manifest.assignment === assignment) this.#sent = null
+    if (this.#pendingMerge?.manifest.assignment === assignment) this.#pendingMerge = null
   }
 
   forget(): void {
@@ -97,18 +103,18 @@ export class ApartWork {
     this.parts.records.forget().catch(this.parts.fail)
   }
 
-  async #train(attempt: Attempt, effect: EffectOf<'train-apart'>, theta: Theta): Promise<void> {
+  async #train(attempt: Attempt, effect: EffectOf<'train-apart'>, theta: LoadTheta): Promise<void> {
     const { trainer, rounds, time, dispatch, ensureShard, records, setup } = this.parts
     const { from, round, mix } = effect
     const origin =
       from && (await wholeOf((await rounds.startFrom(heldAt(from.base, theta), from.without)).position))
-    let position = origin ?? (await this.#latest())
+    let position = origin ?? (await this.#currentPosition())
     await ensureShard(round.shard)
     await rounds.trainerIsFree()
     if (mix !== null && !attempt.aborted)
       position = await this.#copies.mixed(position, mix, (model) =>
-        // A site's own dataset would always favour its own model, so all sound ones count as equally good.
-        isPrivate(setup.run) ? this.#soundness(model) : this.#loss(attempt, model, mixBatches(setup.run)),
+        // A site's validation set would always favour its own model, so all finite models count as equally good.
+        isPrivate(setup.run) ? this.#zeroIfFinite(model) : this.#loss(attempt, model, mixBatches(setup.run)),
       )
     if (attempt.aborted) return
     const result = await trainer.train({ ...round, theta: position }, (report) => time.stepped(report))
@@ -117,7 +123,7 @@ export class ApartWork {
     if (attempt.aborted) return
     const bad = firstNonFinite(end)
     if (bad >= 0) throw new Error(`parameter ${bad} has become ${end[bad]}`)
-    const copy = effect.copy ? await this.#exactly(end) : null
+    const copy = effect.copy ? await this.#encodeLossless(end) : null
     if (attempt.aborted) return
     this.#origin = origin ?? this.#origin
     this.#position = end
@@ -132,14 +138,14 @@ export class ApartWork {
     dispatch({ type: 'trained-apart', trained, loss: result.meanLoss, copy: copy?.cut.payload ?? null })
   }
 
-  async #merge(attempt: Attempt, effect: EffectOf<'merge-apart'>, held: Theta): Promise<void> {
+  async #merge(attempt: Attempt, effect: EffectOf<'merge-apart'>, held: LoadTheta): Promise<void> {
     const { rounds, dispatch, setup } = this.parts
     const { id: assignment, base } = effect.assignment
     const theta = await wholeOf(await heldAt(base, held))
-    const own = await this.#latest()
+    const own = await this.#currentPosition()
     await rounds.trainerIsFree()
     const origin = effect.isNew ? this.#origin : null
-    // Made on demand, so that only one of them takes memory at a time.
+    // The candidates are computed on demand, so that only one of them takes extra memory at a time.
     const models = {
       run: async () => theta,
       branch: async () => own,
@@ -159,7 +165,7 @@ export class ApartWork {
     const measured = { choice, ...(hasHeldOut(setup.run) && { before: losses.run, after: losses[choice] }) }
     if (attempt.aborted) return
     if (choice === 'run') return dispatch({ type: 'merge-declined', assignment, measured })
-    const { payload, cut, norm } = await this.#exactly(
+    const { payload, cut, norm } = await this.#encodeLossless(
       await this.#positions.endOf(theta, await models[choice]()),
     )
     if (attempt.aborted) return
@@ -176,19 +182,19 @@ export class ApartWork {
       },
       apart: { ...effect.apart, measured },
     }
-    this.#sent = { manifest, payload }
+    this.#pendingMerge = { manifest, payload }
     dispatch({ type: 'trained', manifest })
   }
 
-  async #latest(): Promise<Float32Array> {
+  async #currentPosition(): Promise<Float32Array> {
     return this.#position ?? this.parts.records.position()
   }
 
-  async #soundness(theta: Float32Array): Promise<number> {
+  async #zeroIfFinite(theta: Float32Array): Promise<number> {
     return firstNonFinite(theta) < 0 ? 0 : Number.POSITIVE_INFINITY
   }
 
-  /** Infinite for a model that is broken. Without held-out data, all others have 0. */
+  /** Returns the validation loss, or infinity for a diverged model. Without a validation set, finite models score 0. */
   async #loss(attempt: Attempt, theta: Float32Array, batches: number): Promise<number> {
     if (attempt.aborted) throw new RoundAborted()
     if (firstNonFinite(theta) >= 0) return Number.POSITIVE_INFINITY
@@ -197,8 +203,8 @@ export class ApartWork {
     return Number.isFinite(loss) ? loss : Number.POSITIVE_INFINITY
   }
 
-  /** The run's codec relies on later rounds to make up for its error. Here there are none. */
-  #exactly(values: Float32Array): Promise<Coded> {
+  /** Encodes without compression. A lossy codec relies on later rounds to correct its error, and none follow here. */
+  #encodeLossless(values: Float32Array): Promise<Coded> {
     return this.parts.code({ gradient: values, residual: null, codec: 'fp32', density: 1 })
   }
 }

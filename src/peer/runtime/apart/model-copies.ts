@@ -1,4 +1,4 @@
-// The copies of models that the peers of a branch exchange, and how two of them are averaged.
+// Holds the model copies that the peers of a branch exchange while they have no leader, and averages pairs of them.
 import type { Hash, PeerId } from '../../../base/ids.js'
 import type { Mix } from '../../../protocol/core/apart/state.js'
 import { mixChoice } from '../../../protocol/outer/apart.js'
@@ -7,8 +7,9 @@ import type { Positions } from '../positions.js'
 import type { SwarmMesh } from '../swarm-mesh.js'
 
 export class ModelCopies {
+  /** Copies of this peer's own model, which other peers may download. */
   readonly #own = new Map<Hash, Uint8Array>()
-  /** The latest copy that was asked for; `values` is null until it has arrived. */
+  /** The copy that was last requested from another peer. Its `values` are null until it has arrived. */
   #theirs: { readonly hash: Hash; values: Float32Array | null } | null = null
 
   constructor(
@@ -25,13 +26,15 @@ export class ModelCopies {
     return this.#own.get(hash) ?? null
   }
 
-  /** Frees all but these. Without a copy of its own, a peer has no use for a companion's. */
+  /**
+   * Frees this peer's copies except for `hashes`. If none is left to average with, the downloaded copy is freed too.
+   */
   keep(hashes: readonly Hash[]): void {
     for (const hash of this.#own.keys()) if (!hashes.includes(hash)) this.#own.delete(hash)
     if (hashes.length === 0) this.#theirs = null
   }
 
-  /** @returns false if the copy is no longer wanted */
+  /** Downloads another peer's copy. Returns false if the request was superseded or dropped in the meantime. */
   async fetch(hash: Hash, from: PeerId): Promise<boolean> {
     this.#theirs = { hash, values: null }
     const theirs = this.#theirs
@@ -40,7 +43,11 @@ export class ModelCopies {
     return this.#theirs === theirs
   }
 
-  /** The position as if the rounds since the own copy had started from the average of the two copies. */
+  /**
+   * Returns the parameters to continue from after comparing the two copies with their average. Training has moved on
+   * since this peer made its copy, so the average is applied as an offset to `position`. If the average is clearly
+   * worse than one of the copies, the result is `position` unchanged or the other peer's model.
+   */
   async mixed(
     position: Float32Array,
     mix: Mix,
@@ -61,7 +68,7 @@ export class ModelCopies {
     return choice === 'own' ? position : theirs
   }
 
-  /** Without copying if possible, as this is a whole model. */
+  /** Interprets bytes as fp32 parameters. A whole model is large, so they are copied only if a view is impossible. */
   #valuesOf(bytes: Uint8Array): Float32Array {
     const { parameters } = this
     const fits =

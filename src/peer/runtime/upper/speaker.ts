@@ -1,5 +1,8 @@
-// A cluster as a worker of the upper swarm, run by the peer that leads the cluster. The whole cluster carries
-// out its rounds, and what it sends is what the cluster's ledger says.
+// The speaker of a cluster, which represents the cluster as one worker of the upper swarm.
+//
+// The cluster's leader runs a second instance of the core for this role. The speaker does not train: it passes each
+// assignment to the cluster, and contributes the report that the cluster's ledger commits. It has no durable state of
+// its own, so the cluster's next leader can continue where it stopped.
 
 import type { AssignmentId, PeerId, Version } from '../../../base/ids.js'
 import { type Vector, wholeOf } from '../../../base/vectors.js'
@@ -40,10 +43,10 @@ export class Speaker {
   /** The outcome of the latest contribution. */
   #verdict: { readonly assignment: AssignmentId; readonly outcome: Verdict['kind'] | null } | null = null
   /**
-   * Answers the upper leader, which is waiting for the cluster's final account; called once the cluster's own
-   * peers have given theirs.
+   * Sends the cluster's final statistics to the upper leader. It is null until the upper swarm asks for them, and is
+   * called once the cluster's peers have reported theirs.
    */
-  #sendFinalStats: ((account: FinalStats) => void) | null = null
+  #sendFinalStats: ((stats: FinalStats) => void) | null = null
   #closed = false
 
   constructor(private readonly parts: SpeakerParts) {
@@ -54,7 +57,7 @@ export class Speaker {
     )
   }
 
-  /** @param holding contributions that were reported but not settled yet */
+  /** Joins the upper swarm. @param holding the cluster's reports that have no verdict yet */
   begin(holding: readonly Manifest[], connected: Iterable<PeerId>): void {
     this.dispatch({ type: 'started', speed: null, holding })
     for (const peer of connected) this.dispatch({ type: 'connected', peer })
@@ -64,24 +67,24 @@ export class Speaker {
     if (!this.#closed) this.#driver.dispatch(event)
   }
 
-  /** Any of the replicas may be the next to speak for the cluster, so the upper swarm has to know them. */
+  /** Announces the cluster's replicas to the upper swarm, because any of them may become the next speaker. */
   updateReplicas(replicas: readonly PeerId[]): void {
     const addresses = clusterAddresses(replicas)
-    const told = this.#driver.state.setup.self.addresses
-    if (addresses.join() !== told.join()) this.dispatch({ type: 'moved', addresses })
+    const announced = this.#driver.state.setup.self.addresses
+    if (addresses.join() !== announced.join()) this.dispatch({ type: 'moved', addresses })
   }
 
-  /** The cluster's report is committed, which completes the round. */
+  /** Completes the current round with a report that the cluster has committed. */
   contribute(manifest: Manifest): void {
     this.dispatch({ type: 'trained', manifest })
   }
 
-  /** The cluster has finished as well. */
-  conclude(account: FinalStats): void {
-    this.#sendFinalStats?.(account)
+  /** Sends the final statistics to the upper swarm, once the cluster itself has finished. */
+  conclude(stats: FinalStats): void {
+    this.#sendFinalStats?.(stats)
   }
 
-  /** Upper voters are trusted like the cluster's own, so it shuts out peers of any cluster for them. */
+  /** Applies a revocation from the upper swarm in this cluster, which trusts upper voters as it does its own. */
   shutOut(who: PeerId): void {
     const reason = 'it was revoked in the upper swarm'
     this.parts.cluster.dispatch({ type: 'shut-out-requested', who, reason })
@@ -119,14 +122,14 @@ export class Speaker {
         this.#verdict = { assignment: effect.assignment, outcome: effect.outcome }
         return
       case 'say-farewell':
-        this.#sendFinalStats = (account) => send(effect.to, account)
+        this.#sendFinalStats = (stats) => send(effect.to, stats)
         return
       case 'report':
         if (effect.report.type === 'warning') warn(`In the upper swarm: ${effect.report.message}`)
         return
       case 'shut-out':
         return this.shutOut(effect.who)
-      // A cluster's rounds cannot be aborted, and its reports already tell what they did.
+      // A cluster cannot abort a round. Its reports cover whatever it has trained.
       case 'abort-training':
         return
       default:
@@ -137,7 +140,7 @@ export class Speaker {
   async #fetchTheta(effect: EffectOf<'fetch-theta'>): Promise<void> {
     const { version } = effect
     try {
-      await this.#hold(effect)
+      await this.#fetchAndStore(effect)
       this.dispatch({ type: 'theta-ready', version })
     } catch (error) {
       this.dispatch({ type: 'theta-failed', version, reason: reasonOf(error) })
@@ -147,15 +150,15 @@ export class Speaker {
   async #fetchModel(effect: EffectOf<'fetch-model'>): Promise<void> {
     const { version } = effect
     try {
-      await this.parts.cluster.keepModel(version, await this.#hold(effect))
+      await this.parts.cluster.keepModel(version, await this.#fetchAndStore(effect))
       this.dispatch({ type: 'model-ready', version })
     } catch (error) {
       this.dispatch({ type: 'model-failed', version, reason: reasonOf(error) })
     }
   }
 
-  /** Stores a version durably: the ledger will refer to it, and the cluster's peers will ask for it. */
-  async #hold({
+  /** Obtains an upper version and stores it durably, because the cluster's ledger and peers will refer to it. */
+  async #fetchAndStore({
     version,
     digest,
     donors,
@@ -163,10 +166,10 @@ export class Speaker {
     const { mesh, theta, cluster, setup } = this.parts
     const contributions = cluster.contributions()
     const held = await theta(version)
-    const here = held === undefined ? await contributions.held(digest) : bytesUnder(await wholeOf(held))
+    const local = held === undefined ? await contributions.held(digest) : bytesUnder(await wholeOf(held))
     const others = donors.filter((donor) => donor !== mesh.self)
     const bytes =
-      here ?? (await mesh.fetch({ kind: 'theta', version }, others, digest, { atMost: vectorBytes(setup) }))
+      local ?? (await mesh.fetch({ kind: 'theta', version }, others, digest, { atMost: vectorBytes(setup) }))
     await contributions.own(digest, bytes)
     return bytes
   }
@@ -181,8 +184,8 @@ export class Speaker {
   }
 
   /**
-   * Offers a contribution to the leader, which pulls it; the other holders then pull it from the leader.
-   * Gossip is not worth it for so few contributions.
+   * Offers a contribution to the upper leader, which downloads it. The other upper replicas then download it from the
+   * leader. Reports are too rare for gossip to pay off.
    */
   #offer({ manifest }: EffectOf<'publish-contribution'>): void {
     const { leader } = this.#driver.state

@@ -1,4 +1,4 @@
-// Tracks who speaks for each cluster in the upper swarm: the last replica to claim it in the newest term.
+// Tracks the speaker of each cluster in the upper swarm, which is the replica that leads the cluster's newest term.
 
 import { type Epoch, type PeerId, peerId, type Term } from '../../../base/ids.js'
 import { doubtMs } from '../../../protocol/core/deadlines.js'
@@ -16,13 +16,13 @@ export const clusterOfPeer = (peer: PeerId): string | null =>
   peer.startsWith(prefix) ? peer.slice(prefix.length) : null
 
 /** Precedes the peer id in an address. */
-const at = '/p2p/'
+const peerIdMarker = '/p2p/'
 
 /** The addresses of a cluster are those of its replicas, since one of them leads it. */
 export const clusterAddresses = (replicas: readonly PeerId[]): readonly string[] =>
-  replicas.slice(0, MAX_ADDRESSES).map((peer) => `${at}${peer}`)
+  replicas.slice(0, MAX_ADDRESSES).map((peer) => `${peerIdMarker}${peer}`)
 
-/** Whom a replica follows in its cluster. */
+/** A replica's view of who leads its cluster, and in which recovery generation and term. */
 export interface Followed {
   readonly leader: PeerId | null
   readonly epoch: Epoch
@@ -33,53 +33,54 @@ export interface SpeakersParts {
   readonly clusters: readonly string[]
   /** The ledger of the upper swarm; null if this peer does not hold it. */
   readonly ledger: () => LedgerState | null
-  /** Asks a peer. Rejects if the peer does not answer. */
+  /** Asks a replica who leads its cluster. Rejects if the replica does not answer. */
   readonly ask: (replica: PeerId) => Promise<Followed>
   /** Monotonic time in ms. */
   readonly now: () => number
 }
 
-/** How long a cluster's replicas are not asked again after answering, whoever claims to lead meanwhile. */
+/** The minimum pause between two queries to a cluster's replicas, however many claims arrive. */
 const askAgainMs = doubtMs
 
 /**
- * Replicas are trusted, workers are not. So a peer may speak for a cluster if the cluster named it as a
- * replica when it was admitted there, or if one of those replicas says that it follows this peer. The first
- * peer to speak for a cluster is believed.
+ * Decides which claims to speak for a cluster are accepted. Replicas are trusted, and workers are not. So a peer is
+ * accepted if the upper ledger lists it as a replica of the cluster, or if a listed replica confirms that it leads.
+ * Until a cluster has been admitted there is no list, and any peer that is not revoked is trusted.
  */
 export class Speakers {
-  readonly #of = new Map<string, { readonly claim: SpeakerClaim; readonly peer: PeerId }>()
+  /** The newest accepted claim for each cluster, and the peer that made it. */
+  readonly #claims = new Map<string, { readonly claim: SpeakerClaim; readonly peer: PeerId }>()
   /** The latest answers of each cluster's replicas. */
   readonly #answers = new Map<string, readonly Followed[]>()
-  /** Leaders that a replica follows but that the cluster has not named yet. */
+  /** For each cluster, the latest leader that a listed replica has confirmed. The ledger may not list it yet. */
   readonly #vouchedFor = new Map<string, PeerId>()
   /** For each cluster, the time until which its replicas are not asked again. */
-  readonly #quietUntil = new Map<string, number>()
+  readonly #nextQueryAt = new Map<string, number>()
 
   constructor(private readonly parts: SpeakersParts) {}
 
   /**
-   * A peer claims to speak for a cluster.
+   * Handles a peer's claim to speak for a cluster.
    *
-   * @returns false if it may not, or if its term is over; its message is then ignored
+   * @returns false if the peer is not authorized or its term is over, in which case its message must be ignored
    */
   hear(claim: SpeakerClaim, peer: PeerId): boolean {
-    if (this.#isFollowed(claim, peer)) this.#vouchedFor.set(claim.cluster, peer)
+    if (this.#isConfirmed(claim, peer)) this.#vouchedFor.set(claim.cluster, peer)
     if (!this.#mayLead(claim.cluster, peer)) {
       void this.#askWhoLeads(claim.cluster)
       return false
     }
-    const known = this.#known(claim.cluster)
+    const known = this.#validClaim(claim.cluster)
     if (known !== null && isOlder(claim, known.claim)) return false
     // A term has only one leader, so if two peers claim the same one, the first is believed.
     if (known !== null && !isOlder(known.claim, claim) && known.peer !== peer) return false
-    this.#of.set(claim.cluster, { claim, peer })
+    this.#claims.set(claim.cluster, { claim, peer })
     return true
   }
 
-  /** Null while no peer has spoken for the cluster. */
+  /** Returns a cluster's speaker, or null if none is known. */
   of(cluster: string): PeerId | null {
-    return this.#known(cluster)?.peer ?? null
+    return this.#validClaim(cluster)?.peer ?? null
   }
 
   /**
@@ -92,14 +93,14 @@ export class Speakers {
     return speaker === null ? (this.#replicasOf(cluster) ?? []) : [speaker]
   }
 
-  /** The clusters for which this peer was the last to speak. */
+  /** Returns the clusters whose current speaker is `peer`. */
   clustersOf(peer: PeerId): readonly string[] {
-    return [...this.#of.keys()].filter((cluster) => this.of(cluster) === peer)
+    return [...this.#claims.keys()].filter((cluster) => this.of(cluster) === peer)
   }
 
-  /** Checked again each time: a peer that was believed first may turn out not to be a replica. */
-  #known(cluster: string) {
-    const known = this.#of.get(cluster)
+  /** Returns a cluster's accepted claim. It is checked on every use, as its peer may turn out not to be a replica. */
+  #validClaim(cluster: string) {
+    const known = this.#claims.get(cluster)
     return known !== undefined && this.#mayLead(cluster, known.peer) ? known : null
   }
 
@@ -110,38 +111,41 @@ export class Speakers {
     return replicas === null || replicas.includes(peer) || this.#vouchedFor.get(cluster) === peer
   }
 
-  /** Null for a cluster that has never been admitted. */
+  /** Returns the cluster's listed replicas that are not revoked, or null if no admission of the cluster is known. */
   #replicasOf(cluster: string): readonly PeerId[] | null {
     const ledger = this.parts.ledger()
     const named = ledger?.members.get(clusterPeer(cluster))?.addresses
     if (ledger === null || named === undefined) return null
-    const peers = named.map((address) => peerId(address.slice(address.lastIndexOf(at) + at.length)))
+    const peers = named.map((address) =>
+      peerId(address.slice(address.lastIndexOf(peerIdMarker) + peerIdMarker.length)),
+    )
     return peers.filter((peer) => ledger.revoked[peer] === undefined)
   }
 
-  #isFollowed({ cluster, epoch, term }: SpeakerClaim, peer: PeerId): boolean {
+  #isConfirmed({ cluster, epoch, term }: SpeakerClaim, peer: PeerId): boolean {
     const answers = this.#answers.get(cluster) ?? []
-    return answers.some((since) => since.leader === peer && since.epoch === epoch && since.term === term)
+    return answers.some((view) => view.leader === peer && view.epoch === epoch && view.term === term)
   }
 
   /**
-   * A peer that may not speak yet tries again with its next heartbeat, and by then one of the named replicas
-   * may have vouched for it. Who claims to lead makes no difference to the questions, so a liar can neither
-   * cause more of them nor delay anyone.
+   * Asks a cluster's replicas who leads it. A rejected peer repeats its claim with its next heartbeat, and by then a
+   * replica may have confirmed it. The query is rate-limited and does not depend on the claimant, so false claims can
+   * neither multiply the queries nor delay the real leader.
    */
   async #askWhoLeads(cluster: string): Promise<void> {
     const replicas = this.#replicasOf(cluster) ?? []
-    if (replicas.length === 0 || this.parts.now() < (this.#quietUntil.get(cluster) ?? 0)) return
-    this.#quietUntil.set(cluster, Number.POSITIVE_INFINITY)
+    if (replicas.length === 0 || this.parts.now() < (this.#nextQueryAt.get(cluster) ?? 0)) return
+    this.#nextQueryAt.set(cluster, Number.POSITIVE_INFINITY)
     const answers = await Promise.allSettled(replicas.map(this.parts.ask))
     this.#answers.set(
       cluster,
       answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : [])),
     )
-    this.#quietUntil.set(cluster, this.parts.now() + askAgainMs)
+    this.#nextQueryAt.set(cluster, this.parts.now() + askAgainMs)
   }
 }
 
-type Since = Pick<SpeakerClaim, 'epoch' | 'term'>
+type Tenure = Pick<SpeakerClaim, 'epoch' | 'term'>
 
-const isOlder = (a: Since, b: Since): boolean => a.epoch < b.epoch || (a.epoch === b.epoch && a.term < b.term)
+const isOlder = (a: Tenure, b: Tenure): boolean =>
+  a.epoch < b.epoch || (a.epoch === b.epoch && a.term < b.term)

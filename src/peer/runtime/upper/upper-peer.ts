@@ -1,5 +1,8 @@
-// A peer's part in the upper swarm. It holds that swarm's outer state if it is a voter in its
-// cluster, and speaks for the cluster while it leads it.
+// A peer's roles in the upper swarm of a hierarchical run.
+//
+// A voter of a cluster is also a holder in the upper swarm, which is a replica that does not train. The leader of a
+// cluster is also its speaker. One peer may have both roles, each with its own core. This file starts and stops them,
+// routes messages to them, and translates between the ids of clusters and the ids of their speakers.
 
 import type { PeerId, Version } from '../../../base/ids.js'
 import type { Vector } from '../../../base/vectors.js'
@@ -22,22 +25,25 @@ import type { Work } from '../work.js'
 import { Speaker, type SpeakerParts } from './speaker.js'
 import { clusterOfPeer, clusterPeer, type Followed, Speakers } from './speakers.js'
 
-/** What a peer's part in the upper swarm needs from the peer itself. */
+/** The dependencies that the upper swarm's roles get from their peer. */
 export interface UpperPeerParts<Whole> {
   readonly mesh: SwarmMesh
-  /** The setup for holding the outer state there. `speakerSetup` is that of the cluster as a worker there. */
+  /** Returns the core's setup for this peer as a holder in the upper swarm. */
   readonly holderSetup: (held: HeldState | null) => PeerSetup
+  /** Returns the core's setup for the cluster as a worker in the upper swarm. */
   readonly speakerSetup: (replicas: readonly PeerId[]) => PeerSetup
-  /** Opens what an earlier start stored; null if the folder must not vote again. The caller closes it. */
+  /**
+   * Opens the holder's storage, or returns null if this run folder must not vote again. `UpperPeer` never closes it.
+   */
   readonly open: () => Promise<OpenedStore<Whole> | null>
-  /** The rest of what a holder needs. */
+  /** The remaining dependencies of the holder. */
   readonly holder: Omit<
     SwarmPeerParts<Whole>,
     keyof ReplicaStore<Whole> | 'setup' | 'mesh' | 'work' | 'upperModel'
   >
   /** The cluster's own swarm. */
   readonly cluster: SpeakerParts['cluster']
-  /** Asks a peer of any cluster whom it follows there. Rejects if the peer does not answer. */
+  /** Asks a replica of any cluster who leads that cluster. Rejects if the replica does not answer. */
   readonly ask: (replica: PeerId) => Promise<Followed>
   readonly warn: (message: string) => void
 }
@@ -59,8 +65,8 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
   #opened: OpenedStore<Whole> | null = null
   #replicaStarted: Promise<void> | null = null
   #speaker: Speaker | null = null
-  #speaksAs: SpeakerClaim | null = null
-  /** Whom the speaker followed when its cluster finished. */
+  #claim: SpeakerClaim | null = null
+  /** The upper leader at the time when this cluster finished. It is still known after the speaker has closed. */
   #lastLeader: PeerId | null = null
   #closed = false
 
@@ -76,7 +82,7 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
     })
   }
 
-  /** This peer's part as a holder of the outer state; null if it is not one. */
+  /** This peer as a holder in the upper swarm, or null if it does not have that role. */
   get holder(): SwarmPeer<Whole> | null {
     return this.#holder
   }
@@ -85,9 +91,9 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
     return this.#holder?.driver.state ?? null
   }
 
-  /** The term of its cluster in which this peer speaks for it; null if it does not. */
+  /** The claim with which this peer speaks for its cluster, or null if it is not the speaker. */
   get claim(): SpeakerClaim | null {
-    return this.#speaker === null ? null : this.#speaksAs
+    return this.#speaker === null ? null : this.#claim
   }
 
   /** The peer known to speak for a cluster, if any. */
@@ -95,7 +101,10 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
     return this.#speakers.of(cluster)
   }
 
-  /** The leader of the upper swarm, and the speakers that it hears; null if this peer has no part there. */
+  /**
+   * Returns the upper leader and, if this peer is that leader, the clusters' speakers. Returns null if this peer is not
+   * a holder and knows no upper leader.
+   */
   peers(): { readonly leader: PeerId | null; readonly replicas: readonly PeerId[] } | null {
     const { state } = this
     const speakersLeader = this.#speaker?.leader ?? this.#lastLeader
@@ -109,29 +118,29 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
     return this.#opened?.states.theta(version)
   }
 
-  /** Called after every event of the cluster's swarm. */
+  /** Starts, informs or stops the two roles as the cluster's state changes. This is called after each of its events. */
   follow(before: PeerState, after: PeerState): void {
     const { replica } = after
     if (replica !== null && isVoter(replica.configuration, this.#self)) void this.startReplica()
     if (replica !== null && replica.ledger !== before.replica?.ledger)
       this.#speaker?.updateReplicas(idsOfReplicas(replica.ledger))
-    for (const news of speakerActions(before, after)) {
-      switch (news.type) {
+    for (const action of speakerActions(before, after)) {
+      switch (action.type) {
         case 'begin':
-          this.#speak(after, news.holding)
+          this.#startSpeaking(after, action.holding)
           break
         case 'contribute':
-          this.#speaker?.contribute(news.manifest)
+          this.#speaker?.contribute(action.manifest)
           break
         case 'conclude':
           this.#lastLeader = this.#speaker?.leader ?? null
-          this.#speaker?.conclude(news.account)
+          this.#speaker?.conclude(action.account)
           break
         case 'end':
           this.#stopSpeaking()
           break
         default:
-          news satisfies never
+          action satisfies never
       }
     }
   }
@@ -142,16 +151,13 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
     return this.#replicaStarted
   }
 
-  /** This peer's user stops it. @param together whether the whole run stops */
+  /** Stops both roles at the user's request. @param together whether the whole run stops */
   requestStop(together: boolean): void {
     this.#stopSpeaking()
     this.#holder?.driver.dispatch({ type: 'stop-requested', together })
   }
 
-  /**
-   * This peer's user shuts out another peer. False if this peer is no upper voter; otherwise every cluster,
-   * including its own, is told.
-   */
+  /** Revokes a peer in all clusters at the user's request. Returns false if this peer is not an upper voter. */
   requestShutOut(who: PeerId, reason: string): boolean {
     const driver = this.#holder?.driver
     const configuration = driver?.state.replica?.configuration
@@ -161,7 +167,9 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
     return true
   }
 
-  /** Resolves once this peer's part there is over; at once if it has none or no end is in sight. */
+  /**
+   * Returns the holder's state, or null if there is no holder. If it is finishing or leaving, this waits for its end.
+   */
   async ended(): Promise<PeerState | null> {
     await this.#replicaStarted
     const driver = this.#holder?.driver
@@ -177,7 +185,7 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
     this.#holder?.driver.close()
   }
 
-  /** This peer's listen addresses have changed. */
+  /** Announces that this peer's listen addresses have changed. */
   moved(addresses: readonly string[]): void {
     this.#holder?.driver.dispatch({ type: 'moved', addresses })
   }
@@ -201,9 +209,9 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
       if (hearer === this.#cluster) this.#speaker?.dispatch({ type: 'message', from, message })
       return
     }
-    if (claim !== null) return this.#receiveFor(claim, from, message)
+    if (claim !== null) return this.#receiveFromSpeaker(claim, from, message)
     this.#holder?.driver.dispatch({ type: 'message', from, message })
-    // Entries are published on a cluster's topic to everyone subscribed there.
+    // Entries arrive by gossip without an addressee, so the speaker gets them too.
     if (message.type === 'entries') this.#speaker?.dispatch({ type: 'message', from, message })
   }
 
@@ -212,12 +220,12 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
   }
 
   contribution(from: PeerId, manifest: Manifest, payload: Uint8Array): void {
-    void this.#holder?.contributions.arrived(this.#speakerAs(from), manifest, payload)
+    void this.#holder?.contributions.arrived(this.#senderId(from), manifest, payload)
   }
 
   incomplete(from: PeerId, manifest: Manifest): void {
     this.#holder?.contributions.missed(manifest.payload)
-    this.#holder?.driver.dispatch({ type: 'contribution-incomplete', from: this.#speakerAs(from), manifest })
+    this.#holder?.driver.dispatch({ type: 'contribution-incomplete', from: this.#senderId(from), manifest })
   }
 
   readonly serve: SwarmPeer<Whole>['serve'] = (name) => this.#holder?.serve(name) ?? Promise.resolve(null)
@@ -256,10 +264,10 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
     for (const peer of this.#connected) holder.driver.dispatch({ type: 'connected', peer })
   }
 
-  #speak({ epoch, term, replica }: PeerState, holding: readonly Manifest[]): void {
+  #startSpeaking({ epoch, term, replica }: PeerState, holding: readonly Manifest[]): void {
     this.#stopSpeaking()
     const claim: SpeakerClaim = { cluster: this.#cluster, epoch, term }
-    this.#speaksAs = claim
+    this.#claim = claim
     const { mesh, cluster, warn, speakerSetup, holder } = this.parts
     this.#speaker = new Speaker({
       setup: speakerSetup(replica === null ? [] : idsOfReplicas(replica.ledger)),
@@ -267,7 +275,7 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
       cluster,
       world: holder.world,
       theta: (version) => this.theta(version),
-      send: (to, message) => this.#say(claim, to, message),
+      send: (to, message) => this.#sendAsSpeaker(claim, to, message),
       warn,
     })
     // The speaker reaches the holder in this same process without a connection.
@@ -279,13 +287,13 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
     this.#speaker = null
   }
 
-  /** Sends a message for the cluster; one to the holder in this same process needs no network. */
-  #say(claim: SpeakerClaim, to: PeerId, message: Message): void {
-    if (to === this.#self) queueMicrotask(() => this.#receiveFor(claim, to, message))
+  /** Sends a message on behalf of the cluster. A message to this peer's own holder bypasses the network. */
+  #sendAsSpeaker(claim: SpeakerClaim, to: PeerId, message: Message): void {
+    if (to === this.#self) queueMicrotask(() => this.#receiveFromSpeaker(claim, to, message))
     else this.parts.mesh.send(to, message, { ...mainChannel, voice: claim })
   }
 
-  #receiveFor(claim: SpeakerClaim, from: PeerId, message: Message): void {
+  #receiveFromSpeaker(claim: SpeakerClaim, from: PeerId, message: Message): void {
     const holder = this.#holder
     if (holder === null || !this.#speakers.hear(claim, from)) return
     const peer = clusterPeer(claim.cluster)
@@ -297,12 +305,12 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
     const cluster = clusterOfPeer(to)
     if (cluster === null) return this.parts.mesh.send(to, message)
     const channel = { ...mainChannel, hearer: cluster }
-    const told = this.#speakers.reach(cluster).map((speaker) => {
+    const sent = this.#speakers.reach(cluster).map((speaker) => {
       if (speaker !== this.#self) return this.parts.mesh.send(speaker, message, channel)
       this.#tellOwnSpeaker(message)
       return true
     })
-    return told.includes(true)
+    return sent.includes(true)
   }
 
   /** Passes what this peer sends in the upper swarm to its own cluster's speaker, without a connection. */
@@ -319,7 +327,7 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
   }
 
   /** Attributes a contribution to the cluster for which its sender speaks. */
-  #speakerAs(peer: PeerId): PeerId {
+  #senderId(peer: PeerId): PeerId {
     const [cluster] = this.#speakers.clustersOf(peer)
     return cluster === undefined ? peer : clusterPeer(cluster)
   }
