@@ -25,23 +25,16 @@ const nameOf = (id: FeatureId): string => features[id].name ?? features[id].labe
 const table = (head: readonly string[], rows: readonly (readonly string[])[]): string =>
   [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n')
 
-/** Joins the cells of one column, for rows that agree in all the others. */
-function merged(rows: readonly string[][], column: number, separator: string): string[][] {
-  const groups = new Map<string, string[]>()
-  for (const row of rows) {
-    const key = row.toSpliced(column, 1).join('|')
-    const earlier = groups.get(key)
-    groups.set(key, earlier?.with(column, earlier[column] + separator + row[column]) ?? row)
-  }
-  return [...groups.values()]
-}
-
-/** Rules with the same cause and reason share a row, and so do causes with the same consequences. */
-function rowsOf(kind: Rule['kind']): string[][] {
-  const rows = rules
-    .filter((rule) => rule.kind === kind)
-    .map(({ by, of, reason }) => [nameOf(by), nameOf(of), reason.replace(/run(\.\w+)+/g, '`$&`')])
-  return merged(merged(rows, 1, ', '), 0, ' or ')
+/** Rules with the same cause and reason share a row. */
+function rowsOf(...kinds: Rule['kind'][]): string[][] {
+  const rows = new Map<string, Rule[]>()
+  for (const rule of rules.filter(({ kind }) => kinds.includes(kind)))
+    rows.set(rule.by + rule.reason, [...(rows.get(rule.by + rule.reason) ?? []), rule])
+  return [...rows.values()].map((same) => [
+    nameOf(same[0].by),
+    same.map(({ of }) => nameOf(of)).join(', '),
+    same[0].reason.replace(/run(\.\w+)+/g, '`$&`'),
+  ])
 }
 
 const settings = table(
