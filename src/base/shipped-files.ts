@@ -16,6 +16,7 @@ export const shippedFiles = [
   'docs/private.md',
   'docs/pytorch.md',
   'docs/swarms.md',
+  'docs/tutorial.md',
   'docs/reference/keys.md',
   'docs/reference/operations.md',
   'peers/own-model.mjs',

@@ -5,7 +5,7 @@ import { type Command, Help, type HelpConfiguration, type Option } from 'command
 type Groups = Readonly<Record<string, readonly string[]>>
 
 const commandGroups: Groups = {
-  'Fine-tune, train or join:': ['up', 'join', 'data', 'doctor', 'install'],
+  'Fine-tune, train or join:': ['up', 'join', 'example', 'data', 'doctor', 'install'],
   'Use a model:': ['sample', 'eval', 'export'],
   'Manage runs:': ['runs', 'status', 'report', 'pause', 'continue', 'stop', 'recover'],
   'Connect machines:': ['ticket', 'revoke', 'relay', 'peer'],

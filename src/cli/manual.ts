@@ -19,6 +19,7 @@ const pagesOfCommands: Readonly<Record<string, readonly ShippedFile[]>> = {
     'docs/pytorch.md',
     'docs/operating.md',
   ],
+  example: ['docs/tutorial.md'],
   peer: ['docs/swarms.md'],
   join: ['docs/friends.md', 'docs/groups.md', 'docs/pytorch.md'],
   ticket: ['docs/friends.md', 'docs/groups.md'],

@@ -12,6 +12,7 @@ import { splitAtMark } from './supervisor/own-command.js'
 type AddCommand = (program: Command, context: CommandContext, exit: (code: ExitCode) => void) => void
 
 const commands: Readonly<Record<string, () => Promise<AddCommand>>> = {
+  example: async () => (await import('./commands/example.js')).addExample,
   up: async () => (await import('./commands/up.js')).addUp,
   peer: async () => (await import('./commands/peer.js')).addPeer,
   join: async () => (await import('./commands/join.js')).addJoin,
@@ -127,6 +128,7 @@ function describeOption({
 }
 
 const beginnings = (program: string): string => `  # fine-tune a model, talk to it, and export it for Ollama
+  ${program} example
   ${program} up finetune --from hf://HuggingFaceTB/SmolLM2-135M-Instruct --corpus chats.jsonl
   ${program} sample runs/finetune --chat
   ${program} export runs/finetune --gguf
