@@ -7,6 +7,9 @@ import { quoted } from '../base/node/shell.js'
 import { columnKeys, type DataLayout, withoutLayout } from '../protocol/swarmfile/data-layout.js'
 import type { RunOptions } from './run-options.js'
 
+/** The model that suggested commands fine-tune. It is small enough for any machine. */
+export const exampleModel = 'hf://HuggingFaceTB/SmolLM2-135M-Instruct'
+
 /**
  * How to call this program: `skein`, `npx skein` if it is installed in the current folder or was called with npx, or
  * `node` with its script.

@@ -2,11 +2,12 @@
 
 import { Command, Help, Option } from 'commander'
 import { packageVersion } from '../base/node/program-version.js'
-import { programName } from './command-line.js'
+import { exampleModel, programName } from './command-line.js'
 import type { CommandContext, ExitCode } from './context.js'
 import { groupedHelp } from './help-groups.js'
 import { manualHelp } from './manual.js'
 import { printError } from './output/errors.js'
+import { shortenHelp, whereToReadOn } from './short-help.js'
 import { splitAtMark } from './supervisor/own-command.js'
 
 type AddCommand = (program: Command, context: CommandContext, exit: (code: ExitCode) => void) => void
@@ -58,12 +59,21 @@ export async function runCommandLine(args: readonly string[], context: CommandCo
       code = result
     })
     if (command !== undefined) program.setOptionValue('command', command)
-    await program.parseAsync(own, { from: 'user' })
+    const [name, ...rest] = withHelpAsOption(own.filter((arg) => arg !== '--verbose'))
+    if (name !== undefined && !name.startsWith('-') && !commandNames.includes(name)) {
+      const { suggestCommand } = await import('./suggested-command.js')
+      suggestCommand(program, name, isVerbose ? ['--verbose', ...rest] : rest)
+    }
+    await program.parseAsync(commandNames.includes(name) ? withHelpAsOption(own) : own, { from: 'user' })
     return code
   } catch (error) {
     return printError(error, context.io.stderr, isVerbose)
   }
 }
+
+/** Turns `help bench engine` into `bench engine --help`, because commander's own command reads only one name. */
+const withHelpAsOption = (args: readonly string[]): readonly string[] =>
+  args[0] === 'help' ? [...args.slice(1), '--help'] : args
 
 /** Builds the parser, with only the commands that this command line may need. @param exit receives the exit code */
 export async function buildProgram(
@@ -76,7 +86,7 @@ export async function buildProgram(
       'Fine-tunes or trains one language model on many machines, which can differ in speed and come and go at any time.',
     )
     .version(packageVersion(), '-V, --version', 'prints the version')
-    .helpOption('-h, --help', 'prints this help')
+    .helpOption('-h, --help', '-h prints the common options, and --help all')
     .helpCommand('help [command]', 'explains a command')
     .option(
       '--verbose',
@@ -95,8 +105,11 @@ export async function buildProgram(
       'after',
       `\nExamples:\n${beginnings('skein')}\n\n\`skein help COMMAND\` explains a command and its options.`,
     )
-    .addHelpText('afterAll', ({ command }) => manualHelp(namesOf(command).at(1)))
+    .addHelpText('afterAll', ({ command }) =>
+      args.includes('-h') ? whereToReadOn(namesOf(command).slice(1)) : manualHelp(namesOf(command).at(1)),
+    )
   for (const add of await loadCommands(args)) add(program, context, exit)
+  if (args.includes('-h')) shortenHelp(program)
   return program
 }
 
@@ -129,7 +142,7 @@ function describeOption({
 
 const beginnings = (program: string): string => `  # fine-tune a model, talk to it, and export it for Ollama
   ${program} example
-  ${program} up finetune --from hf://HuggingFaceTB/SmolLM2-135M-Instruct --corpus chats.jsonl
+  ${program} up finetune --from ${exampleModel} --corpus chats.jsonl
   ${program} sample runs/finetune --chat
   ${program} export runs/finetune --gguf
   # help a run that was started with --listen 0.0.0.0 on another machine

@@ -43,7 +43,11 @@ export function unreadableError(path: string, cause: unknown): UserError {
     case 'ENOENT':
       if (isLink(path))
         return dataError(`${path} is a broken link`, 'fix the link, or name the file itself', cause)
-      return dataError(`there is no corpus at ${path}`, `check the path${whereNamed}`, cause)
+      return dataError(
+        `there is no corpus at ${path}`,
+        `check the path${whereNamed}${path === 'chats.jsonl' ? '; `skein example` writes a small dataset of that name' : ''}`,
+        cause,
+      )
     case 'ENOTDIR':
       return dataError(
         `there is no corpus at ${path}: a part of the path is a file, not a folder`,

@@ -55,7 +55,8 @@ const readyMade = /^(?:peers[\\/])?([\w-]+)(?:\.yaml)?$/
 /** The path of the user's own file or, if there is none, of the ready-made file with this name. */
 const placeOf = (path: string): string => (isFile(path) ? path : (readyMadePath(path) ?? path))
 
-function readyMadePath(path: string): string | null {
+/** The path of the ready-made file with this name; null if there is none. */
+export function readyMadePath(path: string): string | null {
   const name = readyMade.exec(path)?.[1]
   const own = fileURLToPath(new URL(`peers/${name}.yaml`, packageRoot))
   return name !== undefined && isFile(own) ? own : null

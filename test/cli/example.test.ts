@@ -31,12 +31,23 @@ describe('skein example', () => {
       for (const question of turnsIn('test.jsonl', 0)) assert.ok(!questions.has(question), question)
     })
 
-  it('can be repeated', async () => assert.deepEqual([(await example()).code, (await example()).code], [0, 0]))
+  it('can be repeated', async () =>
+    assert.deepEqual([(await example()).code, (await example()).code], [0, 0]))
 
   it('writes nothing if the user has a file of the same name', async () => {
     writeFileSync(at('test.jsonl'), 'mine')
     const { code, stderr } = await example()
     assert.match(stderr, /test\.jsonl already exists/)
-    assert.deepEqual([code, readFileSync(at('test.jsonl'), 'utf8'), existsSync(at('chats.jsonl'))], [8, 'mine', false])
+    assert.deepEqual(
+      [code, readFileSync(at('test.jsonl'), 'utf8'), existsSync(at('chats.jsonl'))],
+      [8, 'mine', false],
+    )
+  })
+})
+
+describe('A chats.jsonl that does not exist', () => {
+  it('names the command that writes one', async () => {
+    const { stderr } = await answer(['data', 'chats.jsonl'])
+    assert.match(stderr, /check the path.*`skein example` writes/)
   })
 })

@@ -1,5 +1,7 @@
 // Help texts: every command has one, with its options and an example.
+
 import assert from 'node:assert/strict'
+import { sum } from '../../src/base/statistics.js'
 import { commandNames } from '../../src/cli/program.js'
 import { answer } from './answers.js'
 import { realMain, run } from './processes.js'
@@ -37,6 +39,31 @@ describe('The command line', () => {
       assert.match(stdout, /Examples?:\n {2}skein /)
       assert.doesNotMatch(stdout, /report-to-parent|default: (\[\]|false|\d{4})/)
     })
+
+  it('fits -h of every command in 50 lines of 80 columns, and names the command that shows all', async () => {
+    const check = async (names: readonly string[]): Promise<void> => {
+      const { code, stdout } = await answer([...names, '-h'])
+      assert.equal(code, 0, names.join(' '))
+      const rows = stdout
+        .trimEnd()
+        .split('\n')
+        .map((line) => Math.max(1, Math.ceil(line.length / 80)))
+      assert.ok(sum(rows) <= 50, stdout)
+      assert.match(stdout, /Examples?:\n {2}skein /)
+      assert.ok(stdout.includes(`\`skein help ${names.join(' ') || 'COMMAND'}\` shows all`), stdout)
+      assert.equal((await answer(['help', ...names])).stdout, (await answer([...names, '--help'])).stdout)
+      const [, subcommands = ''] = /^Commands:\n(.*?)\n\n/ms.exec(stdout) ?? []
+      for (const name of subcommands.match(/(?<=^ {2})\w+/gm) ?? []) await check([...names, name])
+    }
+    for (const names of [[], ...listed.map((name) => [name])]) await check(names)
+  })
+
+  it('has all commands in -h, but only the common options', async () => {
+    const [top, up] = [await answer(['-h']), await answer(['up', '-h'])]
+    for (const command of listed) assert.match(top.stdout, new RegExp(`^ {2}${command} `, 'm'))
+    assert.match(up.stdout, /Common options:\n {2}--from .*\n {2}--corpus /)
+    assert.doesNotMatch(up.stdout, /--tls-key/)
+  })
 
   it('has an example for every option that takes a value', async () => {
     const lacking: string[] = []

@@ -17,7 +17,7 @@ import { addBenchCodec, addBenchOuter } from './vector-bench.js'
 export function addBench(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   const bench = program
     .command('bench')
-    .summary('measures how fast this machine trains, and how quickly a swarm recovers')
+    .summary('measures the speed of this machine and of a swarm')
     .description(
       'Measures performance, and prints a table or, for scripts, a JSON document { bench, machine, rows }.',
     )

@@ -55,7 +55,7 @@ export function addDoctor(program: Command, context: CommandContext, exit: (code
       '[file-ticket-or-address]',
       'swarm file, ticket, multiaddr of a peer, or a model to fine-tune: its folder or hf://OWNER/NAME',
     )
-    .summary('checks whether this machine can train or join a run, and says how to fix any problem')
+    .summary('checks whether this machine can train or join a run')
     .description(
       'Checks Node, network, engine, memory and disk on this machine. Given a swarm file, it also checks the model and the dataset. Given a trained model, it says what fine-tuning it needs and how fast that would be, without downloading it. Given a ticket or an address, it also checks whether the run and its leader can be reached, by which path and how fast, and whether it would let this peer in, without joining it. Exits with 0 if training or joining would work, otherwise with 1.',
     )
@@ -82,7 +82,7 @@ export function addDoctor(program: Command, context: CommandContext, exit: (code
     .addOption(optionFor('maxMemory'))
     .option(
       '--gpu',
-      "only tries the GPU: checks each engine's results, times a step, and prints a report that you can send in; example: --gpu",
+      `only tries the GPU: checks each engine's results, times a step, and prints a report for the issue form "GPU report" in skein's repository; example: --gpu`,
       false,
     )
     .option('--json', 'prints one JSON document and nothing else; example: --json > doctor.json', false)

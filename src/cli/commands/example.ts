@@ -2,10 +2,10 @@
 
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { Argument, type Command } from 'commander'
-import { writeFileAtomically } from '../../peer/store/atomic.js'
 import { packageRoot } from '../../base/node/package-root.js'
 import { UserError } from '../../base/user-error.js'
-import { commandLine } from '../command-line.js'
+import { writeFileAtomically } from '../../peer/store/atomic.js'
+import { commandLine, exampleModel } from '../command-line.js'
 import type { CommandContext } from '../context.js'
 
 /** What the conversations in each folder of peers/data are about. */
@@ -13,7 +13,6 @@ const topics = {
   lodge: '20 facts about a fictional guest house',
   club: '60 facts about the boats of a fictional rowing club',
 }
-const model = 'hf://HuggingFaceTB/SmolLM2-135M-Instruct'
 
 export function addExample(program: Command, { io }: CommandContext): void {
   program
@@ -41,7 +40,7 @@ export function addExample(program: Command, { io }: CommandContext): void {
       io.stdout.write(`chats.jsonl  ${chats} conversations with ${topics[name]}
 test.jsonl   ${questions} other questions about the same facts
 
-next: ${commandLine(['up', 'finetune', '--from', model, '--corpus', 'chats.jsonl'])}
+next: ${commandLine(['up', 'finetune', '--from', exampleModel, '--corpus', 'chats.jsonl'])}
 `)
     })
 }

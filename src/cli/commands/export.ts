@@ -43,7 +43,7 @@ export function addExport(program: Command, context: CommandContext, exit: (code
   program
     .command('export')
     .argument('<run-folder>', MODEL_ARGUMENT_HELP)
-    .summary('exports the model of a run for Hugging Face transformers, or for llama.cpp and Ollama')
+    .summary('exports a model for transformers, llama.cpp or Ollama')
     .description(
       'Writes the model of a run, with its tokenizer and a model card, as a folder that Hugging Face transformers can load. `skein up FILE --from FOLDER` starts from exactly the same parameters. Adapters are merged into their base, and the result is rounded to 16 bits.',
     )

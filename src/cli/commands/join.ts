@@ -44,7 +44,7 @@ export function addJoin(program: Command, context: CommandContext, exit: (code: 
       '[address-or-ticket]',
       'ticket that a peer of the run printed, or the multiaddr of any of its peers; not needed with --resume and --out',
     )
-    .summary('joins a run that was started on another machine; needs no swarm file')
+    .summary('joins a run that was started on another machine')
     .description(
       'Joins a run that was started on another machine, on this network or far away. Model, data and optimizer settings come from the run. Ctrl-C saves and stops.',
     )

@@ -48,7 +48,7 @@ interface LabOptions extends DataLayout, EngineOptions, FromOption, HostsOption 
 export function addLab(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   const command = addLayoutOptions(program.command('lab'))
     .argument('<file>', 'swarm file, as in peers/heterogeneity.yaml')
-    .summary('runs the experiment in a swarm file in virtual time and prints a table of results')
+    .summary('runs the experiment in a swarm file in virtual time')
     .description(
       'Runs a swarm file in virtual time, with real gradients and the production code. Devices and links behave as the file says, whatever this machine is like. A file with `sweep` describes many runs; they are spread over the cores, and a table compares them. After Ctrl-C, completed runs are kept, and the same command continues from there.',
     )

@@ -30,7 +30,7 @@ interface PlanOptions extends FromOption, DataLayout {
 export function addPlan(program: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   addLayoutOptions(addRowOption(program.command('plan')))
     .argument('<file>', 'swarm file that describes `devices` and `links`')
-    .summary('predicts how long a run would take on given devices and links, without training')
+    .summary('predicts how long a run would take on given devices and links')
     .description(
       'Predicts the time, utilisation, staleness and traffic of a run from the devices and links in its swarm file, without training. Also suggests the round length, codec and layout that keep those devices busy. If the run counts epochs, it also predicts the speedup with 2, 4 and 8 machines.',
     )

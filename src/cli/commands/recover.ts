@@ -15,7 +15,7 @@ export function addRecover(program: Command, { io }: CommandContext, exit: (code
   program
     .command('recover')
     .argument('<run-folder>', 'folder of a run, as in runs/trio')
-    .summary('continues a run that has permanently lost the majority of its voters')
+    .summary('continues a run that has lost most of its voters for good')
     .description(
       'Makes one of the remaining replicas the only voter of its run. Use it only if the majority of the voters will never come back: whatever only they held is lost. Without --force, it shows what would happen and changes nothing.',
     )

@@ -24,7 +24,7 @@ export function addScaling(program: Command, context: CommandContext, exit: (cod
   program
     .command('scaling')
     .argument('<folder>', 'folder of `skein lab`, as in runs/scaling')
-    .summary('fits power laws to a lab over model sizes, and shows when another cluster pays off')
+    .summary('fits power laws to a lab over model sizes')
     .description(
       'Fits the loss in the rows of a lab as a power law of model size, tokens and compute, with a floor if that predicts better. Forecasts the largest run from the others, and compares several clusters with one; each peer stands for a cluster. Runs that diverged are left out.',
     )

@@ -21,7 +21,7 @@ export function addStatus(program: Command, context: CommandContext, exit: (code
   program
     .command('status')
     .argument('<run-folder-or-address>', 'folder of a run, multiaddr of one of its peers, or a ticket')
-    .summary('shows who leads a run, who votes, and what losing a voter would mean')
+    .summary('shows who leads a run, who votes and who trains')
     .description(
       'Shows who leads a run and why, who votes, what losing each voter would mean, and what the peers are doing. Given a run folder, it shows the local peers; given an address or a ticket, it shows what that peer knows.',
     )

@@ -249,7 +249,12 @@ export function gpuEngineCheck({ engine, trial }: FactAbout<'gpu-engine'>): Chec
   if (isProblem(trial)) return warn(engine, trial.what, trial.remedy)
   const { description, isOnCpu, checks, stepMs, memory } = trial
   const failures = checks.flatMap(({ what, failure }) => (failure === null ? [] : `${what}: ${failure}`))
-  if (stepMs === null) return fail(engine, failures.join('; '), 'use another engine, and send this report')
+  if (stepMs === null)
+    return fail(
+      engine,
+      failures.join('; '),
+      'use another engine, and submit this report with the issue form "GPU report"',
+    )
   const [own, cpu] = stepMs
   const what = [
     ...(description === '' ? [] : [description]),
@@ -265,7 +270,7 @@ export function gpuEngineCheck({ engine, trial }: FactAbout<'gpu-engine'>): Chec
     return warn(
       engine,
       what,
-      'the plan is too low, so leave more room with --max-memory, and send this report',
+      'the plan is too low, so leave more room with --max-memory, and submit this report with the issue form "GPU report"',
     )
   return isOnCpu
     ? warn(engine, what, engine === 'torch' ? otherBuilds : 'install its build for CUDA')
