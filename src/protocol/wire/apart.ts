@@ -1,10 +1,10 @@
 // Schemas of what peers say about training without a leader.
 
 import * as z from 'zod'
+import type { Copy } from '../core/apart/state.js'
 import { maxStints } from '../core/ledger/stints.js'
-import type { Branching } from '../core/messages.js'
 import { mergeChoices } from '../outer/apart.js'
-import { exactly, hashSchema, invitationUsedSchema, peerIdSchema, whole } from './fields.js'
+import { exactly, hashSchema, peerIdSchema, whole } from './fields.js'
 
 export const stintsSchema = z
   .array(z.strictObject({ peer: peerIdSchema, since: whole, steps: whole }))
@@ -25,12 +25,6 @@ export const apartFields = {
   others: stintsSchema.optional(),
 }
 
-const copySchema = z.strictObject({ exchange: whole, hash: hashSchema, ran: whole, stints: stintsSchema })
-
-export const branchingSchema = exactly<Branching>()(
-  z.strictObject({
-    type: z.literal('branching'),
-    copies: z.array(copySchema).max(2).readonly(),
-    through: invitationUsedSchema,
-  }),
+export const copySchema = exactly<Copy>()(
+  z.strictObject({ exchange: whole, hash: hashSchema, ran: whole, stints: stintsSchema }),
 )

@@ -1,9 +1,12 @@
 // Fields shared by entries and messages, with their limits.
 import * as z from 'zod'
 import type { AssignmentId, Hash, PeerId, RunId } from '../../base/ids.js'
-import type { InvitationUsed, Limits, Role } from '../core/ledger/entries.js'
 
-/** Type check that the output of a schema is exactly `T`. */
+/** The type of the values that a schema accepts, read-only at every depth. */
+export type Parsed<Schema> = DeepReadonly<z.output<Schema>>
+type DeepReadonly<T> = T extends string ? T : { readonly [Key in keyof T]: DeepReadonly<T[Key]> }
+
+/** Checks that a schema agrees with a type that a port or an algorithm declares: each is assignable to the other. */
 export const exactly =
   <T>() =>
   <S extends z.ZodType<T>>(schema: S & (T extends z.output<S> ? unknown : never)): S =>
@@ -43,16 +46,30 @@ export const assignmentIdSchema = z
   .string()
   .regex(/^a[0-9]{1,15}$/, 'not an assignment id') as unknown as z.ZodType<AssignmentId>
 
+/** The restrictions that an invitation puts on the peers that join by it. */
+export type Limits = Parsed<typeof limitsSchema>
 export const limitsSchema = z.strictObject({
+  /** Set if the peers only train, and never become replicas. */
   role: z.literal('worker').optional(),
+  /** Set if the peers cannot invite others. */
   invites: z.literal(false).optional(),
+  /** The number of peers that may join. */
   uses: z.int().positive().optional(),
+  /** Set if the peers are machines of this site. A site has the id of its first machine. */
   site: peerIdSchema.optional(),
-}) satisfies z.ZodType<Limits>
+})
 
+/** The key of the invitation by which a peer joined, the member that signed it, and its restrictions if it has any. */
+export type InvitationUsed = NonNullable<Parsed<typeof invitationUsedSchema>>
 export const invitationUsedSchema = z
   .strictObject({ invitation: peerIdSchema, by: peerIdSchema, limits: limitsSchema.optional() })
-  .nullable() satisfies z.ZodType<InvitationUsed | null>
+  .nullable()
 export const votersSchema = z.array(peerIdSchema).min(1).max(MAX_VOTERS).readonly()
 export const addressesSchema = z.array(z.string().max(MAX_ADDRESS_CHARS)).max(MAX_ADDRESSES).readonly()
-export const roleSchema = exactly<Role>()(z.enum(['worker', 'replica', 'holder']))
+
+/**
+ * What a peer does. A `worker` trains and never becomes a replica. A `replica` trains, and holds the outer
+ * state if needed. A `holder` holds the outer state and does not train.
+ */
+export type Role = Parsed<typeof roleSchema>
+export const roleSchema = z.enum(['worker', 'replica', 'holder'])

@@ -1,12 +1,10 @@
 // Schemas of what the sites of a private run tell each other.
 
 import * as z from 'zod'
-import { maxMembers } from '../core/ledger/crowd.js'
-import type { HomeLoss } from '../core/ledger/entries.js'
-import type { HomesTable } from '../core/messages.js'
+import { maxMembers } from '../core/ledger/limits.js'
 import type { HomeText } from '../recipe/site-shares.js'
 import { maxHomes } from '../swarmfile/private.js'
-import { exactly, index, name, peerIdSchema, whole } from './fields.js'
+import { exactly, index, name, type Parsed, peerIdSchema, whole } from './fields.js'
 
 const size = z
   .number()
@@ -24,40 +22,41 @@ export const homeTextSchema = exactly<HomeText>()(
   }),
 )
 
-export const homeLossesSchema = z
-  .array(
-    exactly<HomeLoss>()(
-      z.strictObject({
-        peer: peerIdSchema,
-        revision: whole,
-        version: whole,
-        loss: z.number(),
-        first: z.number(),
-      }),
-    ),
-  )
-  .max(maxHomes)
-  .readonly()
+/** The loss of a version on a site's validation set. */
+export type HomeLoss = Parsed<typeof lossSchema>
+const lossSchema = z.strictObject({
+  peer: peerIdSchema,
+  /** The revision of the site's dataset. */
+  revision: whole,
+  version: whole,
+  loss: z.number(),
+  /** The first loss that this leader heard from the site. It may have come too late to be part of any mean. */
+  first: z.number(),
+})
+export const homeLossesSchema = z.array(lossSchema).max(maxHomes).readonly()
 
 const rowSchema = z.strictObject({
   name,
+  /** The present machines with the site's dataset; absent if there is only the machine that the site is named after. */
   machines: z.array(name).max(maxMembers).readonly().optional(),
+  /** The machines that get no rounds because they have an earlier revision of the dataset. */
   outdated: z.array(name).max(maxMembers).readonly().optional(),
+  /** An earlier site in the same cluster whose dataset has the same size, and so may be the same data. */
   twin: name.optional(),
   isPresent: z.boolean(),
+  /** The size of the site's training set. */
   tokens: index,
+  /** The site's share of all steps so far, from 0 to 1. */
   share: z.number().nonnegative(),
+  /** The epochs that the site has trained. */
   passes: z.number().nonnegative(),
+  /** The site's validation loss before it took part, and its latest loss. Each is null until it is measured. */
   before: z.number().nullable(),
   loss: z.number().nullable(),
 })
 
-export const homesTableSchema = exactly<HomesTable>()(
-  z.strictObject({
-    type: z.literal('homes'),
-    epoch: whole,
-    term: whole,
-    homes: z.array(rowSchema).max(maxHomes).readonly(),
-    awaited: z.union([index, z.array(name).max(maxHomes).readonly()]).nullable(),
-  }),
-)
+export const homesTableFields = {
+  homes: z.array(rowSchema).max(maxHomes).readonly(),
+  /** Why nobody trains: how many more sites the run needs to start, or the names of the sites that have to return. */
+  awaited: z.union([index, z.array(name).max(maxHomes).readonly()]).nullable(),
+}

@@ -3,7 +3,7 @@
 import * as z from 'zod'
 import { codecNames } from '../../base/codec-names.js'
 import { MAX_CHUNKS } from '../../base/content.js'
-import { maxTeam } from '../core/ledger/crowd.js'
+import { maxTeam } from '../core/ledger/limits.js'
 import type { Manifest } from '../core/ledger/manifest.js'
 import { apartFields, measuredSchema } from './apart.js'
 import { assignmentIdSchema, exactly, hashSchema, speed, whole } from './fields.js'

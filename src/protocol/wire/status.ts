@@ -1,14 +1,8 @@
-// The schema of a peer's status, which is read from its folder or over the network.
+// The schema and the types of a peer's status, which is read from its folder or over the network.
 
 import * as z from 'zod'
-import {
-  type BriefRequest,
-  type ClusterStatus,
-  memberReaches,
-  type NamedPeer,
-  type PeerStatus,
-  type UpperStatus,
-} from '../ports/status.js'
+import type { Rejoined } from '../core/ledger/manifest.js'
+import type { ClusterRow, Outlook, Tuned } from '../core/reports.js'
 import { stopSchema } from '../swarmfile/stop-schema.js'
 import { measuredSchema } from './apart.js'
 import { tuningSchema } from './entries.js'
@@ -18,6 +12,7 @@ import {
   entryText,
   exactly,
   name,
+  type Parsed,
   peerIdSchema,
   runIdSchema,
   text,
@@ -39,149 +34,203 @@ export const MAX_STATUS_CLUSTERS = 40
 export const MAX_CLUSTER_ROWS = 12
 export const MAX_CLUSTER_NAMES = 48
 
-export const briefRequestSchema = exactly<BriefRequest>()(z.strictObject({ interClusterBytes: whole }))
+/** Members keep asking their leader for a brief status, without members and paths, and say what they have sent. */
+export type BriefRequest = Parsed<typeof briefRequestSchema>
+export const briefRequestSchema = z.strictObject({ interClusterBytes: whole })
 
 const names = z.array(name).max(MAX_CLUSTER_NAMES).readonly()
-export const clusterRowSchema = z.strictObject({
-  cluster: name,
-  size: whole,
-  machines: names,
-  voters: names,
-  heads: names,
-  interClusterBytes: z.number().nonnegative(),
-})
+export const clusterRowSchema = exactly<ClusterRow>()(
+  z.strictObject({
+    cluster: name,
+    size: whole,
+    machines: names,
+    voters: names,
+    heads: names,
+    interClusterBytes: z.number().nonnegative(),
+  }),
+)
 
-const namedSchema = exactly<NamedPeer>()(z.strictObject({ name, id: peerIdSchema }))
+export type NamedPeer = Parsed<typeof namedSchema>
+const namedSchema = z.strictObject({ name, id: peerIdSchema })
+
 const votersSchema = z.array(namedSchema).max(16).readonly()
 
-const standing = {
+/** The state of one swarm, as known to a peer. */
+export type SwarmStatus = Parsed<typeof swarmSchema>
+const swarmSchema = z.strictObject({
   epoch: whole,
   term: whole,
+  /** Null while no leader is known. */
   leader: namedSchema.nullable(),
+  /** Why the leader leads, in words, if this peer or its log knows. */
   leads: z.string().max(4000).nullable(),
+  /** The voters; null from pure workers, which do not know them. */
   voters: votersSchema.nullable(),
+  /** The future voters while a change of voters is in progress. */
   next: votersSchema.nullable(),
+  /** What losing voters would mean, in words. */
   tolerance: text.nullable(),
   version: whole,
+  /** Ledger index of the last entry that this peer knows to be committed. */
   committed: whole,
+  /** Why the run has ended; absent while it continues. */
   finished: text.optional(),
+  /** Set if it has ended because training could not continue. */
   failed: z.literal(true).optional(),
-}
+})
 
-const upperSchema = exactly<UpperStatus>()(
-  z.strictObject({
-    ...standing,
-    clusters: z
-      .array(
-        z.strictObject({
-          cluster: name,
-          speaker: namedSchema.nullable(),
-          present: z.boolean(),
-          reports: whole,
-          contributions: whole,
-          reported: whole.nullable(),
-          given: whole.nullable(),
-        }),
-      )
-      .max(MAX_STATUS_CLUSTERS)
-      .readonly(),
-  }),
-)
+/** A cluster as a worker of the upper swarm, and the results of its reports. */
+export type ClusterTotals = Parsed<typeof clusterTotalsSchema>
+const clusterTotalsSchema = z.strictObject({
+  cluster: name,
+  /** Its most recent speaker; null if it has had none. */
+  speaker: namedSchema.nullable(),
+  /** False once the leader of the upper swarm has evicted it. */
+  present: z.boolean(),
+  /** Number of applied reports, and of the contributions that they combine. */
+  reports: whole,
+  contributions: whole,
+  /** The upper version that resulted from its latest applied report; null before the first. */
+  reported: whole.nullable(),
+  /** The upper version that came with its current round, to be merged; null between rounds. */
+  given: whole.nullable(),
+})
 
-const clusterStandingSchema = exactly<ClusterStatus>()(
-  z.strictObject({
-    merged: whole,
-    round: assignmentIdSchema.nullable(),
-    collected: whole,
-    wanted: whole,
-    reporting: z.boolean(),
-  }),
-)
+/** The upper swarm. From peers that do not hold its outer state, `voters` is null and `clusters` is empty. */
+export type UpperStatus = Parsed<typeof upperSchema>
+const upperSchema = z.strictObject({
+  ...swarmSchema.shape,
+  clusters: z.array(clusterTotalsSchema).max(MAX_STATUS_CLUSTERS).readonly(),
+})
+
+/** The cluster's position relative to the upper swarm, according to the cluster's ledger. */
+export type ClusterStatus = Parsed<typeof clusterStandingSchema>
+const clusterStandingSchema = z.strictObject({
+  /** The upper version whose theta the cluster merged last. */
+  merged: whole,
+  round: assignmentIdSchema.nullable(),
+  /** Contributions collected for the next report, and the number that the round requires. */
+  collected: whole,
+  wanted: whole,
+  /** Whether a report is in transit. */
+  reporting: z.boolean(),
+})
 
 const { innerRate, localSteps, outerRate, momentum, bufferSize, validateEvery } = tuningSchema.shape
 
-export const tunedSchema = z.strictObject({
-  method: z.enum(['adamw', 'muon', 'gradient', 'loop']),
-  innerRate,
-  localSteps,
-  isTimed: z.boolean(),
-  outer: z.strictObject({ rate: outerRate, momentum, bufferSize }).optional(),
-  validateEvery,
-  reason: entryText,
-})
-
-export const peerStatusSchema = exactly<PeerStatus>()(
+export const tunedSchema = exactly<Tuned>()(
   z.strictObject({
-    name,
-    id: peerIdSchema,
-    cluster: name,
-    pid: whole,
-    run: runIdSchema,
-    time: z.string().max(64),
-    ...standing,
-    above: upperSchema.nullable(),
-    parent: clusterStandingSchema.nullable(),
-    members: z
-      .array(
-        z.strictObject({
-          name,
-          id: peerIdSchema,
-          cluster: name,
-          replica: z.boolean(),
-          present: z.boolean(),
-          reach: z.enum(memberReaches),
-          paused: z.literal(true).optional(),
-        }),
-      )
-      .max(MAX_STATUS_MEMBERS)
-      .readonly(),
-    revoked: z
-      .array(z.strictObject({ who: peerIdSchema, reason: entryText }))
-      .max(MAX_STATUS_REVOKED)
-      .readonly(),
-    doubted: z
-      .array(z.strictObject({ who: peerIdSchema, reason: entryText, refusals: whole }))
-      .max(MAX_STATUS_DOUBTED)
-      .readonly()
-      .optional(),
-    addresses: addressesSchema,
-    paths: z
-      .array(
-        z.strictObject({
-          id: peerIdSchema,
-          kind: z.enum(['lan', 'direct', 'punched', 'relayed']),
-          roundTripMs: z.number().nonnegative().nullable(),
-          bytesPerSecond: z.number().nonnegative().nullable(),
-        }),
-      )
-      .max(MAX_STATUS_PATHS)
-      .readonly(),
-    refusals: z.record(z.string().max(256), whole).readonly(),
-    phase: z.string().max(64),
-    apart: z
-      .strictObject({ since: whole, steps: whole, peers: whole.optional(), of: whole.optional() })
-      .optional(),
-    knownVoters: z
-      .strictObject({
-        epoch: whole,
-        term: whole,
-        index: whole,
-        voters: votersSchema,
-        next: votersSchema.nullable(),
-      })
-      .optional(),
-    waitsFor: names.optional(),
-    rejoined: z.strictObject({ since: whole, steps: whole, measured: measuredSchema.nullable() }).optional(),
-    outlook: z
-      .strictObject({
-        stop: stopSchema,
-        pass: z.strictObject({ steps: z.number().positive(), auto: whole }).optional(),
-        elapsedMs: whole,
-        leftMs: whole.nullable(),
-        isEstimate: z.boolean(),
-      })
-      .optional(),
-    tuned: tunedSchema.optional(),
-    byCluster: z.array(clusterRowSchema).max(MAX_CLUSTER_ROWS).readonly().optional(),
+    method: z.enum(['adamw', 'muon', 'gradient', 'loop']),
+    innerRate,
+    localSteps,
+    isTimed: z.boolean(),
+    outer: z.strictObject({ rate: outerRate, momentum, bufferSize }).optional(),
+    validateEvery,
+    reason: entryText,
   }),
 )
+
+/** A member is reachable from anywhere, through a relay, from its own network, or at most from its own machine. */
+export type MemberReach = Parsed<typeof reachSchema>
+const reachSchema = z.enum(['public', 'relayed', 'lan', 'none'])
+
+export type StatusMember = Parsed<typeof memberSchema>
+const memberSchema = z.strictObject({
+  name,
+  id: peerIdSchema,
+  cluster: name,
+  replica: z.boolean(),
+  /** False once the leader has evicted it. */
+  present: z.boolean(),
+  reach: reachSchema,
+  paused: z.literal(true).optional(),
+})
+
+/** The current path to another peer. */
+export type StatusPath = Parsed<typeof pathSchema>
+const pathSchema = z.strictObject({
+  id: peerIdSchema,
+  kind: z.enum(['lan', 'direct', 'punched', 'relayed']),
+  roundTripMs: z.number().nonnegative().nullable(),
+  /** Peak throughput of the last minute, in both directions together. */
+  bytesPerSecond: z.number().nonnegative().nullable(),
+})
+
+/** The voters according to a log that ends at this entry. */
+export type KnownVoters = Parsed<typeof knownVotersSchema>
+const knownVotersSchema = z.strictObject({
+  epoch: whole,
+  term: whole,
+  index: whole,
+  voters: votersSchema,
+  next: votersSchema.nullable(),
+})
+
+const outlookSchema = exactly<Outlook>()(
+  z.strictObject({
+    stop: stopSchema,
+    pass: z.strictObject({ steps: z.number().positive(), auto: whole }).optional(),
+    elapsedMs: whole,
+    leftMs: whole.nullable(),
+    isEstimate: z.boolean(),
+  }),
+)
+const rejoinedSchema = exactly<Rejoined>()(
+  z.strictObject({ since: whole, steps: whole, measured: measuredSchema.nullable() }),
+)
+
+/**
+ * Content of `peers/NAME/status.json`. In hierarchical runs, the swarm fields
+ * describe the peer's own cluster.
+ */
+export type PeerStatus = Parsed<typeof peerStatusSchema>
+export const peerStatusSchema = z.strictObject({
+  name,
+  id: peerIdSchema,
+  cluster: name,
+  pid: whole,
+  run: runIdSchema,
+  /** Time of this status, in ISO format. */
+  time: z.string().max(64),
+  ...swarmSchema.shape,
+  /** Null in a flat run. */
+  above: upperSchema.nullable(),
+  /** Null in flat runs, from pure workers, and before the cluster's first round in the upper swarm. */
+  parent: clusterStandingSchema.nullable(),
+  /** All members in a replica's ledger; empty from pure workers. */
+  members: z.array(memberSchema).max(MAX_STATUS_MEMBERS).readonly(),
+  /** The ids of revoked peers and the keys of revoked invitations; empty from pure workers. */
+  revoked: z
+    .array(z.strictObject({ who: peerIdSchema, reason: entryText }))
+    .max(MAX_STATUS_REVOKED)
+    .readonly(),
+  /** Members whose latest contributions were refused, how many in a row, and the latest reason; absent if none. */
+  doubted: z
+    .array(z.strictObject({ who: peerIdSchema, reason: entryText, refusals: whole }))
+    .max(MAX_STATUS_DOUBTED)
+    .readonly()
+    .optional(),
+  /** Multiaddrs at which the peer can be reached. */
+  addresses: addressesSchema,
+  /** The current path to each connected peer. */
+  paths: z.array(pathSchema).max(MAX_STATUS_PATHS).readonly(),
+  /** Number of refusals of each kind since the peer started. */
+  refusals: z.record(z.string().max(256), whole).readonly(),
+  phase: z.string().max(64),
+  /** Steps trained alone since a version that the run does not include yet; absent if there are none. */
+  apart: z
+    .strictObject({ since: whole, steps: whole, peers: whole.optional(), of: whole.optional() })
+    .optional(),
+  /** The newest voters that it has heard of; absent from replicas with a leader, whose own are current. */
+  knownVoters: knownVotersSchema.optional(),
+  /** The names of the absent voters, if no leader can be elected without them. */
+  waitsFor: names.optional(),
+  /** How its latest time without a leader ended. */
+  rejoined: rejoinedSchema.optional(),
+  /** When the run will end; absent until this peer knows. */
+  outlook: outlookSchema.optional(),
+  /** What the run's recipe chose; absent without one, and until this peer knows. */
+  tuned: tunedSchema.optional(),
+  /** Absent with a single cluster or a hierarchy, and until this peer knows. */
+  byCluster: z.array(clusterRowSchema).max(MAX_CLUSTER_ROWS).readonly().optional(),
+})

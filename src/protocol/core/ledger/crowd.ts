@@ -1,13 +1,12 @@
-// The size limits of a swarm, and when it becomes a crowd, which avoids all-to-all communication.
+// When a swarm becomes a crowd, which avoids all-to-all communication, and how many clusters it may have.
 import type { PeerId } from '../../../base/ids.js'
 import { allVoters } from './configuration.js'
 import { type LedgerState, presentMembers } from './ledger.js'
 
+export { maxMembers, maxTeam } from './limits.js'
+
 /** The largest swarm that is not a crowd. Its peers all connect to each other and hear each other's assignments. */
 export const maxCircle = 16
-
-/** The maximum number of members of a swarm at one time. The leader has a connection to each. */
-export const maxMembers = 1_000
 
 /** Whether a swarm is a crowd. An upper swarm never is, as each of its workers is a cluster with its own topic. */
 export const isCrowd = (ledger: LedgerState, { isUpper }: { readonly isUpper?: boolean }): boolean =>
@@ -48,6 +47,3 @@ export function withCluster(ledger: LedgerState, cluster: string): readonly stri
 
 /** The cluster of peers whose own cluster would exceed `maxClusters`. They may be far apart, so they form no team. */
 export const ungrouped = 'ungrouped'
-
-/** The maximum size of a team. The team head sends the model to every member, so a larger cluster has several teams. */
-export const maxTeam = 16

@@ -19,6 +19,7 @@ import type { Home } from '../../recipe/site-shares.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import type { Best } from './best.js'
 import type { Assignment, HomeLoss, InvitationUsed, Role, TuneEntry, UpperRound, Verdict } from './entries.js'
+import { maxReturnedIntervals } from './limits.js'
 import type { Manifest, Moved } from './manifest.js'
 import type { Stint } from './stints.js'
 
@@ -322,9 +323,6 @@ export function nextInterval(shard: Shard, steps: number): Interval {
     ? { position: shard.reserved, steps }
     : { position: left.position, steps: Math.min(left.steps, steps) }
 }
-
-/** The maximum number of returned intervals in one round. A round returns fewer, so they do not pile up. */
-export const maxReturnedIntervals = 6
 
 /** The unassigned data of a shard: the returned intervals, followed by an unbounded interval of new data. */
 export const freeIntervals = ({ reserved, returned }: Shard): readonly Interval[] => [

@@ -1,0 +1,10 @@
+// The limits that the leader observes and the wire schemas enforce.
+
+/** The maximum number of members of a swarm at one time. The leader has a connection to each. */
+export const maxMembers = 1_000
+
+/** The maximum size of a team. The team head sends the model to every member, so a larger cluster has several teams. */
+export const maxTeam = 16
+
+/** The maximum number of returned intervals in one round. A round returns fewer, so they do not pile up. */
+export const maxReturnedIntervals = 6
