@@ -1,6 +1,6 @@
 // `skein bench engine`: measures training steps for each engine, size and number of threads,
 // optionally compared with PyTorch.
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import { availableCores } from '../../base/node/cores.js'
 import { exitCodes, UserError } from '../../base/user-error.js'
 import type { Watcher } from '../../lab/bench/engine/engine-bench.js'
@@ -15,11 +15,19 @@ import type { Screen } from '../../views/terminal/screen.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { ProgressLine } from '../output/progress-line.js'
 import { wholeNumber } from '../run-options.js'
-import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
-import { engineTable } from './bench-table.js'
-import { checkFolder } from './output-file.js'
+import { INTERRUPTED } from '../supervisor/interrupts.js'
+import { engineTable } from './engine-table.js'
+import {
+  checkFolder,
+  jsonOption,
+  listOf,
+  type OutputOptions,
+  parseCommand,
+  printResult,
+  runInterruptibly,
+} from './runner.js'
 
-interface BenchEngineOptions {
+interface BenchEngineOptions extends OutputOptions {
   readonly size: readonly Size[]
   readonly threads: readonly number[]
   readonly engine: readonly EngineName[]
@@ -27,8 +35,6 @@ interface BenchEngineOptions {
   readonly against?: 'torch'
   readonly python?: string
   readonly dump?: string
-  readonly json: boolean
-  readonly out?: string
   readonly device?: number
 }
 
@@ -89,7 +95,7 @@ export function addBenchEngine(
     )
     .option('--device <n>', 'index of the GPU, if there are several; example: --device 1', wholeNumber(0))
     .option('--out <file>', 'also writes the JSON document to a file; example: --out bench.json')
-    .option('--json', 'prints one JSON document and nothing else; example: --json > bench.json', false)
+    .addOption(jsonOption('bench.json'))
     .addHelpText('after', '\nExample:\n  skein bench engine --size a,b --threads 1,2 --against torch')
     .action(async (options: BenchEngineOptions) => exit(await benchEngine(context, options)))
 }
@@ -108,9 +114,7 @@ async function benchEngine({ io }: CommandContext, options: BenchEngineOptions):
   }
   const { result, interrupted } = await measure(io, options)
   if (result === null || (interrupted && result.rows.length === 0)) return INTERRUPTED
-  const text = `${JSON.stringify(result, null, 2)}\n`
-  if (out !== undefined) await writeFileAtomically(out, [Buffer.from(text)])
-  io.stdout.write(json ? text : `${engineTable(result, io.stdout.columns ?? 120).join('\n')}\n`)
+  await printResult(result, engineTable, io, options)
   if (interrupted) return INTERRUPTED
   return result.rows.some(({ failure }) => failure !== null) ? exitCodes.engine : 0
 }
@@ -120,9 +124,6 @@ async function measure(
   io: CommandContext['io'],
   { size, engine, threads, steps, against, python, device, json }: BenchEngineOptions,
 ): Promise<{ result: BenchResult<EngineRow> | null; interrupted: boolean }> {
-  const abort = new AbortController()
-  const stopListening = onInterrupt(() => abort.abort())
-  io.whenClosed(() => abort.abort())
   const progress = new BenchProgress(json ? null : io.stderr)
   const bench = {
     engines: engine,
@@ -132,28 +133,10 @@ async function measure(
     steps: steps ?? null,
     python: against === undefined ? null : (python ?? pythonOf(process.env)),
   }
-  try {
+  return runInterruptibly(io, async (signal) => {
     const { benchEngines } = await import('../../lab/bench/engine/engine-bench.js')
-    const result = await benchEngines(bench, progress, abort.signal)
-    return { result, interrupted: abort.signal.aborted }
-  } catch (error) {
-    if (!abort.signal.aborted) throw error
-    return { result: null, interrupted: true }
-  } finally {
-    progress.close()
-    stopListening()
-  }
-}
-
-/** Parses a list such as `a,b,c`, without duplicates. */
-const listOf =
-  <Item>(parse: (text: string) => Item) =>
-  (text: string): Item[] =>
-    [...new Set(text.split(',').map((part) => part.trim()))].map(parse)
-
-function parseCommand(text: string): string {
-  if (text.trim() === '') throw new InvalidArgumentError('Expected a command.')
-  return text
+    return benchEngines(bench, progress, signal)
+  }).finally(() => progress.close())
 }
 
 /** Shows the progress of a bench: a status line on a terminal, otherwise one line for each row. */

@@ -9,20 +9,24 @@ import {
   failoverSummary,
 } from '../../lab/bench/failover-row.js'
 import { type BenchResult, thisMachine } from '../../lab/bench/result.js'
-import { writeFileAtomically } from '../../peer/store/atomic.js'
 import { clean, percent } from '../../views/format/format.js'
-import { type Column, tableLines } from '../../views/terminal/table.js'
+import type { Column } from '../../views/terminal/table.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { wholeNumber } from '../run-options.js'
 import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
 import { BenchSwarm, benchPeers, fiveVoters } from './bench-swarm.js'
-import { machineLines } from './bench-table.js'
-import { checkFolder } from './output-file.js'
+import {
+  checkFolder,
+  jsonOption,
+  left,
+  type OutputOptions,
+  printResult,
+  resultTable,
+  right,
+} from './runner.js'
 
-interface BenchFailoverOptions {
+interface BenchFailoverOptions extends OutputOptions {
   readonly kills: number
-  readonly json: boolean
-  readonly out?: string
 }
 
 interface FailoverResult extends BenchResult<FailoverRow> {
@@ -56,7 +60,7 @@ export function addBenchFailover(
     )
     .option('--kills <n>', 'number of times to kill the leader; example: --kills 5', wholeNumber(1), 20)
     .option('--out <file>', 'also writes the JSON document to a file; example: --out failover.json')
-    .option('--json', 'prints one JSON document and nothing else; example: --json > failover.json', false)
+    .addOption(jsonOption('failover.json'))
     .addHelpText('after', '\nExample:\n  skein bench failover --kills 5')
     .action(async (options: BenchFailoverOptions) => exit(await failover(context, options)))
 }
@@ -70,9 +74,7 @@ async function failover(
     if (!json) io.stderr.write(`${clean(text)}\n`)
   }
   const { result, interrupted } = await measure(script, kills, say, (handler) => io.whenClosed(handler))
-  const text = `${JSON.stringify(result, null, 2)}\n`
-  if (out !== undefined) await writeFileAtomically(out, [Buffer.from(text)])
-  io.stdout.write(json ? text : `${failoverTable(result, io.stdout.columns ?? 120).join('\n')}\n`)
+  await printResult(result, failoverTable, io, { json, out })
   if (interrupted) return INTERRUPTED
   return result.summary.brokenPromises.length === 0 && result.summary.unequal === 0 ? 0 : PROMISE_BROKEN
 }
@@ -141,30 +143,22 @@ const tooSlow = (kills: number): UserError =>
   )
 
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(2)} s`
-const column = (title: string, text: (row: FailoverRow) => string): Column<FailoverRow> => ({
-  title,
-  align: 'right',
-  spare: 0,
-  text,
-})
 
 const columns: readonly Column<FailoverRow>[] = [
-  { title: 'killed', align: 'left', spare: 0, text: ({ killed }) => killed },
-  column('next leader', ({ electedMs }) => seconds(electedMs)),
-  column('next version', ({ nextVersionMs }) => seconds(nextVersionMs)),
-  column('extra delay', ({ beyondMs }) => seconds(beyondMs)),
-  column('lost', ({ contributionsLost }) => String(contributionsLost)),
-  column('mismatches', ({ unequalDigests }) => String(unequalDigests)),
-  column('training lost', ({ trainingLost }) => percent(trainingLost)),
+  left('killed', ({ killed }) => killed),
+  right('next leader', ({ electedMs }) => seconds(electedMs)),
+  right('next version', ({ nextVersionMs }) => seconds(nextVersionMs)),
+  right('extra delay', ({ beyondMs }) => seconds(beyondMs)),
+  right('lost', ({ contributionsLost }) => String(contributionsLost)),
+  right('mismatches', ({ unequalDigests }) => String(unequalDigests)),
+  right('training lost', ({ trainingLost }) => percent(trainingLost)),
 ]
 
 function failoverTable({ machine, rows, summary }: FailoverResult, width: number): string[] {
   const { kills, electedMedianMs, electedWorstMs, medianMs, worstMs, medianBeyondMs, worstBeyondMs } = summary
   const { usualGapMs, usualRoundMs, lost, unequal, trainingLost, brokenPromises } = summary
   return [
-    ...machineLines(machine),
-    '',
-    ...tableLines(rows, columns, width),
+    ...resultTable({ machine, rows }, columns, width),
     '',
     `${summary.peers} peers, ${summary.voters} of them voters; the leader was killed ${kills} times; median and worst case:`,
     `next leader    ${seconds(electedMedianMs)}, ${seconds(electedWorstMs)}`,

@@ -4,12 +4,12 @@ import type { Command } from 'commander'
 import type { FinetuneRow } from '../../lab/bench/finetune/finetune-bench.js'
 import type { BenchResult } from '../../lab/bench/result.js'
 import { bytes, clean, loss } from '../../views/format/format.js'
-import { type Column, tableLines } from '../../views/terminal/table.js'
+import type { Column } from '../../views/terminal/table.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { fetchModelArgument } from '../model-argument.js'
 import { collect } from '../run-options.js'
-import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
-import { machineLines } from './bench-table.js'
+import { INTERRUPTED } from '../supervisor/interrupts.js'
+import { jsonOption, left, printResult, resultTable, right, runInterruptibly } from './runner.js'
 
 interface BenchFinetuneOptions {
   readonly from: string
@@ -50,7 +50,7 @@ export function addBenchFinetune(
       'command that runs a Python with TRL and PEFT; example: --python trl/bin/python',
       'python3',
     )
-    .option('--json', 'prints one JSON document and nothing else; example: --json > finetune.json', false)
+    .addOption(jsonOption('finetune.json'))
     .addHelpText('after', '\nExample:\n  skein bench finetune --corpus chats.jsonl --python trl/bin/python')
     .action(async (options: BenchFinetuneOptions) => exit(await benchFinetune(context, options)))
 }
@@ -61,42 +61,30 @@ async function benchFinetune(
 ): Promise<ExitCode> {
   const { corpus, test: tests, python, json } = options
   const model = await fetchModelArgument(options.from, io)
-  const stop = new AbortController()
-  const stopListening = onInterrupt(() => stop.abort())
   const began = (what: string) => json || io.stderr.write(`fine-tuning with ${what} ...\n`)
-  try {
+  const { result } = await runInterruptibly(io, async (signal) => {
     const { measureFinetune } = await import('../../lab/bench/finetune/finetune-bench.js')
-    const result = await measureFinetune({ model, corpus, tests, python, script }, began, stop.signal)
-    io.stdout.write(`${json ? JSON.stringify(result, null, 2) : linesOf(result, tests).join('\n')}\n`)
-    return 0
-  } catch (error) {
-    if (stop.signal.aborted) return INTERRUPTED
-    throw error
-  } finally {
-    stopListening()
-  }
+    return measureFinetune({ model, corpus, tests, python, script }, began, signal)
+  })
+  if (result === null) return INTERRUPTED
+  await printResult(result, () => linesOf(result, tests), io, options)
+  return 0
 }
 
 function linesOf({ machine, rows }: BenchResult<FinetuneRow>, tests: readonly string[]): string[] {
-  const column = (title: string, text: (row: FinetuneRow) => string): Column<FinetuneRow> => ({
-    title,
-    align: 'right',
-    spare: 0,
-    text,
-  })
-  const columns = [
-    { ...column('trainer', ({ trainer }) => trainer), align: 'left' as const },
-    column('epochs', ({ passes }) => String(passes)),
-    column('rate', ({ rate }) => String(rate)),
-    column('seconds', ({ seconds }) => seconds.toFixed(0)),
-    column('memory', ({ peakBytes }) => (peakBytes === null ? '' : bytes(peakBytes))),
-    ...tests.map((test, i) => column(`loss on ${clean(basename(test))}`, ({ losses }) => loss(losses[i]))),
+  const columns: Column<FinetuneRow>[] = [
+    left('trainer', ({ trainer }) => trainer),
+    right('epochs', ({ passes }) => String(passes)),
+    right('rate', ({ rate }) => String(rate)),
+    right('seconds', ({ seconds }) => seconds.toFixed(0)),
+    right('memory', ({ peakBytes }) => (peakBytes === null ? '' : bytes(peakBytes))),
+    ...tests.map((test, i) =>
+      right<FinetuneRow>(`loss on ${clean(basename(test))}`, ({ losses }) => loss(losses[i])),
+    ),
   ]
   const ratio = (rows[1].seconds / rows[0].seconds).toFixed(2)
   return [
-    ...machineLines(machine),
-    '',
-    ...tableLines(rows, columns, Number.POSITIVE_INFINITY),
+    ...resultTable({ machine, rows }, columns, Number.POSITIVE_INFINITY),
     '',
     `skein is ${ratio} times as fast as TRL.`,
   ]

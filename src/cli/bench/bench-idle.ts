@@ -3,12 +3,12 @@ import type { Command } from 'commander'
 import { type IdleRow, type IdleSummary, idleRows, idleSummary } from '../../lab/bench/idle-row.js'
 import { type BenchResult, thisMachine } from '../../lab/bench/result.js'
 import { duration } from '../../views/format/format.js'
-import { type Column, tableLines } from '../../views/terminal/table.js'
+import type { Column } from '../../views/terminal/table.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { wholeNumber } from '../run-options.js'
 import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
 import { BenchSwarm, benchPeers, fiveVoters } from './bench-swarm.js'
-import { machineLines } from './bench-table.js'
+import { jsonOption, left, printResult, resultTable, right } from './runner.js'
 
 interface BenchIdleOptions {
   readonly minutes: number
@@ -35,7 +35,7 @@ export function addBenchIdle(bench: Command, context: CommandContext, exit: (cod
       wholeNumber(1),
       10,
     )
-    .option('--json', 'prints one JSON document and nothing else; example: --json > idle.json', false)
+    .addOption(jsonOption('idle.json'))
     .addHelpText('after', '\nExample:\n  skein bench idle --minutes 1')
     .action(async (options: BenchIdleOptions) => exit(await idle(context, options)))
 }
@@ -75,8 +75,7 @@ async function idle({ io, script }: CommandContext, { minutes, json }: BenchIdle
     const rows = idleRows(records, completeMs ?? Number.POSITIVE_INFINITY)
     const machine = thisMachine({ onnxruntime: null, torch: null })
     const result: IdleResult = { bench: 'idle', machine, rows, summary: idleSummary(records, rows) }
-    const text = () => idleTable(result, io.stdout.columns ?? 120).join('\n')
-    io.stdout.write(`${json ? JSON.stringify(result, null, 2) : text()}\n`)
+    await printResult(result, idleTable, io, { json })
     return interrupted ? INTERRUPTED : 0
   } finally {
     stopListening()
@@ -85,27 +84,18 @@ async function idle({ io, script }: CommandContext, { minutes, json }: BenchIdle
   }
 }
 
-const column = (title: string, text: (row: IdleRow) => string): Column<IdleRow> => ({
-  title,
-  align: 'right',
-  spare: 0,
-  text,
-})
-
 const columns: readonly Column<IdleRow>[] = [
-  { title: 'peer', align: 'left', spare: 0, text: ({ peer }) => peer },
-  column('control B/s', (row) => row.controlBytesPerSecond.toFixed(0)),
-  column('gossip B/s', (row) => row.gossipBytesPerSecond.toFixed(0)),
-  column('idle B/s', (row) => row.sentBytesPerSecond.toFixed(0)),
-  column('idle time', (row) => duration(row.idleSeconds * 1000)),
+  left('peer', ({ peer }) => peer),
+  right('control B/s', (row) => row.controlBytesPerSecond.toFixed(0)),
+  right('gossip B/s', (row) => row.gossipBytesPerSecond.toFixed(0)),
+  right('idle B/s', (row) => row.sentBytesPerSecond.toFixed(0)),
+  right('idle time', (row) => duration(row.idleSeconds * 1000)),
 ]
 
 function idleTable({ machine, rows, summary }: IdleResult, width: number): string[] {
   const { leaderChanges, controlBytesPerSecond, sentBytesPerSecond } = summary
   return [
-    ...machineLines(machine),
-    '',
-    ...tableLines(rows, columns, width),
+    ...resultTable({ machine, rows }, columns, width),
     '',
     `mean per peer: ${controlBytesPerSecond.toFixed(0)} B/s of control messages, ${sentBytesPerSecond.toFixed(0)} B/s in total while idle`,
     `leader changes: ${leaderChanges}`,

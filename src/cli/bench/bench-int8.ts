@@ -4,11 +4,10 @@ import { mean } from '../../base/statistics.js'
 import type { Int8Result, Int8Row } from '../../lab/bench/finetune/int8-bench.js'
 import { readSwarmFile } from '../../peer/swarm-source.js'
 import { loss } from '../../views/format/format.js'
-import { type Column, tableLines } from '../../views/terminal/table.js'
 import type { CommandContext } from '../context.js'
 import { assignmentsFrom } from '../from-option.js'
 import { collect, wholeNumber } from '../run-options.js'
-import { machineLines } from './bench-table.js'
+import { jsonOption, printResult, resultTable, right } from './runner.js'
 
 interface BenchInt8Options {
   readonly from: string
@@ -40,7 +39,7 @@ export function addBenchInt8(bench: Command, context: CommandContext): void {
     )
     .option('--steps <n>', 'steps to compare; example: --steps 10', wholeNumber(1), 4)
     .option('--profile', 'also shows where the time of a step in int8 goes; example: --profile', false)
-    .option('--json', 'prints one JSON document and nothing else; example: --json > int8.json', false)
+    .addOption(jsonOption('int8.json'))
     .addHelpText('after', '\nExample:\n  skein bench int8 --corpus chats.jsonl')
     .action((options: BenchInt8Options) => benchInt8(context, options))
 }
@@ -53,7 +52,7 @@ async function benchInt8({ io }: CommandContext, options: BenchInt8Options): Pro
     { file, corpus, steps, profile },
     (what) => json || io.stderr.write(`${what}\n`),
   )
-  io.stdout.write(`${json ? JSON.stringify(result, null, 2) : linesOf(result).join('\n')}\n`)
+  await printResult(result, linesOf, io, options)
 }
 
 function linesOf({ machine, rows, profile }: Int8Result): string[] {
@@ -65,16 +64,12 @@ function linesOf({ machine, rows, profile }: Int8Result): string[] {
     'int8 loss': ({ int8 }) => loss(int8.loss),
     cosine: ({ cosine }) => cosine.toFixed(4),
   }
-  const columns = Object.entries(cells).map(
-    ([title, text]): Column<Int8Row> => ({ title, align: 'right', spare: 0, text }),
-  )
+  const columns = Object.entries(cells).map(([title, text]) => right(title, text))
   const speedup =
     mean(rows.map(({ float32 }) => float32.seconds)) / mean(rows.map(({ int8 }) => int8.seconds))
   const cosine = mean(rows.map((row) => row.cosine))
   return [
-    ...machineLines(machine),
-    '',
-    ...tableLines(rows, columns, Number.POSITIVE_INFINITY),
+    ...resultTable({ machine, rows }, columns, Number.POSITIVE_INFINITY),
     '',
     `A step in int8 is ${speedup.toFixed(2)} times as fast. The mean cosine of the gradients is ${cosine.toFixed(3)}.`,
     ...(profile ? ['', 'Time of the gradient of one row in int8:'] : []),

@@ -1,6 +1,6 @@
 // `skein bench network`: measures transfers, contributions and heartbeats between real peers.
-import { existsSync, readFileSync } from 'node:fs'
-import { type Command, InvalidArgumentError } from 'commander'
+import { existsSync } from 'node:fs'
+import type { Command } from 'commander'
 import { UserError } from '../../base/user-error.js'
 import { type NetworkPart, networkParts } from '../../lab/bench/network/network-parts.js'
 import {
@@ -10,10 +10,10 @@ import {
 } from '../../lab/bench/network/network-row.js'
 import { type BenchResult, thisMachine } from '../../lab/bench/result.js'
 import { writeFileAtomically } from '../../peer/store/atomic.js'
-import { type Column, tableLines } from '../../views/terminal/table.js'
+import type { Column } from '../../views/terminal/table.js'
 import type { CommandContext } from '../context.js'
 import { wholeNumber } from '../run-options.js'
-import { machineLines } from './bench-table.js'
+import { jsonOption, left, oneOf, printResult, readResult, resultTable, right } from './runner.js'
 
 interface BenchNetworkOptions {
   readonly only: readonly NetworkPart[]
@@ -35,7 +35,7 @@ export function addBenchNetwork(bench: Command, { io, script }: CommandContext):
     .option(
       '--only <parts>',
       `parts to measure, from ${networkParts.join(', ')}; example: --only point,spread`,
-      parseParts,
+      (text): readonly NetworkPart[] => text.split(',').map(oneOf(networkParts)),
       networkParts,
     )
     .option(
@@ -61,7 +61,7 @@ export function addBenchNetwork(bench: Command, { io, script }: CommandContext):
       '--into <file>',
       'also updates the measured rows in an earlier JSON document from this machine, or creates the file; example: --into network.json',
     )
-    .option('--json', 'prints one JSON document and nothing else; example: --json > network.json', false)
+    .addOption(jsonOption('network.json'))
     .addHelpText('after', '\nExample:\n  skein bench network --only point')
     .action(async ({ only: parts, into, json, ...amounts }: BenchNetworkOptions) => {
       const earlier = into === undefined ? null : earlierResult(into)
@@ -74,8 +74,7 @@ export function addBenchNetwork(bench: Command, { io, script }: CommandContext):
         const document = earlier === null ? result : mergeNetworkResults(earlier, result)
         await writeFileAtomically(into, [Buffer.from(`${JSON.stringify(document, null, 2)}\n`)])
       }
-      const table = () => networkTable(result, io.stdout.columns ?? 120).join('\n')
-      io.stdout.write(`${json ? JSON.stringify(result, null, 2) : table()}\n`)
+      await printResult(result, (_, width) => resultTable(result, columns, width), io, { json })
     })
 }
 
@@ -86,46 +85,20 @@ export function addBenchNetwork(bench: Command, { io, script }: CommandContext):
 function earlierResult(path: string): BenchResult<NetworkRow> | null {
   if (!existsSync(path)) return null
   const remedy = 'choose a document that `skein bench network --json` printed on this machine, or a new file'
-  let result: BenchResult<NetworkRow>
-  try {
-    result = networkResultSchema.parse(JSON.parse(readFileSync(path, 'utf8')))
-  } catch (error) {
-    throw new UserError('storage', `${path} does not contain results of this bench`, remedy, { cause: error })
-  }
+  const result = readResult(path, networkResultSchema, remedy)
   const [earlier, current] = [result.machine, thisMachine({ onnxruntime: null, torch: null })]
   if (earlier.cpu === current.cpu && earlier.cores === current.cores) return result
   const machine = `${earlier.cores} cores, ${earlier.cpu}`
   throw new UserError('usage', `${path} was measured on another machine (${machine})`, remedy)
 }
 
-function parseParts(text: string): readonly NetworkPart[] {
-  return text.split(',').map((part) => {
-    const known = networkParts.find((name) => name === part)
-    if (known === undefined)
-      throw new InvalidArgumentError(`Expected one or more of ${networkParts.join(', ')}.`)
-    return known
-  })
-}
-
 const figure = (value: number | null): string =>
   value === null ? '' : value.toFixed(Math.abs(value) < 100 ? 2 : 0)
-const column = (title: string, text: (row: NetworkRow) => string): Column<NetworkRow> => ({
-  title,
-  align: 'right',
-  spare: 0,
-  text,
-})
 
 const columns: readonly Column<NetworkRow>[] = [
-  { title: 'what', align: 'left', spare: 0, text: ({ name }) => name },
-  column('value', ({ value }) => figure(value)),
-  { title: 'unit', align: 'left', spare: 0, text: ({ unit }) => unit },
-  column('ideal', ({ ideal }) => figure(ideal)),
-  column('ratio', ({ ratio }) => figure(ratio)),
-]
-
-const networkTable = ({ machine, rows }: BenchResult<NetworkRow>, width: number): string[] => [
-  ...machineLines(machine),
-  '',
-  ...tableLines(rows, columns, width),
+  left('what', ({ name }) => name),
+  right('value', ({ value }) => figure(value)),
+  left('unit', ({ unit }) => unit),
+  right('ideal', ({ ideal }) => figure(ideal)),
+  right('ratio', ({ ratio }) => figure(ratio)),
 ]

@@ -1,6 +1,6 @@
 // `skein bench peers`: compares skein with other trainers on the same job.
 
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { exitCodes, UserError } from '../../base/user-error.js'
 import { defaultTiming } from '../../lab/bench/peers/measures.js'
@@ -23,11 +23,21 @@ import { clean, loss as nats } from '../../views/format/format.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { ProgressLine } from '../output/progress-line.js'
 import { wholeNumber } from '../run-options.js'
-import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
-import { checkFolder } from './output-file.js'
+import { INTERRUPTED } from '../supervisor/interrupts.js'
 import { peersTable, rowText, turnText } from './peers-table.js'
+import {
+  checkFolder,
+  jsonOption,
+  listOf,
+  type OutputOptions,
+  oneOf,
+  parseCommand,
+  printResult,
+  readResult,
+  runInterruptibly,
+} from './runner.js'
 
-interface BenchPeersOptions {
+interface BenchPeersOptions extends OutputOptions {
   readonly only: readonly ContestantName[]
   readonly rounds: number
   readonly lines?: readonly LineName[]
@@ -36,9 +46,7 @@ interface BenchPeersOptions {
   readonly stretch: number
   readonly picture?: string
   readonly python: string
-  readonly out?: string
   readonly into?: string
-  readonly json: boolean
 }
 
 export function addBenchPeers(bench: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
@@ -51,13 +59,13 @@ export function addBenchPeers(bench: Command, context: CommandContext, exit: (co
     .option(
       '--only <names>',
       `contestants to measure, from ${contestantNames.join(', ')}; example: --only skein,ddp`,
-      namesFrom(contestantNames),
-      contestantNames,
+      listOf(oneOf(contestantNames)),
+      [...contestantNames],
     )
     .option(
       '--lines <names>',
       'links between the workers, from unlimited, fast (100 Mbit/s) and slow (10 Mbit/s, round trips of 40 ms); example: --lines slow (default: all that can be made here)',
-      namesFrom(lineNames),
+      listOf(oneOf(lineNames)),
     )
     .option(
       '--corpus <path>',
@@ -94,7 +102,7 @@ export function addBenchPeers(bench: Command, context: CommandContext, exit: (co
       ).conflicts('out'),
     )
     .option('--picture <file>', 'also draws the loss over time, as SVG; example: --picture peers.svg')
-    .option('--json', 'prints one JSON document and nothing else; example: --json > peers.json', false)
+    .addOption(jsonOption('peers.json'))
     .addHelpText(
       'after',
       `
@@ -118,11 +126,10 @@ async function benchContestants(
   const { loss = DEFAULT_LOSS[corpus === undefined ? 'stories' : 'corpus'] } = options
   const target = into ?? out
   for (const file of [target, picture]) if (file !== undefined) checkFolder(file)
-  const earlier = into !== undefined && existsSync(into) ? earlierResult(into) : null
+  const remedy = 'choose a document that `skein bench peers --json` printed, or a new file'
+  const earlier = into !== undefined && existsSync(into) ? readResult(into, peersResultSchema, remedy) : null
   const show = async (result: PeersResult) => {
-    const text = `${JSON.stringify(result, null, 2)}\n`
-    if (target !== undefined && result !== earlier) await writeFileAtomically(target, [Buffer.from(text)])
-    io.stdout.write(json ? text : `${peersTable(result, io.stdout.columns ?? 120).join('\n')}\n`)
+    await printResult(result, peersTable, io, { json, out: result === earlier ? undefined : target })
     if (picture !== undefined) await writeFileAtomically(picture, [Buffer.from(await pictureOf(result))])
   }
   if (options.rounds === 0) {
@@ -132,24 +139,15 @@ async function benchContestants(
     return 0
   }
   if (earlier !== null) requireSameJob(`${into}`, earlier, loss, jobText(corpus, options.stretch))
-  const abort = new AbortController()
-  const stopListening = onInterrupt(() => abort.abort())
-  io.whenClosed(() => abort.abort())
   const line = new ProgressLine(json ? null : io.stderr)
-  let latest: PeersResult
-  try {
+  const { result: latest, interrupted } = await runInterruptibly(io, async (signal) => {
     const { measurePeers } = await import('../../lab/bench/peers/peers-bench.js')
-    const rules = { loss, timing: defaultTiming, watcher: watcherOn(line), signal: abort.signal }
-    latest = await measurePeers({ ...options, script }, rules)
-  } catch (error) {
-    if (abort.signal.aborted) return INTERRUPTED
-    throw error
-  } finally {
-    line.clear()
-    stopListening()
-  }
+    const rules = { loss, timing: defaultTiming, watcher: watcherOn(line), signal }
+    return measurePeers({ ...options, script }, rules)
+  }).finally(() => line.clear())
+  if (latest === null) return INTERRUPTED
   await show(earlier === null ? latest : mergeResults(earlier, latest))
-  if (abort.signal.aborted) return INTERRUPTED
+  if (interrupted) return INTERRUPTED
   return latest.rows.some(({ failure }) => failure !== null) ? exitCodes.engine : 0
 }
 
@@ -172,16 +170,6 @@ async function pictureOf(result: PeersResult): Promise<string> {
   return svgOf(peersChart(result), printTheme)
 }
 
-/** Reads the result to add rounds to. @throws UserError if it is invalid */
-function earlierResult(path: string): PeersResult {
-  try {
-    return peersResultSchema.parse(JSON.parse(readFileSync(path, 'utf8')))
-  } catch (error) {
-    const remedy = 'choose a document that `skein bench peers --json` printed, or a new file'
-    throw new UserError('storage', `${path} does not contain results of this bench`, remedy, { cause: error })
-  }
-}
-
 function requireSameJob(path: string, earlier: PeersResult, loss: number, job: string): void {
   const refuse = (how: string, remedy: string) =>
     new UserError('usage', `${path} was measured ${how}`, remedy)
@@ -196,22 +184,8 @@ function requireSameJob(path: string, earlier: PeersResult, loss: number, job: s
     throw refuse(`with a target loss of ${earlier.loss}`, `add --loss ${earlier.loss}, or choose a new file`)
 }
 
-const namesFrom =
-  <Name extends string>(known: readonly Name[]) =>
-  (text: string): readonly Name[] =>
-    [...new Set(text.split(',').map((part) => part.trim()))].map((given) => {
-      const name = known.find((one) => one === given)
-      if (name === undefined) throw new InvalidArgumentError(`Expected one or more of ${known.join(', ')}.`)
-      return name
-    })
-
 function parsePositive(text: string): number {
   const value = Number(text)
   if (Number.isFinite(value) && value > 0) return value
   throw new InvalidArgumentError('Expected a number above 0.')
-}
-
-function parseCommand(text: string): string {
-  if (text.trim() === '') throw new InvalidArgumentError('Expected a command.')
-  return text
 }

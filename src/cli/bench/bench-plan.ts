@@ -12,12 +12,12 @@ import { InputDigests } from '../../lab/experiments/input-digests.js'
 import { type Run, runOf } from '../../lab/experiments/run.js'
 import { parseSwarmFile } from '../../protocol/swarmfile/parse.js'
 import { bytes, percent } from '../../views/format/format.js'
-import { type Column, tableLines } from '../../views/terminal/table.js'
+import type { Column } from '../../views/terminal/table.js'
 import type { CommandContext, ExitCode } from '../context.js'
 import { realRuns } from '../lab-run.js'
 import { LabProgress } from '../output/lab-progress.js'
-import { INTERRUPTED, onInterrupt } from '../supervisor/interrupts.js'
-import { machineLines } from './bench-table.js'
+import { INTERRUPTED } from '../supervisor/interrupts.js'
+import { jsonOption, left, printResult, resultTable, runInterruptibly } from './runner.js'
 
 export function addBenchPlan(bench: Command, context: CommandContext, exit: (code: ExitCode) => void): void {
   bench
@@ -26,34 +26,28 @@ export function addBenchPlan(bench: Command, context: CommandContext, exit: (cod
     .description(
       'Runs small swarms of slow devices as real processes on this machine, and compares time, bytes, steps and staleness with the predictions of skein plan. Takes about 5 minutes.',
     )
-    .option('--json', 'prints one JSON document and nothing else; example: --json > plan.json', false)
+    .addOption(jsonOption('plan.json'))
     .addHelpText('after', '\nExample:\n  skein bench plan')
     .action(async ({ json }: { readonly json: boolean }) => exit(await benchPlan(context, json)))
 }
 
 async function benchPlan(context: CommandContext, json: boolean): Promise<ExitCode> {
   const { io } = context
-  const stop = new AbortController()
-  const stopListening = onInterrupt(() => stop.abort())
-  io.whenClosed(() => stop.abort())
-  const progress = new LabProgress(json ? null : io.stderr, programVersion())
-  const path = await mkdtemp(join(tmpdir(), 'skein-bench-plan-'))
-  try {
-    const rows = await measureSwarms(context, await LabFolder.open(path, {}), progress, stop.signal)
-    const machine = thisMachine({ onnxruntime: packageVersion('onnxruntime-node'), torch: null })
-    const result: BenchResult<PlanRow> = { bench: 'plan', machine, rows }
-    progress.close()
-    const table = () => planTable(result, io.stdout.columns ?? 120).join('\n')
-    io.stdout.write(`${json ? JSON.stringify(result, null, 2) : table()}\n`)
-    return 0
-  } catch (error) {
-    if (stop.signal.aborted) return INTERRUPTED
-    throw error
-  } finally {
-    progress.close()
-    stopListening()
-    await rm(path, { recursive: true, force: true })
-  }
+  const { result } = await runInterruptibly(io, async (signal): Promise<BenchResult<PlanRow>> => {
+    const progress = new LabProgress(json ? null : io.stderr, programVersion())
+    const path = await mkdtemp(join(tmpdir(), 'skein-bench-plan-'))
+    try {
+      const rows = await measureSwarms(context, await LabFolder.open(path, {}), progress, signal)
+      const machine = thisMachine({ onnxruntime: packageVersion('onnxruntime-node'), torch: null })
+      return { bench: 'plan', machine, rows }
+    } finally {
+      progress.close()
+      await rm(path, { recursive: true, force: true })
+    }
+  })
+  if (result === null) return INTERRUPTED
+  await printResult(result, (_, width) => resultTable(result, columns, width), io, { json })
+  return 0
 }
 
 /** Runs one swarm at a time, because each has several processes. */
@@ -116,17 +110,11 @@ function comparison(
 }
 
 const columns: readonly Column<PlanRow>[] = [
-  { title: 'plan / real', align: 'left', spare: 0, text: ({ swarm }) => swarm },
+  left('plan / real', ({ swarm }) => swarm),
   comparison('seconds', 0, 'seconds', (value) => value.toFixed(1)),
   comparison('up', 1, 'bytesUp', bytes),
   comparison('down', 1, 'bytesDown', bytes),
   comparison('between clusters', 0, 'interClusterBytes', bytes),
   comparison('steps', 3, 'meanSteps', (value) => value.toFixed(1)),
   comparison('staleness', 2, 'meanStaleness', (value) => value.toFixed(2)),
-]
-
-const planTable = ({ machine, rows }: BenchResult<PlanRow>, width: number): string[] => [
-  ...machineLines(machine),
-  '',
-  ...tableLines(rows, columns, width),
 ]

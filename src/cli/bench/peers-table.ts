@@ -10,26 +10,22 @@ import {
 } from '../../lab/bench/peers/peers-row.js'
 import { QUIET_LOAD } from '../../lab/bench/peers/turns.js'
 import { bytes, clean } from '../../views/format/format.js'
-import { type Column, tableLines } from '../../views/terminal/table.js'
-import { machineLines } from './bench-table.js'
+import type { Column } from '../../views/terminal/table.js'
+import { left, resultTable, right } from './runner.js'
 
 const seconds = (value: number): string =>
   value === Number.POSITIVE_INFINITY ? 'never' : `${value.toFixed(value < 9.95 ? 1 : 0)} s`
 
 type Rounds = readonly PeersRow[]
 
-const column = (title: string, figure: Figure, text = seconds): Column<Rounds> => ({
-  title,
-  align: 'right',
-  spare: 0,
-  text: (rounds) => {
+const column = (title: string, figure: Figure, text = seconds): Column<Rounds> =>
+  right(title, (rounds) => {
     const spread = spreadOf(rounds, figure)
     if (spread === null) return ''
     const [median, min, max] = [spread.median, spread.min, spread.max].map(text)
     const inBrief = (end: string) => (end.split(' ')[1] === median.split(' ')[1] ? end.split(' ')[0] : end)
     return min === max ? median : `${median} (${inBrief(min)} to ${inBrief(max)})`
-  },
-})
+  })
 
 /** Names a turn in a message. */
 export const turnText = ({
@@ -53,13 +49,8 @@ const isDisturbed = ({ load }: PeersRow): boolean => load !== null && load > QUI
 export function peersTable(result: PeersResult, width: number): string[] {
   const { machine, rows, loss, job, patienceSeconds, settings, leftOut } = result
   const columns: readonly Column<Rounds>[] = [
-    {
-      title: 'link',
-      align: 'left',
-      spare: 0,
-      text: ([{ contestant, line }]) => (contestant === 'alone' ? '' : lines[line].title),
-    },
-    { title: 'contestant', align: 'left', spare: 0, text: ([{ contestant }]) => contestant },
+    left('link', ([{ contestant, line }]) => (contestant === 'alone' ? '' : lines[line].title)),
+    left('contestant', ([{ contestant }]) => contestant),
     column(`time to a loss of ${loss}`, 'seconds'),
     column('bytes sent', 'bytes', bytes),
     column('worker killed', 'afterWorker'),
@@ -73,9 +64,7 @@ export function peersTable(result: PeersResult, width: number): string[] {
   const rounds = new Set(rows.map(({ round }) => round)).size
   const isShort = rows.some(({ failure }) => failure?.includes('its loss was'))
   return [
-    ...machineLines(machine),
-    '',
-    ...tableLines(measured, columns, width),
+    ...resultTable({ machine, rows: measured }, columns, width),
     '',
     `medians of ${rounds} round${rounds === 1 ? '' : 's'}, with ranges in brackets; after a kill, the time until the others take the next step (never: not within ${patienceSeconds} s)`,
     ...(job === undefined

@@ -4,10 +4,10 @@ import type { CodecRow } from '../../lab/bench/codec-row.js'
 import type { OuterRow } from '../../lab/bench/outer-row.js'
 import type { BenchResult } from '../../lab/bench/result.js'
 import { count } from '../../views/format/format.js'
-import { type Column, tableLines } from '../../views/terminal/table.js'
+import type { Column } from '../../views/terminal/table.js'
 import type { CommandContext } from '../context.js'
 import { wholeNumber } from '../run-options.js'
-import { machineLines } from './bench-table.js'
+import { jsonOption, left, printResult, resultTable, right } from './runner.js'
 
 /** Size of the preset paper-60m with a byte vocabulary. */
 const defaultParameters = 31_000_000
@@ -26,19 +26,14 @@ function completeVectorBench<Row>(
       wholeNumber(1),
       defaultParameters,
     )
-    .option('--json', 'prints one JSON document and nothing else; example: --json > bench.json', false)
+    .addOption(jsonOption('bench.json'))
     .addHelpText('after', `\nExample:\n  skein bench ${command.name()} --parameters 370000`)
     .action(async ({ parameters, json }: { readonly parameters: number; readonly json: boolean }) => {
       const result = await measure(parameters, (what) => {
         if (!json) io.stderr.write(`measuring ${what}\n`)
       })
-      const table = () => [
-        ...machineLines(result.machine),
-        `${count(parameters)} parameters; medians`,
-        '',
-        ...tableLines(result.rows, columns, io.stdout.columns ?? 120),
-      ]
-      io.stdout.write(`${json ? JSON.stringify(result, null, 2) : table().join('\n')}\n`)
+      const heading = `${count(parameters)} parameters; medians`
+      await printResult(result, (_, width) => resultTable(result, columns, width, heading), io, { json })
     })
 }
 
@@ -59,11 +54,11 @@ export function addBenchCodec(bench: Command, context: CommandContext): void {
 const figure = (value: number | null): string => (value === null ? '' : value.toPrecision(3))
 
 const codecColumns: readonly Column<CodecRow>[] = [
-  { title: 'name', align: 'left', spare: 0, text: ({ name }) => name },
-  { title: 'value', align: 'right', spare: 0, text: ({ value }) => figure(value) },
-  { title: 'unit', align: 'left', spare: 0, text: ({ unit }) => unit },
-  { title: 'ideal', align: 'right', spare: 1, text: ({ ideal }) => figure(ideal) },
-  { title: 'ratio', align: 'right', spare: 1, text: ({ ratio }) => figure(ratio) },
+  left('name', ({ name }) => name),
+  right('value', ({ value }) => figure(value)),
+  left('unit', ({ unit }) => unit),
+  right('ideal', ({ ideal }) => figure(ideal), 1),
+  right('ratio', ({ ratio }) => figure(ratio), 1),
 ]
 
 /** `skein bench outer`: measures the outer step of a replica, in parts and as a whole. */
@@ -81,18 +76,12 @@ export function addBenchOuter(bench: Command, context: CommandContext): void {
 }
 
 const milliseconds = (ms: number): string => ms.toFixed(ms < 10 ? 2 : 1)
-const time = (title: string, spare: number, value: (row: OuterRow) => number): Column<OuterRow> => ({
-  title,
-  align: 'right',
-  spare,
-  text: (row) => milliseconds(value(row)),
-})
 
 const outerColumns: readonly Column<OuterRow>[] = [
-  { title: 'what', align: 'left', spare: 0, text: ({ what }) => what },
-  { title: 'how', align: 'left', spare: 0, text: ({ how }) => how },
-  time('ms', 0, ({ ms }) => ms),
-  time('least', 1, ({ leastMs }) => leastMs),
-  time('most', 1, ({ mostMs }) => mostMs),
-  { title: 'runs', align: 'right', spare: 2, text: ({ runs }) => String(runs) },
+  left('what', ({ what }) => what),
+  left('how', ({ how }) => how),
+  right('ms', ({ ms }) => milliseconds(ms)),
+  right('least', ({ leastMs }) => milliseconds(leastMs), 1),
+  right('most', ({ mostMs }) => milliseconds(mostMs), 1),
+  right('runs', ({ runs }) => String(runs), 2),
 ]

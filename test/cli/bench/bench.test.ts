@@ -1,6 +1,6 @@
 // `skein bench engine`: its table, its help, and mistakes in its options.
 import assert from 'node:assert/strict'
-import { engineTable } from '../../../src/cli/bench/bench-table.js'
+import { engineTable } from '../../../src/cli/bench/engine-table.js'
 import { rowOf } from '../../../src/lab/bench/engine/engine-row.js'
 import { parseSize } from '../../../src/lab/bench/engine/sizes.js'
 import { thisMachine } from '../../../src/lab/bench/result.js'

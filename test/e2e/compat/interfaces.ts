@@ -87,7 +87,7 @@ function pythonNames(): string[] {
 function typedNames(): string[] {
   const [index] = files('src/index.ts')
   const commands = files('src/cli/{commands,bench}/*.ts').filter((path) =>
-    /\.option\(\s*'--json'/.test(readFileSync(path, 'utf8')),
+    /\.option\(\s*'--json'|jsonOption\(/.test(readFileSync(path, 'utf8')),
   )
   const program = programOf([index, ...commands])
   const checker = program.getTypeChecker()
@@ -142,7 +142,7 @@ function programOf(roots: readonly string[]): ts.Program {
 function printedValues(node: ts.Node, found: ts.Expression[] = []): ts.Expression[] {
   if (
     ts.isCallExpression(node) &&
-    ['JSON.stringify', 'safeJson', 'print'].includes(node.expression.getText())
+    ['JSON.stringify', 'safeJson', 'print', 'printResult'].includes(node.expression.getText())
   )
     found.push(node.arguments[0])
   node.forEachChild((child) => void printedValues(child, found))
