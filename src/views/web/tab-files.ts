@@ -56,7 +56,8 @@ export class TabFiles {
     }
     const { bytes, tag } = packed
     this.#headers ??= await headersIn(this.folder)
-    const all = { ...this.#headers, etag: tag, 'content-type': types[extname(name)] }
+    const type = types[extname(name)] ?? 'text/plain; charset=utf-8'
+    const all = { ...this.#headers, etag: tag, 'content-type': type }
     if (asked['if-none-match'] === tag) {
       response.writeHead(304, all)
       response.end()

@@ -120,6 +120,8 @@ describe('The server of the live page', () => {
     assert.match(String(headers['content-security-policy']), /^default-src 'none'/)
     for (const [path, status] of [
       ['peer.js', 200],
+      ['_headers', 200],
+      ['NOTICES.txt', 200],
       ['..%2fpage%2fpage.js', 404],
       ['%2e%2e/page/page.js', 403],
       ['none.js', 404],
