@@ -3,6 +3,7 @@
 import { type FaultKind, localStepsIn } from '../../protocol/records.js'
 import { lossChange, rejoinedText } from '../format/apart-text.js'
 import { workersText } from '../format/clusters-text.js'
+import { isWaitNotice } from '../format/preparation.js'
 import { isCluster, isClusterRecord } from '../state/swarm-state.js'
 import { type History, type Line, nameOf } from './history.js'
 import type { PageRecord } from './records.js'
@@ -71,14 +72,14 @@ export function addLines(history: History, record: PageRecord, ms: number): void
         `${record.peers.join(', ')} ${faultLabels[record.what]} for ${record.forSeconds.toFixed(1)} s, on purpose`,
       )
     case 'recovered':
-      return event(`recovered by force in epoch ${record.epoch}: ${record.reason}`)
+      return event(`recovered by force (generation ${record.epoch}): ${record.reason}`)
     case 'refused': {
       const from = record.from === null ? '' : ` from ${record.from}`
       return event(`${record.peer} refused ${record.what}${from}: ${record.reason}`)
     }
     case 'warning':
       // Notices of a long wait would stay among the warnings after it has ended.
-      return (record.isNote || /^Still .* so far\)\.$/.test(record.message) ? event : problem)(
+      return (record.isNote || isWaitNotice(record.message) ? event : problem)(
         `${record.peer}: ${record.message}`,
       )
   }
