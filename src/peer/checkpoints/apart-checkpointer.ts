@@ -74,7 +74,7 @@ export class ApartCheckpointer implements ApartRecords {
     await this.#queue.take(() => rm(this.#path, { force: true }))
   }
 
-  /** Writes the latest model before the peer stops, if its write was deferred. */
+  /** Writes the latest model before the peer stops, if its write was deferred or has failed. */
   async close(): Promise<void> {
     await this.#queue.take(() => this.#write())
   }
@@ -94,6 +94,7 @@ export class ApartCheckpointer implements ApartRecords {
     try {
       await writeApart(this.run, this.peer, position, trained)
     } catch (error) {
+      this.#isWritten = false
       this.warn(
         `Could not save what this peer is training without a leader, so it is only in memory: ${reasonOf(error)}`,
       )

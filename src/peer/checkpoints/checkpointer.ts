@@ -64,7 +64,7 @@ export interface CheckpointerParts {
 
 export class Checkpointer implements BestStore {
   #newest: Model | null = null
-  /** The version of the latest write attempt. The newest version is not written again while it equals this one. */
+  /** The version of the latest successful write. The newest version is not written again while it equals this one. */
   #written: Version = 0
   /** The version of the latest `checkpoint` report. */
   #reported: Version = 0
@@ -194,13 +194,15 @@ export class Checkpointer implements BestStore {
     try {
       const loss = isApproximate ? null : lossOf(version)
       // Another peer may have written it meanwhile. Without a loss to add, there is then nothing to do.
-      if (loss === null && (await isOnDisk())) return
-      this.#approximate = isApproximate ? version : null
-      const path = await this.#save(model, loss, firstLoss())
-      if (isRequired && path !== null) this.#report(version, path)
-    } finally {
+      if (loss !== null || !(await isOnDisk())) {
+        if (isApproximate) this.#approximate = version
+        const path = await this.#save(model, loss, firstLoss())
+        if (!isApproximate) this.#approximate = null
+        if (isRequired && path !== null) this.#report(version, path)
+      }
       // If the exact parameters arrived while their broadcast was being written, they still have to be written.
       if (!isApproximate || this.#newest === model) this.#written = version
+    } finally {
       await lock?.release()
     }
   }

@@ -193,17 +193,15 @@ export class Evaluation {
     if (version > 0) this.#lowestLoss = loss
     const beganMs = this.now()
     if (beganMs < this.#nextSampleMs) return
-    const before = this.#nextSampleMs
     // Blocks further samples until it is known how long this one takes.
     this.#nextSampleMs = Number.POSITIVE_INFINITY
-    const values = await theta()
-    if (values === undefined) {
-      this.#nextSampleMs = before
-      return
+    try {
+      const values = await theta()
+      if (values !== undefined) await this.writeSample(version, values, seed)
+    } finally {
+      const endedMs = this.now()
+      this.#nextSampleMs = endedMs + (endedMs - beganMs) / sampleShare
     }
-    await this.writeSample(version, values, seed)
-    const endedMs = this.now()
-    this.#nextSampleMs = endedMs + (endedMs - beganMs) / sampleShare
   }
 
   async close(): Promise<void> {

@@ -1,4 +1,5 @@
 // The checkpoint of a model that a peer trains without a leader.
+
 import assert from 'node:assert/strict'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -8,6 +9,7 @@ import { apartPath } from '../../../src/peer/checkpoints/checkpoints.js'
 import type { CheckpointedRun } from '../../../src/peer/checkpoints/run-checkpoints.js'
 import { layOut } from '../../../src/protocol/vectors/layout.js'
 import { runConfig } from '../../protocol/swarm/swarms.js'
+import { withRoomFor } from '../store/folders.js'
 
 const trained = { since: 4, ran: 900, steps: 60, rounds: 2 }
 const model = { vocabulary: 256, layout: layOut([{ name: 'w', shape: [2], decayed: true }]) }
@@ -51,6 +53,16 @@ describe('The checkpointer for training without a leader', () => {
     assert.equal(after.trained, null)
     await assert.rejects(after.position(), /has not trained without a leader/)
     assert.deepEqual(warnings, [])
+  })
+
+  it('retries a failed write when it is closed', async () => {
+    const checkpointer = checkpointerOf()
+    await withRoomFor(0, () => checkpointer.keep(Float32Array.of(1, 2), trained))
+    assert.match(warnings.join(), /only in memory: .*the disk is full/)
+    await checkpointer.close()
+    const again = checkpointerOf()
+    await again.restore()
+    assert.deepEqual(again.trained, trained)
   })
 
   it('ignores a file that is damaged or belongs to a different run, with a warning', async () => {

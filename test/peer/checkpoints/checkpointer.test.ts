@@ -20,7 +20,9 @@ describe('The checkpointer', () => {
   function newCheckpointer(now = () => 0) {
     const reports: Report[] = []
     const written: [Version, number | null][] = []
+    const disk = { isFull: false }
     const write = async (version: Version, _: unknown, loss: number | null) => {
+      if (disk.isFull) throw new Error('the disk is full')
       written.push([version, loss])
       writeFileSync(versionPath(folder, version), '')
       return versionPath(folder, version)
@@ -35,7 +37,7 @@ describe('The checkpointer', () => {
       report: (report) => reports.push(report),
       now,
     })
-    return { kept, reports, written }
+    return { kept, reports, written, disk }
   }
   const versions = async () => (await listVersions(folder)).map(({ version }) => version)
 
@@ -62,6 +64,18 @@ describe('The checkpointer', () => {
     other.kept.offer(4, async () => values, false)
     await other.kept.close()
     assert.deepEqual(other.written, [])
+  })
+
+  it('retries a failed write when it is closed, even if the broadcast of that version is on disk', async () => {
+    const { kept, written, disk } = newCheckpointer()
+    for (const isExact of [false, true]) {
+      disk.isFull = true
+      kept.offer(3, async () => values, isExact)
+      await assert.rejects(kept.close(), /the disk is full/)
+      disk.isFull = false
+      await kept.close()
+    }
+    assert.equal(written.length, 2)
   })
 
   it('does not save version 0', async () => {

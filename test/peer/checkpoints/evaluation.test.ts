@@ -110,6 +110,14 @@ describe('Samples during training', () => {
     assert.deepEqual(lengths, [160, 160, 80, 24])
   })
 
+  it('continue after one has failed', async () => {
+    const shown = evaluation()
+    const unreadable = () => Promise.reject(new Error('unreadable'))
+    await assert.rejects(shown.showProgress({ version: 1, loss: 2 }, unreadable, fromScratch), /unreadable/)
+    await shown.showProgress({ version: 2, loss: 1 }, theta, fromScratch)
+    assert.deepEqual(written, [2])
+  })
+
   it('are skipped if the version is no longer held', async () => {
     await evaluation().showProgress({ version: 1, loss: 1 }, async () => undefined, fromScratch)
     assert.deepEqual(written, [])
