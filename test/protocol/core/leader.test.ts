@@ -1,5 +1,7 @@
 // What a leader may do and when, and which replicas it makes voters.
+
 import assert from 'node:assert/strict'
+import { propose } from '../../../src/protocol/core/leading/proposals.js'
 import type { Heartbeat } from '../../../src/protocol/core/messages.js'
 import {
   acknowledge,
@@ -46,6 +48,18 @@ describe('A leader', () => {
       driven.of('persist').map(({ entries }) => entries.length),
       [1, 3],
     )
+  })
+
+  it('does not end the run if a worker on standby fails a round while no worker is active', () => {
+    const driven = leading({}, [other, third])
+    const { id: assignment } = driven.openOf(other) ?? assert.fail('it has no round')
+    const ctx = { state: driven.state, effects: [], at: 0, date: 0 }
+    for (const worker of [founder, other])
+      propose(ctx, { kind: 'split', worker, batch: { share: 0, cost: 1 } })
+    driven.state = ctx.state
+    driven.from(third, { type: 'leave', reason: '' }).clear()
+    driven.from(other, { type: 'give-up', assignment, reason: 'the engine failed' })
+    assert.deepEqual(driven.kinds(), ['expire'])
   })
 
   it('deletes the timestamps of members that have left', () => {

@@ -119,7 +119,8 @@ function haveAllFailed(head: LedgerState, { roundsAhead }: RunConfig): boolean {
       (present ? paused === true : !left) && role !== 'holder' && !(id in head.revoked),
   )
   const limit = mayReturn ? maxFailuresWhileWaiting * (1 + roundsAhead) : failuresInARow
-  return presentWorkers(head).every(({ failures }) => failures >= limit)
+  const active = presentWorkers(head)
+  return active.length > 0 && active.every(({ failures }) => failures >= limit)
 }
 
 /**
