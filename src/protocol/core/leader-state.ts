@@ -187,6 +187,8 @@ export interface BenchmarkState {
 export interface TimesState {
   /** When this leader made each open assignment. Those of earlier leaders are not included. */
   readonly assignedAt: Table<AssignmentId, number>
+  /** The time from which the deadlines of earlier leaders' rounds count: the start of this term, plus any stalls. */
+  readonly inheritedAt: number
   /**
    * The overheads of the latest rounds of all workers, oldest first. A round's overhead is the time from assignment to
    * arrival that was spent neither on training nor on waiting for a team, so it consists of transfers and checks.

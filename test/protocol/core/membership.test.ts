@@ -6,14 +6,16 @@ import { gatherMs, maxGatherMs } from '../../../src/protocol/core/deadlines.js'
 import {
   acknowledge,
   arrive,
-  type Driven,
+  Driven,
   digestOf,
   elected,
   founder,
+  heldAfter,
   join,
   leading,
   other,
   pulse,
+  setupOf,
   third,
 } from './driven.js'
 
@@ -43,6 +45,15 @@ describe('A member', () => {
       driven.entries().filter((entry) => entry.kind !== 'apply'),
       [],
     )
+  })
+
+  it('keeps a round from an earlier term during a stall of the leader, but not past its deadline', () => {
+    const { ledger } = leading({}, [other]).replica
+    const driven = new Driven(setupOf(founder, { replicas: 1 }, heldAfter(ledger))).start(other)
+    const { id, deadlineMs } = ledger.open.find(({ worker }) => worker === other) ?? assert.fail()
+    driven.at += 3_600_000
+    assert.equal(driven.pass(1_000, [other]).openOf(other)?.id, id)
+    assert.notEqual(driven.pass(deadlineMs, [other]).openOf(other)?.id, id)
   })
 
   it('gets its assignment again if its pulse does not list it one heartbeat later', () => {

@@ -465,7 +465,7 @@ export function expireOverdue(ctx: StepContext): void {
   if (lead === null || lead.head.finished !== null) return
   for (const assignment of lead.head.open.values()) {
     const { id, worker, base, deadlineMs: allowedMs } = assignment
-    const elapsed = ctx.at - (lead.times.assignedAt.get(id) ?? lead.since)
+    const elapsed = ctx.at - (lead.times.assignedAt.get(id) ?? lead.times.inheritedAt)
     const isBaseWrong = hasWrongBase(ctx.state, assignment)
     if (elapsed <= allowedMs && !isBaseWrong) continue
     const reason = isBaseWrong

@@ -114,7 +114,7 @@ function evictSilent(ctx: StepContext): void {
 
 /**
  * Discounts the time for which this process was stalled. The members' messages from that time are still unread, so it
- * must not count as their silence or against the rounds that this leader assigned.
+ * must not count as their silence or against their rounds.
  */
 function allowForStall(ctx: StepContext): void {
   const { lead } = ctx.state
@@ -124,7 +124,10 @@ function allowForStall(ctx: StepContext): void {
   if (gapMs < lateBeatMs) return
   const later = (at: number) => at + gapMs
   changeLead(ctx, { heardAt: lead.heardAt.map(later) })
-  changeTimes(ctx, { assignedAt: lead.times.assignedAt.map(later) })
+  changeTimes(ctx, {
+    assignedAt: lead.times.assignedAt.map(later),
+    inheritedAt: later(lead.times.inheritedAt),
+  })
 }
 
 /** Deletes the progress, timings and losses of absent peers, so that these records do not accumulate. */

@@ -91,6 +91,7 @@ export function lead(ctx: StepContext, { askedAt, granted }: Campaign, reason: s
     },
     times: {
       assignedAt: tableOf(),
+      inheritedAt: ctx.at,
       overheads: [],
       ownOverheads: tableOf(),
       transfers: tableOf(),
@@ -229,7 +230,7 @@ function resumePending(ctx: StepContext): void {
 
 /** When a round was assigned. Rounds of earlier leaders count from the start of this term. */
 function assignmentTime(lead: LeaderState, id: AssignmentId): number {
-  return lead.times.assignedAt.get(id) ?? lead.since
+  return lead.times.assignedAt.get(id) ?? lead.times.inheritedAt
 }
 
 /** Evicts a member that has announced its departure, tells it the current model, and updates the voters. */
