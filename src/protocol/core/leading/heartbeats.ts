@@ -28,6 +28,7 @@ import { benchmarkIfDue } from './remeasuring.js'
 import { followers, progressOf } from './replication.js'
 import { finishRevocations, requestRevocation } from './revoking.js'
 import { stopIfDue } from './stop.js'
+import { suspectsPresent } from './watching.js'
 
 /** Runs once per heartbeat: announces the leader, evicts silent members and expires overdue rounds. */
 export function onHeartbeatTimer(ctx: StepContext): void {
@@ -44,7 +45,7 @@ export function onHeartbeatTimer(ctx: StepContext): void {
   resumeRested(ctx)
   benchmarkIfDue(ctx)
   // A suspect's contribution may be waiting for a control from another round that has just expired.
-  if (ctx.state.lead?.watch.suspects.length) orderArrived(ctx)
+  if (ctx.state.lead !== null && suspectsPresent(ctx.state.lead) > 0) orderArrived(ctx)
   // The leader's own worker sends no pulses, so its requests to pause or merge are read here.
   notePause(ctx, ctx.state.setup.self.id, asksForPause(ctx.state))
   resetApartIfUnused(ctx)

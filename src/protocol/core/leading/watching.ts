@@ -48,6 +48,10 @@ export const noWatch: Watch = {
 
 export const isProbing = ({ watch }: LeaderState): boolean => watch.probe?.finding === 'undecided'
 
+/** The number of suspects that are present. Absent ones stay on record, so that reconnecting clears no suspicion. */
+export const suspectsPresent = (lead: LeaderState): number =>
+  lead.watch.suspects.filter((id) => memberOf(lead.head, id).present).length
+
 /**
  * Checks a contribution for harm, and starts a probe if necessary. After `undecided`, the caller asks again later.
  * After `sound`, it has to apply the contribution, which is recorded here as producing the next version.
@@ -139,7 +143,7 @@ function probeIfSuspect(
 ): Finding {
   const { lead, setup } = ctx.state
   if (lead === null) return 'sound'
-  const { probe, spentMs, suspects } = lead.watch
+  const { probe, spentMs } = lead.watch
   const { assignment, base } = manifest
   if (probe?.assignment === assignment) return probe.finding
   const { refusals } = memberOf(lead.head, worker)
@@ -148,7 +152,7 @@ function probeIfSuspect(
   const control = closestInSteps(concurrent, manifest)
   if (control === undefined) return mayGetControl(lead, worker) ? 'undecided' : 'sound'
   if (isProbing(lead))
-    return refusals > 0 || isWorthWaiting(agreement, suspects.length) ? 'undecided' : 'sound'
+    return refusals > 0 || isWorthWaiting(agreement, suspectsPresent(lead)) ? 'undecided' : 'sound'
   changeWatch(ctx, {
     probe: { assignment, worker, other: control.worker, since: ctx.at, finding: 'undecided' },
   })
