@@ -64,7 +64,9 @@ export type Inherited = Pick<LedgerState, 'revoked' | 'members'>
 
 /** Revoked peers stay revoked, and a ticket for a limited number of machines stays used. */
 export function inheritedFrom({ revoked, members }: LedgerState): Inherited {
-  const counted = members.filter(({ through }) => through?.limits?.uses !== undefined)
+  const kept = members.filter(
+    ({ through, revokedAlone }) => revokedAlone !== undefined || through?.limits?.uses !== undefined,
+  )
   const absent = {
     present: false,
     left: true,
@@ -76,6 +78,6 @@ export function inheritedFrom({ revoked, members }: LedgerState): Inherited {
   }
   return {
     revoked,
-    members: counted.map(({ batch: _, paused: __, ...member }): Member => ({ ...member, ...absent })),
+    members: kept.map(({ batch: _, paused: __, ...member }): Member => ({ ...member, ...absent })),
   }
 }

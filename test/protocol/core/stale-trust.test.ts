@@ -1,12 +1,28 @@
 // Tests that outdated or unconfirmed information does not make a peer trust a worker as a replica, since workers may
 // lie.
+
 import assert from 'node:assert/strict'
 import { type PeerId, peerId } from '../../../src/base/ids.js'
+import { inheritedFrom } from '../../../src/peer/join/stages.js'
+import { noBranch } from '../../../src/protocol/core/apart/state.js'
 import { silenceMs } from '../../../src/protocol/core/deadlines.js'
+import { applyEntry } from '../../../src/protocol/core/ledger/apply-entry.js'
 import type { Entry } from '../../../src/protocol/core/ledger/entries.js'
+import { type LedgerState, revocationOf } from '../../../src/protocol/core/ledger/ledger.js'
 import type { Redirect } from '../../../src/protocol/core/messages.js'
 import { end, three } from './ballots.js'
-import { admission, founder, join, ledgerOf, other, third, voter } from './driven.js'
+import {
+  admission,
+  Driven,
+  founder,
+  heldAfter,
+  join,
+  ledgerOf,
+  other,
+  setupOf,
+  third,
+  voter,
+} from './driven.js'
 import { heartbeat, welcome } from './joined.js'
 
 const worker = peerId('id-worker')
@@ -93,5 +109,48 @@ describe('A voter that was replaced while it was in a term without a leader', ()
 
   it('never returns to an earlier term as a replica, or before the silence timeout', () => {
     assert.deepEqual([welcomed(silenceMs + 1, true).term, welcomed(silenceMs, false).term], [1_000, 1_000])
+  })
+})
+
+describe('A revoked peer whose certificates stay valid', () => {
+  const claimant = peerId('id-claimant')
+  const admitted = [worker, claimant].reduce(
+    (ledger, peer) => applyEntry(ledger, { ...admission(peer, false), index: ledger.index + 1, term: 1 }),
+    ledgerOf(three),
+  )
+  const revoking = (who: PeerId) =>
+    applyEntry(admitted, {
+      kind: 'revoke',
+      who,
+      reason: 'faulty',
+      alone: true,
+      index: admitted.index + 1,
+      term: 1,
+    })
+  const voterWith = (ledger: LedgerState) =>
+    new Driven(setupOf(other, {}, heldAfter(ledger))).start(worker, claimant)
+
+  it('can neither vouch for a leader nor be vouched for', () => {
+    const leaders = [admitted, revoking(worker), revoking(claimant)].map((ledger) => {
+      const driven = voterWith(ledger)
+      driven.at += silenceMs + 1
+      driven.from(claimant, welcome({ term: 2, replica: true })).from(worker, redirect(claimant, [claimant]))
+      return driven.from(claimant, heartbeat({ term: 2 })).state.leader
+    })
+    assert.deepEqual(leaders, [claimant, null, null])
+  })
+
+  it('is no companion for a replica that trains without a leader', () => {
+    const driven = voterWith(revoking(worker))
+    const trained = { since: 0, ran: 0, steps: 12, rounds: 2 }
+    const apart = { trained, phase: 'training', failures: 0, branch: noBranch } as const
+    driven.state = { ...driven.state, worker: { ...driven.state.worker, apart } }
+    for (const peer of [worker, claimant]) driven.from(peer, { type: 'branching', copies: [], through: null })
+    assert.deepEqual(Object.keys(driven.state.worker.apart?.branch.companions ?? {}), [claimant])
+  })
+
+  it('stays revoked in the next stage of the run', () => {
+    const next = { ...admitted, ...inheritedFrom(revoking(worker)) }
+    assert.deepEqual([revocationOf(next, worker, null), next.revoked], ['faulty', {}])
   })
 })

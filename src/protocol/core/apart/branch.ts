@@ -8,7 +8,7 @@ import type { Hash, PeerId } from '../../../base/ids.js'
 import { filterKeys, keysOf } from '../../../base/records.js'
 import { doubtMs, silenceMs } from '../deadlines.js'
 import type { EffectOf } from '../events.js'
-import { memberList } from '../ledger/ledger.js'
+import { memberList, revocationOf } from '../ledger/ledger.js'
 import { shareOf, stepsBeyond, stintsOf, unionOfStints } from '../ledger/stints.js'
 import type { Branching } from '../messages.js'
 import type { PeerState } from '../state.js'
@@ -55,8 +55,8 @@ function announce(ctx: StepContext): void {
 export function onBranching(ctx: StepContext, from: PeerId, { copies, through }: Branching): void {
   const { worker, replica, pendingRevocations } = ctx.state
   if (worker.apart?.phase !== 'training' || through?.limits?.role === 'worker') return
-  const isRevoked = (who: PeerId) => who in pendingRevocations || replica?.ledger.revoked[who] !== undefined
-  if (isRevoked(from) || (through !== null && isRevoked(through.invitation))) return
+  if (from in pendingRevocations || (through !== null && through.invitation in pendingRevocations)) return
+  if (replica !== null && revocationOf(replica.ledger, from, through) !== undefined) return
   changeBranch(ctx, {
     companions: { ...worker.apart.branch.companions, [from]: { heardAt: ctx.at, copies } },
   })

@@ -16,12 +16,12 @@ import { beatsPerCrowdBeat, heartbeatMs, silenceMs } from '../deadlines.js'
 import { beginFinish, concludeIfReady } from '../leading/conclusion.js'
 import { reportConnections } from '../leading/connectivity.js'
 import { nameOf } from '../leading/proposals.js'
-import { requestRevocation, revocationOf } from '../leading/revoking.js'
+import { requestRevocation } from '../leading/revoking.js'
 import { askForRule, dropRule } from '../leading/stop.js'
 import { applyEntry } from '../ledger/apply-entry.js'
 import { isMajority, isVoter } from '../ledger/configuration.js'
 import type { Entry } from '../ledger/entries.js'
-import type { LedgerState } from '../ledger/ledger.js'
+import { type LedgerState, revocationOf } from '../ledger/ledger.js'
 import { entriesFrom, lastPoint } from '../ledger/log.js'
 import type { Address, Append, Entries, Heartbeat, Join, Redirect, Welcome } from '../messages.js'
 import type { PeerState, Replica } from '../state.js'
@@ -180,10 +180,11 @@ function isVouchedFor({ state, at }: StepContext, claimant: PeerId, witness: Pee
   const { replica, unverifiedLeader, heardLeaderAt } = state
   if (replica === null || claimant !== unverifiedLeader || claimant === witness) return false
   if (at - heardLeaderAt <= silenceMs) return false
-  const { members, revoked } = wholeLedger(replica)
-  return [claimant, witness].every(
-    (id) => members.has(id) && members.get(id)?.role !== 'worker' && !(id in revoked),
-  )
+  const ledger = wholeLedger(replica)
+  return [claimant, witness].every((id) => {
+    const member = ledger.members.get(id)
+    return member !== undefined && member.role !== 'worker' && revocationOf(ledger, id, null) === undefined
+  })
 }
 
 /**

@@ -24,6 +24,7 @@ import {
   openAssignmentsOf,
   presentMembers,
   presentReplicas,
+  revocationOf,
   siteOf,
 } from '../ledger/ledger.js'
 import type { Address, Join, LogPoint } from '../messages.js'
@@ -38,7 +39,6 @@ import { hasReplicaSlotFor, proposeAdmission } from './promoting.js'
 import { holdsLease, nameOf, sendEntries } from './proposals.js'
 import { joinsQuickly } from './quick-join.js'
 import { changeProgress, followers, progressOf, unknownProgress } from './replication.js'
-import { revocationOf } from './revoking.js'
 
 /** The maximum number of revocations that a welcome lists. The newest come first. */
 const maxRevokedInWelcome = 256

@@ -8,8 +8,15 @@ import type { PeerId } from '../../../base/ids.js'
 import { entriesOf, filterKeys, keysOf } from '../../../base/records.js'
 import { doubtMs } from '../deadlines.js'
 import { isIndispensable, isVoter } from '../ledger/configuration.js'
-import { type LedgerState, memberList, memberOf, presentMembers, siteOf } from '../ledger/ledger.js'
-import type { Join, RevokeRequest } from '../messages.js'
+import {
+  certificateRevocationOf,
+  type LedgerState,
+  memberList,
+  memberOf,
+  presentMembers,
+  siteOf,
+} from '../ledger/ledger.js'
+import type { RevokeRequest } from '../messages.js'
 import { change, refuse, type StepContext, toLeader, warn } from '../step-context.js'
 import { removeIdleWorker } from './assigning.js'
 import { configureIfDue } from './configuring.js'
@@ -68,23 +75,6 @@ export function onRevokeRequest(ctx: StepContext, from: PeerId, { who, reason }:
   for (const peer of all) if (peer !== setup.self.id) revokePeer(ctx, peer, reason)
   configureIfDue(ctx, all.includes(setup.self.id))
 }
-
-/** Returns the reason if a peer, its site or its invitation was revoked. */
-export const revocationOf = (
-  ledger: LedgerState,
-  peer: PeerId,
-  through: Join['through'],
-): string | undefined =>
-  certificateRevocationOf(ledger, peer, through) ?? ledger.members.get(peer)?.revokedAlone
-
-const certificateRevocationOf = (
-  { revoked }: LedgerState,
-  peer: PeerId,
-  through: Join['through'],
-): string | undefined =>
-  revoked[peer] ??
-  revoked[siteOf({ id: peer, through })] ??
-  (through === null ? undefined : revoked[through.invitation])
 
 /**
  * Revokes the remaining members of revoked sites and invitations, such as a voter that a majority depended on at the

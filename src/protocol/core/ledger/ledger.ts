@@ -301,6 +301,24 @@ const sequentialStepsOf = memoized((members: LedgerState['members']) =>
 export const siteOf = ({ id, through }: Pick<Member, 'id'> & Partial<Pick<Member, 'through'>>): PeerId =>
   through?.limits?.site ?? id
 
+/** Returns the reason if a peer, its site or its invitation was revoked. */
+export const revocationOf = (
+  ledger: LedgerState,
+  peer: PeerId,
+  through: Member['through'],
+): string | undefined =>
+  certificateRevocationOf(ledger, peer, through) ?? ledger.members.get(peer)?.revokedAlone
+
+/** Returns the reason if a revocation has invalidated a peer's certificates. */
+export const certificateRevocationOf = (
+  { revoked }: LedgerState,
+  peer: PeerId,
+  through: Member['through'],
+): string | undefined =>
+  revoked[peer] ??
+  revoked[siteOf({ id: peer, through })] ??
+  (through === null ? undefined : revoked[through.invitation])
+
 export type HomeMember = Member & { readonly home: HomeState }
 
 /** The machines of a site that have a dataset, whether or not they are present. */
