@@ -61,7 +61,7 @@ export function onMessage(ctx: StepContext, from: PeerId, message: Message): voi
     case 'redirect':
       return onRedirect(ctx, from, message)
     case 'base-ready':
-      changeWorker(ctx, { baseAtHead: message.assignment })
+      changeWorker(ctx, { baseAtHead: { ...ctx.state.worker.baseAtHead, [from]: message.assignment } })
       noteSiteMate(ctx, from, message)
       return getBaseVersion(ctx)
     case 'part-ready':

@@ -218,8 +218,11 @@ export interface Worker {
   readonly splitAt?: number
   /** Set while this worker is a team member that relies on its team head for this round. */
   readonly teamRound?: { readonly assignment: AssignmentId; readonly head: PeerId }
-  /** The latest round in which the team head has announced the base version, or the wait for that has timed out. */
-  readonly baseAtHead?: AssignmentId
+  /**
+   * The latest round for which each peer has announced the base version, or the wait for that has timed out. An
+   * announcement may arrive before the assignment that names the team head, so all senders are recorded.
+   */
+  readonly baseAtHead?: Readonly<Record<PeerId, AssignmentId>>
   /** The latest team head whose certificates proved that it belongs to this peer's site. */
   readonly headInSite?: PeerId
   /** Set on a team head from its assignment until it has computed the team's average. */

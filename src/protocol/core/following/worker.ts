@@ -204,7 +204,9 @@ export function onTeammateLost(ctx: StepContext, peer: PeerId): void {
 export function onTeamTimer(ctx: StepContext): void {
   const { teamRound } = ctx.state.worker
   if (teamRound === undefined) return aggregateIfDue(ctx, true)
-  changeWorker(ctx, { baseAtHead: teamRound.assignment })
+  changeWorker(ctx, {
+    baseAtHead: { ...ctx.state.worker.baseAtHead, [teamRound.head]: teamRound.assignment },
+  })
   getBaseVersion(ctx)
 }
 

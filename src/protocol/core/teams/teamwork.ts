@@ -35,8 +35,10 @@ export function joinTeam(ctx: StepContext, round: Assignment): void {
 }
 
 /** Whether this member still waits for its team head to announce the base version of a round. */
-export const awaitsHead = (state: PeerState, id: AssignmentId): boolean =>
-  headFor(state, id) !== null && state.worker.baseAtHead !== id
+export function awaitsHead(state: PeerState, id: AssignmentId): boolean {
+  const head = headFor(state, id)
+  return head !== null && state.worker.baseAtHead?.[head] !== id
+}
 
 /** Sends a finished contribution on its way, through the team if there is one. */
 export function handIn(ctx: StepContext, manifest: Manifest): void {
