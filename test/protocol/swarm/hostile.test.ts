@@ -109,6 +109,7 @@ describe('A message that only a leader may send', () => {
       ...beat,
       term: 1,
     }))
+    assert.equal(refused.length, 10)
     assert.ok(refused.every(({ reason }) => reason === 'it is not the leader'))
   })
 
@@ -133,6 +134,7 @@ describe('An election', () => {
   it('cannot be started, won or disturbed by peers that do not vote', async () => {
     for (const message of [ask, vote]) {
       const { swarm, refused } = await runWithForgedMessages('bob', 'alice', () => message)
+      assert.equal(refused.length, 10)
       assert.ok(refused.every(({ from, reason }) => from === 'bob' && reason === 'it is not a voter'))
       assert.deepEqual([swarm.state('alice').term, swarm.of('deposed')], [1, []])
     }
@@ -212,6 +214,7 @@ describe('A worker', () => {
       version: 1e9,
       loss: 1e-9,
     }))
+    assert.equal(refused.length, 10)
     assert.ok(
       refused.every(
         ({ what, reason }) => what === 'validation' && reason === 'a replica is the validator of this run',
