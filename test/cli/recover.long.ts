@@ -56,7 +56,7 @@ describe('skein recover in a run of real peers', () => {
 
     const done = await recover('--name', 'carol', '--force')
     assert.deepEqual([done.code, done.stderr], [0, ''])
-    assert.match(done.stdout, /carol is now the only voter, in epoch 1/)
+    assert.match(done.stdout, /carol is now the only voter, in recovery generation 1/)
     const written = (path: string) => readFileSync(path, 'utf8').trimEnd().split('\n').at(-1) ?? ''
     const [inRun, own] = [
       join(place.folder, folder, 'events.jsonl'),

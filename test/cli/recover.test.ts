@@ -99,7 +99,7 @@ describe('skein recover', () => {
 
     const done = await recover('three', 'carol', '--force')
     assert.deepEqual([done.code, done.stderr], [0, ''])
-    assert.match(done.stdout, /carol is now the only voter, in epoch 1/)
+    assert.match(done.stdout, /carol is now the only voter, in recovery generation 1/)
     const paths = peerFolder('three', 'carol')
     const last = (path: string) => JSON.parse(readFileSync(path, 'utf8').trimEnd().split('\n').at(-1) ?? '')
     const told = last(join(place.folder, 'three/events.jsonl'))

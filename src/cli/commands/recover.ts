@@ -58,7 +58,7 @@ function planLines(plan: RecoveryPlan): string[] {
   return [
     stateLine(plan),
     `voters now: ${voters.join(', ')}`,
-    `with --force, ${name} becomes the only voter, and ${subjectOf[swarm]} continues from entry ${last.index} in epoch ${epoch}:`,
+    `with --force, ${name} becomes the only voter, and ${subjectOf[swarm]} continues from entry ${last.index} in recovery generation ${epoch}:`,
     ...(others.length === 0
       ? ['  - it already is the only voter: there is nothing to lose and nothing to gain']
       : [
@@ -82,7 +82,7 @@ const lossNotes = {
 
 const doneLines = (plan: RecoveryPlan): string[] => [
   stateLine(plan),
-  `${plan.name} is now the only voter, in epoch ${plan.epoch}; ${subjectOf[plan.swarm]} continues from entry ${plan.last.index} once you restart it with --resume`,
+  `${plan.name} is now the only voter, in recovery generation ${plan.epoch}; ${subjectOf[plan.swarm]} continues from entry ${plan.last.index} once you restart it with --resume`,
 ]
 
 const notForced = (folder: string, { name, above }: RecoverOptions): UserError =>

@@ -103,7 +103,7 @@ export function onAskVote(ctx: StepContext, from: PeerId, ask: AskVote): void {
   // The candidate may have become a voter without this peer knowing yet, but it must at least be a replica.
   if (!mayLead(ctx, from)) return refuse(ctx, 'candidate', nameOf(ctx, from), 'it is not a voter')
   if (ask.epoch !== ctx.state.epoch) {
-    const reason = `it belongs to epoch ${ask.epoch}, but this run is in epoch ${ctx.state.epoch}; each forced recovery starts a new epoch`
+    const reason = `it belongs to recovery generation ${ask.epoch}, but this run is in generation ${ctx.state.epoch}; each forced recovery starts a new one`
     return refuse(ctx, 'candidate', nameOf(ctx, from), reason)
   }
   const refusal = refusalReason(ctx, from, ask, lastPoint(replica))

@@ -97,7 +97,7 @@ describe('A message from a leader', () => {
       .from(third, heartbeat({ epoch: 1, term: 1 }))
       .clear()
     driven.from(founder, heartbeat({ term: 99 }))
-    assert.match(driven.refused()[0].reason, /epoch 0 ended with a forced recovery/)
+    assert.match(driven.refused()[0].reason, /generation 0 ended with a forced recovery/)
   })
 
   it("from a later recovery generation makes a replica drop its state, which may contradict the run's", () => {

@@ -98,7 +98,7 @@ describe('A voter asked for its vote', () => {
     const driven = voter(other, three).from(founder, ask(99, { epoch: 1 }))
     assert.match(
       driven.refused()[0].reason,
-      /it belongs to epoch 1, but this run is in epoch 0; each forced recovery starts a new epoch/,
+      /it belongs to recovery generation 1, but this run is in generation 0; each forced recovery starts a new one/,
     )
     assert.equal(driven.state.term, 1)
   })

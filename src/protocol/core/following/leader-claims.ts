@@ -88,7 +88,7 @@ function reportNewerTerm(ctx: StepContext, to: PeerId, message: LeaderMessage): 
 /** Returns why the sender cannot be the current leader, or null if it can. */
 function leaderProblem(ctx: StepContext, from: PeerId, { epoch, term }: LeaderMessage): string | null {
   const { state } = ctx
-  if (epoch < state.epoch) return `epoch ${epoch} ended with a forced recovery`
+  if (epoch < state.epoch) return `generation ${epoch} ended with a forced recovery`
   if (epoch === state.epoch && term < state.term) return `term ${term} is over; term ${state.term} has begun`
   if (epoch === state.epoch && term === state.term && state.leader !== null && state.leader !== from)
     return 'it is not the leader'
