@@ -12,6 +12,7 @@ export class BriefFilter {
   readonly #onStandby = new Set<string>()
   /** When a record of each type was last due. */
   readonly #dueMs = new Map<RunRecord['type'], number>()
+  #hasTrained = false
 
   /** Has to be called with every record, in order. */
   accepts(state: SwarmState, record: RunRecord): boolean {
@@ -46,8 +47,12 @@ export class BriefFilter {
         return this.#acceptsRound(state, record)
       case 'contributed':
         return this.#isDue(state, record)
+      // A download is shown if it explains why the peer does not train yet.
       case 'transfer':
-        return !state.hasBegun
+        return !this.#hasTrained
+      case 'step-loss':
+        this.#hasTrained = true
+        return true
       // The summary of a finished run has these figures.
       case 'peer-finished':
         return state.finished === null

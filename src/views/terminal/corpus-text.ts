@@ -1,5 +1,8 @@
 // Describes how a text was read: in a few lines when a run starts, and in detail for `skein data`.
+
 import type { CorpusSummary, LeftOut, UnusedPart } from '../../protocol/ports/corpus-summary.js'
+import type { RunRecord } from '../../protocol/records.js'
+import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { bytes, clean, count, percent } from '../format/format.js'
 import { whatLeaves } from '../format/homes-text.js'
 import { several } from '../format/numbers.js'
@@ -25,6 +28,29 @@ export function textLines(
     ...warnings.map((warning) => `warning: ${clean(warning)}`),
     ...(look.isPrivate ? whatLeaves : []),
   ]
+}
+
+/** Describes each dataset once, although all peers of a machine read it. */
+export class DatasetNotices {
+  readonly #described = new Set<string>()
+
+  next(record: RunRecord, isVerbose = false): readonly string[] {
+    const [source, lines] =
+      record.type === 'text'
+        ? [record.source, textLines(record, isVerbose)]
+        : ['builtin', builtinLines(record)]
+    if (lines.length === 0 || this.#described.has(source)) return []
+    this.#described.add(source)
+    return lines
+  }
+}
+
+/** The built-in stories are generated, so no `text` record describes them. */
+function builtinLines(record: RunRecord): readonly string[] {
+  if (record.type !== 'run-started' || !record.trainTokens) return []
+  const { data, model } = (record.config ?? {}) as Partial<RunConfig>
+  if (data?.corpus !== 'builtin' || data.at === 'home' || model?.kind === 'loop') return []
+  return [`reads the built-in stories: ${count(record.trainTokens)} tokens to train on`]
 }
 
 /** All facts as names and values, for a table. */

@@ -2,7 +2,6 @@
 
 import { createLogUpdate } from 'log-update'
 import { sum } from '../../base/statistics.js'
-import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import type { RunRecord } from '../../protocol/records.js'
 import { rejoinedText } from '../format/apart-text.js'
 import { clean, cleanLines, wrap } from '../format/format.js'
@@ -10,7 +9,7 @@ import { JoinHints } from '../format/join-hints.js'
 import { isWaitNotice } from '../format/preparation.js'
 import { type SwarmState, unseenSwarm } from '../state/swarm-state.js'
 import type { View } from '../view.js'
-import { textLines } from './corpus-text.js'
+import { DatasetNotices } from './corpus-text.js'
 import { faultLine } from './fault-line.js'
 import { type FrameSize, frameLines } from './frame.js'
 import type { Colors } from './screen.js'
@@ -37,7 +36,7 @@ export class LiveView implements View {
   readonly #draw: ReturnType<typeof createLogUpdate>
   readonly #notes: Note[] = []
   readonly #hints = new JoinHints()
-  readonly #texts = new Set<string>()
+  readonly #datasets = new DatasetNotices()
   #state: SwarmState = unseenSwarm()
   #timer: NodeJS.Timeout | null = null
   #closed = false
@@ -75,7 +74,9 @@ export class LiveView implements View {
     if (record.type === 'listening') this.#hint(record)
     if (record.type === 'engine' && record.engine === 'external')
       this.#above(clean(`${record.peer} trains with ${record.reason}`))
-    if (record.type === 'text') this.#tell(record)
+    const dataset = this.#datasets.next(record)
+    // The built-in stories are named after the ticket, which has to stay in sight too.
+    if (dataset.length > 0) this.#above(dataset.join('\n'), record.type === 'text' ? 0 : this.#linesAbove)
     this.#later()
   }
 
@@ -103,19 +104,17 @@ export class LiveView implements View {
     if (hint !== null) this.#above(hint)
   }
 
-  /** The peers of one machine read the same text, so it is described once. */
-  #tell(look: CorpusSummary & { readonly isPrivate?: true }): void {
-    if (this.#texts.has(look.source)) return
-    this.#texts.add(look.source)
-    this.#above(textLines(look).join('\n'))
-  }
-
-  /** Written without line breaks: if the terminal wraps a line, it can still be copied as one. */
-  #above(text: string): void {
+  /**
+   * Written without line breaks: if the terminal wraps a line, it can still be copied as one.
+   *
+   * @param kept the number of earlier lines that stay visible with it
+   */
+  #above(text: string, kept = 0): void {
     this.#draw.clear()
     this.stream.write(`${text}\n`)
     const { columns } = this.#screen()
-    this.#linesAbove = sum(text.split('\n').map((line) => Math.max(1, Math.ceil(line.length / columns))))
+    this.#linesAbove =
+      kept + sum(text.split('\n').map((line) => Math.max(1, Math.ceil(line.length / columns))))
   }
 
   #screen(): FrameSize {

@@ -31,7 +31,7 @@ import { progressOf, remainingMs } from '../state/progress.js'
 import { isClusterRecord, type SwarmState } from '../state/swarm-state.js'
 import type { View } from '../view.js'
 import { BriefFilter } from './brief-filter.js'
-import { textLines } from './corpus-text.js'
+import { DatasetNotices } from './corpus-text.js'
 import { describeStopRule, EndNotices } from './end-notices.js'
 import { faultLine } from './fault-line.js'
 import type { Screen } from './screen.js'
@@ -50,7 +50,7 @@ export class PlainView implements View {
   readonly #hints = new JoinHints()
   readonly #ends: EndNotices
   readonly #brief = new BriefFilter()
-  readonly #texts = new Set<string>()
+  readonly #datasets = new DatasetNotices()
   /** When the progress of each peer in preparing its text was last shown. */
   readonly #preparingMs = new Map<string, number>()
   /** The last line about voters, by swarm. */
@@ -78,18 +78,11 @@ export class PlainView implements View {
     this.#nowMs = state.nowMs ?? 0
     const line = this.#isVerbose || this.#brief.accepts(state, record) ? this.#line(state, record) : null
     const engine = record.type === 'engine' ? engineLines(record, this.#isVerbose) : []
-    for (const text of [line, ...engine, ...this.#textLines(record)]) {
+    for (const text of [line, ...engine, ...this.#datasets.next(record, this.#isVerbose)]) {
       if (text !== null) this.#print(`${clean(record.peer).padEnd(8)}  ${placeOf(record)}${clean(text)}`)
     }
     const hint = record.type === 'listening' ? this.#hints.next(record) : null
     if (hint !== null) this.#print(hint)
-  }
-
-  /** The peers of one machine read the same text, so it is described once. */
-  #textLines(record: RunRecord): readonly string[] {
-    if (record.type !== 'text' || this.#texts.has(record.source)) return []
-    this.#texts.add(record.source)
-    return textLines(record, this.#isVerbose)
   }
 
   note(text: string): void {
@@ -138,7 +131,7 @@ export class PlainView implements View {
       case 'fault':
         return faultLine(record)
       case 'recovered':
-        return `recovered by force (epoch ${record.epoch}): ${record.reason}`
+        return `recovered by force (generation ${record.epoch}): ${record.reason}`
       case 'step-loss':
         return this.#stepLine(record)
       case 'contributed':

@@ -1,7 +1,9 @@
 // The plain view without --verbose: few lines for a healthy run, and every line about trouble.
+
 import assert from 'node:assert/strict'
 import { peerId } from '../../../src/base/ids.js'
 import type { EventRecord } from '../../../src/protocol/core/reports.js'
+import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { onCpuWarning } from '../../../src/training/engine/names.js'
 import { PlainView } from '../../../src/views/terminal/plain.js'
 import { applied, at, joined, outlook, runRecords, stepLoss, tuned } from '../records.js'
@@ -27,6 +29,17 @@ describe('The plain view without --verbose', () => {
     assert.ok(lines.length <= 12, lines.join('\n'))
     assert.match(lines.join('\n'), /enters run trio.*trains on wasm.* 266 MB.*step 3 of 30.*will end at/s)
     assert.doesNotMatch(lines.join('\n'), /warning|\/ip4|term|recipe|activations/)
+  })
+
+  it('names the built-in stories once, and only if the run trains on them', () => {
+    const started = { ...runRecords(0)[0], trainTokens: 2_280_000 }
+    assert.deepEqual(printed([started, started]).slice(1), [
+      'reads the built-in stories: 2.28M tokens to train on',
+    ])
+    for (const data of [{ corpus: 'file' }, { at: 'home' }]) {
+      const other = { ...started, config: runSchema.parse({ data }) }
+      assert.doesNotMatch(printed([other]).join(), /built-in/)
+    }
   })
 
   it('leaves out the engines that were ruled out, but not a GPU that cannot be used', () => {

@@ -105,7 +105,10 @@ describe('A fail-over', () => {
       voters: ['cygnus'],
       reason: 'anser and branta are gone',
     }
-    assert.match(seen([recovered]).text, /cygnus +recovered by force \(epoch 1\): anser and branta are gone/)
+    assert.match(
+      seen([recovered]).text,
+      /cygnus +recovered by force \(generation 1\): anser and branta are gone/,
+    )
   })
 })
 
