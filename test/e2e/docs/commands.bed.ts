@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { installation, packed, shell } from './installed.js'
-import { blocksIn, pages, textOf, typedIn } from './pages.js'
+import { blocksIn, pages, textOf, tutorial, typedIn } from './pages.js'
 import { address, python, succeeds } from './shell.js'
 
 /** How to run a command. By default it runs unchanged, and has to exit with 0. */
@@ -112,8 +112,7 @@ function supply(folder: string, page: string): void {
     'wikitext2-valid.txt': text,
     'stories.csv': `title,story\n${'Geese,The geese flew south.\n'.repeat(100)}`,
     'tickets.csv': `text,category\n${'My card is lost.,card\n'.repeat(100)}`,
-    'chats.jsonl': chats,
-    'test.jsonl': chats,
+    ...(!/^skein example/m.test(textOf(page)) && { 'chats.jsonl': chats, 'test.jsonl': chats }),
     'train.py': loop,
     'single.py': textOf('peers/pytorch/train.py'),
     'group.py': textOf('peers/pytorch/train_group.py'),
@@ -164,7 +163,8 @@ describe('The commands of', () => {
       real['skein1...'] = /skein1\w+/.exec(shown)?.[0] ?? real['skein1...']
   }
 
-  const manual = pages.filter((one) => one === 'README.md' || one.startsWith('docs/'))
+  // The tutorial has a test of its own, with the real model.
+  const manual = pages.filter((one) => one === 'README.md' || (one.startsWith('docs/') && one !== tutorial))
   for (const [position, page] of manual.entries())
     describe(page, () => {
       const [mine, friends] = ['mine', 'friends'].map((whose) => join(shell.home, page, whose))

@@ -10,6 +10,8 @@ export const pages: readonly string[] = globSync(['*.md', '{docs,peers,src,test}
   ignore: ['peers/results/**'],
 }).sort()
 
+export const tutorial = 'docs/tutorial.md'
+
 export const textOf = (path: string): string => readFileSync(new URL(path, packageRoot), 'utf8')
 
 /** The contents of a page's code blocks in one language. */
