@@ -24,7 +24,7 @@ export type Version = number
 /** Election counter. Messages from leaders of earlier terms are rejected. */
 export type Term = number
 /** Number of forced recoveries. Everything from an earlier epoch is void. */
-export type Epoch = number
+export type Generation = number
 /** Position in the ledger, starting at 1. */
 export type Index = number
 

@@ -2,7 +2,7 @@
 
 import { appendFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Epoch, Index, PeerId, Term, Version } from '../base/ids.js'
+import type { Generation, Index, PeerId, Term, Version } from '../base/ids.js'
 import { UserError } from '../base/user-error.js'
 import { addRecord } from '../lab/faults/event-file.js'
 import { entryCodec } from '../peer/durable-log.js'
@@ -13,7 +13,7 @@ import { ReplicaLog } from '../peer/store/replica-log.js'
 import { peerPaths, runPaths } from '../peer/store/run-paths.js'
 import { loadSnapshot } from '../peer/store/snapshot.js'
 import type { HardState } from '../protocol/core/events.js'
-import { isMajority, toleranceOf } from '../protocol/core/ledger/configuration.js'
+import { describeFaultTolerance, isMajority } from '../protocol/core/ledger/configuration.js'
 import type { ConfigureEntry, Entry } from '../protocol/core/ledger/entries.js'
 import { type LedgerState, memberOf } from '../protocol/core/ledger/ledger.js'
 import { configurationOf, type Log, lastPoint, termAt } from '../protocol/core/ledger/log.js'
@@ -37,7 +37,7 @@ export interface RecoveryPlan {
   readonly last: { readonly index: Index; readonly term: Term }
   /** The newest durable snapshot. */
   readonly snapshot: { readonly index: Index; readonly version: Version }
-  readonly epoch: Epoch
+  readonly generation: Generation
   readonly term: Term
 }
 
@@ -120,7 +120,7 @@ function planOf(name: string, { swarm, ledger, hard, log }: RecoverableLog): Rec
     voters: configurationOf(log, ledger).voters.map((id) => nameOf(ledger, id)),
     last: lastPoint(log),
     snapshot: { index: ledger.index, version: ledger.version },
-    epoch: hard.epoch + 1,
+    generation: hard.epoch + 1,
     term: hard.term + 1,
   }
 }
@@ -129,29 +129,33 @@ function planOf(name: string, { swarm, ledger, hard, log }: RecoverableLog): Rec
 async function carryOut(
   folder: string,
   { self, swarm, ledger, log: { base, log: entries } }: RecoverableLog,
-  { name, epoch, term, last, voters }: RecoveryPlan,
+  { name, generation, term, last, voters }: RecoveryPlan,
   log: ReplicaLog,
   beginsAnew: boolean,
 ): Promise<void> {
   const reason = `recovered by force: ${name} is the only voter from entry ${last.index} on; the voters before were ${voters.join(', ')}`
-  const body: ConfigureEntry = { kind: 'configure', voters: [self], next: null, epoch, reason }
+  const body: ConfigureEntry = { kind: 'configure', voters: [self], next: null, epoch: generation, reason }
   const entry: Entry = { ...body, index: last.index + 1, term }
   if (beginsAnew) await log.compact(base)
-  await log.persist({ term, vote: self, epoch }, [entry])
+  await log.persist({ term, vote: self, epoch: generation }, [entry])
   const time = new Date().toISOString()
   const record: RecoveredRecord = {
     time,
     peer: name,
     ...(swarm === 'cluster' && { swarm: clusterOf(self, ledger, entries) }),
     type: 'recovered',
-    epoch,
+    epoch: generation,
     index: last.index,
     voters: [name],
     reason,
   }
   await addRecord(runPaths(folder).events, record)
   await appendFile(join(peerPaths(folder, name).root, 'recoveries.jsonl'), `${JSON.stringify(record)}\n`)
-  correctStatus(peerPaths(folder, name).status, swarm, { voters: [{ id: self, name }], epoch, term })
+  correctStatus(peerPaths(folder, name).status, swarm, {
+    voters: [{ id: self, name }],
+    epoch: generation,
+    term,
+  })
 }
 
 /** The cluster of a replica according to its ledger. */
@@ -169,7 +173,7 @@ function correctStatus(
   const told = readStatus(path)
   // The peer never wrote a status.
   if (told === null) return
-  const now = { ...changed, leader: null, leads: null, next: null, tolerance: toleranceOf(1) }
+  const now = { ...changed, leader: null, leads: null, next: null, tolerance: describeFaultTolerance(1) }
   const { above } = told
   const corrected: PeerStatus =
     swarm === 'above' ? { ...told, above: above && { ...above, ...now } } : { ...told, ...now }

@@ -10,7 +10,7 @@ import { checkpointNote } from './checkpoint-option.js'
 import type { Io } from './io.js'
 import { fetchModelArgument } from './model-argument.js'
 import type { RunOptions } from './run-options.js'
-import { usualIn } from './usual-model.js'
+import { unsetDefaultModelKeys } from './usual-model.js'
 
 export interface FromOption {
   readonly from?: string
@@ -48,7 +48,7 @@ export function warmStartIn(
   set: readonly string[],
 ): FromOption & { readonly hasModel: boolean } {
   const text = readSwarmText(file)
-  const usual = usualIn(new SwarmDocument(text, file, []).written)
+  const usual = unsetDefaultModelKeys(new SwarmDocument(text, file, []).written)
   const { warmStart, model } = group(new SwarmDocument(text, file, [...usual, ...set]).value.run)
   return {
     ...(typeof warmStart === 'string' && { from: warmStart }),

@@ -13,10 +13,14 @@ import {
   type ChosenCheckpoint,
   chooseCheckpoint,
 } from '../peer/checkpoints/chosen-checkpoint.js'
-import { type BaseListener, baseOf } from '../peer/checkpoints/frozen-base.js'
+import { type BaseListener, cacheFrozenBase } from '../peer/checkpoints/frozen-base.js'
 import { type Origin, originIn } from '../peer/checkpoints/origin.js'
 import { checkpointModel, checkpointTokenizer } from '../peer/checkpoints/run-checkpoints.js'
-import { contentOf, isForeign, openStoredModel } from '../peer/checkpoints/stored-model.js'
+import {
+  isHuggingFaceFolder,
+  openStoredModel,
+  requireCheckpointedModel,
+} from '../peer/checkpoints/stored-model.js'
 import {
   loadTransformersCheckpoint,
   openTransformers,
@@ -87,13 +91,17 @@ export async function withModel<Result>(
   choice?: CheckpointChoice,
   say: (note: string) => void = () => {},
 ): Promise<Result> {
-  if (choice !== undefined && existsSync(place) && (isForeign(place) || !statSync(place).isDirectory()))
+  if (
+    choice !== undefined &&
+    existsSync(place) &&
+    (isHuggingFaceFolder(place) || !statSync(place).isDirectory())
+  )
     throw new UserError(
       'usage',
       `${place} is a single model, not a run with several checkpoints`,
       'leave out --checkpoint',
     )
-  if (isForeign(place)) return read(await ofFolder(place, say))
+  if (isHuggingFaceFolder(place)) return read(await ofFolder(place, say))
   const { path, note } = await checkpointPath(place, choice)
   try {
     const described = await ofCheckpoint(path)
@@ -128,15 +136,15 @@ async function weightsOf(
   listener?: BaseListener,
 ): Promise<Pick<TrainedModel, 'theta' | 'adapted' | 'transformers'>> {
   if (model.kind === 'transformers')
-    return isForeign(place)
+    return isHuggingFaceFolder(place)
       ? { theta: new Float32Array(), transformers: { folder: place } }
       : loadTransformersCheckpoint(place, listener)
-  if (adapter === undefined && !isForeign(place))
+  if (adapter === undefined && !isHuggingFaceFolder(place))
     return { theta: (await loadCheckpoint(place, () => architectureOf(model, data).layout)).theta }
   const stored = await openStoredModel(place, listener)
   if (stored.adapters === undefined) return { theta: await thetaOf(stored) }
   const { theta, adapter: own } = stored.adapters
-  const base = stored.frozen?.path ?? cachedBase(await baseOf(stored, own.baseBits, listener))
+  const base = stored.frozen?.path ?? cachedBase(await cacheFrozenBase(stored, own.baseBits, listener))
   return { theta, adapted: { adapter: own, base } }
 }
 
@@ -148,7 +156,7 @@ async function ofCheckpoint(path: string): Promise<DescribedModel> {
       `${path} holds the parameters of your own program, whose model skein cannot compute`,
       `load them there: skein.load(model, ${JSON.stringify(path)})`,
     )
-  const { model, data, tokenizer, specialTokens, adapted } = contentOf(metadata, path)
+  const { model, data, tokenizer, specialTokens, adapted } = requireCheckpointedModel(metadata, path)
   return {
     place: path,
     path,

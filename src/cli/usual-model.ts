@@ -5,7 +5,7 @@ import { modelSchema } from '../protocol/swarmfile/model-schema.js'
 import { group, type Unvalidated } from '../protocol/swarmfile/unvalidated.js'
 
 /** Unsets keys that only repeat a default, as in the ready-made files: they are not a request for a certain model. */
-export function usualIn(written: Unvalidated): readonly string[] {
+export function unsetDefaultModelKeys(written: Unvalidated): readonly string[] {
   const { model, data } = group(written.run)
   const { kind, preset } = modelSchema.parse({})
   const { tokenizer } = dataSchema.parse({})

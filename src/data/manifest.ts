@@ -25,7 +25,7 @@ export function dataManifest(
   tokenizer: Pick<Tokenizer, 'name'> | null,
   content = nameOfTokens([split.train, split.heldOut].map(openTokens)),
 ): DataManifest {
-  const { train, heldOut, vocabulary, sample, isOfAnswers, heldOutBy } = split
+  const { train, heldOut, vocabulary, sample, masksPrompts, heldOutBy } = split
   return {
     content,
     vocabulary,
@@ -34,7 +34,7 @@ export function dataManifest(
     heldOutTokens: heldOut.length,
     ...(heldOutBy && { heldOutBy }),
     ...(hasWideTokens(train) && { tokenBytes: 4 as const }),
-    ...(isOfAnswers && { learned: 'answers' as const }),
+    ...(masksPrompts && { learned: 'answers' as const }),
     ...(sample !== undefined && { sample: [...sample] }),
   }
 }

@@ -95,7 +95,7 @@ export async function openSharded(
     train: room,
     heldOut: held.subarray(0, distinct),
     vocabulary: tokenizer.vocabulary,
-    ...(first.value.isMarked && { isOfAnswers: true }),
+    ...(first.value.isMarked && { masksPrompts: true }),
   }
   return { tokens: split, content: await contentOf(source), found, ensureShard: oncePerShard(read) }
 }

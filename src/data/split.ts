@@ -58,7 +58,7 @@ export async function splitInto<Kept extends { readonly length: number }>(
   keep: (tokens: AsyncIterable<TokenArray>) => Promise<Kept>,
   progress: (share: number) => void = () => {},
 ): Promise<
-  Pick<TokenSplit, 'vocabulary' | 'isOfAnswers'> &
+  Pick<TokenSplit, 'vocabulary' | 'masksPrompts'> &
     ValidationFacts & { readonly train: Kept; readonly heldOut: Kept }
 > {
   const { isApart, rules = 1 } = corpus
@@ -80,7 +80,7 @@ export async function splitInto<Kept extends { readonly length: number }>(
     train,
     heldOut: held,
     vocabulary: tokenizer.vocabulary,
-    ...(corpus.isMarked && { isOfAnswers: true }),
+    ...(corpus.isMarked && { masksPrompts: true }),
     ...facts,
   }
 }

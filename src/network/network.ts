@@ -5,7 +5,7 @@ import './polyfill.js'
 import type { Connection } from '@libp2p/interface'
 import type { Libp2p } from 'libp2p'
 import { peerId as asPeerId, type PeerId, type RunId } from '../base/ids.js'
-import { maxCircle } from '../protocol/core/ledger/crowd.js'
+import { maxFullMesh } from '../protocol/core/ledger/crowd.js'
 import type { Probe } from '../protocol/ports/probe.js'
 import { addressFrom, checkRelay, withoutPeer } from './address.js'
 import { ADMISSION_PROTOCOL } from './admission/admission-control.js'
@@ -323,7 +323,7 @@ export class Network {
     await node.handle(DIAL_BACK_PROTOCOL, this.#dialBack.handle, FEW_STREAMS)
     // A peer that has just joined looks for all the others at once.
     if (typeof this.options.reach?.relayBytesPerSecond === 'number')
-      await node.handle(ROUTE_PROTOCOL, this.#detours.handle, { maxInboundStreams: 2 * maxCircle })
+      await node.handle(ROUTE_PROTOCOL, this.#detours.handle, { maxInboundStreams: 2 * maxFullMesh })
     if (admissionControl !== null) await node.handle(ADMISSION_PROTOCOL, admissionControl.handle, FEW_STREAMS)
   }
 

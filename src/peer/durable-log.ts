@@ -46,7 +46,7 @@ export class DurableLog implements DurableEntries {
    * @throws StoreError
    */
   compact(base: LogPoint): Promise<void> {
-    if (base.index < this.#base.index) return this.beginAnew(base)
+    if (base.index < this.#base.index) return this.reset(base)
     this.#base = base
     return this.#inOrder(() => this.log.compact(base))
   }
@@ -57,10 +57,10 @@ export class DurableLog implements DurableEntries {
    * @param ready resolves when this may happen
    * @throws StoreError
    */
-  beginAnew(base: LogPoint, ready: Promise<void> = Promise.resolve()): Promise<void> {
+  reset(base: LogPoint, ready: Promise<void> = Promise.resolve()): Promise<void> {
     this.#base = base
     this.#ready = Promise.all([this.#ready, ready]).then(() => {})
-    return this.#inOrder(() => this.log.beginAnew(base))
+    return this.#inOrder(() => this.log.reset(base))
   }
 
   /** Resolves once everything requested is done and the file is closed. */

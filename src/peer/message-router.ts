@@ -21,7 +21,7 @@ export function routingHandlers({ peer, upper, swarm }: Routes): RunHandlers {
       else if (channel.swarm === null) upper?.message(from, message, channel)
     },
     fits: (manifest, of) =>
-      of === swarm ? contributions.fits(manifest) : of === null && upper?.fits(manifest) === true,
+      of === swarm ? contributions.hasValidFormat(manifest) : of === null && upper?.fits(manifest) === true,
     contribution: (from, manifest, payload, of) => {
       if (of === swarm) void contributions.arrived(from, manifest, payload)
       else if (of === null) upper?.contribution(from, manifest, payload)

@@ -4,10 +4,10 @@ import type { PeerId } from '../base/ids.js'
 import { programVersion } from '../base/node/program-version.js'
 import { entriesOf } from '../base/records.js'
 import { lacksNewestModel } from '../protocol/core/following/newest.js'
-import type { HeldState, PeerState } from '../protocol/core/state.js'
+import type { DurableState, PeerState } from '../protocol/core/state.js'
 import { isLarge } from '../protocol/outer/memory.js'
 import { RoundAborted, type Trainer } from '../protocol/ports/trainer.js'
-import type { HomeText } from '../protocol/recipe/site-shares.js'
+import type { SiteDataset } from '../protocol/recipe/site-shares.js'
 import { notices } from '../protocol/swarmfile/combinations.js'
 import { hasHeldOut } from '../protocol/swarmfile/data-schema.js'
 import { withValues } from '../protocol/swarmfile/fitted.js'
@@ -24,8 +24,8 @@ import { questionsOf } from './checkpoints/questions.js'
 import { Results } from './checkpoints/results.js'
 import type { CheckpointedRun } from './checkpoints/run-checkpoints.js'
 import { CorpusCopy } from './dataset/fetched-corpus.js'
-import { declared, withoutText } from './dataset/home-text.js'
 import { fetchFinishedReplay, fetchReplay, offeredReplay } from './dataset/shared-replay.js'
+import { declared, withoutText } from './dataset/site-dataset.js'
 import { loadReplay, saveReplay } from './dataset/stored-replay.js'
 import { validationSize } from './dataset/validation-size.js'
 import { tensorBytes } from './external/external-model.js'
@@ -75,13 +75,13 @@ export interface NodeParts extends ReplicaStatesParts {
 
 /** What a peer starts with: a replica's state and a worker's rounds, if its disk has them. */
 interface RestoredState {
-  readonly held: HeldState | null
+  readonly held: DurableState | null
   readonly record: SavedRounds | null
   /** Null if the peer does not train, or cannot try a step. */
   readonly speed: number | null
   /** Whether there is also a log for the upper swarm. */
   readonly hasUpperLog: boolean
-  readonly home?: HomeText
+  readonly siteDataset?: SiteDataset
 }
 
 const now = () => performance.now()
@@ -119,7 +119,7 @@ export class PeerNode {
     const isWarm = effectiveGenesis.warmStart !== undefined
     this.#results = new Results(this.#checkpointed(), isWarm, () => this.#swarms, parts.reporter.report)
     this.#apart = this.#openApart()
-    this.#ownStates = new ReplicaStates(parts, this.#figures, this.#results.keeper.offer)
+    this.#ownStates = new ReplicaStates(parts, this.#figures, this.#results.checkpointer.offer)
     this.#workerFiles = new WorkerFiles(parts.disk.paths, isLarge(this.#figures.model.layout.size))
     this.#keepsGenesis = isKept || founds
     this.#broken.catch(() => {})
@@ -162,12 +162,12 @@ export class PeerNode {
       this.#account.finish()
       await this.#ownStates.save(driver.state)
       const upper = await Promise.race([swarms.upper?.ended() ?? null, this.#broken])
-      const leftOut = ending.outcome === 'finished' ? this.#apart.leftOut() : null
+      const leftOut = ending.outcome === 'finished' ? this.#apart.unmergedWarning() : null
       if (leftOut !== null) this.parts.reporter.warn(leftOut)
       // Written first, because the newer of the two models is the one that is used later.
       if (leftOut !== null) await this.#apart.close()
       await this.#keepNewest()
-      if (loop !== null) this.#results.keeper.reportNewest()
+      if (loop !== null) this.#results.checkpointer.reportNewest()
       await this.#apart.close()
       await withNotices(
         this.parts.reporter,
@@ -193,7 +193,10 @@ export class PeerNode {
           this.parts.reporter.warn(
             "Your program keeps its own parameters, as the run's newest version did not arrive in time.\nFor that one, give skein.load a checkpoint of the leader.",
           )
-        const finishing = loop.finish(isBehind ? undefined : await this.#results.keeper.newest(), isOver)
+        const finishing = loop.finish(
+          isBehind ? undefined : await this.#results.checkpointer.newest(),
+          isOver,
+        )
         const waiting = withNotices(this.parts.reporter, 'waiting for your program to end', finishing)
         await (stop.aborted ? waiting : unlessStopped(waiting, stop))
       }
@@ -240,9 +243,9 @@ export class PeerNode {
     const { frozen } = effectiveGenesis
     const trains = options.role !== 'holder'
     // Served this early so that peers that join while the engine is being prepared can prepare theirs.
-    const isHome = isPrivate(effectiveGenesis.run)
+    const isSite = isPrivate(effectiveGenesis.run)
     const corpus = new CorpusCopy(
-      isHome ? withoutText(dataset) : dataset,
+      isSite ? withoutText(dataset) : dataset,
       effectiveGenesis.run.data.shards,
       base && frozen ? baseContent(base, frozen) : null,
       external ? tensorBytes(external.tensors) : null,
@@ -280,7 +283,7 @@ export class PeerNode {
       engine,
       dataset,
       () => questionsOf({ ...effectiveGenesis, data: dataset.manifest }, dataset),
-      (isHome ? reporter.privately : reporter).report,
+      (isSite ? reporter.privately : reporter).report,
       validatesBetweenRounds(engine) ? async () => trainer : open,
     )
     const { name, run: config, base: pretrained } = effectiveGenesis
@@ -308,7 +311,7 @@ export class PeerNode {
       vocabulary: this.#figures.model.vocabulary,
       ...textLengthOf(effectiveGenesis),
       tokensPerStep: this.#figures.tokensPerStep,
-      pass: this.#figures.pass,
+      pass: this.#figures.epochPlan,
       // A machine that stays resumes its folder even for a run that is new to it.
       resumed: options.checkedStage === undefined ? options.resume : entered.isKept,
       program: programVersion(),
@@ -335,10 +338,10 @@ export class PeerNode {
     const record = options.resume && trains ? await this.#workerFiles.restore(trainer) : null
     const held = await this.#ownStates.begin(trainer, stop)
     const hasUpperLog = (await disk.owner(disk.paths.upper)) !== null
-    const home = isHome && trains ? await this.#ownText(this.#evaluation) : undefined
-    if (speed !== null) this.#evaluation.holdBack(1000 / speed)
+    const siteDataset = isSite && trains ? await this.#ownText(this.#evaluation) : undefined
+    if (speed !== null) this.#evaluation.delayOpening(1000 / speed)
     const revoked = entered.genesis.founder === mesh.self ? await revokedBetweenRuns(options.folder) : {}
-    this.#connect(trainer, this.#evaluation, corpus, { held, record, speed, hasUpperLog, home })
+    this.#connect(trainer, this.#evaluation, corpus, { held, record, speed, hasUpperLog, siteDataset })
     // A resumed run has yet to learn whom its founder revoked while it was stopped.
     for (const [who, reason] of entriesOf<PeerId, string>(revoked))
       if (held?.ledger.revoked[who] === undefined) this.#swarms?.requestShutOut(who, reason)
@@ -361,7 +364,7 @@ export class PeerNode {
     )
     const end = await unlessStopped(shared, stop)
     if (end == null) return
-    this.#results.keeper.reportNewest()
+    this.#results.checkpointer.reportNewest()
     reporter.report(end)
   }
 
@@ -379,7 +382,7 @@ export class PeerNode {
   }
 
   /** Adapters of zero leave their base as it is, so even a home that joins late can measure that. */
-  async #ownText(evaluation: Evaluation): Promise<HomeText> {
+  async #ownText(evaluation: Evaluation): Promise<SiteDataset> {
     const { entered, identity, disk, membership, mesh } = this.parts
     const { run } = entered.effectiveGenesis
     const key = await loadSiteKey(disk.paths, identity.key, membership?.invitationOf(mesh.self)?.limits)
@@ -394,12 +397,18 @@ export class PeerNode {
     trainer: Trainer,
     evaluation: Evaluation,
     corpus: CorpusCopy,
-    { held, record, speed, hasUpperLog, home }: RestoredState,
+    { held, record, speed, hasUpperLog, siteDataset }: RestoredState,
   ): void {
     const { options, disk, mesh, inbox, reporter, entered, membership } = this.parts
     const { effectiveGenesis, run } = entered
     const through = membership?.invitationOf(mesh.self) ?? null
-    const self = { id: mesh.self, cluster: entered.cluster, addresses: ownAddresses(mesh), home, through }
+    const self = {
+      id: mesh.self,
+      cluster: entered.cluster,
+      addresses: ownAddresses(mesh),
+      siteDataset,
+      through,
+    }
     const genesis = withTicketLimits(effectiveGenesis, through)
     const swarms: SwarmMemberships = new SwarmMemberships({
       ...this.parts,
@@ -418,14 +427,14 @@ export class PeerNode {
         evaluation,
         apart: this.#apart,
         workerFiles: this.#workerFiles,
-        bestStore: this.#results.keeper,
-        checkpoint: (...checkpoint) => this.#results.keeper.keep(...checkpoint),
+        bestStore: this.#results.checkpointer,
+        checkpoint: (...checkpoint) => this.#results.checkpointer.keep(...checkpoint),
         corpus,
         shutOut: (who) => {
           membership?.revoke(who)
           mesh.reconsider()
         },
-        before: (_, { finishing, joined }) => {
+        beforeEffect: (_, { finishing, joined }) => {
           if (finishing !== null) this.#account.finish()
           if (joined) this.#keepGenesisOnce()
         },
@@ -537,7 +546,7 @@ export class PeerNode {
 
   /** Saves the newest model when a peer stops or the run ends. */
   async #keepNewest(): Promise<void> {
-    await this.#results.keeper
+    await this.#results.checkpointer
       .close()
       .catch((error) => this.parts.reporter.warn(`Could not save a checkpoint: ${reasonOf(error)}`))
   }

@@ -1,6 +1,6 @@
 // Prepares replay before a peer asks for work, or tells the user of a fine-tune why there is none.
 
-import type { Replayed } from '../protocol/inner/packed-row.js'
+import type { ReplaySample } from '../protocol/inner/packed-row.js'
 import { MAX_REPLAYED } from '../protocol/inner/replay.js'
 import type { Trainer } from '../protocol/ports/trainer.js'
 import { isLoop } from '../protocol/swarmfile/external.js'
@@ -12,7 +12,7 @@ import type { Reporter } from './reporter.js'
 type Run = Pick<Genesis, 'run' | 'written' | 'warmStart' | 'nothingToForget'>
 
 type ReplayTrainer = Pick<Trainer, 'prepareReplay' | 'cutShort'>
-type AskOthers = () => Promise<readonly Replayed[] | undefined>
+type AskOthers = () => Promise<readonly ReplaySample[] | undefined>
 
 /**
  * @param given the conversations of another peer, so that this one need not generate them
@@ -22,9 +22,9 @@ export async function prepareReplay(
   genesis: Run,
   trainer: ReplayTrainer,
   reporter: Pick<Reporter, 'report' | 'warn'>,
-  given?: readonly Replayed[],
+  given?: readonly ReplaySample[],
   askOthers?: AskOthers,
-): Promise<readonly Replayed[]> {
+): Promise<readonly ReplaySample[]> {
   const { replay: weight = 0 } = genesis.run.inner
   if (weight > 0 && trainer.prepareReplay !== undefined) {
     const { replay: onShare } = corpusReports(reporter, new AbortController().signal)
@@ -56,10 +56,10 @@ export async function generateUntilOvertaken(
   onShare: (done: number) => void,
   askOthers: AskOthers,
   now: () => number = () => performance.now(),
-): Promise<readonly Replayed[]> {
+): Promise<readonly ReplaySample[]> {
   const beganAt = now()
   let askAt = beganAt + askEveryMs
-  let fetched: readonly Replayed[] = []
+  let fetched: readonly ReplaySample[] = []
   let isGenerating = true
   const ask = async () => {
     askAt = Number.POSITIVE_INFINITY

@@ -2,7 +2,7 @@
 
 import type { Version } from '../base/ids.js'
 import { UserError } from '../base/user-error.js'
-import type { HeldState, PeerState } from '../protocol/core/state.js'
+import type { DurableState, PeerState } from '../protocol/core/state.js'
 import type { Mesh } from '../protocol/ports/mesh.js'
 import type { Trainer } from '../protocol/ports/trainer.js'
 import { shardsOf, upperRun } from '../protocol/swarmfile/hierarchy.js'
@@ -57,7 +57,7 @@ export class ReplicaStates {
   }
 
   /** The outer state of a replica: that of a new run, or the one restored from its disk. */
-  async begin(trainer: Trainer, stop: AbortSignal): Promise<HeldState | null> {
+  async begin(trainer: Trainer, stop: AbortSignal): Promise<DurableState | null> {
     const { identity, reporter, entered } = this.parts
     const { replica, snapshot } = identity
     identity.snapshot = null
@@ -88,12 +88,12 @@ export class ReplicaStates {
   }
 
   /** Founds the run, or a cluster's swarm. The genesis comes last, so if it exists, the rest does too. */
-  async #found(trainer: Trainer): Promise<HeldState> {
+  async #found(trainer: Trainer): Promise<DurableState> {
     const theta = await this.#firstParameters(trainer)
     return withNotices(this.parts.reporter, 'writing the initial model to disk', this.#store(theta))
   }
 
-  async #store(theta: Float32Array): Promise<HeldState> {
+  async #store(theta: Float32Array): Promise<DurableState> {
     const { disk, mesh, identity, entered } = this.parts
     const begun = await beginReplica(this.states, theta, this.#shardSizes(), mesh.self, entered.inherited)
     checkWarmStart(entered, begun)
@@ -229,7 +229,7 @@ export class ReplicaStates {
 }
 
 /** @throws UserError if the head of a cluster does not have the run's initial parameters */
-function checkWarmStart({ genesis: { warmStart }, cluster }: JoinedRun, { digest }: HeldState): void {
+function checkWarmStart({ genesis: { warmStart }, cluster }: JoinedRun, { digest }: DurableState): void {
   if (warmStart === undefined || digest === warmStart) return
   throw new UserError(
     'config',

@@ -6,7 +6,7 @@ import { payloadsOf } from '../protocol/core/ledger/entries.js'
 import { emptyLedger, type LedgerState } from '../protocol/core/ledger/ledger.js'
 import { termAt } from '../protocol/core/ledger/log.js'
 import type { LogPoint } from '../protocol/core/messages.js'
-import type { HeldState } from '../protocol/core/state.js'
+import type { DurableState } from '../protocol/core/state.js'
 import type { ReplicaDisk } from './peer-disk.js'
 import type { OuterStates } from './state/outer-states.js'
 import type { loadSnapshot } from './store/snapshot.js'
@@ -19,7 +19,7 @@ export async function restoreReplica(
   { snapshot, damaged }: LoadedSnapshot,
   states: OuterStates,
   warn: (message: string) => void,
-): Promise<HeldState> {
+): Promise<DurableState> {
   for (const what of damaged) warn(`A damaged snapshot was skipped: ${what}`)
   const { ledger, digest, stateDigest } = snapshot
   try {
@@ -60,7 +60,7 @@ export async function beginReplica(
   shardSizes: readonly number[],
   founder: Parameters<typeof emptyLedger>[1],
   inherited: Partial<LedgerState> = {},
-): Promise<HeldState> {
+): Promise<DurableState> {
   const ledger = { ...emptyLedger(shardSizes, founder), ...inherited }
   const { digest, stateDigest } = await states.found(theta, ledger)
   const hard = { term: 0, vote: null, epoch: 0 }

@@ -7,14 +7,14 @@ import { someOfEachKind } from '../network/reach/ticket-addresses.js'
 import { tokensPerExample } from '../protocol/core/ledger/best.js'
 import { ungrouped } from '../protocol/core/ledger/crowd.js'
 import type { InvitationUsed } from '../protocol/core/ledger/entries.js'
-import type { HeldState, PeerSetup } from '../protocol/core/state.js'
+import type { DurableState, PeerSetup } from '../protocol/core/state.js'
 import { shardScheduleSteps } from '../protocol/inner/learning-rate.js'
-import { readingOf } from '../protocol/inner/reading.js'
+import { createDataLoader } from '../protocol/inner/reading.js'
 import { exchangeBytes, stateBytes } from '../protocol/outer/memory.js'
 import type { Mesh } from '../protocol/ports/mesh.js'
-import type { Beside, TrainerSetup } from '../protocol/ports/trainer.js'
-import { isLastResult, learnsLabels } from '../protocol/recipe/choices.js'
-import { type Pass, passOf, passOfLabels } from '../protocol/recipe/epochs.js'
+import type { MemoryOverhead, TrainerSetup } from '../protocol/ports/trainer.js'
+import { trainsClassifier, usesLastVersion } from '../protocol/recipe/choices.js'
+import { type EpochPlan, planEpochs, planLabelEpochs } from '../protocol/recipe/epochs.js'
 import { type Splitting, splittingOf } from '../protocol/recipe/global-batch.js'
 import { allows } from '../protocol/swarmfile/combinations.js'
 import { isLoop } from '../protocol/swarmfile/external.js'
@@ -39,7 +39,7 @@ export interface RunFigures {
   readonly scheduleSteps: readonly number[]
   readonly tokensPerStep: number
   /** Unknown for a user's loop. */
-  readonly pass?: Pass
+  readonly epochPlan?: EpochPlan
   readonly newData?: PeerSetup['newData']
   readonly weightGain?: number
   readonly splitting?: Splitting
@@ -68,19 +68,19 @@ export function runFigures(
       tokensPerStep: 0,
     }
   }
-  const sizes = readingOf(openSplit(tokens), model.rowLength).shardSizes(run.data.shards)
+  const sizes = createDataLoader(openSplit(tokens), model.rowLength).shardSizes(run.data.shards)
   const inRow = tokens.packing === undefined ? model.predictions : tokens.train.length / tokens.packing.rows
   const steps = sum(sizes) / run.inner.batch
-  const pass = learnsLabels(run, tokens.packing)
-    ? passOfLabels(steps)
-    : passOf(steps, tokens.packing?.answerTokens, run.adapter !== undefined)
-  const scheduleSteps = shardScheduleSteps(scheduledSteps(run, inRow, pass), sizes)
+  const epochPlan = trainsClassifier(run, tokens.packing)
+    ? planLabelEpochs(steps)
+    : planEpochs(steps, tokens.packing?.answerTokens, run.adapter !== undefined)
+  const scheduleSteps = shardScheduleSteps(scheduledSteps(run, inRow, epochPlan), sizes)
   return {
     model,
     shardSizes: sizes,
     scheduleSteps,
     tokensPerStep: tokensPerStep(run.inner, inRow),
-    pass,
+    epochPlan,
     ...(weightGain && { weightGain }),
     heldOutBatches: Math.ceil((steps * tokens.heldOut.length) / tokens.train.length),
     ...(run.inner.split && tokens.packing && { splitting: splittingOf(tokens.packing, run.inner.batch) }),
@@ -96,7 +96,7 @@ export const besideTrainer = (
   { layout, vocabulary }: Architecture,
   run: Genesis['run'],
   role?: PeerOptions['role'],
-): Beside => ({
+): MemoryOverhead => ({
   program: programBytes.fixed + programBytes.perToken * vocabulary,
   ...(role !== 'worker' && { state: stateBytes(layout.size, run.outer) }),
   ...(exchangeBytes(layout.size, run) > 0 && { exchange: exchangeBytes(layout.size, run) }),
@@ -195,10 +195,18 @@ export function peerSetup(
   rules: StopRules,
   figures: RunFigures,
   options: PeerOptions,
-  self: Pick<PeerSetup['self'], 'id' | 'cluster' | 'addresses' | 'home' | 'through'>,
-  held: HeldState | null,
+  self: Pick<PeerSetup['self'], 'id' | 'cluster' | 'addresses' | 'siteDataset' | 'through'>,
+  held: DurableState | null,
 ): PeerSetup {
-  const { shardSizes: sizes, scheduleSteps, tokensPerStep, pass, newData, splitting, weightGain } = figures
+  const {
+    shardSizes: sizes,
+    scheduleSteps,
+    tokensPerStep,
+    epochPlan,
+    newData,
+    splitting,
+    weightGain,
+  } = figures
   return {
     self: { ...self, name: options.name, role: options.role },
     run,
@@ -208,7 +216,7 @@ export function peerSetup(
     shardSizes: sizes,
     scheduleSteps,
     tokensPerStep,
-    pass,
+    epochPlan,
     ...(splitting && { splitting }),
     ...(weightGain && { weightGain }),
     // The same on every home, whatever its own text is.
@@ -216,7 +224,7 @@ export function peerSetup(
     parameters: figures.model.layout.size,
     isWarm: warmStart !== undefined,
     examples: examplesOf({ run, data }, figures),
-    ...(isLastResult({ run, data, continues }) && { isLastResult: true }),
+    ...(usesLastVersion({ run, data, continues }) && { isLastResult: true }),
     held,
   }
 }

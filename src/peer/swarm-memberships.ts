@@ -20,7 +20,7 @@ import { realWorld } from './real-world.js'
 import type { ReplicaStates, ReplicaStatesParts } from './replica-states.js'
 import { ApartWork } from './runtime/apart/apart-work.js'
 import type { BestStore } from './runtime/best-version.js'
-import { code, type Uncoded } from './runtime/coding.js'
+import { type EncodeRequest, encodeGradient } from './runtime/coding.js'
 import type { Dispatch, Driver, OutwardEffect } from './runtime/driver.js'
 import type { ExecutorParts } from './runtime/executor.js'
 import { vectorBytes } from './runtime/payload-check.js'
@@ -55,7 +55,7 @@ export interface SwarmMembershipsParts extends ReplicaStatesParts {
     readonly workerFiles: WorkerFiles
     readonly bestStore: BestStore
     /** Called before each effect is carried out. */
-    readonly before: (effect: OutwardEffect, state: PeerState) => void
+    readonly beforeEffect: (effect: OutwardEffect, state: PeerState) => void
     /** Called with an error after which this peer cannot continue. */
     readonly fail: (error: unknown) => void
   }
@@ -65,7 +65,7 @@ export interface SwarmMembershipsParts extends ReplicaStatesParts {
   readonly stepped: (swarm: string | null, before: PeerState, after: PeerState) => void
 }
 
-type AlikeParts = Omit<UpperPeerParts<StorableSnapshot>['holder'], 'report' | 'witness'>
+type AlikeParts = Omit<UpperPeerParts<StorableSnapshot>['holder'], 'report' | 'observer'>
 
 export class SwarmMemberships {
   /** The peer's part in the upper swarm; null in a flat run. */
@@ -96,7 +96,7 @@ export class SwarmMemberships {
       newRoom: isLarge(setup.parameters) ? parts.common.workerFiles.newFile : undefined,
       upperModel: isFlat ? null : (effect) => this.#getModel(effect),
       report: report(isFlat ? null : cluster),
-      witness: {
+      observer: {
         stepped: (before, after) => {
           parts.stepped(isFlat ? null : cluster, before, after)
           this.upper?.follow(before, after)
@@ -194,10 +194,10 @@ export class SwarmMemberships {
   /** What the peer uses in all of its swarms. */
   #common(): AlikeParts {
     const { setup, mesh, ownStates, trainer, common } = this.parts
-    const { account, evaluation, checkpoint, corpus, shutOut, before, fail } = common
+    const { account, evaluation, checkpoint, corpus, shutOut, beforeEffect, fail } = common
     const first = ownStates.firstVersion(trainer)
     return {
-      ...{ checkpoint, corpus, shutOut, before, fail },
+      ...{ checkpoint, corpus, shutOut, beforeEffect, fail },
       world: realWorld,
       deltaBase: (name) => first.deltaBase(name),
       evaluate: (theta, batches = setup.run.validation.batches) => evaluation.evaluate(theta, batches),
@@ -215,8 +215,8 @@ export class SwarmMemberships {
     const { account, fail, workerFiles } = common
     const ensureShard = async (shard: number) =>
       entered.dataset.ensureShard?.(shard, () => replicasKnownTo(this.driver.state))
-    const encode = (uncoded: Uncoded) => code(uncoded, realWorld)
-    const shared = { trainer, code: encode, time: account, world: realWorld, dispatch, fail, ensureShard }
+    const encode = (uncoded: EncodeRequest) => encodeGradient(uncoded, realWorld)
+    const shared = { trainer, encode, time: account, world: realWorld, dispatch, fail, ensureShard }
     const rounds = new Rounds({
       ...shared,
       records: workerFiles,
@@ -241,7 +241,7 @@ export class SwarmMemberships {
       holder: {
         ...common,
         report: report(null),
-        witness: { stepped: (...states) => this.parts.stepped(null, ...states) },
+        observer: { stepped: (...states) => this.parts.stepped(null, ...states) },
       },
       cluster: {
         dispatch: driver.dispatch,
@@ -251,7 +251,7 @@ export class SwarmMemberships {
       },
       ask: async (replica) => {
         const { leader, epoch, term } = await mesh.status(replica)
-        return { leader: leader?.id ?? null, epoch, term }
+        return { leader: leader?.id ?? null, generation: epoch, term }
       },
       warn: (message) => reporter.warn(message),
     })

@@ -1,6 +1,6 @@
 // Records of a run that do not come from its peers, but say what was done to them.
 
-import type { Epoch, Index } from '../base/ids.js'
+import type { Generation, Index } from '../base/ids.js'
 import { sum } from '../base/statistics.js'
 import type { EventRecord } from './core/reports.js'
 
@@ -32,7 +32,7 @@ export interface RecoveredRecord extends Recorded {
   /** The cluster whose own swarm was recovered; absent for the run itself. */
   readonly swarm?: string
   readonly type: 'recovered'
-  readonly epoch: Epoch
+  readonly epoch: Generation
   /** The last ledger entry that the voter held; later entries that only others had are lost. */
   readonly index: Index
   readonly voters: readonly string[]

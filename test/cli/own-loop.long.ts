@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { wholeOf } from '../../src/base/vectors.js'
-import { thetaIn } from '../../src/peer/checkpoints/checkpoint-file.js'
+import { checkpointVector } from '../../src/peer/checkpoints/checkpoint-file.js'
 import { latestCheckpoint } from '../../src/peer/checkpoints/checkpoints.js'
 import { fakeLoop } from '../training/external/fakes.js'
 import { answer } from './answers.js'
@@ -16,7 +16,7 @@ describe("A run of users' own loops", () => {
   const resultIn = (name: string) => JSON.parse(readFileSync(at(name), 'utf8'))
   const modelOf = async (run: string) => {
     const path = await latestCheckpoint(at(run, 'checkpoints'))
-    return [...(await wholeOf((await thetaIn(path ?? '')) ?? assert.fail()))]
+    return [...(await wholeOf((await checkpointVector(path ?? '')) ?? assert.fail()))]
   }
 
   it('lasts as long as its program says, and is resumed only with a command that is typed', async () => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { assignmentId, peerId, runId } from '../../src/base/ids.js'
 import { overviewOf, type ReportedStatus } from '../../src/cli/output/overview.js'
 import { statusLines } from '../../src/cli/output/status-lines.js'
-import { toleranceOf } from '../../src/protocol/core/ledger/configuration.js'
+import { describeFaultTolerance } from '../../src/protocol/core/ledger/configuration.js'
 import {
   type NamedPeer,
   type PeerStatus,
@@ -41,7 +41,7 @@ function said(
     leads: null,
     voters: voters?.map(named) ?? null,
     next: next?.map(named) ?? null,
-    tolerance: voters === null ? null : toleranceOf(voters.length),
+    tolerance: voters === null ? null : describeFaultTolerance(voters.length),
     above: null,
     parent: null,
     members: [],
@@ -215,7 +215,7 @@ describe('The status of a run', () => {
       term: 5,
       leader: named('anser'),
       voters: voters.map(named),
-      tolerance: toleranceOf(2),
+      tolerance: describeFaultTolerance(2),
       version: 20,
       committed: 90,
       clusters: [{ cluster: 'south', ...account }],

@@ -63,7 +63,7 @@ describe('A durable log', () => {
     let ready = () => {}
     const calls = [
       log.persist(hard(7), [entry(1, 7), entry(2, 7)]),
-      log.beginAnew({ index: 0, term: 0 }, new Promise((resolve) => (ready = resolve))),
+      log.reset({ index: 0, term: 0 }, new Promise((resolve) => (ready = resolve))),
       log.compact({ index: 40, term: 6 }),
       log.persist(null, [entry(41, 7)]),
     ]

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { realpath, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { wholeOf } from '../../src/base/vectors.js'
-import { thetaIn } from '../../src/peer/checkpoints/checkpoint-file.js'
+import { checkpointVector } from '../../src/peer/checkpoints/checkpoint-file.js'
 import { roundFiles } from '../../src/peer/store/round-files.js'
 import { peerPaths, runPaths } from '../../src/peer/store/run-paths.js'
 import { readSafetensors } from '../../src/peer/store/safetensors-file.js'
@@ -65,7 +65,10 @@ describe('A run with a large model', () => {
     // At most the first and the last version, and six contributions and five deltas of 0.53 bytes per value.
     assert.ok(bytes.bulk < (2 * 4 + 11 * 0.54) * parameters, `${bytes.bulk / parameters} bytes per value`)
     const finalOf = async (name: string) =>
-      wholeOf((await thetaIn(versionPath(runPaths(nest.folder(name)).checkpoints, 12))) ?? assert.fail(name))
+      wholeOf(
+        (await checkpointVector(versionPath(runPaths(nest.folder(name)).checkpoints, 12))) ??
+          assert.fail(name),
+      )
     assert.deepEqual(await finalOf('branta'), await finalOf('anser'))
     assert.ok(!anser.of('warning').some(({ message }) => /Could not compress/.test(message)))
   })

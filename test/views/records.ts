@@ -1,7 +1,7 @@
 // Generated records of a short run with three peers, and the resulting state.
 
 import { assignmentId, hash, peerId, runId } from '../../src/base/ids.js'
-import type { EventRecord, Outlook, Report, Tuned } from '../../src/protocol/core/reports.js'
+import type { EndForecast, EventRecord, Report, Tuned } from '../../src/protocol/core/reports.js'
 import { runSchema } from '../../src/protocol/swarmfile/run-schema.js'
 import { afterRecord } from '../../src/views/state/fold.js'
 import { type SwarmState, unseenSwarm } from '../../src/views/state/swarm-state.js'
@@ -54,7 +54,7 @@ export const stepLoss = (second: number, peer: string, step: number): EventRecor
     ms: 125,
   })
 
-export const outlook = (second: number, changes: Partial<Outlook> = {}): EventRecord =>
+export const outlook = (second: number, changes: Partial<EndForecast> = {}): EventRecord =>
   at(second, 'anser', {
     type: 'outlook',
     stop: { versions: 12 },

@@ -7,7 +7,7 @@ import { type Command, Option } from 'commander'
 import type { CorpusListener } from '../../data/corpus-source.js'
 import { ofArgument } from '../../data/data-error.js'
 import { textCacheFolder } from '../../data/text-builder.js'
-import { isForeign } from '../../peer/checkpoints/stored-model.js'
+import { isHuggingFaceFolder } from '../../peer/checkpoints/stored-model.js'
 import { loadDataset } from '../../peer/dataset/dataset.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import { type DataLayout, layoutArguments, layoutOf } from '../../protocol/swarmfile/data-layout.js'
@@ -96,7 +96,7 @@ const settingsOf = (trained: DescribedModel) => ({
 /** A run that trained all weights goes on in that way. Three copies of its model rarely fit on one machine. */
 function swarmFileFor(trained: DescribedModel | null): string {
   if (trained === null) return 'peers/trio.yaml'
-  return trained.adapter !== undefined || isForeign(trained.place) ? 'finetune' : 'peers/solo.yaml'
+  return trained.adapter !== undefined || isHuggingFaceFolder(trained.place) ? 'finetune' : 'peers/solo.yaml'
 }
 
 function describe(

@@ -17,7 +17,7 @@ import { packingToMeasure } from '../../peer/dataset/packed-text.js'
 import { loadGenesis } from '../../peer/join/founding.js'
 import { runPaths } from '../../peer/store/run-paths.js'
 import { allBatches } from '../../protocol/inner/batches.js'
-import { classifiedOf, rightOf } from '../../protocol/inner/exact-match.js'
+import { accuracyAsCounts, countCorrect } from '../../protocol/inner/exact-match.js'
 import type { Evaluation } from '../../protocol/ports/trainer.js'
 import { type DataLayout, layoutOf } from '../../protocol/swarmfile/data-layout.js'
 import { isOfLanguage, predictionsOf } from '../../training/model/config.js'
@@ -211,8 +211,8 @@ const figuresOf = (
   ...(isText ? { tokens, perplexity: Math.exp(loss) } : { samples: tokens }),
   ...(answers !== undefined && {
     answers: answers.count,
-    exactMatch: rightOf(answers) / answers.count,
-    confidenceInterval: confidenceInterval(rightOf(answers), answers.count),
+    exactMatch: countCorrect(answers) / answers.count,
+    confidenceInterval: confidenceInterval(countCorrect(answers), answers.count),
   }),
   ...(accuracy !== undefined && {
     confidenceInterval: confidenceInterval(Math.round(accuracy * tokens), tokens),
@@ -229,9 +229,9 @@ function report(
   const figures: (readonly [name: string, value: string])[] = [['loss', `${nats(loss)} nats per ${what}`]]
   const [measure, value] = quality({ loss, accuracy })
   if (isText || accuracy !== undefined)
-    figures.push([measure, value + countsText(classifiedOf({ accuracy, tokens }))])
+    figures.push([measure, value + countsText(accuracyAsCounts({ accuracy, tokens }))])
   if (answers !== undefined) {
-    const [right, all] = [rightOf(answers), answers.count]
+    const [right, all] = [countCorrect(answers), answers.count]
     figures.push([
       'exact match',
       `${((100 * right) / all).toFixed(1)} %${countsText({ right, of: all }, 'answers')}`,

@@ -42,7 +42,7 @@ import { announcedFolder } from '../supervisor/run-folder-note.js'
 import { copyBeside, saveOptions } from '../supervisor/saved-options.js'
 import { linkOfParent } from '../supervisor/shared-links.js'
 import { withStoredRun } from '../supervisor/stored-run.js'
-import { atHome, privateAssignments, type UpOptions } from '../supervisor/up-options.js'
+import { federatedSetting, privateAssignments, type UpOptions } from '../supervisor/up-options.js'
 import { readTargets } from '../targets.js'
 import { relayFor } from './relay.js'
 
@@ -74,7 +74,7 @@ export function addPeer(program: Command, context: CommandContext, exit: (code: 
       const { file, options, original } = await startOf(context, command, named)
       const { private: _, ...kept } = options
       // A run that is resumed cannot become private, and must not seem to.
-      const asked = typed.private && typed.resume ? [atHome] : []
+      const asked = typed.private && typed.resume ? [federatedSetting] : []
       const invocation = { command, operands: [file], options: { ...kept, set: [...kept.set, ...asked] } }
       const assignments = typed.reportToParent ? typed.typedStop : [...asked, ...assignmentsOf(typed)]
       exit(await peer(context, invocation, assignments, original))

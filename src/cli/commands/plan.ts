@@ -7,7 +7,7 @@ import { layoutIn, layoutsOf } from '../../lab/experiments/layouts.js'
 import type { Choice, Requirements, RunPlan } from '../../lab/experiments/planner.js'
 import { readSwarmFile } from '../../peer/swarm-source.js'
 import { maxMembers } from '../../protocol/core/ledger/crowd.js'
-import { isChosen } from '../../protocol/recipe/choices.js'
+import { recipeChooses } from '../../protocol/recipe/choices.js'
 import { virtualChecks } from '../../protocol/swarmfile/checks/virtual-checks.js'
 import { notices } from '../../protocol/swarmfile/combinations.js'
 import { type DataLayout, layoutAssignments } from '../../protocol/swarmfile/data-layout.js'
@@ -96,7 +96,7 @@ function planLines(
   columns: number,
 ): string[] {
   const { compression } = file.run
-  const isOfRecipe = isChosen(file.run, 'localSteps')
+  const isOfRecipe = recipeChooses(file.run, 'localSteps')
   const rounds = `H = ${own.localSteps}${isOfRecipe ? ' (chosen by its recipe)' : ''}`
   return [
     `${file.name}: ${several(file.peers.length, 'peer')}, ${count(own.tokens)} tokens`,

@@ -52,13 +52,13 @@ const stateLine = ({ name, swarm, last, snapshot }: RecoveryPlan): string =>
   `${name} has ${ledgerOf[swarm]} up to entry ${last.index} of term ${last.term}; its newest snapshot is version ${snapshot.version}, at entry ${snapshot.index}`
 
 function planLines(plan: RecoveryPlan): string[] {
-  const { name, swarm, voters, last, epoch } = plan
+  const { name, swarm, voters, last, generation } = plan
   const others = voters.filter((voter) => voter !== name)
   const names = others.join(', ')
   return [
     stateLine(plan),
     `voters now: ${voters.join(', ')}`,
-    `with --force, ${name} becomes the only voter, and ${subjectOf[swarm]} continues from entry ${last.index} in recovery generation ${epoch}:`,
+    `with --force, ${name} becomes the only voter, and ${subjectOf[swarm]} continues from entry ${last.index} in recovery generation ${generation}:`,
     ...(others.length === 0
       ? ['  - it already is the only voter: there is nothing to lose and nothing to gain']
       : [
@@ -82,7 +82,7 @@ const lossNotes = {
 
 const doneLines = (plan: RecoveryPlan): string[] => [
   stateLine(plan),
-  `${plan.name} is now the only voter, in recovery generation ${plan.epoch}; ${subjectOf[plan.swarm]} continues from entry ${plan.last.index} once you restart it with --resume`,
+  `${plan.name} is now the only voter, in recovery generation ${plan.generation}; ${subjectOf[plan.swarm]} continues from entry ${plan.last.index} once you restart it with --resume`,
 ]
 
 const notForced = (folder: string, { name, above }: RecoverOptions): UserError =>

@@ -2,7 +2,7 @@
 
 import type { PeerId } from '../../base/ids.js'
 import { type Gateway, gatewaysOf } from '../../protocol/core/leading/gateways.js'
-import { isMajority, toleranceOf } from '../../protocol/core/ledger/configuration.js'
+import { describeFaultTolerance, isMajority } from '../../protocol/core/ledger/configuration.js'
 import type { ClusterRow, Tuned } from '../../protocol/core/reports.js'
 import {
   type ClusterStatus,
@@ -306,7 +306,7 @@ function moreLosses({ voters, next }: Sets, left: readonly PeerId[]): string {
 }
 
 const jointTolerance = (voters: readonly NamedPeer[] | null, next: readonly NamedPeer[]): string =>
-  `until both sets have agreed: ${toleranceOf(voters?.length ?? 1)}; then: ${toleranceOf(next.length)}`
+  `until both sets have agreed: ${describeFaultTolerance(voters?.length ?? 1)}; then: ${describeFaultTolerance(next.length)}`
 
 const inWords = (names: readonly string[]): string =>
   names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`

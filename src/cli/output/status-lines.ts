@@ -12,7 +12,7 @@ const FRESH_SECONDS = 5
 
 /** @param width maximum width of the table; other lines may be longer */
 export function statusLines(overview: Overview, width: number): string[] {
-  const { from, run, epoch, version, committed, refusals, revoked, clusters, peers } = overview
+  const { from, run, epoch: generation, version, committed, refusals, revoked, clusters, peers } = overview
   const here = peers.some(({ up }) => up)
   const isApart = peers.some(({ up, own }) => up && own?.apart !== undefined)
   const refused = Object.entries(refusals).map(([what, count]) => `${clean(what)} ${count}`)
@@ -24,7 +24,9 @@ export function statusLines(overview: Overview, width: number): string[] {
       ? [['leader', leaderText(overview, here)], ...waitingFacts(overview), ...voters]
       : [['finished', clean(overview.finished)]]),
     ['version', `${version}; ${committed} ledger entries committed`],
-    ...(epoch === 0 ? [] : [['recovered', `${epoch === 1 ? 'once' : `${epoch} times`} by force`]]),
+    ...(generation === 0
+      ? []
+      : [['recovered', `${generation === 1 ? 'once' : `${generation} times`} by force`]]),
     ...recipeFacts(overview),
     ...gatewayFacts(overview),
     ...peers.flatMap(apartFacts),
@@ -70,14 +72,16 @@ const factLine = ([label, value]: string[]): string => `  ${label.padEnd(12)}${v
 
 /** The state of a cluster's own swarm, and its exchange with the upper swarm. */
 function clusterLines(overview: ClusterOverview, peers: readonly KnownPeer[], isOver: boolean): string[] {
-  const { cluster, asked, epoch, version, committed, account, parent } = overview
+  const { cluster, asked, epoch: generation, version, committed, account, parent } = overview
   if (isOver) return account === null ? [] : [factLine(['reports', appliedText(account)])]
   const here = peers.some((peer) => peer.up && peer.cluster === cluster)
   const ownSwarm = [
     ['leader', leaderText(overview, here)],
     ...voterFacts(overview, 'the cluster'),
     ['version', `${version}; ${committed} ledger entries committed`],
-    ...(epoch === 0 ? [] : [['recovered', `${epoch === 1 ? 'once' : `${epoch} times`} by force`]]),
+    ...(generation === 0
+      ? []
+      : [['recovered', `${generation === 1 ? 'once' : `${generation} times`} by force`]]),
   ]
   return [
     ...(asked ? ownSwarm : [['leader', 'unknown, as no peer of this cluster was asked']]),

@@ -5,7 +5,7 @@ import { availableParallelism } from 'node:os'
 import { UserError } from '../../base/user-error.js'
 import { loopEnded, type PeerOutcome } from '../../peer/options/peer-options.js'
 import { silenceMs } from '../../protocol/core/deadlines.js'
-import { maxCircle } from '../../protocol/core/ledger/crowd.js'
+import { maxFullMesh } from '../../protocol/core/ledger/crowd.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import { allStopMessage, type ChildMessage } from './child-channel.js'
 import { type Child, type ChildListener, type ProcessEnd, unexpectedEnd } from './child-process.js'
@@ -164,7 +164,7 @@ export class Supervisor {
     this.#bootstrap = bootstrap
     if (bootstrap === null || this.#end !== null || this.#isOver()) return
     const { peers, hasHosts, cores = availableParallelism() } = this.#options
-    const room = (hasHosts || peers.length <= maxCircle ? peers.length : cores) - this.#starting.size
+    const room = (hasHosts || peers.length <= maxFullMesh ? peers.length : cores) - this.#starting.size
     const names = this.#waiting.slice(0, room)
     this.#waiting = this.#waiting.slice(room)
     for (const name of names) {
@@ -223,7 +223,7 @@ export class Supervisor {
         return
       case 'joined':
         // The voters of a crowd have far more to do than its workers, and would get no more of the machine.
-        if (!record.replica && this.#options.peers.length > maxCircle)
+        if (!record.replica && this.#options.peers.length > maxFullMesh)
           this.#running.get(record.name)?.giveWay()
         if (record.replica && !this.#options.peers.includes(record.name))
           this.#replicasElsewhere.add(`${record.swarm} ${record.id}`)

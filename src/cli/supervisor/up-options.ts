@@ -40,8 +40,12 @@ export async function upOptions(
   const started = founder === null ? asked : await beginOfferedRun(founder, asked, command, context.io)
   const { from: _, private: __, newData: ___, offer: ____, ...options } = started.options
   // A run that is resumed cannot become private, and must not seem to.
-  if (typed.private && typed.resume) options.set = [...options.set, atHome]
-  return { ...started, options, typed: [...(typed.private ? [atHome] : []), ...assignmentsOf(typed)] }
+  if (typed.private && typed.resume) options.set = [...options.set, federatedSetting]
+  return {
+    ...started,
+    options,
+    typed: [...(typed.private ? [federatedSetting] : []), ...assignmentsOf(typed)],
+  }
 }
 
 async function begun(context: CommandContext, command: Command, named?: string): Promise<UpStart> {
@@ -55,12 +59,12 @@ async function begun(context: CommandContext, command: Command, named?: string):
   return { file, original: lastingPath(file), options: { ...typed, set } }
 }
 
-export const atHome = 'run.data.at=home'
+export const federatedSetting = 'run.data.at=home'
 
 /** Without waiting, the first site might finish before the others have their tickets. */
 export function privateAssignments(file: string): readonly string[] {
   const { run } = new SwarmDocument(readSwarmText(file), file, []).value
-  return [atHome, ...(group(run).startPeers === undefined ? ['run.startPeers=2'] : [])]
+  return [federatedSetting, ...(group(run).startPeers === undefined ? ['run.startPeers=2'] : [])]
 }
 
 async function resumed({ io }: CommandContext, command: Command, named?: string): Promise<UpStart> {

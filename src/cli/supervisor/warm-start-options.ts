@@ -15,7 +15,7 @@ import { requireTransformers } from '../../training/external/launches.js'
 import { predictionsOf } from '../../training/model/config.js'
 import { commandLine } from '../command-line.js'
 import { type DescribedModel, describeModel, ofTransformers, tokenizerSetting } from '../trained-model.js'
-import { usualIn } from '../usual-model.js'
+import { unsetDefaultModelKeys } from '../usual-model.js'
 
 /** What the user asked for: a swarm file and the values of `--set`. */
 interface SwarmArguments {
@@ -102,7 +102,7 @@ async function checkAsked(
 }> {
   const text = readSwarmText(file)
   const { written } = new SwarmDocument(text, file, [])
-  const { run } = new SwarmDocument(text, file, [...usualIn(written), ...set]).value as Written
+  const { run } = new SwarmDocument(text, file, [...unsetDefaultModelKeys(written), ...set]).value as Written
   const difference = sizesDifference(trained, run?.model ?? {})
   if (difference !== '') throw otherThanAsked(from, file, `the models differ: ${difference}`, 'run.model')
   const tokenizer = run?.data?.tokenizer

@@ -8,8 +8,8 @@ import type { EventRecord } from '../../protocol/core/reports.js'
 import { shardScheduleSteps } from '../../protocol/inner/learning-rate.js'
 import { shareUnit } from '../../protocol/inner/round-plan.js'
 import type { Round } from '../../protocol/ports/trainer.js'
-import { isChosen } from '../../protocol/recipe/choices.js'
-import { type Pass, passesTogether, stepsOfPasses } from '../../protocol/recipe/epochs.js'
+import { recipeChooses } from '../../protocol/recipe/choices.js'
+import { type EpochPlan, epochsForWorkers, stepsOfEpochs } from '../../protocol/recipe/epochs.js'
 import { appliedRounds, recordsOf, roundsIn, timeOf } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { scheduledSteps, tokensPerStep } from '../../protocol/swarmfile/schedule.js'
@@ -78,7 +78,7 @@ export async function forecast(
   const clock = new VirtualClock()
   const short = shortened(file)
   // A recipe chooses its rounds by the end of the run, so it is told the real one, and is stopped early.
-  const isCutOff = isChosen(run, 'localSteps')
+  const isCutOff = recipeChooses(run, 'localSteps')
   const { loss: _, ...whole } = run.stop
   let { localSteps } = run
   let isOver = false
@@ -100,7 +100,7 @@ export async function forecast(
   startAll(file, swarm)
   await clock.run()
   reportFinalAccounts(file, swarm, { clock, record })
-  return { ...forecastOf(records, file, figures.pass), localSteps }
+  return { ...forecastOf(records, file, figures.epochPlan), localSteps }
 }
 
 /** Stops after some rounds of each peer, or sooner if the run's own limits are reached. */
@@ -124,7 +124,7 @@ function figuresOf(run: RunConfig, { predictions }: Architecture): SwarmFigures 
 function forecastOf(
   records: readonly EventRecord[],
   file: SwarmFile,
-  pass?: Pass,
+  epochPlan?: EpochPlan,
 ): Omit<Forecast, 'localSteps'> {
   const measures = measuresOf(records)
   const { seconds, tokens, updates, interClusterBytes, meanSteps, meanStaleness, maxStaleness } = measures
@@ -133,8 +133,11 @@ function forecastOf(
   const { run } = file
   const steps = accounts.map((account) => account.steps)
   const workers = run.inner.split ? 1 : sum(steps) / Math.max(...steps)
-  const together = pass && { ...pass, auto: passesTogether(pass, workers, run.adapter !== undefined) }
-  const factor = durationFactor(measures, file.run.stop, stepsOfPasses(run.stop, together))
+  const together = epochPlan && {
+    ...epochPlan,
+    auto: epochsForWorkers(epochPlan, workers, run.adapter !== undefined),
+  }
+  const factor = durationFactor(measures, file.run.stop, stepsOfEpochs(run.stop, together))
   const rounds =
     (run.inner.split
       ? workOf(appliedRounds(records), ({ assignment }) => assignment).length
@@ -171,13 +174,13 @@ export function endingSecondsOf(records: readonly EventRecord[]): number {
 function durationFactor(
   { serverUpdates, updates, tokens, seconds }: Measures,
   stop: StopConfig,
-  stepsOfEpochs?: number,
+  epochSteps?: number,
 ): number {
   const rules = [
     [stop.versions, serverUpdates],
     [stop.steps, updates],
     // The last round may read more than is left, and takes its time.
-    [stepsOfEpochs && Math.max(stepsOfEpochs, updates), updates],
+    [epochSteps && Math.max(epochSteps, updates), updates],
     [stop.tokens, tokens],
     [stop.minutes && 60 * stop.minutes, seconds],
   ] as const

@@ -2,7 +2,7 @@
 // and layout it looks for the shortest sufficient rounds.
 
 import type { CodecName } from '../../base/codec-names.js'
-import { isChosen } from '../../protocol/recipe/choices.js'
+import { recipeChooses } from '../../protocol/recipe/choices.js'
 import { isSet } from '../../protocol/swarmfile/combinations.js'
 import { secondsPerStep } from '../../protocol/swarmfile/devices.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'
@@ -187,7 +187,7 @@ function changed(file: SwarmFile, { layout, codec }: Variant, localSteps: number
   const outer = { ...run.outer, aggregate: layout === 'aggregated' }
   const compression = { ...run.compression, codec }
   // Otherwise a recipe would choose another length.
-  const given = isChosen(run, 'localSteps') && { given: [...(run.given ?? []), 'localSteps' as const] }
+  const given = recipeChooses(run, 'localSteps') && { given: [...(run.given ?? []), 'localSteps' as const] }
   // The limits of the run do not matter here, and versions of an upper swarm would count differently.
   return { ...file, run: { ...run, localSteps, compression, outer, stop: {}, ...given, ...nested } }
 }

@@ -117,7 +117,7 @@ function columnsOf(rows: readonly Row[]): readonly Column<Row>[] {
       column(`speedup over ${name}`, 1, ({ sooner }) => soonerText(sooner?.[name])),
     ),
     ...(rows.some(({ passes }) => passes != null)
-      ? [column('epochs', 3, (row) => cell(row.passes ?? null, (passes) => passes.toFixed(1)))]
+      ? [column('epochs', 3, (row) => cell(row.passes ?? null, (epochs) => epochs.toFixed(1)))]
       : []),
     column('seconds', 1, (row) => cell(row.seconds, seconds)),
     column('steps/s', 4, (row) => cell(row.stepsPerSecond, (steps) => steps.toFixed(2))),

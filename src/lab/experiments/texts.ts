@@ -4,7 +4,7 @@ import { type CorpusListener, silentListener } from '../../data/corpus-source.js
 import { withWritableEnd } from '../../peer/dataset/answer-end.js'
 import { dataShape } from '../../peer/dataset/dataset.js'
 import { type FittedText, loadCommonText } from '../../peer/dataset/fitted-run.js'
-import { loadOwnText } from '../../peer/dataset/home-text.js'
+import { loadOwnText } from '../../peer/dataset/site-dataset.js'
 import { runFigures } from '../../peer/setup.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import type { SwarmFile } from '../../protocol/swarmfile/schema.js'

@@ -6,7 +6,7 @@ import { programVersion } from '../../base/node/program-version.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { writeCheckpoint } from '../../peer/checkpoints/run-checkpoints.js'
 import { initialParameters, warmStartOf } from '../../peer/checkpoints/warm-start.js'
-import { declared } from '../../peer/dataset/home-text.js'
+import { declared } from '../../peer/dataset/site-dataset.js'
 import { effectiveGenesis, foundRun } from '../../peer/join/founding.js'
 import { cachedBase } from '../../peer/pretrained/base-file.js'
 import { runFigures, trainerSetup, withReplaySetup } from '../../peer/setup.js'
@@ -14,7 +14,7 @@ import { runPaths } from '../../peer/store/run-paths.js'
 import { versionPath } from '../../peer/store/versioned-files.js'
 import type { EventRecord } from '../../protocol/core/reports.js'
 import type { Trainer, TrainerSetup } from '../../protocol/ports/trainer.js'
-import type { HomeText } from '../../protocol/recipe/site-shares.js'
+import type { SiteDataset } from '../../protocol/recipe/site-shares.js'
 import type { RunRecord } from '../../protocol/records.js'
 import { runIdOf } from '../../protocol/swarmfile/genesis.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
@@ -111,7 +111,7 @@ interface Trial {
   readonly file: SwarmFile
   readonly options: TrialOptions
   /** One for all peers, or in a federated run one for each. */
-  readonly texts: readonly { readonly setup: TrainerSetup; readonly text?: HomeText }[]
+  readonly texts: readonly { readonly setup: TrainerSetup; readonly text?: SiteDataset }[]
   readonly run: Pick<VirtualRun, 'id' | 'genesis' | 'figures' | 'tokenizer'>
   /** Everything that gradients depend on besides the configuration and rounds of the run. */
   readonly inputs: Readonly<Record<string, unknown>>
@@ -156,10 +156,10 @@ async function compute(trial: Trial, record: TrialOptions['record']): Promise<vo
     const [trainer] = trainers
     const theta = await initialParameters(file.run.warmStart, run.figures.model, trainer)
     const tasks = trainers.map((one) => new RealTask(one, theta, file.run.validation.batches))
-    const homes = texts.map(({ text }, at) => text && { text, task: tasks[at] })
+    const siteData = texts.map(({ text }, at) => text && { text, task: tasks[at] })
     const write = folder === undefined ? undefined : writerOf(trial, folder)
     introduce(file, { ...run, engine: trainer.info, record })
-    await play(file, { figures: run.figures, task: tasks[0], homes, write, record, signal })
+    await play(file, { figures: run.figures, task: tasks[0], siteData, write, record, signal })
   } finally {
     for (const trainer of trainers) await trainer.close()
   }

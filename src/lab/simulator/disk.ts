@@ -15,9 +15,9 @@ import {
   type FinishedContribution,
   type FinishedRound,
   isSuperseded,
-  RecordOfRounds,
   type SavedRound,
   type WorkerRecord,
+  WorkerRecordBuilder,
   type WorkerRecords,
 } from '../../protocol/inner/worker-record.js'
 import type { Snapshot } from '../../protocol/outer/snapshot.js'
@@ -90,9 +90,9 @@ export class VirtualDisk implements DurablePayloads, DurableEntries, DurableSnap
 
   /** The state from which a worker resumes; null if it has not finished a round. */
   get workerRecord(): WorkerRecord | null {
-    const record = new RecordOfRounds()
+    const record = new WorkerRecordBuilder()
     for (const { round, outcome } of this.#content.rounds) record.add(round, outcome)
-    return record.whole()
+    return record.build()
   }
 
   /** Writes hard state and entries as one record, which survives a crash either completely or not at all. */
@@ -112,7 +112,7 @@ export class VirtualDisk implements DurablePayloads, DurableEntries, DurableSnap
   }
 
   /** Replaces the log, after all earlier writes. */
-  beginAnew(base: LogPoint): Promise<void> {
+  reset(base: LogPoint): Promise<void> {
     return this.#durable((content) => {
       content.log = { base, log: [] }
     })

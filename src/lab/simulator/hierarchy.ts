@@ -2,7 +2,7 @@
 // virtual time. The simulated processes run the production code.
 
 import type { UpperPeer } from '../../peer/runtime/upper/upper-peer.js'
-import { maxCircle } from '../../protocol/core/ledger/crowd.js'
+import { maxFullMesh } from '../../protocol/core/ledger/crowd.js'
 import type { Message } from '../../protocol/core/messages.js'
 import type { Snapshot } from '../../protocol/outer/snapshot.js'
 import { clusterRun, noData, shardsOf, upperRun } from '../../protocol/swarmfile/hierarchy.js'
@@ -74,7 +74,7 @@ export class SimulatedHierarchy {
       // Plain workers have no business with each other here, and in a crowd they do not dial other clusters.
       devices: devices.map((device) => ({
         ...device,
-        ...(device.role === 'worker' && { behindNat: true, staysInCluster: devices.length > maxCircle }),
+        ...(device.role === 'worker' && { behindNat: true, staysInCluster: devices.length > maxFullMesh }),
         role: 'holder' as const,
       })),
       seed: seed + 1_000_000,

@@ -3,7 +3,7 @@
 
 import type { Hash, PeerId } from '../../base/ids.js'
 import { uniform } from '../../base/random.js'
-import { maxCircle } from '../../protocol/core/ledger/crowd.js'
+import { maxFullMesh } from '../../protocol/core/ledger/crowd.js'
 import type { Topic } from '../../protocol/core/messages.js'
 import type { Purpose } from '../../protocol/ports/mesh.js'
 import type { LinkQueues } from '../../protocol/swarmfile/link-queues.js'
@@ -226,7 +226,7 @@ export class VirtualNetwork {
   #mayConnect({ device: a }: SimulatedPeer, { device: b }: SimulatedPeer): boolean {
     if (a.behindNat === true && b.behindNat === true) return false
     if ((a.staysInCluster || b.staysInCluster) && a.cluster !== b.cluster) return false
-    if (this.peers.size <= maxCircle || a.role !== 'worker' || b.role !== 'worker') return true
+    if (this.peers.size <= maxFullMesh || a.role !== 'worker' || b.role !== 'worker') return true
     const words = [a.name, b.name].sort().join(' ')
     return uniform(0, ...Array.from(words, (letter) => letter.charCodeAt(0))) < neighbours / this.peers.size
   }

@@ -84,7 +84,7 @@ export class VirtualStates implements LatestStates<Snapshot>, FetchedThetas, Ser
     // What compression loses remains to be reported.
     const moved = unreported(newest.outer)
     const { payload, norm } = compress(moved, null, codecNamed(this.parts.allCodecs, codec))
-    return { payload, cut: chunkLayoutOf(payload, sha256), norm }
+    return { payload, chunkLayout: chunkLayoutOf(payload, sha256), norm }
   }
 
   async snapshot(version: Version): Promise<Snapshot | undefined> {
@@ -129,7 +129,7 @@ export class VirtualStates implements LatestStates<Snapshot>, FetchedThetas, Ser
     return this.#broadcasts.get(version) ?? this.held.get(version)?.outer.theta
   }
 
-  async givenTheta(version: Version): Promise<Uint8Array | undefined> {
+  async thetaBytes(version: Version): Promise<Uint8Array | undefined> {
     const broadcast = this.#broadcasts.get(version)
     if (broadcast !== undefined) return bytesUnder(broadcast)
     const held = this.held.get(version)

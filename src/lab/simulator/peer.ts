@@ -8,9 +8,9 @@ import { UsageMeter } from '../../peer/runtime/usage.js'
 import type { Role } from '../../protocol/core/ledger/entries.js'
 import { termAt } from '../../protocol/core/ledger/log.js'
 import type { Channel, Manifest, Message, Topic } from '../../protocol/core/messages.js'
-import type { HeldState, PeerSetup } from '../../protocol/core/state.js'
+import type { DurableState, PeerSetup } from '../../protocol/core/state.js'
 import type { Snapshot } from '../../protocol/outer/snapshot.js'
-import type { HomeText } from '../../protocol/recipe/site-shares.js'
+import type { SiteDataset } from '../../protocol/recipe/site-shares.js'
 import type { VirtualDisk } from './disk.js'
 import type { HostCosts } from './host-costs.js'
 import { Meter } from './meter.js'
@@ -31,7 +31,7 @@ export interface Device extends Pace {
   /** How many times slower its disk is than a fast one. */
   readonly diskSlowness?: number
   /** In a private run: its dataset, and the task of training on that. */
-  readonly home?: { readonly text: HomeText; readonly task: SimulatedTask }
+  readonly siteData?: { readonly text: SiteDataset; readonly task: SimulatedTask }
   /** The first machine of its site, if it has a ticket from that one. */
   readonly site?: string
   /** By default, a validation is short compared to a round. */
@@ -148,7 +148,7 @@ function heldOn(
   disk: VirtualDisk,
   { founder, self }: PeerSetup,
   first: Snapshot,
-): { readonly held: HeldState; readonly snapshot: Snapshot } | null {
+): { readonly held: DurableState; readonly snapshot: Snapshot } | null {
   const { hard, log, payloads } = disk
   const newest = disk.snapshots.at(-1)
   if (newest === undefined && self.id !== founder) return null

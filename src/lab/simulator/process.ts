@@ -4,7 +4,7 @@ import type { CodecName } from '../../base/codec-names.js'
 import { copyOf, isHandle } from '../../base/vectors.js'
 import { ApartWork } from '../../peer/runtime/apart/apart-work.js'
 import type { BestStore } from '../../peer/runtime/best-version.js'
-import type { Uncoded } from '../../peer/runtime/coding.js'
+import type { EncodeRequest } from '../../peer/runtime/coding.js'
 import type { Dispatch, Driver } from '../../peer/runtime/driver.js'
 import { Rounds } from '../../peer/runtime/rounds.js'
 import { type ReplicaStore, SwarmPeer } from '../../peer/runtime/swarm-peer.js'
@@ -106,12 +106,12 @@ export const openProcess: OpenPeer = (parts, peer, setup, snapshots) => {
     const time = { begin: () => account.begin(), stepped: () => {}, roundDone: () => {} }
     const { workerRecords: records, apartRecords, workerRecord: kept } = disk
     const ensureShard = async () => {}
-    const encode = (uncoded: Uncoded) => trainer.code(uncoded, world)
+    const encode = (uncoded: EncodeRequest) => trainer.code(uncoded, world)
     const code: typeof encode =
       overheads === undefined
         ? encode
         : (uncoded) => work(overheads.contributingMs).then(() => encode(uncoded))
-    const shared = { trainer, code, time, world, dispatch, fail, ensureShard }
+    const shared = { trainer, encode: code, time, world, dispatch, fail, ensureShard }
     const rounds = new Rounds({
       ...shared,
       records: { ...records, needsInner: !hasSlowHost(setup) },
@@ -126,7 +126,7 @@ export const openProcess: OpenPeer = (parts, peer, setup, snapshots) => {
   }
 }
 
-const taskOf = ({ task }: ProcessParts, { device }: SimulatedPeer) => device.home?.task ?? task
+const taskOf = ({ task }: ProcessParts, { device }: SimulatedPeer) => device.siteData?.task ?? task
 
 const bestStoreOf = ({ disk }: SimulatedPeer): BestStore => ({
   keepBest: async ({ best: { version } }, held) => {
@@ -197,8 +197,8 @@ export function commonParts(
       if (event.type === 'message' && event.from === peer.id) invariants.sent(peer, event.message)
       processes.tell(peer, event)
     },
-    before: () => {},
-    witness: {
+    beforeEffect: () => {},
+    observer: {
       decided: (event, effects, state) => {
         own ??= driver()
         for (const effect of effects) checkFeasible(peer, state.setup, effect)

@@ -257,11 +257,19 @@ export class SimulatedSwarm {
 
   #setup(peer: SimulatedPeer): PeerSetup {
     const { run, devices } = this.options
-    const { cluster, role = 'replica', home, site } = peer.device
+    const { cluster, role = 'replica', siteData, site } = peer.device
     const by = site === undefined ? null : peerId(`id-${site}`)
     const through = by && { invitation: peerId(`ticket-${site}`), by, limits: { site: by } }
     return {
-      self: { id: peer.id, name: peer.name, cluster, role, addresses: [], home: home?.text, through },
+      self: {
+        id: peer.id,
+        name: peer.name,
+        cluster,
+        role,
+        addresses: [],
+        siteDataset: siteData?.text,
+        through,
+      },
       run,
       stop: this.#stop,
       founder: this.#founder,

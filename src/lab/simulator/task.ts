@@ -14,7 +14,7 @@ export type SwarmFigures = Pick<
   | 'tokensPerStep'
   | 'examples'
   | 'isLastResult'
-  | 'pass'
+  | 'epochPlan'
   | 'newData'
   | 'weightGain'
   | 'splitting'

@@ -84,9 +84,9 @@ function moveTowards(x: Float32Array, to: Float32Array, share: number): void {
   for (let i = 0; i < x.length; i++) x[i] -= share * (x[i] - to[i])
 }
 
-/** A site whose toy has an optimum of its own. @param passSteps the size of its dataset */
-export function toyHome(run: RunConfig, at: number, passSteps: number): NonNullable<Device['home']> {
+/** A site whose toy has an optimum of its own. @param epochSteps the size of its dataset */
+export function toySite(run: RunConfig, at: number, epochSteps: number): NonNullable<Device['siteData']> {
   const rules = { inner: run.inner, scheduleSteps: [toyScheduleSteps], seed: run.seed + at }
-  const text = { tokens: passSteps * toyStepTokens, passSteps, examples: 40, revision: 0 }
+  const text = { tokens: epochSteps * toyStepTokens, passSteps: epochSteps, examples: 40, revision: 0 }
   return { text, task: new QuadraticTask(toyDimensions, rules) }
 }

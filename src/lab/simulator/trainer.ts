@@ -3,11 +3,11 @@
 
 import type { PeerId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
-import { type Coded, code, type Uncoded } from '../../peer/runtime/coding.js'
+import { type EncodedGradient, type EncodeRequest, encodeGradient } from '../../peer/runtime/coding.js'
 import type { UsageMeter } from '../../peer/runtime/usage.js'
 import type { World } from '../../peer/runtime/world.js'
 import { gradientsIn, type LocalRules } from '../../protocol/inner/local-step.js'
-import { batchShareOf, cutAt, maxSteps, shouldContinue } from '../../protocol/inner/round-plan.js'
+import { batchShareOf, maxSteps, shouldContinue, truncateRound } from '../../protocol/inner/round-plan.js'
 import {
   type InnerState,
   type Round,
@@ -110,7 +110,7 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'cutSho
     const { steps, trainMs } = await running
     if (planned.isTrial)
       return { gradient: theta, inner: noInner, meanLoss: 0, steps, trainMs, emulatedMs: 0 }
-    const round = cutAt(planned, steps)
+    const round = truncateRound(planned, steps)
     this.#sabotage = sabotage(peer.name)
     if (this.#sabotage === 'engine-fails') throw new Error('the engine failed')
     const { gradient, loss, losses, inner } = await clock.result(
@@ -144,15 +144,15 @@ export class VirtualTrainer implements Pick<Trainer, 'train' | 'abort' | 'cutSho
   }
 
   /** Encodes the latest round, with the fault that was drawn for it. */
-  async code(uncoded: Uncoded, world: Pick<World, 'yieldToEventLoop'>): Promise<Coded> {
-    const coded = await code(uncoded, world)
+  async code(uncoded: EncodeRequest, world: Pick<World, 'yieldToEventLoop'>): Promise<EncodedGradient> {
+    const coded = await encodeGradient(uncoded, world)
     if (this.#sabotage === 'wrong-norm') return { ...coded, norm: 2 * coded.norm || 1 }
     if (this.#sabotage !== 'not-finite') return coded
     const { codec: name, density, gradient, fragment = wholeVector(gradient) } = uncoded
     const codec = codecNamed(codecsOf({ codec: name, density }), name)
     const values = codec.decode(coded.payload, lengthOf(fragment)).fill(Number.NaN, 0, 1)
     const payload = codec.encode(values)
-    return { ...coded, payload, cut: chunkLayoutOf(payload, sha256) }
+    return { ...coded, payload, chunkLayout: chunkLayoutOf(payload, sha256) }
   }
 
   /** Called when the process dies or no longer trains. */

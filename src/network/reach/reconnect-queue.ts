@@ -4,7 +4,7 @@
 import type { PeerInfo } from '@libp2p/interface'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { type PeerId, peerId } from '../../base/ids.js'
-import { maxCircle } from '../../protocol/core/ledger/crowd.js'
+import { maxFullMesh } from '../../protocol/core/ledger/crowd.js'
 import type { Address } from '../../protocol/core/messages.js'
 import type { AddressSource, Attempt } from '../../protocol/ports/paths.js'
 import { dialFailure } from '../errors.js'
@@ -148,7 +148,7 @@ export class ReconnectQueue {
   /** Adds peers that a member has named. In a crowd, any few of them will do. */
   introduced(peers: readonly Address[]): void {
     for (const { peer, addresses } of peers) {
-      if (peers.length < maxCircle) this.connectTo(peer, addresses, 'exchange')
+      if (peers.length < maxFullMesh) this.connectTo(peer, addresses, 'exchange')
       else if (peer !== this.options.self) this.#addAndDial(peer, belongingTo(peer, addresses), 'exchange')
     }
   }
@@ -271,7 +271,7 @@ export class ReconnectQueue {
   }
 
   #hasEnough(): boolean {
-    if (this.#known.size < maxCircle) return false
+    if (this.#known.size < maxFullMesh) return false
     const others = new Set([...this.options.connected(), ...this.#dialing])
     return [...others].filter((peer) => this.#known.get(peer)?.isNeeded !== true).length >= NEIGHBOURS
   }

@@ -80,7 +80,7 @@ export class ApartCheckpointer implements ApartRecords {
   }
 
   /** Returns the warning for a run that ended before it merged this model, or null if there is nothing to merge. */
-  leftOut(): string | null {
+  unmergedWarning(): string | null {
     if (this.#latest === null) return null
     const { steps } = this.#latest.trained
     return `The run ended before it could include the ${steps} steps that this peer trained without a leader; the resulting model is in ${this.#path}.`

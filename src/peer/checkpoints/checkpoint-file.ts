@@ -28,7 +28,7 @@ export function openTheta(path: string): Promise<(Content & { close(): void }) |
 }
 
 /** Returns a checkpoint's parameters as a file-backed vector that any thread can read, or null if there is none. */
-export function thetaIn(path: string): Promise<Vector | null> {
+export function checkpointVector(path: string): Promise<Vector | null> {
   return withCheckpointFile(path, 'r', async (handle, position, size) => {
     await handle.close()
     return vectorIn({ file: path, position, length: (size - position) / Float32Array.BYTES_PER_ELEMENT })
@@ -60,7 +60,7 @@ export async function holdsTheta(path: string, theta: Vector): Promise<boolean> 
  *
  * @returns false if the file is missing, or if an earlier release wrote it without fixed-width fields
  */
-export async function noteLosses(
+export async function writeLossesInPlace(
   path: string,
   losses: { readonly loss: number | null; readonly firstLoss: number | null },
 ): Promise<boolean> {

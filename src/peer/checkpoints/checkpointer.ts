@@ -20,7 +20,7 @@ import { reasonOf } from '../runtime/reason.js'
 import { type FolderLock, tryLock } from '../store/folder-lock.js'
 import { listVersions, versionPath } from '../store/versioned-files.js'
 import { markBest, markedBest } from './best-checkpoint.js'
-import { holdsTheta, noteLosses, openTheta, thetaIn } from './checkpoint-file.js'
+import { checkpointVector, holdsTheta, openTheta, writeLossesInPlace } from './checkpoint-file.js'
 
 /** Background writes take at most this fraction of the time, because the disk has other work to do. */
 const writingShare = 0.02
@@ -121,7 +121,9 @@ export class Checkpointer implements BestStore {
   /** Records a validation loss in the version's checkpoint, if that exists. @throws StoreError */
   async validated(version: Version, loss: number): Promise<void> {
     const { folder, firstLoss } = this.parts
-    await this.#queue.take(() => noteLosses(versionPath(folder, version), { loss, firstLoss: firstLoss() }))
+    await this.#queue.take(() =>
+      writeLossesInPlace(versionPath(folder, version), { loss, firstLoss: firstLoss() }),
+    )
   }
 
   /** Opens the bytes of a version's parameters, or returns null if they are not on disk. @throws StoreError */
@@ -136,7 +138,9 @@ export class Checkpointer implements BestStore {
    * @throws StoreError
    */
   async read(version: Version): Promise<Vector | undefined> {
-    return (await this.#queue.take(() => thetaIn(versionPath(this.parts.folder, version)))) ?? undefined
+    return (
+      (await this.#queue.take(() => checkpointVector(versionPath(this.parts.folder, version)))) ?? undefined
+    )
   }
 
   /** Returns the parameters of the newest offered version, from memory or else from disk. @throws StoreError */
@@ -228,11 +232,11 @@ export class Checkpointer implements BestStore {
     const values = await theta()
     const losses = { loss, firstLoss }
     if (values === undefined) {
-      await noteLosses(path, losses)
+      await writeLossesInPlace(path, losses)
       return existsSync(path) ? path : null
     }
     return whileKept(values, async () => {
-      const isOnDisk = (await holdsTheta(path, values)) && (await noteLosses(path, losses))
+      const isOnDisk = (await holdsTheta(path, values)) && (await writeLossesInPlace(path, losses))
       return isOnDisk ? path : this.parts.write(version, values, loss, firstLoss)
     })
   }

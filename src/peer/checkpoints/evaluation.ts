@@ -6,7 +6,7 @@ import { idOf, type Tokens } from '../../base/tokens.js'
 import { type Vector, whileKept } from '../../base/vectors.js'
 import { endsOf } from '../../data/special-tokens.js'
 import type { Answered, Report } from '../../protocol/core/reports.js'
-import { classifiedOf, rightOf } from '../../protocol/inner/exact-match.js'
+import { accuracyAsCounts, countCorrect } from '../../protocol/inner/exact-match.js'
 import type { Trainer, TrainerSetup } from '../../protocol/ports/trainer.js'
 import type { RecordOf } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
@@ -77,7 +77,7 @@ export class Evaluation {
    * Delays opening the engine, so that training has all cores for a while. With a large model, validating version 0
    * during the first step would double the wait for the first training loss.
    */
-  holdBack(ms: number): void {
+  delayOpening(ms: number): void {
     this.#notBeforeMs = this.now() + ms
   }
 
@@ -148,8 +148,8 @@ export class Evaluation {
     const { answers, ...measured } = await (await this.engine()).evaluate(theta, batches)
     const exact =
       answers && this.#hasShortAnswers
-        ? { right: rightOf(answers), of: answers.count }
-        : classifiedOf(measured)
+        ? { right: countCorrect(answers), of: answers.count }
+        : accuracyAsCounts(measured)
     return { ...measured, exact }
   }
 
@@ -163,7 +163,7 @@ export class Evaluation {
    *
    * @throws Error if that cannot be measured
    */
-  async compare(start: Vector, version: Version, theta: Vector): Promise<void> {
+  async reportDrift(start: Vector, version: Version, theta: Vector): Promise<void> {
     const { tokenizer } = this.dataset
     if (tokenizer === null) return
     // The initial model's answers are missing if version 0 was validated by another peer, or before a restart.

@@ -20,12 +20,12 @@ export interface BaseListener extends HubListener {
   rounding?(done: number): void
 }
 
-export const baseIn = (checkpoints: string): string => join(checkpoints, 'base.bin')
+export const basePathIn = (checkpoints: string): string => join(checkpoints, 'base.bin')
 
 /**
  * Writes a model to the cache as a frozen base. A model in a folder is quantized only once, as that can take minutes.
  */
-export function baseOf(
+export function cacheFrozenBase(
   { model, vocabulary, tensors, baseFolder }: WholeModel & { readonly baseFolder?: string },
   bits: BaseBits,
   listener?: BaseListener,
@@ -41,15 +41,15 @@ export function baseOf(
  * @param checkpoints the folder of the run's checkpoints
  * @throws UserError if the public model cannot be downloaded, or has different weights
  */
-export async function ownOrPublicBase(
+export async function findOrRebuildBase(
   frozen: FrozenBase,
   bits: BaseBits,
   checkpoints: string,
   listener?: BaseListener,
 ): Promise<string | null> {
-  const found = await findBase(frozen, baseIn(checkpoints))
+  const found = await findBase(frozen, basePathIn(checkpoints))
   if (found !== null || frozen.from === undefined) return found
-  const made = await baseOf(
+  const made = await cacheFrozenBase(
     await openPretrained(await ensureLocalModel(frozen.from, listener)),
     bits,
     listener,
@@ -69,11 +69,11 @@ export async function checkpointBase(
   bits: BaseBits,
   listener?: BaseListener,
 ): Promise<string> {
-  const path = await ownOrPublicBase(frozen, bits, dirname(checkpoint), listener)
+  const path = await findOrRebuildBase(frozen, bits, dirname(checkpoint), listener)
   if (path !== null) return path
   throw new UserError(
     'storage',
-    `${checkpoint} has only adapters, and their base model is missing or damaged: ${baseIn(dirname(checkpoint))}`,
+    `${checkpoint} has only adapters, and their base model is missing or damaged: ${basePathIn(dirname(checkpoint))}`,
     'copy base.bin there from the checkpoints of a peer that trained in the run',
   )
 }
@@ -83,7 +83,7 @@ export async function checkpointBase(
  * cleared. The file is linked, so it takes no extra space unless the cache is on another disk.
  */
 export async function keepBase(frozen: FrozenBase, checkpoints: string): Promise<void> {
-  const [kept, cached] = [baseIn(checkpoints), cachedBase(frozen)]
+  const [kept, cached] = [basePathIn(checkpoints), cachedBase(frozen)]
   if (frozen.from === undefined && !existsSync(kept) && existsSync(cached)) await copyToCache(kept, cached)
 }
 

@@ -6,7 +6,7 @@ import type { Report } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
 import { delegateOf } from '../../protocol/core/validation/delegating.js'
 import { RoundAborted } from '../../protocol/ports/trainer.js'
-import { isFineTune, isLastResult } from '../../protocol/recipe/choices.js'
+import { isFineTune, usesLastVersion } from '../../protocol/recipe/choices.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 import { reasonOf } from '../runtime/reason.js'
 import { Checkpointer } from './checkpointer.js'
@@ -21,7 +21,7 @@ export interface HeldRun {
 }
 
 export class Results {
-  readonly keeper: Checkpointer
+  readonly checkpointer: Checkpointer
   readonly #isBestResult: boolean
 
   /** @param held returns the running peer, or null until it has started */
@@ -32,8 +32,8 @@ export class Results {
     private readonly report: (report: Report) => void,
   ) {
     const validation = () => held()?.state.replica?.ledger.validation
-    this.#isBestResult = isFineTune(run.genesis.run, isWarm) && !isLastResult(run.genesis)
-    this.keeper = new Checkpointer({
+    this.#isBestResult = isFineTune(run.genesis.run, isWarm) && !usesLastVersion(run.genesis)
+    this.checkpointer = new Checkpointer({
       folder: run.folder,
       write: (...checkpoint) => writeCheckpoint(run, ...checkpoint),
       prune: () => pruneCheckpointsOf(run),
@@ -55,7 +55,7 @@ export class Results {
     // validation or checkpoint.
     if (!isPrivate(this.run.genesis.run))
       evaluation.showProgress(validated, async () => this.held()?.theta(version), options).catch(() => {})
-    this.keeper.validated(version, loss).catch(() => {})
+    this.checkpointer.validated(version, loss).catch(() => {})
   }
 
   /**
@@ -69,14 +69,14 @@ export class Results {
     const delegate = delegateOf(state)
     const isWriter = delegate === null ? lead !== null : delegate === setup.self.id
     const version = (this.#isBestResult ? result?.version : undefined) ?? replica?.applied
-    if (version === undefined || (!isWriter && setup.self.home === undefined)) return
-    const theta = (await this.held()?.theta(version)) ?? (await this.keeper.read(version))
+    if (version === undefined || (!isWriter && setup.self.siteDataset === undefined)) return
+    const theta = (await this.held()?.theta(version)) ?? (await this.checkpointer.read(version))
     if (theta === undefined) return
     await whileKept(theta, async () => {
       await evaluation.writeSample(version, theta, this.run.genesis.run.seed)
       if (!this.isWarm || this.run.tokenizer === null) return
       try {
-        await evaluation.compare(await start(), version, theta)
+        await evaluation.reportDrift(await start(), version, theta)
       } catch (error) {
         if (error instanceof RoundAborted) return
         const message = `The result was not compared with the model that the run began with: ${reasonOf(error)}`

@@ -26,10 +26,10 @@ export interface StoredModel extends PretrainedModel {
 }
 
 /** Whether a path is a transformers or PEFT folder, rather than one of skein's checkpoints. */
-export const isForeign = (location: string): boolean => isPeft(location) || isPretrained(location)
+export const isHuggingFaceFolder = (location: string): boolean => isPeft(location) || isPretrained(location)
 
 export const hasAdapters = async (location: string): Promise<boolean> =>
-  isForeign(location)
+  isHuggingFaceFolder(location)
     ? isPeft(location)
     : (await checkpointMetadata(await checkpointAt(location)))?.adapted !== undefined
 
@@ -44,7 +44,7 @@ export async function openStoredModel(location: string, listener?: BaseListener)
     adapted,
     tokenizer: name,
     specialTokens,
-  } = contentOf(await checkpointMetadata(path), path)
+  } = requireCheckpointedModel(await checkpointMetadata(path), path)
   const { vocabulary } = data
   const decoder = decoderOf(model, vocabulary)
   const { theta } = await loadCheckpoint(path, () => architectureOf(model, data, adapted?.adapter).layout)
@@ -69,7 +69,10 @@ export const mergedTensors = ({
     : merged(tensors, adapters.theta, decoderOf(model, vocabulary), adapters.adapter)
 
 /** @throws UserError if the metadata does not describe the model */
-export function contentOf(metadata: CheckpointMetadata | null, path: string): CheckpointedModel {
+export function requireCheckpointedModel(
+  metadata: CheckpointMetadata | null,
+  path: string,
+): CheckpointedModel {
   const known = checkpointedModel(metadata)
   if (known !== null) return known
   throw new UserError(

@@ -80,7 +80,7 @@ export function checkSizes(
   )
 }
 
-export function otherTokenizer({ from, tokenizer }: WarmStartRequest, stored: string): UserError {
+export function tokenizerMismatchError({ from, tokenizer }: WarmStartRequest, stored: string): UserError {
   const [own, other] = [tokenizer?.name ?? '', stored].map(shortName)
   return new UserError(
     'config',

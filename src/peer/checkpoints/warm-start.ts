@@ -24,13 +24,13 @@ import { cachedBase } from '../pretrained/base-file.js'
 import { ensureLocalModel, publicAddress } from '../pretrained/hub-model.js'
 import { decoderOf, thetaOf } from '../pretrained/pretrained.js'
 import { checkpointMetadata, loadCheckpoint } from './checkpoints.js'
-import { type BaseListener, baseOf } from './frozen-base.js'
+import { type BaseListener, cacheFrozenBase } from './frozen-base.js'
 import { baseModelIn, type Origin, originIn } from './origin.js'
 import { checkpointedModel } from './run-checkpoints.js'
 import {
   checkpointAt,
   hasAdapters,
-  isForeign,
+  isHuggingFaceFolder,
   mergedTensors,
   openStoredModel,
   type StoredModel,
@@ -39,7 +39,7 @@ import {
   checkAdapters,
   checkSizes,
   layoutOf,
-  otherTokenizer,
+  tokenizerMismatchError,
   type WarmStartRequest,
 } from './warm-start-checks.js'
 
@@ -71,7 +71,8 @@ export async function initialParameters(
 }
 
 /** Whether a stored model needs conversion for a full fine-tune, because it has another format or unmerged adapters. */
-const needsConversion = async (place: string): Promise<boolean> => isForeign(place) || hasAdapters(place)
+const needsConversion = async (place: string): Promise<boolean> =>
+  isHuggingFaceFolder(place) || hasAdapters(place)
 
 async function mergedParameters(stored: StoredModel, layout: Layout): Promise<Float32Array> {
   const { model, vocabulary } = stored
@@ -93,7 +94,9 @@ export async function warmStartOf(
   const start = await loadFirstVersion(run, dataset, listener)
   if (start === null) return {}
   const { place, theta, stored } = start
-  const origin = isForeign(place) ? null : originIn(await checkpointMetadata(await checkpointAt(place)))
+  const origin = isHuggingFaceFolder(place)
+    ? null
+    : originIn(await checkpointMetadata(await checkpointAt(place)))
   const { layout } = architectureOf(run.model, dataset.tokens, run.adapter)
   const isSameData = !isPrivate(run) && origin?.data?.content === dataset.manifest.content
   const nothingToForget = isSameData || isUntrained(theta, layout)
@@ -137,7 +140,7 @@ async function prepareFrozenBase(
     return frozen
   }
   const from = stored.baseFolder === undefined ? null : await publicAddress(stored.baseFolder, listener)
-  return { ...(await baseOf(stored, baseBits, listener)), ...(from !== null && { from }) }
+  return { ...(await cacheFrozenBase(stored, baseBits, listener)), ...(from !== null && { from }) }
 }
 
 /**
@@ -188,7 +191,7 @@ async function loadFirstVersion(
     return { place, theta: await loadMatchingCheckpoint(wanted) }
   const stored = await openStoredModel(place, listener)
   if (stored.tokenizer !== null && tokenizer !== null && !sameTokens(stored.tokenizer, tokenizer))
-    throw otherTokenizer(wanted, stored.tokenizer.name)
+    throw tokenizerMismatchError(wanted, stored.tokenizer.name)
   checkSizes(wanted, stored.model, { vocabulary: stored.vocabulary })
   if (adapter === undefined) return { place, stored, theta: await mergedParameters(stored, layoutOf(wanted)) }
   if (stored.adapters !== undefined) checkAdapters(wanted, adapter, stored.adapters.adapter)
@@ -213,7 +216,7 @@ async function loadMatchingCheckpoint(wanted: WarmStartRequest): Promise<Float32
     const { tokenizer } = wanted
     // Files from other programs have no metadata, so the names and shapes of the tensors have to be enough.
     if (metadata !== null && tokenizer !== null && metadata.tokenizer !== tokenizer.name)
-      throw otherTokenizer(wanted, metadata.tokenizer)
+      throw tokenizerMismatchError(wanted, metadata.tokenizer)
     const known = checkpointedModel(metadata)
     if (known !== null) checkSizes(wanted, known.model, known.data)
     if (known?.model.kind === 'gpt') storedLayout = layoutOf(known)

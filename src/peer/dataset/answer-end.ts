@@ -38,22 +38,27 @@ export async function withWritableEnd(
   const { tokens, tokenizer } = text.dataset
   const { warmStart, adapter, data } = written
   // Other sites may have conversations.
-  const mayAnswer = tokens.isOfAnswers || isPrivate(written)
+  const mayAnswer = tokens.masksPrompts || isPrivate(written)
   if (!mayAnswer || warmStart === undefined || adapter === undefined || tokenizer === null) return text
-  const head = await headOf(await ensureLocalModel(warmStart, listener), written, listener)
-  if (head === undefined) {
+  const outputLayer = await outputLayerOf(await ensureLocalModel(warmStart, listener), written, listener)
+  if (outputLayer === undefined) {
     listener.warn(
       `skein cannot read the output layer of ${warmStart}, and so cannot tell whether it can end an answer. If answers run on, start from an instruction-tuned model.`,
     )
     return text
   }
-  const template = await mendedTemplate(data.template ?? chatmlFor(tokenizer), tokenizer, head, listener)
+  const template = await mendedTemplate(
+    data.template ?? chatmlFor(tokenizer),
+    tokenizer,
+    outputLayer,
+    listener,
+  )
   return template === null ? text : load(withValues(written, { 'data.template': template }))
 }
 
-async function headOf(place: string, { model }: RunConfig, listener: CorpusListener) {
+async function outputLayerOf(place: string, { model }: RunConfig, listener: CorpusListener) {
   try {
-    return headAmong(
+    return outputLayerAmong(
       (await (isPretrained(place) ? readWeights(place) : openStoredModel(place, listener))).tensors,
     )
   } catch (error) {
@@ -67,11 +72,11 @@ async function headOf(place: string, { model }: RunConfig, listener: CorpusListe
 async function mendedTemplate(
   source: string,
   tokenizer: Tokenizer,
-  head: LazyTensor,
+  outputLayer: LazyTensor,
   listener: CorpusListener,
 ): Promise<string | null> {
   const isUntrained = async (id: number) =>
-    (await distinctness(head, id)) < leastDistinctness[endsOf(tokenizer).includes(id) ? 'eos' : 'mark']
+    (await distinctness(outputLayer, id)) < leastDistinctness[endsOf(tokenizer).includes(id) ? 'eos' : 'mark']
   const mark = templateOf(source).ending.trim()
   const id = singleToken(tokenizer, mark)
   if (id === null || !(await isUntrained(id))) return null
@@ -95,7 +100,7 @@ async function mendedTemplate(
 const nearby = 128
 
 /** The matrix with a row for each token that gives the logits; undefined if it has an unusual name. */
-const headAmong = (tensors: readonly LazyTensor[]): LazyTensor | undefined =>
+const outputLayerAmong = (tensors: readonly LazyTensor[]): LazyTensor | undefined =>
   [/\b(lm_head|embed_out)\.weight$/, /\b(embed_tokens|wte|word_embeddings|embeddings)\.weight$/]
     .map((pattern) => tensors.find(({ name, shape }) => pattern.test(name) && shape.length === 2))
     .find((tensor) => tensor !== undefined)
@@ -104,10 +109,10 @@ const headAmong = (tensors: readonly LazyTensor[]): LazyTensor | undefined =>
  * How far a token's row is from the closest other one, where 1 is usual between ordinary tokens. Pretraining pushes
  * the output rows of all unseen tokens the same way, so they end up almost equal and the model cannot single one out.
  */
-async function distinctness(head: LazyTensor, token: number): Promise<number> {
-  const ordinary = await rowsAround(head, head.shape[0] >> 1)
+async function distinctness(outputLayer: LazyTensor, token: number): Promise<number> {
+  const ordinary = await rowsAround(outputLayer, outputLayer.shape[0] >> 1)
   const usual = median(ordinary.slice(1).map((row, i) => distance(row, ordinary[i])))
-  const others = await rowsAround(head, token)
+  const others = await rowsAround(outputLayer, token)
   const [own] = others.splice(Math.min(token, nearby), 1)
   return own === undefined ? 0 : Math.min(...others.map((row) => distance(own, row))) / usual
 }

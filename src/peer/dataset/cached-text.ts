@@ -121,7 +121,7 @@ const keptIn = (
     train: { path, begin: 0, length: trainTokens, ...(isWide && { isWide }) },
     heldOut: { path, begin: trainTokens, length: heldOutTokens, ...(isWide && { isWide }) },
     vocabulary,
-    ...(isOfAnswers && { isOfAnswers }),
+    ...(isOfAnswers && { masksPrompts: isOfAnswers }),
     ...(heldOutBy && { heldOutBy }),
   },
   content,
@@ -161,7 +161,7 @@ async function make(
       trainTokens: train.length,
       heldOutTokens: heldOut.length,
       ...(hasWideTokens(train) && { isWide: true }),
-      ...(split.isOfAnswers && { isOfAnswers: true }),
+      ...(split.masksPrompts && { isOfAnswers: true }),
       heldOutBy: split.heldOutBy,
     }
     await writeFileAtomically(note, [new TextEncoder().encode(JSON.stringify(known))])

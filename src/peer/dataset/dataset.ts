@@ -24,7 +24,7 @@ import { splitCorpus } from '../../data/split.js'
 import { summarize, summarizePart } from '../../data/summary.js'
 import { textCacheFolder } from '../../data/text-builder.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
-import { someConversations } from '../../protocol/inner/conversations.js'
+import { sampleConversations } from '../../protocol/inner/conversations.js'
 import type { CorpusSummary } from '../../protocol/ports/corpus-summary.js'
 import type { TokenSplit } from '../../protocol/ports/trainer.js'
 import type { DataManifest, Genesis, Packing } from '../../protocol/swarmfile/genesis.js'
@@ -91,7 +91,7 @@ export async function loadDataset(
     texts,
   )
   const { ensureShard } = read
-  if (!read.tokens.isOfAnswers || rules < 3 || known === 'none') {
+  if (!read.tokens.masksPrompts || rules < 3 || known === 'none') {
     for (const look of looks) listener.found?.(look)
     return read
   }
@@ -112,7 +112,7 @@ export async function loadDataset(
   const look = withTooLong(looks[0], fit, run)
   const hasLabels = () => {
     const part = openTokens(ensureShard === undefined ? tokens.train : tokens.heldOut)
-    return areLabels(someConversations(part, fit.packing.context), read.tokenizer!)
+    return areLabels(sampleConversations(part, fit.packing.context), read.tokenizer!)
   }
   const packing = known ?? {
     ...fit.packing,

@@ -43,8 +43,8 @@ export function fittedRun(written: RunConfig, dataset: Dataset, isTimed = false)
     context: predictionsOf(written.model),
   })
   if (isSmall) checkShards(dataset, run.data.shards)
-  const { pass, model, tokensPerStep } = runFigures({ run }, dataset)
-  return fitToLength({ run, parameters: model.layout.size, tokensPerStep }, pass, tokens.packing)
+  const { epochPlan, model, tokensPerStep } = runFigures({ run }, dataset)
+  return fitToLength({ run, parameters: model.layout.size, tokensPerStep }, epochPlan, tokens.packing)
 }
 
 function checkShards({ tokens: { train, packing }, source }: Dataset, shards: number): void {

@@ -8,13 +8,13 @@ import { templateOf } from '../../data/chat/template.js'
 import { endsOf } from '../../data/special-tokens.js'
 import type { Tokenizer } from '../../data/tokenizer.js'
 import { shardAt } from '../../protocol/inner/batches.js'
-import { someConversations } from '../../protocol/inner/conversations.js'
+import { sampleConversations } from '../../protocol/inner/conversations.js'
 import { answerSpans } from '../../protocol/inner/exact-match.js'
 import { sizesOf } from '../../protocol/inner/muon-work.js'
 import { sharedSlots } from '../../protocol/inner/packed-row.js'
 import { MAX_REPLAYED, type ReplayScript, type ReplaySetup } from '../../protocol/inner/replay.js'
 import type { TrainerSetup } from '../../protocol/ports/trainer.js'
-import { passOf } from '../../protocol/recipe/epochs.js'
+import { planEpochs } from '../../protocol/recipe/epochs.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { LANES } from '../../training/engine/generation/lanes.js'
 import { predictionsOf } from '../../training/model/config.js'
@@ -42,7 +42,7 @@ export function replaySetup(
 ): ReplaySetup {
   const context = predictionsOf(run.model)
   const { length: end } = shardAt(train.length, 0, run.data.shards)
-  const data = packing === undefined ? [] : someConversations(openTokens(train), context, end)
+  const data = packing === undefined ? [] : sampleConversations(openTokens(train), context, end)
   const wording = chatWording(run, tokenizer, data) ?? plainWording(tokenizer, context)
   const steps = expectedSteps(run, sum(scheduleSteps), packing ?? { rows: train.length / context })
   const wanted = LANES * Math.ceil((pool.perRow * steps * run.inner.batch) / LANES)
@@ -75,7 +75,7 @@ export function expectedSteps(
   { rows, answerTokens }: { readonly rows: number; readonly answerTokens?: number },
 ): number {
   const limit = inner.scheduleSteps ?? stop.steps ?? stop.tokens ?? stop.epochs ?? stop.versions
-  const { steps, auto } = passOf(rows / inner.batch, answerTokens, true)
+  const { steps, auto } = planEpochs(rows / inner.batch, answerTokens, true)
   return limit === undefined ? auto * steps : scheduled
 }
 

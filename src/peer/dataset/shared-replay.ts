@@ -3,7 +3,7 @@
 import { z } from 'zod'
 import type { PeerId } from '../../base/ids.js'
 import { idOf } from '../../base/tokens.js'
-import { int8Ranges, type Replayed, targetsIn } from '../../protocol/inner/packed-row.js'
+import { int8Ranges, type ReplaySample, targetsIn } from '../../protocol/inner/packed-row.js'
 import { MAX_REPLAYED } from '../../protocol/inner/replay.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
 import type { TrainerSetup } from '../../protocol/ports/trainer.js'
@@ -18,10 +18,10 @@ type Run = Pick<Genesis, 'run' | 'founder'>
 const isShared = ({ run }: Run): boolean => !isPrivate(run) && run.startPeers === 1
 
 /** What this peer serves; null if nothing. An empty list tells joiners that it has finished without any. */
-export const offeredReplay = ({ run }: Run, replayed?: readonly Replayed[]): Uint8Array | null =>
+export const offeredReplay = ({ run }: Run, replayed?: readonly ReplaySample[]): Uint8Array | null =>
   isPrivate(run) || replayed === undefined ? null : encodeReplay(replayed)
 
-export function encodeReplay(replayed: readonly Replayed[]): Uint8Array {
+export function encodeReplay(replayed: readonly ReplaySample[]): Uint8Array {
   return encode(
     replayed.map(({ tokens, means, int8 }) => ({
       tokens: [...tokens],
@@ -66,7 +66,7 @@ export async function fetchReplay(
   replay: TrainerSetup['replay'],
   vocabulary: number,
   note: (message: string) => void = () => {},
-): Promise<Replayed[] | undefined> {
+): Promise<ReplaySample[] | undefined> {
   const founder = mesh.peers().filter((peer) => peer === genesis.founder)
   if (replay === undefined || !isShared(genesis) || founder.length === 0) return undefined
   const { atMost, decoded } = replayDecoder(replay, vocabulary)
@@ -95,7 +95,7 @@ export async function fetchFinishedReplay(
   donors: readonly PeerId[],
   replay: NonNullable<TrainerSetup['replay']>,
   vocabulary: number,
-): Promise<Replayed[] | undefined> {
+): Promise<ReplaySample[] | undefined> {
   const { atMost, decoded } = replayDecoder(replay, vocabulary)
   for (const donor of donors.slice(0, maxDonors)) {
     const found = await mesh

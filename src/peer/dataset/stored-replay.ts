@@ -2,7 +2,7 @@
 
 import { readFile } from 'node:fs/promises'
 import { sha256 } from '../../base/node/sha256.js'
-import type { Replayed } from '../../protocol/inner/packed-row.js'
+import type { ReplaySample } from '../../protocol/inner/packed-row.js'
 import type { TrainerSetup } from '../../protocol/ports/trainer.js'
 import { writeFileAtomically } from '../store/atomic.js'
 import { encodeReplay, replayDecoder } from './shared-replay.js'
@@ -15,7 +15,7 @@ const sealOf = ({ script }: Setup, body: Uint8Array): Buffer =>
 
 const SEAL_BYTES = 32
 
-export function saveReplay(path: string, setup: Setup, replayed: readonly Replayed[]): Promise<void> {
+export function saveReplay(path: string, setup: Setup, replayed: readonly ReplaySample[]): Promise<void> {
   const body = encodeReplay(replayed)
   return writeFileAtomically(path, [sealOf(setup, body), body])
 }
@@ -25,7 +25,7 @@ export async function loadReplay(
   path: string,
   setup: Setup,
   vocabulary: number,
-): Promise<Replayed[] | undefined> {
+): Promise<ReplaySample[] | undefined> {
   try {
     const bytes = await readFile(path)
     const body = bytes.subarray(SEAL_BYTES)

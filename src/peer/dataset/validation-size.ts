@@ -2,7 +2,7 @@
 import { openSplit } from '../../base/node/token-file.js'
 import { sum } from '../../base/statistics.js'
 import { heldOutRows } from '../../protocol/inner/batches.js'
-import { readingOf } from '../../protocol/inner/reading.js'
+import { createDataLoader } from '../../protocol/inner/reading.js'
 import { recordCount } from '../../protocol/inner/sample-records.js'
 import type { ValidationSize } from '../../protocol/ports/corpus-summary.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
@@ -17,7 +17,7 @@ export function validationSize(
   const { heldOut, packing, sample } = tokens
   if (isUnread || heldOut.length === 0) return undefined
   if (packing !== undefined) {
-    const batches = readingOf(openSplit(tokens), rowLength).heldOut(inner.batch, validation.batches)
+    const batches = createDataLoader(openSplit(tokens), rowLength).heldOut(inner.batch, validation.batches)
     const counts = Array.from(
       { length: batches.count },
       (_, at) => batches.conversationsAt!(at).flat().length,

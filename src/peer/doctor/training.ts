@@ -21,7 +21,7 @@ import { baseBytes, baseLayout } from '../../training/model/adapters/base-layout
 import { isOfLanguage, predictionsOf } from '../../training/model/config.js'
 import { architectureOf, type DataShape } from '../../training/model/kinds.js'
 import { checkDataset, loadDataset, readerVersionOf } from '../dataset/dataset.js'
-import { noOwnText } from '../dataset/home-text.js'
+import { noOwnText } from '../dataset/site-dataset.js'
 import { isMissingHere } from '../join/local-text.js'
 import { basesFolder } from '../pretrained/base-file.js'
 import { decoderOf } from '../pretrained/pretrained.js'

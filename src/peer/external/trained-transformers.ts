@@ -12,7 +12,7 @@ import {
   transformersTrainer,
 } from '../../training/external/transformers-trainer.js'
 import { type Tensors, tensorDifference, tensorsSchema } from '../../training/model/external.js'
-import { thetaIn } from '../checkpoints/checkpoint-file.js'
+import { checkpointVector } from '../checkpoints/checkpoint-file.js'
 import { readJson } from '../pretrained/pretrained.js'
 import { baseOfCheckpoints, type TransformersBase } from './transformers-model.js'
 
@@ -28,7 +28,7 @@ export async function loadTransformersCheckpoint(
 ) {
   const base = await baseOfCheckpoints(dirname(path), listener)
   const tensors = tensorsSchema.parse(await readJson(join(dirname(path), 'tensors.json')))
-  const theta = await thetaIn(path)
+  const theta = await checkpointVector(path)
   if (theta === null)
     throw new UserError('storage', `${path} is not a checkpoint`, 'use another one of the run')
   return { theta: await wholeOf(theta), transformers: { ...base, tensors } }

@@ -87,7 +87,7 @@ export class RunHistory {
     await this.#stopWriting()
     const { leader, replicas } = this.#donors()
     const { lead, setup } = states().at(-1)!
-    const members = lead === null || isCrowd(lead.head, setup) ? [] : presentMembers(lead.head)
+    const members = lead === null || isCrowd(lead.proposed, setup) ? [] : presentMembers(lead.proposed)
     const expected = members.flatMap(({ id, role }) => (role === 'worker' ? [] : id))
     const delegate = delegateOf(states()[0])
     await this.#exchange.finish(

@@ -10,7 +10,7 @@ import { builtinName } from '../../data/corpus.js'
 import { isHubReference, withoutRevision } from '../../data/hub/reference.js'
 import { isBuiltinTokenizer } from '../../data/open-tokenizer.js'
 import type { Hello, HelloAnswer } from '../../protocol/ports/mesh.js'
-import { isChosen } from '../../protocol/recipe/choices.js'
+import { recipeChooses } from '../../protocol/recipe/choices.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
 import { withoutLayout } from '../../protocol/swarmfile/data-layout.js'
 import { valuesBefore, withValues } from '../../protocol/swarmfile/fitted.js'
@@ -49,10 +49,10 @@ export function foundRun(
 ): Genesis {
   const { name, clusters } = swarm
   const genesis = { format: 1, name, run: portableRun(run), data, clusters, founder } as const
-  const heads = swarm.run.hierarchy === undefined ? {} : { heads: headsOf(swarm) }
+  const founders = swarm.run.hierarchy === undefined ? {} : { heads: clusterFoundersOf(swarm) }
   const written = valuesBefore(swarm.run, run)
   const fitted = Object.keys(written).length === 0 ? {} : { written }
-  return { ...genesis, ...start, ...heads, ...fitted, nonce: randomUUID() }
+  return { ...genesis, ...start, ...founders, ...fitted, nonce: randomUUID() }
 }
 
 /** The genesis with a stop rule that replaces the file's; unchanged for null. */
@@ -60,11 +60,11 @@ export const withStopRule = (genesis: Genesis, stop: StopConfig | null): Genesis
   stop === null ? genesis : { ...genesis, run: { ...genesis.run, stop }, stopOfFile: genesis.run.stop }
 
 /** The first peer of each cluster founds its own swarm. */
-function headsOf({ clusters, peers }: SwarmFile): Record<string, string> {
+function clusterFoundersOf({ clusters, peers }: SwarmFile): Record<string, string> {
   return Object.fromEntries(
     clusters.flatMap(({ name }) => {
-      const head = peers.find(({ cluster }) => cluster === name)
-      return head === undefined ? [] : [[name, head.name]]
+      const founder = peers.find(({ cluster }) => cluster === name)
+      return founder === undefined ? [] : [[name, founder.name]]
     }),
   )
 }
@@ -157,7 +157,7 @@ export function withModelOfRun(genesis: Genesis, swarm: SwarmFile): SwarmFile {
     ...run.data,
     tokenizer,
   }
-  const { method } = isChosen(run, 'inner.method') ? inner : run.inner
+  const { method } = recipeChooses(run, 'inner.method') ? inner : run.inner
   return { ...swarm, run: { ...run, model, data, stop, inner: { ...run.inner, method } } }
 }
 

@@ -5,7 +5,7 @@ import { UserError } from '../../base/user-error.js'
 import type { BulkContent } from '../../protocol/ports/mesh.js'
 import type { BaseBits } from '../../protocol/swarmfile/adapter-schema.js'
 import type { FrozenBase } from '../../protocol/swarmfile/base-model.js'
-import { baseIn, baseOf, ownOrPublicBase } from '../checkpoints/frozen-base.js'
+import { basePathIn, cacheFrozenBase, findOrRebuildBase } from '../checkpoints/frozen-base.js'
 import { openStoredModel } from '../checkpoints/stored-model.js'
 import { corpusReports } from '../dataset/corpus-reports.js'
 import { askMembers, type CorpusFetch } from '../dataset/fetched-corpus.js'
@@ -27,7 +27,7 @@ export interface BaseFetch extends CorpusFetch {
 /** @returns its path @throws UserError if nobody provides it */
 export async function localBase(frozen: FrozenBase, bits: BaseBits, wanted: BaseFetch): Promise<string> {
   const { paths, reporter, stop } = wanted
-  const found = await findBase(frozen, baseIn(paths.checkpoints))
+  const found = await findBase(frozen, basePathIn(paths.checkpoints))
   if (found !== null) return found
   const path = cachedBase(frozen)
   await ensureFolder(dirname(path))
@@ -52,8 +52,12 @@ async function fromModel(
 ): Promise<string | null> {
   const listener = { ...corpusReports(reporter, stop), hasOtherSource: true }
   if (own !== undefined && (await findBase(frozen)) === null)
-    await baseOf(await openStoredModel(await ensureLocalModel(own, listener), listener), bits, listener)
-  return ownOrPublicBase(frozen, bits, paths.checkpoints, listener)
+    await cacheFrozenBase(
+      await openStoredModel(await ensureLocalModel(own, listener), listener),
+      bits,
+      listener,
+    )
+  return findOrRebuildBase(frozen, bits, paths.checkpoints, listener)
 }
 
 async function fromMembers(frozen: FrozenBase, wanted: BaseFetch): Promise<string> {

@@ -26,7 +26,7 @@ import {
 } from '../dataset/fetched-corpus.js'
 import { shardsFromMembers } from '../dataset/fetched-shards.js'
 import type { FittedText } from '../dataset/fitted-run.js'
-import { loadOwnText, unfitted } from '../dataset/home-text.js'
+import { loadOwnText, unfitted } from '../dataset/site-dataset.js'
 import { emptyDataset, needsNoData } from '../holder.js'
 import type { PeerOptions } from '../options/peer-options.js'
 import type { Reporter } from '../reporter.js'

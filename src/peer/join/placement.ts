@@ -136,7 +136,7 @@ export function placementAnswers({
     const [state, own] = [states().at(0), states().at(-1)]
     const hasBegun = founds || (own?.term ?? 0) > 0
     if (request.kind === 'found' && request.cluster === cluster && hasBegun) return { kind: 'taken' }
-    const ledger = isFlat || state?.setup.isUpper ? state?.lead?.head : undefined
+    const ledger = isFlat || state?.setup.isUpper ? state?.lead?.proposed : undefined
     const decides = state === undefined ? founds : ledger !== undefined
     if (!decides || isFlat !== (request.kind === 'group')) return { kind: 'referral', ...leader() }
 

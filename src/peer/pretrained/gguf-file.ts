@@ -63,7 +63,7 @@ export async function* encodeGguf(
     ...Object.fromEntries(Object.entries(known).map(([key, value]) => [key, entryOf(value)])),
   } as GGUFTypedMetadata
   // Unaligned, because the tensor descriptions follow immediately.
-  const head = serializeGgufMetadata(metadata, { alignment: 1 })
+  const header = serializeGgufMetadata(metadata, { alignment: 1 })
   let offset = 0
   const placed = tensors.map((tensor) => {
     const type = typeOf(tensor, precision)
@@ -72,8 +72,8 @@ export async function* encodeGguf(
     return { tensor, type, at }
   })
   const infos = placed.map(({ tensor, type, at }) => infoOf(tensor, types[type].id, at))
-  const length = head.length + infos.reduce((sum, info) => sum + info.length, 0)
-  yield head
+  const length = header.length + infos.reduce((sum, info) => sum + info.length, 0)
+  yield header
   yield* infos
   yield new Uint8Array(aligned(length) - length)
   for (const { tensor, type } of placed) {

@@ -15,8 +15,8 @@ import type { Manifest, Part } from '../../protocol/core/ledger/manifest.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { codecNamed } from '../../protocol/vectors/codec.js'
 import { cosine, Sketcher } from '../../protocol/vectors/sketch.js'
-import type { Coded } from './coding.js'
-import { decoded } from './contents.js'
+import type { EncodedGradient } from './coding.js'
+import { decodeLazily } from './contents.js'
 import type { Dispatch } from './driver.js'
 import { formatProblem, type PayloadFormat, payloadProblem } from './payload-check.js'
 import { reasonOf } from './reason.js'
@@ -64,7 +64,7 @@ export class Aggregates {
   /** Two buffers, which alternate between the current residual and the next. */
   readonly #residualBuffers: WritableVector[] = []
   /** The average that awaits its verdict. Its residual replaces `#residual` only if it is applied. */
-  #latest: { readonly assignment: AssignmentId; readonly coded: Coded } | null = null
+  #latest: { readonly assignment: AssignmentId; readonly coded: EncodedGradient } | null = null
   readonly #queue = new SerialQueue()
 
   constructor(private readonly parts: AggregateParts) {}
@@ -91,7 +91,7 @@ export class Aggregates {
   }
 
   held(hash: Hash): Uint8Array | null {
-    return this.#latest?.coded.cut.payload === hash ? this.#latest.coded.payload : null
+    return this.#latest?.coded.chunkLayout.payload === hash ? this.#latest.coded.payload : null
   }
 
   forget(assignment: AssignmentId, outcome: Verdict['kind'] | null): void {
@@ -119,7 +119,7 @@ export class Aggregates {
       throw new Error(
         `${assignment}: it moves the parameters over ${maxNormRatio} times as far as this machine's own`,
       )
-    const values = decoded(payload, format.parameters, codecNamed(format.codecs, manifest.codec))
+    const values = decodeLazily(payload, format.parameters, codecNamed(format.codecs, manifest.codec))
     return { ...part, values, sketch: sketcher?.sketch() }
   }
 
@@ -137,7 +137,7 @@ export class Aggregates {
         (await coding.newVector?.(format.parameters)) ?? new Float32Array(format.parameters),
       )
     this.#latest = null
-    const coded = await coding.code({
+    const coded = await coding.encode({
       gradient: weightedMean(team),
       residual: this.#residual,
       into: this.#residualBuffers.find((vector) => vector !== this.#residual),
@@ -146,7 +146,7 @@ export class Aggregates {
       feedback: compression.feedback,
     })
     this.#latest = { assignment: own.assignment, coded }
-    return { ...own, ...coded.cut, norm: coded.norm, parts }
+    return { ...own, ...coded.chunkLayout, norm: coded.norm, parts }
   }
 }
 

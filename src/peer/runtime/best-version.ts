@@ -13,7 +13,7 @@ import { awaitsLoss } from '../../protocol/core/needed-versions.js'
 import type { PeerState } from '../../protocol/core/state.js'
 import { isValidator } from '../../protocol/core/validation/measuring.js'
 import type { BulkContent } from '../../protocol/ports/mesh.js'
-import { decoded, release } from './contents.js'
+import { decodeLazily, release } from './contents.js'
 import type { Dispatch } from './driver.js'
 import { vectorBytes } from './payload-check.js'
 import { reasonOf } from './reason.js'
@@ -194,6 +194,6 @@ export class BestVersion {
     if (own !== undefined) return (await digestOf(own)) === digest
     const stored = await this.open(version)
     if (stored === null) return true
-    return (await digestOf(decoded(stored, parameters)).finally(() => release(stored))) === digest
+    return (await digestOf(decodeLazily(stored, parameters)).finally(() => release(stored))) === digest
   }
 }

@@ -9,17 +9,17 @@ import { ContentHasher } from '../../base/node/content-name.js'
 import { inSlices } from '../../base/slices.js'
 import { sliceOf, type Vector, whileKept } from '../../base/vectors.js'
 import type { EffectOf } from '../../protocol/core/events.js'
-import type { Link } from '../../protocol/core/ledger/broadcast.js'
+import type { BroadcastLink } from '../../protocol/core/ledger/broadcast.js'
 import { deltasKept } from '../../protocol/core/ledger/broadcast.js'
 import type { BulkContent, Fetched } from '../../protocol/ports/mesh.js'
 import { type Codec, type CodecName, codecNamed } from '../../protocol/vectors/codec.js'
 import { fp32 } from '../../protocol/vectors/fp32.js'
 import { bytesUnder, firstNonFinite } from '../../protocol/vectors/vector.js'
-import { decoded, NamedRoom, type NewRoom, release } from './contents.js'
+import { ContentCache } from './content-cache.js'
+import { type AllocateContent, decodeLazily, HashingWriter, release } from './contents.js'
 import type { Dispatch } from './driver.js'
 import { reasonOf } from './reason.js'
-import { heldAt } from './rounds.js'
-import { Shelf } from './shelf.js'
+import { requireTheta } from './rounds.js'
 import type { World } from './world.js'
 
 /**
@@ -30,7 +30,7 @@ const broadcastsKept = 3
 export interface BroadcastTools {
   /** All codecs, because the downlink may use a codec that contributions do not. */
   readonly codecs: ReadonlyMap<CodecName, Codec>
-  readonly newRoom: NewRoom
+  readonly newRoom: AllocateContent
   readonly world: Pick<World, 'yieldToEventLoop'>
 }
 
@@ -40,16 +40,16 @@ export interface BroadcastParts extends BroadcastTools {
 }
 
 export class Broadcasts {
-  readonly #broadcasts = new Shelf(broadcastsKept)
+  readonly #broadcasts = new ContentCache(broadcastsKept)
   /** Extra deltas are cached, because a slow worker may still need the oldest when newer ones are added. */
-  readonly #deltas = new Shelf(deltasKept + broadcastsKept)
+  readonly #deltas = new ContentCache(deltasKept + broadcastsKept)
 
   constructor(private readonly parts: BroadcastParts) {}
 
   make(effect: EffectOf<'make-broadcast'>): void {
     const { term, version } = effect
     const make = async () => {
-      const theta = await heldAt(version, () => this.parts.theta(version))
+      const theta = await requireTheta(version, () => this.parts.theta(version))
       return whileKept(theta, () => this.#computeNext(theta, effect))
     }
     void make()
@@ -71,7 +71,7 @@ export class Broadcasts {
   async #computeNext(
     theta: Vector,
     { digest, from, codec: name }: EffectOf<'make-broadcast'>,
-  ): Promise<Link> {
+  ): Promise<BroadcastLink> {
     const { codecs, newRoom, world } = this.parts
     const { length } = theta
     const codec = codecNamed(codecs, name)
@@ -83,16 +83,16 @@ export class Broadcasts {
           : this.#broadcasts.open(from)
     if (from !== null && before === null) throw new Error('the previous one is gone')
     const thetaHasher = new ContentHasher(fp32.encodedBytes(length))
-    const buffers: NamedRoom[] = []
+    const buffers: HashingWriter[] = []
     try {
-      buffers.push(new NamedRoom(newRoom, fp32.encodedBytes(length)))
-      if (before !== null) buffers.push(new NamedRoom(newRoom, codec.encodedBytes(length)))
+      buffers.push(new HashingWriter(newRoom, fp32.encodedBytes(length)))
+      if (before !== null) buffers.push(new HashingWriter(newRoom, codec.encodedBytes(length)))
       const [whole, delta] = buffers
       await inSlices(world, length, async (start, end) => {
         const values = await sliceOf(theta, start, end)
         thetaHasher.update(bytesUnder(values))
         if (before === null) return whole.append(bytesUnder(values))
-        const old = await sliceOf(decoded(before, length), start, end)
+        const old = await sliceOf(decodeLazily(before, length), start, end)
         const difference = values.map((value, i) => value - old[i])
         if (firstNonFinite(difference) >= 0) throw new Error('it has moved too far')
         const bytes = codec.encode(difference)
@@ -128,15 +128,15 @@ function addVectors(values: Float32Array, change: Float32Array): Float32Array {
  *
  * @throws Error if the result does not match `digest`
  */
-export async function afterDeltas(
+export async function applyDeltas(
   start: Vector,
   deltas: readonly { readonly content: Uint8Array | BulkContent; readonly codec: CodecName }[],
   digest: Hash,
   { codecs, newRoom, world }: BroadcastTools,
 ): Promise<Fetched> {
   const { length } = start
-  const changes = deltas.map(({ content, codec }) => decoded(content, length, codecNamed(codecs, codec)))
-  const whole = new NamedRoom(newRoom, fp32.encodedBytes(length))
+  const changes = deltas.map(({ content, codec }) => decodeLazily(content, length, codecNamed(codecs, codec)))
+  const whole = new HashingWriter(newRoom, fp32.encodedBytes(length))
   try {
     await inSlices(world, length, async (from, to) => {
       let values = await sliceOf(start, from, to)

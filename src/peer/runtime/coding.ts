@@ -13,7 +13,7 @@ import type { ChunkLayout } from '../../protocol/wire/chunks.js'
 import type { World } from './world.js'
 
 /** A round's pseudo-gradient before compression. */
-export interface Uncoded {
+export interface EncodeRequest {
   readonly gradient: Vector
   /** The compression error of earlier rounds, which is added to the pseudo-gradient, or null if there is none. */
   readonly residual: Vector | null
@@ -29,9 +29,9 @@ export interface Uncoded {
 }
 
 /** A compressed pseudo-gradient, and the residual that the worker keeps. */
-export interface Coded {
+export interface EncodedGradient {
   readonly payload: Uint8Array
-  readonly cut: ChunkLayout
+  readonly chunkLayout: ChunkLayout
   /** Norm of the decoded values. */
   readonly norm: number
   /** The accumulated compression error, or null if all encoding has been lossless. */
@@ -39,14 +39,17 @@ export interface Coded {
 }
 
 /** A worker's encoder, and the allocator for its residuals. */
-export interface Coding {
-  readonly code: (uncoded: Uncoded) => Promise<Coded>
+export interface GradientEncoder {
+  readonly encode: (uncoded: EncodeRequest) => Promise<EncodedGradient>
   /** Allocates a buffer for a residual. Without this function, residuals are kept in memory. */
   readonly newVector?: (length: number) => Promise<WritableVector>
 }
 
 /** @throws Error if the pseudo-gradient or its encoded form is not finite */
-export async function code(uncoded: Uncoded, world: Pick<World, 'yieldToEventLoop'>): Promise<Coded> {
+export async function encodeGradient(
+  uncoded: EncodeRequest,
+  world: Pick<World, 'yieldToEventLoop'>,
+): Promise<EncodedGradient> {
   const { gradient, residual, codec: name, density, feedback, fragment = wholeVector(gradient) } = uncoded
   const codec = codecNamed(codecsOf({ codec: name, density }), name)
   const isExact = residual === null && name === 'fp32' && lengthOf(fragment) === gradient.length
@@ -75,6 +78,11 @@ export async function code(uncoded: Uncoded, world: Pick<World, 'yieldToEventLoo
     })
   if (!Number.isFinite(squares))
     throw new Error('the pseudo-gradient is too large to be encoded; it is not sent')
-  const cut = { payload: hasher.name(), bytes, chunkBytes: chunkBytesOf(bytes), chunks: hasher.chunks() }
-  return { payload, cut, norm: Math.sqrt(squares), residual: after }
+  const chunkLayout = {
+    payload: hasher.name(),
+    bytes,
+    chunkBytes: chunkBytesOf(bytes),
+    chunks: hasher.chunks(),
+  }
+  return { payload, chunkLayout, norm: Math.sqrt(squares), residual: after }
 }

@@ -10,24 +10,24 @@ import { bytesUnder } from '../../protocol/vectors/vector.js'
 import type { World } from './world.js'
 
 /** A writable buffer of fixed size. */
-export interface Room {
+export interface WritableContent {
   readonly content: Fetched
   write(bytes: Uint8Array, at: number): void
 }
-export type NewRoom = (bytes: number) => Room
+export type AllocateContent = (bytes: number) => WritableContent
 
-export const roomInMemory: NewRoom = (length) => {
+export const allocateInMemory: AllocateContent = (length) => {
   const content = new Uint8Array(length)
   return { content, write: (bytes, at) => content.set(bytes, at) }
 }
 
 /** Fills a buffer sequentially while computing the hash that names its content. */
-export class NamedRoom {
-  readonly #room: Room
+export class HashingWriter {
+  readonly #room: WritableContent
   readonly #hasher: ContentHasher
   #written = 0
 
-  constructor(newRoom: NewRoom, bytes: number) {
+  constructor(newRoom: AllocateContent, bytes: number) {
     this.#room = newRoom(bytes)
     this.#hasher = new ContentHasher(bytes)
   }
@@ -60,7 +60,7 @@ export const release = (content: Content): void => asContent(content).close?.()
 /**
  * Returns a vector that decodes a payload lazily. Each slice that is read must begin at a block boundary of the codec.
  */
-export const decoded = (content: Content, length: number, codec: Codec = fp32): Vector => ({
+export const decodeLazily = (content: Content, length: number, codec: Codec = fp32): Vector => ({
   length,
   read: async (from, to) =>
     codec.decode(await asContent(content).read(codec.encodedBytes(from), codec.encodedBytes(to)), to - from),

@@ -47,7 +47,7 @@ export class Contributions {
   ) {}
 
   /** Whether a contribution to this run may have this format and size. */
-  fits(manifest: Manifest): boolean {
+  hasValidFormat(manifest: Manifest): boolean {
     return formatProblem(manifest, this.format) === null
   }
 
@@ -123,7 +123,7 @@ export class Contributions {
   }
 
   /** Stores a payload that this peer itself made from the outer state. It is durable once this resolves. */
-  own(payload: Hash, bytes: Uint8Array): Promise<void> {
+  storeOwn(payload: Hash, bytes: Uint8Array): Promise<void> {
     this.#cache(payload, bytes)
     return this.#storeAndReport(payload, bytes, { type: 'payload-held', payload })
   }

@@ -34,7 +34,7 @@ export interface ServedThetas {
    */
   theta(version: Version): Promise<Vector | undefined>
   /** Returns a version's parameters as the bytes that are sent to other peers. */
-  givenTheta(version: Version): Promise<Uint8Array | BulkContent | undefined>
+  thetaBytes(version: Version): Promise<Uint8Array | BulkContent | undefined>
 }
 
 export interface ExecutorParts {
@@ -181,17 +181,17 @@ export class Executor {
     const { states, contributions, rounds, apart, duties, broadcasts, fetches } = this.parts
     switch (name.kind) {
       case 'theta':
-        await fetches.arrival(name.version)
-        return (await states.givenTheta(name.version)) ?? this.parts.best.open(name.version)
+        await fetches.waitForArrival(name.version)
+        return (await states.thetaBytes(name.version)) ?? this.parts.best.open(name.version)
       case 'filler':
         return new Uint8Array(name.bytes)
       case 'snapshot':
         return duties.encodedSnapshot(name.version)
       case 'payload':
-        await fetches.arrival(name.hash)
+        await fetches.waitForArrival(name.hash)
         return (
           broadcasts.open(name.hash) ??
-          (await fetches.passedOn(name.hash)) ??
+          (await fetches.openForNeighbour(name.hash)) ??
           rounds.held(name.hash) ??
           this.parts.aggregates.held(name.hash) ??
           apart?.held(name.hash) ??

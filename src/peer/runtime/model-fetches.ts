@@ -10,13 +10,13 @@ import type { EffectOf } from '../../protocol/core/events.js'
 import type { Broadcast, Delta } from '../../protocol/core/ledger/broadcast.js'
 import type { BulkContent, Fetched } from '../../protocol/ports/mesh.js'
 import { type CodecName, codecNamed } from '../../protocol/vectors/codec.js'
-import { afterDeltas, type BroadcastTools } from './broadcasts.js'
+import { applyDeltas, type BroadcastTools } from './broadcasts.js'
+import { ContentCache } from './content-cache.js'
 import { release } from './contents.js'
 import type { Dispatch } from './driver.js'
 import { vectorBytes } from './payload-check.js'
 import { reasonOf } from './reason.js'
 import type { DeltaBase } from './replica-duties.js'
-import { Shelf } from './shelf.js'
 import type { SwarmMesh } from './swarm-mesh.js'
 
 /** The parameter vectors (theta) that a peer holds, with or without the rest of the outer state. */
@@ -37,7 +37,7 @@ export interface FetchParts extends BroadcastTools {
   readonly mesh: Pick<SwarmMesh, 'fetchLarge'>
   readonly states: FetchedThetas & {
     theta(version: Version): Promise<Vector | undefined>
-    givenTheta(version: Version): Promise<Uint8Array | BulkContent | undefined>
+    thetaBytes(version: Version): Promise<Uint8Array | BulkContent | undefined>
   }
   readonly deltaBase: DeltaBase
   /** The model's parameter count. */
@@ -55,7 +55,7 @@ type ThetaRequest = Omit<EffectOf<'fetch-theta'>, 'type'>
 const deltasForwarded = 2
 
 export class ModelFetches {
-  readonly #deltas = new Shelf(deltasForwarded)
+  readonly #deltas = new ContentCache(deltasForwarded)
   /** The downloads that a neighbour's request may wait for, keyed by version or by the hash of a delta or broadcast. */
   readonly #arriving = new Map<Version | Hash, Promise<unknown>>()
   /** The requests in progress, keyed by version and digest. */
@@ -88,17 +88,17 @@ export class ModelFetches {
    * Resolves once the download of a version, delta or broadcast for which neighbours may wait has
    * ended, if there is one.
    */
-  async arrival(name: Version | Hash): Promise<void> {
+  async waitForArrival(name: Version | Hash): Promise<void> {
     await this.#arriving.get(name)?.catch(() => {})
   }
 
   /**
    * Opens a delta or a full broadcast to forward it to a neighbour, or returns null if this worker does not have it.
    */
-  async passedOn(name: Hash): Promise<Uint8Array | BulkContent | null> {
+  async openForNeighbour(name: Hash): Promise<Uint8Array | BulkContent | null> {
     const version = this.#versionWith(name)
     if (version === undefined) return this.#deltas.open(name)
-    return (await this.parts.states.givenTheta(version)) ?? null
+    return (await this.parts.states.thetaBytes(version)) ?? null
   }
 
   clear(): void {
@@ -195,7 +195,7 @@ export class ModelFetches {
       return await whileKept(start, async () => {
         for (const delta of since.deltas)
           deltas.push({ content: await fetchDelta(delta), codec: delta.codec })
-        return afterDeltas(start, deltas, digest, this.parts)
+        return applyDeltas(start, deltas, digest, this.parts)
       })
     } finally {
       for (const { content } of deltas) release(content)

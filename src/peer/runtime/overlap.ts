@@ -7,7 +7,13 @@ import { inSlices } from '../../base/slices.js'
 import { sum } from '../../base/statistics.js'
 import { StepsAhead } from '../../base/steps-ahead.js'
 import { sliceOf, type Vector, whileKept } from '../../base/vectors.js'
-import { batchShareOf, cutAt, maxSteps, type Planned, restOf } from '../../protocol/inner/round-plan.js'
+import {
+  batchShareOf,
+  maxSteps,
+  type PlannedRound,
+  remainderOfRound,
+  truncateRound,
+} from '../../protocol/inner/round-plan.js'
 import {
   type Round,
   RoundAborted,
@@ -50,9 +56,9 @@ export class Overlap {
   /** The accumulated pseudo-gradient of the steps ahead. The rest of their round is then added to it. */
   #moved = new Float32Array()
   /** The latest finished round and its number of steps. It is null once steps ahead have been started from it. */
-  #last: { readonly round: Planned; readonly steps: number } | null = null
+  #last: { readonly round: PlannedRound; readonly steps: number } | null = null
   /** The steps ahead and the data that they read, until a round adopts them or they are discarded. */
-  #ahead: { readonly data: Planned; readonly steps: StepsAhead<readonly StepProgress[]> } | null = null
+  #ahead: { readonly data: PlannedRound; readonly steps: StepsAhead<readonly StepProgress[]> } | null = null
   /** Resolves once earlier work no longer uses the trainer, `#position` or `#moved`. */
   #idle: Promise<unknown> = Promise.resolve()
 
@@ -83,12 +89,12 @@ export class Overlap {
    * @param resultRead resolves once the caller has read that round's pseudo-gradient, which these steps overwrite. Omit
    *   it if the pseudo-gradient has been read already.
    */
-  goOn(resultRead?: Promise<void>): void {
+  startStepsAhead(resultRead?: Promise<void>): void {
     const last = this.#last
     this.#last = null
     const plan = last?.round.plan
     if (last === null || plan?.ahead === undefined) return
-    const data = restOf({ ...last.round, plan }, last.steps)
+    const data = remainderOfRound({ ...last.round, plan }, last.steps)
     const stepsPerCall = this.usesOneCall ? plan.ahead : Math.ceil(plan.ahead / maxCalls)
     let taken = 0
     const steps = new StepsAhead({
@@ -96,7 +102,7 @@ export class Overlap {
       step: async (stop) => {
         if (this.usesOneCall) stop.addEventListener('abort', () => this.trainer.cutShort?.())
         const reports: StepProgress[] = []
-        const round = { ...cutAt(restOf(data, taken), stepsPerCall), theta: this.#position }
+        const round = { ...truncateRound(remainderOfRound(data, taken), stepsPerCall), theta: this.#position }
         const result = await this.#runTrainer(round, (report) => reports.push(report))
         if (resultRead !== undefined) await resultRead
         if (taken === 0 && !this.usesOneCall) this.#moved.fill(0)
@@ -110,7 +116,7 @@ export class Overlap {
   }
 
   /** Discards the steps ahead. Resolves once the trainer is free. */
-  drop(): Promise<unknown> {
+  discardStepsAhead(): Promise<unknown> {
     this.#idle = this.#stopStepsAhead()
     return this.#idle
   }
@@ -194,14 +200,14 @@ export class Overlap {
 }
 
 /** Counts the steps of a round whose data the steps ahead have covered. The round keeps at least one step to take. */
-function countCoveredSteps(round: Planned, ahead: Planned, taken: number): number {
+function countCoveredSteps(round: PlannedRound, ahead: PlannedRound, taken: number): number {
   if (round.plan === undefined || round.shard !== ahead.shard || round.position !== ahead.position) return 0
   return Math.min(maxSteps(round) - 1, Math.floor((taken * batchShareOf(ahead)) / batchShareOf(round)))
 }
 
 /** Returns what remains of a round after deducting `steps` from its data and `ms` from its time. */
-function remainingRound({ plan, ...round }: Planned, steps: number, ms: number): Planned {
+function remainingRound({ plan, ...round }: PlannedRound, steps: number, ms: number): PlannedRound {
   if (plan === undefined) return round
   const forMs = plan.forMs && Math.max(1, plan.forMs - ms)
-  return restOf({ ...round, plan: { ...plan, forMs } }, steps)
+  return remainderOfRound({ ...round, plan: { ...plan, forMs } }, steps)
 }

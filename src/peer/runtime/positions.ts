@@ -31,7 +31,10 @@ export class Positions {
    * Applies one of the worker's own contributions to `start`, including the part that compression lost. The
    * contribution must cover all parameters.
    */
-  async after(start: Vector, { payload, codec, residual }: UnmergedContribution): Promise<Float32Array> {
+  async applyContribution(
+    start: Vector,
+    { payload, codec, residual }: UnmergedContribution,
+  ): Promise<Float32Array> {
     return this.#buildInSlices(start.length, async (from, to) => {
       const sent = codec.decode(payload.subarray(codec.encodedBytes(from), codec.encodedBytes(to)), to - from)
       return positionAfter(
@@ -50,7 +53,7 @@ export class Positions {
   }
 
   /** Returns `start + share * (to - from)`. */
-  async moved(
+  async addScaledDifference(
     start: Float32Array,
     share: number,
     from: Float32Array,
@@ -64,7 +67,7 @@ export class Positions {
   }
 
   /** Undoes the change that a refused or expired round made to the residual, and writes the result to `into`. */
-  without(residual: Vector, change: Residual<Vector>, into: WritableVector): Promise<void> {
+  undoResidualChange(residual: Vector, change: Residual<Vector>, into: WritableVector): Promise<void> {
     return inSlices(this.world, residual.length, async (from, to) =>
       into.set(withoutRound(await sliceOf(residual, from, to), await sliceResidual(change, from, to)), from),
     )
@@ -101,7 +104,7 @@ export class Positions {
    * @param updatedFragments the fragments whose new theta is in this position but was not in the latest round's
    * @returns the new drift
    */
-  async mixed(
+  async mixInPlace(
     position: Float32Array,
     previous: MixingState | null,
     updatedFragments: ReadonlySet<number>,

@@ -7,7 +7,7 @@ import type { EffectOf } from '../../protocol/core/events.js'
 import type { Gains } from '../../protocol/outer/harm.js'
 import { isLarge } from '../../protocol/outer/memory.js'
 import { type Codec, type CodecName, codecNamed } from '../../protocol/vectors/codec.js'
-import { decoded } from './contents.js'
+import { decodeLazily } from './contents.js'
 import type { Contributions } from './contributions.js'
 import type { Dispatch } from './driver.js'
 import { reasonOf } from './reason.js'
@@ -74,7 +74,7 @@ export class Probes {
       for (const { payload, codec, share } of [own, other]) {
         const bytes = await contributions.held(payload)
         if (bytes === null) return null
-        stepped.push(stepAlong(theta, decoded(bytes, theta.length, codecNamed(codecs, codec)), share))
+        stepped.push(stepAlong(theta, decodeLazily(bytes, theta.length, codecNamed(codecs, codec)), share))
       }
       const losses: number[] = []
       for (const vector of [theta, ...stepped])

@@ -31,7 +31,7 @@ export interface DurableEntries {
   /** Drops the entries up to `base`, or all of them if the log has no such entry or starts later. */
   compact(base: LogPoint): Promise<void>
   /** Drops all entries once `ready` resolves, and restarts the log after `base`. The votes are kept. */
-  beginAnew(base: LogPoint, ready: Promise<void>): Promise<void>
+  reset(base: LogPoint, ready: Promise<void>): Promise<void>
 }
 
 /** Versions of the outer state that survive a restart. Calls take effect in order. */
@@ -47,7 +47,7 @@ export interface DurableSnapshots<Whole> {
 /** An encoded report, which is a cluster's contribution to the upper swarm. */
 export interface CodedReport {
   readonly payload: Uint8Array
-  readonly cut: ChunkLayout
+  readonly chunkLayout: ChunkLayout
   /** Euclidean norm of the decoded values. */
   readonly norm: number
 }
@@ -173,7 +173,7 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
   forgetReplica(): void {
     const { log, snapshots, fail } = this.parts
     this.#invalidate()
-    log.beginAnew({ index: 0, term: 0 }, snapshots.clear()).catch(fail)
+    log.reset({ index: 0, term: 0 }, snapshots.clear()).catch(fail)
   }
 
   holdPayload({ payload, donors, atOnce }: EffectOf<'hold-payload'>): void {
@@ -213,10 +213,10 @@ export class ReplicaDuties<Whole extends { readonly ledger: LedgerState }> {
   makeReport({ round, codec, speed, loss }: EffectOf<'make-report'>): void {
     const { states, contributions, dispatch } = this.parts
     const make = async () => {
-      const { payload, cut, norm } = await states.report(codec)
+      const { payload, chunkLayout, norm } = await states.report(codec)
       const { id: assignment, base, steps } = round
-      const manifest = { assignment, base, steps, codec, norm, speed, loss, ...cut }
-      await contributions.own(manifest.payload, payload)
+      const manifest = { assignment, base, steps, codec, norm, speed, loss, ...chunkLayout }
+      await contributions.storeOwn(manifest.payload, payload)
       dispatch({ type: 'report-made', manifest })
     }
     make().catch((error) => dispatch({ type: 'report-failed', round: round.id, reason: reasonOf(error) }))

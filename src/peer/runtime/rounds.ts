@@ -24,7 +24,7 @@ import { codecNamed, codecsOf } from '../../protocol/vectors/codec.js'
 import type { Residual } from '../../protocol/vectors/error-feedback.js'
 import { fragmentAt } from '../../protocol/vectors/fragments.js'
 import type { MixingState } from '../../protocol/vectors/mixing.js'
-import type { Coding } from './coding.js'
+import type { GradientEncoder } from './coding.js'
 import type { Dispatch } from './driver.js'
 import { Overlap, type OverlappedResult, type SliceArithmetic } from './overlap.js'
 import { Positions, type UnmergedContribution } from './positions.js'
@@ -70,7 +70,7 @@ interface RunningRound {
   readonly start: Start | { readonly drift: null }
 }
 
-export interface RoundParts extends Coding {
+export interface RoundParts extends GradientEncoder {
   readonly trainer: Pick<Trainer, 'train' | 'abort' | 'cutShort'>
   readonly records: WorkerRecords
   readonly run: RoundRules
@@ -142,7 +142,7 @@ export class Rounds implements Work {
   trial(round: Round): Promise<RoundResult> {
     const attempt: Attempt = { aborted: false, isTrial: true }
     this.#attempt = attempt
-    const result = this.trainerIsFree().then(async () => {
+    const result = this.waitForTrainer().then(async () => {
       await this.parts.ensureShard(round.shard)
       if (attempt.aborted) throw new RoundAborted()
       return this.parts.trainer.train({ ...round, isTrial: true }, () => {})
@@ -159,7 +159,7 @@ export class Rounds implements Work {
     return this.#attempt
   }
 
-  get coding(): Coding {
+  get coding(): GradientEncoder {
     return this.parts
   }
 
@@ -169,7 +169,7 @@ export class Rounds implements Work {
 
   abort(): void {
     this.#attempt.aborted = true
-    void this.#overlap.drop()
+    void this.#overlap.discardStepsAhead()
     this.parts.trainer.abort()
   }
 
@@ -216,7 +216,7 @@ export class Rounds implements Work {
     codec: CodecName,
   ): Promise<void> {
     const beganAt = this.parts.world.now()
-    const running = await this.#start(attempt, assignment, heldAt(assignment.base, theta), without)
+    const running = await this.#start(attempt, assignment, requireTheta(assignment.base, theta), without)
     if (running === null) return
     const result = await running.result
     const finished = this.#queue.take(() =>
@@ -258,9 +258,9 @@ export class Rounds implements Work {
   }
 
   /** Resolves once the trainer's latest result has been read. Steps ahead are discarded. */
-  async trainerIsFree(): Promise<void> {
+  async waitForTrainer(): Promise<void> {
     await this.#resultRead
-    await this.#overlap.drop()
+    await this.#overlap.discardStepsAhead()
   }
 
   /**
@@ -284,7 +284,7 @@ export class Rounds implements Work {
       )
     if (fragmentCount(this.parts.run) === 1 || fragments === undefined) {
       let position = await held
-      for (const one of unapplied(position)) position = await this.#positions.after(position, one)
+      for (const one of unapplied(position)) position = await this.#positions.applyContribution(position, one)
       return { position, drift: null, takenIn: [] }
     }
     // This avoids an unhandled rejection before the promise is awaited. An error still fails the round.
@@ -295,7 +295,7 @@ export class Rounds implements Work {
       if (this.#mixing === 0) return { position, drift: null, takenIn: [] }
       const takenIn = [...this.#appliedFragments.keys()]
       const taken = new Set(this.#appliedFragments.values())
-      const drift = await this.#positions.mixed(position, this.#mixingState, taken, fragments)
+      const drift = await this.#positions.mixInPlace(position, this.#mixingState, taken, fragments)
       return { position, drift, takenIn }
     })
   }
@@ -315,7 +315,7 @@ export class Rounds implements Work {
     if (change === null || residual === null) return residual
     if (residual === change.after) return change.before
     const rest = await this.#acquireBuffer(residual.length)
-    await this.#positions.without(residual, change, rest)
+    await this.#positions.undoResidualChange(residual, change, rest)
     return rest
   }
 
@@ -335,16 +335,16 @@ export class Rounds implements Work {
     // Steps ahead modify the optimizer state, so they can start before the save only if that state is not part of it.
     const continuesEarly = this.parts.hasSlowHost && this.parts.records.needsInner === false
     const inner = continuesEarly ? null : result.inner
-    if (continuesEarly) this.#overlap.goOn(this.#queue.settled())
+    if (continuesEarly) this.#overlap.startStepsAhead(this.#queue.settled())
     const { density, feedback } = this.parts.run.compression
     const fragmentField = fragment === undefined ? {} : { fragment }
     const into = await this.#acquireBuffer(gradient.length, before)
     const {
       payload,
-      cut,
+      chunkLayout,
       norm,
       residual: after,
-    } = await this.parts.code({
+    } = await this.parts.encode({
       gradient,
       residual: before,
       into,
@@ -364,7 +364,7 @@ export class Rounds implements Work {
       speed: (steps * 1000) / trainMs,
       ...(aheadMs !== undefined && { aheadMs }),
       loss,
-      ...cut,
+      ...chunkLayout,
       ...(this.parts.run.data?.at === 'home' &&
         (head ?? team) !== undefined && { staysInSite: true as const }),
     }
@@ -389,7 +389,7 @@ export class Rounds implements Work {
     if (start.drift !== null) for (const taken of start.takenIn) this.#appliedFragments.delete(taken)
     this.#pending.set(id, { manifest, bytes: payload, residual: change })
     this.#failure = null
-    if (!continuesEarly) this.#overlap.goOn()
+    if (!continuesEarly) this.#overlap.startStepsAhead()
     const busyMs = Math.max(0, this.parts.world.now() - beganAt - trainMs + (aheadMs ?? 0))
     this.parts.dispatch({
       type: 'trained',
@@ -415,7 +415,10 @@ export class Rounds implements Work {
 }
 
 /** Loads a version's parameters. @throws Error if this peer no longer holds the version */
-export async function heldAt(version: Version, theta: () => Promise<Vector | undefined>): Promise<Vector> {
+export async function requireTheta(
+  version: Version,
+  theta: () => Promise<Vector | undefined>,
+): Promise<Vector> {
   const values = await theta()
   if (values === undefined) throw new Error(`this peer no longer has version ${version}`)
   return values

@@ -14,7 +14,7 @@ import { Aggregates } from './aggregates.js'
 import { Benchmarks } from './benchmarks.js'
 import { type BestStore, BestVersion } from './best-version.js'
 import { Broadcasts } from './broadcasts.js'
-import { digestOf, type NewRoom, roomInMemory } from './contents.js'
+import { type AllocateContent, allocateInMemory, digestOf } from './contents.js'
 import { Contributions, type DurablePayloads } from './contributions.js'
 import { type Dispatch, Driver, type DriverObserver, type OutwardEffect } from './driver.js'
 import { Executor, type ExecutorParts, type ServedThetas } from './executor.js'
@@ -46,7 +46,7 @@ export interface SwarmPeerParts<Whole>
   readonly mesh: Omit<SwarmMesh, 'traffic'>
   readonly deltaBase: DeltaBase
   /** Allocates the buffer for a broadcast or a delta. By default, buffers are in memory. */
-  readonly newRoom?: NewRoom
+  readonly newRoom?: AllocateContent
   /** The storage for the best version. It is absent if this peer keeps no checkpoints. */
   readonly bestStore?: BestStore
   /** Creates the components that carry out the peer's rounds. */
@@ -54,8 +54,8 @@ export interface SwarmPeerParts<Whole>
   readonly upperModel: FetchParts['upperModel']
   readonly report: (report: Report) => void
   /** Called before each effect is carried out. */
-  readonly before: (effect: OutwardEffect, state: PeerState) => void
-  readonly witness: DriverObserver
+  readonly beforeEffect: (effect: OutwardEffect, state: PeerState) => void
+  readonly observer: DriverObserver
   /** Receives every event that results from an effect; by default the driver does. */
   readonly dispatch?: Dispatch
   /** Whether an error, such as a full disk, keeps this peer from continuing. */
@@ -102,7 +102,7 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
     const { fragments } = format
     const { upperModel, evaluate, initialModel, checkpoint, conclude, corpus, shutOut } = parts
     const codecs = codecsOf({ ...run.compression, codec: 'auto' })
-    const tools = { codecs, newRoom: parts.newRoom ?? roomInMemory, world, dispatch }
+    const tools = { codecs, newRoom: parts.newRoom ?? allocateInMemory, world, dispatch }
     const fetches = new ModelFetches({ ...tools, mesh, states, deltaBase, parameters, fragments, upperModel })
     const theta = (version: Version) => states.theta(version)
     const warn = (message: string) => report({ type: 'warning', message })
@@ -134,18 +134,18 @@ export class SwarmPeer<Whole extends { readonly ledger: LedgerState }> {
       ...work,
     })
     const carryOut = (effect: OutwardEffect): void => {
-      parts.before(effect, this.driver.state)
+      parts.beforeEffect(effect, this.driver.state)
       this.#executor.carryOut(effect)
     }
     const stepped = (before: PeerState, after: PeerState): void => {
-      parts.witness.stepped?.(before, after)
+      parts.observer.stepped?.(before, after)
       this.best.stepped(before, after)
       if (after.replica !== before.replica) states.keepOnly?.(neededVersions(after))
       if (before.lead !== null && (after.lead === null || after.ended))
         for (const leaderCache of [broadcasts, probes]) leaderCache.clear()
       if (after.ended) fetches.clear()
     }
-    this.driver = new Driver(setup, carryOut, world, { ...parts.witness, stepped })
+    this.driver = new Driver(setup, carryOut, world, { ...parts.observer, stepped })
   }
 
   /** Returns what another peer has asked for, or null if this peer does not have it. */

@@ -6,7 +6,7 @@ import type { Vector } from '../../base/vectors.js'
 import type { Assignment, Verdict } from '../../protocol/core/ledger/entries.js'
 import type { Manifest } from '../../protocol/core/messages.js'
 import type { Round, RoundResult, StepProgress } from '../../protocol/ports/trainer.js'
-import type { Coding } from './coding.js'
+import type { GradientEncoder } from './coding.js'
 
 /** Carries out a worker's rounds. */
 export interface Work {
@@ -25,7 +25,7 @@ export interface Work {
   ): void
   abort(): void
   /** The encoder for a team's average. It is absent if this worker cannot be a team head. */
-  readonly coding?: Coding
+  readonly coding?: GradientEncoder
   /** Ends the current round after the step in progress. The round still contributes. */
   cutShort?(): void
   /** Takes steps only to time them. Rejects with RoundAborted if other work begins. */

@@ -48,7 +48,11 @@ export function reportOf(held: HeldStates, codec: Codec): CodedReport {
   const bad = firstNonFinite(moved)
   if (bad >= 0) throw new Error(`the cluster's movement is ${moved[bad]} at parameter ${bad}`)
   const payload = codec.encode(moved)
-  return { payload, cut: chunkLayoutOf(payload, sha256), norm: norm(codec.decode(payload, moved.length)) }
+  return {
+    payload,
+    chunkLayout: chunkLayoutOf(payload, sha256),
+    norm: norm(codec.decode(payload, moved.length)),
+  }
 }
 
 /** Copies of theta and of the point from which the cluster's movement is counted. */

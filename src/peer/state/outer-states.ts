@@ -217,7 +217,7 @@ export class OuterStates implements LatestStates<StorableSnapshot>, FetchedTheta
     return theta && bytesUnder(await wholeOf(theta))
   }
 
-  async givenTheta(version: Version): Promise<Uint8Array | BulkContent | undefined> {
+  async thetaBytes(version: Version): Promise<Uint8Array | BulkContent | undefined> {
     const theta = this.#thetas.get(version)
     return theta && (isHandle(theta) ? { ...contentOf(theta), close: keep(theta) } : bytesUnder(theta))
   }

@@ -15,7 +15,7 @@ export class ClusterTable {
 
   /** Notes what a member has sent to other clusters since it started. */
   count({ lead }: PeerState, id: PeerId, bytes: number): void {
-    if (lead?.head.members.get(id) === undefined) return
+    if (lead?.proposed.members.get(id) === undefined) return
     const { earlier, latest } = this.#sent.get(id) ?? { earlier: 0, latest: 0 }
     this.#sent.set(id, { earlier: bytes < latest ? earlier + latest : earlier, latest: bytes })
   }
@@ -23,12 +23,12 @@ export class ClusterTable {
   /** Null unless this peer leads a run without a hierarchy. */
   rows({ lead, replica, setup }: PeerState): readonly ClusterRow[] | null {
     if (lead === null || replica === null || setup.run.hierarchy !== undefined) return null
-    for (const { worker, team } of lead.head.open.values()) this.#heads[team ? 'add' : 'delete'](worker)
+    for (const { worker, team } of lead.proposed.open.values()) this.#heads[team ? 'add' : 'delete'](worker)
     const sentBy = ({ id }: Member) => {
       const { earlier, latest } = this.#sent.get(id) ?? { earlier: 0, latest: 0 }
       return earlier + (lead.ending.finalStats.get(id)?.interClusterBytes ?? latest)
     }
-    const groups = groupsOf(memberList(lead.head.members))
+    const groups = groupsOf(memberList(lead.proposed.members))
     const most = Math.floor(MAX_CLUSTER_NAMES / groups.length)
     return groups.map(([cluster, members]) => {
       const present = members.filter((member) => member.present)

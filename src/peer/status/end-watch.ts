@@ -1,7 +1,7 @@
 // Reports when the run will end. Only its leader can tell, so every other peer asks. The answer also tells a
 // mere worker what the recipe chose.
 import type { PeerId } from '../../base/ids.js'
-import type { Outlook, Report, Tuned } from '../../protocol/core/reports.js'
+import type { EndForecast, Report, Tuned } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
 import type { PeerStatus } from '../../protocol/ports/status.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
@@ -19,7 +19,7 @@ type Answer = Pick<PeerStatus, 'outlook' | 'tuned' | 'committed' | 'byCluster'>
 
 export class EndWatch {
   readonly #forecast = new Forecast()
-  #known: { readonly outlook: Outlook; readonly date: number } | null = null
+  #known: { readonly outlook: EndForecast; readonly date: number } | null = null
   #told: { readonly rule: string; readonly endMs: number } | null = null
   /** `about` is the leader and the rule that this peer knew when it last asked. */
   #asked = { about: '', at: 0, pauseMs: 0 }
@@ -33,7 +33,7 @@ export class EndWatch {
   ) {}
 
   /** What this peer knows, as of now. */
-  get outlook(): Outlook | null {
+  get outlook(): EndForecast | null {
     if (this.#known === null) return null
     const { outlook, date } = this.#known
     const agoMs = Math.max(0, this.world.date() - date)
@@ -84,7 +84,7 @@ export class EndWatch {
     this.report({ type: 'tuned', index, ...tuned })
   }
 
-  #learn(outlook: Outlook | null): void {
+  #learn(outlook: EndForecast | null): void {
     if (outlook === null || this.#isClosed) return
     const date = this.world.date()
     this.#known = { outlook, date }

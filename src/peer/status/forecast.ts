@@ -2,12 +2,12 @@
 
 import { mean, sum } from '../../base/statistics.js'
 import { speedOf } from '../../protocol/core/leading/round-times.js'
-import { passIn, ruleOf, timeLimitOf } from '../../protocol/core/leading/stop.js'
+import { currentEpochPlan, currentStopRule, timeLimitOf } from '../../protocol/core/leading/stop.js'
 import { type LedgerState, presentMembers, presentWorkers } from '../../protocol/core/ledger/ledger.js'
-import type { Outlook } from '../../protocol/core/reports.js'
+import type { EndForecast } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
 import { teammatesIn } from '../../protocol/core/teams/grouping.js'
-import { stepsOfPasses } from '../../protocol/recipe/epochs.js'
+import { stepsOfEpochs } from '../../protocol/recipe/epochs.js'
 import { isPrivate } from '../../protocol/swarmfile/private.js'
 
 /** Short rounds are mostly waiting time, which step speeds omit. In this time, several of them would have to arrive. */
@@ -28,24 +28,24 @@ export class Forecast {
   #latest: Mark | null = null
 
   /** Null unless this peer leads, and until there is something to go by. */
-  outlook(state: PeerState, at: number, date: number): Outlook | null {
+  outlook(state: PeerState, at: number, date: number): EndForecast | null {
     const { lead, setup, beganAt } = state
-    if (lead === null || !lead.ready || lead.head.finished !== null) return null
+    if (lead === null || !lead.ready || lead.proposed.finished !== null) return null
     const turn = { state, at, date, effects: [] }
-    const stop = ruleOf(turn)
-    const senders = presentWorkers(lead.head).length - teammatesIn(lead.head, setup.run)
-    const pace = this.#pace(lead.head, senders, at, (lead.head.tuned?.tuning ?? setup.run).localSteps)
-    const { version, steps, at: markedAt } = this.#latest ?? { ...lead.head, at }
+    const stop = currentStopRule(turn)
+    const senders = presentWorkers(lead.proposed).length - teammatesIn(lead.proposed, setup.run)
+    const pace = this.#pace(lead.proposed, senders, at, (lead.proposed.tuned?.tuning ?? setup.run).localSteps)
+    const { version, steps, at: markedAt } = this.#latest ?? { ...lead.proposed, at }
     // The rounds that are under way count as far as they should be by now, but not further than their end.
     const underWayMs = pace === null ? 0 : Math.min(at - markedAt, senders / pace.version)
-    const pass = passIn(state)
+    const epochPlan = currentEpochPlan(state)
     const limits = [
       [stop.versions, version, pace?.version],
       [stop.steps, steps, pace?.steps],
-      [stepsOfPasses(stop, pass), steps, pace?.steps],
+      [stepsOfEpochs(stop, epochPlan), steps, pace?.steps],
       [stop.tokens && stop.tokens / setup.tokensPerStep, steps, pace?.steps],
     ]
-    const isHalted = senders <= 0 && presentMembers(lead.head).some(({ paused }) => paused)
+    const isHalted = senders <= 0 && presentMembers(lead.proposed).some(({ paused }) => paused)
     const counted: number[] = []
     for (const [limit, done = 0, perMs] of limits) {
       if (limit === undefined || isHalted) continue
@@ -56,7 +56,7 @@ export class Forecast {
     const leftMs = Math.min(timeMs, ...counted)
     return {
       stop,
-      ...((stop.epochs === 'auto' || isPrivate(setup.run)) && { pass }),
+      ...((stop.epochs === 'auto' || isPrivate(setup.run)) && { pass: epochPlan }),
       elapsedMs: Math.round(at - beganAt),
       leftMs: Number.isFinite(leftMs) ? Math.round(Math.min(leftMs, farthestMs)) : null,
       isEstimate: leftMs < timeMs,

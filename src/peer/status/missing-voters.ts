@@ -2,15 +2,15 @@
 // have changed the voters after it stopped, so peers compare what they know. This only informs users: elections go
 // by the log alone.
 import type { PeerId } from '../../base/ids.js'
-import { wholeLedger } from '../../protocol/core/following/member.js'
+import { ledgerWithUncommitted } from '../../protocol/core/following/member.js'
 import { isMajority } from '../../protocol/core/ledger/configuration.js'
 import type { Member } from '../../protocol/core/ledger/ledger.js'
-import { atLeastAsComplete, lastPoint } from '../../protocol/core/ledger/log.js'
+import { isAtLeastAsUpToDate, lastPoint } from '../../protocol/core/ledger/log.js'
 import type { PeerState, Replica } from '../../protocol/core/state.js'
 import type { KnownVoters, NamedPeer, PeerStatus } from '../../protocol/ports/status.js'
 
 export const latestMembers = (replica: Replica): readonly Member[] => [
-  ...wholeLedger(replica).members.values(),
+  ...ledgerWithUncommitted(replica).members.values(),
 ]
 
 export const reachesLeader = ({ lead, leader, connected }: PeerState): boolean =>
@@ -28,7 +28,7 @@ export function knownVoters({ replica }: PeerState, heard: KnownVoters | null): 
 
 export function newerVoters(one: KnownVoters | null, other: KnownVoters | null): KnownVoters | null {
   if (one === null || other === null) return one ?? other
-  const isCurrent = one.epoch === other.epoch ? atLeastAsComplete(one, other) : one.epoch > other.epoch
+  const isCurrent = one.epoch === other.epoch ? isAtLeastAsUpToDate(one, other) : one.epoch > other.epoch
   return isCurrent ? one : other
 }
 

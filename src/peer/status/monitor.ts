@@ -6,8 +6,12 @@ import { isDeepStrictEqual } from 'node:util'
 import type { PeerId, RunId } from '../../base/ids.js'
 import { tunedOf } from '../../protocol/core/following/tuned.js'
 import { replicasOf } from '../../protocol/core/leading/admission.js'
-import { gatewaysOf, unreachable } from '../../protocol/core/leading/gateways.js'
-import { allVoters, isIndispensable, toleranceOf } from '../../protocol/core/ledger/configuration.js'
+import { gatewaysOf, unreachableClusters } from '../../protocol/core/leading/gateways.js'
+import {
+  allVoters,
+  describeFaultTolerance,
+  isIndispensable,
+} from '../../protocol/core/ledger/configuration.js'
 import { presentMembers } from '../../protocol/core/ledger/ledger.js'
 import type { Address } from '../../protocol/core/messages.js'
 import type { ClusterRow, Report } from '../../protocol/core/reports.js'
@@ -258,7 +262,7 @@ export class Monitor {
         own.replica && {
           voters: known.voters,
           next: known.next,
-          tolerance: toleranceOf(known.voters.length),
+          tolerance: describeFaultTolerance(known.voters.length),
         }),
     }
   }
@@ -402,7 +406,8 @@ export class Monitor {
   #noticeUnreachable(status: PeerStatus): void {
     const { lead } = this.watched.state()
     // Members that leave a finished run stay present in its ledger.
-    const without = lead === null || status.finished !== undefined ? [] : unreachable(gatewaysOf(status))
+    const without =
+      lead === null || status.finished !== undefined ? [] : unreachableClusters(gatewaysOf(status))
     for (const cluster of this.#ticksUnreachable.keys())
       if (!without.includes(cluster)) this.#ticksUnreachable.delete(cluster)
     for (const cluster of without) {
@@ -434,7 +439,7 @@ function contactsOf({ replica, replicas, setup }: PeerState): readonly Address[]
 type Following = Extract<Report, { type: 'following' }>
 
 /** Only the leader reports what happens in a run. On other machines, a peer reports the part that it knows. */
-function followingOf({ replica, ran, setup }: PeerState, status: PeerStatus): Following {
+function followingOf({ replica, runSteps, setup }: PeerState, status: PeerStatus): Following {
   const { term, leader, version, voters } = status
   // The ledger lacks the accuracy, by which views tell the loss of a classifier from one per token.
   const validated = isOfLanguage(setup.run.model) ? (replica?.ledger.validation.last ?? null) : null
@@ -443,7 +448,7 @@ function followingOf({ replica, ran, setup }: PeerState, status: PeerStatus): Fo
     leader: leader?.name ?? null,
     term,
     version,
-    steps: replica?.ledger.steps ?? ran,
+    steps: replica?.ledger.steps ?? runSteps,
     ...(voters !== null && { voters: voters.map(({ name }) => name) }),
     ...(validated !== null && { validated }),
   }

@@ -115,7 +115,7 @@ export class PeerRefresh {
 
 /** The addresses of members. A peer that is only a worker knows those of the replicas. */
 function known({ lead, replica, replicas }: PeerState): readonly Address[] {
-  const ledger = lead?.head ?? replica?.ledger
+  const ledger = lead?.proposed ?? replica?.ledger
   if (ledger === undefined) return replicas
   const peers = presentMembers(ledger).filter(({ id }) => clusterOfPeer(id) === null)
   return peers.map(({ id, addresses }) => ({ peer: id, addresses }))

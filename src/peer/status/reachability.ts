@@ -34,8 +34,8 @@ export function reachOptionsOf({
   if (announce !== null && announce.length === 0) return null
   const all = [...new Set([...relays, ...bootstrap.flatMap(relayOn)])]
   // Listeners for browsers require the same modules as other networks.
-  const isAtHome = listen.every((address) => isLoopbackOnly(address) && !isForBrowsers(address))
-  if (isAtHome && all.length === 0) return null
+  const isLocalOnly = listen.every((address) => isLoopbackOnly(address) && !isForBrowsers(address))
+  if (isLocalOnly && all.length === 0) return null
   const relayBytesPerSecond = Math.min(
     RELAYED_BYTES_PER_SECOND,
     maxUpload ?? Infinity,

@@ -5,7 +5,7 @@ import { entriesOf } from '../../base/records.js'
 import { reachabilityOf } from '../../network/reach/paths.js'
 import { branchSize } from '../../protocol/core/apart/branch.js'
 import { phaseOf } from '../../protocol/core/following/pulse.js'
-import { toleranceOf } from '../../protocol/core/ledger/configuration.js'
+import { describeFaultTolerance } from '../../protocol/core/ledger/configuration.js'
 import { verdictsOf } from '../../protocol/core/ledger/entries.js'
 import type { Report } from '../../protocol/core/reports.js'
 import type { PeerState } from '../../protocol/core/state.js'
@@ -142,7 +142,7 @@ export function upperStatusOf(
 }
 
 function standingOf(state: PeerState, leads: string | null, names: Names = new Map()): SwarmStatus {
-  const { epoch, term, leader, replica } = state
+  const { generation, term, leader, replica } = state
   const named = (peer: PeerId): NamedPeer => ({ name: names.get(peer) ?? nameOf(state, peer), id: peer })
   // After a restart, the ledger is as old as the snapshot, and the run may have been continued since.
   const isContinued = replica?.log.some(({ kind, index }) => kind === 'no-op' && index > replica.ledger.index)
@@ -150,13 +150,13 @@ function standingOf(state: PeerState, leads: string | null, names: Names = new M
   const finished = (state.finishedBefore ?? ending)?.reason
   const { voters, next } = replica?.configuration ?? { voters: null, next: null }
   return {
-    epoch,
+    epoch: generation,
     term,
     leader: leader === null ? null : named(leader),
     leads: state.lead === null ? leadsByLog(state) : leads,
     voters: voters?.map(named) ?? null,
     next: next?.map(named) ?? null,
-    tolerance: voters === null ? null : toleranceOf(voters.length),
+    tolerance: voters === null ? null : describeFaultTolerance(voters.length),
     version: versionOf(state),
     committed: replica?.ledger.index ?? 0,
     ...(finished !== undefined && { finished }),
@@ -187,7 +187,7 @@ const reasonCharacters = 200
 
 /** The newest revocations, as many as fit. */
 function revokedOf({ lead, replica }: PeerState): PeerStatus['revoked'] {
-  const revoked = entriesOf(lead?.head.revoked ?? replica?.ledger.revoked ?? {})
+  const revoked = entriesOf(lead?.proposed.revoked ?? replica?.ledger.revoked ?? {})
   return revoked
     .slice(-MAX_STATUS_REVOKED)
     .map(([who, reason]) => ({ who, reason: reason.slice(0, reasonCharacters) }))
@@ -221,7 +221,7 @@ function leadsByLog({ replica, term }: PeerState): string | null {
 }
 
 function membersOf({ lead, replica }: PeerState): PeerStatus['members'] {
-  const members = [...((lead?.head ?? replica?.ledger)?.members.values() ?? [])]
+  const members = [...((lead?.proposed ?? replica?.ledger)?.members.values() ?? [])]
   const listed = members.sort((a, b) => Number(b.present) - Number(a.present)).slice(0, MAX_STATUS_MEMBERS)
   return listed.map(({ name, id, cluster, replica, present, addresses, paused }) => {
     return {
@@ -237,6 +237,6 @@ function membersOf({ lead, replica }: PeerState): PeerStatus['members'] {
 }
 
 function nameOf({ setup: { self }, lead, replica }: PeerState, peer: PeerId): string {
-  const members = lead?.head.members ?? replica?.ledger.members
+  const members = lead?.proposed.members ?? replica?.ledger.members
   return members?.get(peer)?.name ?? (peer === self.id ? self.name : peer)
 }

@@ -90,8 +90,8 @@ export class ReplicaLog {
    *
    * @throws StoreError; the log then rejects all writes until it is reopened
    */
-  async beginAnew(base: LogPoint): Promise<void> {
-    this.contents.beginAnew(base)
+  async reset(base: LogPoint): Promise<void> {
+    this.contents.reset(base)
     await this.journal.rewrite(this.contents.records())
   }
 
@@ -145,7 +145,7 @@ class Contents {
     }
   }
 
-  beginAnew(base: LogPoint): void {
+  reset(base: LogPoint): void {
     this.entries = []
     this.base = base
   }

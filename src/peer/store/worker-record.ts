@@ -3,7 +3,11 @@
 import type { AssignmentId } from '../../base/ids.js'
 import type { Vector } from '../../base/vectors.js'
 import type { Manifest } from '../../protocol/core/messages.js'
-import { type FinishedRound, RecordOfRounds, type WorkerRecord } from '../../protocol/inner/worker-record.js'
+import {
+  type FinishedRound,
+  type WorkerRecord,
+  WorkerRecordBuilder,
+} from '../../protocol/inner/worker-record.js'
 import type { InnerState } from '../../protocol/ports/trainer.js'
 import { sweepTemporary } from './atomic.js'
 import {
@@ -44,9 +48,9 @@ export async function saveWorkerRecord(folder: string, round: FinishedRound<Vect
 
 /** Null if nothing was ever saved. @throws StoreError if a file of the record is damaged */
 export async function loadWorkerRecord(folder: string): Promise<WorkerRecord | null> {
-  const record = new RecordOfRounds()
+  const record = new WorkerRecordBuilder()
   for (const file of await roundFiles(folder)) record.add(await readRound(file), file.outcome)
-  return record.whole()
+  return record.build()
 }
 
 /**

@@ -3,7 +3,7 @@ import { median, spread } from '../../base/statistics.js'
 
 /** The interval between the leader's heartbeats. Members answer each heartbeat with a pulse. */
 export const heartbeatMs = 500
-/** In a crowd, a plain worker gets only one in this many heartbeats. It still answers well within `doubtMs`. */
+/** In a crowd, a plain worker gets only one in this many heartbeats. It still answers well within `unresponsiveMs`. */
 export const beatsPerCrowdBeat = 4
 /** The election timeout in heartbeats. If it were shorter, a busy leader would be taken for dead. */
 const electionHeartbeats = 5
@@ -15,8 +15,8 @@ export const leaseMs = 4 * heartbeatMs
  * The delay before a voter starts an election if it has no leader, or has lost the connection to it. The random spread
  * avoids split votes.
  */
-export const soonMs = 50
-export const soonSpreadMs = 250
+export const fastElectionMs = 50
+export const fastElectionSpreadMs = 250
 /** When a user stops a peer, it waits this long for others to take over its duties. */
 export const leavingMs = 1_000
 /** A replica that answered every heartbeat for this long, ten in a row, may become a voter. */
@@ -27,7 +27,7 @@ export const steadyMs = 10 * heartbeatMs
  */
 export const lateBeatMs = 4 * heartbeatMs
 /** A member not heard from for this long may be gone. It gets no new work until it answers again. */
-export const doubtMs = 6 * heartbeatMs
+export const unresponsiveMs = 6 * heartbeatMs
 /** A peer that is silent for this long counts as lost. A busy machine or a saturated link causes shorter gaps. */
 export const silenceMs = 20 * heartbeatMs
 /** A worker without a leader for this long trains on its own. An election or the leader's restart takes less. */
@@ -66,7 +66,7 @@ const maxReofferMs = 30_000
  *
  * @param gaps how long the leader had been silent before each of its latest heartbeats, in ms
  */
-export function electionMs(gaps: readonly number[]): number {
+export function electionTimeoutMs(gaps: readonly number[]): number {
   const usual = Math.max(heartbeatMs, median(gaps) + spread(gaps))
   return electionHeartbeats * Math.min(usual, maxElectionFactor * heartbeatMs)
 }
@@ -97,7 +97,7 @@ export function deadlineMs({ steps, speeds, overheads, transferMs = 0, failures 
 /**
  * The exponential backoff of a worker whose rounds fail. It starts at the second failure, as one may be an accident.
  */
-export function restMs(failures: number): number {
+export function failureBackoffMs(failures: number): number {
   return failures < 2 ? 0 : Math.min(maxBackoffMs, 1_000 * 2 ** (failures - 2))
 }
 
@@ -109,11 +109,11 @@ export const slowestTransferMs = (parameters: number): number =>
   (1_000 * Float32Array.BYTES_PER_ELEMENT * parameters) / slowestLinkBytesPerSecond
 
 /** The speed of a slow residential link in bytes per second (10 Mbit/s), assumed for a worker's first round. */
-const homeLine = 1_250_000
+const assumedBytesPerSecond = 1_250_000
 
 /** Time to send the parameters to a worker and get its contribution back, assumed until it is measured. */
 export const firstTransferMs = (parameters: number): number =>
-  (2 * 1_000 * Float32Array.BYTES_PER_ELEMENT * parameters) / homeLine
+  (2 * 1_000 * Float32Array.BYTES_PER_ELEMENT * parameters) / assumedBytesPerSecond
 
 /** How long a worker waits for a verdict before it offers its contribution again. The wait doubles each time. */
 export function reofferMs(offers: number): number {
@@ -121,4 +121,4 @@ export function reofferMs(offers: number): number {
 }
 
 /** A worker that fails this often in a row is expected to keep failing. If all workers do, the run cannot continue. */
-export const failuresInARow = 3
+export const maxConsecutiveFailures = 3

@@ -12,8 +12,6 @@ import { isUnsettled, publish } from './following/offering.js'
 import { onBestNamed } from './following/saving-best.js'
 import { onStopRun } from './following/stopping-run.js'
 import { getBaseVersion, onVerdict } from './following/worker.js'
-import { noteSiteMate } from './homes/parts.js'
-import { onHomesTable } from './homes/table.js'
 import { onJoin } from './leading/admission.js'
 import { onGiveUp, onOffer } from './leading/arrivals.js'
 import { resplit } from './leading/assigning.js'
@@ -25,12 +23,14 @@ import {
   onFinalStats,
 } from './leading/conclusion.js'
 import { onReplicaConnections } from './leading/connectivity.js'
-import { advance, onLeave, onPulse } from './leading/leader.js'
+import { advanceCommit, onLeave, onPulse } from './leading/leader.js'
 import { onBenchmarked } from './leading/remeasuring.js'
 import { onAppended } from './leading/replication.js'
 import { onRevokeRequest } from './leading/revoking.js'
 import { onAskLimit } from './leading/stop.js'
 import type { LeaderMessage, MemberMessage, Message } from './messages.js'
+import { acceptTeamHead } from './sites/parts.js'
+import { onSitesTable } from './sites/table.js'
 import { change, changeWorker, emit, type StepContext } from './step-context.js'
 import { onPartReady } from './teams/heading.js'
 import { onRemoteValidation } from './validation/collecting.js'
@@ -62,7 +62,7 @@ export function onMessage(ctx: StepContext, from: PeerId, message: Message): voi
       return onRedirect(ctx, from, message)
     case 'base-ready':
       changeWorker(ctx, { baseAtHead: { ...ctx.state.worker.baseAtHead, [from]: message.assignment } })
-      noteSiteMate(ctx, from, message)
+      acceptTeamHead(ctx, from, message)
       return getBaseVersion(ctx)
     case 'part-ready':
       return onPartReady(ctx, from, message.manifest)
@@ -110,7 +110,7 @@ function onLeaderMessage(ctx: StepContext, from: PeerId, message: LeaderMessage)
     case 'best':
       return onBestNamed(ctx, message)
     case 'homes':
-      return onHomesTable(ctx, message)
+      return onSitesTable(ctx, message)
     case 'dismiss':
       return onDismissed(ctx)
     case 'benchmark':
@@ -132,9 +132,9 @@ function onMemberMessage(ctx: StepContext, from: PeerId, message: MemberMessage)
     case 'pulse':
       return onPulse(ctx, from, message)
     case 'appended':
-      if (message.epoch !== ctx.state.epoch) return
+      if (message.epoch !== ctx.state.generation) return
       if (message.term > ctx.state.term) return onNewerTerm(ctx, from, message.term)
-      if (message.term === ctx.state.term && onAppended(ctx, from, message)) advance(ctx)
+      if (message.term === ctx.state.term && onAppended(ctx, from, message)) advanceCommit(ctx)
       return
     case 'digest-of':
       return onDigestOf(ctx, from, message)

@@ -7,21 +7,21 @@
 // the election timer starts another attempt.
 
 import type { PeerId, Term } from '../../base/ids.js'
-import { electionMs, soonMs, soonSpreadMs } from './deadlines.js'
-import { lead } from './leading/leader.js'
+import { electionTimeoutMs, fastElectionMs, fastElectionSpreadMs } from './deadlines.js'
+import { becomeLeader } from './leading/leader.js'
 import { nameOf } from './leading/proposals.js'
 import { allVoters, isMajority, isVoter } from './ledger/configuration.js'
-import { atLeastAsComplete, lastPoint } from './ledger/log.js'
+import { isAtLeastAsUpToDate, lastPoint } from './ledger/log.js'
 import type { AskVote, LogPoint, Vote } from './messages.js'
 import type { Campaign } from './state.js'
 import { change, emit, refuse, type StepContext, send } from './step-context.js'
 import {
   beginTerm,
+  effectiveHardState,
   isElectable,
   leaderIsAlive,
   mayLead,
   persistTerm,
-  promised,
   resetMatched,
   restartElectionTimer,
 } from './terms.js'
@@ -29,7 +29,7 @@ import {
 /** Schedules an election after a short random delay instead of the full election timeout. */
 export function campaignSoon(ctx: StepContext): void {
   if (!isElectable(ctx.state) || ctx.state.lead !== null) return
-  emit(ctx, { type: 'set-timer', name: 'election', afterMs: soonMs, spreadMs: soonSpreadMs })
+  emit(ctx, { type: 'set-timer', name: 'election', afterMs: fastElectionMs, spreadMs: fastElectionSpreadMs })
 }
 
 /** Handles the election timer: starts a pre-vote unless the leader is still connected and responsive. */
@@ -69,7 +69,7 @@ function campaign(
   const { replica, setup } = state
   if (replica === null) return
   const self = setup.self.id
-  const term = promised(state).term + 1
+  const term = effectiveHardState(state).term + 1
   const before = state.campaign
   // On a slow link, pre-votes may arrive after the request was repeated, so those of earlier attempts still count.
   const earlier = pre && before?.pre === true && before.term === term ? before.granted : []
@@ -77,10 +77,15 @@ function campaign(
   // because a repeated vote is ignored and would never complete the election.
   const granted = isMajority(replica.configuration, earlier) ? [] : earlier
   change(ctx, { campaign: { pre, transfer, reason, term, askedAt: ctx.at, granted } })
-  const afterMs = pre ? soonMs : electionMs([]) / 2
-  emit(ctx, { type: 'set-timer', name: 'election', afterMs, spreadMs: pre ? electionMs([]) / 5 : afterMs })
-  const { epoch } = state
-  const ask: AskVote = { type: 'ask-vote', epoch, term, pre, transfer, last: lastPoint(replica) }
+  const afterMs = pre ? fastElectionMs : electionTimeoutMs([]) / 2
+  emit(ctx, {
+    type: 'set-timer',
+    name: 'election',
+    afterMs,
+    spreadMs: pre ? electionTimeoutMs([]) / 5 : afterMs,
+  })
+  const { generation } = state
+  const ask: AskVote = { type: 'ask-vote', epoch: generation, term, pre, transfer, last: lastPoint(replica) }
   const hasVote = isVoter(replica.configuration, self)
   const others = allVoters(replica.configuration).filter((voter) => voter !== self)
   if (pre) {
@@ -90,7 +95,14 @@ function campaign(
   }
   change(ctx, { term, vote: self, leader: null })
   resetMatched(ctx)
-  const grant: Vote = { type: 'vote', epoch, term, pre, granted: true, reason: 'it is the candidate' }
+  const grant: Vote = {
+    type: 'vote',
+    epoch: generation,
+    term,
+    pre,
+    granted: true,
+    reason: 'it is the candidate',
+  }
   const own = hasVote ? [{ to: self, message: grant }] : []
   const thenSend = [...own, ...others.map((to) => ({ to, message: ask }))]
   persistTerm(ctx, thenSend)
@@ -102,15 +114,15 @@ export function onAskVote(ctx: StepContext, from: PeerId, ask: AskVote): void {
   if (replica === null) return
   // The candidate may have become a voter without this peer knowing yet, but it must at least be a replica.
   if (!mayLead(ctx, from)) return refuse(ctx, 'candidate', nameOf(ctx, from), 'it is not a voter')
-  if (ask.epoch !== ctx.state.epoch) {
-    const reason = `it belongs to recovery generation ${ask.epoch}, but this run is in generation ${ctx.state.epoch}; each forced recovery starts a new one`
+  if (ask.epoch !== ctx.state.generation) {
+    const reason = `it belongs to recovery generation ${ask.epoch}, but this run is in generation ${ctx.state.generation}; each forced recovery starts a new one`
     return refuse(ctx, 'candidate', nameOf(ctx, from), reason)
   }
   const refusal = refusalReason(ctx, from, ask, lastPoint(replica))
   const granted = refusal === null
   const reason = refusal ?? 'its ledger is complete, and there is no leader'
   const answer = (): Vote => {
-    const { epoch, term } = promised(ctx.state)
+    const { epoch, term } = effectiveHardState(ctx.state)
     return { type: 'vote', epoch, term: granted ? ask.term : term, pre: ask.pre, granted, reason }
   }
   if (ask.pre) return send(ctx, from, answer())
@@ -127,12 +139,12 @@ export function onAskVote(ctx: StepContext, from: PeerId, ask: AskVote): void {
  */
 function refusalReason(ctx: StepContext, from: PeerId, ask: AskVote, own: LogPoint): string | null {
   const { state } = ctx
-  const { term, vote } = promised(state)
+  const { term, vote } = effectiveHardState(state)
   if (ask.term < term) return `term ${ask.term} is over; term ${term} has begun`
   if (ask.pre && ask.term === term) return `term ${term} has begun`
   if (sticksWithLeader(ctx, from, ask))
     return `${nameOf(ctx, state.leader ?? from)} is leading and responsive`
-  if (!atLeastAsComplete(ask.last, own))
+  if (!isAtLeastAsUpToDate(ask.last, own))
     return `its ledger ends at entry ${ask.last.index} of term ${ask.last.term}, but this one at entry ${own.index} of term ${own.term}`
   if (!ask.pre && ask.term === term && vote !== null && vote !== from)
     return `the vote of term ${term} went to ${nameOf(ctx, vote)}`
@@ -162,8 +174,8 @@ export function onNewerTerm(ctx: StepContext, from: PeerId, term: Term): void {
 /** Handles a voter's answer to this peer's request for a vote. */
 export function onVote(ctx: StepContext, from: PeerId, vote: Vote): void {
   const { state } = ctx
-  const { campaign: running, replica, epoch } = state
-  if (replica === null || !isVoter(replica.configuration, from) || vote.epoch !== epoch) {
+  const { campaign: running, replica, generation } = state
+  if (replica === null || !isVoter(replica.configuration, from) || vote.epoch !== generation) {
     return refuse(ctx, 'vote', nameOf(ctx, from), 'it is not a voter')
   }
   if (!vote.granted && vote.term > state.term) return onNewerTerm(ctx, from, vote.term)
@@ -181,7 +193,7 @@ function countVote(ctx: StepContext, from: PeerId): void {
   if (running.pre) return campaign(ctx, { pre: false, transfer: false, reason: running.reason })
   change(ctx, { campaign: null })
   const voters = allVoters(replica.configuration)
-  lead(ctx, { ...running, granted }, `${running.reason}; ${describeVotes(ctx, granted, voters)}`)
+  becomeLeader(ctx, { ...running, granted }, `${running.reason}; ${describeVotes(ctx, granted, voters)}`)
 }
 
 function describeVotes(ctx: StepContext, granted: readonly PeerId[], voters: readonly PeerId[]): string {

@@ -5,17 +5,17 @@
 // the result is still wanted.
 
 import type { CodecName } from '../../base/codec-names.js'
-import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
+import type { AssignmentId, Generation, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
 import type { ExactMatch } from '../inner/exact-match.js'
 import type { BatchShare } from '../inner/round-plan.js'
 import type { Gains } from '../outer/harm.js'
 import type { Round } from '../ports/trainer.js'
 import type { Mix, TrainedApart } from './apart/state.js'
 import type { Candidate } from './ledger/best.js'
-import type { Broadcast, Link } from './ledger/broadcast.js'
+import type { Broadcast, BroadcastLink } from './ledger/broadcast.js'
 import type { Assignment, Entry, OuterBody, TeamRound, UpperRound, Verdict } from './ledger/entries.js'
 import type { LedgerState } from './ledger/ledger.js'
-import type { Measured } from './ledger/manifest.js'
+import type { MergeEvaluation } from './ledger/manifest.js'
 import type { Apart } from './ledger/stints.js'
 import type { LogPoint, Manifest, Message, Topic } from './messages.js'
 import type { Report } from './reports.js'
@@ -129,7 +129,7 @@ export type NewEvent =
       readonly type: 'broadcast-made'
       readonly term: Term
       readonly version: Version
-      readonly made: Link | { readonly problem: string }
+      readonly made: BroadcastLink | { readonly problem: string }
     }
   | { readonly type: 'theta-ready'; readonly version: Version }
   | { readonly type: 'theta-failed'; readonly version: Version; readonly reason: string }
@@ -164,7 +164,7 @@ export type NewEvent =
     }
   | { readonly type: 'copy-fetched'; readonly hash: Hash; readonly problem: string | null }
   /** No merge would improve the run's model. */
-  | { readonly type: 'merge-declined'; readonly assignment: AssignmentId; readonly measured: Measured }
+  | { readonly type: 'merge-declined'; readonly assignment: AssignmentId; readonly measured: MergeEvaluation }
   | { readonly type: 'apart-failed'; readonly reason: string }
   | {
       readonly type: 'validated'
@@ -200,7 +200,7 @@ export type NewEvent =
 export interface HardState {
   readonly term: Term
   readonly vote: PeerId | null
-  readonly epoch: Epoch
+  readonly epoch: Generation
 }
 
 export interface Outgoing {

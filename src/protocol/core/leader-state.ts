@@ -8,8 +8,8 @@ import type { AssignmentId, Hash, Index, PeerId, Term, Version } from '../../bas
 import type { Table } from '../../base/table.js'
 import type { Comparison } from '../outer/harm.js'
 import type { Model, UpperOffer } from './events.js'
-import type { Link } from './ledger/broadcast.js'
-import type { HomeLoss } from './ledger/entries.js'
+import type { BroadcastLink } from './ledger/broadcast.js'
+import type { SiteLoss } from './ledger/entries.js'
 import type { LedgerState, Member } from './ledger/ledger.js'
 import type { BestNamed, FinalStats, Manifest } from './messages.js'
 
@@ -22,11 +22,11 @@ export interface ReplicaProgress {
   /** When entries were last sent to the replica; -1 if none have been sent in this term. */
   readonly sentAt: number
   /** The send time of the latest heartbeat that the replica answered. The leader's lease is computed from it. */
-  readonly beat: number
+  readonly answeredBeatAt: number
   /** When the replica's current streak of answered heartbeats began. It needs a long streak to become a voter. */
   readonly steadySince: number
   /** How many versions the replica's outer state lagged in its latest pulse; null if it has reported no state. */
-  readonly behind: number | null
+  readonly versionsBehind: number | null
   /** How the replica was told to catch up. It is reset to null once the replica acknowledges entries. */
   readonly catchingUp: 'entries' | 'snapshot' | null
 }
@@ -43,13 +43,13 @@ export interface Inquiry {
 }
 
 /** A sample of a cluster's progress: the number of contributions that it had reported up to a point in time. */
-export interface Milestone {
+export interface ProgressSample {
   readonly at: number
   readonly contributions: number
 }
 
 /** The state of the broadcast, the compressed copy of theta from which plain workers train. */
-export interface Broadcasting {
+export interface BroadcastState {
   /** The version of the latest attempt to update the broadcast, even if it failed; null before the first attempt. */
   readonly version: Version | null
   /** True while an update is being encoded. Plain workers get no rounds meanwhile. */
@@ -57,13 +57,13 @@ export interface Broadcasting {
   /** The digest of the theta that the latest update was requested for, and the window whose rounds start from it. */
   readonly madeFor?: { readonly digest: Hash; readonly window: number }
   /** The latest broadcasts, oldest first. */
-  readonly chain: readonly Link[]
+  readonly chain: readonly BroadcastLink[]
   /** The digest of the broadcast that each worker was last assigned. Its next deltas start from there. */
-  readonly given: Table<PeerId, Hash>
+  readonly lastAssigned: Table<PeerId, Hash>
 }
 
 /** An applied contribution, with a sample of its values (the sketch) and the version that it produced. */
-export interface Sketched {
+export interface SketchedContribution {
   readonly worker: PeerId
   readonly manifest: Manifest
   readonly sketch: Float32Array
@@ -77,15 +77,15 @@ export interface Sketched {
 export type Finding = 'sound' | 'undecided' | { readonly reason: string; readonly isCopy?: true }
 
 /** What the leader knows about workers that may harm the run. */
-export interface Watch {
+export interface WatchState {
   /** The latest applied contributions, oldest first. New contributions are compared with them. */
-  readonly recent: readonly Sketched[]
+  readonly recent: readonly SketchedContribution[]
   /** The latest cosine similarities between each worker's contributions and those of others, oldest first. */
   readonly comparisons: Table<PeerId, readonly Comparison[]>
   /** The workers whose latest contribution is waiting for a probe, has failed one, or was refused as a duplicate. */
   readonly suspects: readonly PeerId[]
   /** The workers whose latest contribution duplicated an earlier one. A second duplicate in a row is refused. */
-  readonly repeating: readonly PeerId[]
+  readonly duplicateSenders: readonly PeerId[]
   /** The workers that the user has been warned about, which a leader does only if it cannot probe. */
   readonly warned: readonly PeerId[]
   /** The latest probe; at most one runs at a time. `other` is the worker whose contribution serves as the control. */
@@ -115,17 +115,17 @@ interface Consensus {
    * The proposed ledger: the state after all entries of the leader's log, committed or not. The leader decides by this
    * state, so that each new entry is consistent with those before it. The committed state is `replica.ledger`.
    */
-  readonly head: LedgerState
+  readonly proposed: LedgerState
   /** True once this term's no-op entry is committed. Until then, the leader assigns no rounds and changes no voters. */
   readonly ready: boolean
   /** The leader's own log is durable up to this index. */
   readonly durable: Index
   readonly progress: Readonly<Record<PeerId, ReplicaProgress>>
   /** The other replicas that each replica reports being connected to. Earlier releases do not report this. */
-  readonly reaches: Readonly<Record<PeerId, readonly PeerId[]>>
+  readonly replicaConnections: Readonly<Record<PeerId, readonly PeerId[]>>
   readonly inquiry: Inquiry | null
   /** The latest version whose state a majority of voters confirmed; null before the first. */
-  readonly confirmed: Version | null
+  readonly confirmedVersion: Version | null
   /** When this leader's term began. */
   readonly since: number
   /** Time of the leader's latest heartbeat. A gap means that this process was stalled, not the others. */
@@ -152,17 +152,17 @@ export interface RoundsState {
   /** How many of `startPeers` were present when the user was last told. */
   readonly reportedPresent?: number
   /** The latest window that ended with a momentum update, so that no window gets two; null before the first. */
-  readonly milestone: number | null
+  readonly lastMomentumWindow: number | null
   /** The schedule of timed rounds. It is null with any other pacing, and until this leader sets its first deadline. */
   readonly cadence: Cadence | null
   /** The workers that are backing off after repeated failures, and the time until which each gets no round. */
-  readonly resting: Readonly<Record<PeerId, number>>
+  readonly backoffUntil: Readonly<Record<PeerId, number>>
   /** Assignments whose payload is being pulled from the worker. */
   readonly pulling: readonly AssignmentId[]
   /** The workers that wait to merge a model that they trained without a leader, in the order in which they asked. */
-  readonly returning: readonly PeerId[]
+  readonly mergeQueue: readonly PeerId[]
   /** When a worker last asked to merge; null if none has. The run does not end right afterwards, as more may follow. */
-  readonly returnedAt: number | null
+  readonly mergeRequestedAt: number | null
 }
 
 /** The schedule of a member's benchmarks, which measure its training speed (`steps`) or its link. */
@@ -195,7 +195,7 @@ export interface TimesState {
    */
   readonly overheads: readonly number[]
   /** The same overheads, by worker. A worker has no entry until this leader has timed one of its rounds. */
-  readonly ownOverheads: Table<PeerId, readonly number[]>
+  readonly overheadsByWorker: Table<PeerId, readonly number[]>
   /**
    * Each worker's overheads without the delay that a busy processor caused. They are kept only if the batch is split.
    */
@@ -210,11 +210,11 @@ export interface TimesState {
 /** What the leader of a federated run tracks about the sites. The records are keyed by site id. */
 export interface SitesState {
   /** The version that each site was last asked to validate. */
-  readonly asked: Readonly<Record<PeerId, Version>>
+  readonly requestedVersions: Readonly<Record<PeerId, Version>>
   /** The latest validation loss that each site has reported to this leader. */
-  readonly losses: Readonly<Record<PeerId, HomeLoss>>
+  readonly losses: Readonly<Record<PeerId, SiteLoss>>
   /** The latest table of sites and its recipients, as JSON. The table is sent again only if this value changes. */
-  readonly toldHomes: string
+  readonly lastSentTable: string
 }
 
 /** What a cluster's leader tracks as a worker of the upper swarm. */
@@ -224,7 +224,7 @@ export interface UpperState {
   /** The round of the upper swarm whose report is being computed, if any. */
   readonly reporting: AssignmentId | null
   /** Samples of the cluster's progress, oldest first, from which its speed as a worker is computed. */
-  readonly reported: readonly Milestone[]
+  readonly reported: readonly ProgressSample[]
   /** Why the upper swarm ended, and its final model; null while it is running. */
   readonly over: { readonly reason: string; readonly ok: boolean; readonly model: Model | null } | null
 }
@@ -234,17 +234,17 @@ export interface EndingState {
   /** The totals that each peer has reported. A peer sends them when it has finished its remaining work. */
   readonly finalStats: Table<PeerId, FinalStats>
   /** The best version, which the leader announces as the result; null until it is chosen. */
-  readonly named: Pick<BestNamed, 'best' | 'firstLoss'> | null
+  readonly result: Pick<BestNamed, 'best' | 'firstLoss'> | null
   /** The best version that each peer has acknowledged, after it saved that version or failed to get it. */
-  readonly kept: Table<PeerId, Version>
+  readonly acknowledgedResults: Table<PeerId, Version>
   /** Peers that joined after the run ended, to fetch the model. */
   readonly guests: readonly PeerId[]
 }
 
 /** The leader's consensus state, and one group of fields for each aspect of training. */
 export interface LeaderState extends Consensus {
-  readonly broadcast: Broadcasting
-  readonly watch: Watch
+  readonly broadcast: BroadcastState
+  readonly watch: WatchState
   readonly rounds: RoundsState
   readonly times: TimesState
   readonly sites: SitesState

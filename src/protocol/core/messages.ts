@@ -1,6 +1,6 @@
 // The core's names for messages, and the topics and channels that carry them. `wire/messages.ts` describes each message.
 
-import type { Epoch, Term } from '../../base/ids.js'
+import type { Generation, Term } from '../../base/ids.js'
 import type { Message } from '../wire/messages.js'
 
 export type { LeaderMessage, MemberMessage, Message } from '../wire/messages.js'
@@ -20,7 +20,7 @@ export type Entries = MessageOf<'entries'>
 export type VersionReady = MessageOf<'version'>
 export type ModelReady = MessageOf<'model'>
 export type BestNamed = MessageOf<'best'>
-export type HomesTable = MessageOf<'homes'>
+export type SitesTable = MessageOf<'homes'>
 export type DigestOf = MessageOf<'digest-of'>
 export type BaseReady = MessageOf<'base-ready'>
 export type GiveUp = MessageOf<'give-up'>
@@ -37,7 +37,7 @@ export type LogPoint = Append['prev']
 /** A replica and its addresses. */
 export type Address = Welcome['replicas'][number]
 export type BenchmarkKind = Benchmarked['of']
-export type HomeRow = HomesTable['homes'][number]
+export type SiteRow = SitesTable['homes'][number]
 
 /** A gossip topic, named by its content. The network layer scopes it to the run and to one of the run's swarms. */
 export type Topic =
@@ -51,7 +51,7 @@ export type Topic =
  */
 export interface SpeakerClaim {
   readonly cluster: string
-  readonly epoch: Epoch
+  readonly epoch: Generation
   readonly term: Term
 }
 /** The swarm that a message belongs to, and the role of its sender. All fields are null in a flat run. */

@@ -5,7 +5,7 @@ import { isPrivate } from '../swarmfile/private.js'
 import { allVoters } from './ledger/configuration.js'
 import { memberList, presentReplicas } from './ledger/ledger.js'
 import type { PeerState, Replica } from './state.js'
-import { isDue } from './validation/measuring.js'
+import { isValidationDue } from './validation/measuring.js'
 
 export interface NeededVersions {
   /** Whether the parameters of this version may still be needed. */
@@ -42,7 +42,9 @@ export function awaitsLoss({ setup, validation }: PeerState, replica: Replica, v
   if (version <= (replica.ledger.validation.last?.version ?? -1)) return false
   if (isPrivate(setup.run) || version <= (validation.measured?.version ?? -1)) return true
   return (
-    setup.examples !== undefined && hasOtherReplicas(replica, setup.self.id) && isDue(replica, setup, version)
+    setup.examples !== undefined &&
+    hasOtherReplicas(replica, setup.self.id) &&
+    isValidationDue(replica, setup, version)
   )
 }
 

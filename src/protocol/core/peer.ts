@@ -11,11 +11,17 @@ import { onApartFailed, onTrainedApart, restoreApart } from './apart/training.js
 import { onMessage } from './dispatch.js'
 import { campaignSoon, onElectionDue } from './election.js'
 import type { Effect, HardState, Outgoing, PeerEvent, TimerName } from './events.js'
-import { compareOwn } from './following/agreement.js'
+import { reportDigestMismatch } from './following/agreement.js'
 import { dialKnownReplicas } from './following/dialing.js'
 import { onPayloadFailed, onPayloadHeld } from './following/following.js'
 import { leave, leaveIfFree, leaveIfNoSuccessor, onStopRequested } from './following/leaving.js'
-import { askToJoin, onMoved, onSnapshotFailed, onSnapshotInstalled, watchLeader } from './following/member.js'
+import {
+  askToJoin,
+  onAddressesChanged,
+  onRejoinTimer,
+  onSnapshotFailed,
+  onSnapshotInstalled,
+} from './following/member.js'
 import { onModelFetched } from './following/newest.js'
 import { addPending, forgetApplied, offerSoon, onPublished, onReofferDue } from './following/offering.js'
 import { onPauseRequested } from './following/pausing.js'
@@ -26,12 +32,12 @@ import {
   dropStrayPayloads,
 } from './following/payloads.js'
 import {
+  createReplica,
   onOuterApplied,
   onOuterFailed,
   onSnapshotSaved,
-  replicaOf,
-  reportRule,
-  startNextStep,
+  reportStopRule,
+  startNextOuterStep,
 } from './following/replica.js'
 import { onBestStored, saveIfBest } from './following/saving-best.js'
 import { stopWithRun } from './following/stopping-run.js'
@@ -59,7 +65,7 @@ import {
   onVersionBroken,
 } from './leading/conclusion.js'
 import { onHeartbeatTimer } from './leading/heartbeats.js'
-import { advance, announceVersion, broadcastEntries } from './leading/leader.js'
+import { advanceCommit, announceVersion, replicateEntries } from './leading/leader.js'
 import { onUploadTimed } from './leading/remeasuring.js'
 import { noteDurable } from './leading/replication.js'
 import { onRevokeRequested } from './leading/revoking.js'
@@ -67,7 +73,7 @@ import { stopIfDue } from './leading/stop.js'
 import { onProbed } from './leading/watching.js'
 import { clustersOf } from './ledger/crowd.js'
 import type { PeerSetup, PeerState } from './state.js'
-import { change, changeWorker, emit, report, type StepContext, toLeader } from './step-context.js'
+import { change, changeWorker, emit, report, type StepContext, sendToLeader } from './step-context.js'
 import { onAggregated } from './teams/heading.js'
 import {
   advanceUpperRound,
@@ -83,7 +89,9 @@ export function createPeer(setup: PeerSetup): PeerState {
   const hard = held?.hard ?? { term: 0, vote: null, epoch: 0 }
   return {
     setup,
-    ...hard,
+    generation: hard.epoch,
+    term: hard.term,
+    vote: hard.vote,
     hard,
     leader: null,
     campaign: null,
@@ -91,24 +99,24 @@ export function createPeer(setup: PeerSetup): PeerState {
     connected: [],
     joined: false,
     heardLeaderAt: 0,
-    gaps: [],
+    heartbeatGaps: [],
     beganAt: 0,
-    ran: 0,
+    runSteps: 0,
     replicas: [],
     replicasAt: 0,
     unverifiedLeader: null,
     referredTo: null,
     restored: [],
-    replica: held === null ? null : replicaOf(held),
+    replica: held === null ? null : createReplica(held),
     installing: false,
     worker: {
       now: { phase: 'idle' },
       base: 0,
       inCrowd: false,
       pending: [],
-      offers: 0,
-      ahead: [],
-      over: [],
+      reofferCount: 0,
+      queued: [],
+      completed: [],
       gaveUp: [],
       codec: null,
       transfers: [],
@@ -119,7 +127,7 @@ export function createPeer(setup: PeerSetup): PeerState {
     lead: null,
     announced: [],
     validation: { first: null, measured: null, running: null, failed: null },
-    toldReach: '',
+    reportedConnections: '',
     refusals: {},
     finishing: null,
     sentFinalStats: false,
@@ -160,7 +168,7 @@ export function step(state: PeerState, event: PeerEvent): [PeerState, readonly E
   }
   deliverToSelf(ctx, outward)
   if (ctx.state.finishedBefore !== null && ctx.state.leader !== null) change(ctx, { finishedBefore: null })
-  broadcastEntries(ctx, committed)
+  replicateEntries(ctx, committed)
   dropAbandonedPayloads(ctx, state.replica?.waiting ?? null)
   updateSubscriptions(ctx, state)
   outward.push(...ctx.effects)
@@ -204,7 +212,7 @@ function handleEvent(ctx: StepContext, event: PeerEvent): void {
     case 'persisted':
       noteDurable(ctx, event.index, event.term)
       dropReplacedPayloads(ctx, event)
-      return advance(ctx)
+      return advanceCommit(ctx)
     case 'payload-held':
       onPayloadHeld(ctx, event.payload)
       // The entry that named the payload may have been discarded during the download.
@@ -226,7 +234,7 @@ function handleEvent(ctx: StepContext, event: PeerEvent): void {
     case 'outer-applied':
       if (!onOuterApplied(ctx, event.version, event.digest, event.stateDigest)) return
       announceVersion(ctx, event.version)
-      compareOwn(ctx, event.version)
+      reportDigestMismatch(ctx, event.version)
       forgetApplied(ctx, event.version)
       saveIfBest(ctx, event.version)
       startIfHeld(ctx)
@@ -258,10 +266,10 @@ function handleEvent(ctx: StepContext, event: PeerEvent): void {
     case 'stepped':
       return onStepped(ctx, event.assignment, event.step, event.loss, event.ms)
     case 'steps-timed':
-      return toLeader(ctx, { type: 'benchmarked', of: 'steps', ms: event.ms })
+      return sendToLeader(ctx, { type: 'benchmarked', of: 'steps', ms: event.ms })
     case 'download-timed':
       if (event.from === ctx.state.leader)
-        return toLeader(ctx, { type: 'benchmarked', of: 'link', ms: event.ms })
+        return sendToLeader(ctx, { type: 'benchmarked', of: 'link', ms: event.ms })
       onUploadTimed(ctx, event.from, event.ms)
       return resplit(ctx)
     case 'trained':
@@ -296,7 +304,7 @@ function handleEvent(ctx: StepContext, event: PeerEvent): void {
     case 'report-failed':
       return onReportFailed(ctx, event.round, event.reason)
     case 'moved':
-      return onMoved(ctx, event.addresses)
+      return onAddressesChanged(ctx, event.addresses)
     case 'pause-requested':
       return onPauseRequested(ctx, event.paused)
     case 'stop-requested':
@@ -333,7 +341,7 @@ function onStarted(
     subscribeAsReplica(ctx, clustersOf(setup, replica.ledger))
     const { applied: version, digest, stateDigest } = replica
     report(ctx, { type: 'digest', version, digest, stateDigest })
-    reportRule(ctx, replica.ledger)
+    reportStopRule(ctx, replica.ledger)
     reportTuned(ctx)
     dialKnownReplicas(ctx, replica)
     // Payloads that arrived just as the process ended were never reported, and no entry names them.
@@ -376,13 +384,13 @@ function onTimer(ctx: StepContext, name: TimerName): void {
     case 'gather':
       return onGatherOver(ctx)
     case 'rejoin':
-      return watchLeader(ctx)
+      return onRejoinTimer(ctx)
     case 'reoffer':
       return onReofferDue(ctx)
     case 'team':
       return onTeamTimer(ctx)
     case 'retry-apply':
-      return startNextStep(ctx)
+      return startNextOuterStep(ctx)
     case 'time-limit':
       return stopIfDue(ctx)
     case 'farewell':

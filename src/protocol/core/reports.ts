@@ -8,17 +8,17 @@ import type { ExactMatch } from '../inner/exact-match.js'
 import type { CorpusSummary, ValidationSize } from '../ports/corpus-summary.js'
 import type { Attempt } from '../ports/paths.js'
 import type { MemoryReport } from '../ports/trainer.js'
-import type { Pass } from '../recipe/epochs.js'
+import type { EpochPlan } from '../recipe/epochs.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
 import type { Limits } from './ledger/entries.js'
 import type { Rejoined } from './ledger/manifest.js'
-import type { HomesTable } from './messages.js'
+import type { SitesTable } from './messages.js'
 
 /** The leader's forecast of when the run will end. */
-export interface Outlook {
+export interface EndForecast {
   readonly stop: StopConfig
   /** Set if the run chooses its number of epochs, which depends on the workers that take part. */
-  readonly pass?: Pass
+  readonly pass?: EpochPlan
   /** How long the run has been in progress. */
   readonly elapsedMs: number
   /** The remaining time; null if only a target loss ends the run. */
@@ -85,7 +85,7 @@ export type Report =
       readonly trainTokens?: number
       /** The tokens in a local step. This and the length of an epoch, `pass`, are absent in older records. */
       readonly tokensPerStep?: number
-      readonly pass?: Pass
+      readonly pass?: EpochPlan
       readonly resumed: boolean
       /** The peer's version of skein; absent in records of earlier versions. */
       readonly program?: string
@@ -248,7 +248,7 @@ export type Report =
   /** This worker's share of a single machine's batch, and the conversations in it. A share of 0 means standby. */
   | { readonly type: 'batch-share'; readonly share: number; readonly conversations: number }
   /** When the run will end, as far as its leader can tell. */
-  | ({ readonly type: 'outlook' } & Outlook)
+  | ({ readonly type: 'outlook' } & EndForecast)
   /** A worker that may choose its codec switched to another one. */
   | { readonly type: 'codec-chosen'; readonly codec: string; readonly reason: string }
   | {
@@ -345,7 +345,7 @@ export type Report =
       readonly tokens?: number
     }
   /** The progress of each site in a federated run. The `validated` records of such a run are means over its sites. */
-  | Pick<HomesTable, 'type' | 'homes' | 'awaited'>
+  | Pick<SitesTable, 'type' | 'homes' | 'awaited'>
   | { readonly type: 'checkpoint'; readonly version: Version; readonly path: string }
   /** This peer has saved the best version so far. */
   | {

@@ -5,12 +5,12 @@
 // time are in ms of the peer's own monotonic clock.
 
 import type { CodecName } from '../../base/codec-names.js'
-import type { AssignmentId, Epoch, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
+import type { AssignmentId, Generation, Hash, Index, PeerId, Term, Version } from '../../base/ids.js'
 import type { Table } from '../../base/table.js'
 import type { Transfer } from '../outer/compression.js'
-import type { Pass } from '../recipe/epochs.js'
+import type { EpochPlan } from '../recipe/epochs.js'
 import type { Splitting } from '../recipe/global-batch.js'
-import type { HomeText } from '../recipe/site-shares.js'
+import type { SiteDataset } from '../recipe/site-shares.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
 import type { WorkApart } from './apart/state.js'
@@ -32,7 +32,7 @@ export interface PeerSetup {
     /** Multiaddrs where other peers can reach this one. */
     readonly addresses: readonly string[]
     /** In a federated run, this describes the dataset of the peer's site. */
-    readonly home?: HomeText
+    readonly siteDataset?: SiteDataset
     /** The invitation with which the peer joined. Its limits may name the peer's site. */
     readonly through?: InvitationUsed | null
   }
@@ -70,7 +70,7 @@ export interface PeerSetup {
   /** How much the base model's linear layers amplify a random input. It scales the learning rate of adapters. */
   readonly weightGain?: number
   /** The length of an epoch and the automatic number of epochs; absent if the size of the dataset is unknown. */
-  readonly pass?: Pass
+  readonly epochPlan?: EpochPlan
   /** The number of examples in a validation; absent if the run does not track its best version. */
   readonly examples?: number
   /** Set if the run's result is its last version, so that a rising validation loss is no reason to warn or to stop. */
@@ -80,11 +80,11 @@ export interface PeerSetup {
   /** Set if no user could start a missing peer, as in a simulation. The wait for `startPeers` is then limited. */
   readonly isUnattended?: boolean
   /** What a replica holds before its first event: the initial state of a new run, or what was on disk. */
-  readonly held: HeldState | null
+  readonly held: DurableState | null
 }
 
 /** The durable state that a replica starts from: its term and vote, a snapshot, and its log. */
-export interface HeldState {
+export interface DurableState {
   readonly hard: HardState
   /** Ledger state of the newest durable snapshot. Later entries in the log may or may not be committed. */
   readonly ledger: LedgerState
@@ -139,15 +139,19 @@ export interface Replica extends Log {
   /** The digest of the whole outer state at version `applied`, including the optimizer's. */
   readonly stateDigest: Hash
   /** The latest versions computed here, oldest first. They serve to compare digests and to report validations. */
-  readonly made: readonly { readonly version: Version; readonly stateDigest: Hash; readonly steps: number }[]
+  readonly computedVersions: readonly {
+    readonly version: Version
+    readonly stateDigest: Hash
+    readonly steps: number
+  }[]
   /** The committed outer steps that are still to be computed, in ledger order. */
   readonly queue: readonly OuterStep[]
   /** Whether the first step in `queue` is being computed. It stays in the queue until it is done. */
-  readonly busy: boolean
+  readonly isApplying: boolean
   /** Consecutive outer steps that failed because their payload was missing. */
   readonly failures: number
   /** The latest version that merged work trained without a leader; 0 if there is none. */
-  readonly returned: Version
+  readonly lastMergeVersion: Version
   /** Why no replica can compute the next version, in which case the run ends at `applied`; normally null. */
   readonly broken: string | null
   /**
@@ -156,9 +160,9 @@ export interface Replica extends Log {
    */
   readonly healing: string | null
   /** Log positions of durable snapshots, oldest first: the newest one, and the one before it as a fallback. */
-  readonly saved: readonly LogPoint[]
+  readonly savedSnapshots: readonly LogPoint[]
   /** Log index of the latest snapshot requested. */
-  readonly saving: Index
+  readonly requestedSnapshotIndex: Index
 }
 
 /** The progress of a worker's current round, which goes from `idle` to `fetching` to `training` and back to `idle`. */
@@ -177,7 +181,7 @@ export type WorkerPhase =
     }
 
 /** The contribution of a round that this peer's worker has finished. */
-export interface Pending {
+export interface OwnContribution {
   readonly manifest: Manifest
   /** The version that applying the contribution produced; null until its verdict is known. */
   readonly version: Version | null
@@ -196,14 +200,14 @@ export interface Worker {
    * Contributions kept until their verdict is known and, if rounds continue meanwhile, until a version that
    * includes them is held. Oldest first.
    */
-  readonly pending: readonly Pending[]
+  readonly pending: readonly OwnContribution[]
   /** How often the contributions without a verdict have been offered again. */
-  readonly offers: number
+  readonly reofferCount: number
   /** The rounds that are assigned but have not started, oldest first. */
-  readonly ahead: readonly Assignment[]
+  readonly queued: readonly Assignment[]
   /** The latest assignments that were trained, given up or settled, oldest first. They must not be started again. */
-  readonly over: readonly AssignmentId[]
-  /** The assignments in `over` that this worker gave up. It repeats the reason if a leader sends one of them again. */
+  readonly completed: readonly AssignmentId[]
+  /** The assignments in `completed` that this worker gave up. It repeats the reason if a leader sends one of them again. */
   readonly gaveUp: readonly { readonly assignment: AssignmentId; readonly reason: string }[]
   /** Local steps per second in the latest round, or else in the calibration; null if never measured. */
   readonly speed: number | null
@@ -226,11 +230,11 @@ export interface Worker {
   /** The latest team head whose certificates proved that it belongs to this peer's site. */
   readonly headInSite?: PeerId
   /** Set on a team head from its assignment until it has computed the team's average. */
-  readonly collecting?: Collecting
+  readonly collecting?: TeamCollection
 }
 
 /** A team head's progress in collecting its team's parts. A round is removed from `rounds` once it is settled. */
-export interface Collecting extends Team {
+export interface TeamCollection extends Team {
   /** The team head's own assignment. */
   readonly assignment: AssignmentId
   /** The parts that are finished, and when the team head learned of each. */
@@ -250,10 +254,10 @@ export interface Validation {
   /** The loss of version 0, which in a short run may come too late for the ledger. */
   readonly initial?: number
   /** Set if this leader validates the final version itself, because its delegate did not. */
-  readonly standsIn?: true
+  readonly replacesDelegate?: true
   /** The version being validated; null if there is none. */
   readonly running: Version | null
-  /** The run's local steps up to version `running`, which `Replica.made` may drop before the loss is known. */
+  /** The run's local steps up to version `running`, which `Replica.computedVersions` may drop before the loss is known. */
   readonly steps?: number
   /** The latest version whose validation failed. */
   readonly failed: Version | null
@@ -266,7 +270,7 @@ export interface Validation {
 }
 
 /** The digests of a version, as announced by its leader. */
-export interface Announced {
+export interface AnnouncedVersion {
   readonly version: Version
   readonly digest: Hash
   readonly stateDigest: Hash
@@ -288,19 +292,19 @@ export interface Campaign {
 }
 
 /** The download of the newest announced version of the model, by a peer that does not hold its outer state. */
-export interface Newest extends Model {
+export interface ModelDownload extends Model {
   readonly phase: 'fetching' | 'held' | 'missed'
   /** Whether this version was announced while the run was ending or this peer was leaving. No newer one is awaited. */
   readonly isLast: boolean
   readonly askedAt: number
   /** No newer version is fetched before this time while the run is in progress. */
-  readonly restsUntil: number
+  readonly nextFetchAt: number
 }
 
 /** Raft's state, except for the log, which is in `replica`. */
 interface Consensus {
   /** The recovery generation, which counts forced recoveries. Terms are comparable only within one generation. */
-  readonly epoch: Epoch
+  readonly generation: Generation
   readonly term: Term
   /** The candidate that this peer voted for in this term. */
   readonly vote: PeerId | null
@@ -313,14 +317,14 @@ interface Consensus {
   /** When this peer last heard from the leader, started, or stepped down. Timeouts for the leader count from then. */
   readonly heardLeaderAt: number
   /** How long the leader had been silent before each of its latest heartbeats, in ms, oldest first. */
-  readonly gaps: readonly number[]
+  readonly heartbeatGaps: readonly number[]
   /** The replicas and their addresses as last announced by the leader, and the ledger index of that list. */
   readonly replicas: readonly Address[]
   readonly replicasAt: Index
   /** A peer whose claim to lead was refused. Either it lies, or the voters changed while this peer was away. */
   readonly unverifiedLeader: PeerId | null
   /** This replica's last report of its connections to other replicas, kept so that only changes are sent. */
-  readonly toldReach: string
+  readonly reportedConnections: string
 }
 
 /** This peer's connections and its place in the run. */
@@ -351,12 +355,12 @@ interface Training {
   readonly restored: readonly Manifest[]
   readonly validation: Validation
   /** Versions recently announced by the leader, oldest first. */
-  readonly announced: readonly Announced[]
-  readonly newest: Newest | null
+  readonly announced: readonly AnnouncedVersion[]
+  readonly newest: ModelDownload | null
   /** When the run began, by this peer's clock. Time without a leader counts too. */
   readonly beganAt: number
   /** Local steps taken by the run when its leader was last heard, if the run lets peers train without one. */
-  readonly ran: number
+  readonly runSteps: number
   /** The stop rule that this peer's user asks for, until the ledger records it. */
   readonly requestedStop: StopConfig | null
 }
@@ -385,7 +389,7 @@ export interface PeerState extends Consensus, Membership, Training, Ending {
 }
 
 /** The leader's latest announcement of a version. */
-export function announcedOf({ announced }: PeerState, version: Version): Announced | undefined {
+export function findAnnouncement({ announced }: PeerState, version: Version): AnnouncedVersion | undefined {
   return announced.findLast((one) => one.version === version)
 }
 

@@ -66,7 +66,7 @@ export function send(ctx: StepContext, to: PeerId, message: Message): void {
   ctx.effects.push({ type: 'send', to, message })
 }
 /** Sends a message to the leader. It is dropped if no leader is known. */
-export function toLeader(ctx: StepContext, message: Message): void {
+export function sendToLeader(ctx: StepContext, message: Message): void {
   if (ctx.state.leader !== null) send(ctx, ctx.state.leader, message)
 }
 
@@ -76,7 +76,7 @@ export function toLeader(ctx: StepContext, message: Message): void {
  */
 const copyState = (from: PeerState): PeerState => ({
   setup: from.setup,
-  epoch: from.epoch,
+  generation: from.generation,
   term: from.term,
   vote: from.vote,
   hard: from.hard,
@@ -86,9 +86,9 @@ const copyState = (from: PeerState): PeerState => ({
   connected: from.connected,
   joined: from.joined,
   heardLeaderAt: from.heardLeaderAt,
-  gaps: from.gaps,
+  heartbeatGaps: from.heartbeatGaps,
   beganAt: from.beganAt,
-  ran: from.ran,
+  runSteps: from.runSteps,
   replicas: from.replicas,
   replicasAt: from.replicasAt,
   unverifiedLeader: from.unverifiedLeader,
@@ -100,7 +100,7 @@ const copyState = (from: PeerState): PeerState => ({
   lead: from.lead,
   announced: from.announced,
   validation: from.validation,
-  toldReach: from.toldReach,
+  reportedConnections: from.reportedConnections,
   refusals: from.refusals,
   finishing: from.finishing,
   sentFinalStats: from.sentFinalStats,

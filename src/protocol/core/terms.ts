@@ -5,7 +5,7 @@
 // and leaders only from peers that it knows as replicas (`mayLead`).
 
 import type { PeerId, Term } from '../../base/ids.js'
-import { electionMs } from './deadlines.js'
+import { electionTimeoutMs } from './deadlines.js'
 import type { HardState, Outgoing } from './events.js'
 import { isVoter } from './ledger/configuration.js'
 import type { Entry } from './ledger/entries.js'
@@ -14,9 +14,9 @@ import type { PeerState, Replica } from './state.js'
 import { change, changeReplica, emit, report, type StepContext } from './step-context.js'
 
 /** Whether this peer may be a candidate: a voter of the current generation with a usable state that is not leaving. */
-export function isElectable({ replica, setup, installing, leaving, epoch }: PeerState): boolean {
+export function isElectable({ replica, setup, installing, leaving, generation }: PeerState): boolean {
   if (replica === null || installing || leaving) return false
-  if (replica.healing !== null || replica.configuration.epoch !== epoch) return false
+  if (replica.healing !== null || replica.configuration.epoch !== generation) return false
   return isCurrentOrProposedVoter(replica, setup.self.id)
 }
 
@@ -79,15 +79,15 @@ const isAbout = (entry: Entry, peer: PeerId): boolean =>
 
 /** Whether another peer leads, is connected, and was heard within the election timeout. */
 export function leaderIsAlive({ state, at }: StepContext): boolean {
-  const { leader, connected, heardLeaderAt, gaps } = state
+  const { leader, connected, heardLeaderAt, heartbeatGaps } = state
   if (leader === null || leader === state.setup.self.id || !connected.includes(leader)) return false
-  return at - heardLeaderAt < electionMs(gaps)
+  return at - heardLeaderAt < electionTimeoutMs(heartbeatGaps)
 }
 
 /** Restarts the election timeout. */
 export function restartElectionTimer(ctx: StepContext): void {
   if (!isElectable(ctx.state) || ctx.state.lead !== null) return
-  const afterMs = electionMs(ctx.state.gaps)
+  const afterMs = electionTimeoutMs(ctx.state.heartbeatGaps)
   emit(ctx, { type: 'set-timer', name: 'election', afterMs, spreadMs: afterMs })
 }
 
@@ -110,9 +110,9 @@ export function resetMatched(ctx: StepContext): void {
  * The latest term that this peer took part in, and its vote in that term. An evicted peer may rejoin in an
  * earlier term, but its vote remains binding.
  */
-export function promised({ epoch, term, vote, hard }: PeerState): HardState {
+export function effectiveHardState({ generation, term, vote, hard }: PeerState): HardState {
   const isLater = hard.term > term || (hard.term === term && vote === null)
-  return hard.epoch === epoch && isLater ? hard : { term, vote, epoch }
+  return hard.epoch === generation && isLater ? hard : { term, vote, epoch: generation }
 }
 
 /**
@@ -121,7 +121,7 @@ export function promised({ epoch, term, vote, hard }: PeerState): HardState {
  */
 export function persistTerm(ctx: StepContext, thenSend: readonly Outgoing[] = []): void {
   if (ctx.state.replica === null) return
-  const hard = promised(ctx.state)
+  const hard = effectiveHardState(ctx.state)
   change(ctx, { hard })
   emit(ctx, { type: 'persist', hard, entries: [], thenSend })
 }

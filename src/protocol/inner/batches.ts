@@ -104,17 +104,17 @@ export interface Batches {
 }
 
 /** The fraction of a batch that one worker reads in a step when workers split the batch. */
-export interface Part {
+export interface BatchPart {
   /** The conversations of this part, repacked into rows. */
   readonly rows: readonly (readonly TokenArray[])[]
   /** The numbers of the unsplit rows that begin in this part. Each unsplit row begins in exactly one part. */
-  readonly begun: readonly number[]
+  readonly startedRows: readonly number[]
   /** The same rows as the flat array that the model takes. */
   readonly batch: Int32Array
 }
 
 /** A deterministic data loader: the same arguments give the same batch on every worker. */
-export interface Reading {
+export interface DataLoader {
   /** Returns the size |D_i| of each shard, in rows. @throws UserError if a shard would be empty */
   shardSizes(shards: number): number[]
   /**
@@ -124,9 +124,9 @@ export interface Reading {
    */
   batch(rows: number, shard: number, shards: number, position: number, seed: number): Int32Array
   /** Returns the conversations in each row of a step's batch. Only datasets of conversations have this method. */
-  conversations?(...step: Parameters<Reading['batch']>): readonly (readonly TokenArray[])[]
+  conversations?(...step: Parameters<DataLoader['batch']>): readonly (readonly TokenArray[])[]
   /** Returns the conversations in fractional intervals of a shard. Only packed datasets have this method. */
-  part?(rows: number, shard: number, shards: number, data: readonly Interval[], seed: number): Part
+  part?(rows: number, shard: number, shards: number, data: readonly Interval[], seed: number): BatchPart
   /** Returns at most `batches` validation batches, which are the same on every call. The last may have fewer rows. */
   heldOut(rows: number, batches: number): Batches
 }

@@ -4,12 +4,12 @@
 import { hash32, permute, stream, uniform } from '../../base/random.js'
 import type { TokenArray, Tokens } from '../../base/tokens.js'
 import type { Packing } from '../swarmfile/genesis.js'
-import { allBatches, heldOutRows, type Reading, shardAt } from './batches.js'
-import { inRows, type Sequence, sequencesIn, tokensOfSequence } from './conversations.js'
+import { allBatches, type DataLoader, heldOutRows, shardAt } from './batches.js'
+import { packIntoRows, type Sequence, sequencesIn, tokensOfSequence } from './conversations.js'
 import { flatBatch, packedRow, paddedRow, type RowSize, slotsIn, targetsIn } from './packed-row.js'
 import { commonIds, withDropout } from './prompt-dropout.js'
 
-export function readConversations(train: Tokens, heldOut: Tokens, packing: Packing, dropout = 0): Reading {
+export function readConversations(train: Tokens, heldOut: Tokens, packing: Packing, dropout = 0): DataLoader {
   const { context, row: size } = packing
   const read = (tokens: Tokens, rows: readonly (readonly Sequence[])[]): TokenArray[][] =>
     rows.map((row) => row.map((one) => tokensOfSequence(tokens, one)))
@@ -18,7 +18,7 @@ export function readConversations(train: Tokens, heldOut: Tokens, packing: Packi
   const rowsByShard = new Map<number, Epochs>()
   let inOrder: Sequence[][] | undefined
   let atRandom: Sequence[][] | undefined
-  const conversations: NonNullable<Reading['conversations']> = (rows, shard, shards, position, seed) => {
+  const conversations: NonNullable<DataLoader['conversations']> = (rows, shard, shards, position, seed) => {
     let epochs = rowsByShard.get(shard)
     if (epochs?.seed !== seed) {
       const { start, length } = shardAt(train.length, shard, shards)
@@ -37,10 +37,14 @@ export function readConversations(train: Tokens, heldOut: Tokens, packing: Packi
   const validationRows = (batches: number): Sequence[][] => {
     if (packing.shuffled && batches !== allBatches) {
       // Adjacent examples of a sorted file are similar, so a few unshuffled rows would miss most labels.
-      atRandom ??= inRows(heldOut, shuffled(sequencesWithTargets(heldOut, context), stream.validation), size)
+      atRandom ??= packIntoRows(
+        heldOut,
+        shuffled(sequencesWithTargets(heldOut, context), stream.validation),
+        size,
+      )
       return atRandom
     }
-    inOrder ??= inRows(heldOut, sequencesWithTargets(heldOut, context), size)
+    inOrder ??= packIntoRows(heldOut, sequencesWithTargets(heldOut, context), size)
     return inOrder
   }
   return {
@@ -53,8 +57,8 @@ export function readConversations(train: Tokens, heldOut: Tokens, packing: Packi
         const spans = data.map(({ position, steps }) => [position * rows, (position + steps) * rows] as const)
         const rowAt = (number: number) => conversations(1, shard, shards, number, seed)[0]
         const packed = packInOrder(conversationsIn(spans, rowAt), size)
-        const begun = spans.flatMap(([from, to]) => integersIn(from, to))
-        return { rows: packed, begun, batch: batchOf(packed) }
+        const startedRows = spans.flatMap(([from, to]) => integersIn(from, to))
+        return { rows: packed, startedRows, batch: batchOf(packed) }
       }),
     heldOut: (most, batches) => {
       const all = validationRows(batches)
@@ -156,7 +160,10 @@ class Epochs {
     if (this.#packed?.epoch !== epoch) {
       const { tokens, sequences, packing, shard, seed } = this
       const order = hash32(seed, stream.dataOrder, shard, epoch)
-      this.#packed = { epoch, rows: inRows(tokens, shuffled(sequences, order), packing.fill ?? packing.row) }
+      this.#packed = {
+        epoch,
+        rows: packIntoRows(tokens, shuffled(sequences, order), packing.fill ?? packing.row),
+      }
     }
     return this.#packed.rows
   }

@@ -9,7 +9,7 @@ export interface Sequence {
   readonly length: number
   readonly targets: number
   /** The length that the sequence would have without truncation to the context. */
-  readonly whole: number
+  readonly untruncatedLength: number
 }
 
 /** Plain text is cut into pieces of at most this many targets, because longer rows would only cost more attention. */
@@ -27,7 +27,7 @@ export function* sequencesIn(
   begin = 0,
   end = tokens.length,
 ): Generator<Sequence> {
-  let open: { begin: number; length: number; targets: number; whole: number } | null = null
+  let open: { begin: number; length: number; targets: number; untruncatedLength: number } | null = null
   for (let first = begin; first < tokens.length; first += tokensPerRead) {
     const chunk = tokens.subarray(first, first + tokensPerRead)
     for (let at = first; at < first + chunk.length; at++) {
@@ -35,18 +35,18 @@ export function* sequencesIn(
       if (isStart(token)) {
         if (open !== null) yield open
         if (at >= end) return
-        open = { begin: at, length: 0, targets: 0, whole: 0 }
+        open = { begin: at, length: 0, targets: 0, untruncatedLength: 0 }
       } else if (open === null) {
         if (at >= end) return
       } else if (token >= 0) {
         const isPlain = open.targets === at - open.begin - 1
         if (isPlain && open.targets === Math.min(context, maxPlainTextTargets)) {
           yield open
-          open = { begin: at - 1, length: 0, targets: 0, whole: 0 }
+          open = { begin: at - 1, length: 0, targets: 0, untruncatedLength: 0 }
         }
-        open.whole = at + 1 - open.begin
-        if (open.whole > context + 1) continue
-        open.length = open.whole
+        open.untruncatedLength = at + 1 - open.begin
+        if (open.untruncatedLength > context + 1) continue
+        open.length = open.untruncatedLength
         open.targets += 1
       }
     }
@@ -58,7 +58,7 @@ export const tokensOfSequence = (tokens: Tokens, { begin, length }: Sequence): T
   tokens.subarray(begin, begin + length)
 
 /** Samples the sequences that begin before `end`. The sample is evenly spaced, because files are often sorted. */
-export function someConversations(
+export function sampleConversations(
   tokens: Tokens,
   context: number,
   end = tokens.length,
@@ -90,7 +90,7 @@ const maxOpenRows = 16
  *
  * @param size undefined to put each sequence into a separate row
  */
-export function inRows(
+export function packIntoRows(
   tokens: Tokens,
   sequences: readonly Sequence[],
   size: RowSize | undefined,

@@ -20,14 +20,14 @@ export interface ExactMatch {
   readonly of: number
 }
 
-export const rightOf = ({ count, wrong }: JudgedAnswers): number => count - wrong.length
+export const countCorrect = ({ count, wrong }: JudgedAnswers): number => count - wrong.length
 
 /**
  * Converts a classifier's accuracy back to counts. Returns undefined for other models.
  *
  * @param tokens the number of samples
  */
-export const classifiedOf = ({
+export const accuracyAsCounts = ({
   accuracy,
   tokens,
 }: {
@@ -53,7 +53,7 @@ export function answerSpans(tokens: TokenArray): (readonly [from: number, to: nu
  *
  * @param likeliest the model's most likely token at each target, in order
  */
-export function judgedAnswers(
+export function scoreAnswers(
   conversations: readonly TokenArray[],
   likeliest: readonly number[],
 ): JudgedAnswers {

@@ -1,7 +1,7 @@
 // Computes the inner learning rate. Without a recipe it follows Eq. 3, whose schedule advances with the shard rather
 // than with the worker. With a recipe, the plan of each round contains its rates.
 import type { InnerConfig } from '../swarmfile/inner-schema.js'
-import type { Planned } from './round-plan.js'
+import type { PlannedRound } from './round-plan.js'
 
 export interface Schedule {
   readonly peak: number
@@ -47,7 +47,7 @@ export function scheduledRate(
 }
 
 /** Returns the learning rate of a step in a round. Steps count from 1. */
-export function rateAt(schedules: Schedules, round: Planned, step: number): number {
+export function rateAt(schedules: Schedules, round: PlannedRound, step: number): number {
   const { shard, position, steps, plan } = round
   if (plan === undefined) return scheduledRate(schedules, { shard, position: position + step - 1 })
   const { from, to, warmed, warmupSteps = schedules.inner.warmupSteps } = plan.rates

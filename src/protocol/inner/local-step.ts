@@ -5,7 +5,7 @@
 import { stream, uniform } from '../../base/random.js'
 import type { InnerConfig } from '../swarmfile/inner-schema.js'
 import { rateAt, type Schedules } from './learning-rate.js'
-import { type Planned, positionAt } from './round-plan.js'
+import { type PlannedRound, positionAt } from './round-plan.js'
 
 /** Settings that determine local steps. */
 export interface LocalRules extends Schedules {
@@ -29,7 +29,7 @@ export type LocalStep =
  *
  * @param step number of the step in the round, starting at 1
  */
-export function localStep(rules: LocalRules, round: Planned, step: number): LocalStep {
+export function localStep(rules: LocalRules, round: PlannedRound, step: number): LocalStep {
   const { method, learningRate: configured, pull } = rules.inner
   if (method === 'gradient') return { kind: 'gradient' }
   const learningRate = rateAt(rules, round, step)
@@ -44,7 +44,7 @@ export function localStep(rules: LocalRules, round: Planned, step: number): Loca
 }
 
 /** Counts how many of a round's first `taken` steps compute a gradient. Pulls take almost no time in comparison. */
-export function gradientsIn(rules: LocalRules, round: Planned, taken = round.steps): number {
+export function gradientsIn(rules: LocalRules, round: PlannedRound, taken = round.steps): number {
   if (rules.inner.pull === undefined) return taken
   const steps = Array.from({ length: taken }, (_, i) => localStep(rules, round, i + 1))
   return steps.filter(({ kind }) => kind !== 'pull').length

@@ -15,14 +15,14 @@ export type BlockSizes = Pick<LlamaSizes, 'width' | 'heads' | 'headSize'> &
   Partial<Pick<LlamaSizes, 'keyHeads' | 'hidden'>>
 
 /** A tensor that holds one matrix, or several that are concatenated along their columns. */
-export interface SideBySide {
+export interface FusedMatrices {
   readonly rows: number
   /** The number of columns of each matrix. */
   readonly columns: readonly number[]
 }
 
 /** Returns the shapes of a block's weights, keyed by their names within the block. */
-export function blockWeights(sizes: BlockSizes): Readonly<Record<string, SideBySide>> {
+export function blockWeights(sizes: BlockSizes): Readonly<Record<string, FusedMatrices>> {
   const { width, heads, keyHeads = heads, headSize = width / heads, hidden } = sizes
   const [queries, keys] = [heads * headSize, keyHeads * headSize]
   const mlp = hidden === undefined ? [4 * width] : [hidden, hidden]
@@ -39,13 +39,15 @@ export function blockWeights(sizes: BlockSizes): Readonly<Record<string, SideByS
  * work on the Gram matrix alone, which takes fewer operations if one side of the matrix is over 1.5 times the other. A
  * group of more than three would lose the small singular values to float32 rounding.
  */
-export const stretchesOf = (small: number, large: number): readonly number[] =>
+export const newtonSchulzGroups = (small: number, large: number): readonly number[] =>
   large > 1.5 * small ? [3, 2] : [1, 1, 1, 1, 1]
 
 /** Counts the multiply-adds that it takes to orthogonalize one matrix. */
 function multiplyAdds(rows: number, columns: number): number {
   const [small, large] = [Math.min(rows, columns), Math.max(rows, columns)]
-  return sum(stretchesOf(small, large).map((steps) => small ** 2 * (2 * large + (4 * steps - 3) * small)))
+  return sum(
+    newtonSchulzGroups(small, large).map((steps) => small ** 2 * (2 * large + (4 * steps - 3) * small)),
+  )
 }
 
 /**

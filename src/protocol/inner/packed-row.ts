@@ -35,7 +35,7 @@ export const int8Ranges = ['full', 'reduced'] as const
 export type Int8Range = (typeof int8Ranges)[number]
 
 /** A replay sample: a conversation that the base model generated. */
-export interface Replayed {
+export interface ReplaySample {
   readonly tokens: Int32Array
   /** For each target, the rows of the output layer averaged by the base model's probabilities: [targets, width]. */
   readonly means: Float32Array
@@ -50,19 +50,19 @@ export const packedLength = ({ slots, targets, replay }: RowSize): number =>
 export type RowUse = Readonly<Record<'slots' | 'targets' | 'replayed', number>>
 
 /** Counts the replay targets in a row. */
-export const replayedIn = (row: Int32Array, size: RowSize): number =>
+export const countReplayTargets = (row: Int32Array, size: RowSize): number =>
   listsOf(row, size).weights.findLastIndex((weight) => weight > 0) + 1
 
 /**
  * Returns the maximum use of each list over the rows of a batch. Slots after the last one that predicts a target count
  * as unused, because they cannot affect the loss.
  */
-export function usedIn(batch: Int32Array, size: RowSize): RowUse {
+export function maxRowUse(batch: Int32Array, size: RowSize): RowUse {
   const used = { slots: 0, targets: 0, replayed: 0 }
   for (const row of rowsOfBatch(batch, packedLength(size))) {
     const { sources, targets, replaySources } = listsOf(row, size)
     used.targets = Math.max(used.targets, targets.findLastIndex((token) => token >= 0) + 1)
-    used.replayed = Math.max(used.replayed, replayedIn(row, size))
+    used.replayed = Math.max(used.replayed, countReplayTargets(row, size))
     for (const slot of [...sources, ...replaySources]) used.slots = Math.max(used.slots, slot + 1)
   }
   return used
@@ -114,7 +114,7 @@ export const targetsIn = (conversations: readonly TokenArray[]): number =>
 export function packedRow(
   conversations: readonly TokenArray[],
   size: RowSize,
-  replayed: readonly Replayed[] = [],
+  replayed: readonly ReplaySample[] = [],
   weight = 0,
 ): Int32Array {
   const row = new Int32Array(packedLength(size))

@@ -4,7 +4,7 @@ import { hash32, permute, stream } from '../../base/random.js'
 import type { Tokens } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
 import type { TokenSplit } from '../ports/trainer.js'
-import { batchOf, heldOutBatches, heldOutRows, type Reading, shardAt, shardSizes } from './batches.js'
+import { batchOf, type DataLoader, heldOutBatches, heldOutRows, shardAt, shardSizes } from './batches.js'
 import { readConversations } from './conversation-reading.js'
 import { recordAt, recordCount } from './sample-records.js'
 
@@ -17,11 +17,11 @@ export type ReadableSplit = Parts<Tokens> & Pick<TokenSplit, 'sample' | 'packing
  *
  * @param rowLength the number of integers in a row: its tokens for text, or a sample's values plus its class
  */
-export function readingOf(
+export function createDataLoader(
   { sample, packing, ...parts }: ReadableSplit,
   rowLength: number,
   promptDropout?: number,
-): Reading {
+): DataLoader {
   if (packing !== undefined) return readConversations(parts.train, parts.heldOut, packing, promptDropout)
   if (sample === undefined) return readText(parts, rowLength - 1)
   const { train, heldOut } = parts
@@ -32,7 +32,7 @@ export function readingOf(
 }
 
 /** Reads plain text in rows of `context + 1` tokens, of which all but the first are targets. */
-function readText({ train, heldOut }: Parts<Tokens>, context: number): Reading {
+function readText({ train, heldOut }: Parts<Tokens>, context: number): DataLoader {
   return {
     shardSizes: (shards) => shardSizes(train.length, shards, context),
     batch: (rows, shard, shards, position, seed) => {
@@ -43,7 +43,7 @@ function readText({ train, heldOut }: Parts<Tokens>, context: number): Reading {
 }
 
 /** Every epoch visits each sample of a shard once, in a different order. */
-function readSamples({ train, heldOut }: Parts<Uint16Array>, rowLength: number): Reading {
+function readSamples({ train, heldOut }: Parts<Uint16Array>, rowLength: number): DataLoader {
   const samples = recordCount(train, rowLength)
   return {
     shardSizes: (shards) => {

@@ -4,11 +4,11 @@
 import { hash32, permute, stream } from '../../base/random.js'
 import { sum } from '../../base/statistics.js'
 import type { TokenArray } from '../../base/tokens.js'
-import type { Reading } from './batches.js'
+import type { DataLoader } from './batches.js'
 import {
   flatBatch,
   packedRow,
-  type Replayed,
+  type ReplaySample,
   type RowSize,
   rowsOfBatch,
   sharedSlots,
@@ -62,11 +62,11 @@ type Rows = readonly (readonly TokenArray[])[]
  * @param context the length of a window, if the dataset is plain text
  */
 export function withReplay(
-  data: Reading,
+  data: DataLoader,
   context: number,
   { row: size, weight, slots = size.slots }: Omit<ReplaySetup, 'script'>,
-  pool: () => readonly Replayed[],
-): Reading {
+  pool: () => readonly ReplaySample[],
+): DataLoader {
   const windows = (batch: Int32Array): Rows => rowsOfBatch(batch, context + 1).map((row) => [row])
   /** Adds replay samples to the first `numbers.length` rows. Each row's number determines which samples it gets. */
   const packWithReplay = (
@@ -101,12 +101,12 @@ export function withReplay(
       part &&
       ((...step) => {
         const [count, shard, , read, seed] = step
-        const { rows, begun } = part(...step)
-        const factor = begun.length / (count * sum(read.map(({ steps }) => steps)))
+        const { rows, startedRows } = part(...step)
+        const factor = startedRows.length / (count * sum(read.map(({ steps }) => steps)))
         return {
           rows,
-          begun,
-          batch: packWithReplay(rows, begun, hash32(seed, stream.replay, shard), weight * factor),
+          startedRows,
+          batch: packWithReplay(rows, startedRows, hash32(seed, stream.replay, shard), weight * factor),
         }
       }),
     heldOut: (...which) => {
@@ -121,7 +121,7 @@ export function withReplay(
  * Yields the replay samples for a row, in the order in which they are added. Over consecutive rows, the k-th sample
  * runs through a permutation of the whole pool before it repeats.
  */
-function* drawSamples(pool: readonly Replayed[], row: number, order: number): Generator<Replayed> {
+function* drawSamples(pool: readonly ReplaySample[], row: number, order: number): Generator<ReplaySample> {
   const { length } = pool
   for (let place = 0; place < length; place++)
     yield pool[permute(row % length, length, hash32(order, stream.replay, place, Math.floor(row / length)))]
@@ -132,9 +132,9 @@ function takeWhileFitting(
   row: readonly TokenArray[],
   size: Required<RowSize>,
   maxSlots: number,
-  candidates: Iterable<Replayed>,
-): Replayed[] {
-  const taken: Replayed[] = []
+  candidates: Iterable<ReplaySample>,
+): ReplaySample[] {
+  const taken: ReplaySample[] = []
   let slots = Math.min(maxSlots, size.slots - slotsIn(row))
   let { targets } = size.replay
   for (const { tokens, means } of candidates) {

@@ -58,24 +58,24 @@ export interface RoundPlan {
 }
 
 /** The data and length of a round. Without a plan, it reads `steps` consecutive batches from `position`. */
-export interface Planned extends Interval {
+export interface PlannedRound extends Interval {
   readonly shard: number
   readonly plan?: RoundPlan
 }
 
-export const intervalsOf = ({ position, steps, plan }: Omit<Planned, 'shard'>): readonly Interval[] =>
+export const intervalsOf = ({ position, steps, plan }: Omit<PlannedRound, 'shard'>): readonly Interval[] =>
   plan?.intervals ?? [{ position, steps }]
 
 /** The share of a batch that each step reads. */
-export const batchShareOf = ({ plan }: Pick<Planned, 'plan'>): number => plan?.batch?.share ?? 1
+export const batchShareOf = ({ plan }: Pick<PlannedRound, 'plan'>): number => plan?.batch?.share ?? 1
 
 /** Returns the maximum number of steps that a round's data allows, excluding the steps reserved for overlap. */
-export const maxSteps = (round: Planned): number =>
+export const maxSteps = (round: PlannedRound): number =>
   Math.floor(sum(intervalsOf(round).map(({ steps }) => steps)) / batchShareOf(round)) -
   (round.plan?.ahead ?? 0)
 
 /** Returns the data of a round that is still unread after `taken` steps. */
-export function unread(round: Planned, taken: number): Interval[] {
+export function unread(round: PlannedRound, taken: number): Interval[] {
   let before = 0
   return intervalsOf(round).flatMap(({ position, steps }) => {
     const read = Math.max(0, taken * batchShareOf(round) - before)
@@ -85,22 +85,22 @@ export function unread(round: Planned, taken: number): Interval[] {
 }
 
 /** Returns the data that a step reads. Steps count from 1. */
-export const dataAt = (round: Planned, step: number): Interval[] =>
-  firstSteps(unread(round, step - 1), batchShareOf(round))
+export const dataAt = (round: PlannedRound, step: number): Interval[] =>
+  truncateIntervals(unread(round, step - 1), batchShareOf(round))
 
 /** Returns the position in the shard at which a step reads. Steps count from 1. */
-export const positionAt = (round: Planned, step: number): number =>
+export const positionAt = (round: PlannedRound, step: number): number =>
   round.plan === undefined ? round.position + step - 1 : unread(round, step - 1)[0].position
 
 /** A timed round may overrun by this fraction of its duration, rather than end almost a whole step early. */
-export const lateShare = 0.1
+export const maxOverrunShare = 0.1
 
 /** Returns the number of steps whose duration is closest to `forMs` within the allowed overrun, but at least 1. */
 export const stepsIn = (forMs: number, stepMs: number): number =>
-  Math.max(1, Math.floor(Math.min(forMs + stepMs / 2, forMs * (1 + lateShare)) / stepMs))
+  Math.max(1, Math.floor(Math.min(forMs + stepMs / 2, forMs * (1 + maxOverrunShare)) / stepMs))
 
 /** Decides whether a round takes another step, given that its first `taken` steps lasted `ms`. */
-export function shouldContinue(round: Planned, taken: number, ms: number): boolean {
+export function shouldContinue(round: PlannedRound, taken: number, ms: number): boolean {
   const forMs = round.plan?.forMs
   return taken < maxSteps(round) && (taken === 0 || forMs === undefined || taken < stepsIn(forMs, ms / taken))
 }
@@ -109,15 +109,18 @@ export function shouldContinue(round: Planned, taken: number, ms: number): boole
  * Returns a copy of a round that ends after `taken` steps instead of at a deadline. A round without a
  * plan is unchanged.
  */
-export function cutAt<One extends Planned>(round: One, taken: number): One {
+export function truncateRound<One extends PlannedRound>(round: One, taken: number): One {
   if (round.plan === undefined) return round
   const { rates, batch, adamw } = round.plan
-  const intervals = firstSteps(round.plan.intervals, taken * batchShareOf(round))
+  const intervals = truncateIntervals(round.plan.intervals, taken * batchShareOf(round))
   return { ...round, plan: { rates, intervals, ...(batch && { batch }), ...(adamw && { adamw }) } }
 }
 
 /** Returns the remainder of a round after `taken` steps, which continues its data and its learning rate schedule. */
-export function restOf(round: Planned & { readonly plan: RoundPlan }, taken: number): Required<Planned> {
+export function remainderOfRound(
+  round: PlannedRound & { readonly plan: RoundPlan },
+  taken: number,
+): Required<PlannedRound> {
   const { shard, steps, plan } = round
   const { from, to, warmed } = plan.rates
   const intervals = unread(round, taken)
@@ -135,7 +138,7 @@ export function restOf(round: Planned & { readonly plan: RoundPlan }, taken: num
 }
 
 /** Truncates a list of intervals to a total length of `steps`. */
-export function firstSteps(intervals: readonly Interval[], steps: number): Interval[] {
+export function truncateIntervals(intervals: readonly Interval[], steps: number): Interval[] {
   let left = steps
   return intervals.flatMap((interval) => {
     const taken = Math.min(left, interval.steps)
@@ -145,7 +148,10 @@ export function firstSteps(intervals: readonly Interval[], steps: number): Inter
 }
 
 /** Subtracts the `removed` intervals from a list of intervals. An interval may have infinite length. */
-export const outside = (intervals: readonly Interval[], removed: readonly Interval[]): readonly Interval[] =>
+export const subtractIntervals = (
+  intervals: readonly Interval[],
+  removed: readonly Interval[],
+): readonly Interval[] =>
   removed.reduce(
     (left, gap) =>
       left.flatMap((interval) => {

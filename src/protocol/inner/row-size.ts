@@ -3,7 +3,7 @@
 import { mean, sum } from '../../base/statistics.js'
 import type { Tokens } from '../../base/tokens.js'
 import type { Packing } from '../swarmfile/genesis.js'
-import { inRows, type Sequence, sequencesIn, tokensOfSequence } from './conversations.js'
+import { packIntoRows, type Sequence, sequencesIn, tokensOfSequence } from './conversations.js'
 import { type RowSize, sharedSlots } from './packed-row.js'
 
 export interface RowPreferences {
@@ -55,9 +55,14 @@ export function fitRows(
   const found = find(context)
   const all = found.flat()
   const [trained, held = trained] = found.map((part) => part.filter(({ targets }) => targets > 0))
-  const long = all.filter(({ whole }) => whole > context + 1)
+  const long = all.filter(({ untruncatedLength }) => untruncatedLength > context + 1)
   const cut = long.filter(({ targets }) => targets > 0).length
-  const tooLong = { of: all.length, cut, lost: long.length - cut, longest: maxOf(all, ({ whole }) => whole) }
+  const tooLong = {
+    of: all.length,
+    cut,
+    lost: long.length - cut,
+    longest: maxOf(all, ({ untruncatedLength }) => untruncatedLength),
+  }
 
   const count = Math.min(sampleSize, trained.length)
   const sample = Array.from({ length: count }, (_, i) => trained[Math.floor((i * trained.length) / count)])
@@ -69,7 +74,7 @@ export function fitRows(
   const full = sized(largest)
   const row = full && { slots: full.slots, targets: full.targets }
   const fill = preferences.trims ? sized({ slots: 0, targets: 0 }) : undefined
-  const perRow = count / Math.max(1, inRows(tokens, sample, fill ?? row).length)
+  const perRow = count / Math.max(1, packIntoRows(tokens, sample, fill ?? row).length)
   const conversations = Math.round(trained.length * (isUnread ? train.unread / heldOut.length : 1))
   const rows = Math.round(conversations / perRow)
   const answerTokens = Math.round(mean(sample.map(({ targets }) => targets)))
@@ -93,7 +98,7 @@ function chooseContext(
   sequences: readonly Sequence[],
   { contexts: [minimum, limit] }: RowPreferences,
 ): number {
-  const lengths = Int32Array.from(sequences, ({ whole }) => whole - 1).sort()
+  const lengths = Int32Array.from(sequences, ({ untruncatedLength }) => untruncatedLength - 1).sort()
   const bound = Math.max(preferredMaxSlots, 2 * lengths[Math.floor(0.99 * lengths.length)])
   const needed = lengths.findLast((length) => length <= bound) ?? 0
   return needed <= minimum ? minimum : Math.min(limit, roundUp(needed, 32))

@@ -92,7 +92,7 @@ export function isSuperseded(
 /**
  * Rebuilds a worker's record from its stored rounds. Rounds are large, so they are added one at a time, oldest first.
  */
-export class RecordOfRounds {
+export class WorkerRecordBuilder {
   readonly #contributions: OpenContribution[] = []
   /** The residual changes of refused or expired rounds, which the newest round's residual still includes. */
   readonly #undone: Residual[] = []
@@ -108,7 +108,7 @@ export class RecordOfRounds {
   }
 
   /** Returns the combined record, or null if no round was added. */
-  whole(): WorkerRecord | null {
+  build(): WorkerRecord | null {
     if (this.#newest === null) return null
     const { contribution, inner, residual, thetaEnd: theta, drift } = this.#newest
     const { assignment, fragment } = contribution.manifest

@@ -3,7 +3,7 @@
 import type { TokenArray, TokenFile } from '../../base/tokens.js'
 import type { Vector } from '../../base/vectors.js'
 import type { JudgedAnswers } from '../inner/exact-match.js'
-import type { Replayed } from '../inner/packed-row.js'
+import type { ReplaySample } from '../inner/packed-row.js'
 import type { ReplaySetup } from '../inner/replay.js'
 import type { RoundPlan } from '../inner/round-plan.js'
 import type { AdapterConfig } from '../swarmfile/adapter-schema.js'
@@ -27,7 +27,7 @@ export interface TokenSplit {
    */
   readonly sample?: readonly number[]
   /** Set if the corpus consists of conversations, of which only the answers are learned. */
-  readonly isOfAnswers?: boolean
+  readonly masksPrompts?: boolean
   /** Set if each conversation is read as a whole, and not in windows like other text. */
   readonly packing?: Packing
 }
@@ -88,7 +88,7 @@ export interface TrainerSetup {
   readonly maxMemory?: number
   /** How many peers of the run share this machine's memory; 1 by default. */
   readonly localPeers?: number
-  readonly beside?: Beside
+  readonly beside?: MemoryOverhead
   /** Set if it only evaluates and generates, and so needs no plan for the memory of training. */
   readonly onlyReads?: boolean
   /** Set if the run is somebody else's, so that remedies must not ask for other settings. */
@@ -144,7 +144,7 @@ export interface MemoryPlan {
 }
 
 /** Bytes that a peer needs beside its trainer. */
-export interface Beside {
+export interface MemoryOverhead {
   /** Node, the program and its threads. */
   readonly program: number
   /** Set if the peer holds the run's state, and so may have to validate it. */
@@ -154,7 +154,7 @@ export interface Beside {
 }
 
 /** A memory plan with the memory that was available when it was made. Except on a GPU, `total` is the whole peer's. */
-export interface MemoryReport extends MemoryPlan, Partial<Beside> {
+export interface MemoryReport extends MemoryPlan, Partial<MemoryOverhead> {
   /** Bytes; null if the engine's device does not report it. */
   readonly available: number | null
   /** For the second engine, which validates and writes samples. */
@@ -263,7 +263,10 @@ export interface Trainer {
    *
    * @param given are taken instead
    */
-  prepareReplay?(onShare: (done: number) => void, given?: readonly Replayed[]): Promise<readonly Replayed[]>
+  prepareReplay?(
+    onShare: (done: number) => void,
+    given?: readonly ReplaySample[],
+  ): Promise<readonly ReplaySample[]>
   /**
    * Takes `steps` local steps. Rejects with RoundAborted after `abort`. The inner state is then
    * unchanged, unless the round had already finished: in that case the new state is kept, as for a

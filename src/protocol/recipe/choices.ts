@@ -8,7 +8,7 @@ import { group } from '../swarmfile/unvalidated.js'
 import { type RecipeKey, recipeKeys } from './keys.js'
 
 /** Whether the recipe chooses the value of a key, which it does unless the user has set that key. */
-export const isChosen = ({ recipe, given = [] }: RunConfig, key: RecipeKey): boolean =>
+export const recipeChooses = ({ recipe, given = [] }: RunConfig, key: RecipeKey): boolean =>
   recipe !== undefined && !given.includes(key)
 
 /**
@@ -20,7 +20,7 @@ export const isFineTune = (run: RunConfig, isWarm = run.warmStart !== undefined)
   run.recipe !== undefined && isWarm
 
 /** Whether the run trains adapters as a classifier. A federated run never does, as its sites' datasets may differ. */
-export const learnsLabels = (run: RunConfig, packing: { readonly labels?: true } | undefined): boolean =>
+export const trainsClassifier = (run: RunConfig, packing: { readonly labels?: true } | undefined): boolean =>
   packing?.labels === true && run.adapter !== undefined && !isPrivate(run)
 
 /**
@@ -28,12 +28,12 @@ export const learnsLabels = (run: RunConfig, packing: { readonly labels?: true }
  * classifier's accuracy may improve while its loss rises, and the loss is misleading on examples that an
  * earlier stage trained on.
  */
-export const isLastResult = ({
+export const usesLastVersion = ({
   run,
   data,
   continues,
 }: Pick<Genesis, 'run' | 'data' | 'continues'>): boolean =>
-  learnsLabels(run, data.packing) || mayValidateOnTrained({ data, continues })
+  trainsClassifier(run, data.packing) || mayValidateOnTrained({ data, continues })
 
 /**
  * Adds the recipe's stop rule and inner optimizer to a run, and records in `given` which keys the user has set. That
@@ -47,7 +47,7 @@ export function withRecipe(run: RunConfig, written: unknown): RunConfig {
     key.split('.').reduce((at, part) => group(at)[part], written) !== undefined
   const stop = isFineTune(run) && !isWritten('stop') ? ({ epochs: 'auto' } as const) : run.stop
   const listed = { ...run, stop, given: run.given ?? recipeKeys.filter(isWritten) }
-  return isChosen(listed, 'inner.method') && prefersMuon(run)
+  return recipeChooses(listed, 'inner.method') && prefersMuon(run)
     ? { ...listed, inner: { ...run.inner, method: 'muon' } }
     : listed
 }

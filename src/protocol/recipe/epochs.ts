@@ -2,7 +2,7 @@
 import type { StopConfig } from '../swarmfile/stop-schema.js'
 
 /** The length of an epoch, and the number of epochs that suits the dataset. */
-export interface Pass {
+export interface EpochPlan {
   /** The number of local steps in one epoch. */
   readonly steps: number
   /** The number of epochs that `epochs: auto` stands for. */
@@ -10,13 +10,13 @@ export interface Pass {
 }
 
 /** A dataset of this many steps gets one epoch. The limit follows a square root, so a quarter of the data gets two. */
-const onePass = 700
+const singleEpochSteps = 700
 /**
  * The number of epochs is also limited by sqrt(this constant / answer length). Short answers tend to be facts, which
  * need many repetitions, while a model overfits on long answers after two epochs.
  */
-const answerOfOnePass = { whole: 400, adapters: 1_200 }
-const [passesOfText, mostPasses] = [2, 8]
+const singleEpochAnswerTokens = { whole: 400, adapters: 1_200 }
+const [textEpochs, maxAutoEpochs] = [2, 8]
 
 /**
  * Chooses the number of epochs for a single worker, from the size of the dataset and the length of its answers.
@@ -24,20 +24,30 @@ const [passesOfText, mostPasses] = [2, 8]
  * @param answerTokens the mean number of targets per conversation, or undefined for other data
  * @param hasAdapters whether the run trains adapters, which learn facts more slowly than a full fine-tune
  */
-export function passOf(steps: number, answerTokens = Number.POSITIVE_INFINITY, hasAdapters = false): Pass {
+export function planEpochs(
+  steps: number,
+  answerTokens = Number.POSITIVE_INFINITY,
+  hasAdapters = false,
+): EpochPlan {
   const byAnswers = Math.max(
-    passesOfText,
-    Math.sqrt(answerOfOnePass[hasAdapters ? 'adapters' : 'whole'] / answerTokens),
+    textEpochs,
+    Math.sqrt(singleEpochAnswerTokens[hasAdapters ? 'adapters' : 'whole'] / answerTokens),
   )
-  return { steps, auto: Math.max(1, Math.round(Math.min(mostPasses, byAnswers, Math.sqrt(onePass / steps)))) }
+  return {
+    steps,
+    auto: Math.max(1, Math.round(Math.min(maxAutoEpochs, byAnswers, Math.sqrt(singleEpochSteps / steps)))),
+  }
 }
 
 /** A classifier's accuracy still rises when its loss no longer falls, so it gets more epochs. */
-const classifierLimits = { most: 6, onePass: 10_000 }
+const classifierLimits = { most: 6, singleEpochSteps: 10_000 }
 
-export const passOfLabels = (steps: number): Pass => ({
+export const planLabelEpochs = (steps: number): EpochPlan => ({
   steps,
-  auto: Math.max(1, Math.round(Math.min(classifierLimits.most, Math.sqrt(classifierLimits.onePass / steps)))),
+  auto: Math.max(
+    1,
+    Math.round(Math.min(classifierLimits.most, Math.sqrt(classifierLimits.singleEpochSteps / steps))),
+  ),
 })
 
 /** Adapters pick up the style of answers at once, but need about this many sequential steps to learn their facts. */
@@ -48,17 +58,17 @@ const adapterSequentialSteps = 150
  * keeps only part of what each worker has learned. A short run with adapters gets up to n times as many, because
  * parallel steps do not replace sequential ones.
  */
-export function passesTogether({ steps, auto }: Pass, workers: number, hasAdapters: boolean): number {
+export function epochsForWorkers({ steps, auto }: EpochPlan, workers: number, hasAdapters: boolean): number {
   const sequentialFactor = hasAdapters ? workers * Math.min(1, adapterSequentialSteps / (auto * steps)) : 1
   return Math.round(auto * Math.max(Math.sqrt(workers), sequentialFactor))
 }
 
 /** Returns the stop rule's number of epochs. It is undefined if there is none, or if `auto` cannot be resolved yet. */
-export const passesOf = ({ epochs }: StopConfig, pass: Pass | undefined): number | undefined =>
-  epochs === 'auto' ? pass?.auto : epochs
+export const epochCount = ({ epochs }: StopConfig, epochPlan: EpochPlan | undefined): number | undefined =>
+  epochs === 'auto' ? epochPlan?.auto : epochs
 
 /** Converts the stop rule's epochs to local steps, summed over all workers. */
-export function stepsOfPasses(stop: StopConfig, pass: Pass | undefined): number | undefined {
-  const passes = passesOf(stop, pass)
-  return pass === undefined || passes === undefined ? undefined : Math.ceil(passes * pass.steps)
+export function stepsOfEpochs(stop: StopConfig, epochPlan: EpochPlan | undefined): number | undefined {
+  const epochs = epochCount(stop, epochPlan)
+  return epochPlan === undefined || epochs === undefined ? undefined : Math.ceil(epochs * epochPlan.steps)
 }

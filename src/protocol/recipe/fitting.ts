@@ -7,12 +7,12 @@ import { type FittedValues, withValues } from '../swarmfile/fitted.js'
 import type { Packing } from '../swarmfile/genesis.js'
 import { innerSchema, replayWeight } from '../swarmfile/inner-schema.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
-import { isChosen, isFineTune, learnsLabels } from './choices.js'
-import { type Pass, passesOf, stepsOfPasses } from './epochs.js'
+import { isFineTune, recipeChooses, trainsClassifier } from './choices.js'
+import { type EpochPlan, epochCount, stepsOfEpochs } from './epochs.js'
 import { adapterWeightDecay, type ModelFacts, promptDropoutFor } from './tuning.js'
 
 /** On plain text, the batch size is reduced until an epoch has at least this many steps. */
-const minStepsPerPass = 25
+const minStepsPerEpoch = 25
 /** The warm-up takes at most this share of a run. */
 const warmupShare = 0.1
 const defaults = innerSchema.parse({})
@@ -45,7 +45,7 @@ export function fitToDataset(
   // A small dataset gets a single shard. A round never leaves its shard, so in a tiny one it would
   // repeat the same rows.
   const usesOneShard =
-    isSmall && isChosen(written, 'data.shards') && (packing ?? written.stop.epochs) !== undefined
+    isSmall && recipeChooses(written, 'data.shards') && (packing ?? written.stop.epochs) !== undefined
   const batch = rowsPerStep ?? (isTimed ? written.inner.batch : batchSizeForText(written, tokens, context))
   return withValues(written, {
     'inner.minLearningRate': fitMinLearningRate(written),
@@ -58,22 +58,23 @@ export function fitToDataset(
 }
 
 /** Fits the warm-up, prompt dropout and weight decay to the length of a run whose stop rule counts epochs. */
-export function fitToLength(model: ModelFacts, pass?: Pass, packing?: Packing): RunConfig {
+export function fitToLength(model: ModelFacts, epochPlan?: EpochPlan, packing?: Packing): RunConfig {
   const { run } = model
-  const steps = stepsOfPasses(run.stop, pass)
+  const steps = stepsOfEpochs(run.stop, epochPlan)
   if (steps === undefined) return run
   const newData = packing === undefined ? 'text' : 'answers'
   return withValues(run, {
     ...(isFineTune(run) &&
-      learnsLabels(run, packing) && {
-        'inner.promptDropout': run.inner.promptDropout ?? promptDropoutFor(passesOf(run.stop, pass) ?? 1),
+      trainsClassifier(run, packing) && {
+        'inner.promptDropout':
+          run.inner.promptDropout ?? promptDropoutFor(epochCount(run.stop, epochPlan) ?? 1),
       }),
-    ...(isChosen(run, 'inner.warmupSteps') && {
+    ...(recipeChooses(run, 'inner.warmupSteps') && {
       'inner.warmupSteps': warmupFor(steps, run.inner.warmupSteps),
     }),
     ...(run.adapter !== undefined &&
-      isChosen(run, 'inner.weightDecay') && {
-        'inner.weightDecay': learnsLabels(run, packing)
+      recipeChooses(run, 'inner.weightDecay') && {
+        'inner.weightDecay': trainsClassifier(run, packing)
           ? 0
           : adapterWeightDecay({ ...model, newData }, steps),
       }),
@@ -117,16 +118,16 @@ function chooseSplitAndOverlap(run: RunConfig, packing: Packing | undefined): Fi
   if (!isFineTune(run) || run.adapter === undefined) return {}
   return {
     ...(canOverlap && { 'inner.overlap': overlap ?? true }),
-    ...(canSplit && isChosen(run, 'inner.batch') && { 'inner.split': split ?? true }),
+    ...(canSplit && recipeChooses(run, 'inner.batch') && { 'inner.split': split ?? true }),
   }
 }
 
 /** Returns the batch size for plain text. With large batches, a few epochs on a short text would be too few steps. */
 function batchSizeForText(run: RunConfig, tokens: TokenSplit, context: number): number {
   const { batch } = run.inner
-  if (run.stop.epochs === undefined || !isChosen(run, 'inner.batch') || tokens.sample !== undefined)
+  if (run.stop.epochs === undefined || !recipeChooses(run, 'inner.batch') || tokens.sample !== undefined)
     return batch
-  return Math.max(1, Math.min(batch, Math.floor(tokens.train.length / context / minStepsPerPass)))
+  return Math.max(1, Math.min(batch, Math.floor(tokens.train.length / context / minStepsPerEpoch)))
 }
 
 /**
@@ -137,7 +138,7 @@ function batchSizeForText(run: RunConfig, tokens: TokenSplit, context: number): 
  */
 function fitMinLearningRate(run: RunConfig): number {
   const { learningRate: peak, minLearningRate: minimum } = run.inner
-  if (minimum <= peak || isChosen(run, 'inner.learningRate')) return minimum
+  if (minimum <= peak || recipeChooses(run, 'inner.learningRate')) return minimum
   // Only a run with a recipe records which keys were written.
   const isDefault = minimum === defaults.minLearningRate && !run.given?.includes('inner.minLearningRate')
   if (isDefault) return Number((peak * (minimum / defaults.learningRate)).toPrecision(6))

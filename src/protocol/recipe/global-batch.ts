@@ -32,11 +32,11 @@ export const splittingOf = ({ fill, conversations, rows }: Packing, batch: numbe
  */
 const criticalSteps = 75
 /** Adapters need about this many sequential steps, whatever their batch size. */
-export const fewestSteps = 120
+export const minSequentialSteps = 120
 /** Even the shortest run may use a global batch of this size, which has a conversation for each of eight machines. */
 const minGlobalBatch = 1.25
 /** A machine below this fraction of the fastest speed gets no share, as its contributions cost more than they add. */
-export const leastSpeed = 1 / 20
+export const minRelativeSpeed = 1 / 20
 /** A larger share is rounded up to a full batch, because after repacking it would often need an extra row. */
 const maxPartialShare = 0.8
 
@@ -66,11 +66,11 @@ export const smallestBatch = (splitting: Splitting): BatchShare =>
 export function batchShares(speeds: readonly number[], batches: number, splitting: Splitting): BatchShare[] {
   const { fixed } = splitting
   const minShare = minShareOf(splitting)
-  const maxGlobalBatch = Math.max(minGlobalBatch, batches / fewestSteps)
+  const maxGlobalBatch = Math.max(minGlobalBatch, batches / minSequentialSteps)
   const fastest = Math.max(...speeds)
   let taken = 0
   const useful = speeds.map((speed) =>
-    speed >= leastSpeed * fastest && ++taken * minShare <= maxGlobalBatch ? speed / fastest : 0,
+    speed >= minRelativeSpeed * fastest && ++taken * minShare <= maxGlobalBatch ? speed / fastest : 0,
   )
   const machines = sum(useful)
   const best = Math.sqrt(((batches / criticalSteps) * machines * fixed) / (1 - fixed))
@@ -82,10 +82,10 @@ export function batchShares(speeds: readonly number[], batches: number, splittin
 }
 
 /** In a run with fewer rounds than this, workers that split a batch learn clearly less from the same data. */
-export const leastRounds = 24
+export const minSplitRounds = 24
 
 /** Returns the multiplier on the number of epochs that compensates for a run with too few rounds. */
-export const epochFactorFor = (rounds: number): number => Math.max(1, leastRounds / rounds) ** 0.3
+export const epochFactorFor = (rounds: number): number => Math.max(1, minSplitRounds / rounds) ** 0.3
 
 interface LinkedMachine {
   /** The machine's speed in full batches per second. */
@@ -99,7 +99,7 @@ interface LinkedMachine {
  * so the fastest machine often waits for a late transfer. Other machines make up for that only if they add a
  * fifth to its speed.
  */
-const roundsOnFastLinks = 4 * leastRounds
+const roundsOnFastLinks = 4 * minSplitRounds
 const minGainOnSlowLinks = 1.2
 
 /**
@@ -107,7 +107,7 @@ const minGainOnSlowLinks = 1.2
  * cost more than its machine adds. So the candidates are the k machines with the best links, for each k, and
  * the fastest machine alone.
  */
-export function soonestTeam<One extends LinkedMachine>(
+export function selectFastestSubset<One extends LinkedMachine>(
   machines: readonly One[],
   batches: number,
   { fixed }: Splitting,

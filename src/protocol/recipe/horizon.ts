@@ -2,7 +2,7 @@
 
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
-import { type Pass, stepsOfPasses } from './epochs.js'
+import { type EpochPlan, stepsOfEpochs } from './epochs.js'
 
 /** The progress of a run so far. */
 export interface RunPosition {
@@ -10,7 +10,7 @@ export interface RunPosition {
   /** Local steps of all workers together. */
   readonly steps: number
   readonly tokensPerStep: number
-  readonly pass?: Pass
+  readonly epochPlan?: EpochPlan
   /** The elapsed and remaining time, or null if the run has no time limit. */
   readonly time: { readonly elapsedMs: number; readonly leftMs: number } | null
 }
@@ -25,7 +25,7 @@ export interface RoundIncrement {
 
 /** A run's progress towards the limit that will end it. */
 export interface Horizon {
-  readonly by: 'versions' | 'steps' | 'passes' | 'time'
+  readonly by: 'versions' | 'steps' | 'epochs' | 'time'
   /** The fraction of the run that is complete. */
   readonly done: number
   /** The fraction of the run that one round takes. */
@@ -41,7 +41,7 @@ export const roundsLeft = ({ done, perRound }: Horizon): number => Math.max(0, 1
 export function horizonOf(
   { inner: { scheduleSteps } }: Pick<RunConfig, 'inner'>,
   stop: StopConfig,
-  { version, steps, tokensPerStep, pass, time }: RunPosition,
+  { version, steps, tokensPerStep, epochPlan, time }: RunPosition,
   increment: RoundIncrement,
 ): Horizon | null {
   const limit = (by: Horizon['by'], done: number, each: number, all?: number): Horizon[] =>
@@ -51,7 +51,7 @@ export function horizonOf(
     ...limit('versions', version, increment.versions, stop.versions),
     ...limit('steps', steps, increment.steps, stop.steps),
     ...limit('steps', steps * tokensPerStep, increment.steps * tokensPerStep, stop.tokens),
-    ...limit('passes', steps, increment.steps, stepsOfPasses(stop, pass)),
+    ...limit('epochs', steps, increment.steps, stepsOfEpochs(stop, epochPlan)),
     ...(time === null
       ? []
       : limit('time', time.elapsedMs, increment.ms ?? 1, Math.max(1, time.elapsedMs + time.leftMs))),

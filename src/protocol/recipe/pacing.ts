@@ -2,7 +2,7 @@
 
 import { isPrivate } from '../swarmfile/private.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
-import { isChosen } from './choices.js'
+import { recipeChooses } from './choices.js'
 /**
  * | pacing      | a round ends                          | the next one begins             |
  * |-------------|---------------------------------------|---------------------------------|
@@ -18,7 +18,7 @@ export function pacingOf(run: RunConfig): Pacing {
   if (isPrivate(run) && run.data.shares !== 'speed') return 'quotas'
   if (run.grace === 'all') return 'synchronous'
   if (run.recipe === undefined || isPrivate(run) || run.inner.method === 'gradient') return 'counted'
-  const isAligned = run.align || isChosen(run, 'align')
+  const isAligned = run.align || recipeChooses(run, 'align')
   return isAligned && run.dylu && run.grace === 'auto' && run.roundsAhead === 0 ? 'timed' : 'counted'
 }
 

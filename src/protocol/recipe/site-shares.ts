@@ -8,11 +8,11 @@ import { sum } from '../../base/statistics.js'
 import { leastTokensOf } from '../swarmfile/private.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
-import { passesOf, passOf } from './epochs.js'
+import { epochCount, planEpochs } from './epochs.js'
 import { pacingOf } from './pacing.js'
 
 /** The summary of a site's dataset. It is all that the site discloses about its data when it joins. */
-export interface HomeText {
+export interface SiteDataset {
   /** The number of training tokens. */
   readonly tokens: number
   /** The number of local steps in one epoch over this dataset. */
@@ -27,14 +27,14 @@ export interface HomeText {
   readonly baseLoss?: number
 }
 
-export interface Home {
-  readonly text: HomeText
+export interface SiteWork {
+  readonly text: SiteDataset
   /** The number of local steps on this dataset that the run includes so far. */
   readonly steps: number
 }
 
 /** Returns the minimum length of a site's round. An update from too few tokens would reveal its training data. */
-export const leastSteps = ({ tokens, passSteps }: HomeText, run: Pick<RunConfig, 'data'>): number =>
+export const leastSteps = ({ tokens, passSteps }: SiteDataset, run: Pick<RunConfig, 'data'>): number =>
   Math.ceil((leastTokensOf(run) * passSteps) / tokens)
 
 /** A site's share of the run's steps, and its progress. */
@@ -55,7 +55,7 @@ export interface Quotas {
    */
   readonly auto: number
   /** The number of epochs after which the run ends. It is infinite if the stop rule does not count epochs. */
-  readonly passes: number
+  readonly epochs: number
 }
 
 /**
@@ -65,12 +65,12 @@ export interface Quotas {
 const maxRepeats = 4
 
 /** The default of `run.data.homeSteps` in a new fine-tune, which is about the number of steps needed to learn facts. */
-export const usualHomeSteps = 150
+export const defaultSiteSteps = 150
 /**
  * The limits on a small site's steps: a fraction of the largest site's steps, a number of epochs, and a product of
  * epochs and answer length, because a model overfits sooner on longer answers.
  */
-const smallHome = { ofLargest: 0.5, passes: 32, passesTimesAnswer: 600 }
+const smallSite = { ofLargest: 0.5, epochs: 32, epochsTimesAnswer: 600 }
 
 /**
  * Returns the minimum number of steps for a small dataset of conversations.
@@ -82,8 +82,8 @@ const smallHome = { ofLargest: 0.5, passes: 32, passesTimesAnswer: 600 }
  *
  * @param largestSteps the total steps of the largest dataset
  */
-export const neededSteps = (
-  { passSteps, answerTokens }: HomeText,
+export const minStepsOfSmallDataset = (
+  { passSteps, answerTokens }: SiteDataset,
   largestSteps: number,
   wanted: number,
 ): number =>
@@ -91,29 +91,32 @@ export const neededSteps = (
     ? 0
     : Math.min(
         wanted,
-        smallHome.ofLargest * largestSteps,
-        passSteps * Math.min(smallHome.passes, smallHome.passesTimesAnswer / answerTokens),
+        smallSite.ofLargest * largestSteps,
+        passSteps * Math.min(smallSite.epochs, smallSite.epochsTimesAnswer / answerTokens),
       )
 
 /** Computes the quota of each site, in the given order, and the length of the run in epochs. */
-export function quotasOf(homes: readonly Home[], run: RunConfig, stop: StopConfig): Quotas {
-  const whole = sum(homes.map(({ text }) => text.passSteps))
+export function quotasOf(sites: readonly SiteWork[], run: RunConfig, stop: StopConfig): Quotas {
+  const whole = sum(sites.map(({ text }) => text.passSteps))
   // Short answers need more epochs than plain text.
-  const autos = homes.map(({ text }) => passOf(whole, text.answerTokens, run.adapter !== undefined).auto)
+  const autos = sites.map(({ text }) => planEpochs(whole, text.answerTokens, run.adapter !== undefined).auto)
   const most = Math.max(1, ...autos)
-  const largestSteps = Math.max(...homes.map(({ text }, i) => text.passSteps * autos[i]))
+  const largestSteps = Math.max(...sites.map(({ text }, i) => text.passSteps * autos[i]))
   const wanted = pacingOf(run) === 'quotas' ? (run.data.homeSteps ?? 0) : 0
-  const quotas = homes.map(({ text, steps }, i) => {
+  const quotas = sites.map(({ text, steps }, i) => {
     const size =
       run.data.shares === 'equal'
-        ? Math.min(whole / homes.length, maxRepeats * text.passSteps)
+        ? Math.min(whole / sites.length, maxRepeats * text.passSteps)
         : stop.epochs === 'auto'
-          ? Math.max(text.passSteps * (autos[i] / most), neededSteps(text, largestSteps, wanted) / most)
+          ? Math.max(
+              text.passSteps * (autos[i] / most),
+              minStepsOfSmallDataset(text, largestSteps, wanted) / most,
+            )
           : text.passSteps
     return { size, done: steps / size, leastSteps: leastSteps(text, run) }
   })
   const auto = Math.round(most * Math.min(maxRepeats, Math.max(1, sum(sharesOfLargest(quotas)))))
-  return { quotas, auto, passes: passesOf(stop, { steps: whole, auto }) ?? Number.POSITIVE_INFINITY }
+  return { quotas, auto, epochs: epochCount(stop, { steps: whole, auto }) ?? Number.POSITIVE_INFINITY }
 }
 
 /** Returns the size of each quota relative to the largest. */
@@ -123,19 +126,19 @@ export function sharesOfLargest(quotas: readonly Quota[]): number[] {
 }
 
 /** Whether a site has enough of its quota left for another round. A site that has not trained yet always does. */
-export const owes = ({ size, done, leastSteps }: Quota, passes: number): boolean =>
-  (passes - done) * size >= Math.max(1, leastSteps / 2) || done === 0
+export const hasQuotaLeft = ({ size, done, leastSteps }: Quota, epochs: number): boolean =>
+  (epochs - done) * size >= Math.max(1, leastSteps / 2) || done === 0
 
 /** Returns the completed epochs of the site that is furthest behind, or null if all sites have met their quotas. */
-export function levelOf(quotas: readonly Quota[], passes: number): number | null {
-  const owing = quotas.filter((quota) => owes(quota, passes))
+export function slowestProgress(quotas: readonly Quota[], epochs: number): number | null {
+  const owing = quotas.filter((quota) => hasQuotaLeft(quota, epochs))
   return owing.length === 0 ? null : Math.min(...owing.map(({ done }) => done))
 }
 
 /** While a site catches up, the others continue at this relative pace, so that the model does not forget their data. */
 const paceAhead = 0.5
 /** A site that is ahead never exceeds this multiple of the run's epochs. */
-const maxPasses = 2
+const maxEpochMultiple = 2
 
 /**
  * Returns the number of steps in a site's next round, or 0 if the site skips the round.
@@ -144,14 +147,14 @@ const maxPasses = 2
  * @param stride the epochs that a full round adds
  * @param round the number of the round
  */
-export function stepsOfHome(
+export function stepsOfSite(
   { size, done, leastSteps }: Quota,
-  { level, stride, passes, round }: Readonly<Record<'level' | 'stride' | 'passes' | 'round', number>>,
+  { level, stride, epochs, round }: Readonly<Record<'level' | 'stride' | 'epochs' | 'round', number>>,
 ): number {
   const due = size * Math.min(stride, Math.max(paceAhead * stride, level + stride - done))
   const steps = Math.max(leastSteps, Math.round(due))
   if (done <= level) return steps
-  if (done + steps / size > maxPasses * passes) return 0
+  if (done + steps / size > maxEpochMultiple * epochs) return 0
   // A round has a minimum length, so a site that is due fewer steps takes part in only every n-th round.
   return due >= leastSteps || round % Math.ceil(leastSteps / due) === 0 ? steps : 0
 }
@@ -186,7 +189,7 @@ const smallDatasetBoost = { power: -0.45, most: 2 }
  *
  * @param index the site's index in `quotas`
  */
-export function homeWeight(quotas: readonly Quota[], index: number, isWarm = false): number {
+export function siteWeight(quotas: readonly Quota[], index: number, isWarm = false): number {
   const shares = sharesOfLargest(quotas)
   const weight = Math.min(1 / sum(shares), maxTotalWeight / quotas.length)
   return isWarm
@@ -199,5 +202,5 @@ export function homeWeight(quotas: readonly Quota[], index: number, isWarm = fal
  * k equal machines. The learning rate is multiplied by this number, and the momentum decays as it would in that many
  * steps. Giving the machines' average a larger weight instead would overshoot.
  */
-export const strideOf = (steps: readonly number[]): number =>
+export const parallelStepFactor = (steps: readonly number[]): number =>
   sum(steps) ** 2 / sum(steps.map((own) => own ** 2))

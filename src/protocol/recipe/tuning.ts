@@ -14,12 +14,12 @@ import { sizesOf } from '../inner/muon-work.js'
 import { isExternal, isLoop } from '../swarmfile/external.js'
 import { isPrivate } from '../swarmfile/private.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
-import { isChosen } from './choices.js'
-import { epochFactorFor, fewestSteps, leastRounds } from './global-batch.js'
+import { recipeChooses } from './choices.js'
+import { epochFactorFor, minSequentialSteps, minSplitRounds } from './global-batch.js'
 import type { Horizon } from './horizon.js'
 import { pacingOf } from './pacing.js'
-import type { HomeText } from './site-shares.js'
-import { batchesOf, type Measured, machinesOf, sharesOf } from './worker-weights.js'
+import type { SiteDataset } from './site-shares.js'
+import { batchesOf, effectiveMachines, stepShares, type WorkerMeasurement } from './worker-weights.js'
 
 /** The hyperparameters that are currently in force, including those that the user has set. */
 export interface Tuning {
@@ -56,7 +56,7 @@ export interface ModelFacts {
 
 /** All inputs of the recipe, including the leader's current measurements. */
 export interface RunFacts extends ModelFacts {
-  readonly workers: readonly Measured[]
+  readonly workers: readonly WorkerMeasurement[]
   /** The number of contributions per round. By default each worker sends one. */
   readonly contributions?: number
   /** Whether even a single worker would wait after each round, either for remote voters or for its GPU's host. */
@@ -88,9 +88,9 @@ const enoughRounds = 200
 /** However slow the links are, rounds are doubled only while the run still has this many. */
 const minRounds = 8
 /** A fine-tune on a small dataset still gets about this many rounds, so that there are versions to choose from. */
-const minOfPasses = 5
+const minRoundsByEpochs = 5
 /** A federated run gets about this many rounds or more, because each site's round partly undoes those of the others. */
-const minOfHomes = 24
+const minFederatedRounds = 24
 /** A run that ends after a number of versions doubles its rounds at most this often, as each doubling prolongs it. */
 const maxDoublingsByVersions = 3
 /** The fraction of the progress per step that remains each time the round length doubles. */
@@ -102,10 +102,12 @@ const assumedRunLength = 30_000
 
 export function tuningFor(facts: RunFacts): Tuning {
   const { run, workers, horizon, contributions = workers.length } = facts
-  const localSteps = isChosen(run, 'localSteps') ? chooseRoundLength(facts) : run.localSteps
-  const length = lengthOf(horizon, localSteps)
-  const machines = machinesOf(sharesOf(workers, localSteps))
-  const bufferSize = isChosen(run, 'outer.bufferSize') ? Math.max(1, contributions) : run.outer.bufferSize
+  const localSteps = recipeChooses(run, 'localSteps') ? chooseRoundLength(facts) : run.localSteps
+  const length = runLengthInSteps(horizon, localSteps)
+  const machines = effectiveMachines(stepShares(workers, localSteps))
+  const bufferSize = recipeChooses(run, 'outer.bufferSize')
+    ? Math.max(1, contributions)
+    : run.outer.bufferSize
   const isSplit = run.inner.split && workers.length > 1
   const epochFactor = run.inner.split ? nextEpochFactor(facts, length, localSteps) : 1
   const splitTuning = isSplit ? tuneForSplitBatch(facts, length, epochFactor) : null
@@ -114,8 +116,8 @@ export function tuningFor(facts: RunFacts): Tuning {
     bufferSize,
     ...(contributions < workers.length && { machines: workers.length }),
     localSteps,
-    outerRate: isChosen(run, 'outer.learningRate') ? outer.rate : run.outer.learningRate,
-    momentum: isChosen(run, 'outer.momentum') ? outer.momentum : run.outer.momentum,
+    outerRate: recipeChooses(run, 'outer.learningRate') ? outer.rate : run.outer.learningRate,
+    momentum: recipeChooses(run, 'outer.momentum') ? outer.momentum : run.outer.momentum,
     innerRate: splitTuning?.innerRate ?? innerRate(facts, length, machines),
     ...(splitTuning && { split: splitTuning.split }),
     ...(epochFactor > 1 && { epochFactor }),
@@ -132,11 +134,11 @@ function nextEpochFactor(
   length: number,
   localSteps: number,
 ): number {
-  if (epochFactor === undefined || horizon?.by !== 'passes') return epochFactor ?? 1
+  if (epochFactor === undefined || horizon?.by !== 'epochs') return epochFactor ?? 1
   const used = horizon.done / (1 - decayShare)
   if (used >= 1) return epochFactor
   // A very short run has few rounds too, but workers do not drift apart in so few steps.
-  const rounds = Math.max(fewestSteps, length / epochFactor) / localSteps
+  const rounds = Math.max(minSequentialSteps, length / epochFactor) / localSteps
   const wanted = Math.min(workers.length, epochFactorFor(rounds))
   return toTwoDigits(Math.max(1, wanted, used * epochFactor))
 }
@@ -154,7 +156,7 @@ function tuneForSplitBatch(facts: RunFacts, length: number, epochFactor: number)
   const globalBatch = sum(batches)
   const alone = innerRate(facts, length * globalBatch)
   const machines = globalBatch / Math.max(...batches)
-  const factor = isChosen(run, 'inner.learningRate') ? machines ** splitPower : 1
+  const factor = recipeChooses(run, 'inner.learningRate') ? machines ** splitPower : 1
   const outer = chooseOuterStep(machines)
   const stride = (factor * outer.rate) / (1 - outer.momentum)
   const { weightDecay } = run.inner
@@ -163,7 +165,7 @@ function tuneForSplitBatch(facts: RunFacts, length: number, epochFactor: number)
     outer,
     split: {
       globalBatch: toTwoDigits(globalBatch),
-      weightDecay: isChosen(run, 'inner.weightDecay')
+      weightDecay: recipeChooses(run, 'inner.weightDecay')
         ? toTwoDigits((weightDecay * globalBatch) / stride / epochFactor)
         : weightDecay,
     },
@@ -171,12 +173,13 @@ function tuneForSplitBatch(facts: RunFacts, length: number, epochFactor: number)
 }
 
 /** Estimates the length of the whole run, in steps of the fastest worker. */
-export const lengthOf = (horizon: Horizon | null, localSteps: number): number =>
+export const runLengthInSteps = (horizon: Horizon | null, localSteps: number): number =>
   horizon === null
     ? assumedRunLength
     : (horizon.by === 'versions' ? localSteps : defaultSteps) / horizon.perRound
 
-const roundOfPasses = (length: number): number => Math.min(defaultSteps, Math.ceil(length / minOfPasses))
+const localStepsByEpochs = (length: number): number =>
+  Math.min(defaultSteps, Math.ceil(length / minRoundsByEpochs))
 
 /**
  * Chooses the round length H. It starts from the shortest useful length, and takes the number of doublings with the
@@ -184,15 +187,15 @@ const roundOfPasses = (length: number): number => Math.min(defaultSteps, Math.ce
  */
 function chooseRoundLength(facts: RunFacts): number {
   const { run, workers, pause, horizon } = facts
-  const length = lengthOf(horizon, defaultSteps)
+  const length = runLengthInSteps(horizon, defaultSteps)
   const endsByVersions = horizon?.by === 'versions'
   const isAlone = workers.length <= 1
   const usualFewest = isAlone ? defaultSteps : minSteps
-  const ofPasses =
+  const byEpochs =
     pacingOf(run) === 'quotas' && !isAlone
-      ? Math.min(minSteps, Math.ceil(length / minOfHomes))
-      : roundOfPasses(length)
-  const fewest = horizon?.by === 'passes' ? ofPasses : usualFewest
+      ? Math.min(minSteps, Math.ceil(length / minFederatedRounds))
+      : localStepsByEpochs(length)
+  const fewest = horizon?.by === 'epochs' ? byEpochs : usualFewest
   const shortest = endsByVersions ? defaultSteps : Math.round(clamp(length / enoughRounds, fewest, maxSteps))
   if (run.inner.overlap && !isAlone && !endsByVersions) return roundLengthWithOverlap(facts, length, shortest)
   if (run.inner.overlap && facts.commitsSlowly && !endsByVersions)
@@ -203,10 +206,10 @@ function chooseRoundLength(facts: RunFacts): number {
   const efficiency = isAlone ? efficiencyPerDoubling.alone : efficiencyPerDoubling.together
   const progress = (doublings: number): number => {
     const steps = shortest * 2 ** doublings
-    const shares = sharesOf(workers, steps)
+    const shares = stepShares(workers, steps)
     // If the run ends after a number of versions, longer rounds prolong it, so a busy machine must not cause them.
     const busy = endsByVersions ? 1 : steps / (steps + pause)
-    return busy * Math.max(...shares) * machinesOf(shares) ** speedupPower * efficiency ** doublings
+    return busy * Math.max(...shares) * effectiveMachines(shares) ** speedupPower * efficiency ** doublings
   }
   const most = endsByVersions ? maxDoublingsByVersions : Math.log2(length / minRounds / shortest)
   let best = 0
@@ -218,7 +221,7 @@ function chooseRoundLength(facts: RunFacts): number {
 /**
  * Transfers may take at most this fraction of a round, so that they finish in time even if they are slower than usual.
  */
-export const transferShare = 0.65
+export const maxTransferShare = 0.65
 /** Encoding and outer steps may take at most this fraction of a round, unless that would leave too few rounds. */
 const upkeepShare = 0.05
 
@@ -232,15 +235,15 @@ function roundLengthWithOverlap(
   length: number,
   usual: number,
 ): number {
-  const longest = length / minOfPasses
-  const transfers = workers.map(({ overhead, transfer = pause + overhead }) => transfer / transferShare)
+  const longest = length / minRoundsByEpochs
+  const transfers = workers.map(({ overhead, transfer = pause + overhead }) => transfer / maxTransferShare)
   const steps = Math.max(
     // Workers with small batches drift apart sooner.
     run.inner.split ? Math.min(maxSteps, length / enoughRounds) : usual,
-    Math.min(Math.max(minSteps, upkeep / upkeepShare), length / epochFactor / leastRounds),
+    Math.min(Math.max(minSteps, upkeep / upkeepShare), length / epochFactor / minSplitRounds),
     Math.min(longest, ...transfers),
     // A GPU keeps training during encoding and outer steps, so a round only has to outlast them.
-    hasSlowHost ? Math.min(longest, upkeep / transferShare) : 0,
+    hasSlowHost ? Math.min(longest, upkeep / maxTransferShare) : 0,
     // With a split batch every link counts, because a worker whose link is too slow is put on standby.
     ...transfers.map((needed) => (run.inner.split || needed <= longest ? Math.min(longest, needed) : 0)),
   )
@@ -301,7 +304,7 @@ const weightGainFactor = ({ weightGain = gains.fitted }: ModelFacts): number =>
 export function innerRate(modelFacts: ModelFacts, length: number, machines = 1): number {
   const { run, parameters, tokensPerStep, isWarm } = modelFacts
   const newData = modelFacts.newData ?? (run.adapter && 'text')
-  if (!isChosen(run, 'inner.learningRate')) return run.inner.learningRate
+  if (!recipeChooses(run, 'inner.learningRate')) return run.inner.learningRate
   // Smaller models and shorter runs gain nothing from a still higher rate.
   const size = Math.max(1, parameters / referenceRun.parameters)
   const byLength = Math.max(1, length / referenceRun.length) ** powers.length
@@ -335,9 +338,9 @@ const widthOf = ({ model }: RunConfig): number =>
   model.kind === 'transformers' ? (model.width ?? adapters.width) : sizesOf(model).width
 
 /** Returns a site's multiplier on the learning rate. It is 1 unless its kind of data differs from the founder's. */
-export function rateFactorOf(text: HomeText | undefined, { run, newData }: ModelFacts): number {
+export function rateFactorOf(text: SiteDataset | undefined, { run, newData }: ModelFacts): number {
   const usual = newData ?? (run.adapter && 'text')
-  if (text === undefined || usual === undefined || !isChosen(run, 'inner.learningRate')) return 1
+  if (text === undefined || usual === undefined || !recipeChooses(run, 'inner.learningRate')) return 1
   const { rates } = run.adapter === undefined ? fineTune : adapters
   return rates[text.answerTokens === undefined ? 'text' : 'answers'] / rates[usual]
 }
@@ -351,7 +354,7 @@ const adapterDecay = { sum: 1.2, withReplay: 0.36, steps: 100 }
  * The number of sites to assume. Each site's weight decay shrinks the shared adapters, but a site has to choose its
  * decay before it knows the other sites.
  */
-const assumedHomes = 3
+const assumedSites = 3
 
 /**
  * Chooses the weight decay of adapters, which pulls the model back to its base and so reduces forgetting. A longer run
@@ -361,7 +364,7 @@ const assumedHomes = 3
 export function adapterWeightDecay(modelFacts: ModelFacts, length: number): number {
   const sum =
     adapterDecay[modelFacts.run.inner.replay ? 'withReplay' : 'sum'] /
-    (isPrivate(modelFacts.run) ? assumedHomes : 1)
+    (isPrivate(modelFacts.run) ? assumedSites : 1)
   return toTwoDigits(sum / innerRate(modelFacts, length) / Math.max(length, adapterDecay.steps))
 }
 
@@ -379,17 +382,17 @@ function validateEvery(
   workers: number,
   localSteps: number,
 ): number {
-  const length = lengthOf(horizon, localSteps)
+  const length = runLengthInSteps(horizon, localSteps)
   const { everyVersions, batches } = run.validation
-  if (!isChosen(run, 'validation.everyVersions')) return everyVersions
+  if (!recipeChooses(run, 'validation.everyVersions')) return everyVersions
   // A forward pass takes a third of a step.
   const steps = Math.min(batches / 3 / validatingShare, length / minValidations)
   // The round length depends on the other machines here. Rounding up avoids validating more often than
   // a single machine.
   if (run.inner.split && (workers > 1 || commitsSlowly))
-    return workers * Math.ceil(Math.max(steps, roundOfPasses(length)) / localSteps)
+    return workers * Math.ceil(Math.max(steps, localStepsByEpochs(length)) / localSteps)
   return Math.max(
-    horizon?.by === 'passes' ? workers : everyVersions,
+    horizon?.by === 'epochs' ? workers : everyVersions,
     workers * Math.floor(steps / localSteps),
   )
 }
@@ -411,7 +414,7 @@ export function ratesBetween(
   run: RunConfig,
 ) {
   const { done, perRound } = horizon ?? { done: 0, perRound: 0 }
-  const least = isChosen(run, 'inner.minLearningRate')
+  const least = recipeChooses(run, 'inner.minLearningRate')
     ? finalShare * peak
     : Math.min(peak, run.inner.minLearningRate)
   const [from, to] = rounds.map(
@@ -427,7 +430,7 @@ export const hasSameWorkers = (a: Tuning, b: Tuning): boolean =>
  * Whether two tunings differ enough to replace one with the other. Measurements are noisy, so without these thresholds
  * every round would add a ledger entry.
  */
-export function differ(a: Tuning, b: Tuning): boolean {
+export function differSignificantly(a: Tuning, b: Tuning): boolean {
   const differsBy = (key: Exclude<keyof Tuning, 'split' | 'epochFactor' | 'machines'>, factor: number) =>
     a[key] > b[key] * factor || b[key] > a[key] * factor
   return (
@@ -443,11 +446,11 @@ const clamp = (value: number, least: number, most: number): number => Math.min(m
 const toTwoDigits = (value: number): number => Number(value.toPrecision(2))
 
 /** Explains a tuning to the user in one line. */
-export function reasonFor({ localSteps, split, epochFactor }: Tuning, facts: RunFacts): string {
+export function explainTuning({ localSteps, split, epochFactor }: Tuning, facts: RunFacts): string {
   const { run, workers, horizon, isWarm, newData } = facts
-  const shares = sharesOf(workers, localSteps)
+  const shares = stepShares(workers, localSteps)
   const late = shares.filter((share) => share === 0).length
-  const length = Number(lengthOf(horizon, localSteps).toPrecision(2))
+  const length = Number(runLengthInSteps(horizon, localSteps).toPrecision(2))
   const { given = [] } = run
   const [many, foremost, one] =
     pacingOf(run) === 'quotas' ? ['datasets', 'largest', 'dataset'] : ['workers', 'fastest', 'machine']
@@ -457,7 +460,7 @@ export function reasonFor({ localSteps, split, epochFactor }: Tuning, facts: Run
       ? 'one worker trains alone'
       : split !== undefined
         ? `${workers.length} workers split a batch of ${split.globalBatch} times a single machine's`
-        : `${workers.length} ${many} count as ${machinesOf(shares).toFixed(1)} of the ${foremost}`,
+        : `${workers.length} ${many} count as ${effectiveMachines(shares).toFixed(1)} of the ${foremost}`,
     ...(late > 0 ? [`${late} of them on a link too slow for these rounds`] : []),
     ...(epochFactor ? [`about ${epochFactor} times the epochs, to make up for long rounds`] : []),
     ...(isLoop(run) ? [] : [newData === undefined ? start : `a fine-tune on ${newData}`]),

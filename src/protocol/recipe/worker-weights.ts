@@ -2,7 +2,7 @@
 import { sum } from '../../base/statistics.js'
 
 /** The leader's measurements of a worker. */
-export interface Measured {
+export interface WorkerMeasurement {
   /** The worker's steps per second, relative to the fastest worker. */
   readonly speed: number
   /**
@@ -18,17 +18,17 @@ export interface Measured {
 }
 
 /** A worker that could train for less than this fraction of a round gets rounds that span several deadlines. */
-export const leastBusy = 0.25
+export const minTrainingShare = 0.25
 
 /** Returns the fraction of `steps` that each worker completes in a round, or 0 if its link cannot keep up. */
-export const sharesOf = (workers: readonly Measured[], steps: number): number[] =>
+export const stepShares = (workers: readonly WorkerMeasurement[], steps: number): number[] =>
   workers.map(({ speed, overhead, overlaps }) => {
     const busy = 1 - overhead / steps
-    return busy < leastBusy ? 0 : speed * (overlaps ? 1 : busy)
+    return busy < minTrainingShare ? 0 : speed * (overlaps ? 1 : busy)
   })
 
 /** Returns the number of full batches that each worker reads while the fastest worker takes one step. */
-export const batchesOf = (workers: readonly Measured[]): number[] =>
+export const batchesOf = (workers: readonly WorkerMeasurement[]): number[] =>
   workers.map(({ speed, batch = 1 }) => speed * batch)
 
 const moment = (shares: readonly number[], power: number): number =>
@@ -38,7 +38,7 @@ const moment = (shares: readonly number[], power: number): number =>
  * Returns the effective number of machines: the number of equal machines whose mean has as little noise as the weighted
  * mean of workers with these shares.
  */
-export const machinesOf = (shares: readonly number[]): number =>
+export const effectiveMachines = (shares: readonly number[]): number =>
   moment(shares, 3) === 0 ? 1 : Math.max(1, moment(shares, 2) ** 2 / moment(shares, 3))
 
 /** The limit on the sum of a round's weights. A larger sum would overshoot where even a few steps reach the minimum. */
@@ -56,5 +56,5 @@ export function weightOf(share: number, shares: readonly number[]): number {
 }
 
 /** Returns the weight of a contribution with a split batch, which is its share of the round's expected tokens. */
-export const weightByTokens = (share: number, batch: number, workers: readonly Measured[]): number =>
+export const weightByTokens = (share: number, batch: number, workers: readonly WorkerMeasurement[]): number =>
   Math.min(1, (Math.min(1, share) * batch) / sum(batchesOf(workers)))

@@ -9,4 +9,4 @@ export const isPrivate = ({ data }: Run): boolean => data.at === 'home'
 export const leastTokensOf = ({ data }: Run): number => data.leastTokens ?? 1_024
 
 /** The table of all sites has to fit in a message. */
-export const maxHomes = 64
+export const maxSites = 64

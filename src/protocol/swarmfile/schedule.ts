@@ -1,5 +1,5 @@
 // The number of tokens per local step, and the length of a run's learning-rate schedule.
-import { type Pass, stepsOfPasses } from '../recipe/epochs.js'
+import { type EpochPlan, stepsOfEpochs } from '../recipe/epochs.js'
 import type { InnerConfig } from './inner-schema.js'
 import type { RunConfig } from './run-schema.js'
 
@@ -17,14 +17,14 @@ const roundsWithoutLimit = 1_000
  * `inner.scheduleSteps`, or else what the stop rule allows: exact for steps, tokens and passes,
  * an upper bound for versions.
  */
-export function scheduledSteps(run: RunConfig, context: number, pass?: Pass): number {
+export function scheduledSteps(run: RunConfig, context: number, epochPlan?: EpochPlan): number {
   const { inner, stop, localSteps, hierarchy } = run
 
   if (inner.scheduleSteps !== undefined) return inner.scheduleSteps
   if (stop.steps !== undefined) return stop.steps
   if (stop.tokens !== undefined) return Math.ceil(stop.tokens / tokensPerStep(inner, context))
-  const ofPasses = stepsOfPasses(stop, pass)
-  if (ofPasses !== undefined) return ofPasses
+  const byEpochs = stepsOfEpochs(stop, epochPlan)
+  if (byEpochs !== undefined) return byEpochs
   // A version of the upper swarm includes this many contributions from each cluster.
   return (stop.versions ?? roundsWithoutLimit) * localSteps * (hierarchy?.contributions ?? 1)
 }

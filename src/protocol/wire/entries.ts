@@ -9,7 +9,7 @@ import * as z from 'zod'
 import { codecNames } from '../../base/codec-names.js'
 import { type Broadcast, deltasKept } from '../core/ledger/broadcast.js'
 import { maxReturnedIntervals, maxTeam } from '../core/ledger/limits.js'
-import type { Moved } from '../core/ledger/manifest.js'
+import type { UpdateSize } from '../core/ledger/manifest.js'
 import { type RoundPlan, shareUnit } from '../inner/round-plan.js'
 import type { TunedStep } from '../outer/optimizers/delayed-nesterov.js'
 import type { Tuning } from '../recipe/tuning.js'
@@ -31,8 +31,8 @@ import {
   votersSchema,
   whole,
 } from './fields.js'
-import { homeLossesSchema, homeTextSchema } from './homes.js'
 import { manifestSchema } from './manifest.js'
+import { siteDatasetSchema, siteLossesSchema } from './sites.js'
 
 const rate = z.number().nonnegative()
 
@@ -160,7 +160,7 @@ const assignmentSchema = z
 
 const settled = { assignment: assignmentIdSchema, worker: peerIdSchema, reason: entryText }
 
-const movedSchema = exactly<Moved>()(
+const movedSchema = exactly<UpdateSize>()(
   z.strictObject({ norm: z.number().nonnegative(), reach: z.number().nonnegative() }),
 )
 const tunedStepSchema = exactly<TunedStep>()(
@@ -216,7 +216,7 @@ const entrySchemas = [
     /** The invitation by which the peer joined; null for the founder, and in runs that are open to everyone. */
     through: invitationUsedSchema,
     /** Describes the dataset of the peer's site. Set in a federated run, unless the peer is a holder. */
-    home: homeTextSchema.optional(),
+    home: siteDatasetSchema.optional(),
   }),
   // Marks a member as absent until it is admitted again. It has announced its departure (`left`), or fallen silent.
   entry('evict', { peer: peerIdSchema, left: z.boolean(), reason: entryText }),
@@ -288,7 +288,7 @@ const entrySchemas = [
     /** Set if the version may be the run's best: the digest of its theta, and how many examples were measured. */
     candidate: z.strictObject({ digest: hashSchema, examples: index }).optional(),
     /** The sites' losses in a federated run. `loss` is their mean. */
-    homes: homeLossesSchema.optional(),
+    homes: siteLossesSchema.optional(),
   }),
   // Records the contribution that a cluster sends to the upper swarm. Replicas store its payload, so that any later
   // leader of the cluster sends the same contribution.

@@ -6,7 +6,7 @@ import type { HistoryAnswer, HistoryRequest } from '../ports/history.js'
 import type { RecordOf, RunRecord } from '../records.js'
 import { stopSchema } from '../swarmfile/stop-schema.js'
 import { assignmentIdSchema, entryText, exactly, name, runIdSchema, speed, whole } from './fields.js'
-import { homesTableFields } from './homes.js'
+import { sitesTableFields } from './sites.js'
 import { clusterRowSchema, peerStatusSchema, tunedSchema } from './status.js'
 
 /** A request for so many, and a piece of this size, fit into a control message. */
@@ -72,7 +72,7 @@ const fields = {
   tuned: { index: whole, ...tunedSchema.shape },
   outlook: peerStatusSchema.shape.outlook.unwrap().shape,
   'stop-rule': { stop: stopSchema },
-  homes: homesTableFields,
+  homes: sitesTableFields,
   clusters: { clusters: z.array(clusterRowSchema) },
   validated: {
     version,

@@ -24,8 +24,8 @@ import {
   text,
   whole,
 } from './fields.js'
-import { homesTableFields, homeTextSchema } from './homes.js'
 import { manifestSchema } from './manifest.js'
+import { siteDatasetSchema, sitesTableFields } from './sites.js'
 
 /** Maximum number of ledger entries in one message; an entry takes 60 to 400 bytes. */
 const MAX_ENTRIES = 1024
@@ -121,7 +121,7 @@ const fromLeader = [
     firstLoss: z.number().nullable(),
   }),
   // Tells the members of a federated run how each site is doing.
-  fenced('homes', homesTableFields),
+  fenced('homes', sitesTableFields),
   // Tells the members that the leader has summarized the finished run, so they may exit.
   fenced('dismiss', {}),
   // Asks a member to time a few steps, or a download from the leader. The member answers with `benchmarked`.
@@ -169,7 +169,7 @@ const toLeader = [
     /** The invitation by which the sender joined. The receiver fills it in from the sender's certificates. */
     through: invitationUsedSchema,
     /** Describes the dataset of the sender's site, in a federated run. */
-    home: homeTextSchema.optional(),
+    home: siteDatasetSchema.optional(),
     ...turnRequest,
   }),
   // Answers `append`. With `ok`, the replica has stored its log durably up to `index`, including the payloads.

@@ -2,7 +2,7 @@
 
 import * as z from 'zod'
 import type { Rejoined } from '../core/ledger/manifest.js'
-import type { ClusterRow, Outlook, Tuned } from '../core/reports.js'
+import type { ClusterRow, EndForecast, Tuned } from '../core/reports.js'
 import { stopSchema } from '../swarmfile/stop-schema.js'
 import { measuredSchema } from './apart.js'
 import { tuningSchema } from './entries.js'
@@ -166,7 +166,7 @@ const knownVotersSchema = z.strictObject({
   next: votersSchema.nullable(),
 })
 
-const outlookSchema = exactly<Outlook>()(
+const outlookSchema = exactly<EndForecast>()(
   z.strictObject({
     stop: stopSchema,
     pass: z.strictObject({ steps: z.number().positive(), auto: whole }).optional(),

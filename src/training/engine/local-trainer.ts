@@ -5,10 +5,10 @@ import { mean } from '../../base/statistics.js'
 import type { TokenArray } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
 import { copyInto, copyOf, fill, sliceOf, type Vector } from '../../base/vectors.js'
-import type { Reading } from '../../protocol/inner/batches.js'
+import type { DataLoader } from '../../protocol/inner/batches.js'
 import { localStep } from '../../protocol/inner/local-step.js'
-import type { Replayed } from '../../protocol/inner/packed-row.js'
-import { readingOf } from '../../protocol/inner/reading.js'
+import type { ReplaySample } from '../../protocol/inner/packed-row.js'
+import { createDataLoader } from '../../protocol/inner/reading.js'
 import { withReplay } from '../../protocol/inner/replay.js'
 import { dataAt, maxSteps, positionAt, shouldContinue } from '../../protocol/inner/round-plan.js'
 import { isLarge } from '../../protocol/outer/memory.js'
@@ -38,7 +38,7 @@ import {
 } from './engine.js'
 import type { EngineInUse } from './engine-in-use.js'
 import { Continuation } from './generation/continuation.js'
-import { writeReplay } from './generation/replay-writer.js'
+import { generateReplay } from './generation/replay-writer.js'
 import { computedOn, withOwnTargets } from './int8/replay-targets.js'
 import { likeliestIn, measure } from './measuring.js'
 import { Pace } from './pace.js'
@@ -76,24 +76,24 @@ type TrainedModel = Architecture &
 export function dataOf(
   model: TrainedModel,
   setup: TrainerSetup,
-  replayed: () => readonly Replayed[],
-): Reading {
+  replayed: () => readonly ReplaySample[],
+): DataLoader {
   const tokens = openSplit(setup.tokens)
   const { promptDropout } = setup.inner
-  if (setup.replay === undefined) return readingOf(tokens, model.rowLength, promptDropout)
+  if (setup.replay === undefined) return createDataLoader(tokens, model.rowLength, promptDropout)
   const { context } = textOf(model)
-  return withReplay(readingOf(tokens, context + 1, promptDropout), context, setup.replay, replayed)
+  return withReplay(createDataLoader(tokens, context + 1, promptDropout), context, setup.replay, replayed)
 }
 
 export class LocalTrainer {
   readonly #size: number
-  readonly #data: Reading
+  readonly #data: DataLoader
   readonly #pace: Pace
   readonly #state: TrainingState
   /** Not shared, because ONNX Runtime does not accept that. */
   readonly #evaluated = new Room((length) => new Float32Array(length))
   /** Null until the base has written them. */
-  #replayed: readonly Replayed[] | null = null
+  #replayed: readonly ReplaySample[] | null = null
 
   constructor(
     private readonly engine: EngineInUse,
@@ -157,9 +157,9 @@ export class LocalTrainer {
   /** Lets the base write the conversations to replay, once, unless they are given. */
   async prepareReplay(
     onShare: (done: number) => void = () => {},
-    given?: readonly Replayed[],
+    given?: readonly ReplaySample[],
     isCutShort?: () => boolean,
-  ): Promise<readonly Replayed[]> {
+  ): Promise<readonly ReplaySample[]> {
     const { replay } = this.setup
     if (replay === undefined) return []
     const known = given ?? this.#replayed
@@ -169,7 +169,7 @@ export class LocalTrainer {
     }
     this.#replayed = await this.engine.do('the conversations for replay', async (engine) =>
       known === null
-        ? computedOn(engine, await writeReplay(engine, replay.script, report, isCutShort))
+        ? computedOn(engine, await generateReplay(engine, replay.script, report, isCutShort))
         : withOwnTargets(engine, replay.script, known, report),
     )
     return this.#replayed

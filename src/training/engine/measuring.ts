@@ -1,8 +1,8 @@
 // Measures a model on held-out batches or on given texts, with any engine.
 import { asStart, type TokenArray } from '../../base/tokens.js'
 import type { Batches } from '../../protocol/inner/batches.js'
-import { inRows, sequencesIn, tokensOfSequence } from '../../protocol/inner/conversations.js'
-import { judgedAnswers, type WrongAnswer } from '../../protocol/inner/exact-match.js'
+import { packIntoRows, sequencesIn, tokensOfSequence } from '../../protocol/inner/conversations.js'
+import { scoreAnswers, type WrongAnswer } from '../../protocol/inner/exact-match.js'
 import { packedRow, paddedRow } from '../../protocol/inner/packed-row.js'
 import type { Evaluation } from '../../protocol/ports/trainer.js'
 import type { Architecture, RowShape } from '../model/architecture.js'
@@ -27,7 +27,7 @@ export async function measure(
     predicted += own
     const measured = await evaluate(tokens)
     means = meansWith(means, measured, predicted === 0 ? 0 : own / predicted)
-    const judged = judgedAnswers(held.conversationsAt?.(batch).flat() ?? [], measured.likeliest ?? [])
+    const judged = scoreAnswers(held.conversationsAt?.(batch).flat() ?? [], measured.likeliest ?? [])
     answers.count += judged.count
     answers.wrong.push(...judged.wrong)
     onShare((batch + 1) / held.count)
@@ -50,7 +50,7 @@ export async function likeliestIn(
   )
   const sequences = [...sequencesIn(tokens, Math.min(context, packed?.slots ?? context))]
   const found = new Map(sequences.map((one): [typeof one, number[]] => [one, []]))
-  for (const row of inRows(
+  for (const row of packIntoRows(
     tokens,
     sequences.filter(({ targets }) => targets > 0),
     packed,

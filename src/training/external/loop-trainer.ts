@@ -6,8 +6,8 @@ import { mean, sum } from '../../base/statistics.js'
 import { StepsAhead } from '../../base/steps-ahead.js'
 import { UserError } from '../../base/user-error.js'
 import { copyOf, type Vector, whileKept } from '../../base/vectors.js'
-import { failuresInARow } from '../../protocol/core/deadlines.js'
-import { maxSteps, type Planned, shouldContinue, stepsIn } from '../../protocol/inner/round-plan.js'
+import { maxConsecutiveFailures } from '../../protocol/core/deadlines.js'
+import { maxSteps, type PlannedRound, shouldContinue, stepsIn } from '../../protocol/inner/round-plan.js'
 import {
   type EngineInfo,
   type InnerState,
@@ -146,7 +146,7 @@ export class LoopTrainer implements Trainer {
   }
 
   #failed(error: Error): void {
-    if (this.program.isClosed || ++this.#failures >= failuresInARow) this.#fail(error)
+    if (this.program.isClosed || ++this.#failures >= maxConsecutiveFailures) this.#fail(error)
     else this.warn(`${error.message}. It is started again.`)
   }
 
@@ -299,7 +299,7 @@ const GRANT_MS = 2_000
  * How many steps a loop may take before it reports, which makes all its ranks wait for the GPU and the peer. The
  * `taken` steps so far, in `ms`, may be untypical, so a grant at most doubles them.
  */
-export function stepsToGrant(round: Planned, taken: number, ms: number): number {
+export function stepsToGrant(round: PlannedRound, taken: number, ms: number): number {
   if (taken === 0) return 1
   const forMs = round.plan?.forMs
   const inTime = forMs === undefined ? taken : (stepsIn(forMs, ms / taken) - taken) / 2

@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { SerialQueue } from '../../base/serial-queue.js'
 import { UserError } from '../../base/user-error.js'
 import { type Vector, whileKept } from '../../base/vectors.js'
-import { failuresInARow } from '../../protocol/core/deadlines.js'
+import { maxConsecutiveFailures } from '../../protocol/core/deadlines.js'
 import type { Trainer, TrainerSetup } from '../../protocol/ports/trainer.js'
 import { type Engine, infoOf, type Recovery } from '../engine/engine.js'
 import { EngineInUse } from '../engine/engine-in-use.js'
@@ -45,7 +45,7 @@ export async function transformersTrainer(
     recover: async (error): Promise<Recovery> => {
       const smaller = program.isConnected && (await engine.recover?.(error))
       if (smaller) return { ...smaller, engine: reviving(smaller.engine) }
-      if (program.isConnected || ++deaths >= failuresInARow) explained(error)
+      if (program.isConnected || ++deaths >= maxConsecutiveFailures) explained(error)
       await program.revive()
       return { engine: reviving(await open()), what: `${error.message}; it was started again` }
     },

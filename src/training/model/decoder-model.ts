@@ -58,7 +58,7 @@ export function decoderModel(decoder: Decoder, architecture: Architecture, stack
     text: {
       context,
       memory: Object.fromEntries(cached.flat()),
-      read(p, piece) {
+      forwardWithCache(p, piece) {
         const cache = new KvCache(sizes, piece)
         const last = tf.gather(forward(p, piece.tokens, cache), piece.last)
         return { logits: tf.reshape(logitsOf(last, headOf(p)), [-1]), kept: cache.kept }

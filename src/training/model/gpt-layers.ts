@@ -17,7 +17,7 @@ export function linear(p: Weights, name: string, x_ND: tf.Tensor2D): tf.Tensor2D
 /** Hidden values of an MLP computed at a time, in bytes, so that they fit in the processor's caches. */
 const HIDDEN_BYTES = 8 * 2 ** 20
 
-export function expand(p: Weights, name: string, x_ND: tf.Tensor2D): tf.Tensor2D {
+export function feedForward(p: Weights, name: string, x_ND: tf.Tensor2D): tf.Tensor2D {
   const mlp = (x_nD: tf.Tensor2D) => linear(p, `${name}.out`, gelu(linear(p, `${name}.in`, x_nD)))
   return inParts(mlp, x_ND, p[`${name}.in.bias`].shape[0])
 }

@@ -3,7 +3,7 @@
 import type { RowSize } from '../../protocol/inner/packed-row.js'
 import { type ModelConfig, NEO_WINDOW } from './config.js'
 import { decoderModel } from './decoder-model.js'
-import { expand, linear, norm } from './gpt-layers.js'
+import { feedForward, linear, norm } from './gpt-layers.js'
 import { KvCache } from './kv-cache.js'
 import type { DecoderModel, Weights } from './model.js'
 import { embed } from './operations/embedding.js'
@@ -26,7 +26,7 @@ export function gpt(config: ModelConfig, packed?: RowSize): DecoderModel {
       const options = config.family === 'gpt-neo' ? { scale: 1, window: layer % 2 ? NEO_WINDOW : null } : {}
       const y_NA = sequence.attention(layer, q, k, v, options)
       const h_ND: tf.Tensor2D = tf.add(x_ND, linear(p, `${attention}.out`, y_NA))
-      return tf.add(h_ND, expand(p, mlp, norm(p, `${mlp}.norm`, h_ND)))
+      return tf.add(h_ND, feedForward(p, mlp, norm(p, `${mlp}.norm`, h_ND)))
     },
     output: (p, x_ND) => norm(p, 'norm', x_ND),
     withLayers: (layers) => gpt({ ...config, layers }, packed),

@@ -23,7 +23,7 @@ export interface Base {
   readonly tensors: readonly BaseTensor[]
   readonly adapter: AdapterConfig
   /** Reads without adapters, and adds the mean embedding that replay needs for each of `piece.last`. */
-  read(piece: TextPiece): TextRead & { readonly means: tf.Tensor2D }
+  forwardWithCache(piece: TextPiece): TextRead & { readonly means: tf.Tensor2D }
   /** The model's computations in blocks that suit a GPU. */
   onGpu(): Pick<Model, 'base' | 'loss' | 'evaluate' | 'text'>
   /** The model's computations with another implementation of the frozen matrices. */
@@ -100,7 +100,7 @@ export interface TextModel<Given = Parameters> {
   readonly context: number
   /** What it keeps of the tokens already read, by name: [heads, T, size], with positions along T. */
   readonly memory: Readonly<Record<string, readonly [heads: number, context: number, size: number]>>
-  read(parameters: Given, piece: TextPiece): TextRead
+  forwardWithCache(parameters: Given, piece: TextPiece): TextRead
 }
 
 export interface TextPiece {

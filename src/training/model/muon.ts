@@ -2,7 +2,7 @@
 // the rule of torch.optim.Muon with adjust_lr_fn="match_rms_adamw", in float32. AdamW updates all other parameters.
 
 import { UserError } from '../../base/user-error.js'
-import { blockWeights, type SideBySide } from '../../protocol/inner/muon-work.js'
+import { blockWeights, type FusedMatrices } from '../../protocol/inner/muon-work.js'
 import type { InnerConfig } from '../../protocol/swarmfile/inner-schema.js'
 import type { PlacedTensor } from '../../protocol/vectors/layout.js'
 import type { AdamwOptions } from './adamw.js'
@@ -18,7 +18,7 @@ export type InnerOptions = AdamwOptions & Partial<Pick<InnerConfig, 'method' | '
 
 /** The parameters that Muon updates. They fill [first, end) of the flat buffer, within those that decay. */
 export interface MuonPart {
-  readonly tensors: readonly (PlacedTensor & SideBySide)[]
+  readonly tensors: readonly (PlacedTensor & FusedMatrices)[]
   readonly first: number
   readonly end: number
 }

@@ -1,7 +1,7 @@
 // Orthogonalizes matrices approximately: five Newton-Schulz steps X <- a X + b (X X')X + c (X X')^2 X bring their
 // singular values near 1 (Jordan et al., "Muon: An optimizer for hidden layers in neural networks").
 // Shapes: G matrices of R rows and C columns, n the smaller of R and C.
-import { stretchesOf } from '../../protocol/inner/muon-work.js'
+import { newtonSchulzGroups } from '../../protocol/inner/muon-work.js'
 import { tf } from './tensorflow.js'
 
 const [a, b, c] = [3.4445, -4.775, 2.0315]
@@ -51,7 +51,7 @@ function iterated(matrices_GRC: tf.Tensor, polynomial: Polynomial): tf.Tensor {
   const [, R, C] = matrices_GRC.shape
   const norms = tf.sqrt(tf.sum(tf.sum(tf.square(matrices_GRC), 2, true), 1, true))
   let x_GRC = tf.div(matrices_GRC, tf.maximum(norms, MIN_NORM))
-  for (const steps of stretchesOf(Math.min(R, C), Math.max(R, C))) {
+  for (const steps of newtonSchulzGroups(Math.min(R, C), Math.max(R, C))) {
     const before = x_GRC
     x_GRC = tf.tidy(() => stretch(before, steps, polynomial))
     before.dispose()

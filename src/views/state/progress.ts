@@ -1,6 +1,6 @@
 // The progress of a run towards its stop rule, and what it is waiting for before it begins.
 
-import { passesOf } from '../../protocol/recipe/epochs.js'
+import { epochCount } from '../../protocol/recipe/epochs.js'
 import type { RecordOf } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { tokensPerStep } from '../../protocol/swarmfile/schedule.js'
@@ -21,9 +21,9 @@ export function progressOf(state: SwarmState): StopProgress | null {
   const stop = state.config?.stop ?? {}
   const minutesAt = (ms: number) => Math.max(0, ms - (state.times?.beganMs ?? state.startedMs ?? 0)) / 60_000
   const minutes = minutesAt(state.nowMs ?? 0)
-  const passes = passesOf(stop, state.pass)
+  const epochs = epochCount(stop, state.pass)
   const rules = [
-    ...(passes && state.pass ? [rule(state.steps / state.pass.steps, passes, 'passes')] : []),
+    ...(epochs && state.pass ? [rule(state.steps / state.pass.steps, epochs, 'passes')] : []),
     ...(stop.versions === undefined ? [] : [rule(state.version, stop.versions, 'versions')]),
     ...(stop.steps === undefined ? [] : [rule(Math.floor(state.steps), stop.steps, 'steps')]),
     ...(stop.tokens === undefined ? [] : [rule(state.steps * state.tokensPerStep, stop.tokens, 'tokens')]),

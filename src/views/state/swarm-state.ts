@@ -2,7 +2,7 @@
 
 import type { ClusterRow } from '../../protocol/core/reports.js'
 import type { ValidationSize } from '../../protocol/ports/corpus-summary.js'
-import type { Pass } from '../../protocol/recipe/epochs.js'
+import type { EpochPlan } from '../../protocol/recipe/epochs.js'
 import type { RecordOf, RunRecord } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { type Answers, noAnswers } from './answers.js'
@@ -45,7 +45,7 @@ export interface SwarmState {
   readonly parameters: number | null
   /** What a local step reads, and how many read all data once. */
   readonly tokensPerStep: number
-  readonly pass?: Pass
+  readonly pass?: EpochPlan
   readonly resumed: boolean
   readonly startedMs: number | null
   readonly nowMs: number | null

@@ -4,8 +4,8 @@ import type { CorpusSummary, LeftOut, UnusedPart } from '../../protocol/ports/co
 import type { RunRecord } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { bytes, clean, count, percent } from '../format/format.js'
-import { whatLeaves } from '../format/homes-text.js'
 import { several } from '../format/numbers.js'
+import { whatLeaves } from '../format/sites-text.js'
 
 const shownOfText = 100
 

@@ -1,6 +1,6 @@
 // Says when a run will end, and again if that changes.
 
-import { type Pass, passesOf, stepsOfPasses } from '../../protocol/recipe/epochs.js'
+import { type EpochPlan, epochCount, stepsOfEpochs } from '../../protocol/recipe/epochs.js'
 import type { RecordOf } from '../../protocol/records.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
 import type { StopConfig } from '../../protocol/swarmfile/stop-schema.js'
@@ -17,11 +17,11 @@ export class EndNotices {
   constructor(readonly options = { followsEstimate: true }) {}
 
   /** The line for a record; null if it says nothing new. */
-  next({ time, stop, leftMs, isEstimate }: RecordOf<'outlook'>, pass?: Pass): string | null {
+  next({ time, stop, leftMs, isEstimate }: RecordOf<'outlook'>, epochPlan?: EpochPlan): string | null {
     const nowMs = Date.parse(time)
     const [told, rule, endMs] = [
       this.#told,
-      canonicalJson([stop, passesOf(stop, pass) ?? null]),
+      canonicalJson([stop, epochCount(stop, epochPlan) ?? null]),
       leftMs === null ? 0 : nowMs + leftMs,
     ]
     const leastMs = Math.max(moved.ms, isEstimate ? moved.share * (leftMs ?? 0) : 0)
@@ -32,17 +32,17 @@ export class EndNotices {
     }
     this.#told = { rule, endMs }
     if (leftMs === null)
-      return `the run ends ${describeStopRule(stop, nowMs, pass)}; the time cannot be estimated`
+      return `the run ends ${describeStopRule(stop, nowMs, epochPlan)}; the time cannot be estimated`
     const sooner = stop.loss === undefined ? '' : `, or sooner at a validation loss of ${stop.loss}`
-    const passes = stop.epochs === undefined ? '' : `, ${afterPasses(stop, pass)}`
-    return `the run will ${told === null ? '' : 'now '}end ${when(endMs, nowMs, isEstimate)}${passes}${sooner}`
+    const epochs = stop.epochs === undefined ? '' : `, ${afterEpochs(stop, epochPlan)}`
+    return `the run will ${told === null ? '' : 'now '}end ${when(endMs, nowMs, isEstimate)}${epochs}${sooner}`
   }
 }
 
-function afterPasses(stop: StopConfig, pass: Pass | undefined): string {
-  const passes = passesOf(stop, pass)
-  const steps = stepsOfPasses(stop, pass)
-  const many = passes === undefined ? 'a few epochs' : `${passes} ${passes === 1 ? 'epoch' : 'epochs'}`
+function afterEpochs(stop: StopConfig, epochPlan: EpochPlan | undefined): string {
+  const epochs = epochCount(stop, epochPlan)
+  const steps = stepsOfEpochs(stop, epochPlan)
+  const many = epochs === undefined ? 'a few epochs' : `${epochs} ${epochs === 1 ? 'epoch' : 'epochs'}`
   return `after ${many}${steps === undefined ? '' : ` (${several(steps, 'step')})`}`
 }
 
@@ -50,13 +50,13 @@ function afterPasses(stop: StopConfig, pass: Pass | undefined): string {
 export function describeStopRule(
   { versions, steps, tokens, epochs, loss, minutes, until }: StopConfig,
   nowMs: number,
-  pass?: Pass,
+  epochPlan?: EpochPlan,
 ): string {
   const limits = [
     ...(versions === undefined ? [] : [`after ${several(versions, 'version')}`]),
     ...(steps === undefined ? [] : [`after ${several(steps, 'local step')}`]),
     ...(tokens === undefined ? [] : [`after ${several(tokens, 'token')}`]),
-    ...(epochs === undefined ? [] : [afterPasses({ epochs }, pass)]),
+    ...(epochs === undefined ? [] : [afterEpochs({ epochs }, epochPlan)]),
     ...(loss === undefined ? [] : [`at a validation loss of ${loss}`]),
     ...(minutes === undefined ? [] : [`after ${span(minutes * 60_000)}`]),
     ...(until === undefined ? [] : [`at ${dayAndTime(Date.parse(until), nowMs)}`]),

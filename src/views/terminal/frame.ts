@@ -1,6 +1,6 @@
 // Composes a frame of the live view as text, without touching the terminal.
 
-import { toleranceOf } from '../../protocol/core/ledger/configuration.js'
+import { describeFaultTolerance } from '../../protocol/core/ledger/configuration.js'
 import { apartText } from '../format/apart-text.js'
 import { timeLeft } from '../format/clock.js'
 import {
@@ -17,18 +17,18 @@ import {
   width,
   wrap,
 } from '../format/format.js'
-import { awaitedText } from '../format/homes-text.js'
 import { modelFacts } from '../format/model-text.js'
 import { bytesIfKnown, intervalText } from '../format/numbers.js'
 import { preparation } from '../format/preparation.js'
 import { recipeText } from '../format/recipe-text.js'
+import { awaitedText } from '../format/sites-text.js'
 import { activityOf, type PeerState } from '../state/peer-state.js'
 import { longestPreparing, type PreparingPeer, progressOf } from '../state/progress.js'
 import type { SwarmState } from '../state/swarm-state.js'
 import { lossChart } from './chart.js'
 import { clusterTableLines } from './clusters-table.js'
-import { homeLines } from './homes-table.js'
 import type { Colors } from './screen.js'
+import { siteLines } from './sites-table.js'
 import { type Column, tableLines } from './table.js'
 
 export interface FrameSize {
@@ -61,7 +61,7 @@ export function frameLines(
     ...(lead === null ? [] : [cut(lead, columns)]),
     ...[...apartLines(state), ...(awaited === null ? [] : [awaited])].flatMap(warning),
   ]
-  const others = [homeLines(state.homes?.homes ?? [], columns), clusterTableLines(state.byCluster, columns)]
+  const others = [siteLines(state.homes?.homes ?? [], columns), clusterTableLines(state.byCluster, columns)]
   const tables = [
     peerTable(state, columns, colors),
     ...others.flatMap(([header, ...lines]) => (lines.length === 0 ? [] : [[colors.dim(header), ...lines]])),
@@ -159,7 +159,7 @@ function leadLine({ leader, term, voters, nextVoters, wasLedElsewhere }: SwarmSt
   const leads = leader === null ? 'no leader' : `${clean(leader)} leads term ${term}`
   if (voters.length === 0) return leads
   const next = nextVoters === null ? '' : ` (next: ${nextVoters.map(clean).join(', ')})`
-  return `${leads}; voters ${voters.map(clean).join(', ')}${next}: ${toleranceOf(voters.length)}`
+  return `${leads}; voters ${voters.map(clean).join(', ')}${next}: ${describeFaultTolerance(voters.length)}`
 }
 
 /** Peers in the same branch say the same. */

@@ -20,12 +20,12 @@ import {
   quality,
   speed,
 } from '../format/format.js'
-import { awaitedText, homeText } from '../format/homes-text.js'
 import { JoinHints } from '../format/join-hints.js'
 import { modelFacts } from '../format/model-text.js'
 import { countsText } from '../format/numbers.js'
 import { isWaitNotice, preparation } from '../format/preparation.js'
 import { batchShareText, recipeText } from '../format/recipe-text.js'
+import { awaitedText, siteText } from '../format/sites-text.js'
 import type { LossPoint } from '../state/loss-curve.js'
 import { progressOf, remainingMs } from '../state/progress.js'
 import { isClusterRecord, type SwarmState } from '../state/swarm-state.js'
@@ -56,7 +56,7 @@ export class PlainView implements View {
   /** The last line about voters, by swarm. */
   readonly #shownVoters = new Map<string, string>()
   #shownRecipe: string | null = null
-  #shownHomes = ''
+  #shownSites = ''
   #shownClusters = ''
   /** The swarm that the current record is about: the name of a cluster, or '' for the run. */
   #swarm = ''
@@ -159,7 +159,7 @@ export class PlainView implements View {
       case 'validated':
         return this.#validationLine(record)
       case 'homes':
-        return this.#homesLine(record)
+        return this.#sitesLine(record)
       case 'checkpoint':
         return `checkpoint of version ${record.version} at ${record.path}`
       case 'refused':
@@ -226,14 +226,14 @@ export class PlainView implements View {
   }
 
   /** Shares and passes change with every contribution, so they are shown only along with new losses. */
-  #homesLine(table: Extract<RunRecord, { type: 'homes' }>): string | null {
+  #sitesLine(table: Extract<RunRecord, { type: 'homes' }>): string | null {
     const awaited = awaitedText(table)
-    const measured = table.homes.filter((home) => home.loss !== null)
-    const news = awaited ?? measured.map((home) => home.loss).join()
-    if (news === this.#shownHomes) return null
-    this.#shownHomes = news
+    const measured = table.homes.filter((site) => site.loss !== null)
+    const news = awaited ?? measured.map((site) => site.loss).join()
+    if (news === this.#shownSites) return null
+    this.#shownSites = news
     if (awaited !== null) return `the run ${awaited}`
-    return measured.length === 0 ? null : `sites: ${measured.map(homeText).join('; ')}`
+    return measured.length === 0 ? null : `sites: ${measured.map(siteText).join('; ')}`
   }
 
   #validationLine(at: LossPoint): string | null {

@@ -21,8 +21,8 @@ import { isUnvalidated } from '../state/held-out.js'
 import { activityOf, type PeerState, totalBytes } from '../state/peer-state.js'
 import type { SwarmState } from '../state/swarm-state.js'
 import { knowsRounds } from '../state/swarm-state.js'
-import { homeLines } from './homes-table.js'
 import type { Colors } from './screen.js'
+import { siteLines } from './sites-table.js'
 import { type Column, tableLines } from './table.js'
 
 /** Maximum number of leaders listed. */
@@ -68,7 +68,7 @@ export function summaryLines(state: SwarmState, options: SummaryOptions): string
     knowsRounds(state) && state.peers.some(({ steps, batches }) => batches < steps)
       ? ['a step on part of a split batch counts by its share, except in step/s']
       : []
-  const homes = homeLines(state.homes?.homes ?? [], columns)
+  const sites = siteLines(state.homes?.homes ?? [], columns)
   return [
     '',
     colors.bold(`${clean(state.name ?? 'run')} ${title}`),
@@ -77,7 +77,7 @@ export function summaryLines(state: SwarmState, options: SummaryOptions): string
     ...(peers.length === 0
       ? []
       : [colors.dim(header), ...peers, ...[...split, ...restarted].map(colors.dim), '']),
-    ...(homes.length === 0 ? [] : [colors.dim(homes[0]), ...homes.slice(1), '']),
+    ...(sites.length === 0 ? [] : [colors.dim(sites[0]), ...sites.slice(1), '']),
     ...answerLines(state, columns, colors),
     ...sampleLines(state, columns, colors),
     ...next.flatMap((command, at) => [`${at === 0 ? 'next:' : '     '} ${command}`]),
@@ -162,7 +162,7 @@ function runFacts(state: SwarmState): string[][] {
   const read = state.validation.at(-1)?.accuracy === undefined ? 'tokens' : 'samples'
   const tokens = end === null || state.config?.model.kind === 'loop' ? '' : `, ${count(end.tokens)} ${read}`
   const steps = end?.steps ?? Math.floor(state.steps)
-  const passes =
+  const epochs =
     state.pass === undefined ? '' : `, ${Number((steps / state.pass.steps).toPrecision(2))} epochs`
   if (end === null && applied === 0) {
     // This is a worker's view: only the leader knows what became of its contributions.
@@ -178,7 +178,7 @@ function runFacts(state: SwarmState): string[][] {
       'versions',
       `${end?.versions ?? state.version}${isLate ? ', after' : ' in'} ${duration(seconds * 1000)}${isLate ? ' on this machine' : ''}`,
     ],
-    ['local steps', `${steps}${tokens}${passes}`],
+    ['local steps', `${steps}${tokens}${epochs}`],
     ...(mean === null ? [] : [['staleness', `mean ${mean.toFixed(2)}, largest ${most}`]]),
     ...leaderFacts(state),
     ...(state.refusals === 0 ? [] : [['refused', `${state.refusals} (reasons in events.jsonl)`]]),
@@ -338,9 +338,9 @@ function wrapped(line: string, columns: number): string[] {
 }
 
 const validationSizeFacts = ({ validates }: SwarmState): string[][] =>
-  Object.entries(validates).map(([home, { measured, of, unit }], at) => [
+  Object.entries(validates).map(([site, { measured, of, unit }], at) => [
     at === 0 ? 'validated on' : '',
-    `${count(measured)} of ${count(of)} held-out ${unit}${home && ` of ${clean(home)}`}${measured < of ? ', sampled from all of them' : ''}`,
+    `${count(measured)} of ${count(of)} held-out ${unit}${site && ` of ${clean(site)}`}${measured < of ? ', sampled from all of them' : ''}`,
   ])
 
 /** The summary's rows about held-out data: what was never trained on, or that nothing was validated. */
@@ -349,9 +349,9 @@ export function heldOutFacts({ config, stage, isValidationUnseen, neverTrained }
     return [['validation', 'off, as nothing is held out; the result is the last version']]
   const mayBeSeen = stage !== undefined && !isValidationUnseen
   const label = mayBeSeen ? 'not in this stage' : 'never trained on'
-  const parts = Object.entries(neverTrained).map(([home, { heldOut, all, unit }], at) => [
+  const parts = Object.entries(neverTrained).map(([site, { heldOut, all, unit }], at) => [
     at === 0 ? label : '',
-    `${count(heldOut)} of the ${count(all)} ${unit}${home && ` of ${clean(home)}`}, held out for validation`,
+    `${count(heldOut)} of the ${count(all)} ${unit}${site && ` of ${clean(site)}`}, held out for validation`,
   ])
   if (mayBeSeen) return [...parts, ['validation', 'may include examples that an earlier stage trained on']]
   return parts.length === 0

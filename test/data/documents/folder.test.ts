@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { silentListener } from '../../../src/data/corpus-source.js'
 import { loadDataset } from '../../../src/peer/dataset/dataset.js'
-import { loadOwnText } from '../../../src/peer/dataset/home-text.js'
+import { loadOwnText } from '../../../src/peer/dataset/site-dataset.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { answer } from '../../cli/answers.js'
 import { withFiles } from '../files.js'

@@ -9,7 +9,7 @@ import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
 import { modelSchema } from '../../../src/protocol/swarmfile/model-schema.js'
 import { viewOf } from '../../../src/protocol/vectors/layout.js'
 import { freshInner } from '../../../src/training/engine/engine.js'
-import { writeReplay } from '../../../src/training/engine/generation/replay-writer.js'
+import { generateReplay } from '../../../src/training/engine/generation/replay-writer.js'
 import { openEngine } from '../../../src/training/engine/open-engine.js'
 import { llama } from '../../../src/training/model/llama.js'
 import { resolveLlama } from '../../../src/training/model/llama-sizes.js'
@@ -45,7 +45,7 @@ describe('A step with replay', () => {
         { engine: on, device: null, threads: 1 },
         { model, options: innerSchema.parse({}), batch: 2 },
       )
-      const [replayed] = await writeReplay(engine, script, () => {})
+      const [replayed] = await generateReplay(engine, script, () => {})
       const { gradient } = await engine.train(theta, freshInner(theta.length)).gradient(batchWith([replayed]))
       const job = { weight, data: data.map((one) => [...one]), replayed: [...replayed.tokens] }
       const theirs = JSON.parse(runPython([helper('replay.py'), base, peft, JSON.stringify(job)]))

@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { randomStream } from '../../../src/base/random-stream.js'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
-import { baseOf } from '../../../src/peer/checkpoints/frozen-base.js'
+import { cacheFrozenBase } from '../../../src/peer/checkpoints/frozen-base.js'
 import { cachedBase } from '../../../src/peer/pretrained/base-file.js'
 import { openPeft, writePeft } from '../../../src/peer/pretrained/peft.js'
 import { readSafetensors } from '../../../src/peer/store/safetensors-file.js'
@@ -67,7 +67,7 @@ describe('For adapters saved by PEFT', function () {
         const model = modelOf(
           stored.model,
           { vocabulary },
-          { adapter, base: cachedBase(await baseOf(stored, 16)) },
+          { adapter, base: cachedBase(await cacheFrozenBase(stored, 16)) },
         )
         const engine = await openEngine(
           { engine: on, device: null, threads: 1 },

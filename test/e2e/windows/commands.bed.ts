@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { wholeOf } from '../../../src/base/vectors.js'
 import { interruptMessage } from '../../../src/cli/supervisor/child-channel.js'
-import { thetaIn } from '../../../src/peer/checkpoints/checkpoint-file.js'
+import { checkpointVector } from '../../../src/peer/checkpoints/checkpoint-file.js'
 import { latestCheckpoint } from '../../../src/peer/checkpoints/checkpoints.js'
 import { fakeLoop } from '../../training/external/fakes.js'
 import { Windows, whyNoWindows } from './wine.js'
@@ -52,7 +52,7 @@ describe('On Windows', function () {
     // Each step halves the distance from 1.
     assert.deepEqual(theta, Array(6).fill(15 / 16))
     const checkpoint = await latestCheckpoint(join(windows.folder, 'runs', 'loop', 'checkpoints'))
-    assert.deepEqual([...(await wholeOf((await thetaIn(checkpoint ?? '')) ?? assert.fail()))], theta)
+    assert.deepEqual([...(await wholeOf((await checkpointVector(checkpoint ?? '')) ?? assert.fail()))], theta)
   })
 
   it('the model continues a text', async () => {

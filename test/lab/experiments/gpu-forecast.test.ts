@@ -35,7 +35,7 @@ async function secondsOf(gpus: number, records?: EventRecord[]): Promise<number>
     shardSizes: inShards(8 * steps),
     scheduleSteps: inShards(steps),
     tokensPerStep: 10_000,
-    pass: { steps, auto: 1 },
+    epochPlan: { steps, auto: 1 },
     splitting: { fixed: 0.004, conversations: 8 },
   }
   return (await forecast(file, { ...shape, figures }, records)).seconds

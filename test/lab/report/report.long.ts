@@ -229,11 +229,11 @@ describe('A report', () => {
     const run = runSchema.parse({})
     const [started, ...others] = madeRun({ losses: [5, 4] })
     const stop = { minutes: 80 / 60 }
-    const pass = { steps: measuresOf([started, ...others]).updates / 3, auto: 4 }
+    const epochPlan = { steps: measuresOf([started, ...others]).updates / 3, auto: 4 }
     write('sites', [
       { ...started, trainTokens: 1, config: { ...run, data: { ...run.data, at: 'home' } } },
       at(1, 'anser', { type: 'stop-rule', stop }),
-      at(1, 'anser', { type: 'outlook', stop, pass, elapsedMs: 0, leftMs: 0, isEstimate: false }),
+      at(1, 'anser', { type: 'outlook', stop, pass: epochPlan, elapsedMs: 0, leftMs: 0, isEstimate: false }),
       ...others,
     ])
     const [{ setup, measures }] = (await readSubjects(join(folder, 'sites'))).subjects

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { statSync } from 'node:fs'
 import { sum } from '../../../src/base/statistics.js'
-import { baseIn } from '../../../src/peer/checkpoints/frozen-base.js'
+import { basePathIn } from '../../../src/peer/checkpoints/frozen-base.js'
 import { runPaths } from '../../../src/peer/store/run-paths.js'
 import { founder } from './labs.js'
 import { LoginNodes } from './login-nodes.js'
@@ -38,7 +38,7 @@ describe("The bytes on a login node's outside link during a whole run", () => {
     const joined = bed().carried(login)
     for (const { name, ended } of peers) assert.equal((await ended).code, 0, name)
     const bytes = bed().carried(login)
-    const base = statSync(baseIn(runPaths(flock().folder(founder)).checkpoints)).size
+    const base = statSync(basePathIn(runPaths(flock().folder(founder)).checkpoints)).size
     const rounds = flock()
       .of('contributed')
       .filter(({ peer }) => peer !== founder).length

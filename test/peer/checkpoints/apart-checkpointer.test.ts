@@ -43,11 +43,11 @@ describe('The checkpointer for training without a leader', () => {
     assert.deepEqual(again.trained, { ...trained, steps: 90, rounds: 3 })
     assert.deepEqual(await again.position(), Float32Array.of(3, 4))
     assert.match(
-      again.leftOut() ?? '',
+      again.unmergedWarning() ?? '',
       /the 90 steps that this peer trained without a leader.* is in .*apart-bob\.safetensors\.$/,
     )
     await again.forget()
-    assert.equal(again.leftOut(), null)
+    assert.equal(again.unmergedWarning(), null)
     const after = checkpointerOf()
     await after.restore()
     assert.equal(after.trained, null)

@@ -142,7 +142,7 @@ describe('The engine for validation', () => {
       open,
       () => seen.nowMs,
     )
-    evaluation.holdBack(ms)
+    evaluation.delayOpening(ms)
     return { evaluation, seen }
   }
 

@@ -8,7 +8,7 @@ import { warmStartAssignments } from '../../../src/cli/supervisor/warm-start-opt
 import { silentListener } from '../../../src/data/corpus-source.js'
 import { withWritableEnd } from '../../../src/peer/dataset/answer-end.js'
 import { loadCommonText } from '../../../src/peer/dataset/fitted-run.js'
-import { unfitted } from '../../../src/peer/dataset/home-text.js'
+import { unfitted } from '../../../src/peer/dataset/site-dataset.js'
 import { checkSameRun, foundRun } from '../../../src/peer/join/founding.js'
 import { readSafetensors, writeSafetensors } from '../../../src/peer/store/safetensors-file.js'
 import { readSwarmFile } from '../../../src/peer/swarm-source.js'

@@ -8,8 +8,8 @@ import { sum } from '../../../src/base/statistics.js'
 import { silentListener } from '../../../src/data/corpus-source.js'
 import { loadDataset } from '../../../src/peer/dataset/dataset.js'
 import { fittedRun } from '../../../src/peer/dataset/fitted-run.js'
-import { unfitted } from '../../../src/peer/dataset/home-text.js'
 import { packingToMeasure } from '../../../src/peer/dataset/packed-text.js'
+import { unfitted } from '../../../src/peer/dataset/site-dataset.js'
 import { checkSameFile, foundRun, withModelOfRun } from '../../../src/peer/join/founding.js'
 import { withOriginalConfig } from '../../../src/peer/join/resuming.js'
 import { prepareReplay } from '../../../src/peer/replay.js'
@@ -265,7 +265,7 @@ describe('Replay', () => {
   it('gives way to the recipe of a classifier: six epochs and no weight decay', async () => {
     const { genesis, dataset } = await founded(labels, ...adapters)
     const figures = runFigures(genesis, dataset)
-    assert.deepEqual([figures.pass?.auto, genesis.run.inner.weightDecay], [6, 0])
+    assert.deepEqual([figures.epochPlan?.auto, genesis.run.inner.weightDecay], [6, 0])
   })
 
   it('is otherwise said to be off, and why', async () => {

@@ -8,7 +8,7 @@ import { expectedSteps } from '../../../src/peer/dataset/replay-setup.js'
 import { fetchFinishedReplay, fetchReplay, offeredReplay } from '../../../src/peer/dataset/shared-replay.js'
 import { loadReplay, saveReplay } from '../../../src/peer/dataset/stored-replay.js'
 import { generateUntilOvertaken } from '../../../src/peer/replay.js'
-import type { Replayed } from '../../../src/protocol/inner/packed-row.js'
+import type { ReplaySample } from '../../../src/protocol/inner/packed-row.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 
 describe('The conversations for replay', () => {
@@ -60,12 +60,12 @@ describe('The conversations for replay', () => {
     const own = { ...written, tokens: Int32Array.of(-1, -5, 7, 8) }
     let passes = 0
     let isCutShort = false
-    let inUse: readonly Replayed[] = []
+    let inUse: readonly ReplaySample[] = []
     const trainer = {
       cutShort: () => {
         isCutShort = true
       },
-      prepareReplay: async (onShare: (done: number) => void, given?: readonly Replayed[]) => {
+      prepareReplay: async (onShare: (done: number) => void, given?: readonly ReplaySample[]) => {
         while (given === undefined && passes < 100 && !isCutShort) await setImmediate(onShare(++passes / 100))
         inUse = given ?? [own]
         return inUse

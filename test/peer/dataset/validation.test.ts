@@ -7,12 +7,12 @@ import { idOf, type TokenArray, type TokenFile } from '../../../src/base/tokens.
 import { type ReaderVersion, silentListener } from '../../../src/data/corpus-source.js'
 import { byteTokenizer } from '../../../src/data/tokenizers/byte.js'
 import { loadDataset } from '../../../src/peer/dataset/dataset.js'
-import { withoutIdentity } from '../../../src/peer/dataset/home-text.js'
+import { withoutIdentity } from '../../../src/peer/dataset/site-dataset.js'
 import { validationSize } from '../../../src/peer/dataset/validation-size.js'
 import { asNextStage } from '../../../src/peer/join/stages.js'
-import { readingOf } from '../../../src/protocol/inner/reading.js'
+import { createDataLoader } from '../../../src/protocol/inner/reading.js'
 import type { CorpusSummary } from '../../../src/protocol/ports/corpus-summary.js'
-import { isLastResult } from '../../../src/protocol/recipe/choices.js'
+import { usesLastVersion } from '../../../src/protocol/recipe/choices.js'
 import type { Genesis } from '../../../src/protocol/swarmfile/genesis.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { textLines } from '../../../src/views/terminal/corpus-text.js'
@@ -91,7 +91,7 @@ describe('A validation file', () => {
   it('is measured whole, or by a sample of single conversations whose size is reported', async () => {
     const { run, dataset } = await load(files())
     const measured = (batches: number) => {
-      const held = readingOf(openSplit(dataset.tokens), 17).heldOut(2, batches)
+      const held = createDataLoader(openSplit(dataset.tokens), 17).heldOut(2, batches)
       const numbers = range(0, held.count).flatMap((at) =>
         held.conversationsAt!(at).flat().flatMap(numbersIn),
       )
@@ -161,7 +161,7 @@ describe('Examples that are held out by their hash', () => {
     const tiny = await load({ 'a.jsonl': chats(usual.train.slice(0, 3)) })
     const withFile = await load({ 'train.jsonl': chats([1, 2]), 'test.jsonl': chats([3]) })
     const stopsEarly = (...stages: Loaded[]) =>
-      !isLastResult(
+      !usesLastVersion(
         stages
           .map(({ run, dataset }) => ({ run, data: dataset.manifest }) as Genesis)
           .reduce((previous, next) => asNextStage(next, previous, () => new Uint8Array())),

@@ -6,7 +6,7 @@ import { type KeyPair, keyPairOfIdentity } from '../../../src/network/admission/
 import { generateIdentity } from '../../../src/network/identity.js'
 import { invite, Membership, type MembershipParts } from '../../../src/peer/join/membership.js'
 import { asNextStage, isSignedByFounder } from '../../../src/peer/join/stages.js'
-import { isLastResult } from '../../../src/protocol/recipe/choices.js'
+import { usesLastVersion } from '../../../src/protocol/recipe/choices.js'
 import {
   compareStages,
   type Genesis,
@@ -185,7 +185,7 @@ describe("Of a founder's runs", () => {
   })
 
   it('only a continuation loses early stopping, and it never overtakes a later run', () => {
-    assert.deepEqual(Object.values(stages).map(isLastResult), [false, true, false, true, false])
+    assert.deepEqual(Object.values(stages).map(usesLastVersion), [false, true, false, true, false])
     assert.ok(compareStages(following(following(firstContinued, false), false), second) < 0)
   })
 })

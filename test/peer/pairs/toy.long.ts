@@ -1,7 +1,7 @@
-import { QuadraticTask, toyFigures, toyHome } from '../../../src/lab/simulator/toy-trainer.js'
+import { QuadraticTask, toyFigures, toySite } from '../../../src/lab/simulator/toy-trainer.js'
 import { loadDataset } from '../../../src/peer/dataset/dataset.js'
 import { examplesOf, runFigures } from '../../../src/peer/setup.js'
-import { gotWrong, nonsense } from '../../protocol/swarm/nonsense.js'
+import { nonsense, withCorruptUpdates } from '../../protocol/swarm/nonsense.js'
 import { itRunsPairs } from './runs.js'
 import { simulate } from './virtual.js'
 
@@ -18,7 +18,7 @@ describe("Pairs of the protocol's features", () => {
     const figures = { ...toyFigures(run), examples }
     const toy = new QuadraticTask(512, { ...run, ...figures })
     await simulate(
-      { run, figures, task: gotWrong(toy, () => true, noisy), text: toyHome(run, 0, 40).text },
+      { run, figures, task: withCorruptUpdates(toy, () => true, noisy), text: toySite(run, 0, 40).text },
       evidence,
     )
   })

@@ -8,11 +8,11 @@ import { RealTask } from '../../../src/lab/simulator/real-task.js'
 import { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import type { SimulatedTask, SwarmFigures } from '../../../src/lab/simulator/task.js'
 import type { FittedText } from '../../../src/peer/dataset/fitted-run.js'
-import { declared } from '../../../src/peer/dataset/home-text.js'
+import { declared } from '../../../src/peer/dataset/site-dataset.js'
 import { examplesOf, type RunFigures } from '../../../src/peer/setup.js'
 import type { Trainer } from '../../../src/protocol/ports/trainer.js'
 import type { RunConfig } from '../../../src/protocol/swarmfile/run-schema.js'
-import { gotWrong, nonsense } from '../../protocol/swarm/nonsense.js'
+import { nonsense, withCorruptUpdates } from '../../protocol/swarm/nonsense.js'
 import type { Evidence } from './evidence.js'
 
 interface Parts {
@@ -20,14 +20,14 @@ interface Parts {
   readonly task: SimulatedTask
   readonly figures: SwarmFigures
   /** What the sites of a private run declare. They all have the same dataset, so that one engine serves them. */
-  readonly text: NonNullable<Device['home']>['text']
+  readonly text: NonNullable<Device['siteData']>['text']
 }
 
 export async function simulate({ run, figures, text, ...parts }: Parts, evidence: Evidence): Promise<void> {
   const { has, reports } = evidence
-  const task = gotWrong(parts.task, (id) => id === 'id-faulty', nonsense['its negative'])
+  const task = withCorruptUpdates(parts.task, (id) => id === 'id-faulty', nonsense['its negative'])
   const usual = { cluster: 'north', secondsPerStep: 1 }
-  const trains = { ...usual, ...(has('private') && { home: { text, task } }) }
+  const trains = { ...usual, ...(has('private') && { siteData: { text, task } }) }
   // Only a cluster without a replica needs the downlink.
   const isRemote = has('aggregate') && has('downlink')
   const sharesSite = has('aggregate') && has('private')

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync, renameSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { silentListener } from '../../../src/data/corpus-source.js'
-import { baseOf } from '../../../src/peer/checkpoints/frozen-base.js'
+import { cacheFrozenBase } from '../../../src/peer/checkpoints/frozen-base.js'
 import { openStoredModel } from '../../../src/peer/checkpoints/stored-model.js'
 import { cachedBase } from '../../../src/peer/pretrained/base-file.js'
 import type { BaseBits } from '../../../src/protocol/swarmfile/adapter-schema.js'
@@ -22,7 +22,7 @@ describe("The base of a model's folder", () => {
     const rounding = () => {
       isNew = true
     }
-    const base = await baseOf(await openStoredModel(folder), bits, { ...silentListener, rounding })
+    const base = await cacheFrozenBase(await openStoredModel(folder), bits, { ...silentListener, rounding })
     return { base, isNew }
   }
 

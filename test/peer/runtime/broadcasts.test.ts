@@ -9,15 +9,20 @@ import { normal } from '../../../src/base/random.js'
 import { sliceValues } from '../../../src/base/slices.js'
 import { wholeOf } from '../../../src/base/vectors.js'
 import { realWorld } from '../../../src/peer/real-world.js'
-import { afterDeltas, Broadcasts } from '../../../src/peer/runtime/broadcasts.js'
-import { decoded, type NewRoom, release, roomInMemory } from '../../../src/peer/runtime/contents.js'
+import { applyDeltas, Broadcasts } from '../../../src/peer/runtime/broadcasts.js'
+import {
+  type AllocateContent,
+  allocateInMemory,
+  decodeLazily,
+  release,
+} from '../../../src/peer/runtime/contents.js'
 import { temporaryFile } from '../../../src/peer/store/temporary-file.js'
 import type { NewEvent } from '../../../src/protocol/core/events.js'
 import { type CodecName, codecsOf } from '../../../src/protocol/vectors/codec.js'
 import { digestVector } from '../../../src/protocol/vectors/digest.js'
 import { norm } from '../../../src/protocol/vectors/vector.js'
 
-function leaderWith(newRoom: NewRoom) {
+function leaderWith(newRoom: AllocateContent) {
   const tools = { codecs: codecsOf({ codec: 'auto', density: 0.25 }), newRoom, world: realWorld }
   let theta: Float32Array
   let tell: (event: NewEvent) => void
@@ -53,9 +58,9 @@ describe('The broadcast', () => {
     folder = mkdtempSync(join(tmpdir(), 'skein-broadcast-'))
   })
   afterEach(() => rmSync(folder, { recursive: true, force: true }))
-  const inFile: NewRoom = (bytes) => temporaryFile(join(folder, 'room'), bytes)
+  const inFile: AllocateContent = (bytes) => temporaryFile(join(folder, 'room'), bytes)
 
-  for (const [where, newRoom] of Object.entries({ memory: roomInMemory, files: inFile }))
+  for (const [where, newRoom] of Object.entries({ memory: allocateInMemory, files: inFile }))
     it(`gives a worker the leader's bits from deltas of any codecs, in ${where}`, async () => {
       const { tools, broadcasts, make, bytesOf } = leaderWith(newRoom)
       const start = moved(new Float32Array(sliceValues + 131), 0)
@@ -68,10 +73,10 @@ describe('The broadcast', () => {
         digest = made.digest
         deltas.push({ codec, content: await bytesOf(made.delta?.payload ?? assert.fail('no delta')) })
       }
-      const content = await afterDeltas(start, deltas, digest, tools)
-      assert.equal(digestVector(await wholeOf(decoded(content, start.length)), sha256), digest)
+      const content = await applyDeltas(start, deltas, digest, tools)
+      assert.equal(digestVector(await wholeOf(decodeLazily(content, start.length)), sha256), digest)
       await assert.rejects(
-        afterDeltas(start, deltas.slice(1), digest, tools),
+        applyDeltas(start, deltas.slice(1), digest, tools),
         /do not lead to the assigned digest/,
       )
       release(content)
@@ -80,21 +85,21 @@ describe('The broadcast', () => {
     })
 
   it('stays as close to theta after 100 deltas as after one', async () => {
-    const { make, bytesOf } = leaderWith(roomInMemory)
+    const { make, bytesOf } = leaderWith(allocateInMemory)
     let theta = new Float32Array(1024)
     let { digest } = await make(theta, null, 'int4')
     const errors: number[] = []
     for (let round = 0; round < 100; round++) {
       theta = moved(theta, round)
       ;({ digest } = await make(theta, digest, 'int4'))
-      const values = await wholeOf(decoded(await bytesOf(digest), theta.length))
+      const values = await wholeOf(decodeLazily(await bytesOf(digest), theta.length))
       errors.push(norm(values.map((value, i) => value - theta[i])))
     }
     assert.ok(Math.max(...errors) < 1.3 * errors[0], `${errors[0]} grew to ${Math.max(...errors)}`)
   })
 
   it('is not made from a theta in which a bit has flipped', async () => {
-    const { attempt } = leaderWith(roomInMemory)
+    const { attempt } = leaderWith(allocateInMemory)
     const made = await attempt(
       Float32Array.of(1, 3),
       null,
@@ -111,7 +116,7 @@ describe('The broadcast', () => {
     let { digest } = first
     for (const value of [3, 4, 5, 6]) ({ digest } = await make(Float32Array.of(value, 2), digest, 'int8'))
     assert.equal(broadcasts.open(first.digest), null)
-    assert.deepEqual(await wholeOf(decoded(content, 2)), Float32Array.of(1, 2))
+    assert.deepEqual(await wholeOf(decodeLazily(content, 2)), Float32Array.of(1, 2))
     release(content)
     broadcasts.clear()
   })

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { sha256 } from '../../../src/base/node/sha256.js'
 import { sliceValues } from '../../../src/base/slices.js'
 import { realWorld } from '../../../src/peer/real-world.js'
-import { code } from '../../../src/peer/runtime/coding.js'
+import { encodeGradient } from '../../../src/peer/runtime/coding.js'
 import { codecsOf } from '../../../src/protocol/vectors/codec.js'
 import { compress } from '../../../src/protocol/vectors/error-feedback.js'
 import { fragmentAt } from '../../../src/protocol/vectors/fragments.js'
@@ -20,14 +20,14 @@ describe('Encoding in slices', () => {
       const untouched = [gradient.slice(), lost.slice()]
       for (const residual of [null, lost])
         for (const fragment of [undefined, fragmentAt(length, 3, 1)]) {
-          const coded = await code(
+          const coded = await encodeGradient(
             { gradient, residual, codec: codec.name, fragment, density, feedback },
             realWorld,
           )
           const { payload, norm, residual: made } = compress(gradient, residual, codec, fragment, feedback)
           const expected = {
             payload,
-            cut: chunkLayoutOf(payload, sha256),
+            chunkLayout: chunkLayoutOf(payload, sha256),
             norm,
             residual: made?.after ?? null,
           }
@@ -38,9 +38,12 @@ describe('Encoding in slices', () => {
 
   it('rejects a value that is not finite, and reports its index', async () => {
     const lastIs = (value: number) => new Float32Array(sliceValues + 2).fill(value, -1)
-    const nan = code({ gradient: lastIs(Number.NaN), residual: null, codec: 'int8', density }, realWorld)
+    const nan = encodeGradient(
+      { gradient: lastIs(Number.NaN), residual: null, codec: 'int8', density },
+      realWorld,
+    )
     await assert.rejects(nan, /is NaN at parameter 262145; it is not sent/)
-    const overflow = code(
+    const overflow = encodeGradient(
       { gradient: lastIs(3e38), residual: lastIs(3e38), codec: 'int8', density },
       realWorld,
     )

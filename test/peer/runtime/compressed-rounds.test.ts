@@ -6,7 +6,7 @@ import { type AssignmentId, assignmentId } from '../../../src/base/ids.js'
 import { copyOf, type Vector } from '../../../src/base/vectors.js'
 import { inMemory } from '../../../src/lab/simulator/task.js'
 import { realWorld } from '../../../src/peer/real-world.js'
-import { code, type Uncoded } from '../../../src/peer/runtime/coding.js'
+import { type EncodeRequest, encodeGradient } from '../../../src/peer/runtime/coding.js'
 import { peerPaths } from '../../../src/peer/store/run-paths.js'
 import { WorkerFiles } from '../../../src/peer/store/worker-files.js'
 import { saveWorkerRecord, settleContribution } from '../../../src/peer/store/worker-record.js'
@@ -163,16 +163,16 @@ describe('Compressed rounds', () => {
       settle: (id) => (id === assignmentId(1) ? gate : Promise.resolve()),
     }
     const [befores, afters]: Float32Array[][] = [[], []]
-    const watched = async (uncoded: Uncoded) => {
+    const watched = async (uncoded: EncodeRequest) => {
       befores.push(await copyOf(uncoded.residual ?? new Float32Array(2)))
-      const coded = await code(uncoded, realWorld)
+      const coded = await encodeGradient(uncoded, realWorld)
       afters.push(await copyOf(coded.residual ?? assert.fail('nothing was lost')))
       return coded
     }
     const { rounds, events } = roundsWith(async () => resultOf([1 + befores.length / 8, 0.3]), {
       records,
       run: { compression: settings },
-      code: watched,
+      encode: watched,
     })
     const train = (id: number) =>
       rounds.train({ ...assignment, id: assignmentId(id) }, from(theta), [], 'int4')
@@ -210,11 +210,11 @@ describe('Compressed rounds', () => {
       train: async () => resultOf([1, 0.3]),
       abort: () => {},
     } as unknown as Trainer
-    const watched = (uncoded: Uncoded) => {
+    const watched = (uncoded: EncodeRequest) => {
       befores.push(uncoded.residual)
-      return code(uncoded, realWorld)
+      return encodeGradient(uncoded, realWorld)
     }
-    const { rounds, events } = roundsOf(trainer, { records, run: { compression: settings }, code: watched })
+    const { rounds, events } = roundsOf(trainer, { records, run: { compression: settings }, encode: watched })
     rounds.train(assignment, from(theta), [], 'int4')
     await wasSettled
     rounds.train({ ...assignment, id: assignmentId(8) }, from(theta), [], 'int4')

@@ -140,9 +140,9 @@ describe('A pulled contribution', () => {
       realWorld,
     )
     const { manifest } = contributionOf([3, 4])
-    assert.equal(contributions.fits(manifest), true)
-    assert.equal(contributions.fits({ ...manifest, bytes: 2e9 }), false)
-    assert.equal(contributions.fits({ ...manifest, fragment: 1 }), false)
+    assert.equal(contributions.hasValidFormat(manifest), true)
+    assert.equal(contributions.hasValidFormat({ ...manifest, bytes: 2e9 }), false)
+    assert.equal(contributions.hasValidFormat({ ...manifest, fragment: 1 }), false)
   })
 
   it('is limited to the largest size that the run can need', async () => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { mock } from 'node:test'
 import { realWorld } from '../../../src/peer/real-world.js'
 import { Driver, type OutwardEffect } from '../../../src/peer/runtime/driver.js'
-import { heartbeatMs, soonMs, soonSpreadMs } from '../../../src/protocol/core/deadlines.js'
+import { fastElectionMs, fastElectionSpreadMs, heartbeatMs } from '../../../src/protocol/core/deadlines.js'
 import { createPeer, step } from '../../../src/protocol/core/peer.js'
 import { founder, heldAfter, ledgerOf, other, setupOf, third } from '../../protocol/core/driven.js'
 
@@ -59,7 +59,10 @@ describe('The driver', () => {
     )
     driver.dispatch(started)
     for (; fired.length === 0 && time < 10_000; time++) mock.timers.tick(1)
-    assert.ok(Math.abs(fired[0] - (soonMs + soonSpreadMs / 2)) <= 1, `it fired after ${fired[0]} ms`)
+    assert.ok(
+      Math.abs(fired[0] - (fastElectionMs + fastElectionSpreadMs / 2)) <= 1,
+      `it fired after ${fired[0]} ms`,
+    )
     driver.close()
   })
 

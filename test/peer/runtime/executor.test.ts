@@ -6,7 +6,7 @@ import { realWorld } from '../../../src/peer/real-world.js'
 import { type AggregateParts, Aggregates } from '../../../src/peer/runtime/aggregates.js'
 import { BestVersion } from '../../../src/peer/runtime/best-version.js'
 import { Broadcasts } from '../../../src/peer/runtime/broadcasts.js'
-import { roomInMemory } from '../../../src/peer/runtime/contents.js'
+import { allocateInMemory } from '../../../src/peer/runtime/contents.js'
 import { Contributions } from '../../../src/peer/runtime/contributions.js'
 import { Executor, type ExecutorParts } from '../../../src/peer/runtime/executor.js'
 import { ModelFetches } from '../../../src/peer/runtime/model-fetches.js'
@@ -42,7 +42,7 @@ function executorOver(methods: Partial<Mesh>, fragments = 1) {
   const noTrainer = {} as Trainer
   const rounds = new Rounds({
     trainer: noTrainer,
-    code: () => assert.fail('nothing should be encoded'),
+    encode: () => assert.fail('nothing should be encoded'),
     records: { save: () => Promise.resolve(), settle: () => Promise.resolve() },
     run: { compression: exact },
     time: account,
@@ -63,7 +63,7 @@ function executorOver(methods: Partial<Mesh>, fragments = 1) {
   const states = new OuterStates({ outer: outerOptions({}), compression: exact })
   const tools = {
     codecs: new Map([[fp32.name, fp32]]),
-    newRoom: roomInMemory,
+    newRoom: allocateInMemory,
     world: realWorld,
     dispatch: events.dispatch,
   }

@@ -5,7 +5,7 @@ import { assignmentId } from '../../../src/base/ids.js'
 import { sliceValues } from '../../../src/base/slices.js'
 import { noise } from '../../../src/lab/experiments/virtual/noise.js'
 import { realWorld } from '../../../src/peer/real-world.js'
-import { code } from '../../../src/peer/runtime/coding.js'
+import { encodeGradient } from '../../../src/peer/runtime/coding.js'
 import { plainArithmetic, type SliceArithmetic } from '../../../src/peer/runtime/overlap.js'
 import { simdArithmetic } from '../../../src/peer/simd-arithmetic.js'
 import { maxSteps, positionAt } from '../../../src/protocol/inner/round-plan.js'
@@ -35,9 +35,9 @@ async function twoRounds({ encodingTurns = 3, needsInner = false, restarts = fal
   }
   const { rounds, events } = roundsOf({ train, cutShort } as Trainer, {
     hasSlowHost: true,
-    code: async (uncoded) => {
+    encode: async (uncoded) => {
       for (let i = 0; i < encodingTurns; i++) await turn()
-      return code(uncoded, realWorld)
+      return encodeGradient(uncoded, realWorld)
     },
     records: {
       ...noRecords,
@@ -58,7 +58,7 @@ async function twoRounds({ encodingTurns = 3, needsInner = false, restarts = fal
     events.all.length = 0
     await events.next('trained')
   }
-  await rounds.trainerIsFree()
+  await rounds.waitForTrainer()
   assert.deepEqual(
     saved.map(({ norm }) => norm),
     [45, 145],

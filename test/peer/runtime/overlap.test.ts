@@ -40,7 +40,7 @@ async function afterStepsAhead() {
     return { from: starts.at(-1), moved: (await wholeOf(gradient))[0], meanLoss, aheadMs }
   }
   await round(100, 0)
-  overlap.goOn()
+  overlap.startStepsAhead()
   await turn()
   assert.deepEqual(starts, [100, 97, 94])
   return { overlap, round }
@@ -59,7 +59,7 @@ describe('Steps ahead', () => {
 
   it('are repeated by the next round if they were discarded', async () => {
     const { overlap, round } = await afterStepsAhead()
-    await overlap.drop()
+    await overlap.discardStepsAhead()
     assert.deepEqual(await round(50, 3), { from: 50, moved: 3 + 4 + 5, meanLoss: 4, aheadMs: 0 })
   })
 })

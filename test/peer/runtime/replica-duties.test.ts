@@ -68,7 +68,7 @@ class FakeLog {
   durable: () => Promise<void> = () => Promise.resolve()
   persist = (_: unknown, entries: readonly unknown[]) => this.#ask(`persist ${entries.length}`)
   compact = ({ index }: { index: number }) => this.#ask(`compact ${index}`)
-  beginAnew = async ({ index }: { index: number }, ready: Promise<void>) => {
+  reset = async ({ index }: { index: number }, ready: Promise<void>) => {
     await ready
     await this.#ask(`begin anew at ${index}`)
   }

@@ -2,7 +2,7 @@
 
 import { assignmentId, hash } from '../../../src/base/ids.js'
 import { realWorld } from '../../../src/peer/real-world.js'
-import { code } from '../../../src/peer/runtime/coding.js'
+import { encodeGradient } from '../../../src/peer/runtime/coding.js'
 import { type RoundParts, type RoundRules, Rounds } from '../../../src/peer/runtime/rounds.js'
 import { UsageMeter } from '../../../src/peer/runtime/usage.js'
 import { loadWorkerRecord } from '../../../src/peer/store/worker-record.js'
@@ -39,7 +39,7 @@ export const resultOf = (gradient: number[]): RoundResult => ({
 export const noRecords: WorkerRecords = { save: () => Promise.resolve(), settle: () => Promise.resolve() }
 
 /** What rounds need besides a trainer. */
-export interface Surroundings extends Partial<Pick<RoundParts, 'code' | 'newVector' | 'hasSlowHost'>> {
+export interface Surroundings extends Partial<Pick<RoundParts, 'encode' | 'newVector' | 'hasSlowHost'>> {
   readonly records?: WorkerRecords
   readonly run?: RoundRules
   readonly fail?: (error: unknown) => void
@@ -64,7 +64,7 @@ export function roundsOf(
       dispatch,
       fail,
       ensureShard,
-      code: (uncoded) => code(uncoded, realWorld),
+      encode: (uncoded) => encodeGradient(uncoded, realWorld),
       ...rest,
     }),
   }

@@ -289,7 +289,7 @@ function suite(where: 'in memory' | 'in a file'): void {
 
   it('serve a theta for as long as the transfer takes', async () => {
     const states = await founded()
-    const given = (await states.givenTheta(0)) ?? assert.fail()
+    const given = (await states.thetaBytes(0)) ?? assert.fail()
     for (const [at, { entry, payload }] of made.entries())
       await states.apply(entry, ledgerAt(at + 1), payload)
     assert.deepEqual(

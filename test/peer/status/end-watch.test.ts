@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { EndWatch } from '../../../src/peer/status/end-watch.js'
 import { Forecast } from '../../../src/peer/status/forecast.js'
-import type { Outlook, Report } from '../../../src/protocol/core/reports.js'
+import type { EndForecast, Report } from '../../../src/protocol/core/reports.js'
 import { arrive, type Driven, founder, leading, other, third, voter } from '../../protocol/core/driven.js'
 import { heartbeat } from '../../protocol/core/joined.js'
 import { choice } from '../../views/records.js'
@@ -30,7 +30,7 @@ describe('The forecast of a leader', () => {
     for (const stop of [{ versions: 20 }, { steps: 2_000, minutes: 60 }, { tokens: 16_000, versions: 99 }]) {
       const { driven, outlook, first } = run(stop)
       assert.equal(first, null)
-      driven.pass(3_000, [other])
+      driven.advanceTime(3_000, [other])
       assert.deepEqual(outlook(), { stop, elapsedMs: 3_000, leftMs: 97_000, isEstimate: true })
     }
   })
@@ -38,14 +38,14 @@ describe('The forecast of a leader', () => {
   it('goes by the real pace once there is one', () => {
     const { driven, outlook } = run({ versions: 20 })
     for (let round = 0; round < 4; round++) {
-      driven.pass(15_000, [other])
+      driven.advanceTime(15_000, [other])
       for (const worker of [founder, other]) arrive(driven, worker)
     }
     assert.equal(outlook()?.leftMs, 90_000)
     // The end stays where it is during a round, and moves only once that is overdue.
-    driven.pass(10_000, [other])
+    driven.advanceTime(10_000, [other])
     assert.equal(outlook()?.leftMs, 80_000)
-    driven.pass(10_000, [other])
+    driven.advanceTime(10_000, [other])
     assert.equal(outlook()?.leftMs, 75_000)
   })
 
@@ -54,11 +54,11 @@ describe('The forecast of a leader', () => {
     const forecast = new Forecast()
     const leftMs = () => forecast.outlook(driven.state, driven.at, driven.at)?.leftMs
     leftMs()
-    driven.event({ type: 'pause-requested', paused: true }).pass(600_000)
+    driven.event({ type: 'pause-requested', paused: true }).advanceTime(600_000)
     assert.equal(leftMs(), null)
-    driven.event({ type: 'pause-requested', paused: false }).pass(1_000)
+    driven.event({ type: 'pause-requested', paused: false }).advanceTime(1_000)
     leftMs()
-    arrive(driven.pass(10_000), founder)
+    arrive(driven.advanceTime(10_000), founder)
     assert.equal(leftMs(), 190_000)
   })
 })
@@ -68,7 +68,7 @@ describe('A peer that does not lead', () => {
     const { state }: Driven = voter(other, [founder, other, third]).from(founder, heartbeat())
     const reports: Report[] = []
     let [now, asked, endMs] = [0, 0, 600_000]
-    const outlook = (): Outlook => ({
+    const outlook = (): EndForecast => ({
       stop: { minutes: endMs / 60_000 },
       elapsedMs: now,
       leftMs: endMs - now,

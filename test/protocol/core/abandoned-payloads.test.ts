@@ -9,7 +9,7 @@ import { append, apply, heartbeat, member, start } from './joined.js'
 describe('The payload of an entry that is queued behind a missing payload', () => {
   it('is kept while the entry waits, and deleted when a new term discards the entry', () => {
     const driven = member(true)
-    driven.prompt = false
+    driven.completesAtOnce = false
     const payload = payloadOf(assignmentId(start + 2))
     append(driven, [apply(start + 1), apply(start + 2)]).event({ type: 'payload-held', payload })
     assert.deepEqual(driven.of('drop-payloads'), [])
@@ -19,7 +19,7 @@ describe('The payload of an entry that is queued behind a missing payload', () =
 
   it('is dropped if too many entries are queued before it', () => {
     const driven = member(true)
-    driven.prompt = false
+    driven.completesAtOnce = false
     const indexes = Array.from({ length: 30 }, (_, i) => start + 1 + i)
     append(
       driven,
@@ -43,14 +43,14 @@ describe('A replica deletes the payload', () => {
 
   it('that arrives after its entry was discarded', () => {
     const driven = member(true)
-    driven.prompt = false
+    driven.completesAtOnce = false
     driven.from(founder, appended(1, apply(start + 1))).from(third, heartbeat({ term: 2 }))
     assert.deepEqual(driven.event({ type: 'payload-held', payload }).state.replica?.payloads, [])
   })
 
   it('of a replaced entry, but only once the replacement is durable', () => {
     const driven = member(true)
-    driven.prompt = false
+    driven.completesAtOnce = false
     driven.from(founder, appended(1, apply(start + 1))).event({ type: 'payload-held', payload })
     const point = { index: start + 1, term: 2 }
     driven.from(third, appended(2, { kind: 'no-op', leader: third, reason: '', elapsedMs: 0, ...point }))

@@ -170,7 +170,7 @@ describe('A replica', () => {
     assert.deepEqual(shown.held, { version: 0, stateDigest: right })
     assert.equal(driven.replica.healing, null, 'the voters decide who is right')
     driven.clear().from(founder, { ...announced, stateDigest: right })
-    assert.deepEqual(driven.left, [])
+    assert.deepEqual(driven.outbox, [])
   })
 
   it('reports the digest it computed, or that it never computed that version', () => {

@@ -38,7 +38,7 @@ describe('A contribution', () => {
   it('is not reported as unknown while its verdict is being written', () => {
     const driven = leading({ grace: 2 }, [other])
     driven.at = 1_000
-    driven.prompt = false
+    driven.completesAtOnce = false
     const manifest = arrive(driven, other)
     driven.clear().event({ type: 'contribution', from: other, manifest, problem: null })
     assert.deepEqual(driven.effects, [])
@@ -83,8 +83,8 @@ describe('A contribution', () => {
       entry.reason,
       'it is 11 versions behind, but run.outer.staleness: polythres allows at most 10',
     )
-    assert.equal(driven.lead.head.version, 11)
-    const { failures, refusals } = driven.lead.head.members.get(other)!
+    assert.equal(driven.lead.proposed.version, 11)
+    const { failures, refusals } = driven.lead.proposed.members.get(other)!
     assert.deepEqual([failures, refusals], [0, 0])
     assert.equal(driven.openOf(other)?.base, 11, 'it continues at once')
   })
@@ -104,7 +104,7 @@ describe('A contribution', () => {
     const driven = leading({ grace: 2, stop: { versions: 1 } }, [other])
     driven.at = 1_000
     driven.clear()
-    driven.prompt = false
+    driven.completesAtOnce = false
     arrive(driven, other)
     arrive(driven, founder)
     assert.deepEqual(driven.kinds(), ['apply', 'finish'])
@@ -115,7 +115,7 @@ describe('A worker on a slow link', () => {
   it('gets a deadline based on its own round times, however fast the others are', () => {
     const driven = leading({ grace: 0 }, [other])
     for (let round = 0; round < 6; round++) {
-      driven.pass(1_000, [other])
+      driven.advanceTime(1_000, [other])
       arrive(driven, founder)
     }
     driven.clear()

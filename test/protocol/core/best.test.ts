@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { withValidation } from '../../../src/protocol/core/ledger/apply-entry.js'
-import { isOverfitting, marginOf } from '../../../src/protocol/core/ledger/best.js'
+import { isOverfitting, noiseMargin } from '../../../src/protocol/core/ledger/best.js'
 import type { LedgerState } from '../../../src/protocol/core/ledger/ledger.js'
 import { digestOf } from './driven.js'
 
@@ -42,7 +42,7 @@ describe('The best version', () => {
   })
 
   it('does not follow a series of small rises beyond the margin', () => {
-    const step = 0.4 * marginOf(1, 100)
+    const step = 0.4 * noiseMargin(1, 100)
     assert.equal(validationsAfter([3, ...[0, 1, 2, 3, 4, 5].map((i) => 1 + i * step)], 100).best?.version, 3)
   })
 
@@ -56,7 +56,7 @@ describe('The best version', () => {
     fc.assert(
       fc.property(fc.array(loss, { minLength: 2 }), fc.integer({ min: 1, max: 1e4 }), (losses, examples) => {
         const lowest = Math.min(...losses.slice(1))
-        const expected = losses.findLastIndex((one) => one <= lowest + marginOf(lowest, examples))
+        const expected = losses.findLastIndex((one) => one <= lowest + noiseMargin(lowest, examples))
         assert.equal(validationsAfter(losses, examples).best?.version, expected)
       }),
     )

@@ -74,7 +74,7 @@ describe('A replica that lacks part of the ledger', () => {
     const reports = () =>
       driven.of('report').filter(({ report }) => report.type === 'catching-up' && report.member === 'third')
     join(driven, third)
-    driven.pass(5_000, [other])
+    driven.advanceTime(5_000, [other])
     assert.ok(driven.sent(third, 'welcome').length > 5)
     assert.equal(reports().length, 1)
     acknowledge(driven, third)

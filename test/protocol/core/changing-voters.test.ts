@@ -74,7 +74,7 @@ describe('During a change of voters', () => {
   it('a leader only holds its lease with answers from both sets', () => {
     const leader = voter(founder, three, { learners: [d, e], log: [joint([founder, d, e])] })
     elect(leader, other, d)
-    leader.pass(3_000, [other, third])
+    leader.advanceTime(3_000, [other, third])
     assert.equal(leader.state.lead, null, 'no one in the new set answered')
   })
 })

@@ -16,7 +16,7 @@ describe('A version that cannot be computed', () => {
   function beforeOuterStep(changes: Record<string, unknown>): Driven {
     const driven = leading(changes)
     driven.event({ type: 'validated', version: 0, loss: 4 })
-    driven.prompt = false
+    driven.completesAtOnce = false
     driven.at = 1_000
     driven.clear()
     arrive(driven, founder)

@@ -5,11 +5,11 @@ import { type PeerId, peerId } from '../../../src/base/ids.js'
 import {
   allVoters,
   betterVoters,
-  type Candidate,
+  describeFaultTolerance,
   isMajority,
   isVoter,
-  majorityHas,
-  toleranceOf,
+  quorumValue,
+  type VoterCandidate,
 } from '../../../src/protocol/core/ledger/configuration.js'
 import type { Configuration } from '../../../src/protocol/core/ledger/ledger.js'
 
@@ -72,7 +72,7 @@ describe('The value that a majority has reached', () => {
       fc.property(voterSet, fc.option(voterSet), reached, (voters, next, values) => {
         const valueAt = (voter: PeerId) => values[ids.indexOf(voter)]
         const set = of(voters, next)
-        const value = majorityHas(set, valueAt)
+        const value = quorumValue(set, valueAt)
         const having = (least: number) => ids.filter((id) => valueAt(id) >= least)
         assert.ok(isMajority(set, having(value)))
         assert.ok(!isMajority(set, having(value + 1)))
@@ -94,7 +94,11 @@ describe('During a change of voters', () => {
 
 describe('The preferred voter set', () => {
   const sound = { present: true, left: false, proved: true }
-  const candidate = (id: PeerId, cluster = 'lake', changes: Partial<Candidate> = {}): Candidate => ({
+  const candidate = (
+    id: PeerId,
+    cluster = 'lake',
+    changes: Partial<VoterCandidate> = {},
+  ): VoterCandidate => ({
     id,
     cluster,
     ...sound,
@@ -102,7 +106,7 @@ describe('The preferred voter set', () => {
   })
   const gone = { present: false, proved: false }
   const left = { ...gone, left: true }
-  const votersOf = (voters: readonly PeerId[], replicas: readonly Candidate[], most = 5) =>
+  const votersOf = (voters: readonly PeerId[], replicas: readonly VoterCandidate[], most = 5) =>
     betterVoters(of(voters), a, replicas, most)?.voters ?? null
 
   it('has three voters once three replicas are reliable, and five once five are', () => {
@@ -245,11 +249,14 @@ describe('The preferred voter set', () => {
 
 describe('The fault tolerance of a voter set', () => {
   it('is described in words', () => {
-    assert.equal(toleranceOf(1), 'one voter: not fault-tolerant')
-    assert.equal(toleranceOf(2), '2 voters: not fault-tolerant')
-    assert.equal(toleranceOf(3), 'the run survives the loss of one voter')
-    assert.equal(toleranceOf(4), 'the run survives the loss of one voter, the same as with one voter fewer')
-    assert.equal(toleranceOf(5), 'the run survives the loss of 2 voters')
+    assert.equal(describeFaultTolerance(1), 'one voter: not fault-tolerant')
+    assert.equal(describeFaultTolerance(2), '2 voters: not fault-tolerant')
+    assert.equal(describeFaultTolerance(3), 'the run survives the loss of one voter')
+    assert.equal(
+      describeFaultTolerance(4),
+      'the run survives the loss of one voter, the same as with one voter fewer',
+    )
+    assert.equal(describeFaultTolerance(5), 'the run survives the loss of 2 voters')
   })
 })
 

@@ -2,25 +2,25 @@
 import assert from 'node:assert/strict'
 import { peerId } from '../../../src/base/ids.js'
 import { beatsPerCrowdBeat, heartbeatMs } from '../../../src/protocol/core/deadlines.js'
-import { maxCircle, maxMembers } from '../../../src/protocol/core/ledger/crowd.js'
+import { maxFullMesh, maxMembers } from '../../../src/protocol/core/ledger/crowd.js'
 import { type Driven, join, leading } from './driven.js'
 
 const workers = (count: number) => Array.from({ length: count }, (_, at) => peerId(`id-worker-${at}`))
 
-const sentOf = ({ left }: Driven, type: string) => left.filter(({ message }) => message.type === type)
+const sentOf = ({ outbox }: Driven, type: string) => outbox.filter(({ message }) => message.type === type)
 
 describe('The leader of a crowd', () => {
   it('sends each worker its own assignment, which a smaller swarm gets by gossip', () => {
     const isGossiped = ({ effects }: Driven) =>
       effects.some((effect) => effect.type === 'publish' && effect.topic.kind === 'assignments')
-    const [circle, crowd] = [maxCircle - 1, maxCircle].map((count) => leading({}, workers(count)))
+    const [circle, crowd] = [maxFullMesh - 1, maxFullMesh].map((count) => leading({}, workers(count)))
     assert.deepEqual([isGossiped(circle), sentOf(circle, 'entries').length], [true, 0])
     const told = sentOf(crowd, 'entries').flatMap(({ to, message }) =>
       message.type === 'entries'
         ? message.entries.map((entry) => entry.kind === 'assign' && entry.assignment.worker === to)
         : [],
     )
-    assert.deepEqual([isGossiped(crowd), told], [false, Array(maxCircle).fill(true)])
+    assert.deepEqual([isGossiped(crowd), told], [false, Array(maxFullMesh).fill(true)])
   })
 
   it('sends each worker one heartbeat in four', () => {
@@ -53,6 +53,6 @@ describe('The leader of a crowd', () => {
     )
     driven.from(members[0], { type: 'leave', reason: 'stopped' })
     join(driven, late)
-    assert.equal(driven.state.lead?.head.members.get(late)?.present, true)
+    assert.equal(driven.state.lead?.proposed.members.get(late)?.present, true)
   })
 })

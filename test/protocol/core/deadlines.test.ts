@@ -3,11 +3,11 @@ import assert from 'node:assert/strict'
 import { median, spread } from '../../../src/base/statistics.js'
 import {
   deadlineMs,
-  electionMs,
+  electionTimeoutMs,
+  failureBackoffMs,
   firstTransferMs,
   leaseMs,
   reofferMs,
-  restMs,
 } from '../../../src/protocol/core/deadlines.js'
 
 describe('The deadline of a round', () => {
@@ -45,7 +45,7 @@ describe('The deadline of a round', () => {
 describe('Waiting times', () => {
   it('double up to half a minute between offers, and up to a minute after failed rounds', () => {
     assert.deepEqual([0, 1, 2, 9].map(reofferMs), [3_000, 6_000, 12_000, 30_000])
-    assert.deepEqual([0, 1, 2, 3, 4, 60].map(restMs), [0, 0, 1_000, 2_000, 4_000, 60_000])
+    assert.deepEqual([0, 1, 2, 3, 4, 60].map(failureBackoffMs), [0, 0, 1_000, 2_000, 4_000, 60_000])
   })
 })
 
@@ -60,17 +60,17 @@ describe('Median and spread', () => {
 
 describe('The election timeout', () => {
   it('is five heartbeats, and longer if the leader is usually slower', () => {
-    assert.equal(electionMs([]), 2_500)
-    assert.equal(electionMs([500, 501, 499]), 2_505)
-    assert.equal(electionMs([900, 1_000, 1_100]), 5_500)
-    assert.equal(electionMs([60_000, 60_000]), 10_000, 'up to a limit')
+    assert.equal(electionTimeoutMs([]), 2_500)
+    assert.equal(electionTimeoutMs([500, 501, 499]), 2_505)
+    assert.equal(electionTimeoutMs([900, 1_000, 1_100]), 5_500)
+    assert.equal(electionTimeoutMs([60_000, 60_000]), 10_000, 'up to a limit')
   })
 
   it('is not extended by a single long pause', () => {
-    assert.equal(electionMs([500, 500, 500, 30_000]), 2_500)
+    assert.equal(electionTimeoutMs([500, 500, 500, 30_000]), 2_500)
   })
 
   it("is always longer than the leader's lease, so that two leaders never overlap", () => {
-    for (const gaps of [[], [1], [500, 500], [9_999]]) assert.ok(electionMs(gaps) > leaseMs)
+    for (const gaps of [[], [1], [500, 500], [9_999]]) assert.ok(electionTimeoutMs(gaps) > leaseMs)
   })
 })

@@ -8,7 +8,7 @@ import type { Assignment, Entry, EntryBody } from '../../../src/protocol/core/le
 import { emptyLedger, type LedgerState } from '../../../src/protocol/core/ledger/ledger.js'
 import type { Join, Manifest, Message, Pulse } from '../../../src/protocol/core/messages.js'
 import { createPeer, step } from '../../../src/protocol/core/peer.js'
-import type { HeldState, PeerSetup, PeerState, Replica } from '../../../src/protocol/core/state.js'
+import type { DurableState, PeerSetup, PeerState, Replica } from '../../../src/protocol/core/state.js'
 import { runConfig } from '../swarm/swarms.js'
 
 /**
@@ -25,7 +25,7 @@ const shardSizes = [100, 100, 100, 100]
 export function setupOf(
   self: PeerId,
   changes: Record<string, unknown> = {},
-  held: HeldState | null = null,
+  held: DurableState | null = null,
 ): PeerSetup {
   const run = runConfig({
     startPeers: 1,
@@ -48,7 +48,7 @@ export function setupOf(
 }
 
 /** The contents of a disk whose newest snapshot has this ledger. */
-export function heldAfter(ledger: LedgerState, changes: Partial<HeldState> = {}): HeldState {
+export function heldAfter(ledger: LedgerState, changes: Partial<DurableState> = {}): DurableState {
   const { index, term, version } = ledger
   const digest = digestOf(version)
   return {
@@ -96,9 +96,9 @@ export class Driven {
   /** All effects since `clear`. */
   effects: Effect[] = []
   /** The messages sent since `clear`. A message that waits for a disk write is added once the write is durable. */
-  left: Outgoing[] = []
+  outbox: Outgoing[] = []
   /** Whether outer steps, disk writes and payload fetches complete immediately. If not, the test completes them. */
-  prompt = true
+  completesAtOnce = true
   #writes: EffectOf<'persist'>[] = []
 
   constructor(readonly setup: PeerSetup) {
@@ -110,10 +110,10 @@ export class Driven {
     this.state = state
     this.effects.push(...effects)
     for (const effect of effects) {
-      if (effect.type === 'send') this.left.push({ to: effect.to, message: effect.message })
+      if (effect.type === 'send') this.outbox.push({ to: effect.to, message: effect.message })
       if (effect.type === 'persist') this.#writes.push(effect)
     }
-    if (!this.prompt) return this
+    if (!this.completesAtOnce) return this
     this.flush()
     for (const effect of effects) this.#answer(effect)
     return this
@@ -124,7 +124,7 @@ export class Driven {
     for (let write = this.#writes.shift(); write !== undefined; write = this.#writes.shift()) {
       for (const { to, message } of write.thenSend) {
         if (to === this.setup.self.id) this.from(to, message)
-        else this.left.push({ to, message })
+        else this.outbox.push({ to, message })
       }
       const last = write.entries.at(-1)
       if (last !== undefined) this.event({ type: 'persisted', index: last.index, term: last.term })
@@ -147,7 +147,7 @@ export class Driven {
   }
 
   /** Lets time pass with a heartbeat every half second, answered by the peers in `alive`. */
-  pass(ms: number, alive: readonly PeerId[] = [], changes: Partial<Pulse> = {}): this {
+  advanceTime(ms: number, alive: readonly PeerId[] = [], changes: Partial<Pulse> = {}): this {
     for (const end = this.at + ms; this.at < end; ) {
       this.at += 500
       this.timer('heartbeat')
@@ -158,7 +158,7 @@ export class Driven {
 
   clear(): this {
     this.effects = []
-    this.left = []
+    this.outbox = []
     return this
   }
 
@@ -167,7 +167,7 @@ export class Driven {
   }
 
   sent<Type extends Message['type']>(to: PeerId, type: Type): Extract<Message, { type: Type }>[] {
-    return this.left.flatMap((outgoing) =>
+    return this.outbox.flatMap((outgoing) =>
       outgoing.to === to && outgoing.message.type === type
         ? [outgoing.message as Extract<Message, { type: Type }>]
         : [],
@@ -205,7 +205,7 @@ export class Driven {
   }
 
   openOf(worker: PeerId): Assignment | undefined {
-    return this.lead.head.open.find((assignment) => assignment.worker === worker)
+    return this.lead.proposed.open.find((assignment) => assignment.worker === worker)
   }
 
   #answer(effect: Effect): void {
@@ -259,7 +259,7 @@ export function elect(driven: Driven, ...by: readonly PeerId[]): Driven {
 /** Acknowledges for these replicas that everything sent to them is durable. */
 export function acknowledge(driven: Driven, ...peers: readonly PeerId[]): Driven {
   for (const peer of peers) {
-    const index = driven.lead.head.index
+    const index = driven.lead.proposed.index
     driven.from(peer, { type: 'appended', epoch: 0, term: driven.lead.term, ok: true, index })
   }
   return driven
@@ -291,14 +291,14 @@ export function join(driven: Driven, peer: PeerId, changes: Partial<Join> = {}):
 
 /** A replica's answer to the latest heartbeat, with everything up to date. */
 export function pulse(driven: Driven, peer: PeerId, changes: Partial<Pulse> = {}): Pulse {
-  const { lead, epoch, term, replica } = driven.state
+  const { lead, generation, term, replica } = driven.state
   const open = lead === null ? undefined : driven.openOf(peer)
   return {
     type: 'pulse',
-    epoch,
+    epoch: generation,
     term,
     beat: driven.at,
-    index: lead?.head.index ?? 0,
+    index: lead?.proposed.index ?? 0,
     held: replica === null ? null : { version: replica.applied, stateDigest: replica.stateDigest },
     phase: 'training',
     assignments: open === undefined ? [] : [open.id],

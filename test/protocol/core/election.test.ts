@@ -22,10 +22,10 @@ describe('A voter that hears no leader', () => {
 
   it('runs in a new term with its own vote once a majority would support it', () => {
     const candidate = voter(founder, three).timer('election').clear()
-    candidate.prompt = false
+    candidate.completesAtOnce = false
     candidate.from(other, grant(2, { pre: true }))
     assert.deepEqual(hardOf(candidate), [2, founder])
-    assert.deepEqual(candidate.left, [], 'nothing is sent before its vote is durable')
+    assert.deepEqual(candidate.outbox, [], 'nothing is sent before its vote is durable')
     assert.deepEqual(candidate.of('persist')[0].hard, { term: 2, vote: founder, epoch: 0 })
     candidate.flush()
     assert.deepEqual(candidate.sent(third, 'ask-vote'), [ask(2)])

@@ -64,7 +64,7 @@ const answers = (driven: Driven, to = founder): [boolean, number][] =>
 describe('Entries from the leader', () => {
   it('are accepted if they continue the log, and acknowledged once they are durable (5.3)', () => {
     const driven = voter(other, three)
-    driven.prompt = false
+    driven.completesAtOnce = false
     append(driven, [validate(start + 1), validate(start + 2)])
     assert.deepEqual(answers(driven), [])
     driven.flush()
@@ -155,7 +155,7 @@ describe('Entries that name a payload', () => {
 
   it('are acknowledged only once the payload is durable, without delaying earlier entries', () => {
     const driven = voter(other, three)
-    driven.prompt = false
+    driven.completesAtOnce = false
     append(driven, round).flush()
     assert.deepEqual(answers(driven), [[true, start + 1]])
     const [wanted] = driven.of('hold-payload')
@@ -169,7 +169,7 @@ describe('Entries that name a payload', () => {
 
   it('do not wait if the payload arrived first', () => {
     const driven = voter(other, three)
-    driven.prompt = false
+    driven.completesAtOnce = false
     gossiped(driven, assignmentId(start + 1))
     append(driven, round).flush()
     assert.deepEqual([driven.of('hold-payload'), answers(driven)], [[], [[true, start + 3]]])
@@ -177,7 +177,7 @@ describe('Entries that name a payload', () => {
 
   it('stop waiting when the payload arrives with its contribution', () => {
     const driven = voter(other, three)
-    driven.prompt = false
+    driven.completesAtOnce = false
     append(driven, round)
     const { assignment } = body(start + 1, 'assign') as { assignment: Assignment }
     driven.event({ type: 'contribution', from: founder, manifest: manifestOf(assignment), problem: null })
@@ -187,7 +187,7 @@ describe('Entries that name a payload', () => {
 
   it('request the payload once, however many entries follow meanwhile', () => {
     const driven = voter(other, three)
-    driven.prompt = false
+    driven.completesAtOnce = false
     append(driven, round)
     append(driven, [validate(start + 4)], { prev: { index: start + 3, term: 2 } })
     assert.equal(driven.of('hold-payload').length, 1)
@@ -197,7 +197,7 @@ describe('Entries that name a payload', () => {
 
   it('replace the entries of an earlier leader once the payload has arrived', () => {
     const driven = voter(other, three)
-    driven.prompt = false
+    driven.completesAtOnce = false
     append(driven, [round[0], validate(start + 2), validate(start + 3)]).flush()
     append(driven, [entry(start + 2, 'apply', 3)], {
       prev: { index: start + 1, term: 2 },
@@ -211,7 +211,7 @@ describe('Entries that name a payload', () => {
 
   it('request the payload again if it could not be fetched', () => {
     const driven = voter(other, three)
-    driven.prompt = false
+    driven.completesAtOnce = false
     append(driven, round)
     const payload = payloadOf(assignmentId(start + 1))
     driven.event({ type: 'payload-failed', payload, reason: 'no reachable peer has it' }).clear()
@@ -223,7 +223,7 @@ describe('Entries that name a payload', () => {
 
   it('are discarded if the leader changes while they wait', () => {
     const driven = voter(other, three)
-    driven.prompt = false
+    driven.completesAtOnce = false
     append(driven, round).flush()
     append(driven, [validate(start + 2, 3)], {
       prev: { index: start + 1, term: 2 },
@@ -234,7 +234,7 @@ describe('Entries that name a payload', () => {
       .clear()
       .event({ type: 'payload-held', payload: payloadOf(assignmentId(start + 1)) })
       .flush()
-    assert.deepEqual([driven.entries(), driven.left], [[], []])
+    assert.deepEqual([driven.entries(), driven.outbox], [[], []])
     assert.deepEqual(lastPoint(driven.replica), { index: start + 2, term: 3 })
   })
 })

@@ -1,7 +1,7 @@
 // Which members of a cluster are reachable for others.
 import assert from 'node:assert/strict'
 import { peerId } from '../../../src/base/ids.js'
-import { gatewaysOf, unreachable } from '../../../src/protocol/core/leading/gateways.js'
+import { gatewaysOf, unreachableClusters } from '../../../src/protocol/core/leading/gateways.js'
 import type { PathKind } from '../../../src/protocol/ports/paths.js'
 import type { MemberReach, StatusMember } from '../../../src/protocol/ports/status.js'
 
@@ -42,18 +42,18 @@ describe('The gateway of a cluster', () => {
   it('is a member on the same network if there is a connection between the two clusters', () => {
     const members = [member('anser', 'lake', 'lan'), member('cygnus', 'moor', 'lan')]
     assert.deepEqual(described(members, { cygnus: 'lan' }), ['lake: anser lan', 'moor: cygnus lan'])
-    assert.deepEqual(unreachable(gateways(members, { cygnus: 'lan' })), [])
+    assert.deepEqual(unreachableClusters(gateways(members, { cygnus: 'lan' })), [])
   })
 
   it('is missing if all members have private addresses on different networks', () => {
     const members = [member('anser', 'lake', 'public'), member('cygnus', 'moor', 'lan')]
-    assert.deepEqual(unreachable(gateways(members, { cygnus: 'direct' })), ['moor'])
+    assert.deepEqual(unreachableClusters(gateways(members, { cygnus: 'direct' })), ['moor'])
     assert.deepEqual(described(members, { cygnus: 'direct' }), ['lake: anser public', 'moor: null none'])
   })
 
   it('is never a peer that is gone, and is not needed if there is only one cluster', () => {
     const gone = [member('anser', 'lake', 'public'), member('cygnus', 'moor', 'public', false)]
     assert.deepEqual(described(gone), ['lake: anser public'])
-    assert.deepEqual(unreachable(gateways([member('anser', 'lake', 'lan')])), [])
+    assert.deepEqual(unreachableClusters(gateways([member('anser', 'lake', 'lan')])), [])
   })
 })

@@ -60,7 +60,7 @@ describe('The grace window', () => {
   it('waits for the outer steps of applied contributions before rounds are assigned', () => {
     const driven = leading(grace)
     driven.at = 1_000
-    driven.prompt = false
+    driven.completesAtOnce = false
     driven.clear()
     arrive(driven, founder)
     driven.flush()
@@ -111,7 +111,7 @@ describe('The grace window of a synchronous run', () => {
     arrive(driven, other)
     driven.clear()
     assert.deepEqual(driven.timers(), [])
-    driven.pass(5_000, [other, third])
+    driven.advanceTime(5_000, [other, third])
     arrive(driven, founder)
     assert.deepEqual(restarted(driven), [])
     arrive(driven, third)
@@ -122,7 +122,7 @@ describe('The grace window of a synchronous run', () => {
     const driven = leading(all, [other, third])
     arrive(driven, other)
     arrive(driven, founder)
-    driven.clear().pass(11_000, [other])
+    driven.clear().advanceTime(11_000, [other])
     assert.deepEqual(driven.kinds(), ['expire', 'assign', 'assign', 'evict'])
     assert.deepEqual(restarted(driven), [other, founder])
   })
@@ -130,7 +130,7 @@ describe('The grace window of a synchronous run', () => {
   it('closes when an overdue round is settled, and includes its worker in the next one', () => {
     const driven = leading(all, [other])
     arrive(driven, founder)
-    driven.clear().pass(9_000, [other])
+    driven.clear().advanceTime(9_000, [other])
     assert.deepEqual(driven.kinds(), ['expire', 'assign', 'assign'])
     assert.deepEqual(restarted(driven), [founder, other])
   })
@@ -159,7 +159,7 @@ describe('The grace window of a synchronous run', () => {
     const driven = leading({ ...all, stop: { steps: 1 } }, [other, third])
     arrive(driven, other)
     arrive(driven, founder)
-    driven.clear().pass(11_000, [other])
+    driven.clear().advanceTime(11_000, [other])
     assert.deepEqual(driven.kinds(), ['expire', 'finish'])
   })
 })

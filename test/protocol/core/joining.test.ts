@@ -87,11 +87,11 @@ describe('A peer looking for the leader', () => {
   it('ignores a redirect to itself, to no leader, or to its sender', () => {
     const driven = new Driven(setupOf(other)).start(founder, third).clear()
     for (const leader of [null, other, founder]) driven.from(founder, redirect({ leader }))
-    assert.deepEqual(driven.left, [])
+    assert.deepEqual(driven.outbox, [])
   })
 
   it('ignores redirects once admitted', () => {
-    assert.deepEqual(member(true).from(third, redirect({ term: 9 })).left, [])
+    assert.deepEqual(member(true).from(third, redirect({ term: 9 })).outbox, [])
   })
 
   it('is told the current leader, as far as known, by a peer that does not lead', () => {

@@ -40,7 +40,7 @@ describe('A leader', () => {
     driven.at = 1_000
     for (const worker of [founder, other]) arrive(driven, worker)
     driven.clear()
-    driven.prompt = false
+    driven.completesAtOnce = false
     arrive(driven, third)
     driven.flush()
     driven.event({ type: 'outer-applied', version: 3, digest: digestOf(3), stateDigest: digestOf(3) })
@@ -65,9 +65,9 @@ describe('A leader', () => {
   it('deletes the timestamps of members that have left', () => {
     const driven = leading({}, [other, third])
     driven.from(other, { type: 'leave', reason: '' }).from(third, { type: 'leave', reason: '' })
-    driven.pass(1_000)
+    driven.advanceTime(1_000)
     assert.deepEqual([...driven.lead.heardAt.keys()], [founder])
-    assert.deepEqual([...driven.lead.times.assignedAt.keys()], [...driven.lead.head.open.keys()])
+    assert.deepEqual([...driven.lead.times.assignedAt.keys()], [...driven.lead.proposed.open.keys()])
   })
 
   it('assigns no round until its own no-op is committed (section 8)', () => {
@@ -100,7 +100,7 @@ describe('A leader', () => {
 
   it('reports how long the run has been in progress, including time without a leader', () => {
     const driven = elected(three)
-    driven.pass(60_000, [other, third]).pass(5_000)
+    driven.advanceTime(60_000, [other, third]).advanceTime(5_000)
     assert.equal(driven.state.lead, null, 'the others are silent')
     driven.at += 60_000
     const [noop] = elect(driven.clear(), other).entries()
@@ -117,13 +117,13 @@ describe('A leader', () => {
 
   it('adds voters when replicas have been reliable for ten heartbeats', () => {
     const driven = withLearners()
-    driven.clear().pass(4_500, [other, third])
+    driven.clear().advanceTime(4_500, [other, third])
     assert.deepEqual(configurations(driven), [])
-    driven.pass(1_000, [other, third])
+    driven.advanceTime(1_000, [other, third])
     // From here on, both sets have to agree. A majority of the new one is two of three.
     const joint = [[founder], [founder, other, third]]
     assert.deepEqual(configurations(driven), [joint])
-    driven.pass(1_000, [other, third])
+    driven.advanceTime(1_000, [other, third])
     assert.deepEqual(configurations(driven), [joint], 'one change is committed before the next')
     acknowledge(driven, other)
     assert.deepEqual(configurations(driven), [joint, [[founder, other, third], null]])
@@ -131,23 +131,23 @@ describe('A leader', () => {
 
   it('gives no vote to a replica that lags several versions or has recently missed heartbeats', () => {
     const behind = withLearners()
-    behind.clear().pass(7_000, [other, third], { held: { version: -5, stateDigest: digestOf(0) } })
+    behind.clear().advanceTime(7_000, [other, third], { held: { version: -5, stateDigest: digestOf(0) } })
     assert.deepEqual(configurations(behind), [])
     const silent = withLearners()
-    silent.pass(1_500, [other, third]).clear().pass(5_000, [other])
+    silent.advanceTime(1_500, [other, third]).clear().advanceTime(5_000, [other])
     assert.deepEqual(configurations(silent), [])
-    silent.pass(4_500, [other, third])
+    silent.advanceTime(4_500, [other, third])
     assert.deepEqual(configurations(silent), [], 'its ten heartbeats start over')
-    silent.pass(1_500, [other, third])
+    silent.advanceTime(1_500, [other, third])
     assert.equal(configurations(silent).length, 1)
   })
 
   it('gives no vote to a replica that has not stored the latest change of replicas', () => {
     const driven = withLearners()
     join(driven, third, { addresses: ['/moved'] })
-    driven.clear().pass(7_000, [other, third])
+    driven.clear().advanceTime(7_000, [other, third])
     assert.deepEqual(configurations(driven), [])
-    acknowledge(driven, other, third).pass(500, [other, third])
+    acknowledge(driven, other, third).advanceTime(500, [other, third])
     assert.equal(configurations(driven).length, 1)
   })
 })

@@ -122,10 +122,10 @@ describe('A leader that is stopped', () => {
 
 describe('The only voter, when it is stopped', () => {
   const withReplica = () => elected([founder], { learners: [other] })
-  const catchUp = (driven: Driven) => acknowledge(driven, other).pass(1_000, [other])
+  const catchUp = (driven: Driven) => acknowledge(driven, other).advanceTime(1_000, [other])
 
   it('gives its vote to a replica that has caught up, even if that has just missed heartbeats', () => {
-    const driven = stop(catchUp(catchUp(withReplica()).pass(2_500, [])))
+    const driven = stop(catchUp(catchUp(withReplica()).advanceTime(2_500, [])))
     acknowledge(acknowledge(driven, other), other)
     assert.deepEqual(driven.replica.ledger.configuration.voters, [other])
     assert.equal(driven.sent(other, 'take-over').length, 1)
@@ -155,7 +155,7 @@ describe('The only voter, when it is stopped', () => {
     }
     const driven = stop(elect(voter(founder, [founder], { learners: [other, third], log: [joint] }), other))
     for (let round = 0; round < 3 && driven.state.lead !== null; round++)
-      acknowledge(driven.pass(500, [other]), other)
+      acknowledge(driven.advanceTime(500, [other]), other)
     assert.deepEqual(driven.replica.ledger.configuration.voters, three)
     assert.equal(driven.sent(other, 'take-over').length, 1)
   })
@@ -201,7 +201,7 @@ describe('A member that is stopped', () => {
 
 describe('A leader told that a member is leaving', () => {
   it('evicts it, and reduces the set of voters if no one can replace it', () => {
-    const driven = elected(three).pass(1_000, [other, third])
+    const driven = elected(three).advanceTime(1_000, [other, third])
     driven.clear().from(third, { type: 'leave', reason: 'stopped by its user' })
     const [evict, joint] = driven.entries()
     assert.ok(evict.kind === 'evict' && evict.left)
@@ -212,9 +212,9 @@ describe('A leader told that a member is leaving', () => {
 
   it("gives the member's vote to a reliable replica", () => {
     const learner = peerId('id-learner')
-    const driven = elected(three, { learners: [learner] }).pass(6_000, [other, third, learner])
+    const driven = elected(three, { learners: [learner] }).advanceTime(6_000, [other, third, learner])
     acknowledge(driven, other, third, learner)
-    driven.pass(500, [other, third, learner])
+    driven.advanceTime(500, [other, third, learner])
     driven.clear().from(third, { type: 'leave', reason: 'stopped by its user' })
     const joint = driven.entries().find(({ kind }) => kind === 'configure')
     assert.ok(joint?.kind === 'configure')
@@ -225,7 +225,7 @@ describe('A leader told that a member is leaving', () => {
   it('announces the newest version it has to a worker, even while it computes another', () => {
     const driven = leading({ grace: 0 }, [other])
     arrive(driven, other)
-    driven.prompt = false
+    driven.completesAtOnce = false
     const { payload } = arrive(driven, other)
     driven.event({ type: 'payload-held', payload }).flush()
     assert.deepEqual([driven.replica.applied, driven.replica.ledger.version], [1, 2])
@@ -237,7 +237,7 @@ describe('A leader told that a member is leaving', () => {
   })
 
   it("restores the member's records when it comes back", () => {
-    const driven = elected(three).pass(1_000, [other, third])
+    const driven = elected(three).advanceTime(1_000, [other, third])
     driven.from(third, { type: 'leave', reason: '' })
     driven.clear().from(third, {
       type: 'join',
@@ -252,7 +252,7 @@ describe('A leader told that a member is leaving', () => {
     })
     const admit = driven.entries().find(({ kind }) => kind === 'admit')
     assert.deepEqual(admit, { ...admission(third), index: admit?.index, term: 2 })
-    assert.equal(driven.lead.head.members.get(third)?.left, false)
+    assert.equal(driven.lead.proposed.members.get(third)?.left, false)
     driven.from(third, pulse(driven, third))
   })
 })

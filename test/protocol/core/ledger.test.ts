@@ -232,8 +232,16 @@ describe('A shard', () => {
 })
 
 describe('The ledger in a snapshot', () => {
-  const home = { tokens: 900, passSteps: 9, examples: 3, revision: 1 }
-  const site = { peer: bob, name: 'bob', cluster: 'lake', addresses: [], through: null, speed: 1, home }
+  const siteDataset = { tokens: 900, passSteps: 9, examples: 3, revision: 1 }
+  const site = {
+    peer: bob,
+    name: 'bob',
+    cluster: 'lake',
+    addresses: [],
+    through: null,
+    speed: 1,
+    home: siteDataset,
+  }
   const admission = { kind: 'admit', ...site, role: 'worker', replica: false, index: 1, term: 1 } as const
   const state = assign(applyEntry(emptyLedger([10], bob), admission), 4)
 

@@ -4,11 +4,11 @@ import fc from 'fast-check'
 import { peerId } from '../../../src/base/ids.js'
 import type { Entry } from '../../../src/protocol/core/ledger/entries.js'
 import {
-  atLeastAsComplete,
   compacted,
   configurationOf,
   entriesFrom,
   entryAt,
+  isAtLeastAsUpToDate,
   type Log,
   lastPoint,
   termAt,
@@ -111,19 +111,19 @@ describe('A log that is at least as complete as another (section 5.4.1)', () => 
   const point = fc.record({ index: fc.nat(5), term: fc.nat(5) })
 
   it('ends in a later term, or in the same term at the same or a later index', () => {
-    assert.ok(atLeastAsComplete({ index: 1, term: 3 }, { index: 9, term: 2 }))
-    assert.ok(!atLeastAsComplete({ index: 9, term: 2 }, { index: 1, term: 3 }))
-    assert.ok(atLeastAsComplete({ index: 4, term: 2 }, { index: 4, term: 2 }))
-    assert.ok(!atLeastAsComplete({ index: 3, term: 2 }, { index: 4, term: 2 }))
+    assert.ok(isAtLeastAsUpToDate({ index: 1, term: 3 }, { index: 9, term: 2 }))
+    assert.ok(!isAtLeastAsUpToDate({ index: 9, term: 2 }, { index: 1, term: 3 }))
+    assert.ok(isAtLeastAsUpToDate({ index: 4, term: 2 }, { index: 4, term: 2 }))
+    assert.ok(!isAtLeastAsUpToDate({ index: 3, term: 2 }, { index: 4, term: 2 }))
   })
 
   it('defines a total order, in which two logs tie only if they end at the same term and index', () => {
     fc.assert(
       fc.property(point, point, point, (a, b, c) => {
-        const [ab, ba] = [atLeastAsComplete(a, b), atLeastAsComplete(b, a)]
+        const [ab, ba] = [isAtLeastAsUpToDate(a, b), isAtLeastAsUpToDate(b, a)]
         assert.ok(ab || ba)
         if (ab && ba) assert.deepEqual([a.term, a.index], [b.term, b.index])
-        if (ab && atLeastAsComplete(b, c)) assert.ok(atLeastAsComplete(a, c))
+        if (ab && isAtLeastAsUpToDate(b, c)) assert.ok(isAtLeastAsUpToDate(a, c))
       }),
     )
   })

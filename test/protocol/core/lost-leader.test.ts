@@ -47,7 +47,7 @@ describe('An admitted voter in a term whose leader it does not know', () => {
 describe('A voter that hears its leader', () => {
   it('ignores an unknown peer that claims to lead', () => {
     const driven = admitted().from(newcomer, heartbeat({ term: 5 }))
-    assert.deepEqual([driven.state.joined, driven.left], [true, []])
+    assert.deepEqual([driven.state.joined, driven.outbox], [true, []])
   })
 })
 

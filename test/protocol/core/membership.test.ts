@@ -21,9 +21,9 @@ import {
 
 describe('A member', () => {
   it('is evicted after twenty unanswered heartbeats, and its round expires', () => {
-    const driven = leading({ localSteps: 1_000 }, [other]).clear().pass(9_500)
+    const driven = leading({ localSteps: 1_000 }, [other]).clear().advanceTime(9_500)
     assert.deepEqual(driven.entries(), [])
-    driven.pass(1_000)
+    driven.advanceTime(1_000)
     assert.deepEqual(driven.kinds(), ['expire', 'evict'])
     const [, evicted] = driven.entries()
     assert.ok(evicted.kind === 'evict' && !evicted.left, 'it may come back')
@@ -36,11 +36,11 @@ describe('A member', () => {
   })
 
   it('is not evicted, and its round does not expire, because of a stall of the leader itself', () => {
-    const driven = leading({}, [other]).pass(2_000, [other]).clear()
+    const driven = leading({}, [other]).advanceTime(2_000, [other]).clear()
     driven.at += 3_600_000
     driven.timer('heartbeat')
     assert.deepEqual(driven.entries(), [])
-    driven.from(other, pulse(driven, other)).pass(5_000, [other])
+    driven.from(other, pulse(driven, other)).advanceTime(5_000, [other])
     assert.deepEqual(
       driven.entries().filter((entry) => entry.kind !== 'apply'),
       [],
@@ -52,8 +52,8 @@ describe('A member', () => {
     const driven = new Driven(setupOf(founder, { replicas: 1 }, heldAfter(ledger))).start(other)
     const { id, deadlineMs } = ledger.open.find(({ worker }) => worker === other) ?? assert.fail()
     driven.at += 3_600_000
-    assert.equal(driven.pass(1_000, [other]).openOf(other)?.id, id)
-    assert.notEqual(driven.pass(deadlineMs, [other]).openOf(other)?.id, id)
+    assert.equal(driven.advanceTime(1_000, [other]).openOf(other)?.id, id)
+    assert.notEqual(driven.advanceTime(deadlineMs, [other]).openOf(other)?.id, id)
   })
 
   it('gets its assignment again if its pulse does not list it one heartbeat later', () => {
@@ -84,7 +84,7 @@ describe('A member', () => {
 
   it('is not welcomed before its admission is committed', () => {
     const driven = leading().clear()
-    driven.prompt = false
+    driven.completesAtOnce = false
     join(driven, other)
     join(driven, other)
     assert.deepEqual(driven.sent(other, 'welcome'), [])
@@ -108,7 +108,7 @@ describe('A member', () => {
   it('that was revoked is not admitted again', () => {
     const driven = leading({ localSteps: 10_000 }, [other])
     for (let i = 0; i < 8; i++) {
-      driven.pass(70_000, [other])
+      driven.advanceTime(70_000, [other])
       arrive(driven, other, { steps: 9 })
     }
     assert.ok(driven.kinds().includes('revoke'))
@@ -133,7 +133,7 @@ describe('A member', () => {
   it('that votes gets its snapshot before it is readmitted, as it may be needed to commit that very entry', () => {
     const driven = elected([founder, other, third])
     // It is evicted after a long silence.
-    acknowledge(driven.pass(10_500, [other]), other)
+    acknowledge(driven.advanceTime(10_500, [other]), other)
     const { replica } = driven
     const base = { index: 6, term: 2 }
     driven.state = { ...driven.state, replica: { ...replica, base, log: replica.log.slice(1) } }
@@ -200,24 +200,24 @@ describe('A member', () => {
       }
       return driven
     }
-    const isReplica = (driven: Driven, peer: PeerId) => driven.lead.head.members.get(peer)?.replica
+    const isReplica = (driven: Driven, peer: PeerId) => driven.lead.proposed.members.get(peer)?.replica
     const near = withRemoteJoiners()
     join(near, late, { cluster: 'lake' })
     assert.deepEqual(
       [other, third, late].map((peer) => isReplica(near, peer)),
       [true, false, true],
     )
-    const alone = withRemoteJoiners().pass(2_000, [other, third])
+    const alone = withRemoteJoiners().advanceTime(2_000, [other, third])
     assert.ok(!isReplica(alone, third))
-    alone.timer('gather').pass(1_000, [other, third])
+    alone.timer('gather').advanceTime(1_000, [other, third])
     assert.ok(isReplica(alone, third), 'no closer peer joined')
   })
 
   it('is awaited without a timeout if `startPeers` requires it, and the user is told how many are present', () => {
     const driven = leading({ startPeers: 3, replicas: 1 })
-    driven.pass(gatherMs).timer('gather').pass(2_000)
+    driven.advanceTime(gatherMs).timer('gather').advanceTime(2_000)
     join(driven, other)
-    assert.equal(driven.pass(2_000, [other]).openOf(founder), undefined)
+    assert.equal(driven.advanceTime(2_000, [other]).openOf(founder), undefined)
     assert.deepEqual(JSON.stringify(driven.of('report')).match(/\d of \d \w+ here/g), [
       '1 of 3 is here',
       '2 of 3 are here',
@@ -230,7 +230,7 @@ describe('A member', () => {
     const driven = leading({ startPeers: 2 })
     driven.state = { ...driven.state, setup: { ...driven.state.setup, isUnattended: true } }
     driven.event({ type: 'connected', peer: peerId('id-loading') })
-    assert.equal(driven.pass(gatherMs).timer('gather').openOf(founder), undefined)
-    assert.notEqual(driven.pass(maxGatherMs).timer('gather').openOf(founder), undefined)
+    assert.equal(driven.advanceTime(gatherMs).timer('gather').openOf(founder), undefined)
+    assert.notEqual(driven.advanceTime(maxGatherMs).timer('gather').openOf(founder), undefined)
   })
 })

@@ -12,7 +12,7 @@ describe('A peer that has downloaded the final model', () => {
       phase: 'fetching',
       isLast: true,
       askedAt: 0,
-      restsUntil: 0,
+      nextFetchAt: 0,
     } as const
     driven.state = { ...driven.state, newest, ...changes }
     driven.event({ type: 'model-ready', version: 2 })

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { PeerId } from '../../../src/base/ids.js'
 import { tableOf } from '../../../src/base/table.js'
-import { implausible, movedBy } from '../../../src/protocol/core/leading/plausible.js'
+import { movedBy, normProblem } from '../../../src/protocol/core/leading/plausible.js'
 import type { Assignment } from '../../../src/protocol/core/ledger/entries.js'
 import { emptyLedger, type LedgerState, type Member } from '../../../src/protocol/core/ledger/ledger.js'
 import { founder, other, setupOf, third } from './driven.js'
@@ -20,7 +20,7 @@ const ledgerWithNorms = (norms: Readonly<Record<PeerId, number>>): LedgerState =
 })
 
 const verdict = (norm: number, ledger: LedgerState, steps = 10) =>
-  implausible(moved(norm, steps), roundOf(steps), ledger, setup)
+  normProblem(moved(norm, steps), roundOf(steps), ledger, setup)
 
 describe('The norm check', () => {
   const usual = ledgerWithNorms({ [founder]: 2, [other]: 2 })
@@ -79,7 +79,7 @@ describe("The norm check for a user's loop, if the only other loop sends tiny up
       members: tableOf([[founder, member]]),
       moved: [{ worker: other, norm: 1e-6, reach: 10 }, ...earlier],
     }
-    return implausible({ norm, reach: 10 }, roundOf(10), ledger, loop) === null
+    return normProblem({ norm, reach: 10 }, roundOf(10), ledger, loop) === null
   }
 
   it("compares an update with the loop's own applied updates", () => {

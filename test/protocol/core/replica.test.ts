@@ -31,7 +31,7 @@ describe('A replica', () => {
 
   it('whose outer step keeps failing fetches a snapshot and keeps its ledger', () => {
     const driven = member(true)
-    driven.prompt = false
+    driven.completesAtOnce = false
     gossiped(driven, round.id)
     append(driven, rounds)
     for (let i = 0; i < 9; i++) driven.event(failed).timer('retry-apply')
@@ -45,7 +45,7 @@ describe('A replica', () => {
 
   it('whose next version cannot be computed ends together with the run, which has failed', () => {
     const driven = member(true)
-    driven.prompt = false
+    driven.completesAtOnce = false
     gossiped(driven, round.id)
     append(driven, rounds)
     driven.event({ type: 'outer-failed', version: 1, reason: 'theta would be Infinity', lasting: true })
@@ -62,7 +62,7 @@ describe('A replica', () => {
 
   /** Commits versions without completing their outer steps, until the replica wants a snapshot. Returns its reason. */
   function lagging(driven: Driven, first: number): string {
-    driven.prompt = false
+    driven.completesAtOnce = false
     for (let version = 1; version < 400 && driven.replica.healing === null; version++) {
       const index = first + 2 * version - 1
       const id = assignmentId(index)

@@ -38,7 +38,7 @@ const indices = ({ entries }: Append) => entries.map(({ index }) => index)
 const addEntry = (driven: Driven): Driven => {
   const version = driven.replica.applied
   const loss = 1
-  const { last } = driven.lead.head.validation
+  const { last } = driven.lead.proposed.validation
   assert.ok(last === null || last.version < version, 'there is a newer version to validate')
   return driven.event({ type: 'validated', version, loss })
 }
@@ -46,9 +46,9 @@ const addEntry = (driven: Driven): Driven => {
 describe('An entry', () => {
   it('is committed once it is durable on a majority, whether or not that includes the leader (5.3)', () => {
     const driven = elected(three).clear()
-    driven.prompt = false
+    driven.completesAtOnce = false
     addEntry(driven)
-    const { index } = driven.lead.head
+    const { index } = driven.lead.proposed
     acknowledged(driven, other, index)
     assert.equal(committed(driven), index - 1, "only one of three, as the leader's own disk is slow")
     acknowledged(driven, third, index)
@@ -70,7 +70,7 @@ describe('An entry', () => {
 
   it('that replicas acknowledge twice or late is counted once', () => {
     const driven = addEntry(elected([...three, peerId('id-d'), peerId('id-e')]))
-    const { index } = driven.lead.head
+    const { index } = driven.lead.proposed
     for (let i = 0; i < 3; i++) acknowledged(driven, other, index)
     acknowledged(driven, other, 1)
     assert.equal(committed(driven), index - 1)
@@ -80,7 +80,7 @@ describe('An entry', () => {
 
   it('is not skipped because of progress that a peer claimed before it became a replica', () => {
     const driven = elected([founder])
-    const { index } = driven.lead.head
+    const { index } = driven.lead.proposed
     acknowledged(driven, other, index)
     assert.equal(driven.lead.progress[other], undefined)
   })
@@ -88,7 +88,7 @@ describe('An entry', () => {
   it('is not committed by answers to an earlier term, or by replicas that do not vote', () => {
     const learner = peerId('id-learner')
     const driven = addEntry(elected(three, { learners: [learner] }))
-    const { index } = driven.lead.head
+    const { index } = driven.lead.proposed
     acknowledged(driven, learner, index)
     driven.from(other, { type: 'appended', epoch: 0, term: 1, ok: true, index })
     assert.equal(committed(driven), index - 1)
@@ -129,7 +129,7 @@ describe('A replica', () => {
     const driven = elect(voter(founder, three), other)
     acknowledge(driven, other).clear()
     addEntry(driven)
-    assert.deepEqual(indices(driven.sent(third, 'append')[0]), [driven.lead.head.index])
+    assert.deepEqual(indices(driven.sent(third, 'append')[0]), [driven.lead.proposed.index])
   })
 
   it('that is far behind is sent a hundred entries at a time, with up to ten messages in transit', () => {
@@ -151,12 +151,12 @@ describe('A replica', () => {
     addEntry(driven.clear())
     assert.deepEqual(driven.sent(third, 'append'), [])
     driven.event({ type: 'connected', peer: third })
-    assert.deepEqual(indices(driven.sent(third, 'append')[0]), [driven.lead.head.index])
+    assert.deepEqual(indices(driven.sent(third, 'append')[0]), [driven.lead.proposed.index])
   })
 
   it('whose pulse shows that entries sent before the heartbeat are missing is sent them again', () => {
     const driven = addEntry(elected(three))
-    const { index } = driven.lead.head
+    const { index } = driven.lead.proposed
     driven.clear().from(third, pulse(driven, third, { index: index - 1 }))
     assert.deepEqual(driven.sent(third, 'append'), [], 'it may have crossed the answer')
     driven.at += 500
@@ -218,7 +218,7 @@ describe('The lease of a leader', () => {
 
   it('prevents any new ledger entry once it has expired, whatever happens', () => {
     const driven = elected(three)
-    driven.pass(500, [other, third], { phase: 'idle', assignments: [] })
+    driven.advanceTime(500, [other, third], { phase: 'idle', assignments: [] })
     assert.ok(driven.openOf(other) !== undefined && driven.openOf(third) !== undefined)
     acknowledge(driven, other, third)
     const [contribution, wrong] = [manifestFor(driven, other), manifestFor(driven, third, { steps: 3 })]
@@ -235,7 +235,7 @@ describe('The lease of a leader', () => {
 
   it('lets pending work proceed once it is valid again', () => {
     const driven = elected(three)
-    driven.pass(500, [other, third], { phase: 'idle', assignments: [] })
+    driven.advanceTime(500, [other, third], { phase: 'idle', assignments: [] })
     acknowledge(driven, other, third)
     afterSilence(driven, 2_001)
     arrive(driven, other)
@@ -253,9 +253,9 @@ describe('The lease of a leader', () => {
 
   it('needs a majority: of five voters, one other is not enough, but two are', () => {
     const five = [...three, peerId('id-d'), peerId('id-e')]
-    const one = elected(five).pass(2_500, [other])
+    const one = elected(five).advanceTime(2_500, [other])
     assert.deepEqual(entriesAfterJoin(one.clear()), [])
-    const two = elected(five).pass(2_500, [other, third])
+    const two = elected(five).advanceTime(2_500, [other, third])
     assert.ok(entriesAfterJoin(two.clear()).includes('admit'))
   })
 
@@ -266,9 +266,9 @@ describe('The lease of a leader', () => {
   })
 
   it('makes the leader step down if it is not renewed within the election timeout', () => {
-    const driven = elected(three).pass(2_000)
+    const driven = elected(three).advanceTime(2_000)
     assert.notEqual(driven.state.lead, null)
-    driven.clear().pass(1_000)
+    driven.clear().advanceTime(1_000)
     assert.equal(driven.state.lead, null)
     const deposed = driven.of('report').find(({ report }) => report.type === 'deposed')
     assert.deepEqual(deposed?.report, {

@@ -65,8 +65,8 @@ describe('Merging a model that was trained without a leader', () => {
   })
 
   it('requires that the run allows it, and that the ticket is not restricted to workers', () => {
-    const ask = (manifest: Manifest, head = ledger(500), given = setup) =>
-      turnProblem(alice, head, given) ?? mergeProblem(manifest, assignment, head, given)
+    const ask = (manifest: Manifest, proposed = ledger(500), given = setup) =>
+      turnProblem(alice, proposed, given) ?? mergeProblem(manifest, assignment, proposed, given)
     assert.equal(ask(returning(400, 100)), null)
     assert.match(ask(returning(400, 100), ledger(500), { ...setup, run: runConfig() }) ?? '', /run\.apart/)
     const through = { limits: { role: 'worker' } }

@@ -32,7 +32,7 @@ function leaderWithWorkers(self = founder, changes = {}) {
   const voters = three.filter((peer) => peer !== self)
   for (const peer of [late, later]) join(driven, peer, { through: { invitation: ticket, by: other } })
   acknowledge(driven, ...voters)
-  driven.pass(500, voters).clear()
+  driven.advanceTime(500, voters).clear()
   return { driven, self, voter: voters.find((peer) => peer !== founder) ?? third, voters }
 }
 
@@ -59,8 +59,8 @@ describe('A leader', () => {
         { kind: 'assignments', cluster: 'meadow' },
       ],
     )
-    assert.equal(driven.lead.head.members.get(late)?.present, false)
-    assert.equal(driven.lead.head.members.get(later)?.present, true)
+    assert.equal(driven.lead.proposed.members.get(late)?.present, false)
+    assert.equal(driven.lead.proposed.members.get(later)?.present, true)
     driven.clear()
     join(driven, late)
     assert.match(driven.sent(late, 'turned-away')[0].reason, /revoked: its key was stolen/)
@@ -126,8 +126,8 @@ describe('A leader', () => {
 
   it('does not revoke a voter that the others need for a majority', () => {
     const { driven, voter, self } = leaderWithWorkers()
-    driven.pass(11_000, [voter])
-    assert.equal(driven.lead.head.members.get(voter === other ? third : other)?.present, false)
+    driven.advanceTime(11_000, [voter])
+    assert.equal(driven.lead.proposed.members.get(voter === other ? third : other)?.present, false)
     for (const who of [voter, self]) driven.clear().from(voter, revokeRequest(who))
     assert.ok(!driven.kinds().includes('revoke'))
     assert.notEqual(driven.state.lead, null)
@@ -135,10 +135,12 @@ describe('A leader', () => {
 
   it('does not count on a voter that has stopped answering, even before it is evicted', () => {
     const { driven } = leaderWithWorkers()
-    driven.pass(4_000, [other]).from(other, revokeRequest(other))
-    assert.equal(driven.lead.head.members.get(third)?.present, true)
+    driven.advanceTime(4_000, [other]).from(other, revokeRequest(other))
+    assert.equal(driven.lead.proposed.members.get(third)?.present, true)
     assert.ok(!driven.kinds().includes('revoke'))
-    assert.ok(driven.pass(500, [other, third]).from(other, revokeRequest(other)).kinds().includes('revoke'))
+    assert.ok(
+      driven.advanceTime(500, [other, third]).from(other, revokeRequest(other)).kinds().includes('revoke'),
+    )
   })
 
   it('tells a new peer in its welcome who was revoked before', () => {
@@ -191,7 +193,7 @@ describe('A member', () => {
       warning.message,
       /^other will be revoked once a majority of the voters is available without it/,
     )
-    driven.pass(1_000)
+    driven.advanceTime(1_000)
     assert.deepEqual(driven.kinds(), [])
     assert.notEqual(driven.state.lead, null)
   })
@@ -215,14 +217,14 @@ describe('A peer whose contributions are always refused', () => {
     const { driven, voters } = leaderWithWorkers(self, { localSteps: 10_000 })
     const answering = voters.filter((one) => !silent.includes(one))
     for (const one of voters) join(driven, one, { log: lastPoint(driven.replica) })
-    while (memberOf(driven.lead.head, peer).refusals < 8) {
+    while (memberOf(driven.lead.proposed, peer).refusals < 8) {
       assert.ok(driven.at < 600_000, 'it gets no more rounds')
       acknowledge(driven, ...answering)
-      driven.pass(500, [...answering, late, later])
+      driven.advanceTime(500, [...answering, late, later])
       if (openAssignmentsOf(driven.replica.ledger, peer).length > 0) arrive(driven, peer, { steps: 9_999 })
     }
-    assert.equal(driven.lead.head.finished, null)
-    return peer in driven.lead.head.revoked
+    assert.equal(driven.lead.proposed.finished, null)
+    return peer in driven.lead.proposed.revoked
   }
 
   it('is revoked, even if it votes', () => assert.ok(revokes(founder, late) && revokes(founder, third)))

@@ -11,7 +11,7 @@ describe('The order to stop the whole run', () => {
   it('stops a leader, which forwards the order and does not transfer leadership', () => {
     const driven = elected(three).clear().from(other, order)
     assert.deepEqual(
-      driven.left,
+      driven.outbox,
       [other, third].map((to) => ({ to, message: order })),
     )
     assert.deepEqual([driven.state.ended, driven.entries()], [true, []])
@@ -33,7 +33,7 @@ describe('The order to stop the whole run', () => {
   it('is confirmed but not forwarded by a peer that is still starting, as the others may have been resumed', () => {
     const driven = voter(third, three).from(other, order)
     assert.deepEqual(
-      driven.left,
+      driven.outbox,
       [founder, other].map((to) => ({ to, message: { type: 'stopping' } })),
     )
     assert.ok(driven.state.ended)

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { assignmentId, peerId } from '../../../src/base/ids.js'
 import { tableOf } from '../../../src/base/table.js'
-import { findingOn } from '../../../src/protocol/core/leading/watching.js'
+import { checkForHarm } from '../../../src/protocol/core/leading/watching.js'
 import { changeWatch } from '../../../src/protocol/core/step-context.js'
 import { founder, join, leading, manifestFor, other, third } from './driven.js'
 
@@ -39,10 +39,10 @@ describe('Suspects', () => {
     }
 
     for (const peer of suspects) driven.from(peer, { type: 'leave', reason: '' })
-    driven.pass(1_000)
-    assert.equal(findingOn(context(), disagreeing), 'undecided')
+    driven.advanceTime(1_000)
+    assert.equal(checkForHarm(context(), disagreeing), 'undecided')
     for (const peer of suspects) join(driven, peer)
-    assert.equal(findingOn(context(), disagreeing), 'sound')
+    assert.equal(checkForHarm(context(), disagreeing), 'sound')
     assert.deepEqual(driven.lead.watch.suspects, suspects)
   })
 })

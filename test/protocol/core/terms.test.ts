@@ -19,7 +19,7 @@ describe('A message from a leader', () => {
     const late = peerId('id-late')
     const driven = elected([founder, other, third], { changes: { replicas: 5 } })
     join(driven, late)
-    assert.equal(driven.lead.head.members.get(late)?.replica, true)
+    assert.equal(driven.lead.proposed.members.get(late)?.replica, true)
     driven.clear().from(late, heartbeat({ term: 1000 }))
     assert.deepEqual(driven.refused(), [{ what: 'heartbeat', reason: 'it is not a voter' }])
     assert.notEqual(driven.state.lead, null)
@@ -86,7 +86,7 @@ describe('A message from a leader', () => {
 
   it('in a later term makes its sender the leader, and the new term is persisted', () => {
     const driven = member(true)
-    driven.prompt = false
+    driven.completesAtOnce = false
     driven.from(third, heartbeat({ term: 2 }))
     assert.deepEqual([driven.state.term, driven.state.leader], [2, third])
     assert.deepEqual(driven.of('persist')[0].hard, { term: 2, vote: null, epoch: 0 })

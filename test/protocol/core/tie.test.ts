@@ -1,7 +1,7 @@
 // Tests that a run does not wait forever if two voters disagree about the outer state and no other can break the tie.
 import assert from 'node:assert/strict'
 import { type PeerId, peerId } from '../../../src/base/ids.js'
-import { doubtMs, heartbeatMs, silenceMs, steadyMs } from '../../../src/protocol/core/deadlines.js'
+import { heartbeatMs, silenceMs, steadyMs, unresponsiveMs } from '../../../src/protocol/core/deadlines.js'
 import { acknowledge, type Driven, digestOf, elected, founder, join, other, pulse, third } from './driven.js'
 
 const three = [founder, other, third]
@@ -19,7 +19,7 @@ function disputed(voters = three, learners: readonly PeerId[] = []): Driven {
  */
 function keepDisagreeing(driven: Driven, ms: number, meanwhile: () => void): void {
   for (let passed = 0; passed < ms; passed += heartbeatMs) {
-    acknowledge(driven.pass(heartbeatMs, [other], differing), other)
+    acknowledge(driven.advanceTime(heartbeatMs, [other], differing), other)
     meanwhile()
   }
 }
@@ -37,7 +37,7 @@ describe('A leader whose state differs from that of one voter', () => {
     keepDisagreeing(driven, heartbeatMs, () => join(driven, spare))
     assert.ok(wasOfferedSnapshot(driven, spare))
     assert.ok(!driven.kinds().includes('assign'))
-    keepDisagreeing(driven, steadyMs + doubtMs, () =>
+    keepDisagreeing(driven, steadyMs + unresponsiveMs, () =>
       acknowledge(driven, spare).from(spare, pulse(driven, spare)),
     )
     assert.deepEqual(driven.replica.configuration.voters, [founder, other, spare])
@@ -55,7 +55,7 @@ describe('A leader whose state differs from that of one voter', () => {
   it('offers a snapshot to a deciding voter that has no state, even if the dispute keeps recurring', () => {
     const driven = replyWithoutDigest(disputed(), third)
     const ask = () => join(replyWithoutDigest(driven, third), third)
-    keepDisagreeing(driven, doubtMs - heartbeatMs, ask)
+    keepDisagreeing(driven, unresponsiveMs - heartbeatMs, ask)
     assert.ok(!wasOfferedSnapshot(driven, third))
     keepDisagreeing(driven, heartbeatMs, ask)
     assert.ok(wasOfferedSnapshot(driven, third))
@@ -65,7 +65,9 @@ describe('A leader whose state differs from that of one voter', () => {
     const [fourth, gone] = [peerId('id-fourth'), peerId('id-gone')]
     const driven = replyWithoutDigest(disputed([...three, fourth, gone]), third)
     const later = { held: { version: 1, stateDigest: wrong } }
-    driven.from(fourth, pulse(driven, fourth, differing)).pass(silenceMs, [other, third, fourth], later)
+    driven
+      .from(fourth, pulse(driven, fourth, differing))
+      .advanceTime(silenceMs, [other, third, fourth], later)
     assert.equal(driven.lead.inquiry, null)
   })
 })

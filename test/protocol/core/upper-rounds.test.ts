@@ -1,6 +1,6 @@
 // A cluster as a worker of the upper swarm: what its leader merges from there, and what it reports.
 import assert from 'node:assert/strict'
-import { assignmentId, type Epoch } from '../../../src/base/ids.js'
+import { assignmentId, type Generation } from '../../../src/base/ids.js'
 import type { Entry, EntryBody, MergeEntry, UpperRound } from '../../../src/protocol/core/ledger/entries.js'
 import { digestOf, elected, founder, ledgerOf, manifestOf } from './driven.js'
 import { apply, assign, round as assignment } from './joined.js'
@@ -19,15 +19,15 @@ const merge: MergeEntry = {
   afresh: false,
   version: 0,
 }
-const recovered = (epoch: Epoch): EntryBody => {
-  return { kind: 'configure', voters: [founder], next: null, epoch, reason: 'recovered by force' }
+const recovered = (generation: Generation): EntryBody => {
+  return { kind: 'configure', voters: [founder], next: null, epoch: generation, reason: 'recovered by force' }
 }
 
 /** The only voter of a cluster with this log, once it leads. */
-function leader(bodies: readonly EntryBody[], epoch: Epoch = 0) {
+function leader(bodies: readonly EntryBody[], generation: Generation = 0) {
   const log = bodies.map((body, i): Entry => ({ ...body, index: first + i, term: 1 }))
   const changes = { hierarchy: { contributions: 1 } }
-  return elected([founder], { log, hard: { term: 1, vote: null, epoch }, changes })
+  return elected([founder], { log, hard: { term: 1, vote: null, epoch: generation }, changes })
 }
 
 type Led = ReturnType<typeof leader>
@@ -87,11 +87,11 @@ describe('A cluster that is assigned its next round in the upper swarm', () => {
     const id = assignmentId(first + 1)
     const given = assign({ ...assignment, id, worker: founder }, first + 1)
     const applied = apply(first + 2, id)
-    for (const [log, epoch, reporting] of [
+    for (const [log, generation, reporting] of [
       [[merge, given, applied], 0, round.id],
       [[merge, given, applied, recovered(1)], 1, null],
     ] as const) {
-      const driven = leader(log, epoch).timer('heartbeat')
+      const driven = leader(log, generation).timer('heartbeat')
       assert.equal(driven.lead.upper.reporting, reporting)
     }
   })

@@ -25,9 +25,9 @@ describe('A voter asked for its vote', () => {
 
   it('answers once its vote is durable, and not before', () => {
     const driven = voter(other, three)
-    driven.prompt = false
+    driven.completesAtOnce = false
     driven.from(founder, ask(2))
-    assert.deepEqual(driven.left, [])
+    assert.deepEqual(driven.outbox, [])
     assert.deepEqual(driven.of('persist')[0].hard, { term: 2, vote: founder, epoch: 0 })
     driven.flush()
     assert.equal(answer(driven, founder)[0], true)
@@ -91,7 +91,7 @@ describe('A voter asked for its vote', () => {
     const stranger = peerId('id-stranger')
     const driven = voter(other, three).from(stranger, ask(99))
     assert.deepEqual(driven.refused(), [{ what: 'candidate', reason: 'it is not a voter' }])
-    assert.deepEqual([hardOf(driven), driven.left], [[1, null], []])
+    assert.deepEqual([hardOf(driven), driven.outbox], [[1, null], []])
   })
 
   it('refuses a candidate from another recovery generation', () => {

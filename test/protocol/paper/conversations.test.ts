@@ -7,15 +7,15 @@ import { asStart, idOf } from '../../../src/base/tokens.js'
 import { sequencesIn } from '../../../src/protocol/inner/conversations.js'
 import {
   listsOf,
+  maxRowUse,
   packedLength,
   packedRow,
   type RowSize,
-  usedIn,
 } from '../../../src/protocol/inner/packed-row.js'
-import { readingOf } from '../../../src/protocol/inner/reading.js'
+import { createDataLoader } from '../../../src/protocol/inner/reading.js'
 import { withReplay } from '../../../src/protocol/inner/replay.js'
 import { fitRows, type RowPreferences } from '../../../src/protocol/inner/row-size.js'
-import { passesOf, passOf } from '../../../src/protocol/recipe/epochs.js'
+import { epochCount, planEpochs } from '../../../src/protocol/recipe/epochs.js'
 
 const masked = (ids: readonly number[]): number[] => ids.map((id) => -1 - id)
 const streamOf = (all: readonly (readonly number[])[]): Int32Array =>
@@ -54,7 +54,7 @@ describe('Conversations in rows', () => {
         const [train, heldOut] = [streamOf(all), streamOf(all.slice(0, 3))]
         const { packing } = fitRows(train, heldOut, preferences)
         const size = packing.row ?? assert.fail()
-        const reading = readingOf({ train, heldOut, packing }, packedLength(size))
+        const reading = createDataLoader({ train, heldOut, packing }, packedLength(size))
         const expected = all.flatMap(predictionsOf).sort()
         let position = 0
         for (const _ of [1, 2]) {
@@ -63,7 +63,7 @@ describe('Conversations in rows', () => {
             read.push(...predictionsIn(reading.batch(1, 0, 1, position++, seed), size))
           assert.deepEqual(read.sort(), expected)
         }
-        const anew = readingOf({ train, heldOut, packing }, packedLength(size))
+        const anew = createDataLoader({ train, heldOut, packing }, packedLength(size))
         assert.deepEqual(anew.batch(1, 0, 1, position, seed), reading.batch(1, 0, 1, position, seed))
         const held = reading.heldOut(1, 99)
         const measured = Array.from({ length: held.count }, (_, i) => predictionsIn(held.at(i), size))
@@ -105,7 +105,7 @@ describe('Conversations in rows', () => {
     const train = streamOf([[-2, -3, 4]])
     const { packing } = fitRows(train, train, { ...preferences, contexts: [4, 4], packs: false })
     assert.deepEqual(
-      [...readingOf({ train, heldOut: train, packing }, 5).batch(1, 0, 1, 0, 0)],
+      [...createDataLoader({ train, heldOut: train, packing }, 5).batch(1, 0, 1, 0, 0)],
       [-2, -3, 4, -1, -1],
     )
   })
@@ -158,22 +158,22 @@ describe('The rows of a run on conversations', () => {
 
   it('get more epochs for a smaller dataset and shorter answers, unless the epochs are given', () => {
     assert.deepEqual(
-      [2, 25, 125, 5000].map((steps) => passesOf({ epochs: 'auto' }, passOf(steps, 5))),
+      [2, 25, 125, 5000].map((steps) => epochCount({ epochs: 'auto' }, planEpochs(steps, 5))),
       [8, 5, 2, 1],
     )
     assert.deepEqual(
-      [10, 25, 125, undefined].map((answer) => passOf(2, answer).auto),
+      [10, 25, 125, undefined].map((answer) => planEpochs(2, answer).auto),
       [6, 4, 2, 2],
     )
-    assert.deepEqual([passOf(12, 18).auto, passOf(12, 18, true).auto], [5, 8])
-    assert.equal(passesOf({ epochs: 0.5 }, passOf(25)), 0.5)
+    assert.deepEqual([planEpochs(12, 18).auto, planEpochs(12, 18, true).auto], [5, 8])
+    assert.equal(epochCount({ epochs: 0.5 }, planEpochs(25)), 0.5)
   })
 })
 
 describe('Prompt dropout', () => {
   function readingWith(all: readonly number[][], dropout: number) {
     const train = streamOf(all)
-    return readingOf(
+    return createDataLoader(
       { train, heldOut: train, packing: fitRows(train, train, preferences).packing },
       0,
       dropout,
@@ -210,12 +210,15 @@ describe('Rows whose padding is skipped', () => {
   function readingWith(all: readonly number[][]) {
     const train = streamOf(all)
     const { packing } = fitRows(train, train, { ...preferences, trims: true })
-    return { size: packing.row!, reading: readingOf({ train, heldOut: train, packing }, 0) }
+    return { size: packing.row!, reading: createDataLoader({ train, heldOut: train, packing }, 0) }
   }
 
   it('stay short even if the dataset has one long conversation', () => {
     const { size, reading } = readingWith([...short, [...masked(filled(300, 5)), 6]])
-    const slots = Array.from({ length: 7 }, (_, step) => usedIn(reading.batch(1, 0, 1, step, 1), size).slots)
+    const slots = Array.from(
+      { length: 7 },
+      (_, step) => maxRowUse(reading.batch(1, 0, 1, step, 1), size).slots,
+    )
     assert.ok(size.slots >= 300 && median(slots) < 100, `${slots}`)
   })
 
@@ -230,7 +233,7 @@ describe('Rows whose padding is skipped', () => {
         reading.conversations!(6, 0, 1, 0, 1).flat(),
       )
       assert.deepEqual(
-        parts.flatMap(({ begun }) => begun),
+        parts.flatMap(({ startedRows }) => startedRows),
         [0, 1, 2, 3, 4, 5],
       )
     }
@@ -242,7 +245,7 @@ describe('Rows whose padding is skipped', () => {
     fc.assert(
       fc.property(fc.array(conversation, { minLength: 1, maxLength: 30 }), interval, (all, data) => {
         const { size, reading } = readingWith(all)
-        assert.ok(usedIn(reading.part!(1, 0, 1, [data], 1).batch, size).targets > 0)
+        assert.ok(maxRowUse(reading.part!(1, 0, 1, [data], 1).batch, size).targets > 0)
       }),
     )
   })

@@ -13,7 +13,7 @@ import { resolveModel } from '../../../src/training/model/config.js'
 import { gpt } from '../../../src/training/model/gpt.js'
 import { batchOf } from '../../training/engine/sessions.js'
 import { assertAllFinished, assertNothingLostOrTwice, hierarchy } from '../swarm/hierarchies.js'
-import { equals, simulate, toyOf } from '../swarm/swarms.js'
+import { equalDevices, simulate, toyOf } from '../swarm/swarms.js'
 import { assertClose, outerOptions } from './made.js'
 
 function thetaAt(swarm: SimulatedSwarm, version: number): Float32Array {
@@ -36,7 +36,7 @@ describe('A swarm whose workers send gradients', () => {
       startPeers: k,
       stop: { versions: k * steps },
     }
-    swarm = await simulate({ devices: equals(k), changes })
+    swarm = await simulate({ devices: equalDevices(k), changes })
       .startAll()
       .run()
   })
@@ -128,7 +128,7 @@ describe('A single worker with outer SGD and a learning rate of 1', () => {
   it('trains as if it were not part of a swarm', async () => {
     const outer = { method: 'sgd', learningRate: 1 }
     const swarm = await simulate({
-      devices: equals(1),
+      devices: equalDevices(1),
       changes: { outer, startPeers: 1, stop: { versions: 8 } },
     })
       .startAll()

@@ -70,7 +70,7 @@ describe('The epochs of a split batch', () => {
       workers: new Array(4).fill({ speed: 1, overhead: 0, batch: 0.25 }),
       pause: 0,
       epochFactor,
-      horizon: { by: 'passes', done, perRound: defaultSteps / length / (epochFactor ?? 1) },
+      horizon: { by: 'epochs', done, perRound: defaultSteps / length / (epochFactor ?? 1) },
     }).epochFactor ?? 1
 
   it('grow by (24 / rounds)^0.3, unless the user has set them', () => {

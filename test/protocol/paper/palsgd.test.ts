@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { QuadraticTask } from '../../../src/lab/simulator/toy-trainer.js'
 import { gradientsIn, type LocalRules, localStep } from '../../../src/protocol/inner/local-step.js'
 import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
-import { equals, simulate, toyOf } from '../swarm/swarms.js'
+import { equalDevices, simulate, toyOf } from '../swarm/swarms.js'
 import { assertClose } from './made.js'
 
 const [gamma, eta, p] = [0.05, 0.8, 0.2]
@@ -73,7 +73,10 @@ describe('A simulated swarm that trains with PALSGD', () => {
   const inner = { learningRate: gamma, pull: { probability: 0.3, strength } }
 
   it('only takes the time of its gradient steps', async () => {
-    const swarm = await simulate({ devices: equals(3), changes: { inner, dylu: false, localSteps: 40 } })
+    const swarm = await simulate({
+      devices: equalDevices(3),
+      changes: { inner, dylu: false, localSteps: 40 },
+    })
       .startAll()
       .run()
     const given = new Map(swarm.of('assigned').map((round) => [round.assignment, round]))

@@ -4,17 +4,17 @@ import fc from 'fast-check'
 import { sum } from '../../../src/base/statistics.js'
 import { rateAt } from '../../../src/protocol/inner/learning-rate.js'
 import {
-  cutAt,
   maxSteps,
   positionAt,
   shouldContinue,
   stepsIn,
+  truncateRound,
   unread,
 } from '../../../src/protocol/inner/round-plan.js'
 import { initialState, optimizerFor, outerOptimizer } from '../../../src/protocol/outer/optimizer.js'
 import { horizonOf } from '../../../src/protocol/recipe/horizon.js'
 import { type RunFacts, ratesBetween, tuningFor } from '../../../src/protocol/recipe/tuning.js'
-import { machinesOf, sharesOf, weightOf } from '../../../src/protocol/recipe/worker-weights.js'
+import { effectiveMachines, stepShares, weightOf } from '../../../src/protocol/recipe/worker-weights.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import { outerOptions } from './made.js'
 
@@ -85,13 +85,13 @@ describe('The weights of a round', () => {
         (shares) => {
           const all = sum(shares.map((share) => weightOf(share, shares)))
           assert.ok(all > 1 - 1e-9 && all < 1.1 + 1e-9, String(all))
-          assert.ok(machinesOf(shares) >= 1 && machinesOf(shares) < shares.length + 1e-9)
+          assert.ok(effectiveMachines(shares) >= 1 && effectiveMachines(shares) < shares.length + 1e-9)
         },
       ),
     ))
 
   it('exclude a worker whose transfers take most of the round', () =>
-    assert.deepEqual(sharesOf([...equal(1), ...equal(1, 5), ...equal(1, 9)], 10), [1, 0.5, 0]))
+    assert.deepEqual(stepShares([...equal(1), ...equal(1, 5), ...equal(1, 9)], 10), [1, 0.5, 0]))
 })
 
 describe('The recipe', () => {
@@ -110,12 +110,14 @@ describe('The recipe', () => {
 
   it('gives a fine-tune a low rate, a higher one if machines share its few steps, and a validation after every round', () => {
     const facts = { parameters: 135e6, isWarm: true, newData: 'answers' } as const
-    const passes = (steps: number) => ({ ...lasting(steps), by: 'passes' }) as const
-    const [one, three] = [1, 3].map((n) => chosen({ ...facts, workers: equal(n), horizon: passes(150 / n) }))
+    const byEpochs = (steps: number) => ({ ...lasting(steps), by: 'epochs' }) as const
+    const [one, three] = [1, 3].map((n) =>
+      chosen({ ...facts, workers: equal(n), horizon: byEpochs(150 / n) }),
+    )
     assert.deepEqual([one.innerRate, one.localSteps, one.validateEvery], [9.3e-5, 30, 1])
     assert.deepEqual([three.innerRate, three.localSteps, three.validateEvery], [2.8e-4, 10, 3])
-    assert.equal(chosen({ ...facts, newData: 'text', horizon: passes(50) }).innerRate, 3.3e-5)
-    assert.equal(chosen({ ...facts, horizon: passes(20) }).localSteps, 4)
+    assert.equal(chosen({ ...facts, newData: 'text', horizon: byEpochs(50) }).innerRate, 3.3e-5)
+    assert.equal(chosen({ ...facts, horizon: byEpochs(20) }).localSteps, 4)
   })
 
   it('caps the learning rate of a custom model at the default', () => {
@@ -203,7 +205,7 @@ describe('A planned round', () => {
       [7, 8, 20, 23],
     )
     assert.deepEqual(unread(round, 3), [{ position: 21, steps: 3 }])
-    assert.equal(maxSteps(cutAt(round, 3)), 3)
+    assert.equal(maxSteps(truncateRound(round, 3)), 3)
   })
 
   it('ends with the step closest to its deadline, but takes at least one step and never exceeds its data', () => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import type { Batches } from '../../../src/protocol/inner/batches.js'
-import { readingOf } from '../../../src/protocol/inner/reading.js'
+import { createDataLoader } from '../../../src/protocol/inner/reading.js'
 import { allocateRecords, recordAt } from '../../../src/protocol/inner/sample-records.js'
 
 /** Samples of three values that equal their own index, below 256. */
@@ -25,7 +25,10 @@ describe('The batches of samples', () => {
     })
     fc.assert(
       fc.property(made, ({ shards, each, rows, seed }) => {
-        const data = readingOf({ train: numbered(shards * each), heldOut: numbered(1), sample: [3] }, 4)
+        const data = createDataLoader(
+          { train: numbered(shards * each), heldOut: numbered(1), sample: [3] },
+          4,
+        )
         assert.deepEqual(data.shardSizes(shards), Array(shards).fill(each))
         for (let shard = 0; shard < shards; shard++) {
           const batches = Array.from({ length: 2 * each }, (_, position) =>
@@ -47,7 +50,7 @@ describe('The batches of samples', () => {
   })
 
   it('have equal sizes in the validation set, and are spread evenly over it without repeating a sample', () => {
-    const data = readingOf({ train: numbered(1), heldOut: numbered(100), sample: [3] }, 4)
+    const data = createDataLoader({ train: numbered(1), heldOut: numbered(100), sample: [3] }, 4)
     const few = allOf(data.heldOut(4, 5)).map(numbersIn)
     assert.deepEqual(
       few.flat(),
@@ -63,7 +66,7 @@ describe('The batches of samples', () => {
   })
 
   it('need at least one sample per shard', () => {
-    const data = readingOf({ train: numbered(3), heldOut: numbered(1), sample: [3] }, 4)
+    const data = createDataLoader({ train: numbered(3), heldOut: numbered(1), sample: [3] }, 4)
     assert.throws(() => data.shardSizes(4), /3 samples are too few for 4 shards/)
   })
 })

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { uniform } from '../../../src/base/random.js'
 import { draw, probabilities } from '../../../src/protocol/outer/shard-sampling.js'
-import { equals, simulate } from '../swarm/swarms.js'
+import { equalDevices, simulate } from '../swarm/swarms.js'
 import { assertClose } from './made.js'
 
 describe('Shard sampling (Eq. 2)', () => {
@@ -63,7 +63,7 @@ describe('Shard sampling (Eq. 2)', () => {
   it('keeps the shards of a run closer together than draws by size alone', async () => {
     const apart = async (sampling: string) => {
       const changes = { data: { shards: 4, sampling }, dylu: false, stop: { versions: 80 } }
-      const { invariants } = await simulate({ devices: equals(4), changes })
+      const { invariants } = await simulate({ devices: equalDevices(4), changes })
         .startAll()
         .run()
       const taken = invariants.ledger.shards.map(({ reserved }) => reserved)

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import type { Assignment } from '../../../src/protocol/core/ledger/entries.js'
-import { equals, simulate, toyOf, trio } from '../swarm/swarms.js'
+import { equalDevices, simulate, toyOf, trio } from '../swarm/swarms.js'
 import { assertClose } from './made.js'
 
 const [eps, beta] = [0.7, 0.9]
@@ -56,7 +56,7 @@ describe('A swarm with a grace window for all workers', () => {
 
   for (const method of ['delayed-nesterov', 'buffered-nesterov'])
     for (const [what, devices] of [
-      ['equal', equals(4)],
+      ['equal', equalDevices(4)],
       ['unequal', trio],
     ] as const) {
       it(`reaches the same result as synchronous DiLoCo by ${method} with N = k, on ${what} devices`, async () => {

@@ -121,7 +121,7 @@ describe('Training without a leader', () => {
   })
 
   it('continues for as many epochs as the leader had planned', async () => {
-    const figures = { ...toyFigures(runConfig()), pass: { steps: 200, auto: 5 } }
+    const figures = { ...toyFigures(runConfig()), epochPlan: { steps: 200, auto: 5 } }
     const swarm = begin({ stop: { epochs: 'auto' } }, friends, figures)
     await runUntilSteps(swarm, 400)
     swarm.crash('alice')

@@ -7,7 +7,7 @@ import type { Device } from '../../../src/lab/simulator/peer.js'
 import { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import type { PeerEvent } from '../../../src/protocol/core/events.js'
 import { createPeer, step } from '../../../src/protocol/core/peer.js'
-import { equals, runConfig, simulate } from './swarms.js'
+import { equalDevices, runConfig, simulate } from './swarms.js'
 
 export function describeCrowd(peers: number): void {
   describe(`A swarm of ${peers} peers`, () => {
@@ -18,7 +18,7 @@ export function describeCrowd(peers: number): void {
       data: { shards: peers },
       stop: { versions: peers * rounds },
     }
-    const swarm = simulate({ devices: equals(peers, 0.2), changes })
+    const swarm = simulate({ devices: equalDevices(peers, 0.2), changes })
 
     it('trains to the end without violating an invariant', async () => {
       const before = process.cpuUsage()

@@ -6,12 +6,12 @@ import { quietNetwork } from '../../../src/lab/simulator/network.js'
 import type { TraceLine } from '../../../src/lab/simulator/options.js'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import { digestVector } from '../../../src/protocol/vectors/digest.js'
-import { equals, outcomes, record, simulate, thetaAt } from './swarms.js'
+import { equalDevices, outcomes, record, simulate, thetaAt } from './swarms.js'
 
 const dimensions = 1024
 const whole = 4 * dimensions
 const worker = 'peer-3'
-const devices = equals(4).map((device) =>
+const devices = equalDevices(4).map((device) =>
   device.name === worker ? { ...device, role: 'worker' as const } : device,
 )
 
@@ -79,7 +79,7 @@ describe('Downlink compression', () => {
     const deltasAt = async (slower: number) => {
       const lines: TraceLine[] = []
       const unequal = [
-        ...equals(2).map((device, at) => ({ ...device, ...(at > 0 && { role: 'worker' as const }) })),
+        ...equalDevices(2).map((device, at) => ({ ...device, ...(at > 0 && { role: 'worker' as const }) })),
         { name: 'slow', cluster: 'lake', role: 'worker' as const, secondsPerStep: 0.1 * slower },
       ]
       const changes = { ...int4, dylu: false, grace: 0.2, stop: { versions: 100 } }

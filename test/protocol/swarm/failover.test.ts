@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import { isVerdict } from '../../../src/protocol/core/ledger/entries.js'
 import { moments } from './moments.js'
-import { appliedSince, equals, outcomes, simulate } from './swarms.js'
+import { appliedSince, equalDevices, outcomes, simulate } from './swarms.js'
 
 const finished = { alice: 'finished', bob: 'finished', carol: 'finished' }
 
@@ -115,7 +115,7 @@ describe('A leader that is cut off or stalls', () => {
 
 describe('A leader that dies before its own disk has the entry that makes it the only voter', () => {
   // The others have it long before.
-  const devices = equals(3).map((device, i) => ({ ...device, diskSlowness: i === 0 ? 50 : 1 }))
+  const devices = equalDevices(3).map((device, i) => ({ ...device, diskSlowness: i === 0 ? 50 : 1 }))
 
   it('leads again after the removed voter that has the entry has led briefly', async () => {
     const swarm = simulate({ devices, seed: 4, changes: { stop: { versions: 100_000 } } }).startAll()
@@ -140,7 +140,7 @@ describe('A leader that dies before its own disk has the entry that makes it the
 })
 
 describe('Two of three voters with slow disks that die together after the founder is gone for good', () => {
-  const devices = equals(3).map((device, i) => ({ ...device, diskSlowness: i === 2 ? 300 : 100 }))
+  const devices = equalDevices(3).map((device, i) => ({ ...device, diskSlowness: i === 2 ? 300 : 100 }))
 
   it("elect one of them, although the other's disk does not even show that it is a voter", async () => {
     const swarm = simulate({ devices, changes: { stop: { versions: 100_000 } } }).startAll()

@@ -9,7 +9,7 @@ import { Workplace } from '../../cli/processes.js'
 import { Trials } from '../../lab/experiments/trials.js'
 import { withOwnCache } from '../../support/own-cache.js'
 import { tinySetup } from '../../training/engine/setup.js'
-import { appliedSince, equals, simulate } from './swarms.js'
+import { appliedSince, equalDevices, simulate } from './swarms.js'
 
 const file = `name: healthy
 run:
@@ -57,7 +57,7 @@ describe('Nobody is reported as faulty', () => {
     const trainer = await open(tinySetup({ scheduleSteps, tokens, engine: 'onnx-cpu' }), assert.fail)
     const swarm = simulate({
       task: new RealTask(trainer, await trainer.initial(), 2),
-      devices: equals(4, 0.5),
+      devices: equalDevices(4, 0.5),
       figures: { shardSizes: [100, 100], scheduleSteps, tokensPerStep: 48 },
       changes: {
         localSteps: 3,
@@ -69,7 +69,7 @@ describe('Nobody is reported as faulty', () => {
         stop: { versions: 300 },
       },
     })
-    for (const { name } of equals(3)) swarm.start(name)
+    for (const { name } of equalDevices(3)) swarm.start(name)
     await swarm.runUntil(() => swarm.invariants.ledger.version >= 180)
     const joinedAt = swarm.clock.now
     swarm.start('peer-3')

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import { codecsOf } from '../../../src/protocol/vectors/codec.js'
 import { fragmentAt, lengthOf } from '../../../src/protocol/vectors/fragments.js'
-import { equals, outcomes, simulate, thetaAt, trio } from './swarms.js'
-import { assertNothingIsLost, dimensions, type Trouble, troubled, Watched } from './troubled.js'
+import { equalDevices, outcomes, simulate, thetaAt, trio } from './swarms.js'
+import { assertNothingIsLost, dimensions, RecordingTask, type Trouble, troubled } from './troubled.js'
 
 const finished = { alice: 'finished', bob: 'finished', carol: 'finished' }
 
@@ -30,10 +30,10 @@ describe('A single worker whose outer step applies contributions unchanged', () 
     ['topk', 2, 0.5],
   ] as const)
     it(`follows the same trajectory as local training, with ${codec}, ${roundsAhead} rounds ahead and mixing ${mixing}`, async () => {
-      const task = new Watched()
+      const task = new RecordingTask()
       const swarm = simulate({
         task,
-        devices: equals(1),
+        devices: equalDevices(1),
         changes: {
           startPeers: 1,
           roundsAhead,
@@ -57,7 +57,7 @@ describe('A single worker whose outer step applies contributions unchanged', () 
 describe('A worker that merges its fragment', () => {
   for (const mixing of [0, 0.25])
     it(`keeps a share of ${mixing} of its own parameters in that fragment, and adds theta's change elsewhere`, async () => {
-      const task = new Watched()
+      const task = new RecordingTask()
       const fragments = { count: 3, mixing }
       const outer = { method: 'sgd', learningRate: 0.3 }
       const swarm = await simulate({ task, changes: { outer, fragments, stop: { versions: 15 } } })
@@ -90,11 +90,11 @@ describe('A worker that merges its fragment', () => {
 describe('Equal devices, half of which contribute each fragment in every round', () => {
   const [k, count, N] = [4, 2, 2]
   const rounds = 6
-  const task = new Watched()
+  const task = new RecordingTask()
   const outer = { bufferSize: N, learningRate: 0.7, momentum: 0.9 }
   const swarm = simulate({
     task,
-    devices: equals(k),
+    devices: equalDevices(k),
     changes: { startPeers: k, grace: 0.5, outer, fragments: { count }, stop: { versions: k * rounds } },
   })
   const windows = new Map<number, ReturnType<typeof swarm.of<'assigned'>>>()
@@ -186,7 +186,7 @@ describe('A swarm that sends fragments', () => {
 
   it('reaches the loss of a swarm without fragments within 5 %', async () => {
     const lossOf = async (fragments?: { count: number }) => {
-      const task = new Watched()
+      const task = new RecordingTask()
       const outer = { method: 'sgd', learningRate: 0.5 }
       const swarm = simulate({ task, changes: { outer, fragments, stop: { versions: 90 } } })
       await swarm.startAll().run(600_000)

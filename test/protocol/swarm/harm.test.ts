@@ -8,18 +8,18 @@ import type { TraceLine } from '../../../src/lab/simulator/options.js'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import { statusOf } from '../../../src/peer/status/status.js'
 import { failsProbe, isOpposed, isWorthWaiting, standsOut } from '../../../src/protocol/outer/harm.js'
-import { gotWrong, type Nonsense, nonsense } from './nonsense.js'
-import { equals, record, simulate, toyOf } from './swarms.js'
+import { type Nonsense, nonsense, withCorruptUpdates } from './nonsense.js'
+import { equalDevices, record, simulate, toyOf } from './swarms.js'
 
 const dimensions = 512
 /** At this rate the toy is far from its optimum until the end, so honest workers agree. */
 const inner = { learningRate: 0.002, minLearningRate: 0.002, warmupSteps: 1 }
 const changes = { inner, startPeers: 5, outer: { bufferSize: 5, momentum: 0.5 }, stop: { versions: 100 } }
-const options = { devices: equals(5, 1), dimensions, changes }
+const options = { devices: equalDevices(5, 1), dimensions, changes }
 
 /** The toy task with independent noise on every update, as in real training. */
 const noisyToy = () =>
-  gotWrong(
+  withCorruptUpdates(
     toyOf(simulate(options)),
     () => true,
     (g, round) => {
@@ -33,7 +33,7 @@ function withCulprit(
   name = 'peer-4',
   more: Parameters<typeof simulate>[0] = {},
 ): SimulatedSwarm {
-  const task = gotWrong(noisyToy(), (worker) => worker === `id-${name}`, how)
+  const task = withCorruptUpdates(noisyToy(), (worker) => worker === `id-${name}`, how)
   return simulate({ ...options, task, ...more }).startAll()
 }
 const refused = (swarm: SimulatedSwarm) => swarm.of('refused').filter(({ what }) => what === 'contribution')
@@ -94,7 +94,7 @@ describe('A worker that harms the run', () => {
 
   it("has its duplicates of another worker's updates refused from the second on, but is not revoked", async () => {
     let latest: Float32Array
-    const remembered = gotWrong(
+    const remembered = withCorruptUpdates(
       noisyToy(),
       (worker) => worker === 'id-peer-2',
       (g) => {
@@ -102,7 +102,7 @@ describe('A worker that harms the run', () => {
         return g
       },
     )
-    const task = gotWrong(
+    const task = withCorruptUpdates(
       remembered,
       (worker) => worker === 'id-peer-4',
       () => latest.slice(),

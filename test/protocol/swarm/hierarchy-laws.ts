@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import type { SimulatedHierarchy } from '../../../src/lab/simulator/hierarchy.js'
 import { assertWholeRun, hierarchy, latestMs, nine } from './hierarchies.js'
-import { itIsALaw } from './parts.js'
+import { itHoldsInParts } from './parts.js'
 
 /** Clusters far apart, on links that lose and duplicate messages. */
 const lossyNetwork = {
@@ -107,7 +107,7 @@ export function describeHierarchyLaws(partNumbers: readonly number[]): void {
         })
       }
     })
-    itIsALaw('neither loses a cluster report nor counts one twice', partNumbers, 4, law)
+    itHoldsInParts('neither loses a cluster report nor counts one twice', partNumbers, 4, law)
   })
 
   describe('A hierarchical run whose peers are lost, cut off or stalled and come back at any time', () => {
@@ -115,6 +115,6 @@ export function describeHierarchyLaws(partNumbers: readonly number[]): void {
       const struck = new Set<string>()
       for (const fault of faults) strike(run, fault, struck)
     })
-    itIsALaw('neither loses a cluster report nor counts one twice', partNumbers, 2, law)
+    itHoldsInParts('neither loses a cluster report nor counts one twice', partNumbers, 2, law)
   })
 }

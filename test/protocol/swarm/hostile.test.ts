@@ -51,7 +51,7 @@ async function runWithForgedMessages(
 }
 
 const openOf = (swarm: ReturnType<typeof simulate>, worker: string) =>
-  [...(swarm.state('alice').lead?.head.open?.values() ?? [])].find(
+  [...(swarm.state('alice').lead?.proposed.open?.values() ?? [])].find(
     (assignment) => assignment.worker === worker,
   )
 

@@ -43,7 +43,7 @@ export function fineTune(machines: readonly Machine[], megabits: number, steps =
   const swarm = new SimulatedSwarm({
     run,
     dimensions,
-    figures: { ...toyFigures(run), realParameters, examples: 100, pass: { steps, auto: 1 } },
+    figures: { ...toyFigures(run), realParameters, examples: 100, epochPlan: { steps, auto: 1 } },
     lines: new LinkQueues([link], realParameters / dimensions),
     devices: machines.map(({ secondsPerStep }, i) => ({
       name: `peer-${i}`,

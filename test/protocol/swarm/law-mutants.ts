@@ -81,7 +81,7 @@ export const placementMutants: readonly LawMutant<typeof placementLaws>[] = [
     rule: 'entries do not wait for a silent receiver',
     law: 'a receiver that hangs is replaced',
     file: 'leading/replication.js',
-    code: 'ctx.at - beat >= doubtMs',
+    code: 'ctx.at - answeredBeatAt >= unresponsiveMs',
     instead: 'false',
   },
 ]
@@ -91,7 +91,7 @@ export const lawMutants: readonly LawMutant[] = [
     rule: 'the leader does not fetch what a head will bring',
     law: 'only its head sends, once a round',
     file: 'leading/arrivals.js',
-    code: 'comesWithTeam(lead.head, manifest.assignment)',
+    code: 'comesWithTeam(lead.proposed, manifest.assignment)',
     instead: 'false',
   },
   {
@@ -126,7 +126,7 @@ export const lawMutants: readonly LawMutant[] = [
     rule: 'a team counts as one worker',
     law: 'it is one worker of Alg. 3, whose pseudo-gradient is the mean of its machines',
     file: 'leading/arrivals.js',
-    code: 'shareOfTeam(rounds, lead.head, setup.run)',
+    code: 'shareOfTeam(rounds, lead.proposed, setup.run)',
     instead: 'rounds.length',
   },
   {

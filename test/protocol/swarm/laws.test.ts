@@ -1,7 +1,7 @@
 // Runs the outer optimizers through the whole protocol, and compares the results with reference implementations.
 import assert from 'node:assert/strict'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
-import { equals, simulate, thetaAt, toyOf } from './swarms.js'
+import { equalDevices, simulate, thetaAt, toyOf } from './swarms.js'
 
 /** Local gradient descent for one assigned round, starting from `theta`, in double precision. */
 function pseudoGradient(swarm: SimulatedSwarm, theta: readonly number[], round: Round): number[] {
@@ -41,7 +41,7 @@ describe('Equal devices, N = k, c = 0, one grace window per round', () => {
   const k = 4
   const rounds = 6
   const swarm = simulate({
-    devices: equals(k),
+    devices: equalDevices(k),
     changes: {
       startPeers: k,
       grace: 0.5,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { quietNetwork } from '../../../src/lab/simulator/network.js'
 import type { TraceLine } from '../../../src/lab/simulator/options.js'
 import { moments } from './moments.js'
-import { appliedSince, equals, outcomes, record, simulate, trio, votersOf } from './swarms.js'
+import { appliedSince, equalDevices, outcomes, record, simulate, trio, votersOf } from './swarms.js'
 
 describe('A late joiner', () => {
   it('trains within one round of joining, whenever it joins', async () => {
@@ -114,7 +114,10 @@ describe('A member that is cut off as the run ends', () => {
     ['when the voters have left', 5_000],
   ] as const)
     it(`ends with the run even after ten seconds of silence, if it is back ${when}`, async () => {
-      const swarm = simulate({ devices: equals(4), changes: { replicas: 3, stop: { versions: 4_000 } } })
+      const swarm = simulate({
+        devices: equalDevices(4),
+        changes: { replicas: 3, stop: { versions: 4_000 } },
+      })
       await swarm.startAll().run(12_000)
       const worker = [...swarm.peers.keys()].find((name) => !votersOf(swarm).includes(name)) ?? assert.fail()
       swarm.cut(worker)
@@ -261,7 +264,7 @@ describe('The stop rule', () => {
   }
 
   it('is met exactly even if all contributions arrive at the same time', async () => {
-    const swarm = simulate({ devices: equals(8), changes: { startPeers: 8, stop: { versions: 13 } } })
+    const swarm = simulate({ devices: equalDevices(8), changes: { startPeers: 8, stop: { versions: 13 } } })
     await swarm.startAll().run(60_000)
     assert.equal(swarm.of('run-finished')[0].versions, 13)
   })
@@ -269,7 +272,7 @@ describe('The stop rule', () => {
 
 describe('A swarm with more peers than replicas', () => {
   it('survives the loss of its voters one after the other, as another member replaces each', async () => {
-    const swarm = simulate({ devices: equals(6), changes: { stop: { versions: 100_000 } } }).startAll()
+    const swarm = simulate({ devices: equalDevices(6), changes: { stop: { versions: 100_000 } } }).startAll()
     await swarm.run(12_000)
     for (let losses = 0; losses < 3; losses++) {
       const voters = votersOf(swarm)

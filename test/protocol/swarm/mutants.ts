@@ -37,7 +37,7 @@ export const mutants: readonly Mutant[] = [
     rule: 'only a candidate with a complete log gets a vote',
     seed: 160,
     file: 'election.js',
-    code: '!atLeastAsComplete(ask.last, own)',
+    code: '!isAtLeastAsUpToDate(ask.last, own)',
     instead: 'false',
   },
   {
@@ -51,7 +51,7 @@ export const mutants: readonly Mutant[] = [
     rule: 'a leader of an older term is refused',
     seed: 446,
     file: 'following/leader-claims.js',
-    code: 'if (epoch === state.epoch && term < state.term)',
+    code: 'if (generation === state.generation && term < state.term)',
     instead: 'if (false)',
   },
   {
@@ -87,7 +87,7 @@ export const mutants: readonly Mutant[] = [
     seed: 2,
     file: 'leading/replication.js',
     code: 'voter === self ? lead.durable',
-    instead: 'voter === self ? lead.head.index',
+    instead: 'voter === self ? lead.proposed.index',
   },
   {
     rule: 'a payload is durable before the entry that names it is acknowledged',
@@ -143,8 +143,8 @@ export const mutants: readonly Mutant[] = [
     rule: 'only its own worker can give up a round',
     seed: 29,
     file: 'leading/arrivals.js',
-    code: 'if (lead.head.open.get(id)?.worker !== from)',
-    instead: 'if (lead.head.open.get(id) === undefined)',
+    code: 'if (lead.proposed.open.get(id)?.worker !== from)',
+    instead: 'if (lead.proposed.open.get(id) === undefined)',
   },
   {
     rule: 'a payload is kept while an entry names it',
@@ -178,14 +178,14 @@ export const mutants: readonly Mutant[] = [
     rule: 'workers merge one at a time',
     seed: 2,
     file: 'apart/merge-turns.js',
-    code: 'isTurnOpen(head) || replica.applied',
+    code: 'isTurnOpen(proposed) || replica.applied',
     instead: 'replica.applied',
   },
   {
     rule: 'a turn to merge starts from the newest version',
     seed: 2,
     file: 'apart/merge-turns.js',
-    code: ' || replica.applied < head.version',
+    code: ' || replica.applied < proposed.version',
     instead: '',
   },
   {
@@ -240,9 +240,9 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a site with a small dataset skips rounds instead of taking short ones',
     seed: 56,
-    file: 'homes/standing.js',
-    code: 'stepsOfHome(site, round)',
-    instead: 'stepsOfHome({ ...site, leastSteps: 1 }, round)',
+    file: 'sites/progress.js',
+    code: 'stepsOfSite(site, round)',
+    instead: 'stepsOfSite({ ...site, leastSteps: 1 }, round)',
   },
   {
     rule: 'a site that returns continues from its position in its dataset',
@@ -261,7 +261,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'each machine of a site trains on at least run.data.leastTokens',
     seed: 1_000_029,
-    file: 'homes/standing.js',
+    file: 'sites/progress.js',
     code: 'site.leastSteps)',
     instead: '1)',
   },
@@ -282,7 +282,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'the loss of a part stays in its site',
     seed: 1_000_012,
-    file: 'homes/parts.js',
+    file: 'sites/parts.js',
     code: 'parts.map(told)',
     instead: 'parts',
   },
@@ -296,7 +296,7 @@ export const mutants: readonly Mutant[] = [
   {
     rule: 'a site has one round at a time',
     seed: 1_000_012,
-    file: 'homes/teams.js',
+    file: 'sites/teams.js',
     code: '.some(isBusy)',
     instead: '.some(() => false)',
   },

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { maxClusters, ungrouped } from '../../../src/protocol/core/ledger/crowd.js'
-import { equals, simulate } from './swarms.js'
+import { equalDevices, simulate } from './swarms.js'
 
 const swarmOf = (clusters: readonly string[], known = clusters.slice(0, 1)) =>
   simulate({
     clusters: known,
-    devices: equals(clusters.length).map((device, i) => ({ ...device, cluster: clusters[i] })),
+    devices: equalDevices(clusters.length).map((device, i) => ({ ...device, cluster: clusters[i] })),
     changes: { startPeers: 1, replicas: 3, stop: { minutes: 1 } },
   })
 

@@ -4,8 +4,8 @@ import { mean } from '../../../src/base/statistics.js'
 import { RealTask } from '../../../src/lab/simulator/real-task.js'
 import { openTrainer } from '../../../src/training/engine/threads/thread-trainer.js'
 import { tinySetup } from '../../training/engine/setup.js'
-import { gotWrong, type Nonsense, nonsense } from './nonsense.js'
-import { equals, simulate } from './swarms.js'
+import { type Nonsense, nonsense, withCorruptUpdates } from './nonsense.js'
+import { equalDevices, simulate } from './swarms.js'
 
 const VERSIONS = 100
 const SEEDS = [1, 2, 3, 4, 5, 6]
@@ -25,8 +25,8 @@ describe('A real model with one faulty worker in five (extended)', () => {
     const task = new RealTask(trainer, await trainer.initial(), 8)
     const lossOf = async (workers: number, how: Nonsense | null, seed: number) => {
       const swarm = simulate({
-        task: how === null ? task : gotWrong(task, (worker) => worker === 'id-peer-4', how),
-        devices: equals(workers),
+        task: how === null ? task : withCorruptUpdates(task, (worker) => worker === 'id-peer-4', how),
+        devices: equalDevices(workers),
         figures: { shardSizes: [100, 100], scheduleSteps, tokensPerStep: 48 },
         seed,
         changes: {

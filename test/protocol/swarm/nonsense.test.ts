@@ -1,15 +1,15 @@
 // One worker in five sends corrupt updates, which must not affect the model.
 import assert from 'node:assert/strict'
-import { gotWrong, nonsense } from './nonsense.js'
-import { equals, simulate, toyOf } from './swarms.js'
+import { nonsense, withCorruptUpdates } from './nonsense.js'
+import { equalDevices, simulate, toyOf } from './swarms.js'
 
-const run = { devices: equals(5), changes: { startPeers: 5, stop: { versions: 500 } } }
+const run = { devices: equalDevices(5), changes: { startPeers: 5, stop: { versions: 500 } } }
 const isFaulty = (worker: string) => worker === 'id-peer-4'
 
 describe('A worker that sends a thousand times its gradient', () => {
   const swarm = simulate({
     ...run,
-    task: gotWrong(toyOf(simulate(run)), isFaulty, nonsense['a thousand times too large']),
+    task: withCorruptUpdates(toyOf(simulate(run)), isFaulty, nonsense['a thousand times too large']),
   })
   before(() => swarm.startAll().run(600_000))
 
@@ -25,7 +25,11 @@ describe('A worker that sends a thousand times its gradient', () => {
   })
 
   it('raises the final loss by less than 5 %', async () => {
-    const without = await simulate({ ...run, devices: equals(4), changes: { ...run.changes, startPeers: 4 } })
+    const without = await simulate({
+      ...run,
+      devices: equalDevices(4),
+      changes: { ...run.changes, startPeers: 4 },
+    })
       .startAll()
       .run(600_000)
     const [one, other] = [swarm, without].map((each) => each.of('run-finished')[0].loss as number)

@@ -17,7 +17,7 @@ export const nonsense = {
 } satisfies Record<string, Nonsense>
 
 /** Wraps a task so that `how` corrupts the updates of the workers that `by` selects. */
-export function gotWrong<Task extends SimulatedTask>(
+export function withCorruptUpdates<Task extends SimulatedTask>(
   task: Task,
   by: (worker: string) => boolean,
   how: Nonsense,

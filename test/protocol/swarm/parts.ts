@@ -13,7 +13,7 @@ const partsInCi = 3
  *
  * @param numRuns of each part
  */
-export function itIsALaw(
+export function itHoldsInParts(
   what: string,
   partNumbers: readonly number[],
   numRuns: number,

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict'
 import { sum } from '../../../src/base/statistics.js'
 import { LinkQueues } from '../../../src/protocol/swarmfile/link-queues.js'
-import { equals, simulate, withRecipe } from './swarms.js'
+import { equalDevices, simulate, withRecipe } from './swarms.js'
 
 describe('A run with a recipe', () => {
   it('is tuned again when workers join and leave, and not in between', async () => {
     const { swarm, entries } = withRecipe(
       { startPeers: 1, replicas: 1, stop: { minutes: 1 } },
-      { devices: equals(3) },
+      { devices: equalDevices(3) },
     )
     swarm.start('peer-0')
     await swarm.run(10_000)
@@ -41,7 +41,7 @@ describe('A run with a recipe', () => {
   })
 
   it('is retuned at growing intervals if speeds fluctuate', async () => {
-    const devices = equals(2).map((device, seed) => ({ ...device, jitter: { spread: 1, seed } }))
+    const devices = equalDevices(2).map((device, seed) => ({ ...device, jitter: { spread: 1, seed } }))
     const { swarm, entries } = withRecipe({ startPeers: 2, stop: { minutes: 2 } }, { devices })
     await swarm.startAll().run()
     const { length } = entries('tune')
@@ -67,19 +67,19 @@ describe('A run with a recipe', () => {
 
   it('reassigns the data that timed rounds leave unread, with more workers than shards', async () => {
     const changes = { startPeers: 5, data: { shards: 1 }, stop: { minutes: 0.5 } }
-    const { swarm } = withRecipe(changes, { devices: equals(5) })
+    const { swarm } = withRecipe(changes, { devices: equalDevices(5) })
     await swarm.startAll().run()
     const { shards, steps } = swarm.invariants.ledger
     assert.ok(shards[0].reserved < steps + 100, `${shards[0].reserved} reserved for ${steps} steps`)
   })
 
   it('does not wait for a worker on a slow link, and gives its stale contributions little weight', async () => {
-    const devices = [...equals(3), { name: 'far', cluster: 'meadow', secondsPerStep: 0.1 }]
+    const devices = [...equalDevices(3), { name: 'far', cluster: 'meadow', secondsPerStep: 0.1 }]
     const lines = new LinkQueues([{ between: ['lake', 'meadow'], bytesPerSecond: 16, latencyMs: 40 }])
     const changes = { startPeers: 4, stop: { minutes: 1 } }
     const { swarm, entries } = withRecipe(changes, { devices, lines })
     // The nearby peers join first, so that they become the replicas.
-    for (const { name } of equals(3)) swarm.start(name)
+    for (const { name } of equalDevices(3)) swarm.start(name)
     await swarm.run(500)
     swarm.start('far')
     await swarm.run()
@@ -99,7 +99,11 @@ describe('A run with a recipe', () => {
   })
 
   it('gives all workers on slow links together at most the weight of one worker', async () => {
-    const far = equals(6).map((device) => ({ ...device, name: `far-${device.name}`, cluster: 'meadow' }))
+    const far = equalDevices(6).map((device) => ({
+      ...device,
+      name: `far-${device.name}`,
+      cluster: 'meadow',
+    }))
     const lines = new LinkQueues([{ between: ['lake', 'meadow'], bytesPerSecond: 60, latencyMs: 40 }])
     const changes = {
       given: ['inner.learningRate', 'localSteps'],
@@ -107,7 +111,7 @@ describe('A run with a recipe', () => {
       replicas: 1,
       stop: { minutes: 0.5 },
     }
-    const { swarm, entries } = withRecipe(changes, { devices: [...equals(1), ...far], lines })
+    const { swarm, entries } = withRecipe(changes, { devices: [...equalDevices(1), ...far], lines })
     await swarm.startAll().run()
     const theirs = entries('apply').filter(({ worker }) => worker !== swarm.peer('peer-0').id)
     assert.ok(theirs.length > 18)
@@ -115,7 +119,7 @@ describe('A run with a recipe', () => {
   })
 
   it('gives most of the weight to one fast worker among many slow ones', async () => {
-    const devices = equals(8, 0.2).map((device, i) =>
+    const devices = equalDevices(8, 0.2).map((device, i) =>
       i === 3 ? { ...device, secondsPerStep: 0.02 } : device,
     )
     const { swarm, entries } = withRecipe({ startPeers: 8, replicas: 1, stop: { minutes: 0.3 } }, { devices })
@@ -146,7 +150,7 @@ describe('A run with a recipe', () => {
     const run = async (secondsPerStep: number) => {
       const { swarm } = withRecipe(
         { startPeers: 1, stop: { steps: 100 } },
-        { devices: equals(1, secondsPerStep) },
+        { devices: equalDevices(1, secondsPerStep) },
       )
       await swarm.startAll().run()
       return [swarm.of('applied').map(({ steps }) => steps), swarm.of('digest').at(-1)?.digest]
@@ -184,7 +188,7 @@ describe('A run with a recipe', () => {
 
 describe('A run without a recipe', () => {
   const warnings = async (workers: number, outer: object) => {
-    const swarm = simulate({ devices: equals(workers), changes: { startPeers: workers, outer } })
+    const swarm = simulate({ devices: equalDevices(workers), changes: { startPeers: workers, outer } })
     await swarm.startAll().run()
     return swarm.of('warning').map(({ message }) => message)
   }

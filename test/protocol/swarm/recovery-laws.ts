@@ -6,9 +6,9 @@ import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import { noBranch } from '../../../src/protocol/core/apart/state.js'
 import { founder } from '../core/driven.js'
 import { heartbeat, member } from '../core/joined.js'
-import { gotWrong } from './nonsense.js'
+import { withCorruptUpdates } from './nonsense.js'
 import { lab, sites, stepsOf } from './sites.js'
-import { equals, simulate, votersOf, withRecipe } from './swarms.js'
+import { equalDevices, simulate, votersOf, withRecipe } from './swarms.js'
 
 const endless = { stop: { versions: 100_000 } }
 /** Rounds that are too short to divide, so that lab-3, the fastest of its site, takes all the steps. */
@@ -70,11 +70,11 @@ export const recoveryLaws = {
   "a site's head that sends tiny updates does not leave out its other machines": async () => {
     const run = { ...endless, replicas: 1, given: ['inner.learningRate', 'localSteps'], localSteps: 40 }
     const swarm = sites({ run })
-    const { home } = swarm.peer('lab-1').device
-    assert.ok(home?.task !== undefined)
-    Object.assign(home, {
-      task: gotWrong(
-        home.task,
+    const { siteData } = swarm.peer('lab-1').device
+    assert.ok(siteData?.task !== undefined)
+    Object.assign(siteData, {
+      task: withCorruptUpdates(
+        siteData.task,
         () => true,
         (update) => update.map((value) => value / 1e4),
       ),
@@ -91,7 +91,7 @@ export const recoveryLaws = {
       { atMs: 0, factor: 100 },
       { atMs: 30_000, factor: 1 },
     ]
-    const devices = equals(3, 0.2).map((device, at) => (at === 2 ? { ...device, changes } : device))
+    const devices = equalDevices(3, 0.2).map((device, at) => (at === 2 ? { ...device, changes } : device))
     const inner = { learningRate: 0.05, split: true, batch: 8, scheduleSteps: 400 }
     const { swarm } = withRecipe(
       { ...endless, inner, replicas: 1, given: ['inner.learningRate', 'localSteps'] },
@@ -103,7 +103,7 @@ export const recoveryLaws = {
   },
 
   'a leader that is left as the only voter is still revoked': async () => {
-    const swarm = simulate({ devices: equals(3, 0.5), changes: endless }).startAll()
+    const swarm = simulate({ devices: equalDevices(3, 0.5), changes: endless }).startAll()
     await within(swarm, 30, () => swarm.invariants.ledger.configuration.voters.length === 3)
     swarm.crash('peer-0')
     await within(swarm, 30, () => swarm.leader() !== null)

@@ -27,7 +27,7 @@ export const recoveryMutants: readonly LawMutant<typeof recoveryLaws>[] = [
   {
     rule: 'a machine that failed gets another chance in its site',
     law: 'a machine that failed takes the steps of its site again',
-    file: 'homes/standing.js',
+    file: 'sites/progress.js',
     code: 'leftOut.filter(isDue)',
     instead: '[]',
   },

@@ -207,7 +207,7 @@ describe('A worker that dies and comes back', () => {
 
   it('learns of the end of the run if it comes back while the others are finishing', async () => {
     const swarm = simulate().startAll()
-    await swarm.runUntil(() => swarm.state('alice').lead?.head.version === 23)
+    await swarm.runUntil(() => swarm.state('alice').lead?.proposed.version === 23)
     swarm.crash('carol')
     await swarm.runUntil(() => swarm.state('alice').finishing !== null)
     swarm.start('carol')
@@ -257,8 +257,9 @@ const recordOf = (swarm: SimulatedSwarm, name: string) =>
   [...(swarm.peers.get(name)?.disk.contributions.keys() ?? [])].at(-1)
 
 const openOf = (swarm: SimulatedSwarm, name: string) =>
-  [...(swarm.state('alice').lead?.head.open?.values() ?? [])].find(({ worker }) => worker === `id-${name}`)
-    ?.id
+  [...(swarm.state('alice').lead?.proposed.open?.values() ?? [])].find(
+    ({ worker }) => worker === `id-${name}`,
+  )?.id
 
 const committedVersions = (swarm: SimulatedSwarm) =>
   swarm.invariants.committed.filter(({ kind }) => kind === 'apply').length

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import { accounts, assertAllAgree, assertNothingLostOrTwice, hierarchy } from './hierarchies.js'
-import { equals, simulate, votersOf } from './swarms.js'
+import { equalDevices, simulate, votersOf } from './swarms.js'
 
 const reason = 'its key was stolen'
 
@@ -27,7 +27,7 @@ async function ledByAnother(swarm: SimulatedSwarm, founder: string): Promise<str
 
 describe('A leader that is to be revoked', () => {
   const begun = () =>
-    simulate({ devices: equals(4), changes: { stop: { versions: 4_000 } } })
+    simulate({ devices: equalDevices(4), changes: { stop: { versions: 4_000 } } })
       .startAll()
       .run(12_000)
 
@@ -60,7 +60,7 @@ describe('A leader that is to be revoked', () => {
   })
 
   it('keeps leading while the others have no majority without it, and is revoked once they do', async () => {
-    const swarm = await simulate({ devices: equals(3), changes: { stop: { versions: 4_000 } } })
+    const swarm = await simulate({ devices: equalDevices(3), changes: { stop: { versions: 4_000 } } })
       .startAll()
       .run(12_000)
     const leader = await ledByAnother(swarm, 'peer-0')

@@ -7,7 +7,7 @@ import { quietNetwork } from '../../../src/lab/simulator/network.js'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import { applyEntry } from '../../../src/protocol/core/ledger/apply-entry.js'
 import { emptyLedger } from '../../../src/protocol/core/ledger/ledger.js'
-import { itIsALaw } from './parts.js'
+import { itHoldsInParts } from './parts.js'
 import { outcomes, simulate } from './swarms.js'
 
 const names = ['alice', 'bob', 'carol', 'dora'] as const
@@ -143,7 +143,7 @@ const law = fc.asyncProperty(schedule, async (plan) => {
  */
 export function itHoldsOfAnySchedule(partNumbers: readonly number[]): void {
   const numRuns = Number(process.env.SKEIN_SCHEDULES ?? 5)
-  itIsALaw(
+  itHoldsInParts(
     'violates no invariant, and once the faults stop, the run finishes on every peer',
     partNumbers,
     numRuns,

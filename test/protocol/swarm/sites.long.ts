@@ -14,7 +14,7 @@ const warned = (swarm: SimulatedSwarm, pattern: RegExp) =>
 
 function changeDataset(swarm: SimulatedSwarm, name: string): void {
   const { device } = swarm.peer(name)
-  Object.assign(device, { home: { ...device.home, text: { ...device.home?.text, revision: 1 } } })
+  Object.assign(device, { siteData: { ...device.siteData, text: { ...device.siteData?.text, revision: 1 } } })
 }
 
 describe('A site of several machines', () => {
@@ -94,7 +94,7 @@ describe('A site of several machines', () => {
     })
 
   it('keeps its shard in a snapshot if its first machine only holds the model', async () => {
-    const swarm = await sites({ changes: { 'lab-1': { role: 'holder', home: undefined } } })
+    const swarm = await sites({ changes: { 'lab-1': { role: 'holder', siteData: undefined } } })
       .startAll()
       .run()
     const { ledger } = swarm.invariants

@@ -3,7 +3,7 @@
 import type { SimulationOptions } from '../../../src/lab/simulator/options.js'
 import type { Device } from '../../../src/lab/simulator/peer.js'
 import { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
-import { toyFigures, toyHome } from '../../../src/lab/simulator/toy-trainer.js'
+import { toyFigures, toySite } from '../../../src/lab/simulator/toy-trainer.js'
 import { memberOf } from '../../../src/protocol/core/ledger/ledger.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 
@@ -27,11 +27,11 @@ export function sites({ run: own, data, changes = {}, ...options }: Setting = {}
     ...own,
   })
   const devices = [
-    { name: 'clinic', secondsPerStep: 0.02, home: toyHome(run, 0, 100) },
+    { name: 'clinic', secondsPerStep: 0.02, siteData: toySite(run, 0, 100) },
     ...lab.map((name, at) => ({
       name,
       secondsPerStep: at === 2 ? 0.05 : 0.1,
-      home: toyHome(run, 1, 300),
+      siteData: toySite(run, 1, 300),
       site: at === 0 ? undefined : lab[0],
     })),
   ].map((device) => ({ ...device, cluster: 'one', ...changes[device.name] }))

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import { describeCrowd, describeGrowth } from './crowds.js'
-import { equals, simulate } from './swarms.js'
+import { equalDevices, simulate } from './swarms.js'
 
 describeCrowd(60)
 describeGrowth(20, 60, 8)
@@ -10,7 +10,7 @@ describeGrowth(20, 60, 8)
 describe('A peer that joins late', () => {
   /** Duration of a round for one of these workers in ms: ten steps of 0.2 s. */
   const roundMs = 2_000
-  const devices = equals(5, 0.2)
+  const devices = equalDevices(5, 0.2)
   const late = devices[4].name
   const cameAt = 7_100
   const swarm = simulate({ devices, changes: { startPeers: 4, replicas: 3, stop: { versions: 40 } } })

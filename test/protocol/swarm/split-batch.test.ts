@@ -6,7 +6,7 @@ import type { SimulationOptions } from '../../../src/lab/simulator/options.js'
 import { toyFigures } from '../../../src/lab/simulator/toy-trainer.js'
 import { LinkQueues } from '../../../src/protocol/swarmfile/link-queues.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
-import { equals, withRecipe } from './swarms.js'
+import { equalDevices, withRecipe } from './swarms.js'
 
 const inner = { learningRate: 0.002, minLearningRate: 0.001, warmupSteps: 4, split: true, overlap: true }
 
@@ -16,7 +16,7 @@ function splitting(
   options: Partial<SimulationOptions> = {},
 ) {
   const run = { inner, startPeers: count, data: { shards: 1 }, stop: { steps: 150 }, ...changes }
-  return withRecipe(run, { devices: equals(count, 1), ...options })
+  return withRecipe(run, { devices: equalDevices(count, 1), ...options })
 }
 
 async function finished(...setting: Parameters<typeof splitting>) {
@@ -28,7 +28,7 @@ async function finished(...setting: Parameters<typeof splitting>) {
 }
 
 /** Residential links, on which 1,024 values take as long as the 8.7M adapter parameters of a 360M model. */
-const homeLines = (bytesPerSecond = 1.25e6): Partial<SimulationOptions> => ({
+const slowLinks = (bytesPerSecond = 1.25e6): Partial<SimulationOptions> => ({
   dimensions: 1024,
   lines: new LinkQueues([{ within: 'lake', bytesPerSecond, latencyMs: 40 }], 8.7e6 / 1024),
 })
@@ -47,7 +47,7 @@ describe('A split batch', () => {
   })
 
   it('weights contributions by their tokens', async () => {
-    const devices = equals(2).map((device, i) => ({ ...device, secondsPerStep: 1 + i }))
+    const devices = equalDevices(2).map((device, i) => ({ ...device, secondsPerStep: 1 + i }))
     const { swarm, entries } = await finished(2, {}, { devices })
     const round = swarm.of('applied').slice(6, 8)
     const batches = round.map(({ steps, batchShare = 1 }) => steps * batchShare)
@@ -98,7 +98,7 @@ describe('A split batch', () => {
 
   it('retunes the outer momentum as soon as the shares even out after a slowdown of the founder', async () => {
     for (const busyMs of [15_000, 25_000, 35_000, 45_000]) {
-      const [founder, friend] = equals(2, 1)
+      const [founder, friend] = equalDevices(2, 1)
       const changes = [
         { atMs: 1_000, factor: 4 },
         { atMs: busyMs, factor: 1 },
@@ -121,7 +121,7 @@ describe('A split batch', () => {
   })
 
   it('puts a much slower machine on standby until the faster one leaves', async () => {
-    const devices = equals(2).map((device, i) => ({ ...device, secondsPerStep: [3, 0.1][i] }))
+    const devices = equalDevices(2).map((device, i) => ({ ...device, secondsPerStep: [3, 0.1][i] }))
     const { swarm } = splitting(2, { replicas: 1, stop: { steps: 120 } }, { devices })
     await swarm.startAll().run(10_000)
     assert.ok(swarm.of('assigned').every(({ worker }) => worker === 'peer-1'))
@@ -148,7 +148,7 @@ describe('On residential links', () => {
       const { swarm } = await finished(
         2,
         { ...changes, inner: { ...inner, split: false, overlap } },
-        homeLines(),
+        slowLinks(),
       )
       const [first, ...rest] = swarm
         .of('applied')
@@ -162,10 +162,10 @@ describe('On residential links', () => {
 
   const short = { compression, stop: { epochs: 'auto' } }
   const withEpochs = (bytesPerSecond?: number) => ({
-    ...homeLines(bytesPerSecond),
+    ...slowLinks(bytesPerSecond),
     figures: {
       ...toyFigures(runSchema.parse({ inner, data: { shards: 1 } })),
-      pass: { steps: 60, auto: 5 },
+      epochPlan: { steps: 60, auto: 5 },
       realParameters: 8.7e6,
     },
   })
@@ -198,7 +198,7 @@ describe('On residential links', () => {
   })
 
   it('a late joiner starts training without a snapshot, and becomes a replica later', async () => {
-    const { swarm } = splitting(2, { compression, startPeers: 1, stop: { minutes: 14 } }, homeLines())
+    const { swarm } = splitting(2, { compression, startPeers: 1, stop: { minutes: 14 } }, slowLinks())
     swarm.start('peer-0')
     await swarm.run(70_000)
     swarm.start('peer-1')

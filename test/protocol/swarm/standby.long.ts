@@ -11,7 +11,7 @@ import { appliedSince, withRecipe } from './swarms.js'
 
 const inner = { learningRate: 0.002, minLearningRate: 0.001, warmupSteps: 4, split: true, overlap: true }
 const data = { shards: 1 }
-const figures = { ...toyFigures(runSchema.parse({ inner, data })), pass: { steps: 120, auto: 5 } }
+const figures = { ...toyFigures(runSchema.parse({ inner, data })), epochPlan: { steps: 120, auto: 5 } }
 const twoMinutes = 120_000
 
 /** A fine-tune that takes one machine ten minutes. */

@@ -1,6 +1,6 @@
 // Voters that are stopped one by one leave a run that can go on.
 import assert from 'node:assert/strict'
-import { appliedSince, equals, simulate, votersOf } from './swarms.js'
+import { appliedSince, equalDevices, simulate, votersOf } from './swarms.js'
 
 describe('With one of three voters lost', () => {
   for (const [role, stopped, last] of [
@@ -23,7 +23,7 @@ describe('With one of three voters lost', () => {
 
 describe('A voter that was away while all peers that it knew left', () => {
   it('trains again under a leader that it has never met', async () => {
-    const swarm = simulate({ devices: equals(4, 0.5), changes: { stop: { versions: 1_000 } } })
+    const swarm = simulate({ devices: equalDevices(4, 0.5), changes: { stop: { versions: 1_000 } } })
     for (const name of ['peer-0', 'peer-1', 'peer-2']) swarm.start(name)
     await swarm.run(10_000)
     assert.ok(votersOf(swarm).includes('peer-2'))

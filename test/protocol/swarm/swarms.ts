@@ -31,7 +31,7 @@ export const trio = [
 ]
 
 /** This many equal peers, the first of which is the founder. */
-export const equals = (count: number, secondsPerStep = 0.1) =>
+export const equalDevices = (count: number, secondsPerStep = 0.1) =>
   Array.from({ length: count }, (_, i) => ({ name: `peer-${i}`, cluster: 'lake', secondsPerStep }))
 
 export function simulate(

@@ -9,8 +9,8 @@ import type { SimulatedTask } from '../../../src/lab/simulator/task.js'
 import type { Effect, EffectOf } from '../../../src/protocol/core/events.js'
 import { openAssignmentsOf } from '../../../src/protocol/core/ledger/ledger.js'
 import { comparisonsKept } from '../../../src/protocol/outer/harm.js'
-import { gotWrong, type Nonsense, nonsense } from './nonsense.js'
-import { appliedSince, equals, record, simulate, thetaAt, toyOf } from './swarms.js'
+import { type Nonsense, nonsense, withCorruptUpdates } from './nonsense.js'
+import { appliedSince, equalDevices, record, simulate, thetaAt, toyOf } from './swarms.js'
 
 const dimensions = 64
 const inner = { learningRate: 0.002, minLearningRate: 0.002, warmupSteps: 1 }
@@ -52,7 +52,7 @@ const failedIn = ({ invariants: { committed } }: SimulatedSwarm) =>
 function fixedUpdates() {
   let task = toyOf(labs().swarm) as SimulatedTask
   for (const [at, { id }] of [...labs().swarm.peers.values()].entries())
-    task = gotWrong(
+    task = withCorruptUpdates(
       task,
       (worker) => worker === id,
       (g) => g.map((_, i) => 0.01 * (Math.sin(i) + Math.sin(i * i + at) / 2)),
@@ -80,7 +80,7 @@ async function distanceToFlat(
 /** Corrupts a machine's updates after three rounds. Returns how many corrupt updates are applied in an average. */
 async function withCulprit(name: string, how: Nonsense) {
   const dimensions = 512
-  const noisy = gotWrong(
+  const noisy = withCorruptUpdates(
     toyOf(labs({}, { dimensions }).swarm),
     () => true,
     (g, round) => {
@@ -88,7 +88,7 @@ async function withCulprit(name: string, how: Nonsense) {
       return g.map((value, i) => value + noise[i])
     },
   )
-  const task = gotWrong(
+  const task = withCorruptUpdates(
     noisy,
     (worker) => worker === `id-${name}`,
     (g, round) => (round < 3 ? g : how(g, round)),
@@ -267,7 +267,7 @@ export const teamLaws = {
   async 'nothing changes while it is the only one'() {
     const ledgerOf = async (aggregate: boolean) =>
       (
-        await labs({ ...recipe, outer: { aggregate } }, { devices: equals(6, 1) })
+        await labs({ ...recipe, outer: { aggregate } }, { devices: equalDevices(6, 1) })
           .swarm.startAll()
           .run()
       ).invariants.committed

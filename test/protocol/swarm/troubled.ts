@@ -12,7 +12,7 @@ import { runConfig, simulate } from './swarms.js'
 export const dimensions = 300
 
 /** The toy task, with a record of every round. */
-export class Watched implements SimulatedTask {
+export class RecordingTask implements SimulatedTask {
   readonly dimensions = dimensions
   /** Rounds by their position in the shards. */
   readonly rounds = new Map<string, { readonly start: Float32Array; readonly g: Float32Array }>()
@@ -56,7 +56,7 @@ export interface Trouble {
 
 /** A run of 60 versions. */
 export async function troubled({ compression, roundsAhead, fragments: count, untilMs, disturb }: Trouble) {
-  const task = new Watched()
+  const task = new RecordingTask()
   /** Decoded contributions, each at its position in the vector. */
   const sent = new Map<AssignmentId, Float32Array>()
   const begun = new Map<string, number>()

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import type { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
 import { toyFigures } from '../../../src/lab/simulator/toy-trainer.js'
 import { fineTune, secondsToEnd } from './joiners.js'
-import { equals, runConfig, simulate, withRecipe } from './swarms.js'
+import { equalDevices, runConfig, simulate, withRecipe } from './swarms.js'
 
 const validations = (swarm: SimulatedSwarm) =>
   swarm.of('validated').map(({ version, peer }) => ({ version, peer }))
@@ -36,7 +36,7 @@ describe('The first validations', () => {
   it('include an early one, unless the user set the interval', async () => {
     const versions = async (given: string[]) => {
       const changes = { startPeers: 1, stop: { versions: 30 }, validation: { everyVersions: 26 }, given }
-      const { swarm } = withRecipe(changes, { devices: equals(1, 0.01) })
+      const { swarm } = withRecipe(changes, { devices: equalDevices(1, 0.01) })
       return validations(await swarm.startAll().run()).map(({ version }) => version)
     }
     assert.deepEqual(await versions([]), [0, 6, 26, 30])
@@ -48,7 +48,7 @@ describe('The first validations', () => {
     const swarm = simulate({
       figures,
       changes: { startPeers: 1, stop: { versions: 2 } },
-      devices: [{ ...equals(1)[0], validationMs: 5_000 }],
+      devices: [{ ...equalDevices(1)[0], validationMs: 5_000 }],
       trace: ({ effects }) => {
         for (const effect of effects) if (effect.type === 'keep-best') firstLosses.push(effect.firstLoss)
       },
@@ -64,7 +64,7 @@ describe('The best version so far', () => {
     simulate({
       figures,
       changes: { startPeers: 2, stop: { versions: 200 } },
-      devices: equals(3).map((device) => ({ ...device, validationMs: 5_000 })),
+      devices: equalDevices(3).map((device) => ({ ...device, validationMs: 5_000 })),
       task: {
         dimensions: 1,
         initial: () => Float32Array.of(0),

@@ -37,8 +37,8 @@ function silence(swarm: SimulatedSwarm, name: string): void {
 
 /** Waits until Alice has one more contribution in her log. */
 function untilOrdered(swarm: SimulatedSwarm): () => boolean {
-  const version = leadOf(swarm, 'alice')?.head.version ?? 0
-  return () => (leadOf(swarm, 'alice')?.head.version ?? 0) > version
+  const version = leadOf(swarm, 'alice')?.proposed.version ?? 0
+  return () => (leadOf(swarm, 'alice')?.proposed.version ?? 0) > version
 }
 
 describe('The transcript', () => {

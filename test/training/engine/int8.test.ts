@@ -11,7 +11,7 @@ import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
 import { subtract } from '../../../src/protocol/vectors/vector.js'
 import { type Engine, freshInner } from '../../../src/training/engine/engine.js'
 import { Lanes } from '../../../src/training/engine/generation/lanes.js'
-import { writeReplay } from '../../../src/training/engine/generation/replay-writer.js'
+import { generateReplay } from '../../../src/training/engine/generation/replay-writer.js'
 import { int8Checks, openWithInt8 } from '../../../src/training/engine/int8/choice.js'
 import { ensureWritten, int8FileOf } from '../../../src/training/engine/int8/int8-file.js'
 import { int8Layout } from '../../../src/training/engine/int8/layout.js'
@@ -164,14 +164,14 @@ describe('Int8 products', () => {
   })
 
   it('give the gradient of replay in the same pass over the head as that of the data', async () => {
-    const batch = batchWith((await writeReplay(exact, script, () => {})).slice(-1))
+    const batch = batchWith((await generateReplay(exact, script, () => {})).slice(-1))
     const ofReplay = async (engine: typeof fast) =>
       subtract(await gradientOn(engine, theta, batch), await gradientOn(engine, theta, batchWith([])))
     assertRounded(await ofReplay(fast), await ofReplay(exact))
   })
 
   it('are not counted as drift when conversations of a peer in float32 are replayed', async () => {
-    const theirs = await writeReplay(exact, script, () => {})
+    const theirs = await generateReplay(exact, script, () => {})
     const own = await withOwnTargets(fast, { ...script, count: 1 }, theirs, () => {})
     assert.equal(own.length, theirs.length, 'a joiner keeps more than it would have generated')
     for (const [i, { means }] of theirs.entries()) assertRounded(own[i].means, means)

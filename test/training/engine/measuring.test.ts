@@ -1,7 +1,7 @@
 // Exact match and predictions from one forward pass.
 
 import assert from 'node:assert/strict'
-import { judgedAnswers } from '../../../src/protocol/inner/exact-match.js'
+import { scoreAnswers } from '../../../src/protocol/inner/exact-match.js'
 import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
 import { likeliestIn } from '../../../src/training/engine/measuring.js'
 import { hostEngine } from '../../../src/training/engine/onnx/host-engine.js'
@@ -12,8 +12,8 @@ import { shaken } from '../model/with-adapters.js'
 describe('Exact match', () => {
   it('judges each answer of a conversation up to its ending, and leaves out plain text', () => {
     const [plain, chat] = [Int32Array.of(-1, 8, 9), Int32Array.of(-1, -2, 3, 4, -6, 7, 4)]
-    assert.deepEqual(judgedAnswers([plain, chat], [0, 0, 3, 4, 7, 4]), { count: 2, wrong: [] })
-    assert.deepEqual(judgedAnswers([plain, chat], [8, 9, 3, 4, 7, 5]), {
+    assert.deepEqual(scoreAnswers([plain, chat], [0, 0, 3, 4, 7, 4]), { count: 2, wrong: [] })
+    assert.deepEqual(scoreAnswers([plain, chat], [8, 9, 3, 4, 7, 5]), {
       count: 2,
       wrong: [{ prompt: Int32Array.of(0, 1, 3, 4, 5), expected: Int32Array.of(7, 4) }],
     })

@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { idOf } from '../../../src/base/tokens.js'
-import type { Reading } from '../../../src/protocol/inner/batches.js'
+import type { DataLoader } from '../../../src/protocol/inner/batches.js'
 import { packedLength, replayUnits, rowsOfBatch } from '../../../src/protocol/inner/packed-row.js'
 import { type ReplayScript, withReplay } from '../../../src/protocol/inner/replay.js'
 import type { Engine } from '../../../src/training/engine/engine.js'
-import { writeReplay } from '../../../src/training/engine/generation/replay-writer.js'
+import { generateReplay } from '../../../src/training/engine/generation/replay-writer.js'
 
 const vocabulary = 40
 /** A base that counts: it is sure that each token is followed by the next id. */
@@ -28,7 +28,7 @@ describe('The base writes', () => {
   async function written(chat?: Partial<ReplayScript['chat']>, ends: number[] = []): Promise<string[]> {
     const usual = { toAnswer: [30], questionMarks: [], questionLength: 3, questions: [], firstWords: [] }
     const script = { count: 32, seed: 1, start: [1], length: 6, ends, chat: chat && { ...usual, ...chat } }
-    const all = await writeReplay(counting as Engine, script, () => {})
+    const all = await generateReplay(counting as Engine, script, () => {})
     const texts = all.map(({ tokens }) =>
       Array.from(tokens, (token) => (token < 0 ? idOf(token) : `[${token}]`)).join(' '),
     )
@@ -47,7 +47,7 @@ describe('The base writes', () => {
     const onShare = (share: number) => {
       done = share
     }
-    const all = await writeReplay(counting as Engine, script, onShare, () => done >= 0.5)
+    const all = await generateReplay(counting as Engine, script, onShare, () => done >= 0.5)
     assert.deepEqual(
       all.map(({ tokens }) => tokens.length),
       new Array(32).fill(7),
@@ -63,7 +63,7 @@ describe('The base writes', () => {
       firstWords: [],
     }
     const script = { count: 96, seed: 1, start: [1], length: 6, ends: [], chat }
-    const usual = await writeReplay(counting as Engine, script, () => {})
+    const usual = await generateReplay(counting as Engine, script, () => {})
     for (const [lanes, turns] of [
       [1, 3],
       [95, 2],
@@ -71,7 +71,7 @@ describe('The base writes', () => {
     ]) {
       const engine = { ...counting, slotBytes: 10, memory: { state: 10 * script.length * lanes } }
       let passes = 0
-      assert.deepEqual(await writeReplay(engine as Engine, script, () => passes++), usual)
+      assert.deepEqual(await generateReplay(engine as Engine, script, () => passes++), usual)
       assert.equal(passes, turns * script.length)
     }
   })
@@ -102,7 +102,7 @@ describe('Rows with replay', () => {
     const lengths = fc.array(fc.tuple(fc.integer({ min: 1, max: 5 }), fc.integer({ min: 1, max: 9 })), {
       minLength: 1,
     })
-    const text = { batch: () => Int32Array.of(0, 1, 2, 3, 4, 5) } as unknown as Reading
+    const text = { batch: () => Int32Array.of(0, 1, 2, 3, 4, 5) } as unknown as DataLoader
     fc.assert(
       fc.property(
         lengths,

@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict'
 import { sum } from '../../../src/base/statistics.js'
 import { idOf } from '../../../src/base/tokens.js'
-import type { Reading } from '../../../src/protocol/inner/batches.js'
-import type { Replayed } from '../../../src/protocol/inner/packed-row.js'
+import type { DataLoader } from '../../../src/protocol/inner/batches.js'
+import type { ReplaySample } from '../../../src/protocol/inner/packed-row.js'
 import { type ReplayScript, withReplay } from '../../../src/protocol/inner/replay.js'
 import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
 import type { MakeEngine } from '../../../src/training/engine/checks/self-check.js'
 import { freshInner } from '../../../src/training/engine/engine.js'
-import { writeReplay } from '../../../src/training/engine/generation/replay-writer.js'
+import { generateReplay } from '../../../src/training/engine/generation/replay-writer.js'
 import { gpt } from '../../../src/training/model/gpt.js'
 import { llama } from '../../../src/training/model/llama.js'
 import type { DecoderModel } from '../../../src/training/model/model.js'
@@ -30,8 +30,8 @@ export const weight = 2.5
 export const data = [Int32Array.of(-6, -7, -8, -21, 30, 31, 32), Int32Array.of(-6, -7, -8, -23, -24, 33)]
 
 /** Both rows have room for exactly this conversation. */
-export function batchWith(replayed: readonly Replayed[]): Int32Array {
-  const reading = { conversations: () => data.map((one) => [one]) } as unknown as Reading
+export function batchWith(replayed: readonly ReplaySample[]): Int32Array {
+  const reading = { conversations: () => data.map((one) => [one]) } as unknown as DataLoader
   return withReplay(reading, 12, { row, weight }, () => replayed).batch(2, 0, 1, 0, 1)
 }
 
@@ -49,7 +49,7 @@ export async function assertReplays(
     decoder.kind === 'gpt' ? gpt(decoder.config, row) : llama(decoder.config, row),
   )
   const engine = await make(model, innerSchema.parse({}), microBatch)
-  const replayed = (await writeReplay(engine, script, () => {})).slice(-1)
+  const replayed = (await generateReplay(engine, script, () => {})).slice(-1)
   const [{ tokens }] = replayed
   const answer = [...tokens.keys()].filter((at) => tokens[at] >= 0)
   const predictions = async (adapters: Float32Array) => {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import * as fc from 'fast-check'
 import { baseTensors } from '../../../src/peer/pretrained/base-file.js'
-import { packedRow, paddedRow, type RowSize, usedIn } from '../../../src/protocol/inner/packed-row.js'
+import { maxRowUse, packedRow, paddedRow, type RowSize } from '../../../src/protocol/inner/packed-row.js'
 import { adapterSchema } from '../../../src/protocol/swarmfile/adapter-schema.js'
 import { innerSchema } from '../../../src/protocol/swarmfile/inner-schema.js'
 import { viewOf } from '../../../src/protocol/vectors/layout.js'
@@ -26,7 +26,7 @@ import { gpt } from '../../../src/training/model/gpt.js'
 import { llama } from '../../../src/training/model/llama.js'
 import { resolveLlama } from '../../../src/training/model/llama-sizes.js'
 import type { Model } from '../../../src/training/model/model.js'
-import { widenedAtOnce } from '../../../src/training/model/operations/frozen.js'
+import { dequantizedAtOnce } from '../../../src/training/model/operations/frozen.js'
 import { toPretrained, transposed } from '../../../src/training/model/pretrained/tensors.js'
 import { withOwnCache } from '../../support/own-cache.js'
 import { conversationsOf, flatOf } from '../engine/packed-rows.js'
@@ -105,12 +105,14 @@ describe('A model with adapters', () => {
   })
 
   it('has the same gradient if its layers are widened in parts, in any number of bits', async () => {
-    const { layer } = widenedAtOnce
+    const { layer } = dequantizedAtOnce
     for (const [i, whole] of [smallLlama(), smallDecoders['a GPT-2'], smallLlama()].entries()) {
       const { model, theta } = await withAdapters(whole, { baseBits: ([4, 8, 16] as const)[i] })
       const { gradient } = await gradientOf(model, theta)
-      widenedAtOnce.layer = 700
-      const inParts = await gradientOf(model, theta).finally(() => Object.assign(widenedAtOnce, { layer }))
+      dequantizedAtOnce.layer = 700
+      const inParts = await gradientOf(model, theta).finally(() =>
+        Object.assign(dequantizedAtOnce, { layer }),
+      )
       assertClose(inParts.gradient, gradient)
     }
   })
@@ -281,7 +283,7 @@ describe('Adapters on packed rows', () => {
     const size = { slots: 200, targets: 80 }
     const { model } = await withAdapters(llama(resolveLlama({ preset: 'nano', context: 12 }, 64), size))
     const { sizesFor } = await traceTrimmedGradient(model, size, 2)
-    assert.deepEqual(usedIn(batchOf(size), size), { slots: 14, targets: 9, replayed: 0 })
+    assert.deepEqual(maxRowUse(batchOf(size), size), { slots: 14, targets: 9, replayed: 0 })
     assert.deepEqual(sizesFor(batchOf(size)), productsOf([14 / 2, 9, 1]))
   })
 })

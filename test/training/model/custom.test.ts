@@ -77,7 +77,7 @@ describe('A custom model', () => {
   it('continues a text as if it read all of it at once', async () => {
     const p = parameters()
     const reader = new TextReader(model.text!, async ({ tokens, places, last, memory }) => {
-      const { logits, kept } = model.text!.read(p, {
+      const { logits, kept } = model.text!.forwardWithCache(p, {
         tokens: tf.tensor1d(tokens, 'int32'),
         places: tf.tensor1d(places, 'int32'),
         last: tf.tensor1d(last, 'int32'),

@@ -7,7 +7,7 @@ import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { packageRoot } from '../../../base/node/package-root.js'
 import { UserError } from '../../../base/user-error.js'
-import { passesOf } from '../../../protocol/recipe/epochs.js'
+import { epochCount } from '../../../protocol/recipe/epochs.js'
 import { type RunRecord, recordsOf } from '../../../protocol/records.js'
 import { runSchema } from '../../../protocol/swarmfile/run-schema.js'
 import { pythonCommand } from '../engine/commands.js'
@@ -97,7 +97,7 @@ export async function measureFinetune(
       .map((line) => JSON.parse(line))
     const [{ config, pass }] = recordsOf(records, 'run-started')
     const { stop: rule, adapter } = runSchema.parse(config)
-    const settings = { passes: passesOf(rule, pass) ?? 1, rate: recordsOf(records, 'tuned')[0].innerRate }
+    const settings = { passes: epochCount(rule, pass) ?? 1, rate: recordsOf(records, 'tuned')[0].innerRate }
     const first = { trainer: 'skein', ...settings, ...own, losses: await lossesOf(ours) } as const
     began('TRL')
     const { seconds, peakBytes } = await trl(

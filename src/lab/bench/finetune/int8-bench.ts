@@ -4,7 +4,7 @@ import { copyOf } from '../../../base/vectors.js'
 import { initialParameters, warmStartOf } from '../../../peer/checkpoints/warm-start.js'
 import { cachedBase } from '../../../peer/pretrained/base-file.js'
 import { runFigures, trainerSetup, withReplaySetup } from '../../../peer/setup.js'
-import type { Replayed } from '../../../protocol/inner/packed-row.js'
+import type { ReplaySample } from '../../../protocol/inner/packed-row.js'
 import type { Trainer, TrainerSetup } from '../../../protocol/ports/trainer.js'
 import type { SwarmFile } from '../../../protocol/swarmfile/schema.js'
 import { LANES } from '../../../training/engine/generation/lanes.js'
@@ -100,7 +100,7 @@ export async function measureInt8(
 async function profileFirstRow(
   setup: TrainerSetup,
   theta: Float32Array,
-  replayed: readonly Replayed[] = [],
+  replayed: readonly ReplaySample[] = [],
 ): Promise<ProfileRow[]> {
   const model = modelOf(setup.model, setup.tokens, setup.adapted, setup.replay?.row)
   const int8 = await int8FileOf(model.base!, (await exactRange())!)

@@ -7,7 +7,7 @@ import { openSplit } from '../../../base/node/token-file.js'
 import { dataShape, loadDataset } from '../../../peer/dataset/dataset.js'
 import { readSwarmFile } from '../../../peer/swarm-source.js'
 import { stepCost } from '../../../protocol/inner/muon-work.js'
-import { readingOf } from '../../../protocol/inner/reading.js'
+import { createDataLoader } from '../../../protocol/inner/reading.js'
 import { secondsPerStep } from '../../../protocol/swarmfile/devices.js'
 import type { SwarmFile } from '../../../protocol/swarmfile/schema.js'
 import { describeModel } from '../../../training/engine/torch/torch-engine.js'
@@ -140,7 +140,10 @@ async function writeJob(folder: string, file: SwarmFile): Promise<void> {
   const { tokens } = await loadDataset(run, run.data.corpus)
   const model = modelOf(run.model, await dataShape(run))
   const split = openSplit(tokens)
-  const { count, at } = readingOf(split, model.rowLength).heldOut(run.inner.batch, run.validation.batches)
+  const { count, at } = createDataLoader(split, model.rowLength).heldOut(
+    run.inner.batch,
+    run.validation.batches,
+  )
   const heldOut = Int32Array.from(Array.from({ length: count }, (_, i) => [...at(i)]).flat())
   const { train } = split
   const job = {

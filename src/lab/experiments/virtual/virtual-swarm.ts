@@ -29,7 +29,7 @@ export interface VirtualSwarm {
   readonly figures: SwarmFigures & Pick<RunFigures, 'model' | 'heldOutBatches'>
   readonly task: SimulatedTask
   /** In a federated run, one for each peer of the file. */
-  readonly homes?: readonly Device['home'][]
+  readonly siteData?: readonly Device['siteData'][]
   readonly record: (record: EventRecord) => void
   readonly clock: VirtualClock
   /** Number of real bytes that each simulated byte of bulk data represents; 1 by default. */
@@ -70,7 +70,7 @@ export function virtualSwarm(file: SwarmFile, virtual: VirtualSwarm): SimulatedS
   const { figures, task, record, clock, scale } = virtual
   const devices = devicesOf(file, figures).map((device, at) => ({
     ...device,
-    home: virtual.homes?.[at],
+    siteData: virtual.siteData?.[at],
     site: firstOfSite(file, virtual, at),
   }))
   const common = {
@@ -161,7 +161,7 @@ export function introduce(
       vocabulary: figures.model.vocabulary,
       ...textLengthOf(genesis),
       tokensPerStep: figures.tokensPerStep,
-      pass: figures.pass,
+      pass: figures.epochPlan,
       resumed: false,
       program,
     })
@@ -184,10 +184,11 @@ export function reportFinalAccounts(
 }
 
 /** Simulated peers have no tickets. If clusters aggregate, those of one cluster with the same dataset are one site. */
-function firstOfSite({ run, peers }: SwarmFile, { homes }: VirtualSwarm, at: number): string | undefined {
-  const revision = homes?.[at]?.text.revision
+function firstOfSite({ run, peers }: SwarmFile, { siteData }: VirtualSwarm, at: number): string | undefined {
+  const revision = siteData?.[at]?.text.revision
   if (revision === undefined || !run.outer.aggregate) return undefined
   return peers
     .slice(0, at)
-    .find(({ cluster }, i) => cluster === peers[at].cluster && homes?.[i]?.text.revision === revision)?.name
+    .find(({ cluster }, i) => cluster === peers[at].cluster && siteData?.[i]?.text.revision === revision)
+    ?.name
 }

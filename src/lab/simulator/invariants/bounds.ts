@@ -39,15 +39,15 @@ function orphansOf({ queue, arrived, log, waiting, payloads }: Replica): number 
 }
 
 export function checkLeadBounds(name: string, lead: LeaderState): void {
-  const peers = lead.head.members.size
+  const peers = lead.proposed.members.size
   const bounds: [string, number, number][] = [
     ['idle workers', lead.rounds.idle.length, peers],
-    ['pulls', lead.rounds.pulling.length, peers + lead.head.open.size],
+    ['pulls', lead.rounds.pulling.length, peers + lead.proposed.open.size],
     ['overheads', lead.times.overheads.length, queueBound],
-    ['workers with overheads', lead.times.ownOverheads.size, peers + slack],
+    ['workers with overheads', lead.times.overheadsByWorker.size, peers + slack],
     ['times of contact', lead.heardAt.size, peers + slack],
-    ['assignment times', lead.times.assignedAt.size, lead.head.open.size + slack],
-    ['resting workers', Object.keys(lead.rounds.resting).length, peers],
+    ['assignment times', lead.times.assignedAt.size, lead.proposed.open.size + slack],
+    ['resting workers', Object.keys(lead.rounds.backoffUntil).length, peers],
     ['farewells', lead.ending.finalStats.size, peers],
   ]
   for (const [what, count, bound] of bounds)

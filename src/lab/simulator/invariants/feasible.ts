@@ -11,7 +11,7 @@ export function checkFeasible(peer: SimulatedPeer, { self, isUpper }: PeerSetup,
   if (onlyHolds && (effect.type === 'train' || effect.type === 'validate'))
     violated(`${name} is asked to ${effect.type}, but has no engine`)
   // A site validates the version that it trains from, which like that round may fail.
-  if (effect.type === 'validate' && self.home !== undefined) return
+  if (effect.type === 'validate' && self.siteDataset !== undefined) return
   // Every simulated peer can compute the initial model.
   if (effect.type === 'validate' && effect.version === 0) return
   switch (effect.type) {

@@ -37,7 +37,7 @@ export class LeaderInvariants {
     before: PeerState | undefined,
     { members }: LedgerState,
   ): void {
-    if (state.term < (before?.term ?? 0) && state.epoch === before?.epoch && state.replica !== null)
+    if (state.term < (before?.term ?? 0) && state.generation === before?.generation && state.replica !== null)
       violated(`the term of ${name} fell from ${before?.term} to ${state.term}`)
     if (state.term <= this.#newestTerm) return
     // A peer that was cut off may still trust a former replica that was evicted and came back as

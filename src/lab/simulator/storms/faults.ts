@@ -186,9 +186,9 @@ async function crashWhileCommitting(swarm: SimulatedSwarm): Promise<Undo | null>
   const peer = leaderOf(swarm)
   const lead = peer?.memory?.driver.state.lead
   if (peer === undefined || lead == null) return null
-  const { index } = lead.head
+  const { index } = lead.proposed
   const before = swarm.clock.now
-  await swarm.runUntil(() => (peer.memory?.driver.state.lead?.head.index ?? 0) > index, before + 2_000)
+  await swarm.runUntil(() => (peer.memory?.driver.state.lead?.proposed.index ?? 0) > index, before + 2_000)
   return peer.running ? crash(swarm, peer) : () => {}
 }
 
@@ -283,7 +283,7 @@ async function flipBit({ swarm, isCalm }: StormState, peer: SimulatedPeer | unde
   // If a voter left now, a single one might remain, which nobody could contradict.
   if (!present.includes(peer) || !isCalm() || isRevoking(swarm)) return null
   // An outer step in progress has already read the state.
-  await swarm.runUntil(() => peer.memory?.driver.state.replica?.busy !== true, swarm.clock.now + 1_000)
+  await swarm.runUntil(() => peer.memory?.driver.state.replica?.isApplying !== true, swarm.clock.now + 1_000)
   if (!peer.running) return null
   swarm.corrupt(peer.name)
   await swarm.runUntil(() => swarm.invariants.corrupted.length === 0, swarm.clock.now + maxRepairMs)

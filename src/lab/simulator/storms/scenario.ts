@@ -6,7 +6,7 @@ import { allows } from '../../../protocol/swarmfile/combinations.js'
 import { type OuterConfig, type RunConfig, runSchema } from '../../../protocol/swarmfile/run-schema.js'
 import type { NetworkModel } from '../network.js'
 import type { Device } from '../peer.js'
-import { toyHome } from '../toy-trainer.js'
+import { toySite } from '../toy-trainer.js'
 import { Dice } from './dice.js'
 
 export interface Scenario {
@@ -39,7 +39,7 @@ export const purposes = {
   apart: 11,
   splits: 12,
   recipe: 13,
-  homes: 14,
+  sites: 14,
   pauses: 15,
   slowdowns: 16,
 } as const
@@ -54,7 +54,7 @@ export function scenarioOf(seed: number): Scenario {
   const count = dice.whole(5, 9)
   const devices = Array.from({ length: count }, (_, i) => deviceOf(dice, i, clusters))
   const joinsAt = new Map(devices.map(({ name }, i) => [name, i === 0 ? 0 : arrivalMs(dice)]))
-  const { run, ...sites } = withHomes(withTeams(runOf(dice, seed)), withSlowdowns(seed, devices))
+  const { run, ...sites } = withSites(withTeams(runOf(dice, seed)), withSlowdowns(seed, devices))
   if (!allows(run, 'downlink')) delete run.compression.downlink
   return {
     seed,
@@ -139,8 +139,8 @@ function withTeams(run: RunConfig): RunConfig {
 }
 
 /** A quarter of the runs with a recipe are private, and their datasets differ in size by up to thirty times. */
-function withHomes(drawn: RunConfig, devices: readonly Device[]): Pick<Scenario, 'run' | 'devices'> {
-  const dice = new Dice(drawn.seed, purposes.homes)
+function withSites(drawn: RunConfig, devices: readonly Device[]): Pick<Scenario, 'run' | 'devices'> {
+  const dice = new Dice(drawn.seed, purposes.sites)
   if (drawn.recipe === undefined || !dice.chance(0.25)) return { run: drawn, devices }
   const { fragments: _, merge: __, ...allowed } = drawn
   const data = {
@@ -157,19 +157,19 @@ function withHomes(drawn: RunConfig, devices: readonly Device[]): Pick<Scenario,
     roundsAhead: 0,
     startPeers: Math.min(2, drawn.startPeers),
   }
-  const homes = devices.map((device, at) => ({ ...device, home: toyHome(run, at, dice.whole(2, 60)) }))
-  if (!run.outer.aggregate) return { run, devices: homes }
+  const withData = devices.map((device, at) => ({ ...device, siteData: toySite(run, at, dice.whole(2, 60)) }))
+  if (!run.outer.aggregate) return { run, devices: withData }
   // Most peers join one of the first two sites, whatever their cluster is. Those get enough steps to divide.
   const inSite = (device: Device, at: number): Device => {
     const first = at < 2 ? at : dice.pick([0, 0, 1, 1, null])
     if (first === null) return device
     return {
       ...device,
-      home: toyHome(run, first, 60 - 10 * first),
+      siteData: toySite(run, first, 60 - 10 * first),
       ...(first < at && { site: devices[first].name }),
     }
   }
-  return { run: { ...run, startPeers: 1 }, devices: homes.map(inSite) }
+  return { run: { ...run, startPeers: 1 }, devices: withData.map(inSite) }
 }
 
 /** A third of the runs have a recipe. Most of those leave it the outer step and let their rounds end at a time. */

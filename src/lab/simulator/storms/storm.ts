@@ -1,9 +1,9 @@
 // A storm simulates a whole swarm under faults, all determined by one seed. Invariants are checked after
 // every event, and once the faults stop, the run must finish.
 
-import { retryEvery, trialShare } from '../../../protocol/core/homes/standing.js'
 import { maxRefusals } from '../../../protocol/core/leading/revoking.js'
 import { isMajority } from '../../../protocol/core/ledger/configuration.js'
+import { minRoundsBetweenTrials, trialShare } from '../../../protocol/core/sites/progress.js'
 import type { StopConfig } from '../../../protocol/swarmfile/stop-schema.js'
 import { InvariantViolation } from '../invariants/invariant-violation.js'
 import type { TraceLine } from '../options.js'
@@ -263,7 +263,7 @@ class Storm {
       ((machines.length - 1) * trialLength) / trialShare,
       () => refusals() > refusalsBefore || isDealtWith(),
     )
-    await this.#awaitRounds((maxRefusals - 1) * retryEvery, isDealtWith)
+    await this.#awaitRounds((maxRefusals - 1) * minRoundsBetweenTrials, isDealtWith)
   }
 
   /** Lets this many rounds pass, or fewer if the condition holds earlier. */

@@ -4,7 +4,7 @@ import type { Connection, Stream } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import * as z from 'zod'
 import { type PeerId, peerId } from '../../../base/ids.js'
-import { maxCircle } from '../../../protocol/core/ledger/crowd.js'
+import { maxFullMesh } from '../../../protocol/core/ledger/crowd.js'
 import type { Attempt } from '../../../protocol/ports/paths.js'
 import { peerIdSchema } from '../../../protocol/wire/fields.js'
 import type { ConnectedPeers } from '../../admission/connected-peers.js'
@@ -124,7 +124,7 @@ export class Detours {
       .peers()
       .map((member) => ({ member, rank: member === this.#lastUsed ? -1 : Math.random() }))
       .sort((a, b) => a.rank - b.rank)
-      .slice(0, maxCircle)
+      .slice(0, maxFullMesh)
       .map(({ member }) => member)
   }
 

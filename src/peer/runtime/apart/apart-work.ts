@@ -16,21 +16,21 @@ import { RoundAborted, type Trainer } from '../../../protocol/ports/trainer.js'
 import { hasHeldOut } from '../../../protocol/swarmfile/data-schema.js'
 import { isPrivate } from '../../../protocol/swarmfile/private.js'
 import { firstNonFinite } from '../../../protocol/vectors/vector.js'
-import type { Coded } from '../coding.js'
+import type { EncodedGradient } from '../coding.js'
 import type { Dispatch } from '../driver.js'
 import { Positions } from '../positions.js'
 import { reasonOf } from '../reason.js'
-import { type Attempt, heldAt, type RoundParts, type Rounds } from '../rounds.js'
+import { type Attempt, type RoundParts, type Rounds, requireTheta } from '../rounds.js'
 import type { SwarmMesh } from '../swarm-mesh.js'
 import { ModelCopies } from './model-copies.js'
 
-export interface ApartParts extends Pick<RoundParts, 'code' | 'time' | 'world' | 'fail' | 'ensureShard'> {
+export interface ApartParts extends Pick<RoundParts, 'encode' | 'time' | 'world' | 'fail' | 'ensureShard'> {
   readonly setup: Pick<PeerSetup, 'run' | 'parameters'>
   readonly trainer: Pick<Trainer, 'train'> & {
     evaluate(theta: Float32Array, batches: number): Promise<{ readonly loss: number }>
   }
   /** The regular rounds, which use the same trainer. */
-  readonly rounds: Pick<Rounds, 'newAttempt' | 'startFrom' | 'trainerIsFree'>
+  readonly rounds: Pick<Rounds, 'newAttempt' | 'startFrom' | 'waitForTrainer'>
   readonly records: ApartRecords
   readonly mesh: Pick<SwarmMesh, 'fetch'>
   readonly dispatch: Dispatch
@@ -107,10 +107,10 @@ export class ApartWork {
     const { trainer, rounds, time, dispatch, ensureShard, records, setup } = this.parts
     const { from, round, mix } = effect
     const origin =
-      from && (await wholeOf((await rounds.startFrom(heldAt(from.base, theta), from.without)).position))
+      from && (await wholeOf((await rounds.startFrom(requireTheta(from.base, theta), from.without)).position))
     let position = origin ?? (await this.#currentPosition())
     await ensureShard(round.shard)
-    await rounds.trainerIsFree()
+    await rounds.waitForTrainer()
     if (mix !== null && !attempt.aborted)
       position = await this.#copies.mixed(position, mix, (model) =>
         // A site's validation set would always favour its own model, so all finite models count as equally good.
@@ -134,23 +134,28 @@ export class ApartWork {
     }
     await records.keep(end, trained)
     if (attempt.aborted) return
-    if (copy !== null) this.#copies.add(copy.cut.payload, copy.payload)
-    dispatch({ type: 'trained-apart', trained, loss: result.meanLoss, copy: copy?.cut.payload ?? null })
+    if (copy !== null) this.#copies.add(copy.chunkLayout.payload, copy.payload)
+    dispatch({
+      type: 'trained-apart',
+      trained,
+      loss: result.meanLoss,
+      copy: copy?.chunkLayout.payload ?? null,
+    })
   }
 
   async #merge(attempt: Attempt, effect: EffectOf<'merge-apart'>, held: LoadTheta): Promise<void> {
     const { rounds, dispatch, setup } = this.parts
     const { id: assignment, base } = effect.assignment
-    const theta = await wholeOf(await heldAt(base, held))
+    const theta = await wholeOf(await requireTheta(base, held))
     const own = await this.#currentPosition()
-    await rounds.trainerIsFree()
+    await rounds.waitForTrainer()
     const origin = effect.isNew ? this.#origin : null
     // The candidates are computed on demand, so that only one of them takes extra memory at a time.
     const models = {
       run: async () => theta,
       branch: async () => own,
-      average: () => this.#positions.moved(theta, effect.weight, theta, own),
-      sum: () => this.#positions.moved(theta, 1, origin ?? own, own),
+      average: () => this.#positions.addScaledDifference(theta, effect.weight, theta, own),
+      sum: () => this.#positions.addScaledDifference(theta, 1, origin ?? own, own),
     }
     const lossOf = async (name: keyof typeof models) =>
       this.#loss(attempt, await models[name](), mergeBatches(setup.run))
@@ -165,7 +170,7 @@ export class ApartWork {
     const measured = { choice, ...(hasHeldOut(setup.run) && { before: losses.run, after: losses[choice] }) }
     if (attempt.aborted) return
     if (choice === 'run') return dispatch({ type: 'merge-declined', assignment, measured })
-    const { payload, cut, norm } = await this.#encodeLossless(
+    const { payload, chunkLayout, norm } = await this.#encodeLossless(
       await this.#positions.endOf(theta, await models[choice]()),
     )
     if (attempt.aborted) return
@@ -178,7 +183,7 @@ export class ApartWork {
         norm,
         speed: effect.speed,
         loss: losses[choice],
-        ...cut,
+        ...chunkLayout,
       },
       apart: { ...effect.apart, measured },
     }
@@ -204,7 +209,7 @@ export class ApartWork {
   }
 
   /** Encodes without compression. A lossy codec relies on later rounds to correct its error, and none follow here. */
-  #encodeLossless(values: Float32Array): Promise<Coded> {
-    return this.parts.code({ gradient: values, residual: null, codec: 'fp32', density: 1 })
+  #encodeLossless(values: Float32Array): Promise<EncodedGradient> {
+    return this.parts.encode({ gradient: values, residual: null, codec: 'fp32', density: 1 })
   }
 }

@@ -62,9 +62,9 @@ export class ModelCopies {
     const choice = mixChoice({
       own: await lossOf(own),
       theirs: await lossOf(theirs),
-      average: await lossOf(await this.positions.moved(own, weight, own, theirs)),
+      average: await lossOf(await this.positions.addScaledDifference(own, weight, own, theirs)),
     })
-    if (choice === 'average') return this.positions.moved(position, weight, own, theirs)
+    if (choice === 'average') return this.positions.addScaledDifference(position, weight, own, theirs)
     return choice === 'own' ? position : theirs
   }
 

@@ -170,7 +170,7 @@ export class Speaker {
     const others = donors.filter((donor) => donor !== mesh.self)
     const bytes =
       local ?? (await mesh.fetch({ kind: 'theta', version }, others, digest, { atMost: vectorBytes(setup) }))
-    await contributions.own(digest, bytes)
+    await contributions.storeOwn(digest, bytes)
     return bytes
   }
 

@@ -1,7 +1,7 @@
 // Tracks the speaker of each cluster in the upper swarm, which is the replica that leads the cluster's newest term.
 
-import { type Epoch, type PeerId, peerId, type Term } from '../../../base/ids.js'
-import { doubtMs } from '../../../protocol/core/deadlines.js'
+import { type Generation, type PeerId, peerId, type Term } from '../../../base/ids.js'
+import { unresponsiveMs } from '../../../protocol/core/deadlines.js'
 import type { LedgerState } from '../../../protocol/core/ledger/ledger.js'
 import type { SpeakerClaim } from '../../../protocol/core/messages.js'
 import { MAX_ADDRESSES } from '../../../protocol/wire/fields.js'
@@ -23,9 +23,9 @@ export const clusterAddresses = (replicas: readonly PeerId[]): readonly string[]
   replicas.slice(0, MAX_ADDRESSES).map((peer) => `${peerIdMarker}${peer}`)
 
 /** A replica's view of who leads its cluster, and in which recovery generation and term. */
-export interface Followed {
+export interface LeaderView {
   readonly leader: PeerId | null
-  readonly epoch: Epoch
+  readonly generation: Generation
   readonly term: Term
 }
 
@@ -34,13 +34,13 @@ export interface SpeakersParts {
   /** The ledger of the upper swarm; null if this peer does not hold it. */
   readonly ledger: () => LedgerState | null
   /** Asks a replica who leads its cluster. Rejects if the replica does not answer. */
-  readonly ask: (replica: PeerId) => Promise<Followed>
+  readonly ask: (replica: PeerId) => Promise<LeaderView>
   /** Monotonic time in ms. */
   readonly now: () => number
 }
 
 /** The minimum pause between two queries to a cluster's replicas, however many claims arrive. */
-const askAgainMs = doubtMs
+const askAgainMs = unresponsiveMs
 
 /**
  * Decides which claims to speak for a cluster are accepted. Replicas are trusted, and workers are not. So a peer is
@@ -51,7 +51,7 @@ export class Speakers {
   /** The newest accepted claim for each cluster, and the peer that made it. */
   readonly #claims = new Map<string, { readonly claim: SpeakerClaim; readonly peer: PeerId }>()
   /** The latest answers of each cluster's replicas. */
-  readonly #answers = new Map<string, readonly Followed[]>()
+  readonly #answers = new Map<string, readonly LeaderView[]>()
   /** For each cluster, the latest leader that a listed replica has confirmed. The ledger may not list it yet. */
   readonly #vouchedFor = new Map<string, PeerId>()
   /** For each cluster, the time until which its replicas are not asked again. */
@@ -64,7 +64,7 @@ export class Speakers {
    *
    * @returns false if the peer is not authorized or its term is over, in which case its message must be ignored
    */
-  hear(claim: SpeakerClaim, peer: PeerId): boolean {
+  acceptClaim(claim: SpeakerClaim, peer: PeerId): boolean {
     if (this.#isConfirmed(claim, peer)) this.#vouchedFor.set(claim.cluster, peer)
     if (!this.#mayLead(claim.cluster, peer)) {
       void this.#askWhoLeads(claim.cluster)
@@ -79,7 +79,7 @@ export class Speakers {
   }
 
   /** Returns a cluster's speaker, or null if none is known. */
-  of(cluster: string): PeerId | null {
+  speakerOf(cluster: string): PeerId | null {
     return this.#validClaim(cluster)?.peer ?? null
   }
 
@@ -88,14 +88,14 @@ export class Speakers {
    * from one, for instance because it has only just become the upper leader. Replicas that don't speak for
    * the cluster ignore them.
    */
-  reach(cluster: string): readonly PeerId[] {
-    const speaker = this.of(cluster)
+  recipientsFor(cluster: string): readonly PeerId[] {
+    const speaker = this.speakerOf(cluster)
     return speaker === null ? (this.#replicasOf(cluster) ?? []) : [speaker]
   }
 
   /** Returns the clusters whose current speaker is `peer`. */
   clustersOf(peer: PeerId): readonly string[] {
-    return [...this.#claims.keys()].filter((cluster) => this.of(cluster) === peer)
+    return [...this.#claims.keys()].filter((cluster) => this.speakerOf(cluster) === peer)
   }
 
   /** Returns a cluster's accepted claim. It is checked on every use, as its peer may turn out not to be a replica. */
@@ -122,9 +122,11 @@ export class Speakers {
     return peers.filter((peer) => ledger.revoked[peer] === undefined)
   }
 
-  #isConfirmed({ cluster, epoch, term }: SpeakerClaim, peer: PeerId): boolean {
+  #isConfirmed({ cluster, epoch: generation, term }: SpeakerClaim, peer: PeerId): boolean {
     const answers = this.#answers.get(cluster) ?? []
-    return answers.some((view) => view.leader === peer && view.epoch === epoch && view.term === term)
+    return answers.some(
+      (view) => view.leader === peer && view.generation === generation && view.term === term,
+    )
   }
 
   /**

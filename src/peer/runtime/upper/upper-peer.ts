@@ -16,20 +16,20 @@ import {
   mainChannel,
   type SpeakerClaim,
 } from '../../../protocol/core/messages.js'
-import type { HeldState, PeerSetup, PeerState } from '../../../protocol/core/state.js'
+import type { DurableState, PeerSetup, PeerState } from '../../../protocol/core/state.js'
 import { speakerActions } from '../../../protocol/core/upper/speaking.js'
 import type { MeshHandlers } from '../../../protocol/ports/mesh.js'
 import { type SwarmMesh, upperMesh } from '../swarm-mesh.js'
 import { type ReplicaStore, SwarmPeer, type SwarmPeerParts } from '../swarm-peer.js'
 import type { Work } from '../work.js'
 import { Speaker, type SpeakerParts } from './speaker.js'
-import { clusterOfPeer, clusterPeer, type Followed, Speakers } from './speakers.js'
+import { clusterOfPeer, clusterPeer, type LeaderView, Speakers } from './speakers.js'
 
 /** The dependencies that the upper swarm's roles get from their peer. */
 export interface UpperPeerParts<Whole> {
   readonly mesh: SwarmMesh
   /** Returns the core's setup for this peer as a holder in the upper swarm. */
-  readonly holderSetup: (held: HeldState | null) => PeerSetup
+  readonly holderSetup: (held: DurableState | null) => PeerSetup
   /** Returns the core's setup for the cluster as a worker in the upper swarm. */
   readonly speakerSetup: (replicas: readonly PeerId[]) => PeerSetup
   /**
@@ -44,12 +44,12 @@ export interface UpperPeerParts<Whole> {
   /** The cluster's own swarm. */
   readonly cluster: SpeakerParts['cluster']
   /** Asks a replica of any cluster who leads that cluster. Rejects if the replica does not answer. */
-  readonly ask: (replica: PeerId) => Promise<Followed>
+  readonly ask: (replica: PeerId) => Promise<LeaderView>
   readonly warn: (message: string) => void
 }
 
 export interface OpenedStore<Whole> extends ReplicaStore<Whole> {
-  readonly held: HeldState | null
+  readonly held: DurableState | null
   readonly close: () => Promise<void>
 }
 
@@ -98,7 +98,7 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
 
   /** The peer known to speak for a cluster, if any. */
   speakerOf(cluster: string): PeerId | null {
-    return this.#speakers.of(cluster)
+    return this.#speakers.speakerOf(cluster)
   }
 
   /**
@@ -216,7 +216,7 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
   }
 
   fits(manifest: Manifest): boolean {
-    return this.#holder?.contributions.fits(manifest) === true
+    return this.#holder?.contributions.hasValidFormat(manifest) === true
   }
 
   contribution(from: PeerId, manifest: Manifest, payload: Uint8Array): void {
@@ -264,9 +264,9 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
     for (const peer of this.#connected) holder.driver.dispatch({ type: 'connected', peer })
   }
 
-  #startSpeaking({ epoch, term, replica }: PeerState, holding: readonly Manifest[]): void {
+  #startSpeaking({ generation, term, replica }: PeerState, holding: readonly Manifest[]): void {
     this.#stopSpeaking()
-    const claim: SpeakerClaim = { cluster: this.#cluster, epoch, term }
+    const claim: SpeakerClaim = { cluster: this.#cluster, epoch: generation, term }
     this.#claim = claim
     const { mesh, cluster, warn, speakerSetup, holder } = this.parts
     this.#speaker = new Speaker({
@@ -295,7 +295,7 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
 
   #receiveFromSpeaker(claim: SpeakerClaim, from: PeerId, message: Message): void {
     const holder = this.#holder
-    if (holder === null || !this.#speakers.hear(claim, from)) return
+    if (holder === null || !this.#speakers.acceptClaim(claim, from)) return
     const peer = clusterPeer(claim.cluster)
     if (!holder.driver.state.connected.includes(peer)) holder.driver.dispatch({ type: 'connected', peer })
     holder.driver.dispatch({ type: 'message', from: peer, message })
@@ -305,7 +305,7 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
     const cluster = clusterOfPeer(to)
     if (cluster === null) return this.parts.mesh.send(to, message)
     const channel = { ...mainChannel, hearer: cluster }
-    const sent = this.#speakers.reach(cluster).map((speaker) => {
+    const sent = this.#speakers.recipientsFor(cluster).map((speaker) => {
       if (speaker !== this.#self) return this.parts.mesh.send(speaker, message, channel)
       this.#tellOwnSpeaker(message)
       return true
@@ -321,7 +321,7 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
   #peersOf(donors: readonly PeerId[]): readonly PeerId[] {
     const peers = donors.flatMap((donor) => {
       const cluster = clusterOfPeer(donor)
-      return cluster === null ? [donor] : this.#speakers.reach(cluster)
+      return cluster === null ? [donor] : this.#speakers.recipientsFor(cluster)
     })
     return [...new Set(peers)].filter((peer) => peer !== this.#self)
   }

@@ -43,13 +43,13 @@ export class StoredInnerState {
 
   /** @param parameters number of parameters. Returns null if there is no complete state for a model of this size. */
   load(parameters: number): InnerState | null {
-    const head = new Float64Array(1)
+    const header = new Float64Array(1)
     const [m, v] = [new Float32Array(parameters), new Float32Array(parameters)]
     if (this.handle.getSize() !== HEAD + m.byteLength + v.byteLength) return null
-    this.handle.read(head, { at: 0 })
+    this.handle.read(header, { at: 0 })
     this.handle.read(m, { at: HEAD })
     this.handle.read(v, { at: HEAD + m.byteLength })
-    return head[0] > 0 ? { m, v, updates: head[0] } : null
+    return header[0] > 0 ? { m, v, updates: header[0] } : null
   }
 
   save({ m, v, updates }: InnerState): void {

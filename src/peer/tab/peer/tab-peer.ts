@@ -15,7 +15,7 @@ import type { PeerOptions } from '../../options/peer-options.js'
 import { realWorld } from '../../real-world.js'
 import { prepareReplay } from '../../replay.js'
 import type { Reporter } from '../../reporter.js'
-import { code } from '../../runtime/coding.js'
+import { encodeGradient } from '../../runtime/coding.js'
 import { reasonOf } from '../../runtime/reason.js'
 import { Rounds } from '../../runtime/rounds.js'
 import { clusterMesh } from '../../runtime/swarm-mesh.js'
@@ -201,7 +201,7 @@ export class TabPeer {
       world: realWorld,
       mesh: this.#isFlat ? mesh : clusterMesh(mesh, cluster),
       // Nothing is stored: a worker holds no state of the run, and a tab has no disk.
-      log: { persist: done, compact: done, beginAnew: done },
+      log: { persist: done, compact: done, reset: done },
       payloads: { put: done, get: nothing, delete: done },
       snapshots: { save: done, replaceBy: done, open: nothing, clear: done },
       states: this.#thetas,
@@ -209,7 +209,7 @@ export class TabPeer {
       work: (dispatch) => ({
         rounds: new Rounds({
           trainer,
-          code: (uncoded) => code(uncoded, realWorld),
+          encode: (uncoded) => encodeGradient(uncoded, realWorld),
           records: {
             save: async ({ inner }) => {
               if (inner !== null)
@@ -235,8 +235,8 @@ export class TabPeer {
       corpus: { serve: nothing },
       shutOut: () => {},
       report: reporter.report,
-      before: () => {},
-      witness: {},
+      beforeEffect: () => {},
+      observer: {},
       isFatal: () => false,
       fail,
     })

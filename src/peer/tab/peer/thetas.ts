@@ -45,14 +45,14 @@ export class Thetas implements States {
   }
 
   async newestTheta(): Promise<Uint8Array | undefined> {
-    return this.givenTheta(Math.max(...this.#all.keys()))
+    return this.thetaBytes(Math.max(...this.#all.keys()))
   }
 
   async theta(version: Version): Promise<Float32Array | undefined> {
     return this.#all.get(version)
   }
 
-  async givenTheta(version: Version): Promise<Uint8Array | undefined> {
+  async thetaBytes(version: Version): Promise<Uint8Array | undefined> {
     const theta = this.#all.get(version)
     return theta === undefined ? undefined : bytesUnder(theta)
   }

@@ -6,10 +6,10 @@
 
 import type { Hash, PeerId } from '../../../base/ids.js'
 import { filterKeys, keysOf } from '../../../base/records.js'
-import { doubtMs, silenceMs } from '../deadlines.js'
+import { silenceMs, unresponsiveMs } from '../deadlines.js'
 import type { EffectOf } from '../events.js'
 import { memberList, revocationOf } from '../ledger/ledger.js'
-import { shareOf, stepsBeyond, stintsOf, unionOfStints } from '../ledger/stints.js'
+import { averagingWeight, stepsBeyond, stintsOf, unionOfStints } from '../ledger/stints.js'
 import type { Branching } from '../messages.js'
 import type { PeerState } from '../state.js'
 import { changeApart, emit, type StepContext, send, warn } from '../step-context.js'
@@ -29,15 +29,15 @@ export function branchSize({ worker, replica }: PeerState): { peers: number; of?
 }
 
 /** Drops companions that are gone, and announces this peer to the others. It is called periodically. */
-export function tendBranch(ctx: StepContext): void {
+export function refreshBranch(ctx: StepContext): void {
   const { worker, connected } = ctx.state
   if (worker.apart?.phase !== 'training') return
-  const { companions: known, toldAt } = worker.apart.branch
+  const { companions: known, announcedAt } = worker.apart.branch
   const isAlive = (peer: PeerId) => connected.includes(peer) && ctx.at - known[peer].heardAt <= silenceMs
   const companions = filterKeys(known, isAlive)
   changeBranch(ctx, { companions })
   if (keysOf(companions).length === 0) changeBranch(ctx, { copies: [], exchange: { phase: 'done' } })
-  if (toldAt === null || ctx.at - toldAt >= doubtMs) announce(ctx)
+  if (announcedAt === null || ctx.at - announcedAt >= unresponsiveMs) announce(ctx)
   fetchIfDue(ctx)
 }
 
@@ -45,7 +45,7 @@ function announce(ctx: StepContext): void {
   const { worker, connected } = ctx.state
   const message: Branching = { type: 'branching', copies: worker.apart?.branch.copies ?? [], through: null }
   for (const peer of connected) send(ctx, peer, message)
-  changeBranch(ctx, { toldAt: ctx.at })
+  changeBranch(ctx, { announcedAt: ctx.at })
 }
 
 /**
@@ -118,7 +118,7 @@ export function onCopyFetched(ctx: StepContext, hash: Hash, problem: string | nu
  * Decides whether the next round begins with an average, and whether it ends with a new copy. No copy is made while an
  * exchange is in progress, because overlapping averages would correct the same difference twice, and oscillate.
  */
-export function exchangeOf(
+export function planExchange(
   self: PeerId,
   { branch: { companions, copies, exchange }, trained }: WorkApart,
 ): Pick<EffectOf<'train-apart'>, 'trained' | 'mix' | 'copy' | 'keep'> {
@@ -131,7 +131,7 @@ export function exchangeOf(
   const mix = {
     own: own.hash,
     theirs: theirs.hash,
-    weight: shareOf(stepsAhead(theirs, own), stepsAhead(own, theirs)),
+    weight: averagingWeight(stepsAhead(theirs, own), stepsAhead(own, theirs)),
   }
   const others = unionOfStints(trained.others ?? [], theirs.stints).filter(({ peer }) => peer !== self)
   return { trained: { ...trained, ran: Math.max(trained.ran, theirs.ran), others }, keep, mix, copy: true }

@@ -9,7 +9,7 @@ import { sum } from '../../../base/statistics.js'
 import { scheduledRate } from '../../inner/learning-rate.js'
 import { mergeBatches, mergeChoices } from '../../outer/apart.js'
 import { deadlineMs, silenceMs, slowestTransferMs, steadyMs } from '../deadlines.js'
-import { implausible } from '../leading/plausible.js'
+import { normProblem } from '../leading/plausible.js'
 import { propose } from '../leading/proposals.js'
 import { overheadsOf, speedsMeasured } from '../leading/round-times.js'
 import type { ApplyEntry, Assignment } from '../ledger/entries.js'
@@ -27,19 +27,21 @@ export function turnProblem(worker: PeerId, { members }: LedgerState, { run }: P
 }
 
 /** Queues a worker that asks for a merge turn. It gets no further rounds until it has had its turn. */
-export function noteReturning(ctx: StepContext, worker: PeerId): void {
+export function queueMergeTurn(ctx: StepContext, worker: PeerId): void {
   const { lead, setup } = ctx.state
   if (
     lead === null ||
-    lead.rounds.returning.includes(worker) ||
-    turnProblem(worker, lead.head, setup) !== null
+    lead.rounds.mergeQueue.includes(worker) ||
+    turnProblem(worker, lead.proposed, setup) !== null
   )
     return
-  changeRounds(ctx, { returning: [...lead.rounds.returning, worker], returnedAt: ctx.at })
+  changeRounds(ctx, { mergeQueue: [...lead.rounds.mergeQueue, worker], mergeRequestedAt: ctx.at })
 }
 
 export function endTurn(ctx: StepContext, worker: PeerId): void {
-  changeRounds(ctx, { returning: ctx.state.lead?.rounds.returning.filter((other) => other !== worker) ?? [] })
+  changeRounds(ctx, {
+    mergeQueue: ctx.state.lead?.rounds.mergeQueue.filter((other) => other !== worker) ?? [],
+  })
 }
 
 const isTurnOpen = ({ open }: LedgerState): boolean => open.some(({ merge }) => merge !== undefined)
@@ -49,37 +51,37 @@ const isTurnOpen = ({ open }: LedgerState): boolean => open.some(({ merge }) => 
  */
 export function awaitsMerges({ state: { lead }, at }: StepContext): boolean {
   if (lead === null) return false
-  const { head } = lead
-  const { returning, returnedAt } = lead.rounds
-  if (returnedAt !== null && at - returnedAt < steadyMs) return true
-  return isTurnOpen(head) || returning.some((worker) => head.members.get(worker)?.present)
+  const { proposed } = lead
+  const { mergeQueue, mergeRequestedAt } = lead.rounds
+  if (mergeRequestedAt !== null && at - mergeRequestedAt < steadyMs) return true
+  return isTurnOpen(proposed) || mergeQueue.some((worker) => proposed.members.get(worker)?.present)
 }
 
 /** Gives the next waiting worker its turn, unless a turn is open. The caller makes sure that this leader may assign. */
 export function giveTurnIfDue(ctx: StepContext): void {
   const { lead, replica, setup } = ctx.state
   if (lead === null || replica === null) return
-  const { head } = lead
-  if (isTurnOpen(head) || replica.applied < head.version) return
-  const worker = lead.rounds.returning.find(
-    (id) => head.members.get(id)?.present && openAssignmentsOf(head, id).length === 0,
+  const { proposed } = lead
+  if (isTurnOpen(proposed) || replica.applied < proposed.version) return
+  const worker = lead.rounds.mergeQueue.find(
+    (id) => proposed.members.get(id)?.present && openAssignmentsOf(proposed, id).length === 0,
   )
   if (worker === undefined) return
   const expected = {
     // Each validation batch is budgeted as a training step, which takes at least as long.
     steps: mergeChoices.length * mergeBatches(setup.run),
-    speeds: speedsMeasured(memberOf(head, worker)),
+    speeds: speedsMeasured(memberOf(proposed, worker)),
     overheads: overheadsOf(lead, worker),
     transferMs: silenceMs + 2 * slowestTransferMs(setup.parameters),
     failures: 0,
   }
-  const id = assignmentId(head.index + 1)
+  const id = assignmentId(proposed.index + 1)
   const assignment: Assignment = {
     ...{ id, worker, after: null, base: replica.applied, baseDigest: replica.digest },
     ...{ shard: 0, position: 0, steps: 0, deadlineMs: deadlineMs(expected) },
-    merge: { ran: head.steps, merged: head.merged ?? [] },
+    merge: { ran: proposed.steps, merged: proposed.merged ?? [] },
   }
-  propose(ctx, { kind: 'assign', assignment, speed: null, fastest: null, window: head.window })
+  propose(ctx, { kind: 'assign', assignment, speed: null, fastest: null, window: proposed.window })
   changeTimes(ctx, { assignedAt: lead.times.assignedAt.set(id, ctx.at) })
 }
 
@@ -87,19 +89,20 @@ export function giveTurnIfDue(ctx: StepContext): void {
 export function mergeProblem(
   { norm, apart }: Manifest,
   assignment: Assignment,
-  head: LedgerState,
+  proposed: LedgerState,
   setup: PeerSetup,
 ): string | null {
   if (assignment.merge === undefined) return 'it merges a model, but a round was assigned'
   if (apart === undefined) return 'it is a round, but a merge was assigned'
-  const all = stepsBeyond(stintsOf(assignment.worker, apart)) + Math.max(0, head.steps - apart.ran)
-  const rate = head.tuned?.tuning.innerRate ?? highestRate(assignment, [apart.ran, apart.ran + all], setup)
+  const all = stepsBeyond(stintsOf(assignment.worker, apart)) + Math.max(0, proposed.steps - apart.ran)
+  const rate =
+    proposed.tuned?.tuning.innerRate ?? highestRate(assignment, [apart.ran, apart.ran + all], setup)
   const reach = all * rate
-  return implausible({ norm, reach }, { ...assignment, steps: all }, head, setup)
+  return normProblem({ norm, reach }, { ...assignment, steps: all }, proposed, setup)
 }
 
 /** What the ledger records of a merge. */
-export function mergedBy(
+export function mergeRecord(
   worker: PeerId,
   apart: NonNullable<Manifest['apart']>,
   { merged }: LedgerState,

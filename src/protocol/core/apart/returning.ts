@@ -5,10 +5,10 @@
 
 import type { AssignmentId, Version } from '../../../base/ids.js'
 import { settlingRounds } from '../../outer/apart.js'
-import { passIn, ruleOf, stopReason } from '../leading/stop.js'
+import { currentEpochPlan, currentStopRule, stopReason } from '../leading/stop.js'
 import type { Assignment, MergeTurn, Verdict } from '../ledger/entries.js'
-import type { Manifest, Measured } from '../ledger/manifest.js'
-import { shareOf, stepsBeyond, stintsOf } from '../ledger/stints.js'
+import type { Manifest, MergeEvaluation } from '../ledger/manifest.js'
+import { averagingWeight, stepsBeyond, stintsOf } from '../ledger/stints.js'
 import type { PeerState } from '../state.js'
 import { changeApart, changeWorker, emit, report, type StepContext, warn } from '../step-context.js'
 import { pauseApart } from './training.js'
@@ -40,7 +40,7 @@ export function startMerge(ctx: StepContext, assignment: Assignment, { ran, merg
     return false
   }
   // After a forced recovery, the run may have fewer steps than before.
-  const weight = shareOf(lacking, Math.max(0, ran - apart.ran - (all - lacking)))
+  const weight = averagingWeight(lacking, Math.max(0, ran - apart.ran - (all - lacking)))
   const isEnding = endsSoon(ctx, assignment.base, ran + lacking)
   emit(ctx, { type: 'merge-apart', assignment, apart, weight, isNew, isEnding, speed: worker.speed ?? 0 })
   return true
@@ -59,10 +59,10 @@ function endsSoon(ctx: StepContext, version: Version, steps: number): boolean {
   const aheadMs = settlingRounds * roundMs
   const soon = { elapsedMs: ctx.at - beganAt + aheadMs, date: ctx.date + aheadMs }
   return (
-    stopReason(ruleOf(ctx), {
+    stopReason(currentStopRule(ctx), {
       ledger,
       tokensPerStep,
-      pass: passIn(ctx.state),
+      epochPlan: currentEpochPlan(ctx.state),
       loss: null,
       ...soon,
     }) !== null
@@ -89,7 +89,7 @@ export function onMergeJudged(
  *
  * @param measured null if another peer had already merged the branch's model
  */
-export function endApart(ctx: StepContext, measured: Measured | null): void {
+export function endApart(ctx: StepContext, measured: MergeEvaluation | null): void {
   const { worker, setup } = ctx.state
   if (worker.apart === null) return
   const { trained } = worker.apart

@@ -38,10 +38,10 @@ export interface Branch {
     | { readonly phase: 'done' | 'offered' }
     | { readonly phase: 'fetching' | 'fetched'; readonly theirs: Copy }
   /** When this peer last announced itself to the others; null if it has not yet. */
-  readonly toldAt: number | null
+  readonly announcedAt: number | null
 }
 
-export const noBranch: Branch = { companions: {}, copies: [], exchange: { phase: 'done' }, toldAt: null }
+export const noBranch: Branch = { companions: {}, copies: [], exchange: { phase: 'done' }, announcedAt: null }
 
 /** A weighted average of two copies. Its difference from `own` is added to the model, which has trained on since. */
 export interface Mix {

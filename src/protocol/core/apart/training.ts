@@ -12,15 +12,15 @@ import { draw, probabilities } from '../../outer/shard-sampling.js'
 import type { Round } from '../../ports/trainer.js'
 import { horizonOf } from '../../recipe/horizon.js'
 import { leastSteps } from '../../recipe/site-shares.js'
-import { innerRate, lengthOf, rateFactorOf, ratesBetween } from '../../recipe/tuning.js'
+import { innerRate, rateFactorOf, ratesBetween, runLengthInSteps } from '../../recipe/tuning.js'
 import { apartMs } from '../deadlines.js'
 import type { NewEvent } from '../events.js'
-import { passIn, ruleOf, stopReason, timeLimitOf } from '../leading/stop.js'
+import { currentEpochPlan, currentStopRule, stopReason, timeLimitOf } from '../leading/stop.js'
 import { siteOf } from '../ledger/ledger.js'
 import { type Apart, stepsBeyond } from '../ledger/stints.js'
 import type { PeerSetup, PeerState } from '../state.js'
 import { changeApart, changeWorker, emit, report, type StepContext, warn } from '../step-context.js'
-import { branchSize, exchangeOf, offerCopy, tendBranch } from './branch.js'
+import { branchSize, offerCopy, planExchange, refreshBranch } from './branch.js'
 import { noBranch, type TrainedApart } from './state.js'
 
 /** Sets up the state for training without a leader, either afresh or from what was saved before a restart. */
@@ -37,7 +37,7 @@ export function trainApartIfDue(ctx: StepContext): void {
     worker: { apart },
     setup,
   } = ctx.state
-  if (apart?.phase !== 'standing') return tendBranch(ctx)
+  if (apart?.phase !== 'standing') return refreshBranch(ctx)
   const { trained } = apart
   const reason = reasonToStop(ctx, trained)
   if (reason !== null) return stopApart(ctx, reason)
@@ -48,9 +48,9 @@ export function trainApartIfDue(ctx: StepContext): void {
     type: 'train-apart',
     from,
     round: withPlan(ctx, nextRound(setup, trained), trained),
-    ...exchangeOf(setup.self.id, apart),
+    ...planExchange(setup.self.id, apart),
   })
-  tendBranch(ctx)
+  refreshBranch(ctx)
 }
 
 function reportProgress(
@@ -73,10 +73,10 @@ function mayTrainApart({ state, at }: StepContext): boolean {
  * The state of the run when this worker lost its leader. A replica takes it from its ledger, other workers
  * from what they last heard.
  */
-function progressAtLeaderLoss({ replica, worker, ran }: PeerState): TrainedApart {
+function progressAtLeaderLoss({ replica, worker, runSteps }: PeerState): TrainedApart {
   const isSound = replica !== null && replica.healing === null
   const since = isSound ? replica.applied : worker.base
-  return { since, ran: replica?.ledger.steps ?? ran, steps: 0, rounds: 0 }
+  return { since, ran: replica?.ledger.steps ?? runSteps, steps: 0, rounds: 0 }
 }
 
 /** The starting point of the first round: the base version, and the worker's own contributions that it lacks. */
@@ -97,9 +97,9 @@ function nextRound({ self, run, shardSizes, scheduleSteps }: PeerSetup, trained:
   const shard = draw(probabilities(shardSizes, none), uniform(order, stream.apart, rounds))
   const share = (ran + steps + stepsBeyond(others)) / sum(scheduleSteps)
   const position = Math.floor(share * scheduleSteps[shard])
-  if (self.home === undefined) return { shard, position, steps: run.localSteps, order }
-  const most = Math.min(run.localSteps, Math.ceil(self.home.passSteps))
-  return { shard: 0, position: steps, steps: Math.max(leastSteps(self.home, run), most), order }
+  if (self.siteDataset === undefined) return { shard, position, steps: run.localSteps, order }
+  const most = Math.min(run.localSteps, Math.ceil(self.siteDataset.passSteps))
+  return { shard: 0, position: steps, steps: Math.max(leastSteps(self.siteDataset, run), most), order }
 }
 
 /** With a recipe, adds the round's learning rates, which decay towards this worker's estimate of the run's end. */
@@ -111,14 +111,14 @@ function withPlan(ctx: StepContext, round: RoundApart, trained: TrainedApart): R
   const reached = progressWithBranch(setup, trained)
   const horizon = horizonOf(
     run,
-    ruleOf(ctx),
-    { ...reached, tokensPerStep, pass: passIn(ctx.state), time: timeLimitOf(ctx) },
+    currentStopRule(ctx),
+    { ...reached, tokensPerStep, epochPlan: currentEpochPlan(ctx.state), time: timeLimitOf(ctx) },
     { versions: 1, steps, ms: worker.speed ? (1000 * steps) / worker.speed : null },
   )
   // These steps read whole batches, so a learning rate that was tuned for a split batch does not apply.
   const tuned = run.inner.split ? undefined : replica?.ledger.tuned
-  const usual = tuned?.tuning.innerRate ?? innerRate(setup, lengthOf(horizon, steps))
-  const peak = usual * rateFactorOf(setup.self.home, setup)
+  const usual = tuned?.tuning.innerRate ?? innerRate(setup, runLengthInSteps(horizon, steps))
+  const peak = usual * rateFactorOf(setup.self.siteDataset, setup)
   const rates = { ...ratesBetween(horizon, [0, 1], peak, run), warmed: reached.steps }
   return { ...round, plan: { intervals: [{ position, steps }], rates } }
 }
@@ -136,21 +136,21 @@ function progressWithBranch({ run }: PeerSetup, { since, ran, steps, rounds, oth
 /**
  * The maximum number of epochs that a site trains without a leader. More would outweigh the sites outside its branch.
  */
-const passesOfHome = 2
+const maxSiteEpochs = 2
 
 /** Returns why no further round may start without a leader, or null. The run's stop rule also applies to a branch. */
 function reasonToStop(ctx: StepContext, trained: TrainedApart): string | null {
   const { setup, beganAt, worker } = ctx.state
-  const { home } = setup.self
+  const { siteDataset } = setup.self
   // If all machines of a site trained, each would expose its own model, and the site's steps would count several times.
   if (siteOf(setup.self) !== setup.self.id) return 'only the first machine of a site trains without one'
-  if (home !== undefined && worker.base === 0 && trained.ran === 0) return 'the run has not begun'
-  if (home !== undefined && trained.steps >= passesOfHome * home.passSteps)
-    return `a site trains for at most ${passesOfHome} epochs without the others`
-  return stopReason(ruleOf(ctx), {
+  if (siteDataset !== undefined && worker.base === 0 && trained.ran === 0) return 'the run has not begun'
+  if (siteDataset !== undefined && trained.steps >= maxSiteEpochs * siteDataset.passSteps)
+    return `a site trains for at most ${maxSiteEpochs} epochs without the others`
+  return stopReason(currentStopRule(ctx), {
     ledger: progressWithBranch(setup, trained),
     tokensPerStep: setup.tokensPerStep,
-    pass: passIn(ctx.state),
+    epochPlan: currentEpochPlan(ctx.state),
     loss: null,
     elapsedMs: ctx.at - beganAt,
     date: ctx.date,

@@ -6,14 +6,14 @@
 // voter has a digest and none has a majority, the run ends.
 
 import type { Hash, PeerId, Version } from '../../../base/ids.js'
-import { doubtMs, silenceMs } from '../deadlines.js'
+import { silenceMs, unresponsiveMs } from '../deadlines.js'
 import type { Inquiry } from '../leader-state.js'
 import { assignIfDue } from '../leading/assigning.js'
 import { nameOf, propose } from '../leading/proposals.js'
 import { allVoters, isMajority } from '../ledger/configuration.js'
 import type { DigestOf, Pulse, VersionReady } from '../messages.js'
-import { announcedOf } from '../state.js'
-import { changeLead, refuse, type StepContext, send, toLeader } from '../step-context.js'
+import { findAnnouncement } from '../state.js'
+import { changeLead, refuse, type StepContext, send, sendToLeader } from '../step-context.js'
 import { stepDown } from '../terms.js'
 import { pulse } from './pulse.js'
 import { recoverFromSnapshot, rememberAnnounced } from './replica.js'
@@ -21,21 +21,21 @@ import { recoverFromSnapshot, rememberAnnounced } from './replica.js'
 /** Digest of the state that this replica computed for a version; null if it has none on record. */
 export function ownStateDigest({ state }: StepContext, version: Version): Hash | null {
   if (state.replica === null || state.replica.healing !== null) return null
-  return state.replica.made.findLast((one) => one.version === version)?.stateDigest ?? null
+  return state.replica.computedVersions.findLast((one) => one.version === version)?.stateDigest ?? null
 }
 
 /** Records the digests that the leader has announced for a version, and compares this replica's state with them. */
 export function onVersionAnnounced(ctx: StepContext, { version, digest, stateDigest }: VersionReady): void {
   rememberAnnounced(ctx, version, digest, stateDigest)
-  compareOwn(ctx, version)
+  reportDigestMismatch(ctx, version)
 }
 
 /** Sends a pulse at once if this replica's digest of a version differs from the leader's, so that an inquiry begins. */
-export function compareOwn(ctx: StepContext, version: Version): void {
+export function reportDigestMismatch(ctx: StepContext, version: Version): void {
   const mine = ownStateDigest(ctx, version)
-  const theirs = announcedOf(ctx.state, version)?.stateDigest
+  const theirs = findAnnouncement(ctx.state, version)?.stateDigest
   if (mine === null || theirs === undefined || mine === theirs || ctx.state.lead !== null) return
-  toLeader(ctx, pulse(ctx.state, -1))
+  sendToLeader(ctx, pulse(ctx.state, -1))
 }
 
 /**
@@ -43,7 +43,7 @@ export function compareOwn(ctx: StepContext, version: Version): void {
  * be wrong itself and would spread the error with its next snapshot. A plain worker cannot cause an inquiry.
  */
 export function compareWithMember(ctx: StepContext, from: PeerId, { held }: Pulse): void {
-  const { lead, epoch, term } = ctx.state
+  const { lead, generation, term } = ctx.state
   if (lead === null || held === null) return
   const mine = ownStateDigest(ctx, held.version)
   if (mine === null) return
@@ -52,9 +52,15 @@ export function compareWithMember(ctx: StepContext, from: PeerId, { held }: Puls
   const reason = `its version ${held.version} has digest ${short(held.stateDigest)} instead of ${short(mine)}`
   refuse(ctx, 'outer state', nameOf(ctx, from), reason)
   const isFromVoter = voters(ctx).includes(from)
-  if (!isFromVoter && lead.head.members.get(from)?.replica !== true) return
-  if (!isFromVoter && lead.confirmed !== null && held.version <= lead.confirmed)
-    return send(ctx, from, { type: 'heal', epoch, term, version: held.version, stateDigest: mine })
+  if (!isFromVoter && lead.proposed.members.get(from)?.replica !== true) return
+  if (!isFromVoter && lead.confirmedVersion !== null && held.version <= lead.confirmedVersion)
+    return send(ctx, from, {
+      type: 'heal',
+      epoch: generation,
+      term,
+      version: held.version,
+      stateDigest: mine,
+    })
   if (isFromVoter && lead.inquiry?.version === held.version) return noteAnswer(ctx, from, held.stateDigest)
   // Only one inquiry runs at a time, and no rounds are assigned meanwhile.
   if (lead.inquiry !== null) return
@@ -73,18 +79,18 @@ function noteAgreement(ctx: StepContext, from: PeerId, version: Version): void {
 
 /** Asks the voters that have not answered yet, or had not computed the version when they were asked. */
 function askPendingVoters(ctx: StepContext): void {
-  const { lead, epoch, term } = ctx.state
+  const { lead, generation, term } = ctx.state
   const inquiry = lead?.inquiry
   if (inquiry == null) return
   for (const voter of voters(ctx))
     if (inquiry.answers[voter] == null)
-      send(ctx, voter, { type: 'want-digest', epoch, term, version: inquiry.version })
+      send(ctx, voter, { type: 'want-digest', epoch: generation, term, version: inquiry.version })
 }
 
 /** Whether an inquiry has timed out. The timeout is longer while some voter has not answered at all. */
 function isOverdue(ctx: StepContext, { answers, since }: Inquiry): boolean {
   const allHaveAnswered = voters(ctx).every((voter) => answers[voter] !== undefined)
-  return ctx.at - since >= (allHaveAnswered ? doubtMs : silenceMs)
+  return ctx.at - since >= (allHaveAnswered ? unresponsiveMs : silenceMs)
 }
 
 /**
@@ -112,8 +118,14 @@ export function repeatInquiry(ctx: StepContext): void {
 }
 
 export function onWantDigest(ctx: StepContext, from: PeerId, version: Version): void {
-  const { epoch, term } = ctx.state
-  send(ctx, from, { type: 'digest-of', epoch, term, version, stateDigest: ownStateDigest(ctx, version) })
+  const { generation, term } = ctx.state
+  send(ctx, from, {
+    type: 'digest-of',
+    epoch: generation,
+    term,
+    version,
+    stateDigest: ownStateDigest(ctx, version),
+  })
 }
 
 export function onDigestOf(ctx: StepContext, from: PeerId, { version, stateDigest }: DigestOf): void {
@@ -145,19 +157,19 @@ function decideInquiry(ctx: StepContext): void {
   )
   const reason = `no majority of the voters agrees on version ${version}: ${held.join(', ')}`
   refuse(ctx, `version ${version}`, setup.self.name, reason)
-  if (lead?.head.finished === null) propose(ctx, { kind: 'finish', reason, ok: false })
+  if (lead?.proposed.finished === null) propose(ctx, { kind: 'finish', reason, ok: false })
 }
 
 /** Makes every replica that answered with another digest than the majority's recover, including the leader. */
 function resolveInquiry(ctx: StepContext, inquiry: Inquiry, majorityDigest: Hash): void {
-  const { setup, epoch, term } = ctx.state
+  const { setup, generation, term } = ctx.state
   const { version, answers } = inquiry
   changeLead(ctx, { inquiry: null })
   for (const [peer, digest] of Object.entries(answers) as [PeerId, Hash | null][])
     if (digest !== null && digest !== majorityDigest && peer !== setup.self.id)
-      send(ctx, peer, { type: 'heal', epoch, term, version, stateDigest: majorityDigest })
+      send(ctx, peer, { type: 'heal', epoch: generation, term, version, stateDigest: majorityDigest })
   if (answers[setup.self.id] === majorityDigest) {
-    changeLead(ctx, { confirmed: version })
+    changeLead(ctx, { confirmedVersion: version })
     return assignIfDue(ctx)
   }
   const reason = `version ${version} differs from that of the majority (${namesWithDigest(ctx, inquiry, majorityDigest)})`

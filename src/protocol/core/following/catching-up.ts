@@ -59,8 +59,8 @@ export function isNeededToCatchUp(ctx: StepContext, oldest: readonly Entry[]): b
   if (lead === null || replica === null) return false
   const { index: base } = replica.base
   const isNeeded = Object.values(lead.progress).some(
-    ({ beat, steadySince, match, catchingUp }) =>
-      ctx.at - Math.max(beat, steadySince) < silenceMs &&
+    ({ answeredBeatAt, steadySince, match, catchingUp }) =>
+      ctx.at - Math.max(answeredBeatAt, steadySince) < silenceMs &&
       match < base + oldest.length &&
       (catchingUp !== null || match >= base),
   )

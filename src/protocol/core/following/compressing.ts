@@ -6,7 +6,7 @@ import { fragmentCount } from '../../outer/fragments.js'
 import { codecsOf } from '../../vectors/codec.js'
 import { fragmentAt, lengthOf } from '../../vectors/fragments.js'
 import type { ApplyEntry, Assignment } from '../ledger/entries.js'
-import type { Pending } from '../state.js'
+import type { OwnContribution } from '../state.js'
 import { changeWorker, report, type StepContext } from '../step-context.js'
 
 /** Chooses the codec for the round that is about to start. */
@@ -32,7 +32,7 @@ export function codecFor(
 }
 
 /** Records the time from publishing a contribution to its verdict, from which the link's speed is estimated. */
-export function measureTransfer(ctx: StepContext, { manifest, publishedAt }: Pending): void {
+export function measureTransfer(ctx: StepContext, { manifest, publishedAt }: OwnContribution): void {
   if (publishedAt === null) return
   const transfer = { bytes: manifest.bytes, ms: ctx.at - publishedAt }
   changeWorker(ctx, { transfers: [...ctx.state.worker.transfers, transfer].slice(-transfersKept) })

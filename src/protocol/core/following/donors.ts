@@ -3,7 +3,7 @@
 import { indexOf, type PeerId } from '../../../base/ids.js'
 import { uniform } from '../../../base/random.js'
 import type { EffectOf } from '../events.js'
-import { turnOf } from '../ledger/crowd.js'
+import { bucketOf } from '../ledger/crowd.js'
 import type { Assignment } from '../ledger/entries.js'
 import { presentReplicas } from '../ledger/ledger.js'
 import type { StepContext } from '../step-context.js'
@@ -38,9 +38,9 @@ export function neighboursFor(
 }
 
 /** The donors of the final model. All workers fetch it at once, so in a crowd they begin with different replicas. */
-export function holdersOfModel(ctx: StepContext): readonly PeerId[] {
+export function modelDonors(ctx: StepContext): readonly PeerId[] {
   const { worker, setup } = ctx.state
   const donors = donorsOf(ctx, null)
-  const first = worker.inCrowd ? turnOf(setup.self.id, donors.length) : 0
+  const first = worker.inCrowd ? bucketOf(setup.self.id, donors.length) : 0
   return [...donors.slice(first), ...donors.slice(0, first)]
 }

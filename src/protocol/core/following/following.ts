@@ -152,5 +152,5 @@ export function commitUpTo(ctx: StepContext, commit: Index): readonly Entry[] {
 }
 
 function acknowledgement({ state }: StepContext, ok: boolean, index: Index): Appended {
-  return { type: 'appended', epoch: state.epoch, term: state.term, ok, index }
+  return { type: 'appended', epoch: state.generation, term: state.term, ok, index }
 }

@@ -39,8 +39,8 @@ export function acceptFromLeader(ctx: StepContext, from: PeerId, message: Leader
     if (message.type === 'heartbeat' && !mayLead(ctx, from)) askWhoLeads(ctx)
     return false
   }
-  if (message.epoch > state.epoch) {
-    enterEpoch(ctx, from, message)
+  if (message.epoch > state.generation) {
+    enterGeneration(ctx, from, message)
     // The message was meant for the replica that this peer has just discarded, so the peer has to join again first.
     if (state.replica !== null) return false
   }
@@ -50,13 +50,15 @@ export function acceptFromLeader(ctx: StepContext, from: PeerId, message: Leader
     beginTerm(ctx, message.term)
     persistTerm(ctx)
   }
-  if (ctx.state.leader !== from) change(ctx, { leader: from, campaign: null, gaps: [] })
+  if (ctx.state.leader !== from) change(ctx, { leader: from, campaign: null, heartbeatGaps: [] })
   const gap = ctx.at - ctx.state.heardLeaderAt
-  const gaps =
-    message.type === 'heartbeat' && !isNewLeader ? [...ctx.state.gaps, gap].slice(-gapsKept) : ctx.state.gaps
+  const heartbeatGaps =
+    message.type === 'heartbeat' && !isNewLeader
+      ? [...ctx.state.heartbeatGaps, gap].slice(-gapsKept)
+      : ctx.state.heartbeatGaps
   // Gossip also reaches evicted peers, so it must not reset the timeout after which they ask to join again.
   const isGossip = message.type === 'entries' || message.type === 'version'
-  if (isNewLeader || !isGossip) change(ctx, { heardLeaderAt: ctx.at, gaps })
+  if (isNewLeader || !isGossip) change(ctx, { heardLeaderAt: ctx.at, heartbeatGaps })
   // A message that was in transit when the connection closed does not prove that the leader is still alive.
   if (state.connected.includes(from)) restartElectionTimer(ctx)
   if (!isNewLeader) return true
@@ -79,27 +81,37 @@ function askWhoLeads(ctx: StepContext): void {
  * refusing that leader for as long as the other voters follow it.
  */
 function reportNewerTerm(ctx: StepContext, to: PeerId, message: LeaderMessage): void {
-  const { epoch, term, replica, setup } = ctx.state
-  if (message.epoch !== epoch || message.term >= term || replica === null) return
+  const { generation, term, replica, setup } = ctx.state
+  if (message.epoch !== generation || message.term >= term || replica === null) return
   if (!isVoter(replica.configuration, setup.self.id) || !isVoter(replica.configuration, to)) return
-  send(ctx, to, { type: 'appended', epoch, term, ok: false, index: replica.matched })
+  send(ctx, to, { type: 'appended', epoch: generation, term, ok: false, index: replica.matched })
 }
 
 /** Returns why the sender cannot be the current leader, or null if it can. */
-function leaderProblem(ctx: StepContext, from: PeerId, { epoch, term }: LeaderMessage): string | null {
+function leaderProblem(
+  ctx: StepContext,
+  from: PeerId,
+  { epoch: generation, term }: LeaderMessage,
+): string | null {
   const { state } = ctx
-  if (epoch < state.epoch) return `generation ${epoch} ended with a forced recovery`
-  if (epoch === state.epoch && term < state.term) return `term ${term} is over; term ${state.term} has begun`
-  if (epoch === state.epoch && term === state.term && state.leader !== null && state.leader !== from)
+  if (generation < state.generation) return `generation ${generation} ended with a forced recovery`
+  if (generation === state.generation && term < state.term)
+    return `term ${term} is over; term ${state.term} has begun`
+  if (
+    generation === state.generation &&
+    term === state.term &&
+    state.leader !== null &&
+    state.leader !== from
+  )
     return 'it is not the leader'
   if (!mayLead(ctx, from)) return 'it is not a voter'
-  const isForgotten = epoch === state.epoch && term === state.term && state.leader === null
+  const isForgotten = generation === state.generation && term === state.term && state.leader === null
   return isForgotten && (loggedLeader(state) ?? from) !== from ? 'it is not the leader' : null
 }
 
 /** The leader of the current term according to the log, which outlasts a restart or a long silence. */
-function loggedLeader({ replica, epoch, term }: PeerState): PeerId | null {
-  if (replica === null || replica.configuration.epoch !== epoch) return null
+function loggedLeader({ replica, generation, term }: PeerState): PeerId | null {
+  if (replica === null || replica.configuration.epoch !== generation) return null
   const first = replica.log.findLast((entry) => entry.kind === 'no-op') ?? replica.ledger
   return first.term === term ? first.leader : null
 }
@@ -109,17 +121,18 @@ function loggedLeader({ replica, epoch, term }: PeerState): PeerId | null {
  * peers now ignore its term, so it has to give that term up before it can accept the leader's answer.
  */
 function isStuckInDeadTerm(ctx: StepContext, from: PeerId, message: LeaderMessage): boolean {
-  const { replica, epoch, term, lead, heardLeaderAt } = ctx.state
+  const { replica, generation, term, lead, heardLeaderAt } = ctx.state
   const isReplaced = message.type === 'turned-away' || (message.type === 'welcome' && !message.replica)
   if (!isReplaced || replica === null || lead !== null) return false
-  if (message.epoch !== epoch || message.term >= term || ctx.at - heardLeaderAt <= silenceMs) return false
+  if (message.epoch !== generation || message.term >= term || ctx.at - heardLeaderAt <= silenceMs)
+    return false
   return message.term >= replica.ledger.term && mayLead(ctx, from)
 }
 
 /** Moves to a later recovery generation. A replica discards its log, which may contradict the recovered run's. */
-function enterEpoch(ctx: StepContext, from: PeerId, { epoch, term }: LeaderMessage): void {
+function enterGeneration(ctx: StepContext, from: PeerId, { epoch: generation, term }: LeaderMessage): void {
   const { replica } = ctx.state
-  change(ctx, { epoch, term, vote: null, leader: from, campaign: null, lead: null })
+  change(ctx, { generation, term, vote: null, leader: from, campaign: null, lead: null })
   if (replica !== null)
     abandonReplica(
       ctx,

@@ -8,7 +8,7 @@ import { successorOf, transferLeadership } from '../leading/leadership-transfer.
 import { isIndispensable, isMajority, isVoter } from '../ledger/configuration.js'
 import { presentReplicas } from '../ledger/ledger.js'
 import type { ModelReady, VersionReady } from '../messages.js'
-import { change, emit, type StepContext, toLeader } from '../step-context.js'
+import { change, emit, type StepContext, sendToLeader } from '../step-context.js'
 import { isElectable } from '../terms.js'
 import { fetchNewestModel, hasNewestModel } from './newest.js'
 import { stopWork } from './worker.js'
@@ -33,7 +33,7 @@ export function onStopRequested(ctx: StepContext, together: boolean, reason = de
   const hasDuties = isElectable(ctx.state) || !hasNewestModel(ctx.state)
   const mustWait = ctx.state.lead === null ? hasDuties && hasLeader(ctx) : successor !== null
   change(ctx, { leaving: reason })
-  if (ctx.state.lead === null) toLeader(ctx, { type: 'leave', reason })
+  if (ctx.state.lead === null) sendToLeader(ctx, { type: 'leave', reason })
   else if (successor !== null) transferLeadership(ctx, successor, reason)
   if (!mustWait) return leave(ctx)
   emit(ctx, { type: 'set-timer', name: 'leaving', afterMs: isVoteNeeded(ctx) ? silenceMs : leavingMs })
@@ -47,7 +47,7 @@ const isVoteNeeded = ({ state: { replica, setup, connected } }: StepContext): bo
 function canHandOver({ state: { replica, lead, connected, setup, finishing } }: StepContext): boolean {
   if (replica === null || finishing !== null) return false
   if (!isMajority(replica.configuration, [...connected, setup.self.id])) return false
-  return presentReplicas(lead?.head ?? replica.ledger).some(({ id }) => connected.includes(id))
+  return presentReplicas(lead?.proposed ?? replica.ledger).some(({ id }) => connected.includes(id))
 }
 
 /** Ends a leaving peer that has neither a leader to wait for nor a replica to hand over to. */
@@ -79,7 +79,7 @@ export function leaveIfFree(ctx: StepContext): void {
 export function announceLeaving(ctx: StepContext): void {
   const { leaving, replica, setup } = ctx.state
   if (!leaving) return
-  toLeader(ctx, { type: 'leave', reason: leaving })
+  sendToLeader(ctx, { type: 'leave', reason: leaving })
   if (replica === null || isVoter(replica.configuration, setup.self.id)) return
   // This replica has no vote to hand over. Only voters are told of their eviction, so it does not wait for that.
   emit(ctx, { type: 'set-timer', name: 'leaving', afterMs: hasNewestModel(ctx.state) ? 0 : leavingMs })

@@ -17,7 +17,7 @@ import { beginFinish, concludeIfReady } from '../leading/conclusion.js'
 import { reportConnections } from '../leading/connectivity.js'
 import { nameOf } from '../leading/proposals.js'
 import { requestRevocation } from '../leading/revoking.js'
-import { askForRule, dropRule } from '../leading/stop.js'
+import { dropRequestedStopRule, requestStopRule } from '../leading/stop.js'
 import { applyEntry } from '../ledger/apply-entry.js'
 import { isMajority, isVoter } from '../ledger/configuration.js'
 import type { Entry } from '../ledger/entries.js'
@@ -25,14 +25,14 @@ import { type LedgerState, revocationOf } from '../ledger/ledger.js'
 import { entriesFrom, lastPoint } from '../ledger/log.js'
 import type { Address, Append, Entries, Heartbeat, Join, Redirect, Welcome } from '../messages.js'
 import type { PeerState, Replica } from '../state.js'
-import { change, emit, refuse, type StepContext, send, toLeader, warn } from '../step-context.js'
+import { change, emit, refuse, type StepContext, send, sendToLeader, warn } from '../step-context.js'
 import { forgetTerm, mayLead, persistTerm, restartElectionTimer } from '../terms.js'
 import { validateIfDue } from '../validation/measuring.js'
 import { dialReplicas } from './dialing.js'
 import { donorsOf } from './donors.js'
 import { commitUpTo, onAppend } from './following.js'
 import { assignmentsOf, pulse } from './pulse.js'
-import { fetchSnapshot, installSnapshot, logEnd, startNextStep } from './replica.js'
+import { fetchSnapshot, installSnapshot, logEnd, startNextOuterStep } from './replica.js'
 import { subscribeAsReplica } from './subscriptions.js'
 import { getBaseVersion, rejoinIfEvicted, workerOnEntry } from './worker.js'
 
@@ -70,7 +70,7 @@ function peersToAsk({ state, at }: StepContext): readonly PeerId[] {
 }
 
 /** Joins again after this peer's addresses have changed, because other peers learn addresses from `admit` entries. */
-export function onMoved(ctx: StepContext, addresses: readonly string[]): void {
+export function onAddressesChanged(ctx: StepContext, addresses: readonly string[]): void {
   const { setup } = ctx.state
   change(ctx, { setup: { ...setup, self: { ...setup.self, addresses } }, joined: false })
   askToJoin(ctx)
@@ -78,7 +78,7 @@ export function onMoved(ctx: StepContext, addresses: readonly string[]): void {
 
 function joinMessage(state: PeerState): Join {
   const { setup, worker, replica } = state
-  const { name, cluster, role, addresses, home, through = null } = setup.self
+  const { name, cluster, role, addresses, siteDataset, through = null } = setup.self
   const holding = assignmentsOf(state)
   // A replica with unusable vectors reports no log, so that the leader offers it a snapshot.
   const log = replica?.healing == null ? logEnd(state) : null
@@ -93,7 +93,7 @@ function joinMessage(state: PeerState): Join {
     log,
     addresses,
     through,
-    ...(home && { home }),
+    ...(siteDataset && { home: siteDataset }),
     ...turnRequest(state),
   }
 }
@@ -102,7 +102,7 @@ function joinMessage(state: PeerState): Join {
  * Handles the rejoin timer. A leader that has been silent for `silenceMs` is gone or has evicted this peer, so the peer
  * asks to join again, and may begin to train without a leader.
  */
-export function watchLeader(ctx: StepContext): void {
+export function onRejoinTimer(ctx: StepContext): void {
   const { joined, lead, leader, heardLeaderAt } = ctx.state
   if (lead !== null) return
   change(ctx, { referredTo: null })
@@ -151,10 +151,10 @@ function joinFromScratch(ctx: StepContext, stranger: PeerId): void {
 export function onRedirect(
   ctx: StepContext,
   from: PeerId,
-  { epoch, term, leader, replicas }: Redirect,
+  { epoch: generation, term, leader, replicas }: Redirect,
 ): void {
   const { state } = ctx
-  if (state.joined || state.lead !== null || epoch < state.epoch) return
+  if (state.joined || state.lead !== null || generation < state.generation) return
   dialReplicas(ctx, replicas)
   const knowsSomebody = state.replica !== null || state.replicas.length > 0
   if (knowsSomebody && mayLead(ctx, from)) learnReplicas(ctx, replicas, leader !== null && term >= state.term)
@@ -180,7 +180,7 @@ function isVouchedFor({ state, at }: StepContext, claimant: PeerId, witness: Pee
   const { replica, unverifiedLeader, heardLeaderAt } = state
   if (replica === null || claimant !== unverifiedLeader || claimant === witness) return false
   if (at - heardLeaderAt <= silenceMs) return false
-  const ledger = wholeLedger(replica)
+  const ledger = ledgerWithUncommitted(replica)
   return [claimant, witness].every((id) => {
     const member = ledger.members.get(id)
     return member !== undefined && member.role !== 'worker' && revocationOf(ledger, id, null) === undefined
@@ -195,15 +195,15 @@ function isVouchedFor({ state, at }: StepContext, claimant: PeerId, witness: Pee
 export function trustIfCertified(
   ctx: StepContext,
   from: PeerId,
-  { epoch, term, through, replicas }: Welcome,
+  { epoch: generation, term, through, replicas }: Welcome,
 ): void {
   const { replica, lead, heardLeaderAt, connected, setup } = ctx.state
   if (replica === null || lead !== null || ctx.at - heardLeaderAt <= unwitnessedMs || mayLead(ctx, from))
     return
   if (through === undefined || through?.limits?.role === 'worker') return
   if (isMajority(replica.configuration, [...connected, setup.self.id])) return
-  const ledger = wholeLedger(replica)
-  const isLater = epoch === ctx.state.epoch ? term > ledger.term : epoch > ctx.state.epoch
+  const ledger = ledgerWithUncommitted(replica)
+  const isLater = generation === ctx.state.generation ? term > ledger.term : generation > ctx.state.generation
   if (
     !isLater ||
     ledger.members.get(from)?.role === 'worker' ||
@@ -217,7 +217,7 @@ export function trustIfCertified(
 }
 
 /** The ledger state after the whole log, including entries that are not known to be committed, as after a restart. */
-export const wholeLedger = (replica: Replica): LedgerState =>
+export const ledgerWithUncommitted = (replica: Replica): LedgerState =>
   entriesFrom(replica, replica.ledger.index + 1).reduce(applyEntry, replica.ledger)
 
 /**
@@ -276,7 +276,7 @@ export function continueAsWorker(ctx: StepContext): void {
 /** Stops acting as a replica. The log stays on disk: a voter that abstains is safe, but one that forgets is not. */
 export function giveUpReplica(ctx: StepContext): void {
   change(ctx, { replica: null, installing: false })
-  dropRule(ctx)
+  dropRequestedStopRule(ctx)
 }
 
 /** Whether this replica's state is usable, and either has reached `version` or can catch up from the leader's log. */
@@ -291,13 +291,13 @@ const needsNoSnapshot = (
 
 /** Tells the leader where this log ends, so that it sends what follows. */
 function reportLogEnd(ctx: StepContext): void {
-  const { replica, epoch, term } = ctx.state
+  const { replica, generation, term } = ctx.state
   if (replica === null) return
-  toLeader(ctx, { type: 'appended', epoch, term, ok: false, index: lastPoint(replica).index })
+  sendToLeader(ctx, { type: 'appended', epoch: generation, term, ok: false, index: lastPoint(replica).index })
 }
 
 export function onHeartbeat(ctx: StepContext, from: PeerId, heartbeat: Heartbeat): void {
-  change(ctx, { beganAt: ctx.at - heartbeat.elapsedMs, ran: heartbeat.steps ?? ctx.state.ran })
+  change(ctx, { beganAt: ctx.at - heartbeat.elapsedMs, runSteps: heartbeat.steps ?? ctx.state.runSteps })
   const { joined, replica, replicasAt } = ctx.state
   if (replica !== null) handleCommittedEntries(ctx, commitUpTo(ctx, heartbeat.index))
   // A worker that does not know all replicas asks for them, as one of them may be the next leader.
@@ -309,7 +309,7 @@ export function onHeartbeat(ctx: StepContext, from: PeerId, heartbeat: Heartbeat
     send(ctx, from, pulse(ctx.state, heartbeat.beat))
   resetApartIfUnused(ctx)
   requestRevocation(ctx)
-  askForRule(ctx)
+  requestStopRule(ctx)
   reportConnections(ctx)
 }
 
@@ -350,7 +350,7 @@ function fetchPendingReport(ctx: StepContext, { parent }: LedgerState): void {
 export function onSnapshotFailed(ctx: StepContext, reason: string): void {
   warn(ctx, `Could not fetch the leader's snapshot: ${reason}. Trying again.`)
   change(ctx, { installing: false, joined: false })
-  startNextStep(ctx)
+  startNextOuterStep(ctx)
   emit(ctx, { type: 'set-timer', name: 'rejoin', afterMs: heartbeatMs })
   concludeIfReady(ctx)
 }

@@ -8,9 +8,9 @@ import type { Model } from '../events.js'
 import type { MergeEntry } from '../ledger/entries.js'
 import { presentMembers } from '../ledger/ledger.js'
 import type { ModelReady, VersionReady } from '../messages.js'
-import type { Newest, PeerSetup, PeerState, Replica } from '../state.js'
+import type { ModelDownload, PeerSetup, PeerState, Replica } from '../state.js'
 import { change, emit, report, type StepContext, send, warn } from '../step-context.js'
-import { holdersOfModel } from './donors.js'
+import { modelDonors } from './donors.js'
 
 /**
  * Between two downloads of the upper swarm's model, a worker waits this many times as long as the last one took. So
@@ -19,7 +19,8 @@ import { holdersOfModel } from './donors.js'
 const fetchPauseFactor = 19
 
 /** Whether this is a cluster's speaker in the upper swarm. It ends before the cluster, and hands it the final model. */
-export const isCluster = ({ isUpper, self }: PeerSetup): boolean => isUpper === true && self.role === 'worker'
+export const isClusterSpeaker = ({ isUpper, self }: PeerSetup): boolean =>
+  isUpper === true && self.role === 'worker'
 
 const isInCluster = ({ setup }: PeerState): boolean => setup.run.hierarchy !== undefined
 
@@ -29,7 +30,7 @@ const isInCluster = ({ setup }: PeerState): boolean => setup.run.hierarchy !== u
  */
 function needsNoModel(state: PeerState): boolean {
   if (isInCluster(state)) return state.lead !== null
-  return state.replica !== null || (state.setup.isUpper === true && !isCluster(state.setup))
+  return state.replica !== null || (state.setup.isUpper === true && !isClusterSpeaker(state.setup))
 }
 
 /** Whether there is nothing left to fetch, because the model has arrived or is unavailable. */
@@ -59,24 +60,25 @@ export function announceFinalModel(ctx: StepContext, to: PeerId): void {
  * does not wait for a version still being computed.
  */
 export function announceCurrentModel(ctx: StepContext, to: PeerId): void {
-  const { lead, replica, epoch } = ctx.state
+  const { lead, replica, generation } = ctx.state
   if (lead === null || replica === null) return
   if (isInCluster(ctx.state)) return sendModel(ctx, to, lead.upper.over?.model ?? lastMerged(replica))
-  if (lead.head.members.get(to)?.replica === true) return
+  if (lead.proposed.members.get(to)?.replica === true) return
   const { applied: version, digest, stateDigest } = replica
-  send(ctx, to, { type: 'version', epoch, term: lead.term, version, digest, stateDigest })
+  send(ctx, to, { type: 'version', epoch: generation, term: lead.term, version, digest, stateDigest })
 }
 
 /** Announces an upper version that the cluster has merged to its plain workers. The replicas already have it. */
 export function announceMergedModel(ctx: StepContext, entry: MergeEntry): void {
   const model = modelOf(entry)
   if (ctx.state.lead === null || model === null) return
-  for (const { id, replica } of presentMembers(ctx.state.lead.head)) if (!replica) sendModel(ctx, id, model)
+  for (const { id, replica } of presentMembers(ctx.state.lead.proposed))
+    if (!replica) sendModel(ctx, id, model)
 }
 
 function sendModel(ctx: StepContext, to: PeerId, { version, digest }: Model): void {
-  const { lead, epoch } = ctx.state
-  if (lead !== null) send(ctx, to, { type: 'model', epoch, term: lead.term, version, digest })
+  const { lead, generation } = ctx.state
+  if (lead !== null) send(ctx, to, { type: 'model', epoch: generation, term: lead.term, version, digest })
 }
 
 /** The version that the cluster merged last. Its bytes are available as long as the log has the entry. */
@@ -104,16 +106,16 @@ export function fetchNewestModel(ctx: StepContext, { version, digest }: VersionR
   }
   // There is nothing to fetch for the initial version.
   const phase = version === 0 ? 'held' : 'fetching'
-  const asked: Newest = { version, digest, phase, isLast, askedAt: ctx.at, restsUntil: ctx.at }
+  const asked: ModelDownload = { version, digest, phase, isLast, askedAt: ctx.at, nextFetchAt: ctx.at }
   change(ctx, { newest: asked })
-  if (version > 0) emit(ctx, { type: 'fetch-model', version, digest, donors: holdersOfModel(ctx) })
+  if (version > 0) emit(ctx, { type: 'fetch-model', version, digest, donors: modelDonors(ctx) })
   return version > 0
 }
 
 /** Whether a download is due before the run ends. In a flat run it never is, as rounds start from the model anyway. */
 function mayFetch({ state, at }: StepContext): boolean {
   const { newest } = state
-  return isInCluster(state) && (newest === null || (newest.phase !== 'fetching' && at >= newest.restsUntil))
+  return isInCluster(state) && (newest === null || (newest.phase !== 'fetching' && at >= newest.nextFetchAt))
 }
 
 /**
@@ -124,11 +126,11 @@ function mayFetch({ state, at }: StepContext): boolean {
 export function onModelFetched(ctx: StepContext, version: Version, problem: string | null): void {
   const { newest, setup, replica, installing } = ctx.state
   if (newest?.phase !== 'fetching' || newest.version !== version) return
-  const restsUntil = ctx.at + fetchPauseFactor * (ctx.at - newest.askedAt)
-  change(ctx, { newest: { ...newest, phase: problem === null ? 'held' : 'missed', restsUntil } })
+  const nextFetchAt = ctx.at + fetchPauseFactor * (ctx.at - newest.askedAt)
+  change(ctx, { newest: { ...newest, phase: problem === null ? 'held' : 'missed', nextFetchAt } })
   // A peer that has become a replica meanwhile reports each version as it computes it, beginning with an earlier one.
   const isReplica = replica !== null || installing
-  if (problem === null && !isReplica && !isInCluster(ctx.state) && !isCluster(setup))
+  if (problem === null && !isReplica && !isInCluster(ctx.state) && !isClusterSpeaker(setup))
     report(ctx, { type: 'digest', version, digest: newest.digest, stateDigest: null })
   if (problem !== null && newest.isLast)
     warn(

@@ -8,15 +8,15 @@ import type { AssignmentId, PeerId, Version } from '../../../base/ids.js'
 import { reofferMs } from '../deadlines.js'
 import type { Verdict } from '../ledger/entries.js'
 import type { Manifest } from '../messages.js'
-import type { PeerState, Pending } from '../state.js'
-import { changeWorker, emit, type StepContext, send, toLeader } from '../step-context.js'
+import type { OwnContribution, PeerState } from '../state.js'
+import { changeWorker, emit, type StepContext, send, sendToLeader } from '../step-context.js'
 
 /** Number of completed assignments remembered, so that a late copy of their entry does not start them again. */
 const completedKept = 64
 
 /** Completed assignments, including the given ones. */
 export const completedWith = ({ worker }: PeerState, ...assignments: readonly AssignmentId[]) =>
-  [...worker.over, ...assignments].slice(-completedKept)
+  [...worker.completed, ...assignments].slice(-completedKept)
 
 /**
  * Adds contributions whose verdict is pending.
@@ -29,10 +29,10 @@ export function addPending(
   publishedAt: number | null,
 ): void {
   const { worker } = ctx.state
-  const more = manifests.map((manifest): Pending => ({ manifest, version: null, publishedAt }))
+  const more = manifests.map((manifest): OwnContribution => ({ manifest, version: null, publishedAt }))
   const speed = manifests.at(-1)?.speed ?? worker.speed
-  const over = completedWith(ctx.state, ...manifests.map(({ assignment }) => assignment))
-  changeWorker(ctx, { pending: [...worker.pending, ...more], over, speed, offers: 0 })
+  const completed = completedWith(ctx.state, ...manifests.map(({ assignment }) => assignment))
+  changeWorker(ctx, { pending: [...worker.pending, ...more], completed, speed, reofferCount: 0 })
 }
 
 /** Publishes a contribution by gossip, unless it is a part that must stay in its site. */
@@ -45,7 +45,7 @@ export function publish(ctx: StepContext, manifest: Manifest): void {
 /** Gives up a part that no team head will average. Outside its site, it would reveal more than the average does. */
 function giveUpPart(ctx: StepContext, { assignment }: Manifest): void {
   const reason = "its steps did not get into its site's contribution"
-  toLeader(ctx, { type: 'give-up', assignment, reason, isTrained: true })
+  sendToLeader(ctx, { type: 'give-up', assignment, reason, isTrained: true })
   onPublished(ctx, assignment)
 }
 
@@ -63,7 +63,7 @@ export const headFor = ({ worker: { teamRound }, connected }: PeerState, id: Ass
   teamRound?.assignment === id && connected.includes(teamRound.head) ? teamRound.head : null
 
 /** Contributions without a verdict. */
-export const unsettled = ({ worker }: PeerState): readonly Pending[] =>
+export const unsettled = ({ worker }: PeerState): readonly OwnContribution[] =>
   worker.pending.filter(({ version }) => version === null)
 
 export const isUnsettled = (state: PeerState, id: AssignmentId): boolean =>
@@ -72,14 +72,14 @@ export const isUnsettled = (state: PeerState, id: AssignmentId): boolean =>
 /** Starts the wait for a verdict once publishing has ended. An earlier offer would have the chunks sent twice. */
 export function onPublished(ctx: StepContext, id: AssignmentId): void {
   const { worker } = ctx.state
-  if (worker.offers > 0 || !isUnsettled(ctx.state, id)) return
+  if (worker.reofferCount > 0 || !isUnsettled(ctx.state, id)) return
   emit(ctx, { type: 'set-timer', name: 'reoffer', afterMs: reofferMs(0) })
 }
 
 /** Offers the unsettled contributions again at once, for example to a new leader, and resets the backoff. */
 export function offerSoon(ctx: StepContext): void {
   if (unsettled(ctx.state).length === 0) return
-  changeWorker(ctx, { offers: 0 })
+  changeWorker(ctx, { reofferCount: 0 })
   emit(ctx, { type: 'set-timer', name: 'reoffer', afterMs: 0 })
 }
 
@@ -87,16 +87,16 @@ export function offerSoon(ctx: StepContext): void {
 export function onReofferDue(ctx: StepContext): void {
   const waiting = unsettled(ctx.state)
   if (waiting.length === 0) return
-  const offers = ctx.state.worker.offers + 1
-  changeWorker(ctx, { offers })
+  const reofferCount = ctx.state.worker.reofferCount + 1
+  changeWorker(ctx, { reofferCount })
   for (const { manifest } of waiting) {
     const head = headFor(ctx.state, manifest.assignment)
     if (head !== null) sendPart(ctx, head, manifest)
     if (ctx.state.worker.collecting?.assignment === manifest.assignment) continue
-    if (!manifest.staysInSite) toLeader(ctx, { type: 'offer', manifest })
+    if (!manifest.staysInSite) sendToLeader(ctx, { type: 'offer', manifest })
     else if (head === null) giveUpPart(ctx, manifest)
   }
-  emit(ctx, { type: 'set-timer', name: 'reoffer', afterMs: reofferMs(offers) })
+  emit(ctx, { type: 'set-timer', name: 'reoffer', afterMs: reofferMs(reofferCount) })
 }
 
 /**
@@ -106,11 +106,11 @@ export function onReofferDue(ctx: StepContext): void {
  * @param held the version that this peer starts its rounds from; null if it holds none itself
  */
 export function forgetApplied(ctx: StepContext, held: Version | null): void {
-  const { pending, ahead, now } = ctx.state.worker
-  const hasNextRound = ahead.length > 0 || now.phase === 'fetching'
+  const { pending, queued, now } = ctx.state.worker
+  const hasNextRound = queued.length > 0 || now.phase === 'fetching'
   for (const { manifest, version } of pending)
     if (version !== null && (!hasNextRound || (held !== null && version <= held)))
-      forget(ctx, manifest.assignment, 'apply')
+      forgetContribution(ctx, manifest.assignment, 'apply')
 }
 
 /**
@@ -118,7 +118,11 @@ export function forgetApplied(ctx: StepContext, held: Version | null): void {
  *
  * @param outcome null if the leader no longer knows the verdict
  */
-export function forget(ctx: StepContext, assignment: AssignmentId, outcome: Verdict['kind'] | null): void {
+export function forgetContribution(
+  ctx: StepContext,
+  assignment: AssignmentId,
+  outcome: Verdict['kind'] | null,
+): void {
   const { pending } = ctx.state.worker
   const one = pending.find(({ manifest }) => manifest.assignment === assignment)
   if (one === undefined) return

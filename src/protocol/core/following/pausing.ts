@@ -13,7 +13,7 @@ export function onPauseRequested(ctx: StepContext, paused: boolean): void {
   // A leader's own worker sends no pulses, so it has to ask for a round that it dropped and that is still open.
   if (!paused) return lead === null ? undefined : askToJoin(ctx)
   // A merge is allowed to finish, because it is short and other workers wait for their turn.
-  const rounds = worker.now.phase === 'idle' ? worker.ahead : [worker.now.assignment]
+  const rounds = worker.now.phase === 'idle' ? worker.queued : [worker.now.assignment]
   if (rounds.every(({ merge }) => merge === undefined)) stopTraining(ctx)
   else pauseApart(ctx)
 }

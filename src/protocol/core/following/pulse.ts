@@ -12,11 +12,11 @@ import { isSavingResult } from './saving-best.js'
 
 /** All open assignments that this worker knows to be its own. */
 export function assignmentsOf(state: PeerState): readonly AssignmentId[] {
-  const { now, ahead } = state.worker
+  const { now, queued } = state.worker
   return [
     ...unsettled(state).map(({ manifest }) => manifest.assignment),
     ...(now.phase === 'idle' ? [] : [now.assignment.id]),
-    ...ahead.map(({ id }) => id),
+    ...queued.map(({ id }) => id),
   ]
 }
 
@@ -32,11 +32,11 @@ const isBusyEnding = (state: PeerState): boolean =>
   isCatchingUp(state) ||
   isFetchingModel(state) ||
   isSavingResult(state) ||
-  isJudging(state) ||
+  hasDecisiveValidation(state) ||
   (!state.sentFinalStats && delegateOf(state) === state.setup.self.id)
 
 /** Whether a validation is running that decides which version is the best, or that the leader has delegated. */
-export const isJudging = (state: PeerState): boolean =>
+export const hasDecisiveValidation = (state: PeerState): boolean =>
   awaitsValidation(state) && (state.setup.examples !== undefined || delegateOf(state) !== null)
 
 /** The phase that this peer reports. At the end of a run, `fetching` asks the leader to wait for any remaining work. */
@@ -52,12 +52,12 @@ export const asksForPause = (state: PeerState): boolean =>
 
 /** Answers a heartbeat that was sent at `beat` by the leader's clock. */
 export function pulse(state: PeerState, beat: number): Pulse {
-  const { replica, worker, epoch, term } = state
+  const { replica, worker, generation, term } = state
   const index = replica?.waiting?.entries.at(-1)?.index ?? replica?.matched ?? 0
   const hasUsableState = replica !== null && replica.healing === null
   return {
     type: 'pulse',
-    epoch,
+    epoch: generation,
     term,
     beat,
     index,

@@ -14,7 +14,13 @@ import { changesTheta, type Entry, payloadsOf, type Verdict, verdictsOf } from '
 import { type LedgerState, presentMembers } from '../ledger/ledger.js'
 import { compacted, configurationOf, entriesFrom, lastPoint, termAt } from '../ledger/log.js'
 import type { LogPoint } from '../messages.js'
-import { announcedOf, type HeldState, type OuterStep, type PeerState, type Replica } from '../state.js'
+import {
+  type DurableState,
+  findAnnouncement,
+  type OuterStep,
+  type PeerState,
+  type Replica,
+} from '../state.js'
 import {
   change,
   changeReplica,
@@ -52,7 +58,7 @@ export const entriesPerSnapshot = 1_000
  * Creates a replica from what was on disk, or from the initial state of a run. It is not yet known which of
  * the entries are committed.
  */
-export function replicaOf({ ledger, digest, stateDigest, base, log, payloads }: HeldState): Replica {
+export function createReplica({ ledger, digest, stateDigest, base, log, payloads }: DurableState): Replica {
   const point: LogPoint = { index: ledger.index, term: ledger.term }
   // If the snapshot is ahead of the log, the log is of no use.
   const continues = termAt({ base, log }, point.index) === point.term
@@ -68,15 +74,15 @@ export function replicaOf({ ledger, digest, stateDigest, base, log, payloads }: 
     applied: ledger.version,
     digest,
     stateDigest,
-    made: [{ version: ledger.version, stateDigest, steps: ledger.steps }],
+    computedVersions: [{ version: ledger.version, stateDigest, steps: ledger.steps }],
     queue: [],
-    busy: false,
+    isApplying: false,
     failures: 0,
-    returned: 0,
+    lastMergeVersion: 0,
     broken: null,
     healing: null,
-    saved: [point],
-    saving: point.index,
+    savedSnapshots: [point],
+    requestedSnapshotIndex: point.index,
   }
 }
 
@@ -89,22 +95,23 @@ export function commitToReplica(ctx: StepContext, entry: Entry): void {
   for (const verdict of verdictsOf(entry)) settleArrival(ctx, verdict)
   if (entry.kind === 'admit') dialIfReplica(ctx, admittedPeer(entry))
   if (entry.kind === 'admit') followClusters(ctx, replica.ledger)
-  if (entry.kind === 'limit') reportRule(ctx, ledger)
+  if (entry.kind === 'limit') reportStopRule(ctx, ledger)
   if (entry.kind === 'validate') saveIfBest(ctx, entry.version)
   if (entry.kind === 'tune') reportTuned(ctx)
-  if (entry.kind === 'apply' && entry.apart !== undefined) changeReplica(ctx, { returned: entry.version })
+  if (entry.kind === 'apply' && entry.apart !== undefined)
+    changeReplica(ctx, { lastMergeVersion: entry.version })
   if (changesTheta(entry)) {
     changeReplica(ctx, { queue: [...replica.queue, { entry, ledger }] })
     // A crowd's contributions to one round are committed together, so one queued step per member is normal.
     if (ctx.state.lead === null && replica.queue.length >= Math.max(maxQueued, presentMembers(ledger).length))
       return recoverFromSnapshot(ctx, `it is ${replica.queue.length} versions behind`)
-    startNextStep(ctx)
+    startNextOuterStep(ctx)
   } else if (replica.applied === ledger.version && replica.healing === null)
     saveIfDue(ctx, ledger.version, ledger, false)
 }
 
 /** Reports a changed stop rule. Every replica does so, because its own user's progress bar depends on the rule. */
-export function reportRule(ctx: StepContext, { stop }: LedgerState): void {
+export function reportStopRule(ctx: StepContext, { stop }: LedgerState): void {
   if (stop !== undefined) report(ctx, { type: 'stop-rule', stop })
 }
 
@@ -139,30 +146,32 @@ export function isSettled({ ledger, log }: Replica, assignment: AssignmentId): b
 /** Records a finished outer step and starts the next. Returns false if the result is no longer wanted. */
 export function onOuterApplied(ctx: StepContext, version: Version, digest: Hash, stateDigest: Hash): boolean {
   const { replica } = ctx.state
-  if (replica === null || !replica.busy || replica.healing !== null || version !== replica.applied + 1)
+  if (replica === null || !replica.isApplying || replica.healing !== null || version !== replica.applied + 1)
     return false
   const { entry, ledger } = replica.queue[0]
-  const made = [...replica.made, { version, stateDigest, steps: ledger.steps }].slice(-digestsKept)
+  const made = [...replica.computedVersions, { version, stateDigest, steps: ledger.steps }].slice(
+    -digestsKept,
+  )
   changeReplica(ctx, {
     applied: version,
     digest,
     stateDigest,
-    made,
-    busy: false,
+    computedVersions: made,
+    isApplying: false,
     queue: replica.queue.slice(1),
     failures: 0,
   })
   const assignments = verdictsOf(entry).map(({ assignment }) => assignment)
   report(ctx, { type: 'digest', version, digest, stateDigest, assignments })
   saveIfDue(ctx, version, ledger, true)
-  startNextStep(ctx)
+  startNextOuterStep(ctx)
   return true
 }
 
 export function onOuterFailed(ctx: StepContext, version: Version, reason: string): void {
   const { replica } = ctx.state
-  if (replica === null || !replica.busy || version !== replica.applied + 1) return
-  changeReplica(ctx, { busy: false, failures: replica.failures + 1 })
+  if (replica === null || !replica.isApplying || version !== replica.applied + 1) return
+  changeReplica(ctx, { isApplying: false, failures: replica.failures + 1 })
   if (replica.failures + 1 >= maxFailures && ctx.state.lead === null)
     return recoverFromSnapshot(ctx, `this peer cannot compute version ${version}: ${reason}`)
   warn(ctx, `Could not compute version ${version} yet: ${reason}. Trying again.`)
@@ -176,10 +185,10 @@ export function onOuterFailed(ctx: StepContext, version: Version, reason: string
  */
 function saveIfDue(ctx: StepContext, version: Version, ledger: LedgerState, isNew: boolean): void {
   const { replica, setup } = ctx.state
-  if (replica === null || ledger.index <= replica.saving) return
+  if (replica === null || ledger.index <= replica.requestedSnapshotIndex) return
   const isCheckpoint = isNew && version % setup.run.checkpoints.everyVersions === 0
-  if (!isCheckpoint && ledger.index - replica.saving < entriesPerSnapshot) return
-  changeReplica(ctx, { saving: ledger.index })
+  if (!isCheckpoint && ledger.index - replica.requestedSnapshotIndex < entriesPerSnapshot) return
+  changeReplica(ctx, { requestedSnapshotIndex: ledger.index })
   emit(ctx, { type: 'save-snapshot', version, ledger })
 }
 
@@ -189,9 +198,9 @@ function saveIfDue(ctx: StepContext, version: Version, ledger: LedgerState, isNe
  */
 export function onSnapshotSaved(ctx: StepContext, point: LogPoint): void {
   const { replica } = ctx.state
-  const newest = replica?.saved.at(-1)
+  const newest = replica?.savedSnapshots.at(-1)
   if (replica === null || (newest !== undefined && point.index <= newest.index)) return
-  changeReplica(ctx, { saved: newest === undefined ? [point] : [newest, point] })
+  changeReplica(ctx, { savedSnapshots: newest === undefined ? [point] : [newest, point] })
   // Entries that may not be committed are never dropped.
   if (newest === undefined || newest.index > replica.ledger.index || newest.index <= replica.base.index)
     return
@@ -220,14 +229,14 @@ export function installSnapshot(
   const held = { hard: unknownHardState, ledger, digest, stateDigest, base: point, log: [], payloads: [] }
   change(ctx, { installing: false })
   if (!continues) {
-    const { payloads, arrived } = replica ?? replicaOf(held)
-    change(ctx, { replica: { ...replicaOf(held), payloads, arrived } })
+    const { payloads, arrived } = replica ?? createReplica(held)
+    change(ctx, { replica: { ...createReplica(held), payloads, arrived } })
     // The compaction is carried out after any pending writes to the replaced log.
     emit(ctx, { type: 'compact', base: point })
   } else {
     const { base, log, payloads, arrived, matched } = replica
     const committed = Math.max(replica.ledger.index, ledger.index)
-    const fresh = replicaOf({ ...held, base, log })
+    const fresh = createReplica({ ...held, base, log })
     change(ctx, { replica: { ...fresh, payloads, arrived, matched: Math.max(matched, ledger.index) } })
     for (const entry of entriesFrom(replica, ledger.index + 1, committed - ledger.index))
       commitToReplica(ctx, entry)
@@ -235,30 +244,30 @@ export function installSnapshot(
   if (ctx.state.replica !== null) dialKnownReplicas(ctx, ctx.state.replica)
   followClusters(ctx)
   forgetSettled(ctx)
-  reportRule(ctx, ledger)
+  reportStopRule(ctx, ledger)
   reportTuned(ctx)
   report(ctx, { type: 'digest', version: ledger.version, digest, stateDigest })
 }
 
-/** A placeholder, as a snapshot has no term or vote. `replicaOf` ignores it, so the peer keeps its own. */
-const unknownHardState: HeldState['hard'] = { term: 0, vote: null, epoch: 0 }
+/** A placeholder, as a snapshot has no term or vote. `createReplica` ignores it, so the peer keeps its own. */
+const unknownHardState: DurableState['hard'] = { term: 0, vote: null, epoch: 0 }
 
 /** Records the digests that the leader announced for a version. */
 export function rememberAnnounced(ctx: StepContext, version: Version, digest: Hash, stateDigest: Hash): void {
   const { announced } = ctx.state
-  if (announcedOf(ctx.state, version)?.stateDigest === stateDigest) return
+  if (findAnnouncement(ctx.state, version)?.stateDigest === stateDigest) return
   change(ctx, { announced: [...announced, { version, digest, stateDigest }].slice(-digestsKept) })
 }
 
 /** Starts the next outer step unless one is in progress. */
-export function startNextStep(ctx: StepContext): void {
+export function startNextOuterStep(ctx: StepContext): void {
   const { replica, installing } = ctx.state
   // No further steps are taken on a state that a snapshot is about to replace.
-  if (replica === null || installing || replica.busy) return
+  if (replica === null || installing || replica.isApplying) return
   if (replica.broken !== null || replica.healing !== null) return
   const next: OuterStep | undefined = replica.queue[0]
   if (next === undefined) return
-  changeReplica(ctx, { busy: true })
+  changeReplica(ctx, { isApplying: true })
   const { entry, ledger } = next
   const donors = donorsOf(ctx, entry.kind === 'apply' ? entry.worker : null)
   emit(ctx, { type: 'apply-outer', entry, ledger, version: ledger.version, donors })
@@ -282,7 +291,7 @@ export function fetchSnapshot(ctx: StepContext, version: Version, stateDigest: H
 export function recoverFromSnapshot(ctx: StepContext, reason: string): void {
   refuse(ctx, 'own outer state', null, `${reason}; recovering from the leader's snapshot`)
   dropRound(ctx)
-  changeReplica(ctx, { healing: reason, busy: false })
+  changeReplica(ctx, { healing: reason, isApplying: false })
   change(ctx, { joined: false })
   emit(ctx, { type: 'set-timer', name: 'rejoin', afterMs: 0 })
 }

@@ -7,7 +7,7 @@ import type { Version } from '../../../base/ids.js'
 import type { Candidate } from '../ledger/best.js'
 import type { BestNamed } from '../messages.js'
 import type { PeerState } from '../state.js'
-import { change, emit, type StepContext, toLeader, warn } from '../step-context.js'
+import { change, emit, type StepContext, sendToLeader, warn } from '../step-context.js'
 import { donorsOf } from './donors.js'
 
 /** Saves a version that was just validated or computed, if it is the best. A replica that lacks it fetches it later. */
@@ -29,7 +29,7 @@ export function saveResult(ctx: StepContext, best: Candidate, firstLoss: number 
 export function onBestNamed(ctx: StepContext, { best, firstLoss }: BestNamed): void {
   if (ctx.state.finishing === null) return
   saveResult(ctx, best, firstLoss)
-  if (!isSavingResult(ctx.state)) toLeader(ctx, { type: 'kept', version: best.version })
+  if (!isSavingResult(ctx.state)) sendToLeader(ctx, { type: 'kept', version: best.version })
 }
 
 /**
@@ -45,7 +45,7 @@ export function onBestStored(ctx: StepContext, version: Version, problem: string
       ctx,
       `Could not get version ${version}, the best one: ${problem}. Another peer of the run may have it among its checkpoints.`,
     )
-  if (ctx.state.lead === null) toLeader(ctx, { type: 'kept', version })
+  if (ctx.state.lead === null) sendToLeader(ctx, { type: 'kept', version })
 }
 
 export const isSavingResult = ({ result }: PeerState): boolean => result?.isPending === true

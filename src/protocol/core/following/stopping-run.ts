@@ -2,14 +2,14 @@
 // The order passes from peer to peer instead of through the ledger, so that it also works without a leader.
 
 import type { PeerId } from '../../../base/ids.js'
-import { doubtMs } from '../deadlines.js'
+import { unresponsiveMs } from '../deadlines.js'
 import { nameOf } from '../leading/proposals.js'
 import type { StopRun } from '../messages.js'
 import type { PeerState } from '../state.js'
 import { refuse, report, type StepContext, send } from '../step-context.js'
 import { mayLead } from '../terms.js'
 import { onStopRequested } from './leaving.js'
-import { isCluster } from './newest.js'
+import { isClusterSpeaker } from './newest.js'
 
 /** Whether this peer may stop the whole run. Plain workers other than the founder can stop only themselves. */
 export const mayStopRun = ({ replica, setup }: PeerState): boolean =>
@@ -18,12 +18,12 @@ export const mayStopRun = ({ replica, setup }: PeerState): boolean =>
 export function onStopRun(ctx: StepContext, from: PeerId, { by }: StopRun): void {
   const { setup, joined, lead, heardLeaderAt } = ctx.state
   // A cluster's speaker stops with the peer that runs it.
-  if (isCluster(setup)) return
+  if (isClusterSpeaker(setup)) return
   if (from !== setup.founder && !mayLead(ctx, from))
     return refuse(ctx, 'stop', nameOf(ctx, from), 'it is neither the founder nor a replica')
   // A peer that was still starting may read the order minutes late. It does not forward the order then, because the
   // other peers may have been resumed since.
-  const hasJustStarted = !joined && lead === null && ctx.at - heardLeaderAt < doubtMs
+  const hasJustStarted = !joined && lead === null && ctx.at - heardLeaderAt < unresponsiveMs
   stopWithRun(ctx, by, !hasJustStarted)
 }
 

@@ -31,7 +31,7 @@ export function reportTuned(ctx: StepContext): void {
 }
 
 /** Handles a change of this worker's batch share. It takes effect once, although the entry may arrive several times. */
-export function takeShare(ctx: StepContext, { index, batch: { share } }: EntryOf<'split'>): void {
+export function onBatchShare(ctx: StepContext, { index, batch: { share } }: EntryOf<'split'>): void {
   const { worker, setup } = ctx.state
   if (index <= (worker.splitAt ?? 0) || setup.splitting === undefined) return
   changeWorker(ctx, { splitAt: index })

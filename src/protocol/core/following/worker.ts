@@ -23,7 +23,7 @@ import { pauseApart } from '../apart/training.js'
 import type { Assignment, Entry, Verdict } from '../ledger/entries.js'
 import { verdictsOf } from '../ledger/entries.js'
 import { isCutShort, type LedgerState } from '../ledger/ledger.js'
-import type { Measured } from '../ledger/manifest.js'
+import type { MergeEvaluation } from '../ledger/manifest.js'
 import type { Manifest } from '../messages.js'
 import type { PeerState } from '../state.js'
 import {
@@ -33,18 +33,25 @@ import {
   refuse,
   report,
   type StepContext,
-  toLeader,
+  sendToLeader,
   warn,
 } from '../step-context.js'
 import { aggregateIfDue, announceBase, dropFromTeam } from '../teams/heading.js'
-import { awaitsHead, handIn, joinTeam, leaveTeamOf } from '../teams/teamwork.js'
+import { awaitsHead, joinTeam, leaveTeamOf, submitContribution } from '../teams/teamwork.js'
 import { validateIfDue } from '../validation/measuring.js'
 import { isFarBehind } from './catching-up.js'
 import { codecFor, measureTransfer } from './compressing.js'
 import { donorsOf, neighboursFor } from './donors.js'
-import { addPending, completedWith, forget, forgetApplied, offerSoon, unsettled } from './offering.js'
+import {
+  addPending,
+  completedWith,
+  forgetApplied,
+  forgetContribution,
+  offerSoon,
+  unsettled,
+} from './offering.js'
 import { assignmentsOf } from './pulse.js'
-import { takeShare } from './tuned.js'
+import { onBatchShare } from './tuned.js'
 
 /** Acts on a ledger entry that concerns this worker. The same entry may arrive several times. */
 export function workerOnEntry(ctx: StepContext, entry: Entry): void {
@@ -63,7 +70,7 @@ export function workerOnEntry(ctx: StepContext, entry: Entry): void {
       if (leaveTeamOf(ctx, entry.worker, entry.index)) getBaseVersion(ctx)
       break
     case 'split':
-      if (entry.worker === self) takeShare(ctx, entry)
+      if (entry.worker === self) onBatchShare(ctx, entry)
       break
     case 'evict':
       if (entry.peer === self && isStaying(ctx)) rejoin(ctx, entry.reason)
@@ -103,18 +110,19 @@ function acceptAssignment(ctx: StepContext, assignment: Assignment): void {
   if (ctx.state.paused && assignment.merge === undefined) return
   // The leader has missed that this round was given up. Only the message is repeated, as another round may be running.
   const gaveUp = worker.gaveUp.find((round) => round.assignment === assignment.id)
-  if (gaveUp !== undefined) return toLeader(ctx, { type: 'give-up', ...gaveUp, ...turnRequest(ctx.state) })
-  if (worker.over.includes(assignment.id) || assignmentsOf(ctx.state).includes(assignment.id)) return
+  if (gaveUp !== undefined)
+    return sendToLeader(ctx, { type: 'give-up', ...gaveUp, ...turnRequest(ctx.state) })
+  if (worker.completed.includes(assignment.id) || assignmentsOf(ctx.state).includes(assignment.id)) return
   if (assignment.after === null) {
     if (worker.now.phase === 'training') emit(ctx, { type: 'abort-training' })
     for (const { manifest, version } of worker.pending)
-      if (version !== null) forget(ctx, manifest.assignment, 'apply')
-    changeWorker(ctx, { now: { phase: 'idle' }, ahead: [assignment] })
+      if (version !== null) forgetContribution(ctx, manifest.assignment, 'apply')
+    changeWorker(ctx, { now: { phase: 'idle' }, queued: [assignment] })
     joinTeam(ctx, assignment)
     offerSoon(ctx)
-  } else changeWorker(ctx, { ahead: [...worker.ahead, assignment].sort(byAge) })
+  } else changeWorker(ctx, { queued: [...worker.queued, assignment].sort(byAge) })
   startNextRound(ctx)
-  if (ctx.state.worker.ahead.includes(assignment)) prefetchBase(ctx, assignment)
+  if (ctx.state.worker.queued.includes(assignment)) prefetchBase(ctx, assignment)
 }
 
 /** Prefetches the base version of a queued round, as the replicas may have dropped it by the time the round starts. */
@@ -127,13 +135,13 @@ function prefetchBase(ctx: StepContext, { base: version, baseDigest: digest }: A
 const byAge = (a: Assignment, b: Assignment): number => indexOf(a.id) - indexOf(b.id)
 
 function startNextRound(ctx: StepContext): void {
-  const { now, ahead } = ctx.state.worker
-  const [assignment, ...rest] = ahead
+  const { now, queued } = ctx.state.worker
+  const [assignment, ...rest] = queued
   if (now.phase !== 'idle' || assignment === undefined) return
   if (assignment.after === null && unsettled(ctx.state).length > 0) return
   changeWorker(ctx, {
     now: { phase: 'fetching', assignment, isBaseRequested: false },
-    ahead: rest,
+    queued: rest,
     inCrowd: assignment.inCrowd === true,
   })
   getBaseVersion(ctx)
@@ -246,7 +254,7 @@ function startRound(ctx: StepContext, assignment: Assignment, base: Version): vo
   }
   // A very short round would reveal too much about a site's data, so the site enforces the minimum itself.
   const { self, run } = ctx.state.setup
-  if (self.home !== undefined && isTooShort(assignment, leastSteps(self.home, run)))
+  if (self.siteDataset !== undefined && isTooShort(assignment, leastSteps(self.siteDataset, run)))
     return giveUp(ctx, assignment.id, 'the round has fewer tokens than run.data.leastTokens')
   announceBase(ctx, assignment)
   emit(ctx, { type: 'train', assignment, base, without, codec: codecFor(ctx, assignment) })
@@ -259,7 +267,7 @@ function isTooShort(round: Assignment, least: number): boolean {
   return round.plan?.forMs !== undefined || maxSteps(round) < least
 }
 
-export function onMergeDeclined(ctx: StepContext, id: AssignmentId, measured: Measured): void {
+export function onMergeDeclined(ctx: StepContext, id: AssignmentId, measured: MergeEvaluation): void {
   if (!isMerging(ctx.state, id)) return
   endApart(ctx, measured)
   giveUp(ctx, id, "the run's model is better")
@@ -285,7 +293,7 @@ export function onTrained(ctx: StepContext, manifest: Manifest): void {
     report(ctx, { type: 'contributed', assignment, ...of, bytes, codec, norm, loss })
   changeWorker(ctx, { now: { phase: 'idle' } })
   addPending(ctx, [manifest], ctx.at)
-  handIn(ctx, manifest)
+  submitContribution(ctx, manifest)
   startNextRound(ctx)
 }
 
@@ -300,10 +308,10 @@ export function onTrainingFailed(ctx: StepContext, id: AssignmentId, reason: str
 }
 
 function giveUp(ctx: StepContext, assignment: AssignmentId, reason: string): void {
-  const over = completedWith(ctx.state, assignment)
-  const earlier = ctx.state.worker.gaveUp.filter((round) => over.includes(round.assignment))
-  changeWorker(ctx, { now: { phase: 'idle' }, gaveUp: [...earlier, { assignment, reason }], over })
-  toLeader(ctx, { type: 'give-up', assignment, reason, ...turnRequest(ctx.state) })
+  const completed = completedWith(ctx.state, assignment)
+  const earlier = ctx.state.worker.gaveUp.filter((round) => completed.includes(round.assignment))
+  changeWorker(ctx, { now: { phase: 'idle' }, gaveUp: [...earlier, { assignment, reason }], completed })
+  sendToLeader(ctx, { type: 'give-up', assignment, reason, ...turnRequest(ctx.state) })
   startNextRound(ctx)
 }
 
@@ -319,10 +327,10 @@ export function onVerdict(
   version: Version | null,
 ): void {
   dropFromTeam(ctx, id)
-  const { now, ahead, pending, over } = ctx.state.worker
-  if (ahead.some((assignment) => assignment.id === id))
-    changeWorker(ctx, { ahead: ahead.filter((assignment) => assignment.id !== id) })
-  changeWorker(ctx, { over: over.includes(id) ? over : completedWith(ctx.state, id) })
+  const { now, queued, pending, completed } = ctx.state.worker
+  if (queued.some((assignment) => assignment.id === id))
+    changeWorker(ctx, { queued: queued.filter((assignment) => assignment.id !== id) })
+  changeWorker(ctx, { completed: completed.includes(id) ? completed : completedWith(ctx.state, id) })
   if (now.phase !== 'idle' && now.assignment.id === id) {
     if (isMerging(ctx.state, id)) onMergeFailed(ctx)
     if (now.phase === 'training') emit(ctx, { type: 'abort-training' })
@@ -338,7 +346,7 @@ export function onVerdict(
     changeWorker(ctx, {
       pending: pending.map((one) => (one.manifest.assignment === id ? { ...one, version } : one)),
     })
-  else forget(ctx, id, outcome)
+  else forgetContribution(ctx, id, outcome)
   forgetApplied(ctx, ctx.state.replica?.applied ?? null)
   if (unsettled(ctx.state).length > 0) return
   emit(ctx, { type: 'cancel-timer', name: 'reoffer' })
@@ -368,7 +376,7 @@ function scheduleRejoin(ctx: StepContext): void {
 export function dropRound(ctx: StepContext): void {
   const { now } = ctx.state.worker
   if (now.phase === 'training') emit(ctx, { type: 'abort-training' })
-  changeWorker(ctx, { now: { phase: 'idle' }, ahead: [] })
+  changeWorker(ctx, { now: { phase: 'idle' }, queued: [] })
 }
 
 export function stopTraining(ctx: StepContext): void {

@@ -7,14 +7,13 @@
 
 import { indexOf, type PeerId } from '../../../base/ids.js'
 import { keysOf } from '../../../base/records.js'
-import { isPrivate, maxHomes } from '../../swarmfile/private.js'
+import { isPrivate, maxSites } from '../../swarmfile/private.js'
 import { name as nameSchema } from '../../swarmfile/values.js'
-import { noteReturning, turnProblem } from '../apart/merge-turns.js'
+import { queueMergeTurn, turnProblem } from '../apart/merge-turns.js'
 import { withholdsSnapshots } from '../following/agreement.js'
 import { type CatchingUp, chooseCatchUp } from '../following/catching-up.js'
 import { announceFinalModel } from '../following/newest.js'
 import { workerOnEntry } from '../following/worker.js'
-import { findSite, homesIn } from '../homes/standing.js'
 import { allVoters } from '../ledger/configuration.js'
 import { clustersInUse, maxClusters, maxMembers, ungrouped } from '../ledger/crowd.js'
 import type { Assignment, Entry } from '../ledger/entries.js'
@@ -28,6 +27,7 @@ import {
   siteOf,
 } from '../ledger/ledger.js'
 import type { Address, Join, LogPoint } from '../messages.js'
+import { findSite, sitesIn } from '../sites/progress.js'
 import type { PeerSetup } from '../state.js'
 import { changeEnding, changeLead, refuse, report, type StepContext, send } from '../step-context.js'
 import { isStillReplica } from '../terms.js'
@@ -38,7 +38,7 @@ import { evict } from './evicting.js'
 import { hasReplicaSlotFor, proposeAdmission } from './promoting.js'
 import { holdsLease, nameOf, sendEntries } from './proposals.js'
 import { joinsQuickly } from './quick-join.js'
-import { changeProgress, followers, progressOf, unknownProgress } from './replication.js'
+import { changeProgress, followers, initialProgress, progressOf } from './replication.js'
 
 /** The maximum number of revocations that a welcome lists. The newest come first. */
 const maxRevokedInWelcome = 256
@@ -51,45 +51,45 @@ export function onJoin(ctx: StepContext, from: PeerId, asked: Join): void {
   if (lead === null) return redirect(ctx, from)
   const join = { ...asked, role: asked.through?.limits?.role ?? asked.role }
   // This needs no lease: at the end of a run, the voters leave first.
-  if (lead.head.finished !== null)
-    return lead.head.members.get(from) === undefined ? admitGuest(ctx, from, join) : sendFinish(ctx, from)
+  if (lead.proposed.finished !== null)
+    return lead.proposed.members.get(from) === undefined ? admitGuest(ctx, from, join) : sendFinish(ctx, from)
   // The leader's own worker is admitted right after the no-op entry, so that it can start training first.
   if (from !== ctx.state.setup.self.id && (!lead.ready || !holdsLease(ctx))) return
   if (isBeingRevoked(ctx, from, asked)) return
-  const problem = admissionProblem(ctx, lead.head, from, asked)
+  const problem = admissionProblem(ctx, lead.proposed, from, asked)
   // A leader that was itself revoked keeps leading until another voter can take over. Otherwise its
   // revocation might never be committed.
   if (problem !== null && from === ctx.state.setup.self.id) return
   if (problem !== null) return turnAway(ctx, from, join.name, problem)
-  const namesake = namesakeOf(lead.head, from, join.name)
+  const namesake = namesakeOf(lead.proposed, from, join.name)
   if (namesake !== undefined) evict(ctx, namesake.id, false, 'another peer took its name')
-  const member = lead.head.members.get(from)
+  const member = lead.proposed.members.get(from)
   const isAlreadyAdmitted = member?.present === true && isUnchanged(member, join)
   if (join.log === null) forgetProgress(ctx, from)
   if (isAlreadyAdmitted) welcome(ctx, from, join.log)
   else admit(ctx, from, join)
   noteHeardFrom(ctx, from)
   if (join.apart) onMergeRequest(ctx, from, join.name)
-  const open = openAssignmentsOf(lead.head, from)
+  const open = openAssignmentsOf(lead.proposed, from)
   if (open.length === 0) addIdleWorker(ctx, from)
   for (const assignment of open)
     if (!join.holding.includes(assignment.id)) resendAssignment(ctx, from, assignment)
   // The worker needs these verdicts before a new round, because what it keeps of an old round depends on the outcome.
-  for (const id of join.holding) if (lead.head.open.get(id) === undefined) resendVerdict(ctx, from, id)
+  for (const id of join.holding) if (lead.proposed.open.get(id) === undefined) resendVerdict(ctx, from, id)
 }
 
 /** Queues a worker for a turn to merge what it trained without a leader, if the run and its ticket allow that. */
 function onMergeRequest(ctx: StepContext, from: PeerId, name: string): void {
   const { lead, setup } = ctx.state
-  const problem = lead === null ? null : turnProblem(from, lead.head, setup)
-  if (problem === null) noteReturning(ctx, from)
+  const problem = lead === null ? null : turnProblem(from, lead.proposed, setup)
+  if (problem === null) queueMergeTurn(ctx, from)
   else refuse(ctx, 'merge', name, problem)
 }
 
 /** Returns why a peer may not join, or null if it may. */
 function admissionProblem(
   ctx: StepContext,
-  head: LedgerState,
+  proposed: LedgerState,
   from: PeerId,
   { cluster, name, role, through, home }: Join,
 ): string | null {
@@ -97,23 +97,23 @@ function admissionProblem(
   const uses = through?.limits?.uses
   const usedSameTicket = (member: Member) =>
     member.id !== from && member.through?.invitation === through?.invitation
-  if (uses !== undefined && head.members.count(usedSameTicket) >= uses)
+  if (uses !== undefined && proposed.members.count(usedSameTicket) >= uses)
     return `its ticket admits only ${uses} ${uses === 1 ? 'machine' : 'machines'} and has been used up`
   if (role === 'holder' && through?.limits?.role === 'worker')
     return 'its ticket only admits peers that train, but this one would only hold the model (--role holder)'
-  const revoked = revocationOf(head, from, through)
+  const revoked = revocationOf(proposed, from, through)
   if (revoked !== undefined) return `it was revoked: ${revoked}`
-  const ofCluster = clusterProblem(cluster, head, ctx.state.setup)
+  const ofCluster = clusterProblem(cluster, proposed, ctx.state.setup)
   if (ofCluster !== null) return ofCluster
-  if (head.finished === null && (home !== undefined) !== (isPrivate(run) && role !== 'holder'))
+  if (proposed.finished === null && (home !== undefined) !== (isPrivate(run) && role !== 'holder'))
     return home === undefined
       ? 'every site of this run trains on its own dataset, and this one has none'
       : 'it brings its own dataset, which this run has no use for'
-  const ofSite = siteProblem(head, from, { through, home })
+  const ofSite = siteProblem(proposed, from, { through, home })
   if (ofSite !== null) return ofSite
-  if (isFull(head, from))
+  if (isFull(proposed, from))
     return `it is full, with ${maxMembers} peers under one leader; try again when some have left`
-  const namesake = namesakeOf(head, from, name)
+  const namesake = namesakeOf(proposed, from, name)
   // A peer that lost its disk returns with a new id, and the old one is no longer connected.
   const isConnected = (peer: PeerId) => peer === ctx.state.setup.self.id || ctx.state.connected.includes(peer)
   if (namesake === undefined || !isConnected(namesake.id)) return null
@@ -122,17 +122,17 @@ function admissionProblem(
 
 /** Returns why a peer may not join with this site and dataset, or null if it may. */
 function siteProblem(
-  head: LedgerState,
+  proposed: LedgerState,
   from: PeerId,
   { through, home }: Pick<Join, 'through' | 'home'>,
 ): string | null {
-  const [id, known] = [siteOf({ id: from, through }), head.members.get(from)]
+  const [id, known] = [siteOf({ id: from, through }), proposed.members.get(from)]
   if (known !== undefined && siteOf(known) !== id)
     return 'a member cannot change its site; use a new folder (--out)'
   if (home === undefined) return null
-  if (homesIn(head).filter((site) => site.present && site.id !== id).length >= maxHomes)
-    return `a federated run has at most ${maxHomes} sites at a time`
-  const site = findSite(head, id)
+  if (sitesIn(proposed).filter((site) => site.present && site.id !== id).length >= maxSites)
+    return `a federated run has at most ${maxSites} sites at a time`
+  const site = findSite(proposed, id)
   // Only a new machine has to match its site's dataset. A machine that is already known may bring a changed one.
   if (site === undefined || known?.home !== undefined || site.home.text.revision === home.revision)
     return null
@@ -143,8 +143,8 @@ function siteProblem(
  * Returns why a peer may not join this cluster, or null if it may. An unknown name creates a cluster, except in a
  * hierarchy, whose shards are already divided among the clusters of the genesis.
  */
-function clusterProblem(cluster: string, head: LedgerState, setup: PeerSetup): string | null {
-  const known = clustersInUse(setup, head)
+function clusterProblem(cluster: string, proposed: LedgerState, setup: PeerSetup): string | null {
+  const known = clustersInUse(setup, proposed)
   if (known.includes(cluster)) return null
   const choice = `choose one of: ${known.join(', ')}`
   if (setup.isUpper || setup.run.hierarchy !== undefined || !nameSchema.safeParse(cluster).success)
@@ -155,11 +155,11 @@ function clusterProblem(cluster: string, head: LedgerState, setup: PeerSetup): s
 }
 
 /** Whether the swarm has no room for this peer. A voter is always readmitted, as a majority may depend on it. */
-const isFull = (head: LedgerState, peer: PeerId): boolean =>
-  head.finished === null &&
-  head.members.get(peer)?.present !== true &&
-  presentMembers(head).length >= maxMembers &&
-  !allVoters(head.configuration).includes(peer)
+const isFull = (proposed: LedgerState, peer: PeerId): boolean =>
+  proposed.finished === null &&
+  proposed.members.get(peer)?.present !== true &&
+  presentMembers(proposed).length >= maxMembers &&
+  !allVoters(proposed.configuration).includes(peer)
 
 /**
  * Whether a peer's revocation is proposed but not yet committed. Such a peer gets no answer: it would exit if it were
@@ -168,12 +168,12 @@ const isFull = (head: LedgerState, peer: PeerId): boolean =>
 function isBeingRevoked({ state: { lead, replica } }: StepContext, peer: PeerId, { through }: Join): boolean {
   if (lead === null || replica === null) return false
   const isRevokedIn = (ledger: LedgerState) => revocationOf(ledger, peer, through) !== undefined
-  return isRevokedIn(lead.head) && !isRevokedIn(replica.ledger)
+  return isRevokedIn(lead.proposed) && !isRevokedIn(replica.ledger)
 }
 
 /** Finds another present member with this name. */
-const namesakeOf = (head: LedgerState, from: PeerId, called: string): Member | undefined =>
-  presentMembers(head).find(({ id, name }) => name === called && id !== from)
+const namesakeOf = (proposed: LedgerState, from: PeerId, called: string): Member | undefined =>
+  presentMembers(proposed).find(({ id, name }) => name === called && id !== from)
 
 const isUnchanged = (member: Member, { name, cluster, role, addresses, home }: Join): boolean =>
   member.home?.text.revision === home?.revision &&
@@ -184,7 +184,7 @@ const isUnchanged = (member: Member, { name, cluster, role, addresses, home }: J
 
 /** Answers a join request on a peer that does not lead, by naming the leader and the replicas that it knows. */
 function redirect(ctx: StepContext, to: PeerId): void {
-  const { setup, epoch, term, leader, replica, replicas } = ctx.state
+  const { setup, generation, term, leader, replica, replicas } = ctx.state
   if (to === setup.self.id) return
   // The recipient trusts every replica in this list. After a restart, the committed ledger is only as new as the
   // snapshot, so replicas that the log has removed since then are left out.
@@ -194,7 +194,7 @@ function redirect(ctx: StepContext, to: PeerId): void {
       : replicasOf(replica.ledger).filter(({ peer }) => isStillReplica(replica, peer))
   // In a swarm that is just starting, everyone asks everyone, so an empty answer would be noise.
   if (leader === null && known.length === 0) return
-  send(ctx, to, { type: 'redirect', epoch, term, leader, replicas: known })
+  send(ctx, to, { type: 'redirect', epoch: generation, term, leader, replicas: known })
 }
 
 /** The peers that hold the outer state: all voters, and every replica that is present. */
@@ -205,16 +205,16 @@ export function replicasOf(ledger: LedgerState): readonly Address[] {
 }
 
 function turnAway(ctx: StepContext, from: PeerId, name: string, reason: string): void {
-  const { epoch, term } = ctx.state
+  const { generation, term } = ctx.state
   refuse(ctx, 'join', name, reason)
-  send(ctx, from, { type: 'turned-away', epoch, term, reason })
+  send(ctx, from, { type: 'turned-away', epoch: generation, term, reason })
 }
 
 /** Resets the progress of a follower that no longer has a log, so that it gets a snapshot. */
 function forgetProgress(ctx: StepContext, peer: PeerId): void {
   if (!followers(ctx).includes(peer)) return
   const { catchingUp } = progressOf(ctx, peer)
-  changeProgress(ctx, peer, { ...unknownProgress(ctx), next: 0, catchingUp })
+  changeProgress(ctx, peer, { ...initialProgress(ctx), next: 0, catchingUp })
 }
 
 /** Sends a peer the `finish` entry and announces the final model to it, once that entry is committed. */
@@ -230,7 +230,7 @@ export function sendFinish(ctx: StepContext, to: PeerId): void {
 function admitGuest(ctx: StepContext, guest: PeerId, join: Join): void {
   const { lead } = ctx.state
   if (lead === null) return
-  const problem = admissionProblem(ctx, lead.head, guest, join)
+  const problem = admissionProblem(ctx, lead.proposed, guest, join)
   if (problem !== null) return turnAway(ctx, guest, join.name, problem)
   if (!lead.ending.guests.includes(guest)) {
     if (lead.ending.guests.length >= maxGuests)
@@ -272,18 +272,18 @@ function admit(ctx: StepContext, peer: PeerId, join: Join): void {
   const { name, cluster, role, through } = join
   const { lead, setup } = ctx.state
   if (lead === null) return
-  const replicas = presentReplicas(lead.head).filter(({ id }) => id !== peer)
-  const votes = allVoters(lead.head.configuration).includes(peer)
+  const replicas = presentReplicas(lead.proposed).filter(({ id }) => id !== peer)
+  const votes = allVoters(lead.proposed.configuration).includes(peer)
   // A voter remains a replica until the voters change, and the validator needs the outer state.
   const isTrusted = through?.limits?.role !== 'worker'
   const isNeeded = votes || (name === setup.run.validation.by && isTrusted)
   // Holding the outer state is the only job of a holder.
   const onlyHolds = role === 'holder' && !setup.isUpper
-  const trainsFirst = joinsQuickly(setup) && lead.head.members.get(peer)?.replica !== true
+  const trainsFirst = joinsQuickly(setup) && lead.proposed.members.get(peer)?.replica !== true
   const replica =
     isNeeded ||
     onlyHolds ||
-    (role !== 'worker' && isNeededToValidate(setup, lead.head, join.speed)) ||
+    (role !== 'worker' && isNeededToValidate(setup, lead.proposed, join.speed)) ||
     (role !== 'worker' &&
       !trainsFirst &&
       hasReplicaSlotFor(ctx, { id: peer, cluster, replica: false }, replicas))
@@ -303,7 +303,7 @@ export function welcome(
   log: LogPoint | null = null,
   isRepeated = false,
 ): void {
-  const { lead, replica, setup, epoch } = ctx.state
+  const { lead, replica, setup, generation } = ctx.state
   if (lead === null || replica === null || peer === setup.self.id) return
   // If the admission is not committed yet, the welcome follows once it is. A voter gets it at once, as it is
   // needed for that commit.
@@ -319,7 +319,7 @@ export function welcome(
   if (holds) reportCatchingUp(ctx, peer, way)
   send(ctx, peer, {
     type: 'welcome',
-    epoch,
+    epoch: generation,
     term: lead.term,
     replica: holds,
     replicas: replicasOf(replica.ledger),

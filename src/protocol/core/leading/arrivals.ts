@@ -12,7 +12,7 @@ import { clampSpeed } from '../../outer/dylu.js'
 import { maxStaleness, stalenessWeight } from '../../outer/staleness.js'
 import { contributingMs } from '../../recipe/round-costs.js'
 import { isPrivate } from '../../swarmfile/private.js'
-import { endTurn, mergedBy, mergeProblem } from '../apart/merge-turns.js'
+import { endTurn, mergeProblem, mergeRecord } from '../apart/merge-turns.js'
 import { onPayloadHeld } from '../following/following.js'
 import { dropPayloads } from '../following/payloads.js'
 import { isSettled } from '../following/replica.js'
@@ -24,7 +24,7 @@ import {
   verdictsOf,
 } from '../ledger/entries.js'
 import { memberOf } from '../ledger/ledger.js'
-import type { Moved } from '../ledger/manifest.js'
+import type { UpdateSize } from '../ledger/manifest.js'
 import { type Part, partsOf } from '../ledger/manifest.js'
 import type { GiveUp, Manifest } from '../messages.js'
 import type { Arrival, PeerSetup } from '../state.js'
@@ -39,13 +39,13 @@ import {
 } from '../step-context.js'
 import { shareOfTeam } from '../teams/grouping.js'
 import { comesWithTeam, type JudgedPart, judgePart, judgeTeam, stepsProblem } from '../teams/judging.js'
-import { fail, onRoundSettled } from './assigning.js'
+import { failRound, onRoundSettled } from './assigning.js'
 import { holdsLease, nameOf, propose, sendEntries } from './proposals.js'
-import { laterTransfersOf } from './quick-join.js'
+import { laterTransferFactor } from './quick-join.js'
 import { revokeIfBroken } from './revoking.js'
 import { stopIfDue } from './stop.js'
 import { outerStepFor } from './tuning.js'
-import { compareTeammates, findingOn, isProbing } from './watching.js'
+import { checkForHarm, compareTeammates, isProbing } from './watching.js'
 
 /** The maximum number of contributions that are kept without a verdict. Usually there is one per worker. */
 const maxArrived = 1_000
@@ -99,9 +99,9 @@ function surplusArrivals(all: readonly Arrival[], from: PeerId, { run }: PeerSet
  */
 export function orderArrived(ctx: StepContext, only?: Arrival): void {
   const { lead, replica } = ctx.state
-  if (lead === null || replica === null || lead.head.finished !== null || !holdsLease(ctx)) return
+  if (lead === null || replica === null || lead.proposed.finished !== null || !holdsLease(ctx)) return
   const awaited = (only ? [only] : [...replica.arrived.values()]).filter(
-    ({ from, manifest }) => lead.head.open.get(manifest.assignment)?.worker === from,
+    ({ from, manifest }) => lead.proposed.open.get(manifest.assignment)?.worker === from,
   )
   const isSuspect = ({ from }: Arrival) => Number(lead.watch.suspects.includes(from))
   for (const arrival of awaited.sort((a, b) => isSuspect(a) - isSuspect(b))) orderContribution(ctx, arrival)
@@ -111,30 +111,30 @@ export function orderArrived(ctx: StepContext, only?: Arrival): void {
 function orderContribution(ctx: StepContext, arrival: Arrival): void {
   const { from, manifest, problem } = arrival
   const { lead, setup } = ctx.state
-  const assignment = lead?.head.open.get(manifest.assignment)
-  if (lead === null || assignment === undefined || lead.head.finished !== null) return
-  const mismatch = mismatchWith(manifest, assignment, lead.head.version, setup) ?? problem
+  const assignment = lead?.proposed.open.get(manifest.assignment)
+  if (lead === null || assignment === undefined || lead.proposed.finished !== null) return
+  const mismatch = mismatchWith(manifest, assignment, lead.proposed.version, setup) ?? problem
   if (manifest.apart !== undefined || assignment.merge !== undefined)
     return orderMerge(
       ctx,
       assignment,
       manifest,
-      mismatch ?? mergeProblem(manifest, assignment, lead.head, setup),
+      mismatch ?? mergeProblem(manifest, assignment, lead.proposed, setup),
     )
   if (mismatch !== null) return refuseRound(ctx, from, assignment.id, mismatch)
-  const own = judgePart(partsOf(manifest)[0], assignment, lead.head, setup)
+  const own = judgePart(partsOf(manifest)[0], assignment, lead.proposed, setup)
   if (own.problem !== null) return refuseRound(ctx, from, assignment.id, own.problem, own.moved)
-  const team = manifest.parts === undefined ? [own] : judgeTeam(manifest, own, lead.head, setup)
+  const team = manifest.parts === undefined ? [own] : judgeTeam(manifest, own, lead.proposed, setup)
   if ('reason' in team)
     return (team.blamesHead ? refuseRound : refuseWithoutBlame)(ctx, from, assignment.id, team.reason)
-  const staleness = lead.head.version - manifest.base
+  const staleness = lead.proposed.version - manifest.base
   const rule = setup.run.outer.staleness
   const weight = stalenessWeight(staleness, rule)
   if (weight === null) {
     const reason = `it is ${staleness} versions behind, but run.outer.staleness: ${rule} allows at most ${maxStaleness}`
     return refuseWithoutBlame(ctx, from, assignment.id, reason)
   }
-  const finding = findingOn(ctx, arrival)
+  const finding = checkForHarm(ctx, arrival)
   if (finding === 'undecided') return
   if (finding !== 'sound')
     return (finding.isCopy ? refuseWithoutBlame : refuseRound)(ctx, from, assignment.id, finding.reason)
@@ -144,7 +144,7 @@ function orderContribution(ctx: StepContext, arrival: Arrival): void {
   proposeApply(ctx, manifest, team, {
     ...(assignment.fragment !== undefined && { fragment: assignment.fragment }),
     ...chosen,
-    weight: weight * (chosen?.weight ?? shareOfTeam(rounds, lead.head, setup.run)),
+    weight: weight * (chosen?.weight ?? shareOfTeam(rounds, lead.proposed, setup.run)),
     ...scheduledOuterRate(setup, assignment),
   })
   if (isPrivate(setup.run)) refuseInvalidParts(ctx, assignment, manifest)
@@ -167,13 +167,13 @@ function refuseInvalidParts(ctx: StepContext, { team }: Assignment, { invalid = 
 export function expireStrandedParts(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   if (lead === null || !isPrivate(setup.run)) return
-  for (const { id, worker, head } of lead.head.open.values())
-    if (head !== undefined && !comesWithTeam(lead.head, id) && isOpen(ctx, id))
-      fail(ctx, worker, 'expire', id, "its steps did not get into its site's contribution")
+  for (const { id, worker, head } of lead.proposed.open.values())
+    if (head !== undefined && !comesWithTeam(lead.proposed, id) && isOpen(ctx, id))
+      failRound(ctx, worker, 'expire', id, "its steps did not get into its site's contribution")
 }
 
 const isOpen = ({ state: { lead } }: StepContext, id: AssignmentId): boolean =>
-  lead?.head.finished === null && lead.head.open.has(id)
+  lead?.proposed.finished === null && lead.proposed.open.has(id)
 
 /** Refuses a contribution without counting a failure, because honest workers also send stale or duplicate updates. */
 function refuseWithoutBlame(
@@ -192,9 +192,9 @@ function refuseRound(
   worker: PeerId,
   id: AssignmentId,
   reason: string,
-  moved?: Moved,
+  moved?: UpdateSize,
 ): void {
-  fail(ctx, worker, 'refuse', id, reason, moved)
+  failRound(ctx, worker, 'refuse', id, reason, moved)
   revokeIfBroken(ctx, worker, reason)
 }
 
@@ -210,7 +210,7 @@ function orderMerge(ctx: StepContext, round: Assignment, manifest: Manifest, pro
   endTurn(ctx, from)
   proposeApply(ctx, manifest, [{ part: manifest, round, problem }], {
     weight: 1,
-    apart: mergedBy(from, manifest.apart, lead.head),
+    apart: mergeRecord(from, manifest.apart, lead.proposed),
   })
 }
 
@@ -232,7 +232,7 @@ function proposeApply(
     if (overheadMs !== null) noteOverhead(ctx, worker, overheadMs, part.busyMs)
     return { assignment, worker, steps, speed, loss, ...(moved && { moved }) }
   })
-  const { version } = lead.head
+  const { version } = lead.proposed
   propose(ctx, {
     kind: 'apply',
     ...own,
@@ -257,13 +257,13 @@ function proposeApply(
 function noteOverhead(ctx: StepContext, worker: PeerId, ms: number, busyMs = 0): void {
   const { lead, setup } = ctx.state
   if (lead === null) return
-  const { overheads, ownOverheads, transfers } = lead.times
-  const scale = laterTransfersOf(memberOf(lead.head, worker), setup)
+  const { overheads, overheadsByWorker, transfers } = lead.times
+  const scale = laterTransferFactor(memberOf(lead.proposed, worker), setup)
   const withSample = (known: readonly number[] = [], newMs = ms) =>
     [...known, scale * newMs].slice(-overheadsKept)
   changeTimes(ctx, {
     overheads: withSample(overheads),
-    ownOverheads: ownOverheads.update(worker, withSample),
+    overheadsByWorker: overheadsByWorker.update(worker, withSample),
   })
   if (setup.splitting === undefined) return
   const delayMs = Math.max(0, busyMs - contributingMs(setup.realParameters ?? setup.parameters))
@@ -301,9 +301,9 @@ function measureRound(
 /** Pulls the payload of an awaited contribution by its hash, after the worker has offered it or chunks were lost. */
 export function onOffer(ctx: StepContext, from: PeerId, manifest: Manifest): void {
   const { lead } = ctx.state
-  if (lead === null || lead.head.finished !== null) return
+  if (lead === null || lead.proposed.finished !== null) return
   if (!isAwaited(ctx, from, manifest) || lead.rounds.pulling.includes(manifest.assignment)) return
-  if (comesWithTeam(lead.head, manifest.assignment)) return
+  if (comesWithTeam(lead.proposed, manifest.assignment)) return
   changeRounds(ctx, { pulling: [...lead.rounds.pulling, manifest.assignment] })
   emit(ctx, { type: 'pull-contribution', from, manifest })
 }
@@ -321,11 +321,11 @@ export function onGiveUp(
   { assignment: id, reason, apart, isTrained }: GiveUp,
 ): void {
   const { lead } = ctx.state
-  if (lead === null || lead.head.finished !== null || !holdsLease(ctx)) return
+  if (lead === null || lead.proposed.finished !== null || !holdsLease(ctx)) return
   if (isTrained && !isAwaited(ctx, from, { assignment: id })) return
-  if (lead.head.open.get(id)?.worker !== from) return
-  if (lead.head.open.get(id)?.merge !== undefined && apart === undefined) endTurn(ctx, from)
-  fail(ctx, from, 'expire', id, `the worker gave up: ${reason}`)
+  if (lead.proposed.open.get(id)?.worker !== from) return
+  if (lead.proposed.open.get(id)?.merge !== undefined && apart === undefined) endTurn(ctx, from)
+  failRound(ctx, from, 'expire', id, `the worker gave up: ${reason}`)
 }
 
 /**
@@ -335,20 +335,20 @@ export function onGiveUp(
 function isAwaited(ctx: StepContext, from: PeerId, { assignment }: Pick<Manifest, 'assignment'>): boolean {
   const { lead } = ctx.state
   if (lead === null) return false
-  const open = lead.head.open.get(assignment)
+  const open = lead.proposed.open.get(assignment)
   if (open?.worker === from) return true
   if (resendVerdict(ctx, from, assignment)) return false
   const reason =
     open !== undefined ? `it was assigned to ${nameOf(ctx, open.worker)}` : 'there is no such open assignment'
   refuse(ctx, 'contribution', nameOf(ctx, from), `${assignment}: ${reason}`)
   const forgotten = { assignment, outcome: null, version: null }
-  send(ctx, from, { type: 'settled', epoch: ctx.state.epoch, term: lead.term, ...forgotten })
+  send(ctx, from, { type: 'settled', epoch: ctx.state.generation, term: lead.term, ...forgotten })
   return false
 }
 
 /** Tells a worker how its round ended. Returns false if the ledger has no record of it. */
 export function resendVerdict(ctx: StepContext, worker: PeerId, assignment: AssignmentId): boolean {
-  const { lead, replica, epoch } = ctx.state
+  const { lead, replica, generation } = ctx.state
   if (lead === null || replica === null) return false
   const settles = (entry: Entry): boolean =>
     verdictsOf(entry).some((one) => one.assignment === assignment && one.worker === worker)
@@ -358,8 +358,9 @@ export function resendVerdict(ctx: StepContext, worker: PeerId, assignment: Assi
     if (verdict.index <= replica.ledger.index) sendEntries(ctx, worker, [verdict])
     return true
   }
-  const settled = lead.head.members.get(worker)?.settled.find((one) => one.assignment === assignment)
-  if (settled !== undefined) send(ctx, worker, { type: 'settled', epoch, term: lead.term, ...settled })
+  const settled = lead.proposed.members.get(worker)?.settled.find((one) => one.assignment === assignment)
+  if (settled !== undefined)
+    send(ctx, worker, { type: 'settled', epoch: generation, term: lead.term, ...settled })
   return settled !== undefined
 }
 

@@ -19,13 +19,13 @@ import type { RunConfig } from '../../swarmfile/run-schema.js'
 import { giveTurnIfDue } from '../apart/merge-turns.js'
 import {
   deadlineMs,
-  doubtMs,
   externalPauseMs,
-  failuresInARow,
+  failureBackoffMs,
   firstTransferMs,
   gatherMs,
+  maxConsecutiveFailures,
   maxGatherMs,
-  restMs,
+  unresponsiveMs,
 } from '../deadlines.js'
 import type { LeaderState } from '../leader-state.js'
 import { isCrowd } from '../ledger/crowd.js'
@@ -42,18 +42,18 @@ import {
   siteOf,
   standsBy,
 } from '../ledger/ledger.js'
-import type { Moved } from '../ledger/manifest.js'
+import type { UpdateSize } from '../ledger/manifest.js'
 import type { PeerState } from '../state.js'
 import { changeRounds, changeTimes, emit, type StepContext, warn } from '../step-context.js'
 import { awaitingTeam, servedByReplica, teamRoundOf, teamsAmong, teamWaitMs } from '../teams/forming.js'
 import { delegateOf } from '../validation/delegating.js'
-import { broadcastFor, readyBroadcast } from './broadcasting.js'
+import { broadcastFor, prepareBroadcast } from './broadcasting.js'
 import {
   beginRounds,
-  type Conditions,
   conditionsAhead,
   isWindowAwaited,
   planRound,
+  type RoundConditions,
   windowMs,
 } from './planning.js'
 import { mayPropose, propose } from './proposals.js'
@@ -71,8 +71,8 @@ const maxFailuresWhileWaiting = 16
 /** Marks a worker or team as idle after its verdict, and opens a grace window if none is open. */
 export function onRoundSettled(ctx: StepContext, ...workers: PeerId[]): void {
   const { lead } = ctx.state
-  if (lead === null || openAssignmentsOf(lead.head, workers[0]).length > 0) return
-  const ready = workers.filter((worker) => !standsBy(memberOf(lead.head, worker)))
+  if (lead === null || openAssignmentsOf(lead.proposed, workers[0]).length > 0) return
+  const ready = workers.filter((worker) => !standsBy(memberOf(lead.proposed, worker)))
   if (ready.length === 0) return assignIfDue(ctx)
   const idle = [...lead.rounds.idle, ...ready.filter((worker) => !lead.rounds.idle.includes(worker))]
   if (lead.rounds.window === null) {
@@ -90,9 +90,14 @@ export function onRoundSettled(ctx: StepContext, ...workers: PeerId[]): void {
 /** Gives an idle worker a round: at once, or together with others after a grace window or synchronous round. */
 export function addIdleWorker(ctx: StepContext, worker: PeerId): void {
   const { lead } = ctx.state
-  if (lead === null || lead.rounds.idle.includes(worker) || lead.rounds.resting[worker] !== undefined) return
-  const member = lead.head.members.get(worker)
-  if (member?.present !== true || member.role === 'holder' || openAssignmentsOf(lead.head, worker).length > 0)
+  if (lead === null || lead.rounds.idle.includes(worker) || lead.rounds.backoffUntil[worker] !== undefined)
+    return
+  const member = lead.proposed.members.get(worker)
+  if (
+    member?.present !== true ||
+    member.role === 'holder' ||
+    openAssignmentsOf(lead.proposed, worker).length > 0
+  )
     return
   if (standsBy(member)) return
   const isAtOnce = lead.rounds.window === null && !waitsForAll(pacingOf(ctx.state.setup.run))
@@ -113,13 +118,13 @@ export function removeIdleWorker(ctx: StepContext, worker: PeerId): void {
  * Whether every active worker has failed so often in a row that the run should end. The limit is higher while a worker
  * is paused or has fallen silent, because that worker may come back.
  */
-function haveAllFailed(head: LedgerState, { roundsAhead }: RunConfig): boolean {
-  const mayReturn = head.members.some(
+function haveAllFailed(proposed: LedgerState, { roundsAhead }: RunConfig): boolean {
+  const mayReturn = proposed.members.some(
     ({ id, present, paused, left, role }) =>
-      (present ? paused === true : !left) && role !== 'holder' && !(id in head.revoked),
+      (present ? paused === true : !left) && role !== 'holder' && !(id in proposed.revoked),
   )
-  const limit = mayReturn ? maxFailuresWhileWaiting * (1 + roundsAhead) : failuresInARow
-  const active = presentWorkers(head)
+  const limit = mayReturn ? maxFailuresWhileWaiting * (1 + roundsAhead) : maxConsecutiveFailures
+  const active = presentWorkers(proposed)
   return active.length > 0 && active.every(({ failures }) => failures >= limit)
 }
 
@@ -127,26 +132,26 @@ function haveAllFailed(head: LedgerState, { roundsAhead }: RunConfig): boolean {
  * Settles a round as failed. After repeated failures the worker backs off before its next round, as it would otherwise
  * fill the ledger. If all workers keep failing, the run ends.
  */
-export function fail(
+export function failRound(
   ctx: StepContext,
   worker: PeerId,
   kind: 'expire' | 'refuse',
   assignment: AssignmentId,
   reason: string,
-  moved?: Moved,
+  moved?: UpdateSize,
 ): void {
   propose(ctx, { kind, assignment, worker, reason, ...(moved !== undefined && { moved }) })
   const { lead } = ctx.state
   if (lead === null) return
   // A paused worker can only have failed a merge, which says nothing about the workers that train.
-  if (!memberOf(lead.head, worker).paused && haveAllFailed(lead.head, ctx.state.setup.run)) {
+  if (!memberOf(lead.proposed, worker).paused && haveAllFailed(lead.proposed, ctx.state.setup.run)) {
     return propose(ctx, { kind: 'finish', reason: `all workers failed: ${reason}`, ok: false })
   }
   // If a round fails, the rounds assigned in advance after it fail too. All of them count as one failure.
   const { roundsAhead } = ctx.state.setup.run
-  const forMs = restMs(Math.ceil(memberOf(lead.head, worker).failures / (1 + roundsAhead)))
+  const forMs = failureBackoffMs(Math.ceil(memberOf(lead.proposed, worker).failures / (1 + roundsAhead)))
   if (forMs === 0) return addIdleWorker(ctx, worker)
-  changeRounds(ctx, { resting: { ...lead.rounds.resting, [worker]: ctx.at + forMs } })
+  changeRounds(ctx, { backoffUntil: { ...lead.rounds.backoffUntil, [worker]: ctx.at + forMs } })
   assignIfDue(ctx)
 }
 
@@ -161,13 +166,13 @@ export function resplit(ctx: StepContext): void {
  * Gives rounds to the workers whose backoff is over, and recalls workers from standby if no active one is left. It runs
  * with every heartbeat.
  */
-export function resumeRested(ctx: StepContext): void {
+export function resumeAfterBackoff(ctx: StepContext): void {
   const { lead } = ctx.state
-  if (lead !== null && presentWorkers(lead.head).length === 0) resplit(ctx)
-  for (const [worker, until] of entriesOf(ctx.state.lead?.rounds.resting ?? {})) {
+  if (lead !== null && presentWorkers(lead.proposed).length === 0) resplit(ctx)
+  for (const [worker, until] of entriesOf(ctx.state.lead?.rounds.backoffUntil ?? {})) {
     if (until > ctx.at) continue
-    const { [worker]: _, ...resting } = ctx.state.lead?.rounds.resting ?? {}
-    changeRounds(ctx, { resting })
+    const { [worker]: _, ...backoffUntil } = ctx.state.lead?.rounds.backoffUntil ?? {}
+    changeRounds(ctx, { backoffUntil })
     addIdleWorker(ctx, worker)
   }
 }
@@ -185,7 +190,7 @@ export function onGatherOver(ctx: StepContext): void {
   if (lead === null) return
   // In a hierarchy, connected peers may belong to another swarm.
   const isFlat = setup.run.hierarchy === undefined && !setup.isUpper
-  const isPeerJoining = isFlat && connected.some((peer) => !lead.head.members.has(peer))
+  const isPeerJoining = isFlat && connected.some((peer) => !lead.proposed.members.has(peer))
   if (isPeerJoining && !isGathered(ctx) && ctx.at - lead.since < maxGatherMs)
     return emit(ctx, { type: 'set-timer', name: 'gather', afterMs: gatherMs })
   changeRounds(ctx, { gatherOver: true })
@@ -195,18 +200,20 @@ export function onGatherOver(ctx: StepContext): void {
 /** Whether enough workers have joined to begin the run, or the usual time for that is over. */
 export function isGathered({ state: { lead, setup } }: StepContext): boolean {
   if (lead === null) return false
-  const { head } = lead
+  const { proposed } = lead
   const { gatherOver } = lead.rounds
   // A federated run ignores the timeout. A site may take hours to join, and no other can train on its dataset.
   return (
-    (gatherOver && !isPrivate(setup.run)) || head.version > 0 || sitesPresent(head) >= setup.run.startPeers
+    (gatherOver && !isPrivate(setup.run)) ||
+    proposed.version > 0 ||
+    sitesPresent(proposed) >= setup.run.startPeers
   )
 }
 
 /** The number of present workers that count towards `startPeers`. All machines of a site count as one. */
-const sitesPresent = (head: LedgerState): number =>
+const sitesPresent = (proposed: LedgerState): number =>
   new Set(
-    presentMembers(head)
+    presentMembers(proposed)
       .filter(({ role }) => role !== 'holder')
       .map(siteOf),
   ).size
@@ -217,7 +224,7 @@ const sitesPresent = (head: LedgerState): number =>
  */
 function awaitsStartPeers({ state: { lead, setup } }: StepContext): boolean {
   if (lead === null || setup.isUpper || setup.isUnattended) return false
-  return lead.head.window === 0 && sitesPresent(lead.head) < setup.run.startPeers
+  return lead.proposed.window === 0 && sitesPresent(lead.proposed) < setup.run.startPeers
 }
 
 const mayBegin = (ctx: StepContext): boolean => isGathered(ctx) && !awaitsStartPeers(ctx)
@@ -230,7 +237,7 @@ export function reportStartPeers(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   const { startPeers } = setup.run
   if (!lead?.rounds.gatherOver || startPeers === 1 || isPrivate(setup.run) || !awaitsStartPeers(ctx)) return
-  const present = sitesPresent(lead.head)
+  const present = sitesPresent(lead.proposed)
   if (present === lead.rounds.reportedPresent) return
   changeRounds(ctx, { reportedPresent: present })
   warn(
@@ -244,28 +251,28 @@ export function reportStartPeers(ctx: StepContext): void {
  * else can still arrive in it, and all outer steps so far are done.
  */
 export function assignIfDue(ctx: StepContext): void {
-  if (ctx.state.lead?.rounds.returning.length !== 0 && mayAssign(ctx)) giveTurnIfDue(ctx)
+  if (ctx.state.lead?.rounds.mergeQueue.length !== 0 && mayAssign(ctx)) giveTurnIfDue(ctx)
   const { lead, replica, setup } = ctx.state
   if (lead === null || replica === null || lead.rounds.idle.length === 0 || !mayAssign(ctx)) return
   if (!mayBegin(ctx)) return
   if (!lead.rounds.closing && (isWindowAwaited(lead, setup.run) ?? othersMayArrive(lead, ctx.at))) return
   if (!lead.rounds.closing) changeRounds(ctx, { closing: true })
-  if (replica.applied < lead.head.version) return
+  if (replica.applied < lead.proposed.version) return
   // A synchronous round may have ended the run without an arrival, because its last worker was lost.
   stopIfDue(ctx)
   if (!mayAssign(ctx) || isWindingUp(ctx)) return
   const undecided = splitIfDue(ctx)
   if (awaitsLoneRound(ctx)) return
   const split = ctx.state.lead ?? lead
-  const idle = split.rounds.idle.filter((worker) => !lead.rounds.returning.includes(worker))
+  const idle = split.rounds.idle.filter((worker) => !lead.rounds.mergeQueue.includes(worker))
   const held = [...undecided, ...awaitingTeam(ctx, split, idle)]
   const waiting = idle.filter((worker) => held.includes(worker))
   const workers = idle.filter((worker) => !waiting.includes(worker))
   if (waiting.length > 0 && workers.length === 0) return closeWindow(ctx)
   const teams = teamsAmong(ctx, split, workers)
-  const served = teams.flatMap((team) => servedByReplica(split.head, team))
+  const served = teams.flatMap((team) => servedByReplica(split.proposed, team))
   if (
-    !readyBroadcast(
+    !prepareBroadcast(
       ctx,
       workers.filter((worker) => !served.includes(worker)),
     )
@@ -275,7 +282,8 @@ export function assignIfDue(ctx: StepContext): void {
   // Tuning waits for pending link benchmarks, so that a link that only seemed slow does not lengthen all rounds.
   if (undecided.length === 0) tuneIfDue(ctx)
   const conditions = beginRounds(ctx, ctx.state.lead ?? lead, workers)
-  const rests = (worker: PeerId) => conditions.ofHomes !== undefined && !conditions.ofHomes.get(worker)
+  const rests = (worker: PeerId) =>
+    conditions.stepsByMachine !== undefined && !conditions.stepsByMachine.get(worker)
   changeRounds(ctx, { idle: [...waiting, ...workers.filter(rests)] })
   closeWindow(ctx)
   for (const team of teams)
@@ -298,12 +306,12 @@ export function assignAhead(ctx: StepContext): void {
   const { lead, replica, setup } = ctx.state
   const { roundsAhead } = setup.run
   if (lead === null || replica === null || roundsAhead === 0 || !mayAssign(ctx) || isWindingUp(ctx)) return
-  if (replica.applied < lead.head.version) return
+  if (replica.applied < lead.proposed.version) return
   const conditions = conditionsAhead(ctx, lead)
-  for (const { id } of presentWorkers(lead.head)) {
-    const open = openAssignmentsOf(lead.head, id)
+  for (const { id } of presentWorkers(lead.proposed)) {
+    const open = openAssignmentsOf(lead.proposed, id)
     let last = open.at(-1)
-    if (lead.rounds.returning.includes(id) || last?.merge !== undefined) continue
+    if (lead.rounds.mergeQueue.includes(id) || last?.merge !== undefined) continue
     for (let count = open.length; last !== undefined && count < 1 + roundsAhead; count++)
       last = assign(ctx, id, last, conditions)
   }
@@ -311,9 +319,9 @@ export function assignAhead(ctx: StepContext): void {
 
 /** Whether a round in progress is expected back before the window closes. Longer rounds are not waited for. */
 function othersMayArrive(lead: LeaderState, at: number): boolean {
-  const { head } = lead
+  const { proposed } = lead
   const { window } = lead.rounds
-  return head.open.some((round) => {
+  return proposed.open.some((round) => {
     const endsAt = expectedEnd(lead, round, at)
     return endsAt === null || window === null || endsAt <= window.closesAt
   })
@@ -334,14 +342,14 @@ const roundsPerShardDraw = 8
  * Assigns the rounds of a team. The team head is first in `workers`, but is assigned last, as its round lists the
  * others.
  */
-function assignTeam(ctx: StepContext, workers: readonly PeerId[], conditions: Conditions): void {
+function assignTeam(ctx: StepContext, workers: readonly PeerId[], conditions: RoundConditions): void {
   const { lead, setup } = ctx.state
   const [head, ...others] = workers
   if (lead === null || head === undefined) return
   if (others.length === 0) return void assign(ctx, head, null, conditions)
   const together = { ...conditions, team: workers }
   const waitMs = teamWaitMs(lead, setup.run, workers, conditions)
-  const { replica, addresses } = memberOf(lead.head, head)
+  const { replica, addresses } = memberOf(lead.proposed, head)
   const asMember = (round: Assignment): Assignment => ({
     ...round,
     head,
@@ -367,26 +375,26 @@ function assign(
   ctx: StepContext,
   worker: PeerId,
   after: Assignment | null,
-  conditions: Conditions,
+  conditions: RoundConditions,
   inTeam = (round: Assignment) => round,
 ): Assignment | undefined {
   const { lead, replica, setup } = ctx.state
   if (lead === null || replica === null) return undefined
-  const { head } = lead
+  const { proposed } = lead
   const { run } = setup
-  const index = head.index + 1
-  const { ahead, contributions } = memberOf(head, worker)
+  const index = proposed.index + 1
+  const { ahead, contributions } = memberOf(proposed, worker)
   const begun = contributions % roundsPerShardDraw === 0 ? undefined : ahead?.shard
-  const shard = begun ?? drawShard(shardsFor(head, worker), run)
+  const shard = begun ?? drawShard(shardsFor(proposed, worker), run)
   const { window, fastest, team = [worker] } = conditions
   const round = planRound(ctx, lead, worker, shard, conditions)
-  const { failures } = memberOf(head, worker)
+  const { failures } = memberOf(proposed, worker)
   const expected = {
     steps: round.steps,
-    speeds: speedsMeasured(memberOf(head, worker)),
+    speeds: speedsMeasured(memberOf(proposed, worker)),
     overheads: overheadsOf(lead, worker),
     transferMs:
-      lead.times.ownOverheads.get(worker) === undefined
+      lead.times.overheadsByWorker.get(worker) === undefined
         ? firstTransferMs(setup.realParameters ?? setup.parameters)
         : 0,
     failures,
@@ -402,14 +410,14 @@ function assign(
     after: after?.id ?? null,
     base: replica.applied,
     baseDigest: replica.digest,
-    ...(servedByReplica(head, team).includes(worker) ? {} : broadcastFor(ctx, worker, window)),
-    ...(isCrowd(head, setup) && { inCrowd: true }),
+    ...(servedByReplica(proposed, team).includes(worker) ? {} : broadcastFor(ctx, worker, window)),
+    ...(isCrowd(proposed, setup) && { inCrowd: true }),
     shard,
     ...round,
-    ...fragmentOf(ctx, head, worker, window),
+    ...fragmentOf(ctx, proposed, worker, window),
     deadlineMs: (after?.deadlineMs ?? 0) + deadlineMs(expected) + (mayPause ? externalPauseMs : 0),
   })
-  const speed = speedOf(memberOf(head, worker))
+  const speed = speedOf(memberOf(proposed, worker))
   propose(ctx, { kind: 'assign', assignment, speed, fastest, window })
   changeTimes(ctx, { assignedAt: ctx.state.lead?.times.assignedAt.set(id, ctx.at) })
   keepBaseIfSuspect(ctx, worker, assignment.base)
@@ -423,7 +431,7 @@ function assign(
  */
 function fragmentOf(
   ctx: StepContext,
-  head: LedgerState,
+  proposed: LedgerState,
   worker: PeerId,
   window: number,
 ): Pick<Assignment, 'fragment'> {
@@ -431,8 +439,8 @@ function fragmentOf(
   const count = fragmentCount(run)
   if (count === 1) return {}
   if (run.grace === 'all') return { fragment: window % count }
-  const offset = [...head.members.keys()].indexOf(worker)
-  const begun = memberOf(head, worker).contributions + openAssignmentsOf(head, worker).length
+  const offset = [...proposed.members.keys()].indexOf(worker)
+  const begun = memberOf(proposed, worker).contributions + openAssignmentsOf(proposed, worker).length
   return { fragment: (offset + begun) % count }
 }
 
@@ -462,8 +470,8 @@ const hasWrongBase = ({ lead, replica }: PeerState, { base, baseDigest }: Assign
  */
 export function expireOverdue(ctx: StepContext): void {
   const { lead } = ctx.state
-  if (lead === null || lead.head.finished !== null) return
-  for (const assignment of lead.head.open.values()) {
+  if (lead === null || lead.proposed.finished !== null) return
+  for (const assignment of lead.proposed.open.values()) {
     const { id, worker, base, deadlineMs: allowedMs } = assignment
     const elapsed = ctx.at - (lead.times.assignedAt.get(id) ?? lead.times.inheritedAt)
     const isBaseWrong = hasWrongBase(ctx.state, assignment)
@@ -473,6 +481,6 @@ export function expireOverdue(ctx: StepContext): void {
       : `no contribution after ${Math.round(elapsed / 1000)} s`
     propose(ctx, { kind: 'expire', assignment: id, worker, reason })
     const silentMs = ctx.at - (lead.heardAt.get(worker) ?? lead.since)
-    if (silentMs < doubtMs || worker === ctx.state.setup.self.id) addIdleWorker(ctx, worker)
+    if (silentMs < unresponsiveMs || worker === ctx.state.setup.self.id) addIdleWorker(ctx, worker)
   }
 }

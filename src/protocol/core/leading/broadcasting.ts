@@ -9,7 +9,7 @@ import { downlinkOf } from '../../swarmfile/downlink.js'
 import { codecNamed, codecsOf } from '../../vectors/codec.js'
 import { fp32 } from '../../vectors/fp32.js'
 import type { NewEvent } from '../events.js'
-import type { Broadcasting, LeaderState } from '../leader-state.js'
+import type { BroadcastState, LeaderState } from '../leader-state.js'
 import { type Delta, deltasKept } from '../ledger/broadcast.js'
 import { isCrowd } from '../ledger/crowd.js'
 import type { Assignment } from '../ledger/entries.js'
@@ -19,25 +19,31 @@ import { changeBroadcast, emit, type StepContext, warn } from '../step-context.j
 import { runningCadence } from './cadence.js'
 import { joinsQuickly } from './quick-join.js'
 
-export const noBroadcast: Broadcasting = { version: null, isMaking: false, chain: [], given: tableOf() }
+export const noBroadcast: BroadcastState = {
+  version: null,
+  isMaking: false,
+  chain: [],
+  lastAssigned: tableOf(),
+}
 
 /**
  * Returns whether the broadcast is ready for these workers' rounds. If not, it starts an update unless one is running.
  */
-export function readyBroadcast(ctx: StepContext, workers: readonly PeerId[]): boolean {
+export function prepareBroadcast(ctx: StepContext, workers: readonly PeerId[]): boolean {
   const { lead, replica, setup } = ctx.state
-  if (lead === null || replica === null || workers.every((id) => memberOf(lead.head, id).replica)) return true
+  if (lead === null || replica === null || workers.every((id) => memberOf(lead.proposed, id).replica))
+    return true
   const { broadcast, term } = lead
   if (broadcast.isMaking) return false
   const { applied: version, digest } = replica
-  const window = lead.head.window + Number(runningCadence(lead, ctx.at) === null)
+  const window = lead.proposed.window + Number(runningCadence(lead, ctx.at) === null)
   if (canReuseBroadcast(lead, setup, window)) return true
   const codec = codecFor(lead, replica, setup)
   if (broadcast.version === version || codec === 'fp32') return true
   changeBroadcast(ctx, { isMaking: true, madeFor: { digest, window } })
   const isNew = (id: PeerId) =>
-    !memberOf(lead.head, id).replica &&
-    !broadcast.chain.some((link) => link.digest === broadcast.given.get(id))
+    !memberOf(lead.proposed, id).replica &&
+    !broadcast.chain.some((link) => link.digest === broadcast.lastAssigned.get(id))
   if (joinsQuickly(setup) && workers.some(isNew)) {
     emit(ctx, { type: 'make-broadcast', term, version, digest, from: 'zeros', codec: 'int8' })
     return false
@@ -51,10 +57,10 @@ export function readyBroadcast(ctx: StepContext, workers: readonly PeerId[]): bo
  * Whether late rounds of this window may start from the window's broadcast, although there is a newer version. In a
  * crowd, some worker is always joining or late, and every worker would have to fetch each additional delta.
  */
-function canReuseBroadcast({ head, broadcast }: LeaderState, setup: PeerSetup, window: number): boolean {
+function canReuseBroadcast({ proposed, broadcast }: LeaderState, setup: PeerSetup, window: number): boolean {
   // The older theta may be gone. Delay compensation needs it, and a broadcast without a delta is that theta itself.
   const isIndependentOfTheta = !setup.run.outer.compensation && broadcast.chain.at(-1)?.delta != null
-  return isIndependentOfTheta && broadcast.madeFor?.window === window && isCrowd(head, setup)
+  return isIndependentOfTheta && broadcast.madeFor?.window === window && isCrowd(proposed, setup)
 }
 
 /** How many of the latest entries are searched for the codecs that the workers use. */
@@ -63,7 +69,7 @@ const entriesConsidered = 256
 /**
  * Chooses the downlink codec. With `auto`, it follows the strongest compression that a plain worker uses for uploads.
  */
-function codecFor({ head }: LeaderState, { log }: Replica, { run, isUpper }: PeerSetup): CodecName {
+function codecFor({ proposed }: LeaderState, { log }: Replica, { run, isUpper }: PeerSetup): CodecName {
   const given = isUpper ? 'fp32' : downlinkOf(run)
   if (given !== 'auto') return given
   const { codec } = run.compression
@@ -72,7 +78,8 @@ function codecFor({ head }: LeaderState, { log }: Replica, { run, isUpper }: Pee
   if (codec !== 'auto') return dense(codec)
   const latest = new Map<PeerId, CodecName>()
   for (const entry of log.slice(-entriesConsidered))
-    if (entry.kind === 'apply' && !memberOf(head, entry.worker).replica) latest.set(entry.worker, entry.codec)
+    if (entry.kind === 'apply' && !memberOf(proposed, entry.worker).replica)
+      latest.set(entry.worker, entry.codec)
   const used = new Set(latest.values())
   return dense(codecNames.findLast((name) => used.has(name)) ?? 'int8')
 }
@@ -106,14 +113,14 @@ export function broadcastFor(
   window: number,
 ): Partial<Pick<Assignment, 'broadcast' | 'base' | 'baseDigest'>> {
   const { lead, replica, setup } = ctx.state
-  if (lead === null || replica === null || memberOf(lead.head, worker).replica) return {}
-  const { version, madeFor, chain, given } = lead.broadcast
+  if (lead === null || replica === null || memberOf(lead.proposed, worker).replica) return {}
+  const { version, madeFor, chain, lastAssigned } = lead.broadcast
   const isUsable = version === replica.applied || canReuseBroadcast(lead, setup, window)
   const digest = isUsable ? chain.at(-1)?.digest : undefined
   if (digest === undefined || version === null || madeFor === undefined) return {}
-  changeBroadcast(ctx, { given: given.set(worker, digest) })
+  changeBroadcast(ctx, { lastAssigned: lastAssigned.set(worker, digest) })
   if (version === replica.applied && digest === replica.digest) return {}
-  const heldIndex = chain.findLastIndex((link) => link.digest === given.get(worker))
+  const heldIndex = chain.findLastIndex((link) => link.digest === lastAssigned.get(worker))
   const restartIndex = chain.findLastIndex((link) => link.fromZeros)
   const deltas = chain.slice(Math.max(heldIndex + 1, restartIndex)).flatMap(({ delta }) => delta ?? [])
   const areDeltasSmaller =

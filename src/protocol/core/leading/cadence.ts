@@ -5,21 +5,21 @@
 // shared machines. Missing a shared deadline only makes a round late. It expires later, by its own `deadlineMs`.
 
 import type { PeerId } from '../../../base/ids.js'
-import { lateShare, stepsIn } from '../../inner/round-plan.js'
+import { maxOverrunShare, stepsIn } from '../../inner/round-plan.js'
 import { shareOfAlignedRound } from '../../outer/grace.js'
-import { leastBusy } from '../../recipe/worker-weights.js'
+import { minTrainingShare } from '../../recipe/worker-weights.js'
 import type { Cadence, LeaderState } from '../leader-state.js'
 import { memberOf } from '../ledger/ledger.js'
-import { fastestOf, overheadOf, speedOf } from './round-times.js'
+import { fastestOf, medianOverheadMs, speedOf } from './round-times.js'
 
 /** Whether a round that the current window waits for is still open. */
-export const isAnyDue = ({ head }: LeaderState): boolean =>
-  head.open.some(({ plan }) => plan?.window === head.window)
+export const hasOpenRoundInWindow = ({ proposed }: LeaderState): boolean =>
+  proposed.open.some(({ plan }) => plan?.window === proposed.window)
 
 /** The cadence that rounds starting now have to follow; null if they start a new window with a new deadline. */
 export function runningCadence(lead: LeaderState, at: number): Cadence | null {
   const { cadence } = lead.rounds
-  if (cadence === null || !isAnyDue(lead)) return null
+  if (cadence === null || !hasOpenRoundInWindow(lead)) return null
   return at < cadence.dueAt + (shareOfAlignedRound / 2) * cadence.everyMs ? cadence : null
 }
 
@@ -37,7 +37,7 @@ export function waitMs({ dueAt, everyMs }: Cadence, at: number, overlaps = false
  * Plans a round that ends at the first deadline that leaves the worker enough time to train. All members of a team aim
  * for the deadline of their team head. `isDue` says whether that is the deadline of the current window.
  */
-export function roundUntil(
+export function planTimedRound(
   { dueAt, everyMs, steps }: Cadence,
   lead: LeaderState,
   worker: PeerId,
@@ -45,13 +45,16 @@ export function roundUntil(
   overlaps = false,
   head = worker,
 ) {
-  const fastest = fastestOf(lead.head) ?? (1000 * steps) / everyMs
-  const stepMsOf = (id: PeerId) => 1000 / (speedOf(memberOf(lead.head, id)) ?? fastest)
-  const msUntilDue = (id: PeerId) => dueAt - at - overheadOf(lead, id)
+  const fastest = fastestOf(lead.proposed) ?? (1000 * steps) / everyMs
+  const stepMsOf = (id: PeerId) => 1000 / (speedOf(memberOf(lead.proposed, id)) ?? fastest)
+  const msUntilDue = (id: PeerId) => dueAt - at - medianOverheadMs(lead, id)
   const stepMs = stepMsOf(worker)
-  const minTrainingMs = Math.max(stepMsOf(head) / (1 + lateShare), (leastBusy * 1000 * steps) / fastest)
+  const minTrainingMs = Math.max(
+    stepMsOf(head) / (1 + maxOverrunShare),
+    (minTrainingShare * 1000 * steps) / fastest,
+  )
   // With overlap, a worker may be up to half a round late, because the others keep training while they wait.
-  const lateMs = (head === worker ? overlaps : memberOf(lead.head, head).ahead !== undefined)
+  const lateMs = (head === worker ? overlaps : memberOf(lead.proposed, head).ahead !== undefined)
     ? everyMs / 2
     : 0
   const skippedDeadlines = Math.max(0, Math.ceil((minTrainingMs - msUntilDue(head) - lateMs) / everyMs))
@@ -61,7 +64,7 @@ export function roundUntil(
   )
   return {
     forMs,
-    steps: stepsIn(forMs + (overlaps ? overheadOf(lead, worker) : 0), stepMs),
+    steps: stepsIn(forMs + (overlaps ? medianOverheadMs(lead, worker) : 0), stepMs),
     isDue: skippedDeadlines === 0,
     /** The time from now to the round's deadline, in steps of the fastest worker. */
     span: ((dueAt - at) / everyMs + skippedDeadlines) * steps,

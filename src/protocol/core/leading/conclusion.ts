@@ -9,15 +9,20 @@
 import type { PeerId, Version } from '../../../base/ids.js'
 import { mean, sum } from '../../../base/statistics.js'
 import { finalStatsMs, heartbeatMs, leaseMs, slowestTransferMs } from '../deadlines.js'
-import { announceFinalModel, awaitsFinalModel, hasNewestModel, isCluster } from '../following/newest.js'
-import { isJudging } from '../following/pulse.js'
+import {
+  announceFinalModel,
+  awaitsFinalModel,
+  hasNewestModel,
+  isClusterSpeaker,
+} from '../following/newest.js'
+import { hasDecisiveValidation } from '../following/pulse.js'
 import { isSavingResult, saveResult } from '../following/saving-best.js'
 import { stopWork } from '../following/worker.js'
-import { tokensPerStepIn } from '../homes/standing.js'
-import { tellHomes, warnOfSmallHomes } from '../homes/table.js'
 import type { LeaderState } from '../leader-state.js'
 import { presentMembers } from '../ledger/ledger.js'
 import type { FinalStats } from '../messages.js'
+import { tokensPerStepIn } from '../sites/progress.js'
+import { sendSitesTable, warnOfSmallSites } from '../sites/table.js'
 import type { PeerState, Replica } from '../state.js'
 import {
   change,
@@ -30,7 +35,7 @@ import {
   send,
   warn,
 } from '../step-context.js'
-import { enterMeanLoss, finalValidations } from '../validation/collecting.js'
+import { finalValidations, recordMeanLoss } from '../validation/collecting.js'
 import { delegateOf } from '../validation/delegating.js'
 import {
   awaitsValidation,
@@ -40,7 +45,7 @@ import {
   versionToValidate,
 } from '../validation/measuring.js'
 import { propose } from './proposals.js'
-import { nameResult, warnOfRise } from './result.js'
+import { announceResult, warnOfRisingLoss } from './result.js'
 import { stopIfDue } from './stop.js'
 
 type Ending = Pick<NonNullable<PeerState['finishing']>, 'reason' | 'ok'>
@@ -63,18 +68,18 @@ export function concludeIfReady(ctx: StepContext): void {
   if (state.finishing === null || state.ended || !hasFinishedWork(ctx)) return
   sendFinalStats(ctx)
   // Peers stay until they are dismissed, as a new leader may be needed. A speaker leaves the upper swarm at once.
-  if (state.lead === null) return isCluster(state.setup) || state.dismissed ? end(ctx) : undefined
-  const { finalStats, kept } = state.lead.ending
+  if (state.lead === null) return isClusterSpeaker(state.setup) || state.dismissed ? end(ctx) : undefined
+  const { finalStats, acknowledgedResults } = state.lead.ending
   const delegate = delegateOf(state)
   if (delegate !== null && finalStats.has(delegate) && standInForDelegate(ctx)) return
   const peers = remainingPeers(state.lead)
   // A validator sends its totals last, so by then the final loss has arrived, or it never will.
   const haveAllReported = peers.every((id) => finalStats.get(id) !== undefined)
-  enterMeanLoss(ctx)
+  recordMeanLoss(ctx)
   if (haveAllReported || latestLoss(ctx.state)?.version === state.replica?.applied) chooseResult(ctx)
   if (!haveAllReported || isSavingResult(ctx.state)) return
-  const best = ctx.state.lead?.ending.named?.best.version
-  if (peers.every((id) => id === state.setup.self.id || kept.get(id) === best)) conclude(ctx)
+  const best = ctx.state.lead?.ending.result?.best.version
+  if (peers.every((id) => id === state.setup.self.id || acknowledgedResults.get(id) === best)) conclude(ctx)
 }
 
 /** Makes the leader validate the final version if its delegate has not reported that loss. Returns whether it does. */
@@ -83,7 +88,7 @@ function standInForDelegate(ctx: StepContext): boolean {
   if (lead === null || setup.self.role === 'holder' || delegateOf(ctx.state) === null) return false
   if (replica?.broken !== null || latestLoss(ctx.state)?.version === replica.applied) return false
   warn(ctx, 'The machine that validates did not report the final loss, so this slower one computes it.')
-  change(ctx, { validation: { ...validation, standsIn: true } })
+  change(ctx, { validation: { ...validation, replacesDelegate: true } })
   validateIfDue(ctx)
   return true
 }
@@ -97,20 +102,20 @@ function chooseResult(ctx: StepContext): void {
   if (
     replica === null ||
     final?.best === undefined ||
-    lead?.ending.named?.best.version === final.best.version
+    lead?.ending.result?.best.version === final.best.version
   )
     return
   const { version, loss, digest } = final.best
   const named = { best: { version, loss, digest }, firstLoss: final.initial ?? null }
-  changeEnding(ctx, { named })
-  warnOfRise(ctx, replica.ledger.validation, final)
+  changeEnding(ctx, { result: named })
+  warnOfRisingLoss(ctx, replica.ledger.validation, final)
   saveResult(ctx, named.best, named.firstLoss)
   announceResultToAll(ctx)
 }
 
 function announceResultToAll(ctx: StepContext): void {
   const { lead } = ctx.state
-  for (const id of lead === null ? [] : remainingPeers(lead)) nameResult(ctx, id)
+  for (const id of lead === null ? [] : remainingPeers(lead)) announceResult(ctx, id)
 }
 
 /** Continues after this peer has saved the best version, or has failed to get it. */
@@ -126,8 +131,8 @@ export function afterSavingBest(ctx: StepContext): void {
 /** Records that another peer has acknowledged the best version. */
 export function onBestSaved(ctx: StepContext, from: PeerId, version: Version): void {
   const { lead } = ctx.state
-  if (lead?.ending.finalStats.get(from) === undefined || lead.ending.named === null) return
-  changeEnding(ctx, { kept: lead.ending.kept.set(from, version) })
+  if (lead?.ending.finalStats.get(from) === undefined || lead.ending.result === null) return
+  changeEnding(ctx, { acknowledgedResults: lead.ending.acknowledgedResults.set(from, version) })
   concludeIfReady(ctx)
 }
 
@@ -169,7 +174,7 @@ export function onFinishTimeout(ctx: StepContext): void {
   if (ctx.state.finishing === null || ctx.state.ended) return
   if (isComputingResult(ctx.state) || standInForDelegate(ctx))
     return emit(ctx, { type: 'set-timer', name: 'farewell', afterMs: finalStatsMs })
-  enterMeanLoss(ctx, true)
+  recordMeanLoss(ctx, true)
   if (ctx.state.lead !== null) chooseResult(ctx)
   if (awaitsResult(ctx)) return emit(ctx, { type: 'set-timer', name: 'farewell', afterMs: heartbeatMs })
   sendFinalStats(ctx)
@@ -186,14 +191,14 @@ export function onFinishTimeout(ctx: StepContext): void {
  * Whether the leader is busy with its last outer steps or validation, which may outlast the timeout for a large model.
  */
 const isComputingResult = (state: PeerState): boolean =>
-  state.lead !== null && (state.replica?.busy === true || awaitsValidation(state))
+  state.lead !== null && (state.replica?.isApplying === true || awaitsValidation(state))
 
 /**
  * Whether this peer should stay beyond the timeout, because it or a responsive leader may still be working on the
  * result. Validating and saving a large model can take longer than the wait for a silent peer.
  */
 function awaitsResult({ state, at }: StepContext): boolean {
-  if (isJudging(state) || isSavingResult(state)) return true
+  if (hasDecisiveValidation(state) || isSavingResult(state)) return true
   const hasLeader = state.lead === null && !state.dismissed && at - state.heardLeaderAt < leaseMs
   return hasLeader && (state.setup.examples !== undefined || !state.sentFinalStats)
 }
@@ -201,9 +206,9 @@ function awaitsResult({ state, at }: StepContext): boolean {
 export function onFinalStats(ctx: StepContext, from: PeerId, stats: FinalStats): void {
   const { lead, finishing } = ctx.state
   if (lead === null || finishing === null) return
-  if (lead.head.members.get(from) === undefined && !lead.ending.guests.includes(from)) return
+  if (lead.proposed.members.get(from) === undefined && !lead.ending.guests.includes(from)) return
   changeEnding(ctx, { finalStats: lead.ending.finalStats.set(from, stats) })
-  nameResult(ctx, from)
+  announceResult(ctx, from)
   concludeIfReady(ctx)
 }
 
@@ -213,16 +218,16 @@ export function onFinalStats(ctx: StepContext, from: PeerId, stats: FinalStats):
  */
 export function onVersionBroken(ctx: StepContext, version: Version, reason: string): void {
   const { replica, lead, setup } = ctx.state
-  if (replica === null || !replica.busy || version !== replica.applied + 1) return
-  changeReplica(ctx, { busy: false, broken: reason })
+  if (replica === null || !replica.isApplying || version !== replica.applied + 1) return
+  changeReplica(ctx, { isApplying: false, broken: reason })
   refuse(ctx, `version ${version}`, setup.self.name, reason)
-  if (lead !== null && lead.head.finished === null) propose(ctx, { kind: 'finish', reason, ok: false })
+  if (lead !== null && lead.proposed.finished === null) propose(ctx, { kind: 'finish', reason, ok: false })
   concludeIfReady(ctx)
 }
 
 /** The peers that the leader waits for and then dismisses: the present members and the guests. */
-const remainingPeers = ({ head, ending: { guests } }: LeaderState): readonly PeerId[] => [
-  ...presentMembers(head).map(({ id }) => id),
+const remainingPeers = ({ proposed, ending: { guests } }: LeaderState): readonly PeerId[] => [
+  ...presentMembers(proposed).map(({ id }) => id),
   ...guests,
 ]
 
@@ -254,12 +259,12 @@ function conclude(ctx: StepContext): void {
   const { applied: version } = replica
   const latest = latestLoss(ctx.state)
   emit(ctx, { type: 'checkpoint', version, loss: latest?.version === version ? latest.loss : null })
-  tellHomes(ctx)
-  warnOfSmallHomes(ctx)
+  sendSitesTable(ctx)
+  warnOfSmallSites(ctx)
   reportSummary(ctx, lead, replica, ending)
-  const { setup, epoch } = ctx.state
+  const { setup, generation } = ctx.state
   for (const id of remainingPeers(lead))
-    if (id !== setup.self.id) send(ctx, id, { type: 'dismiss', epoch, term: lead.term })
+    if (id !== setup.self.id) send(ctx, id, { type: 'dismiss', epoch: generation, term: lead.term })
   end(ctx)
 }
 

@@ -5,8 +5,8 @@
 // it finds in its log.
 
 import type { PeerId } from '../../../base/ids.js'
-import { doubtMs, silenceMs, steadyMs } from '../deadlines.js'
-import { betterVoters, type Candidate } from '../ledger/configuration.js'
+import { silenceMs, steadyMs, unresponsiveMs } from '../deadlines.js'
+import { betterVoters, type VoterCandidate } from '../ledger/configuration.js'
 import { type Member, memberList, memberOf } from '../ledger/ledger.js'
 import { emit, type StepContext } from '../step-context.js'
 import { connectedReplicas } from './connectivity.js'
@@ -19,17 +19,17 @@ const maxLag = { entries: 64, versions: 4 }
 
 /** Completes a change of voters that is in progress, or starts one that improves the set. */
 export function configureIfDue(ctx: StepContext, isBeingRevoked = false): void {
-  const { lead, replica, setup, epoch, leaving } = ctx.state
+  const { lead, replica, setup, generation, leaving } = ctx.state
   if (lead === null || replica === null || !mayPropose(ctx)) return
   const { voters, next, index } = replica.configuration
   if (index > replica.ledger.index) return
   if (leaving && next === null) return transferVote(ctx)
   if (next !== null) {
     const reason = 'both sets of voters have agreed'
-    return propose(ctx, { kind: 'configure', voters: next, next: null, epoch, reason })
+    return propose(ctx, { kind: 'configure', voters: next, next: null, epoch: generation, reason })
   }
-  const replicas = memberList(lead.head.members).filter((member) => member.replica)
-  const here = replicas.map((member) => candidate(ctx, member))
+  const replicas = memberList(lead.proposed.members).filter((member) => member.replica)
+  const here = replicas.map((member) => assessCandidate(ctx, member))
   const interconnected = connectedReplicas(
     lead,
     here.filter(({ id, present }) => present && voters.includes(id)).map(({ id }) => id),
@@ -43,22 +43,22 @@ export function configureIfDue(ctx: StepContext, isBeingRevoked = false): void {
   if (better === null && isBeingRevoked) transferVote(ctx)
   if (better === null) return
   // While voters disagree about the outer state, no replica may join them that might have copied a wrong one.
-  const mayJoin = lead.inquiry === null || ctx.at - lead.inquiry.since >= doubtMs
+  const mayJoin = lead.inquiry === null || ctx.at - lead.inquiry.since >= unresponsiveMs
   if (!mayJoin && better.voters.some((voter) => !voters.includes(voter))) return
-  propose(ctx, { kind: 'configure', voters, next: better.voters, epoch, reason: better.reason })
+  propose(ctx, { kind: 'configure', voters, next: better.voters, epoch: generation, reason: better.reason })
 }
 
 /** Returns a voter set that is better spread over the clusters; null if there is none, or if any voter is silent. */
 function betterPlacedVoters(
   ctx: StepContext,
-  candidates: readonly Candidate[],
+  candidates: readonly VoterCandidate[],
 ): ReturnType<typeof betterVoters> {
   const { lead, setup } = ctx.state
   if (lead === null || !setup.run.outer.aggregate) return null
-  const { voters } = lead.head.configuration
+  const { voters } = lead.proposed.configuration
   const eligible = candidates
     .filter(({ id, silent, proved }) => (voters.includes(id) ? id === setup.self.id || !silent : proved))
-    .map(({ id }) => memberOf(lead.head, id))
+    .map(({ id }) => memberOf(lead.proposed, id))
   if (![setup.self.id, ...voters].every((voter) => eligible.some(({ id }) => id === voter))) return null
   const placed = bestPlaced(lead, setup.self, eligible, voters.length)
   const added = placed.find(({ id }) => !voters.includes(id))
@@ -71,24 +71,27 @@ function betterPlacedVoters(
  * preferred, and then a replica that has been reliable. Both peers are needed to commit the change.
  */
 function transferVote(ctx: StepContext): void {
-  const { lead, replica, setup, epoch } = ctx.state
+  const { lead, replica, setup, generation } = ctx.state
   if (lead === null || replica === null || lead.inquiry !== null) return
   const { voters } = replica.configuration
   if (voters.some((voter) => voter !== setup.self.id)) return
-  const eligible = memberList(lead.head.members).filter(
+  const eligible = memberList(lead.proposed.members).filter(
     (one) =>
-      one.replica && one.id !== setup.self.id && !candidate(ctx, one).silent && hasCaughtUp(ctx, one.id),
+      one.replica &&
+      one.id !== setup.self.id &&
+      !assessCandidate(ctx, one).silent &&
+      hasCaughtUp(ctx, one.id),
   )
   const successor =
     eligible.find(({ role }) => role === 'holder') ??
-    eligible.find((one) => candidate(ctx, one).proved) ??
+    eligible.find((one) => assessCandidate(ctx, one).proved) ??
     eligible[0]
   if (successor === undefined) return
   propose(ctx, {
     kind: 'configure',
     voters,
     next: [successor.id],
-    epoch,
+    epoch: generation,
     reason: 'the only voter is leaving',
   })
   // This peer waits longer before it exits. If it left halfway through the change, the run could not commit without it.
@@ -96,19 +99,19 @@ function transferVote(ctx: StepContext): void {
 }
 
 /** Describes how suitable a replica is as a voter, judging by its pulses and its progress. */
-export function candidate(ctx: StepContext, { id, cluster, present, left }: Member): Candidate {
-  const { steadySince, beat } = progressOf(ctx, id)
-  const here = present && ctx.at - beat < doubtMs && ctx.state.connected.includes(id)
+export function assessCandidate(ctx: StepContext, { id, cluster, present, left }: Member): VoterCandidate {
+  const { steadySince, answeredBeatAt } = progressOf(ctx, id)
+  const here = present && ctx.at - answeredBeatAt < unresponsiveMs && ctx.state.connected.includes(id)
   const steady = ctx.at - steadySince >= steadyMs
   return { id, cluster, present, left, silent: !here, proved: here && steady && hasCaughtUp(ctx, id) }
 }
 
 function hasCaughtUp(ctx: StepContext, peer: PeerId): boolean {
   const { lead, replica } = ctx.state
-  const { match, behind: versions } = progressOf(ctx, peer)
+  const { match, versionsBehind: versions } = progressOf(ctx, peer)
   const entries = (replica?.ledger.index ?? 0) - match
   const current = entries <= maxLag.entries && versions !== null && versions <= maxLag.versions
   // A new voter must have the latest change of replicas on disk. After a restart, it has to recognize the candidates by
   // itself, as no other voter may be left to vouch for them.
-  return current && match >= (lead?.head.replicasAt ?? 0)
+  return current && match >= (lead?.proposed.replicasAt ?? 0)
 }

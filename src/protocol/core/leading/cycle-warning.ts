@@ -11,7 +11,7 @@ const mismatchFactor = 2
 const settlingCycles = 2
 
 /** Warns if the entry between these two ledger states starts a mismatch. A lasting mismatch is reported only once. */
-export function warnOfCycle(ctx: StepContext, before: LedgerState, after: LedgerState): void {
+export function warnOfBufferSizeMismatch(ctx: StepContext, before: LedgerState, after: LedgerState): void {
   const { run, isUpper } = ctx.state.setup
   const { method, formulas, bufferSize: N } = run.outer
   const hasCycle = formulas

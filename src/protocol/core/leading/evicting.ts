@@ -14,8 +14,8 @@ import { holdsLease, propose } from './proposals.js'
  */
 export function evict(ctx: StepContext, peer: PeerId, left: boolean, reason: string): void {
   const { lead } = ctx.state
-  if (lead === null || lead.head.members.get(peer)?.present !== true || !holdsLease(ctx)) return
-  for (const { id } of openAssignmentsOf(lead.head, peer))
+  if (lead === null || lead.proposed.members.get(peer)?.present !== true || !holdsLease(ctx)) return
+  for (const { id } of openAssignmentsOf(lead.proposed, peer))
     propose(ctx, { kind: 'expire', assignment: id, worker: peer, reason })
   propose(ctx, { kind: 'evict', peer, left, reason })
   removeIdleWorker(ctx, peer)

@@ -24,7 +24,7 @@ export function gatewaysOf(status: KnownStatus): readonly Gateway[] {
 }
 
 /** The clusters that no other cluster can dial. A single cluster needs no gateway, so the list is then empty. */
-export function unreachable(gateways: readonly Gateway[]): readonly string[] {
+export function unreachableClusters(gateways: readonly Gateway[]): readonly string[] {
   return gateways.length < 2
     ? []
     : gateways.flatMap(({ cluster, gateway }) => (gateway === null ? [cluster] : []))

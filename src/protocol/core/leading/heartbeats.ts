@@ -3,22 +3,22 @@
 
 import type { PeerId } from '../../../base/ids.js'
 import { filterKeys } from '../../../base/records.js'
-import { awaitsMerges, noteReturning } from '../apart/merge-turns.js'
+import { awaitsMerges, queueMergeTurn } from '../apart/merge-turns.js'
 import { turnRequest } from '../apart/returning.js'
 import { resetApartIfUnused } from '../apart/training.js'
-import { beatsPerCrowdBeat, electionMs, heartbeatMs, lateBeatMs, silenceMs } from '../deadlines.js'
+import { beatsPerCrowdBeat, electionTimeoutMs, heartbeatMs, lateBeatMs, silenceMs } from '../deadlines.js'
 import { repeatInquiry } from '../following/agreement.js'
 import { asksForPause } from '../following/pulse.js'
-import { tellHomes } from '../homes/table.js'
-import { isCrowd, turnOf } from '../ledger/crowd.js'
+import { bucketOf, isCrowd } from '../ledger/crowd.js'
 import { machinesOf, memberList, presentMembers } from '../ledger/ledger.js'
 import type { Heartbeat } from '../messages.js'
+import { sendSitesTable } from '../sites/table.js'
 import { changeLead, changeSites, changeTimes, emit, type StepContext, send } from '../step-context.js'
 import { stepDown } from '../terms.js'
 import { advanceUpperRound } from '../upper/rounds.js'
 import { welcome } from './admission.js'
 import { expireStrandedParts, orderArrived } from './arrivals.js'
-import { assignIfDue, expireOverdue, reportStartPeers, resumeRested } from './assigning.js'
+import { assignIfDue, expireOverdue, reportStartPeers, resumeAfterBackoff } from './assigning.js'
 import { configureIfDue } from './configuring.js'
 import { evict } from './evicting.js'
 import { notePause } from './pauses.js'
@@ -42,14 +42,14 @@ export function onHeartbeatTimer(ctx: StepContext): void {
   expireOverdue(ctx)
   expireStrandedParts(ctx)
   reportStartPeers(ctx)
-  resumeRested(ctx)
+  resumeAfterBackoff(ctx)
   benchmarkIfDue(ctx)
   // A suspect's contribution may be waiting for a control from another round that has just expired.
   if (ctx.state.lead !== null && suspectsPresent(ctx.state.lead) > 0) orderArrived(ctx)
   // The leader's own worker sends no pulses, so its requests to pause or merge are read here.
   notePause(ctx, ctx.state.setup.self.id, asksForPause(ctx.state))
   resetApartIfUnused(ctx)
-  if (turnRequest(ctx.state).apart) noteReturning(ctx, ctx.state.setup.self.id)
+  if (turnRequest(ctx.state).apart) queueMergeTurn(ctx, ctx.state.setup.self.id)
   if (awaitsMerges(ctx)) assignIfDue(ctx)
   repeatInquiry(ctx)
   forgetDeparted(ctx)
@@ -59,24 +59,24 @@ export function onHeartbeatTimer(ctx: StepContext): void {
   advanceUpperRound(ctx)
   requestRevocation(ctx)
   finishRevocations(ctx)
-  tellHomes(ctx)
+  sendSitesTable(ctx)
 }
 
 /** Steps down if no majority has answered within the election timeout. Returns whether it did. */
 function stepDownWithoutMajority(ctx: StepContext): boolean {
   // At the end of a run, its voters leave before the leader does.
-  if (ctx.state.finishing !== null || holdsLease(ctx, electionMs([]))) return false
-  stepDown(ctx, `no answer from a majority of the voters for ${electionMs([]) / 1000} s`)
+  if (ctx.state.finishing !== null || holdsLease(ctx, electionTimeoutMs([]))) return false
+  stepDown(ctx, `no answer from a majority of the voters for ${electionTimeoutMs([]) / 1000} s`)
   return true
 }
 
 function sendHeartbeats(ctx: StepContext): void {
-  const { lead, replica, setup, epoch, beganAt } = ctx.state
+  const { lead, replica, setup, generation, beganAt } = ctx.state
   if (lead === null || replica === null) return
   const { ledger } = replica
   const heartbeat: Heartbeat = {
     type: 'heartbeat',
-    epoch,
+    epoch: generation,
     term: lead.term,
     index: ledger.index,
     version: ledger.version,
@@ -86,9 +86,9 @@ function sendHeartbeats(ctx: StepContext): void {
     ...(setup.run.apart === 'train' && { steps: ledger.steps }),
   }
   // In a crowd, plain workers get only some heartbeats. After the end they get all, or they would stop waiting.
-  const every = isCrowd(lead.head, setup) && ledger.finished === null ? beatsPerCrowdBeat : 1
-  const members = presentMembers(lead.head)
-    .filter(({ id }) => turnOf(id, every) === lead.beats % every)
+  const every = isCrowd(lead.proposed, setup) && ledger.finished === null ? beatsPerCrowdBeat : 1
+  const members = presentMembers(lead.proposed)
+    .filter(({ id }) => bucketOf(id, every) === lead.beats % every)
     .map(({ id }) => id)
   changeLead(ctx, { beats: lead.beats + 1 })
   for (const peer of new Set([...followers(ctx), ...members])) {
@@ -105,8 +105,8 @@ function sendHeartbeats(ctx: StepContext): void {
  */
 function evictSilent(ctx: StepContext): void {
   const { lead, setup } = ctx.state
-  if (lead === null || lead.head.finished !== null) return
-  for (const { id } of presentMembers(lead.head)) {
+  if (lead === null || lead.proposed.finished !== null) return
+  for (const { id } of presentMembers(lead.proposed)) {
     if (id === setup.self.id) continue
     const silentMs = ctx.at - (lead.heardAt.get(id) ?? lead.since)
     if (silentMs > silenceMs) evict(ctx, id, false, `silent for ${Math.round(silentMs / 1000)} s`)
@@ -135,21 +135,24 @@ function allowForStall(ctx: StepContext): void {
 function forgetDeparted(ctx: StepContext): void {
   const { lead } = ctx.state
   if (lead === null) return
-  const { members } = lead.head
+  const { members } = lead.proposed
   const absent = memberList(members, 'absent').map(({ id }) => id)
   const following = followers(ctx)
   const isPresent = (id: PeerId) => members.get(id)?.present === true
   changeLead(ctx, {
     heardAt: lead.heardAt.deleteAll(absent),
-    reaches: filterKeys(lead.reaches, isPresent),
+    replicaConnections: filterKeys(lead.replicaConnections, isPresent),
     progress: filterKeys(lead.progress, (id) => following.includes(id)),
   })
   if (absent.length === 0) return
-  const { asked, losses } = lead.sites
-  const hasMachine = (site: PeerId) => machinesOf(lead.head, site).some(({ present }) => present)
-  changeSites(ctx, { asked: filterKeys(asked, hasMachine), losses: filterKeys(losses, hasMachine) })
+  const { requestedVersions, losses } = lead.sites
+  const hasMachine = (site: PeerId) => machinesOf(lead.proposed, site).some(({ present }) => present)
+  changeSites(ctx, {
+    requestedVersions: filterKeys(requestedVersions, hasMachine),
+    losses: filterKeys(losses, hasMachine),
+  })
   changeTimes(ctx, {
-    ownOverheads: lead.times.ownOverheads.deleteAll(absent),
+    overheadsByWorker: lead.times.overheadsByWorker.deleteAll(absent),
     transfers: lead.times.transfers.deleteAll(absent),
     benchmarks: lead.times.benchmarks.deleteAll(absent),
   })

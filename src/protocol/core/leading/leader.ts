@@ -10,7 +10,7 @@
 
 import type { AssignmentId, PeerId, Version } from '../../../base/ids.js'
 import { tableOf } from '../../../base/table.js'
-import { noteReturning } from '../apart/merge-turns.js'
+import { queueMergeTurn } from '../apart/merge-turns.js'
 import { gatherMs, heartbeatMs } from '../deadlines.js'
 import { compareWithMember } from '../following/agreement.js'
 import { announceCurrentModel, announceMergedModel } from '../following/newest.js'
@@ -35,7 +35,7 @@ import { addIdleWorker, assignAhead, assignIfDue } from './assigning.js'
 import { noBroadcast } from './broadcasting.js'
 import { beginFinish, extendFinish, restartConclusion } from './conclusion.js'
 import { configureIfDue } from './configuring.js'
-import { warnOfCycle } from './cycle-warning.js'
+import { warnOfBufferSizeMismatch } from './cycle-warning.js'
 import { evict } from './evicting.js'
 import { onHeartbeatTimer } from './heartbeats.js'
 import { transferIfReplaced } from './leadership-transfer.js'
@@ -44,63 +44,65 @@ import { holdsLease, propose } from './proposals.js'
 import { publishEntries } from './publishing.js'
 import {
   changeProgress,
-  committable,
+  committableIndex,
   followers,
+  initialProgress,
   notePulse,
   resendLost,
   sendMissing,
-  unknownProgress,
 } from './replication.js'
-import { nameResult, warnOfRise } from './result.js'
-import { changeRuleIfAsked, setTimeLimit, stopIfDue } from './stop.js'
+import { announceResult, warnOfRisingLoss } from './result.js'
+import { applyRequestedStopRule, setTimeLimit, stopIfDue } from './stop.js'
 import { noWatch } from './watching.js'
 
 /** Starts to lead. Committing the first entry, a no-op, also commits everything left from earlier terms. */
-export function lead(ctx: StepContext, { askedAt, granted }: Campaign, reason: string): void {
+export function becomeLeader(ctx: StepContext, { askedAt, granted }: Campaign, reason: string): void {
   const { replica, setup, term, beganAt } = ctx.state
   if (replica === null) return
   const self = setup.self.id
-  const head = entriesFrom(replica, replica.ledger.index + 1).reduce(applyEntry, replica.ledger)
+  const proposed = entriesFrom(replica, replica.ledger.index + 1).reduce(applyEntry, replica.ledger)
   // According to the ledger, the run may have been in progress for longer than this peer has been there.
-  const elapsedMs = Math.max(ctx.at - beganAt, head.elapsedMs)
+  const elapsedMs = Math.max(ctx.at - beganAt, proposed.elapsedMs)
   const initial: LeaderState = {
     term,
-    head,
+    proposed,
     ready: false,
     durable: replica.ledger.index,
     // A vote is as good as an answer to a heartbeat, so the lease counts from when it was requested.
-    progress: Object.fromEntries(granted.map((voter) => [voter, { ...unknownProgress(ctx), beat: askedAt }])),
+    progress: Object.fromEntries(
+      granted.map((voter) => [voter, { ...initialProgress(ctx), answeredBeatAt: askedAt }]),
+    ),
     inquiry: null,
-    confirmed: null,
+    confirmedVersion: null,
     since: ctx.at,
     beatAt: ctx.at,
     beats: 0,
-    heardAt: tableOf(presentMembers(head).map(({ id }) => [id, ctx.at])),
-    reaches: {},
+    heardAt: tableOf(presentMembers(proposed).map(({ id }) => [id, ctx.at])),
+    replicaConnections: {},
     rounds: {
       idle: [],
       window: null,
       closing: false,
       gatherOver: false,
-      milestone: null,
+      lastMomentumWindow: null,
       cadence: null,
-      resting: {},
+      backoffUntil: {},
       pulling: [],
-      returning: [],
-      returnedAt: null,
+      mergeQueue: [],
+      mergeRequestedAt: null,
     },
     times: {
       assignedAt: tableOf(),
       inheritedAt: ctx.at,
       overheads: [],
-      ownOverheads: tableOf(),
+      overheadsByWorker: tableOf(),
       transfers: tableOf(),
       benchmarks: tableOf(),
       timings: [],
     },
-    sites: { asked: {}, losses: {}, toldHomes: '' },
+    sites: { requestedVersions: {}, losses: {}, lastSentTable: '' },
     upper: { offer: null, reporting: null, reported: [], over: null },
-    ending: { finalStats: tableOf(), named: null, kept: tableOf(), guests: [] },
+    ending: { finalStats: tableOf(), result: null, acknowledgedResults: tableOf(), guests: [] },
     broadcast: noBroadcast,
     watch: noWatch,
   }
@@ -133,15 +135,15 @@ function resumeFinish(ctx: StepContext, replica: Replica): void {
 }
 
 /** Commits entries that are durable on a majority, publishes them to the workers concerned and acts on them. */
-export function advance(ctx: StepContext): void {
+export function advanceCommit(ctx: StepContext): void {
   const { lead, replica } = ctx.state
   if (lead === null || replica === null) return
-  const entries = entriesFrom(replica, replica.ledger.index + 1, committable(ctx) - replica.ledger.index)
+  const entries = entriesFrom(replica, replica.ledger.index + 1, committableIndex(ctx) - replica.ledger.index)
   if (entries.length === 0) return
   publishEntries(ctx, entries)
   for (const entry of entries) commit(ctx, entry)
   transferIfReplaced(ctx)
-  changeRuleIfAsked(ctx)
+  applyRequestedStopRule(ctx)
   stopIfDue(ctx)
   assignIfDue(ctx)
   advanceUpperRound(ctx)
@@ -154,8 +156,8 @@ function commit(ctx: StepContext, entry: Entry): void {
   reportEntry(ctx, entry, before)
   commitToReplica(ctx, entry)
   const after = ctx.state.replica?.ledger ?? before
-  warnOfCycle(ctx, before, after)
-  warnOfRise(ctx, before.validation, after.validation)
+  warnOfBufferSizeMismatch(ctx, before, after)
+  warnOfRisingLoss(ctx, before.validation, after.validation)
   workerOnEntry(ctx, entry)
   if (entry.kind === 'no-op' && entry.term === ctx.state.term) {
     changeLead(ctx, { ready: true })
@@ -170,7 +172,7 @@ function commit(ctx: StepContext, entry: Entry): void {
 }
 
 /** Runs at the end of every step: sends replicas new entries and tells them what is committed. */
-export function broadcastEntries(ctx: StepContext, committedBefore: number): void {
+export function replicateEntries(ctx: StepContext, committedBefore: number): void {
   const { replica } = ctx.state
   if (replica === null || ctx.state.lead === null) return
   const hasCommittedMore = replica.ledger.index > committedBefore
@@ -187,7 +189,7 @@ export function onPulse(ctx: StepContext, from: PeerId, pulse: Pulse): void {
     resendLost(ctx, from, pulse)
     if (wasLeaseExpired && holdsLease(ctx)) resumePending(ctx)
   }
-  if (lead.head.members.get(from)?.present !== true) return
+  if (lead.proposed.members.get(from)?.present !== true) return
   noteHeardFrom(ctx, from)
   if (pulse.held !== null) repeatDemotion(ctx, from)
   if (pulse.validated !== undefined) onRemoteValidation(ctx, from, pulse.validated)
@@ -197,12 +199,12 @@ export function onPulse(ctx: StepContext, from: PeerId, pulse: Pulse): void {
     // Peers send no join requests after the end, so a replica whose download failed is offered a snapshot unasked.
     else if (pulse.held === null && followers(ctx).includes(from) && !lead.ending.finalStats.has(from))
       welcome(ctx, from, null, true)
-    nameResult(ctx, from)
+    announceResult(ctx, from)
     return sendFinish(ctx, from)
   }
-  if (pulse.apart) noteReturning(ctx, from)
+  if (pulse.apart) queueMergeTurn(ctx, from)
   notePause(ctx, from, pulse.paused === true)
-  const open = openAssignmentsOf(lead.head, from)
+  const open = openAssignmentsOf(lead.proposed, from)
   // A leader that has just taken over, or was away, does not know which workers wait for work.
   if (open.length === 0) return pulse.phase === 'idle' ? addIdleWorker(ctx, from) : undefined
   // Gossip usually takes a few ms. An assignment that its worker does not list a heartbeat later was lost.
@@ -242,11 +244,18 @@ export function onLeave(ctx: StepContext, from: PeerId, reason: string): void {
 
 /** Publishes the digests of a version after the leader's outer step, and continues the work that waited for it. */
 export function announceVersion(ctx: StepContext, version: Version): void {
-  const { lead, replica, epoch } = ctx.state
+  const { lead, replica, generation } = ctx.state
   if (lead === null || replica === null) return
   const { digest, stateDigest } = replica
   rememberAnnounced(ctx, version, digest, stateDigest)
-  const message = { type: 'version', epoch, term: lead.term, version, digest, stateDigest } as const
+  const message = {
+    type: 'version',
+    epoch: generation,
+    term: lead.term,
+    version,
+    digest,
+    stateDigest,
+  } as const
   emit(ctx, { type: 'publish', topic: { kind: 'ledger' }, message })
   checkpointIfDue(ctx, version)
   assignIfDue(ctx)
@@ -258,7 +267,7 @@ export function announceVersion(ctx: StepContext, version: Version): void {
 function checkpointIfDue(ctx: StepContext, version: Version): void {
   const { lead, setup } = ctx.state
   if (lead === null || version === 0 || version % setup.run.checkpoints.everyVersions !== 0) return
-  if (lead.head.finished !== null) return
+  if (lead.proposed.finished !== null) return
   // The version has not been validated yet.
   emit(ctx, { type: 'checkpoint', version, loss: null })
 }

@@ -23,7 +23,7 @@ export function successorOf(ctx: StepContext, except: readonly PeerId[] = []): P
       !except.includes(voter) &&
       (next === null || next.includes(voter)) &&
       connected.includes(voter) &&
-      lead.head.members.get(voter)?.present === true,
+      lead.proposed.members.get(voter)?.present === true,
   )
   const matchIndex = (voter: PeerId) => progressOf(ctx, voter).match
   return eligible.sort((a, b) => matchIndex(b) - matchIndex(a))[0] ?? null
@@ -36,10 +36,10 @@ export function successorOf(ctx: StepContext, except: readonly PeerId[] = []): P
  * @param reason why this peer steps down
  */
 export function transferLeadership(ctx: StepContext, successor: PeerId, reason: string): void {
-  const { epoch, term, replica } = ctx.state
+  const { generation, term, replica } = ctx.state
   if (replica === null) return
   const { match } = progressOf(ctx, successor)
-  send(ctx, successor, { type: 'take-over', epoch, term })
+  send(ctx, successor, { type: 'take-over', epoch: generation, term })
   const behind = lastPoint(replica).index - match
   const note = behind > 0 ? `, which still lacks ${behind} ${behind === 1 ? 'entry' : 'entries'}` : ''
   stepDown(ctx, `${reason}; handing over to ${nameOf(ctx, successor)}${note}`)
@@ -52,7 +52,7 @@ export function transferLeadership(ctx: StepContext, successor: PeerId, reason: 
  */
 export function transferIfReplaced(ctx: StepContext): void {
   const { lead, replica, setup, leaving } = ctx.state
-  if (lead === null || replica === null || lead.head.finished !== null) return
+  if (lead === null || replica === null || lead.proposed.finished !== null) return
   const { configuration, ledger } = replica
   const votes = isVoter(configuration, setup.self.id)
   if (configuration.index > ledger.index || (votes && !leaving)) return

@@ -12,9 +12,9 @@ import { mayPropose, propose } from './proposals.js'
  */
 export function notePause(ctx: StepContext, peer: PeerId, paused: boolean): void {
   const { lead } = ctx.state
-  const member = lead?.head.members.get(peer)
+  const member = lead?.proposed.members.get(peer)
   if (lead === null || !member?.present || paused === (member.paused ?? false) || !mayPropose(ctx)) return
-  for (const { id, merge } of openAssignmentsOf(lead.head, peer))
+  for (const { id, merge } of openAssignmentsOf(lead.proposed, peer))
     if (merge === undefined)
       propose(ctx, { kind: 'expire', assignment: id, worker: peer, reason: 'paused by its user' })
   propose(ctx, { kind: 'pause', peer, paused })

@@ -16,12 +16,12 @@ export type Placeable = Pick<Member, 'id' | 'cluster' | 'replica'>
  * moves unless the placement improves.
  */
 export function bestPlaced<One extends Placeable>(
-  { head }: LeaderState,
+  { proposed }: LeaderState,
   leader: PeerSetup['self'],
   members: readonly One[],
   count: number,
 ): readonly One[] {
-  const eligible = [...presentMembers(head).filter(({ role }) => role !== 'worker'), ...members]
+  const eligible = [...presentMembers(proposed).filter(({ role }) => role !== 'worker'), ...members]
   const isEven = new Set(eligible.map(({ cluster }) => cluster)).size > 2
   const chosen = members.filter(({ id }) => id === leader.id)
   const rankOf = ({ cluster }: One): number => {
@@ -32,7 +32,7 @@ export function bestPlaced<One extends Placeable>(
   }
   // Snapshots come from the leader, so a new replica is cheapest in its cluster.
   const costOf = ({ id, replica, cluster }: One): number =>
-    [isVoter(head.configuration, id), replica, cluster === leader.cluster, true].indexOf(true)
+    [isVoter(proposed.configuration, id), replica, cluster === leader.cluster, true].indexOf(true)
   while (chosen.length < Math.min(count, members.length)) {
     const rest = members.filter((one) => !chosen.includes(one))
     chosen.push(rest.sort((a, b) => rankOf(a) - rankOf(b) || costOf(a) - costOf(b))[0])

@@ -1,13 +1,12 @@
 // Plans a round: its steps and its data, and in a run with a recipe also its learning rates and its duration.
 
 import type { PeerId } from '../../../base/ids.js'
-import { isChosen } from '../../recipe/choices.js'
+import { recipeChooses } from '../../recipe/choices.js'
 import { betasFor } from '../../recipe/global-batch.js'
 import { hasWindows, pacingOf } from '../../recipe/pacing.js'
-import { leastSteps, strideOf } from '../../recipe/site-shares.js'
+import { leastSteps, parallelStepFactor } from '../../recipe/site-shares.js'
 import { isLoop } from '../../swarmfile/external.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
-import { stepsOfHomes } from '../homes/standing.js'
 import type { LeaderState } from '../leader-state.js'
 import type { Assignment } from '../ledger/entries.js'
 import {
@@ -19,29 +18,30 @@ import {
   presentWorkers,
   shardsFor,
 } from '../ledger/ledger.js'
+import { stepsOfSites } from '../sites/progress.js'
 import { changeRounds, type StepContext } from '../step-context.js'
 import { askForLoss } from '../validation/collecting.js'
-import { isAnyDue, roundUntil, runningCadence, waitMs } from './cadence.js'
-import { fastestOf, graceOf, type Pace, paceOf, stepsFor } from './round-times.js'
+import { hasOpenRoundInWindow, planTimedRound, runningCadence, waitMs } from './cadence.js'
+import { fastestOf, graceWindowMs, type Pace, paceOf, stepsFor } from './round-times.js'
 import { timeLimitOf } from './stop.js'
 import {
-  beatMs,
   commitsSlowly,
   progressFor,
   ratesFor,
+  roundDurationMs,
   type ScheduleState,
   scheduleState,
-  stepsNow,
+  stepsForNextRound,
 } from './tuning.js'
 
 /** The settings that are shared by all rounds that start together. */
-export interface Conditions extends Pace {
+export interface RoundConditions extends Pace {
   /** The number of the grace window that the rounds belong to. */
   readonly window: number
   /** The steps of the fastest worker in a full round, H in the paper. */
   readonly localSteps: number
   /** The steps of each machine, if site quotas decide them. A machine without steps skips this round. */
-  readonly ofHomes?: ReadonlyMap<PeerId, number>
+  readonly stepsByMachine?: ReadonlyMap<PeerId, number>
   /** The members of the team, with the team head first, if the rounds belong to one. */
   readonly team?: readonly PeerId[]
   /** The run's position in its learning rate schedule; null without a recipe. */
@@ -49,9 +49,9 @@ export interface Conditions extends Pace {
 }
 
 /** The run with the recipe's choices in place of the defaults. */
-function tunedConfig(run: RunConfig, { head: { tuned } }: LeaderState): RunConfig {
+function tunedConfig(run: RunConfig, { proposed: { tuned } }: LeaderState): RunConfig {
   if (tuned === undefined) return run
-  return { ...run, localSteps: tuned.tuning.localSteps, align: isChosen(run, 'align') || run.align }
+  return { ...run, localSteps: tuned.tuning.localSteps, align: recipeChooses(run, 'align') || run.align }
 }
 
 /** The length of a grace window that opens now. It is infinite if the window waits for all workers. */
@@ -59,45 +59,50 @@ export const windowMs = (lead: LeaderState, run: RunConfig, at: number): number 
   pacingOf(run) === 'quotas'
     ? Number.POSITIVE_INFINITY
     : lead.rounds.cadence === null
-      ? graceOf(lead, tunedConfig(run, lead))
+      ? graceWindowMs(lead, tunedConfig(run, lead))
       : waitMs(lead.rounds.cadence, at, run.inner.overlap)
 
 /** Whether rounds of the current window are still open; null if the run's pacing does not tie rounds to windows. */
 export const isWindowAwaited = (lead: LeaderState, run: RunConfig): boolean | null =>
-  hasWindows(pacingOf(run)) ? isAnyDue(lead) : null
+  hasWindows(pacingOf(run)) ? hasOpenRoundInWindow(lead) : null
 
 /**
  * Returns the conditions for the rounds that these workers start now. If the rounds are timed and start a new window,
  * it also sets that window's deadline.
  */
-export function beginRounds(ctx: StepContext, lead: LeaderState, workers: readonly PeerId[]): Conditions {
+export function beginRounds(
+  ctx: StepContext,
+  lead: LeaderState,
+  workers: readonly PeerId[],
+): RoundConditions {
   const { run } = ctx.state.setup
-  const { head } = lead
-  const fastest = fastestOf(head)
+  const { proposed } = lead
+  const fastest = fastestOf(proposed)
   const schedule = scheduleState(ctx, lead)
   const running = runningCadence(lead, ctx.at)
   if (running !== null)
-    return { fastest, ends: null, schedule, window: head.window, localSteps: running.steps }
-  const localSteps = head.tuned === undefined ? run.localSteps : stepsNow(ctx, lead, head.tuned.tuning)
+    return { fastest, ends: null, schedule, window: proposed.window, localSteps: running.steps }
+  const localSteps =
+    proposed.tuned === undefined ? run.localSteps : stepsForNextRound(ctx, lead, proposed.tuned.tuning)
   if (pacingOf(run) === 'quotas') {
-    const ofHomes = stepsOfHomes(head, ctx.state.setup, localSteps, workers)
-    return { fastest, ends: null, schedule, window: head.window + 1, localSteps, ofHomes }
+    const stepsByMachine = stepsOfSites(proposed, ctx.state.setup, localSteps, workers)
+    return { fastest, ends: null, schedule, window: proposed.window + 1, localSteps, stepsByMachine }
   }
   if (pacingOf(run) === 'timed' && fastest !== null) {
-    const everyMs = beatMs(lead, run, (1000 * localSteps) / fastest)
+    const everyMs = roundDurationMs(lead, run, (1000 * localSteps) / fastest)
     changeRounds(ctx, { cadence: { dueAt: ctx.at + everyMs, everyMs, steps: localSteps } })
   }
   const pace = paceOf(lead, { ...tunedConfig(run, lead), localSteps }, workers, ctx.at)
-  return { ...pace, schedule, window: head.window + 1, localSteps }
+  return { ...pace, schedule, window: proposed.window + 1, localSteps }
 }
 
 /** The conditions for rounds that are assigned in advance. */
-export const conditionsAhead = (ctx: StepContext, lead: LeaderState): Conditions => ({
+export const conditionsAhead = (ctx: StepContext, lead: LeaderState): RoundConditions => ({
   ...{
-    fastest: fastestOf(lead.head),
+    fastest: fastestOf(lead.proposed),
     ends: null,
     schedule: scheduleState(ctx, lead),
-    window: lead.head.window,
+    window: lead.proposed.window,
   },
   localSteps: tunedConfig(ctx.state.setup.run, lead).localSteps,
 })
@@ -114,37 +119,37 @@ export function planRound(
   lead: LeaderState,
   worker: PeerId,
   shardIndex: number,
-  conditions: Conditions,
+  conditions: RoundConditions,
 ): Pick<Assignment, 'position' | 'steps' | 'plan'> {
   const { run } = ctx.state.setup
-  const { head } = lead
+  const { proposed } = lead
   const { cadence } = lead.rounds
   const { localSteps, window, schedule } = conditions
-  const member = memberOf(head, worker)
+  const member = memberOf(proposed, worker)
   const text = member.home?.text
-  const shard = shardsFor(head, worker)[shardIndex]
+  const shard = shardsFor(proposed, worker)[shardIndex]
   const fixedSteps =
-    conditions.ofHomes?.get(worker) ??
+    conditions.stepsByMachine?.get(worker) ??
     Math.max(
       text === undefined ? 0 : leastSteps(text, run),
       stepsFor(lead, { ...tunedConfig(run, lead), localSteps }, worker, conditions),
     )
   if (schedule === null) return nextInterval(shard, fixedSteps)
   // A single worker takes a fixed number of steps, so that a seed gives the same model regardless of timing.
-  const isAlone = presentWorkers(head).length === 1 && timeLimitOf(ctx) === null
+  const isAlone = presentWorkers(proposed).length === 1 && timeLimitOf(ctx) === null
   const timed =
     cadence === null || isAlone
       ? null
-      : roundUntil(cadence, lead, worker, ctx.at, member.ahead !== undefined, conditions.team?.[0])
-  const limit = isChosen(run, 'localSteps') ? Number.POSITIVE_INFINITY : localSteps
+      : planTimedRound(cadence, lead, worker, ctx.at, member.ahead !== undefined, conditions.team?.[0])
+  const limit = recipeChooses(run, 'localSteps') ? Number.POSITIVE_INFINITY : localSteps
   const expected = timed?.steps ?? (pacingOf(run) === 'timed' ? localSteps : fixedSteps)
   const maxSteps = timed === null ? expected : Math.min(limit, Math.ceil(dataReserveFactor * expected))
   const steps = Math.min(expected, maxSteps)
   const ahead =
-    run.inner.overlap && cadence !== null && commitsSlowly(head, ctx.state.setup) ? maxSteps - 1 : 0
+    run.inner.overlap && cadence !== null && commitsSlowly(proposed, ctx.state.setup) ? maxSteps - 1 : 0
   const overlapIntervals = (one: Member) => (one.ahead?.shard === shardIndex ? one.ahead.intervals : [])
   const others = run.inner.overlap
-    ? presentWorkers(head)
+    ? presentWorkers(proposed)
         .filter((one) => one !== member)
         .flatMap(overlapIntervals)
     : []
@@ -154,28 +159,29 @@ export function planRound(
     others,
   })
   const { split } = schedule.tuning
-  const openRounds = openAssignmentsOf(head, worker).length
-  const { team, ofHomes } = conditions
-  const stride = team && ofHomes ? strideOf(team.map((id) => ofHomes.get(id) ?? 0)) : 1
+  const openRounds = openAssignmentsOf(proposed, worker).length
+  const { team, stepsByMachine } = conditions
+  const stride =
+    team && stepsByMachine ? parallelStepFactor(team.map((id) => stepsByMachine.get(id) ?? 0)) : 1
   const span = timed?.span ?? localSteps
   return {
     position: intervals[0].position,
     steps,
     plan: {
       intervals,
-      rates: ratesFor(ctx.state.setup, head, schedule, span, openRounds, text, stride),
+      rates: ratesFor(ctx.state.setup, proposed, schedule, span, openRounds, text, stride),
       ...(isLoop(run) && progressFor(schedule, span, openRounds)),
       share: steps / localSteps,
       ...(batchShare < 1 && { batch: member.batch }),
       ...(split && { adamw: { ...betasFor(run, batchShare), weightDecay: split.weightDecay } }),
       ...(stride > 1 &&
-        isChosen(run, 'inner.beta1') && {
+        recipeChooses(run, 'inner.beta1') && {
           adamw: { beta1: run.inner.beta1 ** stride, beta2: run.inner.beta2 },
         }),
       ...(ahead > 0 && { ahead }),
       ...(timed !== null && { forMs: timed.forMs }),
       ...(hasWindows(pacingOf(run)) && (timed?.isDue ?? true) && { window }),
-      ...(askForLoss(ctx, worker, head.version) && { validates: true }),
+      ...(askForLoss(ctx, worker, proposed.version) && { validates: true }),
     },
   }
 }

@@ -11,7 +11,7 @@ import { isLoop } from '../../swarmfile/external.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import type { Assignment } from '../ledger/entries.js'
 import type { LedgerState } from '../ledger/ledger.js'
-import type { Moved } from '../ledger/manifest.js'
+import type { UpdateSize } from '../ledger/manifest.js'
 import type { PeerSetup } from '../state.js'
 
 /** A norm may be at most this many times the typical norm or, if there is none yet, the bound for its steps. */
@@ -24,7 +24,7 @@ const MIN_WORKERS = 3
 const LOOP_RATE = 1e-3
 
 /** Pairs the norm of a contribution with the reach of its round. */
-export function movedBy(norm: number, round: Assignment, setup: PeerSetup, steps = round.steps): Moved {
+export function movedBy(norm: number, round: Assignment, setup: PeerSetup, steps = round.steps): UpdateSize {
   const { run, scheduleSteps } = setup
   // The size of a gradient depends on its batch, not on a learning rate.
   if (run.inner.method === 'gradient') return { norm, reach: 1 }
@@ -36,8 +36,8 @@ export function movedBy(norm: number, round: Assignment, setup: PeerSetup, steps
 }
 
 /** Returns why a contribution's norm is implausible, or null if it is plausible. */
-export function implausible(
-  { norm, reach }: Moved,
+export function normProblem(
+  { norm, reach }: UpdateSize,
   { steps, worker }: Assignment,
   ledger: LedgerState,
   { run, parameters }: PeerSetup,

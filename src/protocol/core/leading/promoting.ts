@@ -2,18 +2,18 @@
 // are promoted to replace replicas that have left. With `run.outer.aggregate`, replicas also move between clusters.
 
 import type { PeerId } from '../../../base/ids.js'
-import { doubtMs } from '../deadlines.js'
+import { unresponsiveMs } from '../deadlines.js'
 import { isVoter } from '../ledger/configuration.js'
 import type { AdmitEntry } from '../ledger/entries.js'
 import { type Member, presentMembers, presentReplicas } from '../ledger/ledger.js'
 import type { StepContext } from '../step-context.js'
 import { delegateOf, isNeededToValidate } from '../validation/delegating.js'
 import { isGathered } from './assigning.js'
-import { candidate } from './configuring.js'
+import { assessCandidate } from './configuring.js'
 import { bestPlaced, type Placeable } from './placement.js'
 import { mayPropose, propose } from './proposals.js'
 import { mayFetchSnapshot } from './quick-join.js'
-import { wholeSpeedOf } from './round-times.js'
+import { fullBatchSpeed } from './round-times.js'
 
 /**
  * Whether a cluster may have one more replica. If most replicas were outside the leader's cluster, every commit would
@@ -50,10 +50,11 @@ export function promoteIfDue(ctx: StepContext): void {
   const { lead, replica, setup, leaving } = ctx.state
   if (lead === null || replica === null || leaving || !mayPropose(ctx)) return
   // The previous change of replicas has to be committed first, as it may already fill the vacancy.
-  if (lead.head.replicasAt > replica.ledger.index) return
-  const members = presentMembers(lead.head)
+  if (lead.proposed.replicasAt > replica.ledger.index) return
+  const members = presentMembers(lead.proposed)
   const validator = members.find(
-    (one) => !one.paused && isNeededToValidate(setup, lead.head, wholeSpeedOf(one)) && isPromotable(ctx, one),
+    (one) =>
+      !one.paused && isNeededToValidate(setup, lead.proposed, fullBatchSpeed(one)) && isPromotable(ctx, one),
   )
   if (validator !== undefined) return toggleReplica(ctx, validator)
   const replicas = members.filter((member) => member.replica)
@@ -93,15 +94,15 @@ function toggleReplica(ctx: StepContext, member: Member): void {
  */
 function replicaToDemote(ctx: StepContext, wanted: readonly Member[]): Member | undefined {
   const { lead, setup } = ctx.state
-  if (lead === null || !wanted.every((one) => one.id === setup.self.id || candidate(ctx, one).proved))
+  if (lead === null || !wanted.every((one) => one.id === setup.self.id || assessCandidate(ctx, one).proved))
     return undefined
   const staysReplica = ({ id, name, role }: Member) =>
-    isVoter(lead.head.configuration, id) ||
+    isVoter(lead.proposed.configuration, id) ||
     role === 'holder' ||
     name === setup.run.validation.by ||
     id === delegateOf(ctx.state) ||
     id === setup.founder
-  return presentReplicas(lead.head).find((one) => !wanted.includes(one) && !staysReplica(one))
+  return presentReplicas(lead.proposed).find((one) => !wanted.includes(one) && !staysReplica(one))
 }
 
 type Applicant = Omit<AdmitEntry, 'kind' | 'peer' | 'replica'>
@@ -116,7 +117,7 @@ export function proposeAdmission(ctx: StepContext, peer: PeerId, who: Applicant,
 function isPromotable({ state, at }: StepContext, { id, role, replica }: Member): boolean {
   const { lead, connected } = state
   if (replica || role === 'worker' || !connected.includes(id)) return false
-  return at - (lead?.heardAt.get(id) ?? Number.NEGATIVE_INFINITY) < doubtMs
+  return at - (lead?.heardAt.get(id) ?? Number.NEGATIVE_INFINITY) < unresponsiveMs
 }
 
 const countInCluster = (replicas: readonly Member[], cluster: string): number =>

@@ -3,7 +3,7 @@
 import type { PeerId } from '../../../base/ids.js'
 import { leaseMs } from '../deadlines.js'
 import { applyEntry } from '../ledger/apply-entry.js'
-import { majorityHas } from '../ledger/configuration.js'
+import { quorumValue } from '../ledger/configuration.js'
 import { type Entry, type EntryBody, isVerdict, verdictsOf } from '../ledger/entries.js'
 import { configurationOf, lastPoint, withEntries } from '../ledger/log.js'
 import {
@@ -24,8 +24,8 @@ import {
 export function holdsLease(ctx: StepContext, forMs: number = leaseMs): boolean {
   const { lead, replica, setup } = ctx.state
   if (lead === null || replica === null) return false
-  const answeredAt = majorityHas(replica.configuration, (voter) =>
-    voter === setup.self.id ? ctx.at : (lead.progress[voter]?.beat ?? Number.NEGATIVE_INFINITY),
+  const answeredAt = quorumValue(replica.configuration, (voter) =>
+    voter === setup.self.id ? ctx.at : (lead.progress[voter]?.answeredBeatAt ?? Number.NEGATIVE_INFINITY),
   )
   return ctx.at - answeredAt <= forMs
 }
@@ -33,7 +33,7 @@ export function holdsLease(ctx: StepContext, forMs: number = leaseMs): boolean {
 /** Whether this peer is the established leader of a run that is still in progress. */
 export function mayPropose(ctx: StepContext): boolean {
   const { lead } = ctx.state
-  return lead?.ready === true && lead.head.finished === null && holdsLease(ctx)
+  return lead?.ready === true && lead.proposed.finished === null && holdsLease(ctx)
 }
 
 /**
@@ -44,8 +44,8 @@ export function propose(ctx: StepContext, body: EntryBody): void {
   const { lead, replica } = ctx.state
   if (lead === null || replica === null) return
   const entry: Entry = { ...withElapsedTime(ctx, body), index: lastPoint(replica).index + 1, term: lead.term }
-  const head = applyEntry(lead.head, entry)
-  changeLead(ctx, { head })
+  const proposed = applyEntry(lead.proposed, entry)
+  changeLead(ctx, { proposed })
   if (isVerdict(entry)) {
     const settled = verdictsOf(entry).map(({ assignment }) => assignment)
     // A pull may still be running when its round is settled, but its result is no longer needed.
@@ -65,18 +65,18 @@ export function propose(ctx: StepContext, body: EntryBody): void {
  */
 function withElapsedTime({ state: { lead, setup, beganAt }, at }: StepContext, body: EntryBody): EntryBody {
   if (body.kind !== 'apply' && body.kind !== 'finish') return body
-  const { minutes, until } = lead?.head.stop ?? setup.stop
+  const { minutes, until } = lead?.proposed.stop ?? setup.stop
   return (minutes ?? until) === undefined ? body : { ...body, elapsedMs: Math.ceil(at - beganAt) }
 }
 
 /** Sends a peer committed entries that concern it. */
 export function sendEntries(ctx: StepContext, to: PeerId, entries: readonly Entry[]): void {
-  const { lead, setup, epoch } = ctx.state
+  const { lead, setup, generation } = ctx.state
   if (lead === null || to === setup.self.id) return
-  send(ctx, to, { type: 'entries', epoch, term: lead.term, entries })
+  send(ctx, to, { type: 'entries', epoch: generation, term: lead.term, entries })
 }
 
 export function nameOf({ state }: StepContext, peer: PeerId): string {
-  const members = state.lead?.head.members ?? state.replica?.ledger.members
+  const members = state.lead?.proposed.members ?? state.replica?.ledger.members
   return members?.get(peer)?.name ?? (peer === state.setup.self.id ? state.setup.self.name : peer)
 }

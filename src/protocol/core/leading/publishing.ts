@@ -14,24 +14,24 @@ import { entriesPerMessage } from './replication.js'
 
 /** Tells workers of the entries that concern them. Replicas have them in their logs. */
 export function publishEntries(ctx: StepContext, entries: readonly Entry[]): void {
-  const { lead, setup, epoch } = ctx.state
+  const { lead, setup, generation } = ctx.state
   if (lead === null) return
-  const isDirect = isCrowd(lead.head, setup)
+  const isDirect = isCrowd(lead.proposed, setup)
   if (isDirect) sendToEach(ctx, entries)
-  if (isPrivate(setup.run)) sendVerdictsWithinSites(ctx, lead.head, entries.filter(isVerdict), isDirect)
-  for (const cluster of clustersOf(setup, lead.head)) {
+  if (isPrivate(setup.run)) sendVerdictsWithinSites(ctx, lead.proposed, entries.filter(isVerdict), isDirect)
+  for (const cluster of clustersOf(setup, lead.proposed)) {
     const topic: Topic = { kind: 'assignments', cluster }
     const forCluster = entries.filter((entry) => {
       const worker = workerOf(entry)
       return worker === null
         ? concernsAll(entry)
-        : !isDirect && lead.head.members.get(worker)?.cluster === cluster
+        : !isDirect && lead.proposed.members.get(worker)?.cluster === cluster
     })
     for (const batch of splitIntoMessages(forCluster))
       emit(ctx, {
         type: 'publish',
         topic,
-        message: { type: 'entries', epoch, term: lead.term, entries: batch },
+        message: { type: 'entries', epoch: generation, term: lead.term, entries: batch },
       })
   }
 }

@@ -9,7 +9,7 @@ import type { LeaderState } from '../leader-state.js'
 import { type Member, mostSteps, standsBy } from '../ledger/ledger.js'
 import type { PeerSetup } from '../state.js'
 import type { StepContext } from '../step-context.js'
-import { fastestOf, overheadOf, pauseOf, speedOf } from './round-times.js'
+import { fastestOf, medianOverheadMs, minOverheadMs, speedOf } from './round-times.js'
 import { msLeft } from './tuning.js'
 
 /** Smaller models need no quick join, because their snapshot arrives within ten seconds at 10 Mbit/s. */
@@ -37,8 +37,8 @@ const transfersToCatchUp = 3 * 12
 function catchesUpInTime(ctx: StepContext, lead: LeaderState, { id }: Member): boolean {
   const { parameters, realParameters = parameters } = ctx.state.setup
   // An unmeasured link counts as a residential connection that carries 4 bits per parameter instead of 32.
-  const transferMs = lead.times.ownOverheads.has(id)
-    ? overheadOf(lead, id) - pauseOf(lead)
+  const transferMs = lead.times.overheadsByWorker.has(id)
+    ? medianOverheadMs(lead, id) - minOverheadMs(lead)
     : firstTransferMs(realParameters) / 8
   return msLeft(ctx, lead) >= transfersToCatchUp * transferMs
 }
@@ -49,11 +49,11 @@ export function mayFetchSnapshot(ctx: StepContext, lead: LeaderState, member: Me
   if (!joinsQuickly(setup)) return true
   // A member on standby takes no steps, so the others' training time counts. Its download would slow them down too.
   const [steps, speed] = standsBy(member)
-    ? [mostSteps(lead.head), fastestOf(lead.head)]
+    ? [mostSteps(lead.proposed), fastestOf(lead.proposed)]
     : [member.steps, speedOf(member)]
   const dueMs = Math.min(
     maxPromotionDelayMs,
-    transfersBeforePromotion * (overheadOf(lead, member.id) - pauseOf(lead)),
+    transfersBeforePromotion * (medianOverheadMs(lead, member.id) - minOverheadMs(lead)),
   )
   return steps > 0 && (1000 * steps) / (speed ?? 1) >= dueMs && catchesUpInTime(ctx, lead, member)
 }
@@ -62,5 +62,5 @@ export function mayFetchSnapshot(ctx: StepContext, lead: LeaderState, member: Me
  * The expected time of a worker's later transfers, as a share of this round's. After a quick join, the first round
  * transfers 8 + 4 bits per parameter, and later rounds 4 + 4.
  */
-export const laterTransfersOf = ({ contributions, replica }: Member, setup: PeerSetup): number =>
+export const laterTransferFactor = ({ contributions, replica }: Member, setup: PeerSetup): number =>
   joinsQuickly(setup) && !replica && contributions === 0 ? 2 / 3 : 1

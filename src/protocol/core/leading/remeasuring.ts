@@ -6,10 +6,10 @@
 
 import type { PeerId } from '../../../base/ids.js'
 import { isLarge } from '../../outer/memory.js'
-import { leastSpeed } from '../../recipe/global-batch.js'
+import { minRelativeSpeed } from '../../recipe/global-batch.js'
 import { pacingOf } from '../../recipe/pacing.js'
 import { isLoop } from '../../swarmfile/external.js'
-import { doubtMs } from '../deadlines.js'
+import { unresponsiveMs } from '../deadlines.js'
 import { benchmarkBatch, startBenchmark } from '../following/benchmarking.js'
 import type { BenchmarkState, LeaderState } from '../leader-state.js'
 import {
@@ -26,12 +26,12 @@ import type { PeerSetup } from '../state.js'
 import { changeTimes, type StepContext, send } from '../step-context.js'
 import { mayPropose, propose } from './proposals.js'
 import {
-  overheadOf,
-  pauseOf,
+  medianOverheadMs,
+  minOverheadMs,
   recentSpeedOf,
-  shortestTransferOf,
-  tolerance,
-  transferOf,
+  shortestTransferMs,
+  speedTolerance,
+  typicalTransferMs,
 } from './round-times.js'
 import { msLeft } from './tuning.js'
 
@@ -43,16 +43,19 @@ const longestIntervalMs = ({ rounds }: LeaderState): number =>
   Math.max(45_000, 2 * (rounds.cadence?.everyMs ?? 0))
 
 /** A result that is better by this factor is clearly better, even if both measurements are off by the tolerance. */
-const clearFactor = tolerance ** 2
+const clearFactor = speedTolerance ** 2
 
 /** Requests the benchmarks that are due, with every heartbeat. A machine ignores a request for one that is running. */
 export function benchmarkIfDue(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   if (lead === null || !hasBenchmarks(setup) || !mayPropose(ctx)) return
-  const leftOut = presentMembers(lead.head).filter((member) => isLeftOut(lead, member))
+  const leftOut = presentMembers(lead.proposed).filter((member) => isLeftOut(lead, member))
   if (leftOut.length === 0) return
   const fastest = topWorkerSpeed(lead)
-  const slowestLinkMs = Math.max(0, ...presentWorkers(lead.head).map(({ id }) => transferOf(lead, id) ?? 0))
+  const slowestLinkMs = Math.max(
+    0,
+    ...presentWorkers(lead.proposed).map(({ id }) => typicalTransferMs(lead, id) ?? 0),
+  )
   const leftMs = msLeft(ctx, lead)
   for (const member of leftOut) {
     const { id } = member
@@ -69,7 +72,8 @@ export function benchmarkIfDue(ctx: StepContext): void {
       changeBenchmarks(ctx, id, { stepsDueAt: ctx.at + nextMs, intervalMs: nextMs, isStepsPending: true })
       requestBenchmark(ctx, lead, id, 'steps')
     }
-    const isLinkAtFault = speed >= leastSpeed * fastest && (transferOf(lead, id) ?? 0) > slowestLinkMs
+    const isLinkAtFault =
+      speed >= minRelativeSpeed * fastest && (typicalTransferMs(lead, id) ?? 0) > slowestLinkMs
     if (isLinkAtFault && id !== setup.self.id && ctx.at >= linkAskedAt + longestIntervalMs(lead))
       requestBenchmark(ctx, lead, id, 'link')
   }
@@ -84,12 +88,12 @@ const hasBenchmarks = ({ splitting, run, parameters }: PeerSetup): boolean =>
   (pacingOf(run) === 'quotas' && !isLoop(run) && (run.adapter !== undefined || !isLarge(parameters)))
 
 /** Whether a member is on standby, or is idle while a faster machine takes the steps of its site. */
-function isLeftOut({ head }: LeaderState, member: Member): boolean {
-  const hasRound = ({ id }: Member) => openAssignmentsOf(head, id).length > 0
+function isLeftOut({ proposed }: LeaderState, member: Member): boolean {
+  const hasRound = ({ id }: Member) => openAssignmentsOf(proposed, id).length > 0
   if (member.paused || hasRound(member)) return false
   if (member.home === undefined) return standsBy(member)
-  return machinesOf(head, siteOf(member)).some(
-    (mate) => hasRound(mate) && recentSpeedOf(mate) > tolerance * recentSpeedOf(member),
+  return machinesOf(proposed, siteOf(member)).some(
+    (mate) => hasRound(mate) && recentSpeedOf(mate) > speedTolerance * recentSpeedOf(member),
   )
 }
 
@@ -99,26 +103,26 @@ function isLeftOut({ head }: LeaderState, member: Member): boolean {
  */
 export function awaitsLinkBenchmark(ctx: StepContext, worker: PeerId): boolean {
   const { lead, setup } = ctx.state
-  const transferMs = lead && transferOf(lead, worker)
+  const transferMs = lead && typicalTransferMs(lead, worker)
   if (lead === null || !transferMs || worker === setup.self.id) return false
   const { linkAskedAt = -Infinity, isLinkPending = false } = benchmarksOf(lead, worker)
-  const timeoutAt = linkAskedAt + transferMs + doubtMs
+  const timeoutAt = linkAskedAt + transferMs + unresponsiveMs
   if (ctx.at < timeoutAt + longestIntervalMs(lead)) return isLinkPending && ctx.at < timeoutAt
   requestBenchmark(ctx, lead, worker, 'link')
   return true
 }
 
 function requestBenchmark(ctx: StepContext, { term }: LeaderState, peer: PeerId, of: BenchmarkKind): void {
-  const { setup, epoch } = ctx.state
+  const { setup, generation } = ctx.state
   if (of === 'link') changeBenchmarks(ctx, peer, { linkAskedAt: ctx.at, isLinkPending: true })
   if (peer === setup.self.id) startBenchmark(ctx, peer, of)
-  else send(ctx, peer, { type: 'benchmark', epoch, term, of })
+  else send(ctx, peer, { type: 'benchmark', epoch: generation, term, of })
 }
 
 /** Handles a member's benchmark result. After a download, the leader also times the upload, which is often slower. */
 export function onBenchmarked(ctx: StepContext, from: PeerId, { of, ms }: Benchmarked): void {
   const { lead } = ctx.state
-  const member = lead?.head.members.get(from)
+  const member = lead?.proposed.members.get(from)
   if (lead === null || !member?.present || !mayPropose(ctx)) return
   const { intervalMs, isLinkPending, isStepsPending } = benchmarksOf(lead, from)
   if (of === 'link' && isLinkPending) {
@@ -130,8 +134,8 @@ export function onBenchmarked(ctx: StepContext, from: PeerId, { of, ms }: Benchm
   const known = recentSpeedOf(member)
   // The result cannot be verified, so it is capped. It may bring a machine back, but not put all others on standby.
   const speed = Math.min(1000 / ms, Math.max(known, clearFactor * topWorkerSpeed(lead)))
-  const hasChanged = Math.max(speed, known) > tolerance * Math.min(speed, known)
-  if (hasChanged && openAssignmentsOf(lead.head, from).length === 0)
+  const hasChanged = Math.max(speed, known) > speedTolerance * Math.min(speed, known)
+  if (hasChanged && openAssignmentsOf(lead.proposed, from).length === 0)
     propose(ctx, { kind: 'speed', peer: from, speed })
 }
 
@@ -146,24 +150,24 @@ export function onUploadTimed(ctx: StepContext, worker: PeerId, uploadMs: number
   if (downloadMs === undefined) return
   changeBenchmarks(ctx, worker, { isLinkPending: false, downloadMs: undefined })
   const linkMs = downloadMs + uploadMs
-  if (clearFactor * linkMs >= (transferOf(lead, worker) ?? 0))
+  if (clearFactor * linkMs >= (typicalTransferMs(lead, worker) ?? 0))
     return changeBenchmarks(ctx, worker, { retry: undefined })
   // A link may be fast alone but slow in every round, when others share it. It is then retried less and less often.
   if (retry !== undefined && ctx.at < retry.at) return
   const intervalMs = longestIntervalMs(lead)
   const hasFailedAgain =
-    retry !== undefined && ctx.at < retry.at + 2 * (intervalMs + overheadOf(lead, worker))
+    retry !== undefined && ctx.at < retry.at + 2 * (intervalMs + medianOverheadMs(lead, worker))
   const backoffMs = hasFailedAgain ? 2 * retry.backoffMs : intervalMs
   changeBenchmarks(ctx, worker, { retry: { at: ctx.at + backoffMs, backoffMs } })
   changeTimes(ctx, {
-    ownOverheads: lead.times.ownOverheads.set(worker, [pauseOf(lead) + linkMs]),
-    transfers: lead.times.transfers.set(worker, [Math.max(shortestTransferOf(lead), linkMs)]),
+    overheadsByWorker: lead.times.overheadsByWorker.set(worker, [minOverheadMs(lead) + linkMs]),
+    transfers: lead.times.transfers.set(worker, [Math.max(shortestTransferMs(lead), linkMs)]),
     timings: [],
   })
 }
 
-const topWorkerSpeed = ({ head }: LeaderState): number =>
-  Math.max(0, ...presentWorkers(head).map(recentSpeedOf))
+const topWorkerSpeed = ({ proposed }: LeaderState): number =>
+  Math.max(0, ...presentWorkers(proposed).map(recentSpeedOf))
 
 const benchmarksOf = ({ times }: LeaderState, peer: PeerId): BenchmarkState =>
   times.benchmarks.get(peer) ?? {}

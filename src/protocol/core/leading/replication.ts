@@ -6,9 +6,9 @@
 // entries from before the start of the log is offered a snapshot with the next heartbeat.
 
 import type { Index, PeerId, Term } from '../../../base/ids.js'
-import { doubtMs, heartbeatMs } from '../deadlines.js'
+import { heartbeatMs, unresponsiveMs } from '../deadlines.js'
 import type { LeaderState, ReplicaProgress } from '../leader-state.js'
-import { allVoters, majorityHas } from '../ledger/configuration.js'
+import { allVoters, quorumValue } from '../ledger/configuration.js'
 import { payloadsOf } from '../ledger/entries.js'
 import { presentReplicas } from '../ledger/ledger.js'
 import { entriesFrom, lastPoint, termAt } from '../ledger/log.js'
@@ -26,12 +26,13 @@ export function followers(ctx: StepContext): readonly PeerId[] {
   const { lead, replica, setup } = ctx.state
   if (lead === null || replica === null) return []
   const all = allVoters(replica.configuration).filter((id) => id !== setup.self.id)
-  for (const { id } of presentReplicas(lead.head)) if (id !== setup.self.id && !all.includes(id)) all.push(id)
+  for (const { id } of presentReplicas(lead.proposed))
+    if (id !== setup.self.id && !all.includes(id)) all.push(id)
   return all
 }
 
 export function progressOf(ctx: StepContext, peer: PeerId): ReplicaProgress {
-  return ctx.state.lead?.progress[peer] ?? unknownProgress(ctx)
+  return ctx.state.lead?.progress[peer] ?? initialProgress(ctx)
 }
 
 const lastIndex = ({ state: { replica } }: StepContext): Index =>
@@ -41,8 +42,13 @@ const lastIndex = ({ state: { replica } }: StepContext): Index =>
  * Initial progress of a replica that this leader has not heard from. It is assumed to have everything until
  * it says otherwise.
  */
-export function unknownProgress(ctx: StepContext): ReplicaProgress {
-  const unheard = { sentAt: -1, beat: Number.NEGATIVE_INFINITY, steadySince: ctx.at, behind: null }
+export function initialProgress(ctx: StepContext): ReplicaProgress {
+  const unheard = {
+    sentAt: -1,
+    answeredBeatAt: Number.NEGATIVE_INFINITY,
+    steadySince: ctx.at,
+    versionsBehind: null,
+  }
   return { next: lastIndex(ctx) + 1, match: 0, ...unheard, catchingUp: null }
 }
 
@@ -60,7 +66,7 @@ export function changeProgress(ctx: StepContext, peer: PeerId, changes: Partial<
  * @param evenIfNone also send a message without entries, to say how far the ledger is committed
  */
 export function sendMissing(ctx: StepContext, peer: PeerId, evenIfNone: boolean): void {
-  const { lead, replica, epoch } = ctx.state
+  const { lead, replica, generation } = ctx.state
   if (lead === null || replica === null || !ctx.state.connected.includes(peer)) return
   const { next } = progressOf(ctx, peer)
   const last = (firstWithheldIndex(ctx, peer) ?? lastPoint(replica).index + 1) - 1
@@ -70,7 +76,7 @@ export function sendMissing(ctx: StepContext, peer: PeerId, evenIfNone: boolean)
     const entries = entriesFrom(replica, from, entriesPerMessage).filter(({ index }) => index <= last)
     const prev = { index: from - 1, term: termAt(replica, from - 1) ?? 0 }
     const commit = replica.ledger.index
-    send(ctx, peer, { type: 'append', epoch, term: lead.term, prev, entries, commit })
+    send(ctx, peer, { type: 'append', epoch: generation, term: lead.term, prev, entries, commit })
     from += entries.length
     if (from > last) break
   }
@@ -86,11 +92,12 @@ function firstWithheldIndex(ctx: StepContext, peer: PeerId): Index | undefined {
   const { lead, replica, setup, connected } = ctx.state
   if (lead === null || replica === null || !setup.run.outer.aggregate) return undefined
   if (progressOf(ctx, peer).next > lastIndex(ctx)) return undefined
-  const member = lead.head.members.get(peer)
-  const receiver = member && receiverOf(lead.head, member)
+  const member = lead.proposed.members.get(peer)
+  const receiver = member && receiverOf(lead.proposed, member)
   if (receiver === undefined || receiver === peer || !connected.includes(receiver)) return undefined
-  const { match, beat, behind } = progressOf(ctx, receiver)
-  if (ctx.at - beat >= doubtMs || behind === null || match < replica.base.index) return undefined
+  const { match, answeredBeatAt, versionsBehind } = progressOf(ctx, receiver)
+  if (ctx.at - answeredBeatAt >= unresponsiveMs || versionsBehind === null || match < replica.base.index)
+    return undefined
   const unsent = entriesFrom(replica, Math.max(match + 1, progressOf(ctx, peer).next))
   return unsent.find((entry) => payloadsOf(entry).length > 0)?.index
 }
@@ -127,20 +134,20 @@ export function notePulse(ctx: StepContext, from: PeerId, { beat, held }: Pulse)
   const { lead } = ctx.state
   const known = progressOf(ctx, from)
   // An answer to a heartbeat that was not sent yet cannot be genuine.
-  if (lead === null || beat > ctx.at || beat <= known.beat) return
-  const hasMissedBeats = beat - known.beat > 3 * heartbeatMs
+  if (lead === null || beat > ctx.at || beat <= known.answeredBeatAt) return
+  const hasMissedBeats = beat - known.answeredBeatAt > 3 * heartbeatMs
   changeProgress(ctx, from, {
-    beat,
-    behind: held === null ? null : lead.head.version - held.version,
+    answeredBeatAt: beat,
+    versionsBehind: held === null ? null : lead.proposed.version - held.version,
     ...(hasMissedBeats && { steadySince: ctx.at }),
   })
 }
 
 /** The highest index that can be committed. Entries of earlier terms are only committed with one of this term. */
-export function committable(ctx: StepContext): Index {
+export function committableIndex(ctx: StepContext): Index {
   const { lead, replica, setup } = ctx.state
   if (lead === null || replica === null) return 0
-  const reached = majorityHas(replica.configuration, (voter) => durableIndex(lead, voter, setup.self.id))
+  const reached = quorumValue(replica.configuration, (voter) => durableIndex(lead, voter, setup.self.id))
   return termAt(replica, reached) === lead.term ? reached : replica.ledger.index
 }
 

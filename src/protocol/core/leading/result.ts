@@ -14,23 +14,23 @@ import { meanLoss } from '../validation/collecting.js'
 type Validations = LedgerState['validation']
 
 /** Tells a peer which version is the best, if the leader has saved it and the peer has not acknowledged it yet. */
-export function nameResult(ctx: StepContext, to: PeerId): void {
-  const { lead, epoch, setup } = ctx.state
-  if (lead?.ending.named == null || to === setup.self.id || isSavingResult(ctx.state)) return
+export function announceResult(ctx: StepContext, to: PeerId): void {
+  const { lead, generation, setup } = ctx.state
+  if (lead?.ending.result == null || to === setup.self.id || isSavingResult(ctx.state)) return
   // A peer that has not sent its totals may still be computing or fetching that version.
   if (
     lead.ending.finalStats.get(to) === undefined ||
-    lead.ending.kept.get(to) === lead.ending.named.best.version
+    lead.ending.acknowledgedResults.get(to) === lead.ending.result.best.version
   )
     return
-  send(ctx, to, { type: 'best', epoch, term: lead.term, ...lead.ending.named })
+  send(ctx, to, { type: 'best', epoch: generation, term: lead.term, ...lead.ending.result })
 }
 
 /** Returns the reason to stop early because the model is overfitting, or null to continue. */
 export function overfitReason(state: PeerState): string | null {
   const { lead, setup } = state
-  const best = lead?.head.validation.best
-  if (best === undefined || !mayEndEarly(setup, lead?.head) || !isOverfitting(best, examplesOf(state)))
+  const best = lead?.proposed.validation.best
+  if (best === undefined || !mayEndEarly(setup, lead?.proposed) || !isOverfitting(best, examplesOf(state)))
     return null
   return `the validation loss kept rising after version ${best.version}`
 }
@@ -45,7 +45,7 @@ const mayEndEarly = ({ stop, isLastResult }: PeerSetup, ledger?: LedgerState): b
  * Warns once each time the validation loss starts to rise. A fine-tune warns at the first rise. Federated runs and runs
  * from scratch validate far more often, so a single rise means little, and they warn at the second.
  */
-export function warnOfRise(ctx: StepContext, before: Validations, { best, last }: Validations): void {
+export function warnOfRisingLoss(ctx: StepContext, before: Validations, { best, last }: Validations): void {
   const { setup } = ctx.state
   const rises = isFineTune(setup.run, setup.isWarm === true) && !isPrivate(setup.run) ? 1 : 2
   if (setup.isLastResult || best?.rises !== rises || before.best?.rises === rises || last === null) return
@@ -60,8 +60,8 @@ export function warnOfRise(ctx: StepContext, before: Validations, { best, last }
 function describeConsequence(state: PeerState, { version }: Best): string {
   const { setup, lead } = state
   const kept = `Version ${version} is kept`
-  if (lead?.head.finished != null) return `${kept}.`
-  if (!mayEndEarly(setup, lead?.head))
+  if (lead?.proposed.finished != null) return `${kept}.`
+  if (!mayEndEarly(setup, lead?.proposed))
     return `${kept}, and the run goes on to the end that was set; Ctrl-C stops it sooner.`
   if (examplesOf(state) < minExamples)
     return `${kept}, and the run goes on: the validation set is too small to tell a rise from noise.`

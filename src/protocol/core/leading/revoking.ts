@@ -6,7 +6,7 @@
 
 import type { PeerId } from '../../../base/ids.js'
 import { entriesOf, filterKeys, keysOf } from '../../../base/records.js'
-import { doubtMs } from '../deadlines.js'
+import { unresponsiveMs } from '../deadlines.js'
 import { isIndispensable, isVoter } from '../ledger/configuration.js'
 import {
   certificateRevocationOf,
@@ -17,7 +17,7 @@ import {
   siteOf,
 } from '../ledger/ledger.js'
 import type { RevokeRequest } from '../messages.js'
-import { change, refuse, type StepContext, toLeader, warn } from '../step-context.js'
+import { change, refuse, type StepContext, sendToLeader, warn } from '../step-context.js'
 import { removeIdleWorker } from './assigning.js'
 import { configureIfDue } from './configuring.js'
 import { evict } from './evicting.js'
@@ -55,7 +55,7 @@ export function requestRevocation(ctx: StepContext): void {
     (who) => replica !== null && notYetRevoked(replica.ledger, who, setup.founder).length > 0,
   )
   change(ctx, { pendingRevocations: pending })
-  for (const [who, reason] of entriesOf(pending)) toLeader(ctx, { type: 'shut-out', who, reason })
+  for (const [who, reason] of entriesOf(pending)) sendToLeader(ctx, { type: 'shut-out', who, reason })
 }
 
 /**
@@ -63,12 +63,12 @@ export function requestRevocation(ctx: StepContext): void {
  */
 export function onRevokeRequest(ctx: StepContext, from: PeerId, { who, reason }: RevokeRequest): void {
   const { lead, replica, setup } = ctx.state
-  if (lead === null || replica === null || !lead.ready || lead.head.finished !== null) return
-  const requester = lead.head.members.get(from)
+  if (lead === null || replica === null || !lead.ready || lead.proposed.finished !== null) return
+  const requester = lead.proposed.members.get(from)
   if (!isVoter(replica.configuration, from) && !(requester?.replica && requester.present))
     return refuse(ctx, 'shut-out', nameOf(ctx, from), 'it is not a voter')
   if (!holdsLease(ctx)) return
-  const all = notYetRevoked(lead.head, who, setup.founder)
+  const all = notYetRevoked(lead.proposed, who, setup.founder)
   const successor = all.includes(setup.self.id) ? successorOf(ctx, all) : null
   if (successor !== null && !isNeededForMajority(ctx, setup.self.id))
     return transferLeadership(ctx, successor, `it is being revoked: ${reason}`)
@@ -82,22 +82,23 @@ export function onRevokeRequest(ctx: StepContext, from: PeerId, { who, reason }:
  */
 export function finishRevocations(ctx: StepContext): void {
   const { lead, setup } = ctx.state
-  if (lead === null || keysOf(lead.head.revoked).length === 0) return
-  for (const { id, through } of memberList(lead.head.members)) {
-    const reason = id in lead.head.revoked ? undefined : certificateRevocationOf(lead.head, id, through)
+  if (lead === null || keysOf(lead.proposed.revoked).length === 0) return
+  for (const { id, through } of memberList(lead.proposed.members)) {
+    const reason =
+      id in lead.proposed.revoked ? undefined : certificateRevocationOf(lead.proposed, id, through)
     if (reason !== undefined) onRevokeRequest(ctx, setup.self.id, { type: 'shut-out', who: id, reason })
   }
 }
 
 /** Revokes a peer after `maxRefusals` refusals in a row, since the replicas have to check each of its contributions. */
 export function revokeIfBroken(ctx: StepContext, peer: PeerId, latestReason: string): void {
-  const head = ctx.state.lead?.head
-  if (head === undefined || head.finished !== null) return
-  const { refusals } = memberOf(head, peer)
+  const proposed = ctx.state.lead?.proposed
+  if (proposed === undefined || proposed.finished !== null) return
+  const { refusals } = memberOf(proposed, peer)
   if (refusals < maxRefusals || !mayRevokeAutomatically(ctx, peer)) return
   const reason = `${refusals} contributions in a row were refused; latest reason: ${latestReason}`
   // Faulty updates say nothing about the machines that joined through this peer, so their certificates stay valid.
-  const hasInvited = head.members.some(
+  const hasInvited = proposed.members.some(
     (one) => one.id !== peer && [one.through?.by, siteOf(one)].includes(peer),
   )
   revokePeer(ctx, peer, reason, hasInvited)
@@ -140,8 +141,9 @@ function notYetRevoked({ members, revoked }: LedgerState, who: PeerId, founder: 
 function isNeededForMajority(ctx: StepContext, peer: PeerId): boolean {
   const { lead, replica, setup, connected } = ctx.state
   if (replica === null) return false
-  const answers = (id: PeerId) => connected.includes(id) && ctx.at - progressOf(ctx, id).beat < doubtMs
-  const members = presentMembers(lead?.head ?? replica.ledger).map(({ id }) => id)
+  const answers = (id: PeerId) =>
+    connected.includes(id) && ctx.at - progressOf(ctx, id).answeredBeatAt < unresponsiveMs
+  const members = presentMembers(lead?.proposed ?? replica.ledger).map(({ id }) => id)
   const available = members.filter((id) => lead === null || id === setup.self.id || answers(id))
   return isIndispensable(replica.configuration, peer, available)
 }

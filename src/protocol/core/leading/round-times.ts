@@ -28,7 +28,7 @@ export interface Pace {
 
 /** The pace for rounds that these workers start now. */
 export function paceOf(lead: LeaderState, run: RunConfig, workers: readonly PeerId[], at: number): Pace {
-  const fastest = fastestOf(lead.head)
+  const fastest = fastestOf(lead.proposed)
   return { fastest, ends: run.align ? endsToAlignWith(lead, run, fastest, workers, at) : null }
 }
 
@@ -37,7 +37,7 @@ export function paceOf(lead: LeaderState, run: RunConfig, workers: readonly Peer
  * that it ends together with others.
  */
 export function stepsFor(lead: LeaderState, run: RunConfig, worker: PeerId, { fastest, ends }: Pace): number {
-  const speed = speedOf(memberOf(lead.head, worker))
+  const speed = speedOf(memberOf(lead.proposed, worker))
   const due = dyluSteps(run, speed, fastest)
   if (ends === null || speed === null) return due
   return alignedSteps(due, speed, roundMs(lead, worker, due, speed), ends)
@@ -54,7 +54,7 @@ function endsToAlignWith(
   workers: readonly PeerId[],
   at: number,
 ): Ends | null {
-  const underWay = [...lead.head.open.values()].flatMap((round) => {
+  const underWay = [...lead.proposed.open.values()].flatMap((round) => {
     const endsAt = expectedEnd(lead, round, at)
     const everyMs = usualRoundMs(lead, run, round.worker, fastest)
     return endsAt === null || everyMs === null || endsAt <= at ? [] : [{ firstMs: endsAt - at, everyMs }]
@@ -74,7 +74,7 @@ function usualRoundMs(
   worker: PeerId,
   fastest: number | null,
 ): number | null {
-  const speed = speedOf(memberOf(lead.head, worker))
+  const speed = speedOf(memberOf(lead.proposed, worker))
   return speed === null ? null : roundMs(lead, worker, dyluSteps(run, speed, fastest), speed)
 }
 
@@ -86,7 +86,7 @@ const dyluSteps = (
 
 /** When a round's contribution is expected to arrive; null if its worker's speed is unknown. */
 export function expectedEnd(lead: LeaderState, { id, worker, steps }: Assignment, at: number): number | null {
-  const speed = speedOf(memberOf(lead.head, worker))
+  const speed = speedOf(memberOf(lead.proposed, worker))
   return speed === null ? null : (lead.times.assignedAt.get(id) ?? at) + roundMs(lead, worker, steps, speed)
 }
 
@@ -96,13 +96,13 @@ const roundMs = (lead: LeaderState, worker: PeerId, steps: number, speed: number
 
 /** A worker's recent overheads. Links differ, so the overheads of all workers are used only until it has its own. */
 export const overheadsOf = (
-  { times: { ownOverheads, overheads } }: LeaderState,
+  { times: { overheadsByWorker, overheads } }: LeaderState,
   worker: PeerId,
-): readonly number[] => ownOverheads.get(worker) ?? overheads
+): readonly number[] => overheadsByWorker.get(worker) ?? overheads
 
 /** Length of the grace window based on measurements so far; 0 before there are any. */
-export function graceOf(lead: LeaderState, run: RunConfig): number {
-  const speeds = speedsOf(presentWorkers(lead.head))
+export function graceWindowMs(lead: LeaderState, run: RunConfig): number {
+  const speeds = speedsOf(presentWorkers(lead.proposed))
   if (run.grace === 'auto' && speeds.length === 0) return 0
   return graceMs({
     setting: run.grace,
@@ -124,7 +124,7 @@ export function speedsMeasured({ speeds, rehearsed, batch }: Member): readonly n
 }
 
 /** A worker's speed in full batches per second: the median of its rounds, or else its calibration; null if unknown. */
-export function wholeSpeedOf({ speeds, rehearsed }: Member): number | null {
+export function fullBatchSpeed({ speeds, rehearsed }: Member): number | null {
   const speed = robustSpeed(speeds) ?? rehearsed
   return speed !== null && speed > 0 ? speed : null
 }
@@ -134,11 +134,11 @@ export const recentSpeedOf = ({ speeds, rehearsed }: Member): number =>
   Math.max(...[rehearsed ?? 0, ...speeds].slice(-2))
 
 /** Measured speeds are noisy, so changes within this factor are ignored. */
-export const tolerance = 1.25
+export const speedTolerance = 1.25
 
 /** Steps per second with the worker's share of a batch. */
 export const speedOf = memoized((member: Member): number | null => {
-  const speed = wholeSpeedOf(member)
+  const speed = fullBatchSpeed(member)
   return speed === null ? null : speed / (member.batch?.cost ?? 1)
 })
 
@@ -149,7 +149,8 @@ const fastestAmong = memoized((workers: readonly Member[]) => fastestSpeed(speed
 /** The highest speed among the active workers, or a high percentile if there are many (Eq. 6); null if unknown. */
 export const fastestOf = (ledger: LedgerState): number | null => fastestAmong(presentWorkers(ledger))
 
-export const overheadOf = (lead: LeaderState, worker: PeerId): number => median(overheadsOf(lead, worker))
+export const medianOverheadMs = (lead: LeaderState, worker: PeerId): number =>
+  median(overheadsOf(lead, worker))
 
 /** A busy machine's scheduler and disk can delay a round by this much, so shorter transfers say nothing about a link. */
 const noiseMs = 500
@@ -158,7 +159,7 @@ const noiseMs = 500
  * A worker's typical transfer time per round, in ms; 0 if it is within the noise. It is null until it is measured,
  * which happens only if the batch is split.
  */
-export function transferOf({ times }: LeaderState, worker: PeerId): number | null {
+export function typicalTransferMs({ times }: LeaderState, worker: PeerId): number | null {
   const recent = times.transfers.get(worker)
   if (recent === undefined) return null
   // The median of two values is their mean, which a single stall would dominate.
@@ -167,8 +168,8 @@ export function transferOf({ times }: LeaderState, worker: PeerId): number | nul
 }
 
 /** The shortest transfer time among the active workers; 0 until one is measured. */
-export function shortestTransferOf(lead: LeaderState): number {
-  const known = presentWorkers(lead.head).flatMap(({ id }) => transferOf(lead, id) ?? [])
+export function shortestTransferMs(lead: LeaderState): number {
+  const known = presentWorkers(lead.proposed).flatMap(({ id }) => typicalTransferMs(lead, id) ?? [])
   return known.length === 0 ? 0 : Math.min(...known)
 }
 
@@ -177,9 +178,9 @@ export function shortestTransferOf(lead: LeaderState): number {
  * changes overheads without a ledger entry has to clear the cache.
  */
 export const timingsOf = (lead: LeaderState): readonly Timing[] =>
-  memberList(lead.head.members).map((member, i) => {
+  memberList(lead.proposed.members).map((member, i) => {
     if (lead.times.timings[i]?.member === member) return lead.times.timings[i]
-    const own = lead.times.ownOverheads.get(member.id)
+    const own = lead.times.overheadsByWorker.get(member.id)
     return {
       member,
       trains: trains(member),
@@ -189,7 +190,10 @@ export const timingsOf = (lead: LeaderState): readonly Timing[] =>
   })
 
 /** The smallest overhead among the active workers, in ms. Every round takes at least this long besides its steps. */
-export function pauseOf(lead: LeaderState, timings = timingsOf(lead).filter((one) => one.trains)): number {
+export function minOverheadMs(
+  lead: LeaderState,
+  timings = timingsOf(lead).filter((one) => one.trains),
+): number {
   const usualMs = median(lead.times.overheads)
   return timings.length === 0 ? 0 : Math.min(...timings.map(({ overheadMs }) => overheadMs ?? usualMs))
 }

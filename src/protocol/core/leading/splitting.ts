@@ -5,8 +5,8 @@
 // by more than the tolerance.
 
 import type { PeerId } from '../../../base/ids.js'
-import { batchShares, leastSpeed, soonestTeam } from '../../recipe/global-batch.js'
-import { transferShare } from '../../recipe/tuning.js'
+import { batchShares, minRelativeSpeed, selectFastestSubset } from '../../recipe/global-batch.js'
+import { maxTransferShare } from '../../recipe/tuning.js'
 import type { LeaderState } from '../leader-state.js'
 import {
   isCutShort,
@@ -21,11 +21,17 @@ import {
 import { changeRounds, type StepContext } from '../step-context.js'
 import { propose } from './proposals.js'
 import { awaitsLinkBenchmark } from './remeasuring.js'
-import { recentSpeedOf, shortestTransferOf, tolerance, transferOf, wholeSpeedOf } from './round-times.js'
+import {
+  fullBatchSpeed,
+  recentSpeedOf,
+  shortestTransferMs,
+  speedTolerance,
+  typicalTransferMs,
+} from './round-times.js'
 import { batchesInRun } from './tuning.js'
 
 /** The factor by which a worker with a share is favoured, so that a slightly better machine does not displace it. */
-const incumbentBonus = (member: Member): number => (member.batch?.share ? tolerance : 1)
+const incumbentBonus = (member: Member): number => (member.batch?.share ? speedTolerance : 1)
 
 /**
  * Proposes a `split` entry for each worker whose share has to change. The caller has to check `mayPropose`.
@@ -39,7 +45,7 @@ export function splitIfDue(ctx: StepContext): readonly PeerId[] {
   const workers = candidatesOf(lead)
   const batches = batchesInRun(ctx, lead)
   const machines = fastEnoughMachines(lead, workers)
-  const selected = new Set(soonestTeam(machines, batches, setup.splitting))
+  const selected = new Set(selectFastestSubset(machines, batches, setup.splitting))
   const leaving = machines.filter((one) => !selected.has(one) && !standsBy(one.member))
   const slowLinkSeconds = Math.min(...leaving.map(({ roundSeconds }) => roundSeconds))
   const unconfirmed = machines.filter(
@@ -61,13 +67,13 @@ export function splitIfDue(ctx: StepContext): readonly PeerId[] {
     // A single worker may keep the full batch when a much slower one joins, but still needs an entry to end its round.
     endsRound:
       hasSeveralWorkers &&
-      openAssignmentsOf(lead.head, member.id).some(
+      openAssignmentsOf(lead.proposed, member.id).some(
         (round) => isLoneRound(round) && !isCutShort(round, member),
       ),
   }))
   const isSignificant = changes.some(
     ({ batch: { share }, before, endsRound }) =>
-      endsRound || Math.max(share, before) > tolerance * Math.min(share, before),
+      endsRound || Math.max(share, before) > speedTolerance * Math.min(share, before),
   )
   if (isSignificant) {
     for (const { member, batch, before, endsRound } of changes) {
@@ -75,52 +81,53 @@ export function splitIfDue(ctx: StepContext): readonly PeerId[] {
       if (!machines.some((one) => one.member === member)) expireRounds(ctx, lead, member.id)
       propose(ctx, { kind: 'split', worker: member.id, batch })
     }
-    const { head } = ctx.state.lead ?? lead
+    const { proposed } = ctx.state.lead ?? lead
     const recalled = workers.filter(
-      (member) => standsBy(member) && openAssignmentsOf(head, member.id).length === 0,
+      (member) => standsBy(member) && openAssignmentsOf(proposed, member.id).length === 0,
     )
     const idle = new Set([...lead.rounds.idle, ...recalled.map(({ id }) => id)])
-    changeRounds(ctx, { idle: [...idle].filter((id) => !standsBy(memberOf(head, id))) })
+    changeRounds(ctx, { idle: [...idle].filter((id) => !standsBy(memberOf(proposed, id))) })
   }
   return undecided.map(({ member }) => member.id)
 }
 
 /** The members that could have a share, fastest first. A worker that keeps failing must not displace another. */
-function candidatesOf({ head }: LeaderState): Member[] {
+function candidatesOf({ proposed }: LeaderState): Member[] {
   const rank = (member: Member) =>
-    Math.max(wholeSpeedOf(member) ?? 0, recentSpeedOf(member)) * incumbentBonus(member)
-  return presentMembers(head)
+    Math.max(fullBatchSpeed(member) ?? 0, recentSpeedOf(member)) * incumbentBonus(member)
+  return presentMembers(proposed)
     .filter(
       (member) =>
         member.role !== 'holder' &&
         !member.paused &&
         (!keepsFailing(member) || standsBy(member)) &&
-        wholeSpeedOf(member) !== null,
+        fullBatchSpeed(member) !== null,
     )
     .sort((a, b) => rank(b) - rank(a))
 }
 
 /** The speeds and links of the workers, without those that were far too slow in both of their latest measurements. */
 function fastEnoughMachines(lead: LeaderState, workers: readonly Member[]) {
-  const speedOf = (member: Member) => wholeSpeedOf(member) ?? 0
+  const speedOf = (member: Member) => fullBatchSpeed(member) ?? 0
   const fastest = Math.max(...workers.map((member) => Math.min(speedOf(member), recentSpeedOf(member))))
   const kept = workers.filter(
-    (member) => recentSpeedOf(member) * incumbentBonus(member) >= leastSpeed * fastest,
+    (member) => recentSpeedOf(member) * incumbentBonus(member) >= minRelativeSpeed * fastest,
   )
   // One stalled round can pull a new worker's median below the speed that gets a share.
-  const floor = leastSpeed * Math.max(...kept.map(speedOf))
+  const floor = minRelativeSpeed * Math.max(...kept.map(speedOf))
   // A link that is not measured yet counts as the best one, so that its machine is tried.
-  const shortestMs = shortestTransferOf(lead)
+  const shortestMs = shortestTransferMs(lead)
   return kept.map((member) => ({
     member,
     speed: Math.max(floor, speedOf(member)),
-    roundSeconds: (transferOf(lead, member.id) ?? shortestMs) / 1000 / transferShare / incumbentBonus(member),
+    roundSeconds:
+      (typicalTransferMs(lead, member.id) ?? shortestMs) / 1000 / maxTransferShare / incumbentBonus(member),
   }))
 }
 
 /** Expires the rounds of a far too slow machine. The others can redo them in less time than they would have to wait. */
-function expireRounds(ctx: StepContext, { head }: LeaderState, worker: PeerId): void {
-  for (const { id, merge } of openAssignmentsOf(head, worker))
+function expireRounds(ctx: StepContext, { proposed }: LeaderState, worker: PeerId): void {
+  for (const { id, merge } of openAssignmentsOf(proposed, worker))
     if (merge === undefined)
       propose(ctx, { kind: 'expire', assignment: id, worker, reason: 'a much faster machine takes over' })
 }
@@ -132,4 +139,4 @@ function expireRounds(ctx: StepContext, { head }: LeaderState, worker: PeerId): 
  */
 export const awaitsLoneRound = ({ state: { lead, setup } }: StepContext): boolean =>
   setup.splitting !== undefined &&
-  !!lead?.head.open.some((round) => isCutShort(round, memberOf(lead.head, round.worker)))
+  !!lead?.proposed.open.some((round) => isCutShort(round, memberOf(lead.proposed, round.worker)))

@@ -2,17 +2,17 @@
 // every leader applies the same limits. The end waits for a partly applied synchronous round and for pending merges.
 
 import type { PeerId } from '../../../base/ids.js'
-import { type Pass, passesOf, passesTogether, stepsOfPasses } from '../../recipe/epochs.js'
+import { type EpochPlan, epochCount, epochsForWorkers, stepsOfEpochs } from '../../recipe/epochs.js'
 import { pacingOf, waitsForAll } from '../../recipe/pacing.js'
 import { canonicalJson } from '../../swarmfile/canonical-json.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import { awaitsMerges } from '../apart/merge-turns.js'
-import { passOfHomes, standingOf, tokensPerStepIn, unreachableSites } from '../homes/standing.js'
 import { type LedgerState, presentWorkers, sequentialSteps } from '../ledger/ledger.js'
 import type { AskLimit } from '../messages.js'
+import { epochPlanOfSites, sitesProgress, tokensPerStepIn, unreachableSites } from '../sites/progress.js'
 import type { PeerState } from '../state.js'
-import { change, emit, refuse, type StepContext, toLeader, warn } from '../step-context.js'
+import { change, emit, refuse, type StepContext, sendToLeader, warn } from '../step-context.js'
 import { mayPropose, nameOf, propose } from './proposals.js'
 import { overfitReason } from './result.js'
 
@@ -23,7 +23,7 @@ export function stopIfDue(ctx: StepContext): void {
   // An earlier leader ended the run, but was lost before the summary. Each new term needs its own `finish` entry.
   const { finishing } = ctx.state
   if (finishing !== null) return propose(ctx, { kind: 'finish', reason: finishing.reason, ok: finishing.ok })
-  if (waitsForAll(pacingOf(setup.run)) && isPartlyApplied(lead.head)) return
+  if (waitsForAll(pacingOf(setup.run)) && isPartlyApplied(lead.proposed)) return
   const reason = limitReached(ctx)
   if (reason === null || awaitsMerges(ctx)) return
   const atElection = { ...ctx, at: lead.since, date: ctx.date - (ctx.at - lead.since) }
@@ -43,17 +43,17 @@ export const isWindingUp = (ctx: StepContext): boolean => limitReached(ctx) !== 
 function limitReached(ctx: StepContext): string | null {
   const { lead, setup, beganAt } = ctx.state
   if (lead === null) return null
-  const awaitsHome =
-    pacingOf(setup.run) === 'quotas' && unreachableSites(standingOf(lead.head, setup)).length > 0
-  const reached = stopReason(ruleOf(ctx), {
-    ledger: lead.head,
+  const awaitsSite =
+    pacingOf(setup.run) === 'quotas' && unreachableSites(sitesProgress(lead.proposed, setup)).length > 0
+  const reached = stopReason(currentStopRule(ctx), {
+    ledger: lead.proposed,
     tokensPerStep: tokensPerStepIn(ctx.state),
-    pass: awaitsHome ? undefined : passIn(ctx.state),
-    loss: lead.head.validation.last?.loss ?? null,
+    epochPlan: awaitsSite ? undefined : currentEpochPlan(ctx.state),
+    loss: lead.proposed.validation.last?.loss ?? null,
     elapsedMs: ctx.at - beganAt,
     date: ctx.date,
   })
-  return reached ?? (awaitsHome ? null : overfitReason(ctx.state))
+  return reached ?? (awaitsSite ? null : overfitReason(ctx.state))
 }
 
 /**
@@ -66,30 +66,32 @@ const assumedSteps = 30
  * that train in parallel; if they split a batch, the recipe chooses the factor instead. A peer without a ledger assumes
  * a single worker.
  */
-export function passIn({ setup, lead, replica }: PeerState): Pass | undefined {
-  const { pass, run } = setup
-  const ledger = lead?.head ?? replica?.ledger
-  if (isPrivate(run)) return ledger && passOfHomes(ledger, setup)
-  if (pass === undefined || ledger === undefined) return pass
+export function currentEpochPlan({ setup, lead, replica }: PeerState): EpochPlan | undefined {
+  const { epochPlan, run } = setup
+  const ledger = lead?.proposed ?? replica?.ledger
+  if (isPrivate(run)) return ledger && epochPlanOfSites(ledger, setup)
+  if (epochPlan === undefined || ledger === undefined) return epochPlan
   if (run.inner.split)
-    return { ...pass, auto: Math.round(pass.auto * (ledger.tuned?.tuning.epochFactor ?? 1)) }
+    return { ...epochPlan, auto: Math.round(epochPlan.auto * (ledger.tuned?.tuning.epochFactor ?? 1)) }
   const workers =
     (ledger.steps + assumedSteps * presentWorkers(ledger).length) / (sequentialSteps(ledger) + assumedSteps)
-  return { ...pass, auto: passesTogether(pass, Math.max(1, workers), run.adapter !== undefined) }
+  return { ...epochPlan, auto: epochsForWorkers(epochPlan, Math.max(1, workers), run.adapter !== undefined) }
 }
 
 /**
  * The stop rule in force. The leader reads it from the proposed ledger, and other replicas from the committed one. A
  * peer without a leader prefers the rule that its user has requested.
  */
-export const ruleOf = ({ state: { lead, leader, requestedStop, replica, setup } }: StepContext): StopConfig =>
-  (leader === null ? requestedStop : null) ?? (lead?.head ?? replica?.ledger)?.stop ?? setup.stop
+export const currentStopRule = ({
+  state: { lead, leader, requestedStop, replica, setup },
+}: StepContext): StopConfig =>
+  (leader === null ? requestedStop : null) ?? (lead?.proposed ?? replica?.ledger)?.stop ?? setup.stop
 
 const isInForce = (ctx: StepContext, stop: StopConfig): boolean =>
-  canonicalJson(ruleOf(ctx)) === canonicalJson(stop)
+  canonicalJson(currentStopRule(ctx)) === canonicalJson(stop)
 
 /** Proposes the stop rule that the leader's own user has requested, before the old rule can end the run. */
-export function changeRuleIfAsked(ctx: StepContext): void {
+export function applyRequestedStopRule(ctx: StepContext): void {
   const { requestedStop } = ctx.state
   if (requestedStop === null || !mayPropose(ctx)) return
   change(ctx, { requestedStop: null })
@@ -99,15 +101,15 @@ export function changeRuleIfAsked(ctx: StepContext): void {
 /**
  * Asks the leader for the stop rule that this replica's user has requested, with every heartbeat until it is in force.
  */
-export function askForRule(ctx: StepContext): void {
+export function requestStopRule(ctx: StepContext): void {
   const { requestedStop, replica } = ctx.state
   if (requestedStop === null || replica === null) return
   if (isInForce(ctx, requestedStop)) change(ctx, { requestedStop: null })
-  else toLeader(ctx, { type: 'ask-limit', stop: requestedStop })
+  else sendToLeader(ctx, { type: 'ask-limit', stop: requestedStop })
 }
 
 /** Discards a requested stop rule with a warning, because this peer is no longer a replica and may not ask for it. */
-export function dropRule(ctx: StepContext): void {
+export function dropRequestedStopRule(ctx: StepContext): void {
   if (ctx.state.requestedStop === null) return
   const message =
     "The stop rule given to this peer did not take effect, because it no longer holds the run's state. Set the rule on a machine whose peer still does."
@@ -122,7 +124,7 @@ export function dropRule(ctx: StepContext): void {
 export function onAskLimit(ctx: StepContext, from: PeerId, { stop }: AskLimit): void {
   const { lead } = ctx.state
   if (lead === null || !mayPropose(ctx)) return
-  if (lead.head.members.get(from)?.replica !== true)
+  if (lead.proposed.members.get(from)?.replica !== true)
     return refuse(ctx, 'stop rule', nameOf(ctx, from), 'it is not a replica')
   changeRule(ctx, stop)
 }
@@ -143,7 +145,7 @@ export function setTimeLimit(ctx: StepContext): void {
 
 /** The run's elapsed time, and the time left until its earliest time limit (at least 0); null without a time limit. */
 export function timeLimitOf(ctx: StepContext): { elapsedMs: number; leftMs: number } | null {
-  const { minutes, until } = ruleOf(ctx)
+  const { minutes, until } = currentStopRule(ctx)
   const elapsedMs = ctx.at - ctx.state.beganAt
   const left = [
     ...(minutes === undefined ? [] : [minutes * 60_000 - elapsedMs]),
@@ -161,7 +163,7 @@ const isPartlyApplied = ({ open, version }: LedgerState): boolean => open.some((
 export interface RunProgress {
   readonly ledger: Pick<LedgerState, 'version' | 'steps'>
   readonly tokensPerStep: number
-  readonly pass?: Pass
+  readonly epochPlan?: EpochPlan
   readonly loss: number | null
   readonly elapsedMs: number
   readonly date: number
@@ -170,16 +172,16 @@ export interface RunProgress {
 /** Returns the reason to stop, or null to go on. */
 export function stopReason(
   stop: StopConfig,
-  { ledger, tokensPerStep, pass, loss, elapsedMs, date }: RunProgress,
+  { ledger, tokensPerStep, epochPlan, loss, elapsedMs, date }: RunProgress,
 ): string | null {
   if (stop.versions !== undefined && ledger.version >= stop.versions)
     return `${ledger.version} versions applied`
   if (stop.steps !== undefined && ledger.steps >= stop.steps) return `${ledger.steps} local steps taken`
   const tokens = Math.round(ledger.steps * tokensPerStep)
   if (stop.tokens !== undefined && tokens >= stop.tokens) return `${tokens} tokens trained on`
-  if (ledger.steps >= (stepsOfPasses(stop, pass) ?? Number.POSITIVE_INFINITY)) {
-    const passes = passesOf(stop, pass)
-    return `${passes} ${passes === 1 ? 'epoch' : 'epochs'} completed`
+  if (ledger.steps >= (stepsOfEpochs(stop, epochPlan) ?? Number.POSITIVE_INFINITY)) {
+    const epochs = epochCount(stop, epochPlan)
+    return `${epochs} ${epochs === 1 ? 'epoch' : 'epochs'} completed`
   }
   if (stop.loss !== undefined && loss !== null && loss <= stop.loss) {
     return `validation loss ${loss.toFixed(3)} reached ${stop.loss}`

@@ -8,27 +8,32 @@ import type { PeerId } from '../../../base/ids.js'
 import { median, sum } from '../../../base/statistics.js'
 import type { Rates, RoundPlan } from '../../inner/round-plan.js'
 import { fastestSpeed } from '../../outer/dylu.js'
-import { isChosen, tunesOuter } from '../../recipe/choices.js'
+import { recipeChooses, tunesOuter } from '../../recipe/choices.js'
 import { warmupFor } from '../../recipe/fitting.js'
 import { type Horizon, horizonOf, roundsLeft } from '../../recipe/horizon.js'
 import { hasWindows, pacingOf } from '../../recipe/pacing.js'
 import { contributingMs, hasSlowHost, outerStepMs } from '../../recipe/round-costs.js'
-import { type HomeText, homeWeight, sharesOfLargest } from '../../recipe/site-shares.js'
+import { type SiteDataset, sharesOfLargest, siteWeight } from '../../recipe/site-shares.js'
 import {
   defaultSteps,
-  differ,
+  differSignificantly,
+  explainTuning,
   hasSameWorkers,
-  lengthOf,
+  maxTransferShare,
   rateFactorOf,
   ratesBetween,
-  reasonFor,
+  runLengthInSteps,
   type Tuning,
-  transferShare,
   tuningFor,
 } from '../../recipe/tuning.js'
-import { batchesOf, type Measured, sharesOf, weightByTokens, weightOf } from '../../recipe/worker-weights.js'
+import {
+  batchesOf,
+  stepShares,
+  type WorkerMeasurement,
+  weightByTokens,
+  weightOf,
+} from '../../recipe/worker-weights.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
-import { standingOf, tokensPerStepIn } from '../homes/standing.js'
 import type { LeaderState, Timing } from '../leader-state.js'
 import type { ApplyEntry, Assignment } from '../ledger/entries.js'
 import {
@@ -40,12 +45,13 @@ import {
   mostSteps,
   siteOf,
 } from '../ledger/ledger.js'
+import { sitesProgress, tokensPerStepIn } from '../sites/progress.js'
 import type { PeerSetup } from '../state.js'
 import { changeRounds, changeTimes, type StepContext } from '../step-context.js'
 import { shareOfTeam, teammatesIn } from '../teams/grouping.js'
 import { propose } from './proposals.js'
-import { fastestOf, pauseOf, speedOf, timingsOf, transferOf } from './round-times.js'
-import { passIn, ruleOf, timeLimitOf } from './stop.js'
+import { fastestOf, minOverheadMs, speedOf, timingsOf, typicalTransferMs } from './round-times.js'
+import { currentEpochPlan, currentStopRule, timeLimitOf } from './stop.js'
 
 /** Proposes a `tune` entry if the current settings no longer suit the run. The caller has to check `mayPropose`. */
 export function tuneIfDue(ctx: StepContext): void {
@@ -59,37 +65,37 @@ export function tuneIfDue(ctx: StepContext): void {
     ...setup,
     workers,
     contributions,
-    commitsSlowly: commitsSlowly(lead.head, setup),
+    commitsSlowly: commitsSlowly(lead.proposed, setup),
     hasSlowHost: hasSlowHost(setup),
-    pause: msToSteps(pauseOf(lead), speed),
+    pause: msToSteps(minOverheadMs(lead), speed),
     upkeep: msToSteps(contributingMs(realParameters) + contributions * outerStepMs(realParameters), speed),
     epochFactor: epochFactorOf(ctx, lead),
     horizon: horizonAt(ctx, lead, defaultSteps),
   }
   const tuning = tuningFor(facts)
-  if (shouldRetune(lead.head, tuning, facts.horizon))
-    propose(ctx, { kind: 'tune', tuning, reason: reasonFor(tuning, facts) })
+  if (shouldRetune(lead.proposed, tuning, facts.horizon))
+    propose(ctx, { kind: 'tune', tuning, reason: explainTuning(tuning, facts) })
 }
 
 /**
  * Whether a commit takes long enough for a worker to train meanwhile. It does if it involves another machine. Otherwise
  * the only worker is the leader itself, so the answer depends on this peer's hardware.
  */
-export const commitsSlowly = (head: LedgerState, setup: PeerSetup): boolean =>
-  commitsOverNetwork(head) || hasSlowHost(setup)
+export const commitsSlowly = (proposed: LedgerState, setup: PeerSetup): boolean =>
+  commitsOverNetwork(proposed) || hasSlowHost(setup)
 
 /**
  * The number of contributions per round, in which a team counts once. With quotas, the list already has one entry per
  * site.
  */
 const contributionsPerRound = (
-  { length }: readonly Measured[],
-  { head }: LeaderState,
+  { length }: readonly WorkerMeasurement[],
+  { proposed }: LeaderState,
   { run }: PeerSetup,
-): number => Math.max(1, pacingOf(run) === 'quotas' ? length : length - teammatesIn(head, run))
+): number => Math.max(1, pacingOf(run) === 'quotas' ? length : length - teammatesIn(proposed, run))
 
-const epochFactorOf = (ctx: StepContext, { head }: LeaderState): number | undefined =>
-  ruleOf(ctx).epochs === 'auto' ? (head.tuned?.tuning.epochFactor ?? 1) : undefined
+const epochFactorOf = (ctx: StepContext, { proposed }: LeaderState): number | undefined =>
+  currentStopRule(ctx).epochs === 'auto' ? (proposed.tuned?.tuning.epochFactor ?? 1) : undefined
 
 /** The maximum number of windows for which outdated settings are kept. */
 const maxHoldWindows = 100
@@ -108,36 +114,46 @@ function shouldRetune({ tuned, window }: LedgerState, tuning: Tuning, horizon: H
   if (tuned === undefined || !hasSameWorkers(tuned.tuning, tuning)) return true
   // Rounds are shortened at once when a slow link recovers, because long rounds add epochs to a short run.
   if (tuned.tuning.epochFactor !== undefined && 2 * tuning.localSteps < tuned.tuning.localSteps) return true
-  const rounds = lengthOf(horizon, tuned.tuning.localSteps) / tuned.tuning.localSteps
+  const rounds = runLengthInSteps(horizon, tuned.tuning.localSteps) / tuned.tuning.localSteps
   const { innerRate, outerRate, momentum } = tuning
-  const isUrgent = tuning.split && differ(tuned.tuning, { ...tuned.tuning, innerRate, outerRate, momentum })
+  const isUrgent =
+    tuning.split && differSignificantly(tuned.tuning, { ...tuned.tuning, innerRate, outerRate, momentum })
   const limit = isUrgent ? Math.floor(maxHoldShareOfRun * rounds) : maxHoldWindows
   const hold = Math.min(maxHoldWindows, limit, tuned.window - tuned.since)
-  return window - tuned.window >= hold && differ(tuned.tuning, tuning)
+  return window - tuned.window >= hold && differSignificantly(tuned.tuning, tuning)
 }
 
 /**
  * Describes the active workers for the recipe, with speeds relative to the fastest worker and times in its steps.
  * Overhead counts only for timed rounds, as only those lose steps to a slow link.
  */
-function measureWorkers(lead: LeaderState, setup: PeerSetup, except: readonly PeerId[] = []): Measured[] {
+function measureWorkers(
+  lead: LeaderState,
+  setup: PeerSetup,
+  except: readonly PeerId[] = [],
+): WorkerMeasurement[] {
   const { run } = setup
   const pacing = pacingOf(run)
   if (pacing === 'quotas')
-    return sharesOfLargest(standingOf(lead.head, setup).present).map((speed) => ({ speed, overhead: 0 }))
+    return sharesOfLargest(sitesProgress(lead.proposed, setup).present).map((speed) => ({
+      speed,
+      overhead: 0,
+    }))
   const all = timingsOf(lead).filter(({ trains }) => trains)
-  const excepted = except.map((id) => lead.head.members.get(id))
+  const excepted = except.map((id) => lead.proposed.members.get(id))
   const workers = all.filter(({ member }) => !excepted.includes(member))
   const fastest = fastestSpeed(all.map(({ speed }) => speed).filter((speed) => speed !== null))
-  const [pauseMs, usualMs] = [pauseOf(lead, all), median(lead.times.overheads)]
+  const [pauseMs, usualMs] = [minOverheadMs(lead, all), median(lead.times.overheads)]
   // Only timed rounds whose length the recipe chooses can have more than H steps.
-  const maxSpeedShare = pacing === 'timed' && isChosen(run, 'localSteps') ? Number.POSITIVE_INFINITY : 1
+  const maxSpeedShare = pacing === 'timed' && recipeChooses(run, 'localSteps') ? Number.POSITIVE_INFINITY : 1
   // With a split batch, the other workers have taken over the share of a worker that keeps failing.
   const delivering = run.inner.split ? workers.filter(({ member }) => !keepsFailing(member)) : workers
   return (delivering.length > 0 ? delivering : workers).map((timing) => ({
     speed: run.dylu ? Math.min(maxSpeedShare, speedShare(timing, fastest)) : 1,
     overhead: pacing === 'timed' ? msToSteps((timing.overheadMs ?? usualMs) - pauseMs, fastest) : 0,
-    transfer: run.inner.split ? msToSteps(transferOf(lead, timing.member.id) ?? 0, fastest) : undefined,
+    transfer: run.inner.split
+      ? msToSteps(typicalTransferMs(lead, timing.member.id) ?? 0, fastest)
+      : undefined,
     overlaps: run.inner.overlap,
     batch: run.inner.split ? timing.member.batch?.share : undefined,
   }))
@@ -147,9 +163,9 @@ function measureWorkers(lead: LeaderState, setup: PeerSetup, except: readonly Pe
  * The speed in steps per second that determines how long a round of H steps takes; null if unknown. It is the fastest
  * worker's speed or, with quotas, that of the site that is slowest for its quota.
  */
-function limitingSpeed({ head }: LeaderState, setup: PeerSetup): number | null {
-  if (pacingOf(setup.run) !== 'quotas') return fastestOf(head)
-  const { present } = standingOf(head, setup)
+function limitingSpeed({ proposed }: LeaderState, setup: PeerSetup): number | null {
+  if (pacingOf(setup.run) !== 'quotas') return fastestOf(proposed)
+  const { present } = sitesProgress(proposed, setup)
   const speeds = present.map(({ machines }) => sum(machines.map((one) => speedOf(one) ?? Infinity)))
   const paces = sharesOfLargest(present).map((share, i) => speeds[i] / share)
   return paces.some(Number.isFinite) ? Math.min(...paces) : null
@@ -167,11 +183,11 @@ function speedShare({ member, speed }: Timing, fastest: number | null): number {
 const msToSteps = (ms: number, fastest: number | null): number => (ms / 1000) * (fastest ?? 0)
 
 /** The duration of a round whose steps take `trainMs`, including the overhead that overlap does not hide. */
-export const beatMs = (lead: LeaderState, { inner }: RunConfig, trainMs: number): number =>
-  trainMs + Math.max(0, pauseOf(lead) - (inner.overlap ? transferShare * trainMs : 0))
+export const roundDurationMs = (lead: LeaderState, { inner }: RunConfig, trainMs: number): number =>
+  trainMs + Math.max(0, minOverheadMs(lead) - (inner.overlap ? maxTransferShare * trainMs : 0))
 
 /** The number of batches that all workers together read while the fastest takes one step. */
-const batchesPerStep = (workers: readonly Measured[]): number => sum(batchesOf(workers)) || 1
+const batchesPerStep = (workers: readonly WorkerMeasurement[]): number => sum(batchesOf(workers)) || 1
 
 /**
  * The expected number of batches in the whole run. It is infinite if neither data nor time limits the run, because
@@ -180,19 +196,20 @@ const batchesPerStep = (workers: readonly Measured[]): number => sum(batchesOf(w
 export function batchesInRun(ctx: StepContext, lead: LeaderState): number {
   const horizon = horizonAt(ctx, lead, defaultSteps)
   if (horizon === null || horizon.by === 'versions') return Number.POSITIVE_INFINITY
-  const batches = lengthOf(horizon, defaultSteps) * batchesPerStep(measureWorkers(lead, ctx.state.setup))
+  const batches =
+    runLengthInSteps(horizon, defaultSteps) * batchesPerStep(measureWorkers(lead, ctx.state.setup))
   return batches / (epochFactorOf(ctx, lead) ?? 1)
 }
 
 /** The expected time until training ends; infinite if it cannot be foreseen. */
 export function msLeft(ctx: StepContext, lead: LeaderState): number {
   const { setup } = ctx.state
-  const steps = lead.head.tuned?.tuning.localSteps ?? defaultSteps
+  const steps = lead.proposed.tuned?.tuning.localSteps ?? defaultSteps
   const [horizon, speed] = [horizonAt(ctx, lead, steps), limitingSpeed(lead, setup)]
   // The horizon of a user's own schedule is not the end of the run, which continues beyond it.
   if (horizon === null || speed === null || setup.run.inner.scheduleSteps !== undefined)
     return Number.POSITIVE_INFINITY
-  return roundsLeft(horizon) * beatMs(lead, setup.run, (1000 * steps) / speed)
+  return roundsLeft(horizon) * roundDurationMs(lead, setup.run, (1000 * steps) / speed)
 }
 
 /**
@@ -204,18 +221,18 @@ function horizonAt(ctx: StepContext, lead: LeaderState, steps: number): Horizon 
   const fastest = limitingSpeed(lead, setup)
   return horizonOf(
     setup.run,
-    ruleOf(ctx),
+    currentStopRule(ctx),
     {
-      version: lead.head.version,
-      steps: lead.head.steps,
+      version: lead.proposed.version,
+      steps: lead.proposed.steps,
       tokensPerStep: tokensPerStepIn(ctx.state),
-      pass: passIn(ctx.state),
+      epochPlan: currentEpochPlan(ctx.state),
       time: timeLimitOf(ctx),
     },
     {
       versions: contributionsPerRound(workers, lead, setup),
       steps: steps * batchesPerStep(workers),
-      ms: fastest === null ? null : beatMs(lead, setup.run, (1000 * steps) / fastest),
+      ms: fastest === null ? null : roundDurationMs(lead, setup.run, (1000 * steps) / fastest),
     },
   )
 }
@@ -224,13 +241,13 @@ function horizonAt(ctx: StepContext, lead: LeaderState, steps: number): Horizon 
 const timeLimitMargin = 0.1
 
 /** Steps of the fastest worker in the round that begins now. The last round ends when the run does. */
-export function stepsNow(ctx: StepContext, lead: LeaderState, { localSteps }: Tuning): number {
+export function stepsForNextRound(ctx: StepContext, lead: LeaderState, { localSteps }: Tuning): number {
   const { run } = ctx.state.setup
   const horizon = horizonAt(ctx, lead, localSteps)
   if (horizon === null || horizon.by === 'versions' || run.inner.scheduleSteps !== undefined)
     return localSteps
   const left = roundsLeft(horizon)
-  const pause = msToSteps(pauseOf(lead), limitingSpeed(lead, ctx.state.setup))
+  const pause = msToSteps(minOverheadMs(lead), limitingSpeed(lead, ctx.state.setup))
   const steps =
     horizon.by === 'time'
       ? Math.floor(left * (1 - timeLimitMargin) * (localSteps + pause) - pause)
@@ -247,7 +264,7 @@ export interface ScheduleState {
 }
 
 export function scheduleState(ctx: StepContext, lead: LeaderState): ScheduleState | null {
-  const tuning = lead.head.tuned?.tuning
+  const tuning = lead.proposed.tuned?.tuning
   return tuning === undefined ? null : { tuning, horizon: horizonAt(ctx, lead, tuning.localSteps) }
 }
 
@@ -261,11 +278,11 @@ export function scheduleState(ctx: StepContext, lead: LeaderState): ScheduleStat
  */
 export function ratesFor(
   setup: PeerSetup,
-  head: LedgerState,
+  proposed: LedgerState,
   { tuning, horizon }: ScheduleState,
   span: number,
   openRounds: number,
-  text?: HomeText,
+  text?: SiteDataset,
   stride = 1,
 ): Rates {
   const { localSteps } = tuning
@@ -274,11 +291,11 @@ export function ratesFor(
   // The founder sized a fine-tune's warm-up for its epochs. It is resized if time or versions end the run instead.
   const fitsWarmup =
     setup.isWarm &&
-    isChosen(setup.run, 'inner.warmupSteps') &&
+    recipeChooses(setup.run, 'inner.warmupSteps') &&
     (horizon?.by === 'time' || horizon?.by === 'versions')
   return {
     ...ratesBetween(horizon, rounds, innerRate, setup.run),
-    warmed: mostSteps(head) + openRounds * localSteps,
+    warmed: mostSteps(proposed) + openRounds * localSteps,
     ...(fitsWarmup && { warmupSteps: warmupFor(localSteps / horizon.perRound) }),
   }
 }
@@ -297,10 +314,10 @@ export function progressFor(
   return { progress: [after(openRounds), after(openRounds + span / tuning.localSteps)] }
 }
 
-function weightOfHome({ head }: LeaderState, setup: PeerSetup, worker: PeerId): number {
-  const { present } = standingOf(head, setup)
-  const own = present.findIndex(({ id }) => id === siteOf(memberOf(head, worker)))
-  return homeWeight(present, own, setup.isWarm)
+function weightOfSite({ proposed }: LeaderState, setup: PeerSetup, worker: PeerId): number {
+  const { present } = sitesProgress(proposed, setup)
+  const own = present.findIndex(({ id }) => id === siteOf(memberOf(proposed, worker)))
+  return siteWeight(present, own, setup.isWarm)
 }
 
 /**
@@ -315,15 +332,15 @@ export function outerStepFor(
 ): Required<Pick<ApplyEntry, 'weight' | 'tuned'>> | null {
   const { lead, setup } = ctx.state
   const [{ plan, worker }] = rounds
-  const tuning = lead?.head.tuned?.tuning
+  const tuning = lead?.proposed.tuned?.tuning
   if (lead === null || tuning === undefined || plan === undefined || !tunesOuter(setup.run)) return null
   const { bufferSize, localSteps, outerRate: learningRate, momentum } = tuning
-  const { open, version } = lead.head
+  const { open, version } = lead.proposed
   const byCount = { learningRate, momentum, isMilestone: (version + 1) % bufferSize === 0 }
-  if (!isChosen(setup.run, 'outer.bufferSize'))
-    return { weight: shareOfTeam(rounds, lead.head, setup.run) / bufferSize, tuned: byCount }
+  if (!recipeChooses(setup.run, 'outer.bufferSize'))
+    return { weight: shareOfTeam(rounds, lead.proposed, setup.run) / bufferSize, tuned: byCount }
   // A round that was cut short for joiners was trained alone, so it has the full weight.
-  if (bufferSize === 1 && isCutShort(rounds[0], memberOf(lead.head, worker)))
+  if (bufferSize === 1 && isCutShort(rounds[0], memberOf(lead.proposed, worker)))
     return { weight: 1, tuned: byCount }
   // A stale update gets less weight.
   const roundsLate = Math.max(0, staleness / bufferSize - 1 - setup.run.roundsAhead)
@@ -331,7 +348,7 @@ export function outerStepFor(
   const suspects = lead.watch.suspects.filter((suspect) => suspect !== worker)
   changeTimes(ctx, { timings: timingsOf(lead) })
   const workers = measureWorkers(ctx.state.lead ?? lead, setup, suspects)
-  const shares = sharesOf(workers, localSteps)
+  const shares = stepShares(workers, localSteps)
   const inRound = sum(
     rounds.map(({ plan: { share, batch } = plan }) =>
       tuning.split ? weightByTokens(share, batch?.share ?? 1, workers) : weightOf(share, shares),
@@ -341,7 +358,7 @@ export function outerStepFor(
   const offScheduleWorkers = plan.window === undefined ? shares.filter((share) => share === 0).length : 0
   const weight =
     pacingOf(setup.run) === 'quotas'
-      ? weightOfHome(lead, setup, worker)
+      ? weightOfSite(lead, setup, worker)
       : inRound / Math.max(1, offScheduleWorkers) / (1 + roundsLate)
   if (!hasWindows(pacingOf(setup.run))) return { weight, tuned: byCount }
   // A suspect's contribution may be refused, so the momentum update does not wait for it.
@@ -350,7 +367,7 @@ export function outerStepFor(
     other.plan?.window === plan.window &&
     !lead.watch.suspects.includes(other.worker)
   const isMilestone =
-    plan.window !== undefined && plan.window !== lead.rounds.milestone && !open.some(isAwaited)
-  if (isMilestone) changeRounds(ctx, { milestone: plan.window })
+    plan.window !== undefined && plan.window !== lead.rounds.lastMomentumWindow && !open.some(isAwaited)
+  if (isMilestone) changeRounds(ctx, { lastMomentumWindow: plan.window })
   return { weight, tuned: { learningRate, momentum, isMilestone } }
 }

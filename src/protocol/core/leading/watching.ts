@@ -26,7 +26,7 @@ import {
 } from '../../outer/harm.js'
 import { cosine } from '../../vectors/sketch.js'
 import type { NewEvent } from '../events.js'
-import type { Finding, LeaderState, Sketched, Watch } from '../leader-state.js'
+import type { Finding, LeaderState, SketchedContribution, WatchState } from '../leader-state.js'
 import { memberOf } from '../ledger/ledger.js'
 import { partsOf } from '../ledger/manifest.js'
 import type { Manifest } from '../messages.js'
@@ -36,11 +36,11 @@ import type { JudgedPart } from '../teams/judging.js'
 import { validationSetOf } from '../validation/measuring.js'
 import { nameOf } from './proposals.js'
 
-export const noWatch: Watch = {
+export const noWatch: WatchState = {
   recent: [],
   comparisons: tableOf(),
   suspects: [],
-  repeating: [],
+  duplicateSenders: [],
   warned: [],
   probe: null,
   spentMs: 0,
@@ -50,16 +50,16 @@ export const isProbing = ({ watch }: LeaderState): boolean => watch.probe?.findi
 
 /** The number of suspects that are present. Absent ones stay on record, so that reconnecting clears no suspicion. */
 export const suspectsPresent = (lead: LeaderState): number =>
-  lead.watch.suspects.filter((id) => memberOf(lead.head, id).present).length
+  lead.watch.suspects.filter((id) => memberOf(lead.proposed, id).present).length
 
 /**
  * Checks a contribution for harm, and starts a probe if necessary. After `undecided`, the caller asks again later.
  * After `sound`, it has to apply the contribution, which is recorded here as producing the next version.
  */
-export function findingOn(ctx: StepContext, { from, manifest, sketch }: Arrival): Finding {
+export function checkForHarm(ctx: StepContext, { from, manifest, sketch }: Arrival): Finding {
   const { lead, setup } = ctx.state
   if (lead === null || sketch === undefined) return 'sound'
-  const { recent, comparisons, suspects, repeating } = lead.watch
+  const { recent, comparisons, suspects, duplicateSenders } = lead.watch
   const cosines = new Map(recent.map((one) => [one, cosine(one.sketch, sketch)]))
   const concurrent = recent.filter((one) => one.worker !== from && one.version > manifest.base)
   const fresh = concurrent.map((one) => ({
@@ -72,13 +72,15 @@ export function findingOn(ctx: StepContext, { from, manifest, sketch }: Arrival)
   const original = agreement && recent.find((one) => isCopy(cosines.get(one) ?? 0, agreement))
   const finding = !canProbe(setup)
     ? warnIfOpposed(ctx, from, own, agreement)
-    : original && repeating.includes(from)
+    : original && duplicateSenders.includes(from)
       ? duplicateFinding(ctx, original)
       : probeIfSuspect(ctx, from, manifest, agreement, concurrent)
   if (finding !== 'sound' && !suspects.includes(from)) changeWatch(ctx, { suspects: [...suspects, from] })
   if (finding === 'undecided') return finding
   // A first duplicate is only noted, because two workers may have trained on the same data from the same version.
-  changeWatch(ctx, { repeating: [...repeating.filter((id) => id !== from), ...(original ? [from] : [])] })
+  changeWatch(ctx, {
+    duplicateSenders: [...duplicateSenders.filter((id) => id !== from), ...(original ? [from] : [])],
+  })
   recordComparisons(ctx, { from, manifest }, sketch, fresh, finding === 'sound')
   return finding
 }
@@ -100,17 +102,17 @@ export function compareTeammates(ctx: StepContext, team: readonly JudgedPart[]):
   }
 }
 
-const withComparison = (all: Watch['comparisons'], worker: PeerId, one: Comparison) =>
+const withComparison = (all: WatchState['comparisons'], worker: PeerId, one: Comparison) =>
   all.update(worker, (known = []) => [...known, one].slice(-comparisonsKept))
 
-const duplicateFinding = (ctx: StepContext, { worker, version }: Sketched): Finding => ({
+const duplicateFinding = (ctx: StepContext, { worker, version }: SketchedContribution): Finding => ({
   reason: `it is a copy of ${nameOf(ctx, worker)}'s contribution to version ${version}`,
   isCopy: true,
 })
 
 /** Whether this leader can probe, which needs an engine and a validation set that is common to all workers. */
 const canProbe = ({ run, self }: PeerSetup): boolean =>
-  validationSetOf(self, run) === 'common' && self.role !== 'holder'
+  validationSetOf(self.siteDataset, run) === 'common' && self.role !== 'holder'
 
 /** Accepts a contribution without a probe, but warns once about a worker whose updates oppose those of the others. */
 function warnIfOpposed(
@@ -122,7 +124,7 @@ function warnIfOpposed(
   const { lead } = ctx.state
   if (lead === null || agreement === null) return 'sound'
   const { warned, comparisons } = lead.watch
-  if (warned.includes(worker) || !isOpposed(own, agreement, lead.head.version / comparisons.size))
+  if (warned.includes(worker) || !isOpposed(own, agreement, lead.proposed.version / comparisons.size))
     return 'sound'
   const name = nameOf(ctx, worker)
   const message = `The contributions of ${name} point against those of the others, who agree among themselves and train on the same dataset. Its machine may be faulty. This leader cannot test them on a validation set, so they still count. To remove it: skein revoke RUN-FOLDER ${name}`
@@ -139,14 +141,14 @@ function probeIfSuspect(
   worker: PeerId,
   manifest: Manifest,
   agreement: Agreement | null,
-  concurrent: readonly Sketched[],
+  concurrent: readonly SketchedContribution[],
 ): Finding {
   const { lead, setup } = ctx.state
   if (lead === null) return 'sound'
   const { probe, spentMs } = lead.watch
   const { assignment, base } = manifest
   if (probe?.assignment === assignment) return probe.finding
-  const { refusals } = memberOf(lead.head, worker)
+  const { refusals } = memberOf(lead.proposed, worker)
   const spent = refusals > 0 ? 0 : spentMs / Math.max(1, ctx.at - lead.since)
   if (agreement === null || !isWorthProbe(agreement, spent)) return 'sound'
   const control = closestInSteps(concurrent, manifest)
@@ -166,14 +168,17 @@ function probeIfSuspect(
   return 'undecided'
 }
 
-function closestInSteps(candidates: readonly Sketched[], { steps }: Manifest): Sketched | undefined {
-  const distance = ({ manifest }: Sketched) => Math.abs(Math.log(manifest.steps / steps))
+function closestInSteps(
+  candidates: readonly SketchedContribution[],
+  { steps }: Manifest,
+): SketchedContribution | undefined {
+  const distance = ({ manifest }: SketchedContribution) => Math.abs(Math.log(manifest.steps / steps))
   return [...candidates].sort((a, b) => distance(a) - distance(b))[0]
 }
 
 /** Whether an unsuspected worker has an open round, whose contribution could serve as the control. */
-const mayGetControl = ({ head, watch }: LeaderState, suspect: PeerId): boolean =>
-  head.open.some(({ worker }) => worker !== suspect && !watch.suspects.includes(worker))
+const mayGetControl = ({ proposed, watch }: LeaderState, suspect: PeerId): boolean =>
+  proposed.open.some(({ worker }) => worker !== suspect && !watch.suspects.includes(worker))
 
 /** Records the result of a probe. A probe that could not be run does not count against the worker. */
 export function onProbed(
@@ -182,7 +187,7 @@ export function onProbed(
 ): void {
   const { probe, spentMs = 0 } = ctx.state.lead?.watch ?? {}
   if (probe?.assignment !== assignment) return
-  const refusals = ctx.state.lead?.head.members.get(probe.worker)?.refusals ?? 0
+  const refusals = ctx.state.lead?.proposed.members.get(probe.worker)?.refusals ?? 0
   if (gains !== null && failsProbe(gains, refusals))
     return changeWatch(ctx, {
       probe: { ...probe, finding: { reason: describeFailedProbe(ctx, gains, probe.other) } },
@@ -217,7 +222,9 @@ function recordComparisons(
   if (!isApplied) return changeWatch(ctx, { comparisons })
   changeWatch(ctx, {
     comparisons,
-    recent: [...recent, { worker, manifest, sketch, version: lead.head.version + 1 }].slice(-comparisonsKept),
+    recent: [...recent, { worker, manifest, sketch, version: lead.proposed.version + 1 }].slice(
+      -comparisonsKept,
+    ),
     suspects: suspects.filter((id) => id !== worker),
   })
 }
@@ -246,7 +253,7 @@ export function isDoubted(
 }
 
 /** The comparisons of the workers that contributed recently, without any that involve the given worker. */
-const comparisonsAmongOthers = ({ recent, comparisons }: Watch, one: PeerId): Comparison[] =>
+const comparisonsAmongOthers = ({ recent, comparisons }: WatchState, one: PeerId): Comparison[] =>
   [...new Set(recent.map(({ worker }) => worker))]
     .flatMap((worker) => (worker === one ? [] : (comparisons.get(worker) ?? [])))
     .filter(({ other }) => other !== one)

@@ -7,8 +7,8 @@
 
 import type { AssignmentId, PeerId } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
-import { type Interval, intervalsOf, outside, unread } from '../../inner/round-plan.js'
-import type { HomeText } from '../../recipe/site-shares.js'
+import { type Interval, intervalsOf, subtractIntervals, unread } from '../../inner/round-plan.js'
+import type { SiteDataset } from '../../recipe/site-shares.js'
 import { hasSameWorkers } from '../../recipe/tuning.js'
 import { bestAfter } from './best.js'
 import { withCluster } from './crowd.js'
@@ -18,12 +18,12 @@ import {
   changesTheta,
   type Entry,
   type EntryOf,
-  type HomeLoss,
+  type SiteLoss,
   type ValidateEntry,
 } from './entries.js'
 import {
   freeIntervals,
-  type HomeState,
+  type LedgerSite,
   type LedgerState,
   type Member,
   machinesOf,
@@ -102,7 +102,7 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
     case 'expire':
       return settleFailedRound(state, entry)
     case 'validate':
-      return { ...withHomeLosses(state, entry.homes), validation: withValidation(state.validation, entry) }
+      return { ...withSiteLosses(state, entry.homes), validation: withValidation(state.validation, entry) }
     case 'report':
       if (state.parent === null)
         throw new Error(
@@ -158,7 +158,7 @@ export function withValidation(
 
 function admit(state: LedgerState, entry: EntryOf<'admit'>): LedgerState {
   const known = state.members.get(entry.peer)
-  const home = entry.home && admittedHome(state, entry, entry.home)
+  const ledgerSite = entry.home && admittedSite(state, entry, entry.home)
   const changesReplicas = entry.replica || known?.replica === true
   const replicasAt = changesReplicas ? entry.index : state.replicasAt
   const clusters = withCluster(state, entry.cluster)
@@ -182,7 +182,7 @@ function admit(state: LedgerState, entry: EntryOf<'admit'>): LedgerState {
       failures: 0,
       refusals: 0,
       settled: known?.settled ?? [],
-      ...(home && { home }),
+      ...(ledgerSite && { home: ledgerSite }),
       ...(known?.present && known.paused && { paused: true }),
       ...(known?.present && known.batch && { batch: known.batch }),
       ...(known?.present && known.splitAt !== undefined && { splitAt: known.splitAt }),
@@ -215,7 +215,7 @@ function isOtherDevice({ rehearsed }: Member, speed: number | null): boolean {
 function reserveData(state: LedgerState, assignment: Assignment): LedgerState {
   if (assignment.steps === 0) return state
   const shard = shardsFor(state, assignment.worker)[assignment.shard]
-  const free = outside(freeIntervals(shard), intervalsOf(assignment))
+  const free = subtractIntervals(freeIntervals(shard), intervalsOf(assignment))
   return withShard(withoutAhead(state, assignment), shard, {
     ...shard,
     reserved: free[free.length - 1].position,
@@ -233,7 +233,7 @@ function applyContribution(before: LedgerState, entry: EntryOf<'apply'>): Ledger
   checkVersion(before, entry)
   let state = withInheritedSteps(before, entry)
   for (const one of [entry, ...(entry.parts ?? []).map((part) => ({ ...entry, ...part }))]) {
-    const credited = creditRound(withMergedSteps(withHomeSteps(withUpdateNorm(state, one), one), one), one)
+    const credited = creditRound(withMergedSteps(withSiteSteps(withUpdateNorm(state, one), one), one), one)
     state = returnUnreadData(credited, requireOpenRound(state, one.assignment), one.steps)
   }
   return {
@@ -418,11 +418,11 @@ function withShard(state: LedgerState, before: Shard, after: Shard): LedgerState
  * The dataset record of an admitted machine. With a new or changed dataset, it takes over the progress of a machine of
  * its site that has the same revision. If there is none, the epochs count from zero.
  */
-function admittedHome(
+function admittedSite(
   state: LedgerState,
   { peer, through, index }: EntryOf<'admit'>,
-  text: HomeText,
-): HomeState {
+  text: SiteDataset,
+): LedgerSite {
   const known = state.members.get(peer)?.home
   if (known?.text.revision === text.revision) return { ...known, text }
   const mate = machinesOf(state, siteOf({ id: peer, through })).find(
@@ -432,11 +432,11 @@ function admittedHome(
 }
 
 /** Changes the record of a site's dataset on every machine that has it. */
-function withHome(
+function withSite(
   state: LedgerState,
   site: PeerId,
   revision: number | undefined,
-  change: (home: HomeState) => Partial<HomeState>,
+  change: (ledgerSite: LedgerSite) => Partial<LedgerSite>,
 ): LedgerState {
   return machinesOf(state, site)
     .filter(({ home }) => home.text.revision === revision)
@@ -447,7 +447,7 @@ function withHome(
 }
 
 /** Adds a contribution's steps to its worker's site. A merge adds steps to every site that was in its branch. */
-function withHomeSteps(state: LedgerState, { worker, steps, apart }: ApplyEntry): LedgerState {
+function withSiteSteps(state: LedgerState, { worker, steps, apart }: ApplyEntry): LedgerState {
   const merged = (apart?.stints ?? []).map((stint) => ({
     ...stint,
     steps: stepsBeyond([stint], state.merged),
@@ -455,22 +455,22 @@ function withHomeSteps(state: LedgerState, { worker, steps, apart }: ApplyEntry)
   return [{ peer: worker, steps }, ...merged].reduce((before, added) => {
     const member = before.members.get(added.peer)
     if (member?.home === undefined) return before
-    return withHome(before, siteOf(member), member.home.text.revision, (home) => ({
-      steps: home.steps + added.steps,
+    return withSite(before, siteOf(member), member.home.text.revision, (ledgerSite) => ({
+      steps: ledgerSite.steps + added.steps,
     }))
   }, state)
 }
 
-const withHomeLosses = (state: LedgerState, losses: readonly HomeLoss[] = []): LedgerState =>
+const withSiteLosses = (state: LedgerState, losses: readonly SiteLoss[] = []): LedgerState =>
   losses.reduce(
     (before, { peer, revision, loss, first }) =>
-      withHome(before, peer, revision, ({ firstLoss = first }) => ({ firstLoss, loss })),
+      withSite(before, peer, revision, ({ firstLoss = first }) => ({ firstLoss, loss })),
     state,
   )
 
 /** Whether two mean losses cover the same sites and dataset revisions, so that they can be compared. */
-function areComparable(one: readonly HomeLoss[] = [], other: readonly HomeLoss[] = []): boolean {
-  const datasetsOf = (losses: readonly HomeLoss[]) =>
+function areComparable(one: readonly SiteLoss[] = [], other: readonly SiteLoss[] = []): boolean {
+  const datasetsOf = (losses: readonly SiteLoss[]) =>
     losses.map(({ peer, revision }) => [peer, revision]).sort()
   return String(datasetsOf(one)) === String(datasetsOf(other))
 }

@@ -38,7 +38,7 @@ const maxMargin = 0.05
  * mean loss L comes from a fraction L / 5 of tokens that cost 5 nats each. A token's loss then has a variance of about
  * 5 L, and the mean over an answer of ten tokens has a variance of L / 2.
  */
-export const marginOf = (lowest: number, examples: number): number =>
+export const noiseMargin = (lowest: number, examples: number): number =>
   Math.min(maxMargin, Math.sqrt(Math.max(0, lowest) / 2 / examples))
 
 /**
@@ -54,7 +54,7 @@ export function bestAfter(
   { version, loss, digest }: Candidate,
   examples: number,
 ): Best {
-  if (best === undefined || loss <= best.lowest + marginOf(best.lowest, examples))
+  if (best === undefined || loss <= best.lowest + noiseMargin(best.lowest, examples))
     return { version, loss, digest, lowest: Math.min(loss, best?.lowest ?? loss), rises: 0 }
   const isRecovering = previous !== undefined && loss < previous
   return isRecovering ? best : { ...best, rises: best.rises + 1 }

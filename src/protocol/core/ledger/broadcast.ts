@@ -13,7 +13,7 @@ export interface Delta {
 }
 
 /** One link in the chain of broadcasts: its digest, and the delta that produced it, or null if it is theta itself. */
-export interface Link {
+export interface BroadcastLink {
   readonly digest: Hash
   readonly delta: Delta | null
   /** Set if the delta was added to zeros, so that a joiner needs nothing else. */

@@ -33,13 +33,13 @@ export const isIndispensable = (sets: VoterSets, voter: PeerId, presentPeers: re
   )
 
 /** The largest value that a majority of every set has reached, where `of` returns the value of a voter. */
-export function majorityHas({ voters, next }: Configuration, of: (voter: PeerId) => number): number {
+export function quorumValue({ voters, next }: Configuration, of: (voter: PeerId) => number): number {
   const reached = (set: readonly PeerId[]) => set.map(of).sort((a, b) => b - a)[Math.floor(set.length / 2)]
   return next === null ? reached(voters) : Math.min(reached(voters), reached(next))
 }
 
 /** What the leader knows about a replica when choosing voters. */
-export interface Candidate {
+export interface VoterCandidate {
   readonly id: PeerId
   readonly cluster: string
   /** Whether it is still a member, which it stays during a short silence. */
@@ -62,7 +62,7 @@ export interface Candidate {
 export function betterVoters(
   { voters, next }: Configuration,
   leader: PeerId,
-  replicas: readonly Candidate[],
+  replicas: readonly VoterCandidate[],
   maxVoters: number,
 ): { readonly voters: readonly PeerId[]; readonly reason: string } | null {
   if (next !== null || !voters.includes(leader)) return null
@@ -99,10 +99,10 @@ export function largestVoterSet(maxVoters: number): number {
  */
 function fillWithSpares(
   kept: readonly PeerId[],
-  spare: readonly Candidate[],
+  spare: readonly VoterCandidate[],
   size: number,
   leader: PeerId,
-  known: ReadonlyMap<PeerId, Candidate>,
+  known: ReadonlyMap<PeerId, VoterCandidate>,
 ): readonly PeerId[] {
   const gone = kept.filter((voter) => voter !== leader && known.get(voter)?.present !== true)
   const replaced = gone.slice(0, Math.max(0, spare.length - (size - kept.length)))
@@ -124,7 +124,7 @@ function describeChange(
   presentVoters: readonly PeerId[],
 ): string {
   if (after.length > before.length)
-    return `${after.length} replicas have proved reliable: ${toleranceOf(after.length)}`
+    return `${after.length} replicas have proved reliable: ${describeFaultTolerance(after.length)}`
   if (after.length < before.length)
     return `${left.length === 1 ? 'a voter' : `${left.length} voters`} left, and there is no replica to replace ${left.length === 1 ? 'it' : 'them'}`
   return before.some((voter) => left.includes(voter))
@@ -136,7 +136,7 @@ const sameSet = (a: readonly PeerId[], b: readonly PeerId[]): boolean =>
   a.length === b.length && a.every((id) => b.includes(id))
 
 /** Describes how many failures a voter set of this size survives. */
-export function toleranceOf(voters: number): string {
+export function describeFaultTolerance(voters: number): string {
   const lost = Math.ceil(voters / 2) - 1
   if (lost === 0) return `${voters === 1 ? 'one voter' : `${voters} voters`}: not fault-tolerant`
   const even = voters % 2 === 0 ? ', the same as with one voter fewer' : ''

@@ -6,14 +6,14 @@ import { type LedgerState, presentMembers } from './ledger.js'
 export { maxMembers, maxTeam } from './limits.js'
 
 /** The largest swarm that is not a crowd. Its peers all connect to each other and hear each other's assignments. */
-export const maxCircle = 16
+export const maxFullMesh = 16
 
 /** Whether a swarm is a crowd. An upper swarm never is, as each of its workers is a cluster with its own topic. */
 export const isCrowd = (ledger: LedgerState, { isUpper }: { readonly isUpper?: boolean }): boolean =>
-  !isUpper && presentMembers(ledger).length > maxCircle
+  !isUpper && presentMembers(ledger).length > maxFullMesh
 
 /** Hashes a peer's id to a number below `turns`, to spread the load of a crowd. */
-export const turnOf = (id: PeerId, turns: number): number => id.charCodeAt(id.length - 1) % turns
+export const bucketOf = (id: PeerId, turns: number): number => id.charCodeAt(id.length - 1) % turns
 
 /** The maximum number of clusters at one time. Each has a gossip topic for the replicas, and a row in the status. */
 export const maxClusters = 40

@@ -6,7 +6,7 @@ import type { Assignment, Entry, Team } from '../../wire/entries.js'
 
 export type { AppliedRound, Assignment, Entry, Team } from '../../wire/entries.js'
 export type { InvitationUsed, Limits, Role } from '../../wire/fields.js'
-export type { HomeLoss } from '../../wire/homes.js'
+export type { SiteLoss } from '../../wire/sites.js'
 
 export type EntryOf<Kind extends Entry['kind']> = Extract<Entry, { kind: Kind }>
 /** An entry as it is proposed, before the leader gives it an index and a term. */

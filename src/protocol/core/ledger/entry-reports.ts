@@ -2,9 +2,9 @@
 
 import { rateAt } from '../../inner/learning-rate.js'
 import { batchesIn } from '../../records.js'
-import { findSite } from '../homes/standing.js'
-import { warnOfAbsence } from '../homes/table.js'
 import { nameOf } from '../leading/proposals.js'
+import { findSite } from '../sites/progress.js'
+import { warnOfAbsence } from '../sites/table.js'
 import { refuse, report, type StepContext } from '../step-context.js'
 import type { AppliedRound, Entry } from './entries.js'
 import { type LedgerState, memberOf, siteOf } from './ledger.js'

@@ -5,7 +5,7 @@
 
 import {
   type AssignmentId,
-  type Epoch,
+  type Generation,
   type Index,
   indexOf,
   type PeerId,
@@ -14,13 +14,18 @@ import {
 } from '../../../base/ids.js'
 import { memoized } from '../../../base/memoized.js'
 import { type Table, tableOf } from '../../../base/table.js'
-import { type BatchShare, firstSteps, type Interval, outside } from '../../inner/round-plan.js'
-import type { Home } from '../../recipe/site-shares.js'
+import {
+  type BatchShare,
+  type Interval,
+  subtractIntervals,
+  truncateIntervals,
+} from '../../inner/round-plan.js'
+import type { SiteWork } from '../../recipe/site-shares.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import type { Best } from './best.js'
-import type { Assignment, HomeLoss, InvitationUsed, Role, TuneEntry, UpperRound, Verdict } from './entries.js'
+import type { Assignment, InvitationUsed, Role, SiteLoss, TuneEntry, UpperRound, Verdict } from './entries.js'
 import { maxReturnedIntervals } from './limits.js'
-import type { Manifest, Moved } from './manifest.js'
+import type { Manifest, UpdateSize } from './manifest.js'
 import type { Stint } from './stints.js'
 
 /** A peer that has been admitted to the run. Its record stays after it has left. */
@@ -63,11 +68,11 @@ export interface Member {
   /** Outcomes of the worker's latest assignments, oldest first. */
   readonly settled: readonly Settlement[]
   /** In a federated run, the member's dataset and its site's progress on it; absent if it has no dataset. */
-  readonly home?: HomeState
+  readonly home?: LedgerSite
 }
 
 /** A site's progress on a dataset. All machines of the site with that dataset have the same steps and losses here. */
-export interface HomeState extends Home {
+export interface LedgerSite extends SiteWork {
   /** The index of the entry at which the machine changed to this dataset. A site trains on its newest dataset. */
   readonly changedAt?: Index
   /** The first and the latest validation loss on this dataset. */
@@ -101,7 +106,7 @@ export interface Configuration {
   readonly next: readonly PeerId[] | null
   /** Ledger index of the entry that set it; 0 for the initial one. */
   readonly index: Index
-  readonly epoch: Epoch
+  readonly epoch: Generation
 }
 
 /** A cluster's position in the upper swarm. */
@@ -109,7 +114,7 @@ export interface UpperPosition {
   /** The newest version of the upper swarm whose theta was merged. */
   readonly version: Version
   /** The cluster's own recovery generation at the time of that merge. */
-  readonly epoch: Epoch
+  readonly epoch: Generation
   /** The cluster's current round in the upper swarm. */
   readonly round: UpperRound | null
   /** Contributions applied since the round started or was last reported, and the sum of their losses. */
@@ -155,7 +160,7 @@ export interface LedgerState {
     /** Absent until a trained version is validated, and in runs that do not track their best version. */
     readonly best?: Best
     /** In a federated run, the losses of the sites, of which `last` is the mean. */
-    readonly homes?: readonly HomeLoss[]
+    readonly homes?: readonly SiteLoss[]
   }
   /** This cluster's position in the upper swarm; null before its first round there, and in a flat run. */
   readonly parent: UpperPosition | null
@@ -173,7 +178,7 @@ export interface LedgerState {
    * How far the latest contributions moved the parameters, including refused ones, oldest first; absent
    * before the first.
    */
-  readonly moved?: readonly (Moved & { readonly worker: PeerId })[]
+  readonly moved?: readonly (UpdateSize & { readonly worker: PeerId })[]
   /**
    * For each peer, the steps from its latest period without a leader that are merged; absent before the first merge.
    */
@@ -319,12 +324,12 @@ export const certificateRevocationOf = (
   revoked[siteOf({ id: peer, through })] ??
   (through === null ? undefined : revoked[through.invitation])
 
-export type HomeMember = Member & { readonly home: HomeState }
+export type SiteMember = Member & { readonly home: LedgerSite }
 
 /** The machines of a site that have a dataset, whether or not they are present. */
-export const machinesOf = ({ members }: LedgerState, site: PeerId): readonly HomeMember[] =>
+export const machinesOf = ({ members }: LedgerState, site: PeerId): readonly SiteMember[] =>
   memberList(members).filter(
-    (member): member is HomeMember => member.home !== undefined && siteOf(member) === site,
+    (member): member is SiteMember => member.home !== undefined && siteOf(member) === site,
   )
 
 /** The shards that a worker trains on: its site's, or else the shared ones. `Assignment.shard` indexes this list. */
@@ -361,9 +366,12 @@ export function nextIntervals(
   { own, others }: Readonly<Record<'own' | 'others', readonly Interval[]>> = { own: [], others: [] },
 ): Interval[] {
   const free = freeIntervals(shard)
-  const all = [...outside(own, outside(own, free)), ...outside(free, [...own, ...others])]
+  const all = [
+    ...subtractIntervals(own, subtractIntervals(own, free)),
+    ...subtractIntervals(free, [...own, ...others]),
+  ]
   const usable = share < 1 ? all : all.flatMap(wholeBatches)
-  return firstSteps(
+  return truncateIntervals(
     [...usable.slice(0, -1).slice(0, maxReturnedIntervals), ...usable.slice(-1)],
     steps * share,
   )

@@ -54,7 +54,7 @@ export function compacted<L extends Log>(log: L, base: LogPoint): L {
 }
 
 /** Whether a log that ends at `a` is at least as up to date as a log that ends at `b` (Raft, section 5.4.1). */
-export function atLeastAsComplete(a: LogPoint, b: LogPoint): boolean {
+export function isAtLeastAsUpToDate(a: LogPoint, b: LogPoint): boolean {
   return a.term > b.term || (a.term === b.term && a.index >= b.index)
 }
 

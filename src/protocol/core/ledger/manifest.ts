@@ -29,7 +29,7 @@ export interface Manifest {
   /** Mean training loss over the round, in nats per token. */
   readonly loss: number
   /** Set if this merges a model that was trained without a leader. */
-  readonly apart?: Apart & { readonly measured?: Measured }
+  readonly apart?: Apart & { readonly measured?: MergeEvaluation }
   /** Set if the payload is a team's average: the rounds that it includes, beginning with the team head's. */
   readonly parts?: readonly Part[]
   /** In a site, the rounds whose updates the team head found invalid. */
@@ -50,7 +50,7 @@ export interface Part
 export const partsOf = (manifest: Manifest): readonly Part[] => manifest.parts ?? [manifest]
 
 /** The model that a merge chose and, if there is a validation set, the run's loss before and after the merge. */
-export interface Measured {
+export interface MergeEvaluation {
   readonly choice: MergeChoice
   readonly before?: number
   readonly after?: number
@@ -62,11 +62,11 @@ export interface Rejoined {
   /** Local steps of its whole branch. */
   readonly steps: number
   /** Null if another peer had already merged the branch's model. */
-  readonly measured: Measured | null
+  readonly measured: MergeEvaluation | null
 }
 
 /** How far a round moved the parameters. */
-export interface Moved {
+export interface UpdateSize {
   /** Euclidean norm of what was sent. */
   readonly norm: number
   /** The sum of its steps' learning rates. For a user's loop it is the number of steps, and for a plain gradient 1. */

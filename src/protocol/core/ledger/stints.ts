@@ -51,4 +51,5 @@ export function unionOfStints(known: readonly Stint[], more: readonly Stint[]): 
 }
 
 /** The weight of a model in an average with another: its share of the steps that only one of them includes. */
-export const shareOf = (own: number, other: number): number => (own + other === 0 ? 0.5 : own / (own + other))
+export const averagingWeight = (own: number, other: number): number =>
+  own + other === 0 ? 0.5 : own / (own + other)

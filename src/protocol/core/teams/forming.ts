@@ -5,15 +5,15 @@ import { pacingOf, waitsForAll } from '../../recipe/pacing.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import { heartbeatMs, silenceMs } from '../deadlines.js'
-import { awaitingSite, withSoundHead } from '../homes/teams.js'
 import type { LeaderState } from '../leader-state.js'
-import type { Conditions } from '../leading/planning.js'
+import type { RoundConditions } from '../leading/planning.js'
 import { progressOf } from '../leading/replication.js'
-import { expectedEnd, fastestOf, overheadOf, speedOf } from '../leading/round-times.js'
+import { expectedEnd, fastestOf, medianOverheadMs, speedOf } from '../leading/round-times.js'
 import { isDoubted } from '../leading/watching.js'
 import { maxTeam } from '../ledger/crowd.js'
 import type { Assignment, TeamRound } from '../ledger/entries.js'
 import { type LedgerState, type Member, memberOf } from '../ledger/ledger.js'
+import { awaitingSite, withTeamHeadFirst } from '../sites/teams.js'
 import type { StepContext } from '../step-context.js'
 import { groupOf } from './grouping.js'
 
@@ -23,13 +23,13 @@ import { groupOf } from './grouping.js'
  */
 function eligibleGroup(ctx: StepContext, lead: LeaderState, id: PeerId): string | null {
   const { run, self } = ctx.state.setup
-  const member = memberOf(lead.head, id)
-  const group = groupOf(member, lead.head, run)
+  const member = memberOf(lead.proposed, id)
+  const group = groupOf(member, lead.proposed, run)
   // The machines of a site never send their contributions separately.
   if (isPrivate(run)) return group
   if (group === null || member.failures > 0 || isDoubted(ctx, id)) return null
   // A replica cannot train until it has its snapshot.
-  return member.replica && id !== self.id && progressOf(ctx, id).behind === null ? null : group
+  return member.replica && id !== self.id && progressOf(ctx, id).versionsBehind === null ? null : group
 }
 
 /**
@@ -42,18 +42,20 @@ export function awaitingTeam(
   idle: readonly PeerId[],
 ): readonly PeerId[] {
   const { run } = ctx.state.setup
-  if (isPrivate(run)) return awaitingSite(lead.head, idle)
+  if (isPrivate(run)) return awaitingSite(lead.proposed, idle)
   if (!run.outer.aggregate || waitsForAll(pacingOf(run))) return []
-  const trainMs = (1000 * (lead.head.tuned?.tuning ?? run).localSteps) / (fastestOf(lead.head) ?? Infinity)
+  const trainMs =
+    (1000 * (lead.proposed.tuned?.tuning ?? run).localSteps) / (fastestOf(lead.proposed) ?? Infinity)
   const gapsMs = new Map<string | null, number>()
-  for (const round of lead.head.open.values()) {
+  for (const round of lead.proposed.open.values()) {
     const group = round.plan?.window === undefined ? eligibleGroup(ctx, lead, round.worker) : null
     if (group === null) continue
     const gapMs = Math.abs((expectedEnd(lead, round, ctx.at) ?? Infinity) - ctx.at)
     gapsMs.set(group, Math.min(gapMs, gapsMs.get(group) ?? Infinity))
   }
   return idle.filter(
-    (id) => (gapsMs.get(eligibleGroup(ctx, lead, id)) ?? Infinity) <= (trainMs + overheadOf(lead, id)) / 2,
+    (id) =>
+      (gapsMs.get(eligibleGroup(ctx, lead, id)) ?? Infinity) <= (trainMs + medianOverheadMs(lead, id)) / 2,
   )
 }
 
@@ -67,7 +69,7 @@ export function teamsAmong(
   for (const id of workers) {
     const group = keepsUp(lead, id) ? eligibleGroup(ctx, lead, id) : null
     const key = group === null ? id : `group ${group}`
-    groups.set(key, [...(groups.get(key) ?? []), memberOf(lead.head, id)])
+    groups.set(key, [...(groups.get(key) ?? []), memberOf(lead.proposed, id)])
   }
   // A replica is the best team head, as it already has the model. Ties are broken by id, so that the same machine stays
   // the head and its error feedback is not lost.
@@ -75,15 +77,15 @@ export function teamsAmong(
     id === ctx.state.setup.self.id ? 0 : replica ? 1 : role === 'worker' ? 3 : 2
   return [...groups.values()].flatMap((members) => {
     members.sort((a, b) => rank(a) - rank(b) || (a.id < b.id ? -1 : 1))
-    const ids = (isPrivate(ctx.state.setup.run) ? withSoundHead(members) : members).map(({ id }) => id)
+    const ids = (isPrivate(ctx.state.setup.run) ? withTeamHeadFirst(members) : members).map(({ id }) => id)
     const length = Math.ceil(ids.length / maxTeam)
     return Array.from({ length }, (_, team) => ids.filter((_, i) => i % length === team))
   })
 }
 
 /** Whether a machine is fast enough for a team, which it would delay if one step took far longer than a timed round. */
-const keepsUp = ({ head, rounds: { cadence } }: LeaderState, id: PeerId): boolean =>
-  cadence === null || 1000 / (speedOf(memberOf(head, id)) ?? Infinity) <= lateFactor * cadence.everyMs
+const keepsUp = ({ proposed, rounds: { cadence } }: LeaderState, id: PeerId): boolean =>
+  cadence === null || 1000 / (speedOf(memberOf(proposed, id)) ?? Infinity) <= lateFactor * cadence.everyMs
 
 /** The members of a team that get the exact theta instead of the broadcast, because their team head is a replica. */
 export const servedByReplica = (
@@ -99,14 +101,14 @@ export function teamWaitMs(
   lead: LeaderState,
   run: RunConfig,
   team: readonly PeerId[],
-  { localSteps, fastest, ofHomes }: Conditions,
+  { localSteps, fastest, stepsByMachine }: RoundConditions,
 ): number {
   const ownMs = (id: PeerId) =>
-    (1000 * (ofHomes?.get(id) ?? localSteps)) / (speedOf(memberOf(lead.head, id)) || Infinity)
+    (1000 * (stepsByMachine?.get(id) ?? localSteps)) / (speedOf(memberOf(lead.proposed, id)) || Infinity)
   // A site waits longer, as a late part is lost.
   if (isPrivate(run)) return Math.ceil(lateFactor * Math.max(...team.map(ownMs)) + silenceMs)
   const roundMs = (1000 * localSteps) / (fastest ?? Infinity)
-  const stepMs = Math.max(...team.map((id) => 1000 / (speedOf(memberOf(lead.head, id)) ?? Infinity)))
+  const stepMs = Math.max(...team.map((id) => 1000 / (speedOf(memberOf(lead.proposed, id)) ?? Infinity)))
   const slowestMs = Math.max(roundMs, stepMs * (run.dylu ? 1 : localSteps))
   return Math.ceil(lateFactor * slowestMs - roundMs + 2 * heartbeatMs)
 }

@@ -6,10 +6,10 @@
 
 import type { AssignmentId, PeerId } from '../../../base/ids.js'
 import { isUnsettled, publish } from '../following/offering.js'
-import { leavingSite } from '../homes/parts.js'
 import type { Assignment } from '../ledger/entries.js'
 import type { Manifest } from '../ledger/manifest.js'
-import type { Collecting } from '../state.js'
+import { redactSiteManifest } from '../sites/parts.js'
+import type { TeamCollection } from '../state.js'
 import { changeWorker, emit, type StepContext, send } from '../step-context.js'
 
 /** Tells the team's members that they can fetch the base version from this peer. */
@@ -30,7 +30,7 @@ export function onPartReady(ctx: StepContext, from: PeerId, manifest: Manifest):
   aggregateIfDue(ctx)
 }
 
-const findReadyPart = ({ ready }: Collecting, id: AssignmentId) =>
+const findReadyPart = ({ ready }: TeamCollection, id: AssignmentId) =>
   ready.find(({ manifest }) => manifest.assignment === id)
 
 /** Removes a settled round, which must not be in the average. If it is the team head's own round, collecting ends. */
@@ -69,13 +69,13 @@ export function aggregateIfDue(ctx: StepContext, isOverdue = false): void {
 
 /** Replaces the team head's pending contribution with the team's average, and publishes that. */
 export function onAggregated(ctx: StepContext, made: Manifest): void {
-  const manifest = made.staysInSite ? leavingSite(made) : made
+  const manifest = made.staysInSite ? redactSiteManifest(made) : made
   const { collecting, pending } = ctx.state.worker
   const { assignment } = manifest
   if (collecting?.assignment !== assignment || !isUnsettled(ctx.state, assignment)) return
   changeWorker(ctx, {
     collecting: undefined,
-    offers: 0,
+    reofferCount: 0,
     pending: pending.map((one) =>
       one.manifest.assignment === assignment ? { ...one, manifest, publishedAt: ctx.at } : one,
     ),

@@ -4,16 +4,16 @@ import type { AssignmentId } from '../../../base/ids.js'
 import { maxSteps } from '../../inner/round-plan.js'
 import { isLoop } from '../../swarmfile/external.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
-import { implausible, movedBy } from '../leading/plausible.js'
+import { movedBy, normProblem } from '../leading/plausible.js'
 import type { Assignment } from '../ledger/entries.js'
 import { type LedgerState, openAssignmentsOf } from '../ledger/ledger.js'
-import type { Manifest, Moved, Part } from '../ledger/manifest.js'
+import type { Manifest, Part, UpdateSize } from '../ledger/manifest.js'
 import type { PeerSetup } from '../state.js'
 
 export interface JudgedPart {
   readonly part: Part
   readonly round: Assignment
-  readonly moved?: Moved
+  readonly moved?: UpdateSize
   readonly problem: string | null
 }
 
@@ -23,7 +23,7 @@ export function judgePart(part: Part, round: Assignment, ledger: LedgerState, se
   // A cluster's report is the sum of many outer steps, whose contributions the cluster's leader has already checked.
   if (problem !== null || setup.isUpper) return { part, round, problem }
   const moved = movedBy(part.norm, round, setup, part.steps)
-  return { part, round, moved, problem: implausible(moved, round, ledger, setup) }
+  return { part, round, moved, problem: normProblem(moved, round, ledger, setup) }
 }
 
 /** Returns why this number of steps does not fit the assignment, or null if it does. */

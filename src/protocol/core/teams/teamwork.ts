@@ -41,7 +41,7 @@ export function awaitsHead(state: PeerState, id: AssignmentId): boolean {
 }
 
 /** Sends a finished contribution on its way, through the team if there is one. */
-export function handIn(ctx: StepContext, manifest: Manifest): void {
+export function submitContribution(ctx: StepContext, manifest: Manifest): void {
   const { worker, setup } = ctx.state
   if (worker.collecting?.assignment === manifest.assignment) return onPartReady(ctx, setup.self.id, manifest)
   const head = headFor(ctx.state, manifest.assignment)

@@ -50,18 +50,18 @@ function startUpperRound(ctx: StepContext): void {
   const offer = lead?.upper.offer ?? null
   if (lead === null || replica === null || offer === null) return
   const { round, digest, verdict } = offer
-  const { parent } = lead.head
-  const afresh = lacksEarlierReports(lead.head)
+  const { parent } = lead.proposed
+  const afresh = lacksEarlierReports(lead.proposed)
   // After a forced recovery, the upper swarm may reuse the id of a lost round, so the base version has to match too.
   if (parent?.round?.id === round.id && parent.version === round.base && !afresh)
     return changeUpper(ctx, { offer: null })
-  const sent = afresh ? null : appliedReport(lead.head, verdict)
+  const sent = afresh ? null : appliedReport(lead.proposed, verdict)
   // Every cluster starts from upper version 0. Any other base is new, even an older one after a forced recovery.
   const needsMerge = round.base !== (parent?.version ?? 0) || sent !== null || afresh
   // A leader that started from a snapshot may lack the payload of an earlier report, and an entry must never
   // be proposed without its payloads.
   if (needsMerge && !ensurePayloads(ctx, replica, sent === null ? [digest] : [digest, sent.payload])) return
-  const version = lead.head.version + (needsMerge ? 1 : 0)
+  const version = lead.proposed.version + (needsMerge ? 1 : 0)
   propose(ctx, { kind: 'merge', round, payload: needsMerge ? digest : null, sent, afresh, version })
   const reported = parent === null ? [{ at: ctx.at, contributions: 0 }] : lead.upper.reported
   changeUpper(ctx, { offer: null, reporting: null, reported })
@@ -97,12 +97,12 @@ function appliedReport({ parent }: LedgerState, verdict: UpperOffer['verdict']):
 /** Requests a report once enough contributions are in and their outer steps are done. */
 function reportIfDue(ctx: StepContext): void {
   const { lead, replica, setup } = ctx.state
-  const parent = lead?.head.parent ?? null
+  const parent = lead?.proposed.parent ?? null
   if (lead === null || replica === null || parent?.round == null) return
   const { round, report, contributions, losses } = parent
   if (report !== null || contributions < round.steps || lead.upper.reporting === round.id) return
-  if (lacksEarlierReports(lead.head)) return
-  if (replica.applied < lead.head.version || replica.busy) return
+  if (lacksEarlierReports(lead.proposed)) return
+  if (replica.applied < lead.proposed.version || replica.isApplying) return
   changeUpper(ctx, { reporting: round.id })
   emit(ctx, {
     type: 'make-report',
@@ -125,10 +125,10 @@ function clusterSpeed(lead: LeaderState, now: number, collected: number): number
 
 /** The recent reports over which speed is measured: enough to span `contributionsPerMember`, or else all of them. */
 function recentReports(
-  { head, upper: { reported } }: LeaderState,
+  { proposed, upper: { reported } }: LeaderState,
   contributions: number,
 ): LeaderState['upper']['reported'] {
-  const enough = contributionsPerMember * presentMembers(head).length
+  const enough = contributionsPerMember * presentMembers(proposed).length
   const first = reported.findLastIndex((one) => contributions - one.contributions >= enough)
   return reported.slice(Math.max(0, first))
 }
@@ -136,7 +136,7 @@ function recentReports(
 /** Proposes a report whose payload is durable. Once the entry is committed, any later leader sends the same report. */
 export function onReportMade(ctx: StepContext, manifest: Manifest): void {
   const { lead, replica } = ctx.state
-  const parent = lead?.head.parent ?? null
+  const parent = lead?.proposed.parent ?? null
   if (lead === null || replica === null || lead.upper.reporting !== manifest.assignment) return
   changeUpper(ctx, { reporting: null })
   if (parent?.round?.id !== manifest.assignment || parent.report !== null || !mayPropose(ctx)) return

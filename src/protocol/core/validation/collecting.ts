@@ -4,14 +4,14 @@
 import type { PeerId, Version } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
 import { isPrivate } from '../../swarmfile/private.js'
-import { findSite, type Site, standingOf } from '../homes/standing.js'
 import type { LeaderState } from '../leader-state.js'
 import { holdsLease, nameOf, propose } from '../leading/proposals.js'
 import { withValidation } from '../ledger/apply-entry.js'
-import type { HomeLoss, ValidateEntry } from '../ledger/entries.js'
+import type { SiteLoss, ValidateEntry } from '../ledger/entries.js'
 import { type LedgerState, memberOf, siteOf } from '../ledger/ledger.js'
 import type { Validated } from '../messages.js'
-import { announcedOf, type PeerSetup, type PeerState } from '../state.js'
+import { findSite, type Site, sitesProgress } from '../sites/progress.js'
+import { findAnnouncement, type PeerSetup, type PeerState } from '../state.js'
 import { changeSites, refuse, report, type StepContext } from '../step-context.js'
 import { latestLoss, lossReport, rememberLoss, validationSetOf } from './measuring.js'
 
@@ -22,22 +22,23 @@ import { latestLoss, lossReport, rememberLoss, validationSetOf } from './measuri
  */
 export function askForLoss(ctx: StepContext, worker: PeerId, version: Version): boolean {
   const { lead, setup } = ctx.state
-  if (lead === null || validationSetOf(memberOf(lead.head, worker), setup.run) !== 'own') return false
-  const every = lead.head.tuned?.tuning.validateEvery ?? setup.run.validation.everyVersions
-  const home = siteOf(memberOf(lead.head, worker))
-  const before = lead.sites.asked[home]
+  if (lead === null || validationSetOf(memberOf(lead.proposed, worker).home?.text, setup.run) !== 'own')
+    return false
+  const every = lead.proposed.tuned?.tuning.validateEvery ?? setup.run.validation.everyVersions
+  const site = siteOf(memberOf(lead.proposed, worker))
+  const before = lead.sites.requestedVersions[site]
   if (before !== undefined && Math.floor(version / every) <= Math.floor(before / every)) return false
-  changeSites(ctx, { asked: { ...lead.sites.asked, [home]: version } })
+  changeSites(ctx, { requestedVersions: { ...lead.sites.requestedVersions, [site]: version } })
   return true
 }
 
 /** Records a site's loss, unless it is outdated or comes from a machine with an earlier dataset. */
 function recordSiteLoss(ctx: StepContext, from: PeerId, version: Version, loss: number): void {
   const { lead } = ctx.state
-  const member = lead?.head.members.get(from)
-  if (lead === null || member?.home === undefined || version > lead.head.version) return
+  const member = lead?.proposed.members.get(from)
+  if (lead === null || member?.home === undefined || version > lead.proposed.version) return
   const [peer, { revision }] = [siteOf(member), member.home.text]
-  if (findSite(lead.head, peer)?.home.text.revision !== revision) return
+  if (findSite(lead.proposed, peer)?.home.text.revision !== revision) return
   if (version <= (lead.sites.losses[peer]?.version ?? -1)) return
   const first = latestLossOf(lead, { id: peer, home: member.home })?.first ?? loss
   changeSites(ctx, { losses: { ...lead.sites.losses, [peer]: { peer, revision, version, loss, first } } })
@@ -47,11 +48,11 @@ function recordSiteLoss(ctx: StepContext, from: PeerId, version: Version, loss: 
  * A site's latest loss on its current dataset, if there is one. It may be of an old version if the site skips rounds.
  */
 export function latestLossOf(
-  { head, sites: { losses } }: LeaderState,
+  { proposed, sites: { losses } }: LeaderState,
   { id: peer, home }: Pick<Site, 'id' | 'home'>,
-): HomeLoss | undefined {
+): SiteLoss | undefined {
   const { revision } = home.text
-  return [losses[peer], head.validation.homes?.find((one) => one.peer === peer)]
+  return [losses[peer], proposed.validation.homes?.find((one) => one.peer === peer)]
     .filter((one) => one?.revision === revision)
     .sort((a, b) => b!.version - a!.version)[0]
 }
@@ -61,13 +62,13 @@ interface MeanLoss {
   readonly version: Version
   readonly loss: number
   readonly examples: number
-  readonly homes: readonly HomeLoss[]
+  readonly sites: readonly SiteLoss[]
 }
 
 /** The mean of the present sites' latest losses, weighted by their quotas; null if no site has a loss. */
 export function meanLoss(lead: LeaderState, setup: PeerSetup): MeanLoss | null {
   if (!isPrivate(setup.run)) return null
-  const known = standingOf(lead.head, setup).present.flatMap(({ id, size, home }) => {
+  const known = sitesProgress(lead.proposed, setup).present.flatMap(({ id, size, home }) => {
     const own = latestLossOf(lead, { id, home })
     return own === undefined ? [] : [{ own, size, examples: home.text.examples }]
   })
@@ -76,17 +77,17 @@ export function meanLoss(lead: LeaderState, setup: PeerSetup): MeanLoss | null {
     version: Math.max(...known.map(({ own }) => own.version)),
     loss: sum(known.map(({ own, size }) => size * own.loss)) / sum(known.map(({ size }) => size)),
     examples: sum(known.map(({ examples }) => examples)),
-    homes: known.map(({ own }) => own),
+    sites: known.map(({ own }) => own),
   }
 }
 
 /** Whether a present site that was asked for the loss of this version has not answered yet. */
 function awaitsLoss(lead: LeaderState, setup: PeerSetup, version: Version): boolean {
-  const isOver = lead.head.finished !== null
-  return standingOf(lead.head, setup).present.some(({ id, home, machines }) => {
+  const isOver = lead.proposed.finished !== null
+  return sitesProgress(lead.proposed, setup).present.some(({ id, home, machines }) => {
     const isAsked = isOver
       ? machines.some((one) => lead.ending.finalStats.get(one.id) === undefined)
-      : lead.sites.asked[id] === version
+      : lead.sites.requestedVersions[id] === version
     return isAsked && latestLossOf(lead, { id, home })?.version !== version
   })
 }
@@ -100,17 +101,17 @@ export function onRemoteValidation(ctx: StepContext, from: PeerId, { version, lo
   if (lead === null) return
   if (isPrivate(setup.run)) {
     // The leader stops waiting for slow sites when the first loss of a newer version arrives.
-    if (version > (meanLoss(lead, setup)?.version ?? version)) enterMeanLoss(ctx, true)
+    if (version > (meanLoss(lead, setup)?.version ?? version)) recordMeanLoss(ctx, true)
     recordSiteLoss(ctx, from, version, loss)
-    return enterMeanLoss(ctx)
+    return recordMeanLoss(ctx)
   }
   if (!lead.ready || !holdsLease(ctx)) return
-  const member = lead.head.members.get(from)
+  const member = lead.proposed.members.get(from)
   const { by } = setup.run.validation
   const reject = (reason: string) => refuse(ctx, 'validation', nameOf(ctx, from), reason)
   if (by === undefined ? member?.replica !== true : member?.name !== by)
     return reject(`${by ?? 'a replica'} is the validator of this run`)
-  if (version > lead.head.version) return reject(`version ${version} does not exist yet`)
+  if (version > lead.proposed.version) return reject(`version ${version} does not exist yet`)
   recordLoss(ctx, lead, { version, loss })
 }
 
@@ -119,21 +120,21 @@ export function onRemoteValidation(ctx: StepContext, from: PeerId, { version, lo
  *
  * @param skipsMissing whether to record it without waiting for missing answers
  */
-export function enterMeanLoss(ctx: StepContext, skipsMissing = false): void {
+export function recordMeanLoss(ctx: StepContext, skipsMissing = false): void {
   const { lead, setup } = ctx.state
   const mean = lead && meanLoss(lead, setup)
   if (lead === null || mean === null || mean.version <= (latestLoss(ctx.state)?.version ?? -1)) return
   const { version, loss } = mean
-  if (lead.head.finished === null && (!lead.ready || !holdsLease(ctx))) return
+  if (lead.proposed.finished === null && (!lead.ready || !holdsLease(ctx))) return
   if (!skipsMissing && awaitsLoss(lead, setup, version)) return
   report(ctx, lossReport(ctx.state, version, loss))
   recordLoss(ctx, lead, mean)
 }
 
 /** Records a loss of the run. After the `finish` entry, voters may leave, so the loss goes only into the summary. */
-function recordLoss(ctx: StepContext, { head }: LeaderState, measured: Loss): void {
+function recordLoss(ctx: StepContext, { proposed }: LeaderState, measured: Loss): void {
   rememberLoss(ctx, measured.version, measured.loss)
-  if (head.finished === null && measured.version > (head.validation.last?.version ?? -1))
+  if (proposed.finished === null && measured.version > (proposed.validation.last?.version ?? -1))
     propose(ctx, validateEntry(ctx.state, measured))
 }
 
@@ -146,14 +147,14 @@ function validateEntry(state: PeerState, { version, loss }: Loss): ValidateEntry
   const { lead, replica, setup } = state
   const mean = lead && meanLoss(lead, setup)
   const { examples } = mean ?? setup
-  const digest = replica?.applied === version ? replica.digest : announcedOf(state, version)?.digest
+  const digest = replica?.applied === version ? replica.digest : findAnnouncement(state, version)?.digest
   const isCandidate = examples !== undefined && digest !== undefined
   return {
     kind: 'validate',
     version,
     loss,
     ...(isCandidate && { candidate: { digest, examples } }),
-    ...(mean && { homes: mean.homes }),
+    ...(mean && { homes: mean.sites }),
   }
 }
 

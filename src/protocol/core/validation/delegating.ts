@@ -6,7 +6,7 @@ import { memoized } from '../../../base/memoized.js'
 import { hasHeldOut } from '../../swarmfile/data-schema.js'
 import { isLoop } from '../../swarmfile/external.js'
 import { isPrivate } from '../../swarmfile/private.js'
-import { wholeSpeedOf } from '../leading/round-times.js'
+import { fullBatchSpeed } from '../leading/round-times.js'
 import { type LedgerState, type Member, presentReplicas, trains } from '../ledger/ledger.js'
 import type { PeerSetup, PeerState } from '../state.js'
 
@@ -23,7 +23,7 @@ const mayDelegate = ({ run, isUpper }: PeerSetup): boolean =>
   !(isUpper || isLoop(run) || isPrivate(run))
 
 /** Full batches per second; 0 if unknown. */
-const speedOf = (member: Member | undefined): number => (member && wholeSpeedOf(member)) ?? 0
+const speedOf = (member: Member | undefined): number => (member && fullBatchSpeed(member)) ?? 0
 
 const candidatesIn = (ledger: LedgerState): readonly Member[] =>
   presentReplicas(ledger).filter(({ role, paused }) => role !== 'holder' && !paused)
@@ -53,7 +53,7 @@ export function delegateOf(state: PeerState): PeerId | null {
   if (!mayDelegate(state.setup)) return null
   const ledger = state.replica?.ledger
   const leader = state.leader ?? ledger?.leader
-  if (ledger === undefined || leader == null || state.validation.standsIn) return null
+  if (ledger === undefined || leader == null || state.validation.replacesDelegate) return null
   const usual =
     ledger.members.get(leader)?.role === 'holder' ? presentReplicas(ledger).find(trains)?.id : leader
   if (usual === undefined || !isSlowAtValidating(state, usual)) return null

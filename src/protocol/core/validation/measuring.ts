@@ -1,18 +1,19 @@
 // A member's part in validation: whether it can validate, at which versions it does, and how it reports the loss.
 
 import type { Version } from '../../../base/ids.js'
-import { isChosen } from '../../recipe/choices.js'
+import { recipeChooses } from '../../recipe/choices.js'
+import type { SiteDataset } from '../../recipe/site-shares.js'
 import { hasHeldOut } from '../../swarmfile/data-schema.js'
 import { isLoop } from '../../swarmfile/external.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import type { NewEvent } from '../events.js'
-import { tokensPerStepIn } from '../homes/standing.js'
 import { presentWorkers } from '../ledger/ledger.js'
 import type { Validated } from '../messages.js'
 import type { Report } from '../reports.js'
+import { tokensPerStepIn } from '../sites/progress.js'
 import type { PeerSetup, PeerState, Replica } from '../state.js'
-import { change, emit, report, type StepContext, toLeader, warn } from '../step-context.js'
+import { change, emit, report, type StepContext, sendToLeader, warn } from '../step-context.js'
 import { delegateOf, isSlowAtValidating } from './delegating.js'
 
 /**
@@ -20,11 +21,11 @@ import { delegateOf, isSlowAtValidating } from './delegating.js'
  * itself.
  */
 export function validationSetOf(
-  { home }: { readonly home?: unknown },
+  siteDataset: SiteDataset | undefined,
   run: RunConfig,
 ): 'own' | 'common' | null {
   if (isLoop(run) || !hasHeldOut(run)) return null
-  return home !== undefined ? 'own' : isPrivate(run) ? null : 'common'
+  return siteDataset !== undefined ? 'own' : isPrivate(run) ? null : 'common'
 }
 
 /**
@@ -34,7 +35,7 @@ export function validationSetOf(
 export function isValidator(state: PeerState): boolean {
   const { setup, lead, leader, replica } = state
   const { self, run, isUpper } = setup
-  if (validationSetOf(self, run) !== 'common') return false
+  if (validationSetOf(self.siteDataset, run) !== 'common') return false
   if (run.validation.by !== undefined) return run.validation.by === self.name
   if (isUpper || replica === null) return lead !== null
   const delegate = delegateOf(state)
@@ -48,10 +49,14 @@ export function isValidator(state: PeerState): boolean {
 /**
  * Whether a version is due for validation. The validator skips it if it is busy for as long as the version is current.
  */
-export function isDue({ ledger, returned }: Replica, { run }: PeerSetup, version: Version): boolean {
+export function isValidationDue(
+  { ledger, lastMergeVersion }: Replica,
+  { run }: PeerSetup,
+  version: Version,
+): boolean {
   const { first, last } = ledger.validation
   // A merge of work trained without a leader is validated at once, to show its effect on the loss.
-  const followsMerge = version >= returned && returned > (last?.version ?? 0)
+  const followsMerge = version >= lastMergeVersion && lastMergeVersion > (last?.version ?? 0)
   const every = ledger.tuned?.tuning.validateEvery ?? run.validation.everyVersions
   return followsMerge || version % every === 0 || first === null || isEarlyCheck(ledger, run, version)
 }
@@ -61,7 +66,11 @@ export function isDue({ ledger, returned }: Replica, { run }: PeerSetup, version
  * early whether the model learns. If the validator is busy then, the next quarter is used.
  */
 function isEarlyCheck({ tuned, validation }: Replica['ledger'], run: RunConfig, version: Version): boolean {
-  if (tuned === undefined || validation.last?.version !== 0 || !isChosen(run, 'validation.everyVersions'))
+  if (
+    tuned === undefined ||
+    validation.last?.version !== 0 ||
+    !recipeChooses(run, 'validation.everyVersions')
+  )
     return false
   const { validateEvery, bufferSize } = tuned.tuning
   const early = bufferSize * Math.floor(validateEvery / bufferSize / 4)
@@ -75,7 +84,7 @@ function isEarlyCheck({ tuned, validation }: Replica['ledger'], run: RunConfig, 
 export function awaitsValidation(state: PeerState): boolean {
   const { setup, replica, validation } = state
   if (validation.running === null) return false
-  if (validation.standsIn) return latestLoss(state)?.version !== replica?.applied
+  if (validation.replacesDelegate) return latestLoss(state)?.version !== replica?.applied
   return !isSlowAtValidating(state, setup.self.id)
 }
 
@@ -94,12 +103,12 @@ export function versionToValidate(state: PeerState): Version | null {
   const final = finalVersion(state)
   const version = final ?? replica?.applied
   if (version === undefined || replica?.healing != null || validation.failed === version) return null
-  if (validationSetOf(setup.self, setup.run) === 'own')
+  if (validationSetOf(setup.self.siteDataset, setup.run) === 'own')
     return finishing !== null && version > 0 && validation.own?.version !== version ? final : null
   if (replica === null || !isValidator(state) || validation.measured?.version === version) return null
   if (lacksInitialLoss(state)) return 0
   const isNew = version > (replica.ledger.validation.last?.version ?? -1)
-  return isNew && (final !== null || isDue(replica, setup, version)) ? version : null
+  return isNew && (final !== null || isValidationDue(replica, setup, version)) ? version : null
 }
 
 /**
@@ -127,7 +136,7 @@ export function validateIfDue(ctx: StepContext, version = versionToValidate(ctx.
 export function onValidated(ctx: StepContext, event: Extract<NewEvent, { type: 'validated' }>): void {
   const { version, loss, accuracy, exact } = event
   const record = lossReport(ctx.state, version, loss)
-  const own = ctx.state.setup.self.home && { own: { version, loss } }
+  const own = ctx.state.setup.self.siteDataset && { own: { version, loss } }
   change(ctx, { validation: { ...ctx.state.validation, running: null, ...own } })
   if (own === undefined) {
     const isOutdated =
@@ -146,7 +155,9 @@ export function onValidated(ctx: StepContext, event: Extract<NewEvent, { type: '
 function stepsUntil({ setup, replica, validation }: PeerState, version: Version): number | undefined {
   if (setup.isUpper) return undefined
   if (validation.running === version) return validation.steps
-  return replica?.made.find((one) => one.version === version)?.steps ?? (version === 0 ? 0 : undefined)
+  return (
+    replica?.computedVersions.find((one) => one.version === version)?.steps ?? (version === 0 ? 0 : undefined)
+  )
 }
 
 export function lossReport(
@@ -182,8 +193,8 @@ export function reportLatestLoss(ctx: StepContext): void {
   const { setup, replica, validation } = ctx.state
   const { own, measured } = validation
   const isNew = measured !== null && measured.version > (replica?.ledger.validation.last?.version ?? -1)
-  const latest = setup.self.home === undefined ? isNew && measured : own
-  if (latest) toLeader(ctx, { type: 'validated', ...latest })
+  const latest = setup.self.siteDataset === undefined ? isNew && measured : own
+  if (latest) sendToLeader(ctx, { type: 'validated', ...latest })
 }
 
 export function onValidationFailed(ctx: StepContext, version: Version, reason: string): void {

@@ -142,7 +142,10 @@ class EagerInference implements InferenceSession {
       ])
       const piece = { tokens: integers(tokens), places: integers(places), last: integers(last) }
       return {
-        ...text.read(unpack(this.#theta, model.layout), { ...piece, memory: Object.fromEntries(named) }),
+        ...text.forwardWithCache(unpack(this.#theta, model.layout), {
+          ...piece,
+          memory: Object.fromEntries(named),
+        }),
       }
     })
     const names = Object.keys(kept)

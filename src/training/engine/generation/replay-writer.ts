@@ -1,7 +1,7 @@
 // Lets the base write the conversations to replay: it makes up a question, and answers it greedily.
 import { randomStream } from '../../../base/random-stream.js'
 import { idOf } from '../../../base/tokens.js'
-import type { Replayed } from '../../../protocol/inner/packed-row.js'
+import type { ReplaySample } from '../../../protocol/inner/packed-row.js'
 import type { ReplayScript } from '../../../protocol/inner/replay.js'
 import type { Engine } from '../engine.js'
 import { Lanes, laneCount, type Prediction } from './lanes.js'
@@ -18,12 +18,12 @@ const LOGIT_RANGE = 4
  * @param onShare receives the progress before every forward pass; may throw to stop
  * @param isCutShort whether to return at once, with the conversations that are complete
  */
-export function writeReplay(
+export function generateReplay(
   engine: Engine,
   script: ReplayScript,
   onShare: (done: number) => void,
   isCutShort: () => boolean = () => false,
-): Promise<Replayed[]> {
+): Promise<ReplaySample[]> {
   const { count, start, length, seed, chat } = script
   const known = new Set(chat?.questions.flatMap(pairsIn))
   const openings = openingsOf(chat?.questions ?? [])
@@ -129,7 +129,7 @@ class Draft {
     return undefined
   }
 
-  finished(): Replayed {
+  finished(): ReplaySample {
     return {
       tokens: Int32Array.from(this.#tokens),
       means: Float32Array.from(this.#means.flatMap((one) => [...one])),

@@ -91,7 +91,7 @@ function predictionsOf(model: Model): tf.Tensor {
     ...Array.from({ length: TOKENS }, (_, key) => (key <= query ? query - key : context)),
   ])
   const empty = Object.entries(memory).map(([name, [heads, , size]]) => [name, tf.zeros([heads, 1, size])])
-  const { logits } = model.base!.read({
+  const { logits } = model.base!.forwardWithCache({
     // Frequent tokens have low ids.
     tokens: integers(() => model.vocabulary * uniform() ** 3),
     places: integers((i) => i % context),

@@ -2,7 +2,7 @@
 import type { Int8Range } from '../../../protocol/inner/packed-row.js'
 import { compileInPlace, loadRuntime, onCpu, tensorFor } from '../onnx/runtime.js'
 import { sizeOf } from '../trace/graph.js'
-import { widenedTensor } from '../trace/stored.js'
+import { dequantizedTensor } from '../trace/stored.js'
 import type { Int8Layer, Int8Matrix } from './layout.js'
 import { graphOf } from './run-once.js'
 import { COLUMNS, ROW, stripKernels } from './strip-kernels.js'
@@ -45,7 +45,7 @@ export async function openQuantizer(
   return {
     load: async (path, source, mean) => {
       const graph = graphOf((record) => {
-        const wide = widenedTensor(record, path, source)
+        const wide = dequantizedTensor(record, path, source)
         const row = mean && record.graph.constant(mean, { type: 'float32', shape: [mean.length] })
         return { weights: row ? record.binary('Sub', wide, row) : wide }
       })

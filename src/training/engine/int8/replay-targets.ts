@@ -1,13 +1,13 @@
 // Replay holds a model to the predictions of its base. If those were computed with other rounding than the steps use,
 // the adapters would learn the difference. So a peer computes them again for conversations from such a machine.
 import { idOf } from '../../../base/tokens.js'
-import type { Replayed } from '../../../protocol/inner/packed-row.js'
+import type { ReplaySample } from '../../../protocol/inner/packed-row.js'
 import type { ReplayScript } from '../../../protocol/inner/replay.js'
 import type { Engine } from '../engine.js'
 import { Lanes, laneCount } from '../generation/lanes.js'
 
 /** Marks conversations whose targets this engine has computed. */
-export const computedOn = ({ int8 }: Engine, replayed: readonly Replayed[]): Replayed[] =>
+export const computedOn = ({ int8 }: Engine, replayed: readonly ReplaySample[]): ReplaySample[] =>
   replayed.map(({ tokens, means }) => ({ tokens, means, ...(int8 && { int8 }) }))
 
 /**
@@ -17,9 +17,9 @@ export const computedOn = ({ int8 }: Engine, replayed: readonly Replayed[]): Rep
 export async function withOwnTargets(
   engine: Engine,
   { start, length, count }: ReplayScript,
-  replayed: readonly Replayed[],
+  replayed: readonly ReplaySample[],
   onShare: (done: number) => void,
-): Promise<readonly Replayed[]> {
+): Promise<readonly ReplaySample[]> {
   const own = replayed.filter(({ int8 }) => int8 === engine.int8)
   const wanted = own.length === 0 ? replayed.length : Math.max(0, count - own.length)
   const others = replayed.filter(({ int8 }) => int8 !== engine.int8).slice(0, wanted)

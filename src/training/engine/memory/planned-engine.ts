@@ -1,6 +1,6 @@
 // Fits an engine's training into the available memory, and falls back to a smaller plan if it still runs out.
 import { sum } from '../../../base/statistics.js'
-import type { Beside, MemoryPlan, TrainerSetup } from '../../../protocol/ports/trainer.js'
+import type { MemoryOverhead, MemoryPlan, TrainerSetup } from '../../../protocol/ports/trainer.js'
 import type { Architecture } from '../../model/architecture.js'
 import type { Model } from '../../model/model.js'
 import type { Engine, Footprint } from '../engine.js'
@@ -17,7 +17,7 @@ interface Needs
   > {
   readonly model: Architecture & Pick<Model, 'base'>
   readonly batch: number
-  readonly beside?: Beside & { readonly validation?: number }
+  readonly beside?: MemoryOverhead & { readonly validation?: number }
 }
 
 /** If no plan fits, the engine throws when training is requested. */

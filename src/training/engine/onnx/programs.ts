@@ -158,7 +158,7 @@ export function traceReading(model: Model, rows: number): Promise<Graph> {
   }
   return trace(inputs, (tensors) => {
     const { tokens, places, last } = tensors as Record<string, tf.Tensor1D>
-    const { logits, kept } = text.read(tensors, { tokens, places, last, memory: tensors })
+    const { logits, kept } = text.forwardWithCache(tensors, { tokens, places, last, memory: tensors })
     return { logits, ...keptOutputs(kept) }
   })
 }
@@ -185,7 +185,7 @@ export function traceBaseReading(
   return trace(inputs, (tensors) => {
     const { tokens, places } = tensors as Record<string, tf.Tensor1D>
     const [last, distances] = [tf.range(0, lanes, 1, 'int32'), tensors.distances as tf.Tensor2D]
-    const { kept, ...predicted } = base.read({ tokens, places, last, distances, memory: tensors })
+    const { kept, ...predicted } = base.forwardWithCache({ tokens, places, last, distances, memory: tensors })
     return { ...predicted, ...keptOutputs(kept) }
   })
 }

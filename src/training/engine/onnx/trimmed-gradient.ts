@@ -1,7 +1,7 @@
 // The gradient of adapters as one program that skips the padding of packed rows, so a step costs what its tokens cost.
 // A program for each length would take a second to compile, and keep memory of its own.
 
-import { type RowSize, usedIn } from '../../../protocol/inner/packed-row.js'
+import { maxRowUse, type RowSize } from '../../../protocol/inner/packed-row.js'
 import { familyOf } from '../../model/families/families.js'
 import type { Model } from '../../model/model.js'
 import { LONGEST_KEPT, QUERY_BLOCKS } from '../../model/operations/attention.js'
@@ -66,7 +66,7 @@ export async function traceTrimmedGradient(
   return {
     graph: resizable(await record(0), await record(1)),
     sizesFor: (tokens) => {
-      const used = usedIn(tokens, size)
+      const used = maxRowUse(tokens, size)
       return productsOf(withHeadRows(kinds.map((kind) => Math.max(1, Math.ceil(used[kind] / blocks[kind])))))
     },
   }

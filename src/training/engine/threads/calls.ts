@@ -2,7 +2,7 @@
 
 import type { TokenArray } from '../../../base/tokens.js'
 import type { FilePlace } from '../../../base/vectors.js'
-import type { Replayed } from '../../../protocol/inner/packed-row.js'
+import type { ReplaySample } from '../../../protocol/inner/packed-row.js'
 import type {
   EngineInfo,
   Evaluation,
@@ -45,7 +45,7 @@ export interface TrainingService extends Pick<LocalTrainer, 'initial' | 'calibra
   /** Of the first engine. */
   info(): EngineInfo
   train(round: Omit<Round, 'theta'> & { readonly theta: Passed }, id: number): Promise<ReturnedRound>
-  prepareReplay(id: number, given?: readonly Replayed[]): Promise<readonly Replayed[]>
+  prepareReplay(id: number, given?: readonly ReplaySample[]): Promise<readonly ReplaySample[]>
   restore(inner: InnerOf<Passed>): Promise<void>
   /** Nested, so that its arrays are not handed over. */
   inner(): Pick<ReturnedRound, 'inner'>

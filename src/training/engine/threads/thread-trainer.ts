@@ -7,7 +7,7 @@ import { deserializeError, type SerializedError } from '../../../base/serialized
 import type { TokenArray } from '../../../base/tokens.js'
 import { UserError } from '../../../base/user-error.js'
 import { copyOf, isHandle, type Vector, whileKept } from '../../../base/vectors.js'
-import type { Replayed } from '../../../protocol/inner/packed-row.js'
+import type { ReplaySample } from '../../../protocol/inner/packed-row.js'
 import {
   type EngineInfo,
   type Evaluation,
@@ -92,7 +92,10 @@ class ThreadTrainer implements Trainer {
     ])
   }
 
-  prepareReplay(onShare: (done: number) => void, given?: readonly Replayed[]): Promise<readonly Replayed[]> {
+  prepareReplay(
+    onShare: (done: number) => void,
+    given?: readonly ReplaySample[],
+  ): Promise<readonly ReplaySample[]> {
     const id = ++this.#rounds
     return this.#thread.callInTurn('prepareReplay', async () => [id, given], onShare)
   }

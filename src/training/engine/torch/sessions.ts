@@ -3,7 +3,7 @@
 import { closeSync, constants, openSync, writeSync } from 'node:fs'
 import { readInto, vectorIn } from '../../../base/node/file-vector.js'
 import type { FilePlace, WritableHandle } from '../../../base/vectors.js'
-import { replayedIn, rowsOfBatch } from '../../../protocol/inner/packed-row.js'
+import { countReplayTargets, rowsOfBatch } from '../../../protocol/inner/packed-row.js'
 import type { BatchSettings } from '../../../protocol/inner/round-plan.js'
 import type { InnerState } from '../../../protocol/ports/trainer.js'
 import { bytesUnder } from '../../../protocol/vectors/vector.js'
@@ -61,7 +61,7 @@ export async function sessionsOf(
 function partsToSend(batch: Int32Array, { packed, rowLength }: Architecture): Int32Array[] {
   if (packed?.replay === undefined) return [batch]
   const rows = rowsOfBatch(batch, rowLength)
-  const used = Math.max(...rows.map((row) => replayedIn(row, packed)))
+  const used = Math.max(...rows.map((row) => countReplayTargets(row, packed)))
   const unused = (packed.replay.targets - used) * packed.replay.width
   const end = rowLength - 2 * packed.targets
   return rows.flatMap((row) => [row.subarray(0, end - unused), row.subarray(end)])

@@ -16,12 +16,12 @@ const types: Readonly<Record<StoredTensor['bits'], ElementType>> = {
 export const storedTensors: Readonly<Record<string, KernelRecorder>> = {
   Stored: (record, { ids }, attrs) => {
     const { path, ...tensor } = attrs as unknown as StoredTensor & { path: string }
-    return widenedTensor(record, path, tensor, ids)
+    return dequantizedTensor(record, path, tensor, ids)
   },
 }
 
 /** @param ids the rows to take; all by default */
-export function widenedTensor(record: Recording, path: string, tensor: StoredTensor, ids?: Value): Value {
+export function dequantizedTensor(record: Recording, path: string, tensor: StoredTensor, ids?: Value): Value {
   const { shape, bits, offset } = tensor
   const widened = (x: Value) =>
     x.type === 'float32' ? x : record.one('Cast', [x], x.shape, { to: onnxType.float32 }, 'float32')

@@ -38,9 +38,9 @@ export function adapted(
   /** @param p null for the base alone */
   const weights = (p: Parameters | null): Weights =>
     Object.fromEntries([...partsOf].map(([name, parts]) => [name, weightOf(p, name, parts)]))
-  const read: Base['read'] = (piece) => {
+  const forwardWithCache: Base['forwardWithCache'] = (piece) => {
     const frozen = weights(null)
-    const { logits, kept } = text.read(frozen, piece)
+    const { logits, kept } = text.forwardWithCache(frozen, piece)
     const means = meanEmbedding(tf.reshape(logits, [-1, whole.vocabulary]), headOf(frozen) as FrozenMatrix)
     return { logits, kept, means }
   }
@@ -53,12 +53,12 @@ export function adapted(
   return {
     ...whole,
     ...loraArchitecture(whole, decoder, adapter),
-    base: { path, adapter, tensors, bytes: baseBytes(tensors), read, onGpu, computedBy },
+    base: { path, adapter, tensors, bytes: baseBytes(tensors), forwardWithCache, onGpu, computedBy },
     // No gradients of the frozen weights.
     operations: (whole.operations * 2) / 3,
     loss: (p, rows, trim) => whole.loss(weights(p), rows, trim),
     evaluate: (p, rows) => whole.evaluate(weights(p), rows),
     shallow: () => adapted(whole.shallow(), { adapter, base: path }, tensors),
-    text: { ...text, read: (p, piece) => text.read(weights(p), piece) },
+    text: { ...text, forwardWithCache: (p, piece) => text.forwardWithCache(weights(p), piece) },
   }
 }

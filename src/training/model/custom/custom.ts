@@ -63,14 +63,15 @@ export function customModel(config: ModelConfig, module: CustomModule): Model {
       // It is not known which intermediate results could be kept, so that the whole text is read again for
       // every token.
       memory: { text: [1, T, 1] },
-      read: (p, piece) => read(piece, T, (tokens_1T) => tf.reshape(logitsOf(p, tokens_1T, null), [T, V])),
+      forwardWithCache: (p, piece) =>
+        forwardWithCache(piece, T, (tokens_1T) => tf.reshape(logitsOf(p, tokens_1T, null), [T, V])),
     },
   }
   return model
 }
 
 /** Inserts the new tokens at their positions. Those that do not count have positions, too. */
-function read(
+function forwardWithCache(
   { tokens, places, last, memory }: TextPiece,
   T: number,
   logitsOf: (tokens_1T: tf.Tensor2D) => tf.Tensor,

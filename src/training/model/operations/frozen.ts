@@ -24,7 +24,7 @@ export interface FrozenLayer {
 }
 
 /** Values that are widened at a time. Every part adds operators, and a model has many layers but only one table. */
-export const widenedAtOnce = { table: 2 ** 21, layer: 2 ** 23 }
+export const dequantizedAtOnce = { table: 2 ** 21, layer: 2 ** 23 }
 const MAX_TABLE_PARTS = 48
 
 /** Takes the place of one of a decoder's matrices: layers that stand side by side, or a table [V, D]. */
@@ -77,12 +77,12 @@ export class FrozenMatrix {
   }
 
   protected layerParts(weight: StoredTensor): readonly StoredTensor[] {
-    return rowParts(weight, widenedAtOnce.layer)
+    return rowParts(weight, dequantizedAtOnce.layer)
   }
 
   protected get tableParts(): readonly StoredTensor[] {
     const [V, D] = this.shape
-    return rowParts(this.layers[0].weight, Math.max(widenedAtOnce.table, (V * D) / MAX_TABLE_PARTS))
+    return rowParts(this.layers[0].weight, Math.max(dequantizedAtOnce.table, (V * D) / MAX_TABLE_PARTS))
   }
 
   /** x W or x W^T, for the matrix W that these rows make up. */

@@ -55,5 +55,5 @@ export function rotate(x_TGk: tf.Tensor3D, { cos, sin }: Angles): tf.Tensor3D {
   ])
 }
 
-const rotated = (x: tf.Tensor3D, turns: Angles): tf.Tensor3D =>
-  (runKernel('Rotation', { x, ...turns })?.[0] as tf.Tensor3D | undefined) ?? plainRotate(x, turns)
+const rotated = (x: tf.Tensor3D, rotation: Angles): tf.Tensor3D =>
+  (runKernel('Rotation', { x, ...rotation })?.[0] as tf.Tensor3D | undefined) ?? plainRotate(x, rotation)

@@ -9,7 +9,6 @@ import { Ask } from './ask.js'
 import { ClusterRows } from './clusters.js'
 import type { Feed } from './feed.js'
 import { Head } from './head.js'
-import { Homes } from './homes.js'
 import { Invite } from './invite.js'
 import { Digests, Lines } from './lines.js'
 import { Machines } from './machines.js'
@@ -19,6 +18,7 @@ import { Clusters, Peers } from './peers.js'
 import { Plots } from './plots.js'
 import { Sample } from './sample.js'
 import { Scroll } from './scroll.js'
+import { Sites } from './sites.js'
 import { Timeline } from './timeline.js'
 import { Topology } from './topology.js'
 import { Traffic } from './traffic.js'
@@ -66,7 +66,7 @@ export function App({ feed }: { readonly feed: Feed }) {
         )}
         {homes !== null && (
           <Part title="Sites">
-            <Homes table={homes} />
+            <Sites table={homes} />
           </Part>
         )}
         {byCluster.length > 1 && (

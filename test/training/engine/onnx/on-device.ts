@@ -8,7 +8,7 @@ import { innerSchema } from '../../../../src/protocol/swarmfile/inner-schema.js'
 import type { MakeEngine } from '../../../../src/training/engine/checks/self-check.js'
 import type { Engine } from '../../../../src/training/engine/engine.js'
 import { freshInner } from '../../../../src/training/engine/engine.js'
-import { writeReplay } from '../../../../src/training/engine/generation/replay-writer.js'
+import { generateReplay } from '../../../../src/training/engine/generation/replay-writer.js'
 import { hostEngine } from '../../../../src/training/engine/onnx/host-engine.js'
 import { loadRuntime } from '../../../../src/training/engine/onnx/runtime.js'
 import { gpt } from '../../../../src/training/model/gpt.js'
@@ -84,7 +84,7 @@ export async function useEverything(make: MakeEngine, { model, theta, batch }: A
     Promise.all([
       inference.evaluate(batch),
       inference.nextLogits([3, 1]),
-      writeReplay(engine, script, () => {}),
+      generateReplay(engine, script, () => {}),
     ]),
   )
   inference.dispose()

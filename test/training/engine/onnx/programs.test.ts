@@ -139,7 +139,7 @@ describe('A traced program', () => {
 
   for (const rows of [1, 4])
     it(`reads ${rows} more tokens of a text with the memory of earlier ones`, async () => {
-      const { memory, read } = textOf(model)
+      const { memory, forwardWithCache } = textOf(model)
       const past = Object.entries(memory).map(([name, shape], i) => [name, floats([...shape], i + 1)])
       const piece = {
         tokens: integers([rows], [3, 1, 4, 1].slice(0, rows)),
@@ -148,7 +148,7 @@ describe('A traced program', () => {
       const feeds = { ...leaves, ...Object.fromEntries(past), ...piece, last: integers([1], [rows - 1]) }
       await assertEqual(traceReading(model, rows), feeds, (given) => {
         const { tokens, places, last } = given as Record<string, tf.Tensor1D>
-        const { logits, kept } = read(given as Parameters, {
+        const { logits, kept } = forwardWithCache(given as Parameters, {
           tokens,
           places,
           last,

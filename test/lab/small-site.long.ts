@@ -54,8 +54,8 @@ describe('The only fact of a small home', () => {
       cluster: 'one',
       corpus: chats(`${name}.jsonl`, known, name === 'large' ? daysOfLarge : 60),
     }))
-    const homes = ['run.data.at=home', 'run.startPeers=2', `peers=${JSON.stringify(peers)}`]
-    const records = await train(folder, `run.warmStart=${at('base')}`, 'run.adapter={}', ...homes, ...set)
+    const federated = ['run.data.at=home', 'run.startPeers=2', `peers=${JSON.stringify(peers)}`]
+    const records = await train(folder, `run.warmStart=${at('base')}`, 'run.adapter={}', ...federated, ...set)
     const ask = async (bird: string) =>
       (
         await place.run('sample', folder, '--chat', `Day 3, where is ${bird}`, '--temperature', '0')

@@ -4,7 +4,7 @@ import { sum } from '../../../src/base/statistics.js'
 import type { SimulationOptions } from '../../../src/lab/simulator/options.js'
 import type { Device } from '../../../src/lab/simulator/peer.js'
 import { SimulatedSwarm } from '../../../src/lab/simulator/swarm.js'
-import { toyFigures, toyHome } from '../../../src/lab/simulator/toy-trainer.js'
+import { toyFigures, toySite } from '../../../src/lab/simulator/toy-trainer.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 
 interface Setting extends Partial<Omit<SimulationOptions, 'run'>> {
@@ -18,7 +18,7 @@ interface Setting extends Partial<Omit<SimulationOptions, 'run'>> {
 const names = ['anser', 'branta', 'cygnus']
 
 /** A federated run in which the smallest dataset is on the fastest machine. */
-function homes({ run: own, data, sizes = [100, 70, 30], changes = {}, ...options }: Setting = {}) {
+function sites({ run: own, data, sizes = [100, 70, 30], changes = {}, ...options }: Setting = {}) {
   const run = runSchema.parse({
     ...{ recipe: 'auto', given: ['inner.learningRate'], startPeers: 3, stop: { epochs: 4 }, ...own },
     inner: { learningRate: 0.01, warmupSteps: 0 },
@@ -26,7 +26,7 @@ function homes({ run: own, data, sizes = [100, 70, 30], changes = {}, ...options
   })
   const devices = sizes.map((size, at): Device => {
     const secondsPerStep = 0.05 / [1, 2, 5][at]
-    const device = { name: names[at], cluster: 'one', secondsPerStep, home: toyHome(run, at, size) }
+    const device = { name: names[at], cluster: 'one', secondsPerStep, siteData: toySite(run, at, size) }
     return { ...device, ...changes[device.name]?.(device) }
   })
   return new SimulatedSwarm({ run, devices, figures: { ...toyFigures(run), examples: 40 }, ...options })
@@ -38,7 +38,7 @@ function tableOf(swarm: SimulatedSwarm, peer = 'anser') {
   return { ...table, homes: table.homes.toSorted((a, b) => a.name.localeCompare(b.name)) }
 }
 const column = (swarm: SimulatedSwarm, key: 'share' | 'passes') =>
-  tableOf(swarm).homes.map((home) => home[key])
+  tableOf(swarm).homes.map((site) => site[key])
 const warnings = (swarm: SimulatedSwarm, pattern: RegExp) =>
   swarm.of('warning').filter(({ message }) => pattern.test(message))
 const outcomes = (swarm: SimulatedSwarm) => [...swarm.peers.values()].map(({ outcome }) => outcome)
@@ -54,7 +54,7 @@ function assertNear(values: readonly number[], expected: readonly number[], tole
 
 describe('The shares of sites', () => {
   it('are proportional to their dataset sizes, whatever their speeds', async () => {
-    const swarm = await homes().startAll().run()
+    const swarm = await sites().startAll().run()
     assertNear(column(swarm, 'share'), [0.5, 0.35, 0.15], 0.01)
     assertNear(column(swarm, 'passes'), [4, 4, 4], 0.1)
     assert.deepEqual(outcomes(swarm), finished)
@@ -62,7 +62,7 @@ describe('The shares of sites', () => {
   })
 
   it('are proportional to their dataset sizes also in a run with a time limit', async () => {
-    const swarm = await homes({ run: { stop: { minutes: 0.3 } } })
+    const swarm = await sites({ run: { stop: { minutes: 0.3 } } })
       .startAll()
       .run()
     assertNear(column(swarm, 'share'), [0.5, 0.35, 0.15], 0.02)
@@ -70,25 +70,25 @@ describe('The shares of sites', () => {
 
   it('are equal with shares: equal, unless a small dataset would get far too many epochs', async () => {
     const data = { shares: 'equal' }
-    assertNear(column(await homes({ data }).startAll().run(), 'share'), [0.33, 0.33, 0.33], 0.01)
-    const [, , passes] = column(
-      await homes({ data, sizes: [100, 100, 3] })
+    assertNear(column(await sites({ data }).startAll().run(), 'share'), [0.33, 0.33, 0.33], 0.01)
+    const [, , epochs] = column(
+      await sites({ data, sizes: [100, 100, 3] })
         .startAll()
         .run(),
       'passes',
     )
-    assertNear([passes], [4 * 4], 1)
+    assertNear([epochs], [4 * 4], 1)
   })
 
   it('follow the speeds under plain DyLU', async () => {
-    const swarm = await homes({ data: { shares: 'speed' } })
+    const swarm = await sites({ data: { shares: 'speed' } })
       .startAll()
       .run()
     assertNear(column(swarm, 'share'), [0.125, 0.25, 0.625], 0.03)
   })
 
   it('let a site with a tiny dataset skip rounds rather than train on fewer than run.data.leastTokens', async () => {
-    const swarm = await homes({ sizes: [400, 400, 8], data: { leastTokens: 2_000 } })
+    const swarm = await sites({ sizes: [400, 400, 8], data: { leastTokens: 2_000 } })
       .startAll()
       .run()
     const rounds = (name: string) => swarm.of('applied').filter(({ worker }) => worker === name)
@@ -99,14 +99,14 @@ describe('The shares of sites', () => {
 
   it('give the largest and slowest site a much lower loss by size than by speed', async () => {
     const lossOfLargest = async (shares: string) =>
-      tableOf(await homes({ data: { shares } }).startAll().run()).homes[0].loss ?? Number.NaN
+      tableOf(await sites({ data: { shares } }).startAll().run()).homes[0].loss ?? Number.NaN
     assert.ok((await lossOfLargest('size')) < 0.5 * (await lossOfLargest('speed')))
   })
 })
 
 describe('A site that is away', () => {
   async function asleep() {
-    const swarm = homes().startAll()
+    const swarm = sites().startAll()
     await swarm.run(2_000)
     swarm.pause('cygnus')
     return swarm.run(60_000)
@@ -129,20 +129,22 @@ describe('A site that is away', () => {
   })
 
   it('is not waited for if it has left', async () => {
-    const swarm = homes().startAll()
+    const swarm = sites().startAll()
     await swarm.run(2_000)
     swarm.stop('cygnus')
     assert.deepEqual(outcomes(await swarm.run()), ['finished', 'finished', 'stopped'])
   })
 
   it('restarts its epochs if its dataset has changed, but at most doubles the epochs of the others', async () => {
-    const swarm = homes().startAll()
+    const swarm = sites().startAll()
     const { device } = swarm.peer('cygnus')
     for (let revision = 1; revision <= 4; revision++) {
       await swarm.runUntil(
         () => (swarm.invariants.ledger.members.get(swarm.peer('cygnus').id)?.home?.steps ?? 0) > 100,
       )
-      Object.assign(device, { home: { ...device.home, text: { ...device.home?.text, revision } } })
+      Object.assign(device, {
+        siteData: { ...device.siteData, text: { ...device.siteData?.text, revision } },
+      })
       swarm.start('cygnus')
       await swarm.run(swarm.clock.now + 500)
     }
@@ -151,7 +153,7 @@ describe('A site that is away', () => {
   })
 
   it('keeps the run from beginning, however long it takes', async () => {
-    const swarm = homes()
+    const swarm = sites()
     for (const name of names.slice(0, 2)) swarm.start(name)
     await swarm.run(40_000)
     assert.deepEqual([tableOf(swarm).awaited, swarm.of('assigned').length], [1, 0])
@@ -162,18 +164,20 @@ describe('A site that is away', () => {
 
 describe('The validation of a federated run', () => {
   it("reports each site's final loss to every member, and their mean weighted by shares as the run's loss", async () => {
-    const swarm = await homes({ changes: { cygnus: () => ({ role: 'worker' }) } })
+    const swarm = await sites({ changes: { cygnus: () => ({ role: 'worker' }) } })
       .startAll()
       .run()
     const [{ versions, loss }] = swarm.of('run-finished')
     const theta = swarm.peer('anser').held(versions)?.outer.theta ?? assert.fail('it is gone')
-    const tasks = [...swarm.peers.values()].map(({ device }) => device.home?.task ?? assert.fail('no home'))
+    const tasks = [...swarm.peers.values()].map(
+      ({ device }) => device.siteData?.task ?? assert.fail('no home'),
+    )
     const lossesOf = (model: Float32Array) =>
       Promise.all(tasks.map(async (task) => (await task.evaluate(model)).loss))
     const [before, now] = [await lossesOf(swarm.task.initial()), await lossesOf(theta)]
     for (const name of names)
       assert.deepEqual(
-        tableOf(swarm, name).homes.map((home) => [home.before, home.loss]),
+        tableOf(swarm, name).homes.map((site) => [site.before, site.loss]),
         now.map((own, i) => [before[i], own]),
       )
     assertNear([loss ?? Number.NaN], [sum(now.map((own, i) => own * [0.5, 0.35, 0.15][i]))], 1e-9)
@@ -181,16 +185,16 @@ describe('The validation of a federated run', () => {
   })
 
   it("continues while a site is slow to validate, and keeps that site's first loss", async () => {
-    const swarm = await homes({ changes: { cygnus: () => ({ validationMs: 12_000 }) } })
+    const swarm = await sites({ changes: { cygnus: () => ({ validationMs: 12_000 }) } })
       .startAll()
       .run()
-    const first = await swarm.peer('cygnus').device.home?.task.evaluate(swarm.task.initial())
+    const first = await swarm.peer('cygnus').device.siteData?.task.evaluate(swarm.task.initial())
     assert.equal(tableOf(swarm).homes[2].before, first?.loss)
     assert.ok(swarm.of('validated').length >= 8, `${swarm.of('validated').length} validations`)
   })
 
   it('chooses the best version only among those that a late site has validated too', async () => {
-    const swarm = homes({ run: { startPeers: 1 }, sizes: [100, 100] })
+    const swarm = sites({ run: { startPeers: 1 }, sizes: [100, 100] })
     swarm.start('anser')
     await swarm.run(15_000)
     const alone = swarm.invariants.ledger.validation.best ?? assert.fail('there is no best')
@@ -202,9 +206,11 @@ describe('The validation of a federated run', () => {
   })
 
   it('is off without a validation set, also for the merge of a site that trained without a leader', async () => {
-    const swarm = homes({ run: { apart: 'train' }, data: { heldOut: 0 } })
+    const swarm = sites({ run: { apart: 'train' }, data: { heldOut: 0 } })
     for (const { device } of swarm.peers.values())
-      Object.assign(device.home?.task ?? {}, { evaluate: () => assert.fail('there is nothing to evaluate') })
+      Object.assign(device.siteData?.task ?? {}, {
+        evaluate: () => assert.fail('there is nothing to evaluate'),
+      })
     await swarm.startAll().run(2_000)
     swarm.cut('cygnus')
     await swarm.run(40_000)
@@ -215,8 +221,10 @@ describe('The validation of a federated run', () => {
   })
 
   it('warns only the affected site, once, if the model has become worse on its data', async () => {
-    const content = ({ home }: Device) => ({ home: home && { ...home, text: { ...home.text, baseLoss: 0 } } })
-    const swarm = await homes({ changes: { cygnus: content } })
+    const content = ({ siteData }: Device) => ({
+      siteData: siteData && { ...siteData, text: { ...siteData.text, baseLoss: 0 } },
+    })
+    const swarm = await sites({ changes: { cygnus: content } })
       .startAll()
       .run()
     assert.deepEqual(
@@ -228,7 +236,7 @@ describe('The validation of a federated run', () => {
 
 describe('A federated run with faults', () => {
   it('keeps its shares and losses when the leader is lost', async () => {
-    const swarm = homes().startAll()
+    const swarm = sites().startAll()
     await swarm.run(8_000)
     swarm.crash('anser')
     await swarm.run(22_000)
@@ -238,14 +246,14 @@ describe('A federated run with faults', () => {
     const [returned, ...others] = column(swarm, 'passes')
     assertNear([returned], [4], 0.1)
     assert.ok(
-      others.every((passes) => passes > 4 && passes < 6),
+      others.every((epochs) => epochs > 4 && epochs < 6),
       String(others),
     )
     assert.deepEqual(outcomes(swarm), finished)
   })
 
   it('limits the steps that a site takes without a leader, merges them by average, and credits that site', async () => {
-    const swarm = homes({ run: { apart: 'train' } }).startAll()
+    const swarm = sites({ run: { apart: 'train' } }).startAll()
     await swarm.run(2_000)
     swarm.cut('cygnus')
     await swarm.run(40_000)
@@ -258,7 +266,7 @@ describe('A federated run with faults', () => {
   })
 
   it('does not wait for a revoked site', async () => {
-    const swarm = homes().startAll()
+    const swarm = sites().startAll()
     await swarm.run(2_000)
     swarm.handle(swarm.peer('anser'), {
       type: 'shut-out-requested',
@@ -270,22 +278,22 @@ describe('A federated run with faults', () => {
   })
 
   it("accepts a site's updates at 100 times the norm of the others, but refuses implausibly large ones", async () => {
-    const calm = ({ home }: Device): Partial<Device> => {
-      const { task, text } = home ?? assert.fail('no home')
+    const calm = ({ siteData }: Device): Partial<Device> => {
+      const { task, text } = siteData ?? assert.fail('no home')
       const train: typeof task.train = async (...round) => {
         const trained = await task.train(...round)
         return { ...trained, gradient: trained.gradient.map((value) => value / 100) }
       }
-      return { home: { text, task: Object.assign(Object.create(task), { train }) } }
+      return { siteData: { text, task: Object.assign(Object.create(task), { train }) } }
     }
     const changes = { anser: calm, branta: calm }
-    assert.deepEqual((await homes({ changes }).startAll().run()).of('refused'), [])
-    const broken = homes({ changes, sabotage: (peer) => (peer === 'cygnus' ? 'too-large' : null) })
+    assert.deepEqual((await sites({ changes }).startAll().run()).of('refused'), [])
+    const broken = sites({ changes, sabotage: (peer) => (peer === 'cygnus' ? 'too-large' : null) })
     assert.match((await broken.startAll().run(3_000)).of('refused')[0].reason, /moves the parameters/)
   })
 
   it("does not send a site's error messages to other peers", async () => {
-    const swarm = homes({ sabotage: (peer) => (peer === 'cygnus' ? 'engine-fails' : null) })
+    const swarm = sites({ sabotage: (peer) => (peer === 'cygnus' ? 'engine-fails' : null) })
     await swarm.startAll().run()
     const quoting = swarm.reports.filter((report) => JSON.stringify(report).includes('the engine failed'))
     assert.deepEqual(new Set(quoting.map(({ peer }) => peer)), new Set(['cygnus']))
@@ -294,7 +302,7 @@ describe('A federated run with faults', () => {
 
   it('turns away a peer without a dataset, unless it is a holder', async () => {
     const joining = async (role: Device['role']) =>
-      homes({ run: { startPeers: 2 }, changes: { cygnus: () => ({ home: undefined, role }) } })
+      sites({ run: { startPeers: 2 }, changes: { cygnus: () => ({ siteData: undefined, role }) } })
         .startAll()
         .run()
     assert.equal(outcomes(await joining('replica'))[2], 'turned-away')
@@ -304,7 +312,7 @@ describe('A federated run with faults', () => {
 
 describe('A paused site', () => {
   it('does not hold up the others, is awaited at the end, and makes up for its steps', async () => {
-    const swarm = await homes().startAll().run(3_000)
+    const swarm = await sites().startAll().run(3_000)
     swarm.handle(swarm.peer('anser'), { type: 'pause-requested', paused: true })
     await swarm.run(120_000)
     assert.deepEqual(tableOf(swarm).awaited, ['anser'])

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { CorpusCopy } from '../../../src/peer/dataset/fetched-corpus.js'
-import { declared, loadOwnText, withoutText } from '../../../src/peer/dataset/home-text.js'
+import { declared, loadOwnText, withoutText } from '../../../src/peer/dataset/site-dataset.js'
 import { portableRun } from '../../../src/peer/join/founding.js'
 import { whyNoBrowser } from '../../../src/peer/join/startup-tickets.js'
 import { runFigures } from '../../../src/peer/setup.js'

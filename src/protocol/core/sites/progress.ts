@@ -5,43 +5,43 @@
 
 import { indexOf, type PeerId } from '../../../base/ids.js'
 import { sum } from '../../../base/statistics.js'
-import type { Pass } from '../../recipe/epochs.js'
+import type { EpochPlan } from '../../recipe/epochs.js'
 import { pacingOf } from '../../recipe/pacing.js'
 import {
   divideSteps,
-  levelOf,
-  owes,
+  hasQuotaLeft,
   type Quota,
   quotasOf,
   sharesOfLargest,
-  stepsOfHome,
+  slowestProgress,
+  stepsOfSite,
 } from '../../recipe/site-shares.js'
 import { isPrivate } from '../../swarmfile/private.js'
-import { failuresInARow } from '../deadlines.js'
+import { maxConsecutiveFailures } from '../deadlines.js'
 import { speedOf } from '../leading/round-times.js'
 import {
-  type HomeMember,
   keepsFailing,
   type LedgerState,
   type Member,
   memberList,
+  type SiteMember,
   siteOf,
 } from '../ledger/ledger.js'
 import type { PeerSetup, PeerState } from '../state.js'
 
 /** The machines that share a private dataset. The site counts as present while `machines` is not empty. */
 export interface Site
-  extends Pick<HomeMember, 'id' | 'name' | 'home' | 'present' | 'left' | 'failures' | 'steps'> {
+  extends Pick<SiteMember, 'id' | 'name' | 'home' | 'present' | 'left' | 'failures' | 'steps'> {
   /** The machines that can train: they are present, are not paused and have the site's current dataset. */
-  readonly machines: readonly HomeMember[]
+  readonly machines: readonly SiteMember[]
   /** The machines that are present, but still have an earlier dataset. They get no rounds. */
-  readonly outdated: readonly HomeMember[]
+  readonly outdated: readonly SiteMember[]
 }
 
 /** All sites of the run, including absent ones. Machines whose certificates were revoked are left out. */
-export function homesIn({ members, revoked }: LedgerState): readonly Site[] {
-  const bySite = new Map<PeerId, HomeMember[]>()
-  const counts = (member: Member): member is HomeMember =>
+export function sitesIn({ members, revoked }: LedgerState): readonly Site[] {
+  const bySite = new Map<PeerId, SiteMember[]>()
+  const counts = (member: Member): member is SiteMember =>
     member.home !== undefined && !(member.id in revoked)
   for (const member of memberList(members).filter(counts))
     bySite.set(siteOf(member), [...(bySite.get(siteOf(member)) ?? []), member])
@@ -64,50 +64,58 @@ export function homesIn({ members, revoked }: LedgerState): readonly Site[] {
 }
 
 export const findSite = (ledger: LedgerState, id: PeerId): Site | undefined =>
-  homesIn(ledger).find((site) => site.id === id)
+  sitesIn(ledger).find((site) => site.id === id)
 
 /** The sites with their quotas and their progress. */
-export interface Standing {
-  readonly homes: readonly (Site & Quota)[]
-  readonly present: Standing['homes']
+export interface SitesProgress {
+  readonly sites: readonly (Site & Quota)[]
+  readonly present: SitesProgress['sites']
   /** The number of epochs that `epochs: auto` stands for. */
   readonly auto: number
   /** The number of epochs after which the run ends; infinite if the stop rule does not count epochs. */
-  readonly passes: number
+  readonly epochs: number
   /** The epochs completed by the present site that is furthest behind; null if no such site has steps left. */
   readonly level: number | null
 }
 
-export function standingOf(ledger: LedgerState, { run, stop }: PeerSetup): Standing {
-  const members = homesIn(ledger)
+export function sitesProgress(ledger: LedgerState, { run, stop }: PeerSetup): SitesProgress {
+  const members = sitesIn(ledger)
   const own = members.map(({ home }) => home)
-  const { quotas, auto, passes } = quotasOf(own, run, ledger.stop ?? stop)
-  const homes = members.map((member, i) => ({ ...member, ...quotas[i] }))
-  const present = homes.filter((home) => home.present)
+  const { quotas, auto, epochs } = quotasOf(own, run, ledger.stop ?? stop)
+  const sites = members.map((member, i) => ({ ...member, ...quotas[i] }))
+  const present = sites.filter((site) => site.present)
   // A site whose rounds keep failing does not set the pace, because it would hold up the others forever.
-  const working = present.filter(({ failures }) => failures < failuresInARow)
-  return { homes, present, auto, passes, level: levelOf(working.length > 0 ? working : present, passes) }
+  const working = present.filter(({ failures }) => failures < maxConsecutiveFailures)
+  return {
+    sites,
+    present,
+    auto,
+    epochs,
+    level: slowestProgress(working.length > 0 ? working : present, epochs),
+  }
 }
 
 /** The sites that fell silent or paused before completing their quota. A run that counts epochs waits for them. */
-export const unreachableSites = ({ homes, passes }: Standing): Standing['homes'] =>
-  Number.isFinite(passes) ? homes.filter((home) => !home.present && !home.left && owes(home, passes)) : []
+export const unreachableSites = ({ sites, epochs }: SitesProgress): SitesProgress['sites'] =>
+  Number.isFinite(epochs)
+    ? sites.filter((site) => !site.present && !site.left && hasQuotaLeft(site, epochs))
+    : []
 
 /**
  * The length of an epoch in a federated run. With quotas, it is adjusted so that the run's step count reaches the epoch
  * limit exactly when the last present site completes its quota.
  */
-export function passOfHomes(ledger: LedgerState, setup: PeerSetup): Pass | undefined {
-  const { present, auto, passes, level } = standingOf(ledger, setup)
+export function epochPlanOfSites(ledger: LedgerState, setup: PeerSetup): EpochPlan | undefined {
+  const { present, auto, epochs, level } = sitesProgress(ledger, setup)
   if (present.length === 0) return undefined
   const steps = sum(present.map(({ size }) => size))
-  if (!Number.isFinite(passes) || pacingOf(setup.run) !== 'quotas') return { steps, auto }
-  const left = level === null ? 0 : Math.ceil((passes - level) * steps)
-  return { steps: (ledger.steps + left - 0.5) / passes, auto }
+  if (!Number.isFinite(epochs) || pacingOf(setup.run) !== 'quotas') return { steps, auto }
+  const left = level === null ? 0 : Math.ceil((epochs - level) * steps)
+  return { steps: (ledger.steps + left - 0.5) / epochs, auto }
 }
 
 /** A machine that its site leaves out gets a trial round at most once in this many rounds. */
-export const retryEvery = 4
+export const minRoundsBetweenTrials = 4
 /** The share of a site's time that trial rounds of its slow machines may add. */
 export const trialShare = 0.04
 
@@ -117,21 +125,21 @@ export const trialShare = 0.04
  * @param localSteps the steps of the site with the largest quota
  * @param idle the machines that can begin a round
  */
-export function stepsOfHomes(
+export function stepsOfSites(
   ledger: LedgerState,
   setup: PeerSetup,
   localSteps: number,
   idle: readonly PeerId[],
 ): ReadonlyMap<PeerId, number> {
-  const { present, passes, level } = standingOf(ledger, setup)
+  const { present, epochs, level } = sitesProgress(ledger, setup)
   if (level === null) return new Map()
   const largest = present[sharesOfLargest(present).indexOf(1)]
   const stride = Math.max(localSteps, largest.leastSteps) / largest.size
-  const round = { level, stride, passes, round: ledger.window }
+  const round = { level, stride, epochs, round: ledger.window }
   return new Map(
     present.flatMap((site) => {
       const available = site.machines.filter(({ id }) => idle.includes(id))
-      const parts = partsWithTrial(ledger, available, stepsOfHome(site, round), site.leastSteps)
+      const parts = partsWithTrial(ledger, available, stepsOfSite(site, round), site.leastSteps)
       return parts.map(({ machine, steps }) => [machine.id, steps] as const)
     }),
   )
@@ -175,7 +183,7 @@ function partsWithTrial(
     const addedRounds = steps / Math.max(speedOf(one) || 1, ...one.speeds) / usualSeconds - 1
     // After a refusal, the backoff between failed rounds already limits the cost.
     const interval = one.refusals > 0 ? 0 : (leftOut.length * addedRounds) / trialShare
-    return idleRounds(ledger, one) >= Math.max(retryEvery, interval)
+    return idleRounds(ledger, one) >= Math.max(minRoundsBetweenTrials, interval)
   }
   const [machine] = leftOut.filter(isDue).sort((a, b) => idleRounds(ledger, b) - idleRounds(ledger, a))
   if (machine === undefined) return usual
@@ -189,11 +197,11 @@ function idleRounds({ window, index }: LedgerState, { settled }: Member): number
 }
 
 /** Tokens in a step, on average over the steps so far; undefined without sites. */
-function tokensPerHomeStep(ledger: LedgerState): number | undefined {
-  const homes = homesIn(ledger)
-  if (homes.length === 0) return undefined
-  const weights = homes.map(({ steps }) => Math.max(1, steps))
-  return sum(homes.map(({ home: { text } }, i) => (weights[i] * text.tokens) / text.passSteps)) / sum(weights)
+function tokensPerSiteStep(ledger: LedgerState): number | undefined {
+  const sites = sitesIn(ledger)
+  if (sites.length === 0) return undefined
+  const weights = sites.map(({ steps }) => Math.max(1, steps))
+  return sum(sites.map(({ home: { text } }, i) => (weights[i] * text.tokens) / text.passSteps)) / sum(weights)
 }
 
 /**
@@ -202,6 +210,7 @@ function tokensPerHomeStep(ledger: LedgerState): number | undefined {
  */
 export function tokensPerStepIn({ setup, lead }: PeerState): number {
   return (
-    (lead !== null && isPrivate(setup.run) ? tokensPerHomeStep(lead.head) : undefined) ?? setup.tokensPerStep
+    (lead !== null && isPrivate(setup.run) ? tokensPerSiteStep(lead.proposed) : undefined) ??
+    setup.tokensPerStep
   )
 }

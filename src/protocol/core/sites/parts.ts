@@ -11,7 +11,7 @@ import { changeWorker, type StepContext } from '../step-context.js'
 /**
  * Accepts a team head whose certificates show that it belongs to this site, and sends it the parts that are waiting.
  */
-export function noteSiteMate(ctx: StepContext, from: PeerId, { through }: BaseReady): void {
+export function acceptTeamHead(ctx: StepContext, from: PeerId, { through }: BaseReady): void {
   if (siteOf({ id: from, through }) !== siteOf(ctx.state.setup.self)) return
   changeWorker(ctx, { headInSite: from })
   for (const { manifest } of unsettled(ctx.state))
@@ -22,7 +22,7 @@ export function noteSiteMate(ctx: StepContext, from: PeerId, { through }: BaseRe
  * Redacts the manifest of a site's average before it leaves the site. Each part's loss and norm are replaced by values
  * that follow from the average and the step counts.
  */
-export function leavingSite({ staysInSite: _, ...manifest }: Manifest): Manifest {
+export function redactSiteManifest({ staysInSite: _, ...manifest }: Manifest): Manifest {
   const { parts, norm } = manifest
   if (parts === undefined) return manifest
   const steps = parts.map((part) => part.steps)

@@ -3,28 +3,28 @@
 
 import { sum } from '../../../base/statistics.js'
 import { pacingOf } from '../../recipe/pacing.js'
-import { neededSteps, usualHomeSteps } from '../../recipe/site-shares.js'
-import { isPrivate, maxHomes } from '../../swarmfile/private.js'
+import { defaultSiteSteps, minStepsOfSmallDataset } from '../../recipe/site-shares.js'
+import { isPrivate, maxSites } from '../../swarmfile/private.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
 import type { LeaderState } from '../leader-state.js'
-import { marginOf } from '../ledger/best.js'
+import { noiseMargin } from '../ledger/best.js'
 import { presentMembers } from '../ledger/ledger.js'
-import type { HomesTable } from '../messages.js'
+import type { SitesTable } from '../messages.js'
 import type { PeerSetup } from '../state.js'
 import { change, changeSites, report, type StepContext, send, warn } from '../step-context.js'
 import { latestLossOf } from '../validation/collecting.js'
-import { type Site, standingOf, unreachableSites } from './standing.js'
+import { type Site, sitesProgress, unreachableSites } from './progress.js'
 
 /** Builds the table. `awaited` is the number of sites that the start waits for, or the names that the end waits for. */
-function sitesTable(lead: LeaderState, setup: PeerSetup): Pick<HomesTable, 'homes' | 'awaited'> {
-  const { head } = lead
-  const standing = standingOf(head, setup)
-  const { homes, present, level } = standing
-  const steps = sum(homes.map(({ home }) => home.steps))
-  const rows = homes.slice(-maxHomes).map((site) => {
+function sitesTable(lead: LeaderState, setup: PeerSetup): Pick<SitesTable, 'homes' | 'awaited'> {
+  const { proposed } = lead
+  const standing = sitesProgress(proposed, setup)
+  const { sites, present, level } = standing
+  const steps = sum(sites.map(({ home }) => home.steps))
+  const rows = sites.slice(-maxSites).map((site) => {
     const { id, name, present: isPresent, home, machines, outdated } = site
     const latest = latestLossOf(lead, site)
-    const twin = homes.slice(0, homes.indexOf(site)).find((other) => mayShareDataset(site, other))
+    const twin = sites.slice(0, sites.indexOf(site)).find((other) => mayShareDataset(site, other))
     return {
       name,
       ...(machines.some((one) => one.id !== id) && { machines: machines.map((one) => one.name) }),
@@ -38,10 +38,10 @@ function sitesTable(lead: LeaderState, setup: PeerSetup): Pick<HomesTable, 'home
       loss: latest?.loss ?? home.loss ?? null,
     }
   })
-  const areQuotasDone = pacingOf(setup.run) === 'quotas' && level === null && head.finished === null
-  const missing = head.window === 0 ? setup.run.startPeers - present.length : 0
+  const areQuotasDone = pacingOf(setup.run) === 'quotas' && level === null && proposed.finished === null
+  const missing = proposed.window === 0 ? setup.run.startPeers - present.length : 0
   const names = areQuotasDone ? unreachableSites(standing).map(({ name }) => name) : []
-  return { homes: rows, awaited: missing > 0 ? missing : names.length > 0 ? names.slice(0, maxHomes) : null }
+  return { homes: rows, awaited: missing > 0 ? missing : names.length > 0 ? names.slice(0, maxSites) : null }
 }
 
 /**
@@ -53,17 +53,17 @@ const mayShareDataset = (a: Site, b: Site): boolean =>
   a.machines.some(({ cluster }) => b.machines.some((other) => other.cluster === cluster))
 
 /** Sends the table to all members if it or the members have changed. It runs with every heartbeat, and at the end. */
-export function tellHomes(ctx: StepContext): void {
-  const { lead, setup, epoch } = ctx.state
+export function sendSitesTable(ctx: StepContext): void {
+  const { lead, setup, generation } = ctx.state
   if (lead === null || !isPrivate(setup.run)) return
   const table = sitesTable(lead, setup)
-  const others = presentMembers(lead.head).flatMap(({ id }) => (id === setup.self.id ? [] : [id]))
+  const others = presentMembers(lead.proposed).flatMap(({ id }) => (id === setup.self.id ? [] : [id]))
   const tableKey = JSON.stringify([table, others])
-  if (tableKey === lead.sites.toldHomes || table.homes.length === 0) return
-  changeSites(ctx, { toldHomes: tableKey })
-  const message = { type: 'homes', epoch, term: lead.term, ...table } as const
+  if (tableKey === lead.sites.lastSentTable || table.homes.length === 0) return
+  changeSites(ctx, { lastSentTable: tableKey })
+  const message = { type: 'homes', epoch: generation, term: lead.term, ...table } as const
   for (const peer of others) send(ctx, peer, message)
-  onHomesTable(ctx, message)
+  onSitesTable(ctx, message)
 }
 
 /** Warns that a site is absent, since no other site can train on its dataset. */
@@ -78,13 +78,13 @@ export function warnOfAbsence(ctx: StepContext, name: string): void {
  * Warns at the end of a fine-tune about sites that took too few steps for the model to learn their answers. A site's
  * loss does not reveal this, because it also falls when the model learns only the format of the answers.
  */
-export function warnOfSmallHomes(ctx: StepContext): void {
+export function warnOfSmallSites(ctx: StepContext): void {
   const { lead, setup } = ctx.state
   if (lead === null || !setup.isWarm || !isPrivate(setup.run) || setup.run.data.shares === 'equal') return
-  const { present } = standingOf(lead.head, setup)
+  const { present } = sitesProgress(lead.proposed, setup)
   const most = Math.max(...present.map(({ home }) => home.steps))
   for (const { name, home } of present) {
-    if (home.steps >= neededSteps(home.text, most, usualHomeSteps) / 2) continue
+    if (home.steps >= minStepsOfSmallDataset(home.text, most, defaultSiteSteps) / 2) continue
     const message = `${name} took only ${home.steps} steps, against ${most} of another site, so the model may not have learned its answers. A new fine-tune gives it more if you leave its end and its shares to skein; --set run.data.shares=equal does so at the cost of the larger sites.`
     warn(ctx, message)
   }
@@ -94,10 +94,10 @@ export function warnOfSmallHomes(ctx: StepContext): void {
  * Reports the table, and warns if this machine's dataset is outdated or duplicated, or if its site's loss has got
  * worse.
  */
-export function onHomesTable(ctx: StepContext, { homes, awaited }: HomesTable): void {
+export function onSitesTable(ctx: StepContext, { homes, awaited }: SitesTable): void {
   const { setup } = ctx.state
   report(ctx, { type: 'homes', homes, awaited })
-  const { name, home } = setup.self
+  const { name, siteDataset } = setup.self
   const {
     loss = null,
     before = null,
@@ -107,8 +107,8 @@ export function onHomesTable(ctx: StepContext, { homes, awaited }: HomesTable): 
   if (isOutdated) warnOnce(ctx, outdatedAdvice)
   else if (twin !== undefined) warnOnce(ctx, twinAdvice(twin, setup.run))
   const { validation } = ctx.state
-  if (home === undefined || loss === null || before === null) return
-  const isWorse = loss > before + marginOf(before, home.examples)
+  if (siteDataset === undefined || loss === null || before === null) return
+  const isWorse = loss > before + noiseMargin(before, siteDataset.examples)
   change(ctx, { validation: { ...validation, isWorse } })
   if (!isWorse || validation.isWorse === true) return
   const message = `The shared model is now worse on this site's validation set than the initial model: a loss of ${loss.toFixed(3)} against ${before.toFixed(3)}. If that lasts, the other datasets outweigh this one or contradict it, or the model is overfitting. More data helps, or a run with --set run.data.shares=equal.`

@@ -6,7 +6,7 @@ import { builtinName } from '../../data/corpus.js'
 import type { CorpusListener, ReaderVersion } from '../../data/corpus-source.js'
 import { dataError } from '../../data/data-error.js'
 import { isFineTune } from '../../protocol/recipe/choices.js'
-import { type HomeText, usualHomeSteps } from '../../protocol/recipe/site-shares.js'
+import { defaultSiteSteps, type SiteDataset } from '../../protocol/recipe/site-shares.js'
 import { withValues } from '../../protocol/swarmfile/fitted.js'
 import type { DataManifest, Genesis } from '../../protocol/swarmfile/genesis.js'
 import { leastTokensOf } from '../../protocol/swarmfile/private.js'
@@ -37,7 +37,7 @@ export async function loadOwnText(
   const choosesSteps = isFineTune(written) && written.data.homeSteps === undefined
   const whole = withValues(written, {
     'data.shards': 1,
-    ...(choosesSteps && { 'data.homeSteps': usualHomeSteps }),
+    ...(choosesSteps && { 'data.homeSteps': defaultSiteSteps }),
   })
   const dataset = await loadDataset(whole, corpus, listener, { texts, rules })
   const [tokens, least] = [dataset.tokens.train.length, leastTokensOf(written)]
@@ -71,11 +71,11 @@ export const withoutIdentity = ({
 })
 
 /** @param secret of this site, so that nobody can tell from the revision which text it has */
-export function declared({ dataset, run }: FittedText, figures: RunFigures, secret: Uint8Array): HomeText {
+export function declared({ dataset, run }: FittedText, figures: RunFigures, secret: Uint8Array): SiteDataset {
   const { manifest: data } = dataset
   return {
     tokens: data.trainTokens,
-    passSteps: figures.pass!.steps,
+    passSteps: figures.epochPlan!.steps,
     ...(data.packing && { answerTokens: data.packing.answerTokens }),
     examples: examplesOf({ run, data }, figures) ?? 1,
     revision: createHmac('sha256', secret).update(data.content).digest().readUInt32BE(),

@@ -2,8 +2,8 @@
 
 import * as z from 'zod'
 import { maxMembers } from '../core/ledger/limits.js'
-import type { HomeText } from '../recipe/site-shares.js'
-import { maxHomes } from '../swarmfile/private.js'
+import type { SiteDataset } from '../recipe/site-shares.js'
+import { maxSites } from '../swarmfile/private.js'
 import { exactly, index, name, type Parsed, peerIdSchema, whole } from './fields.js'
 
 const size = z
@@ -11,7 +11,7 @@ const size = z
   .min(1e-3)
   .max(2 ** 40)
 
-export const homeTextSchema = exactly<HomeText>()(
+export const siteDatasetSchema = exactly<SiteDataset>()(
   z.strictObject({
     tokens: index,
     passSteps: size,
@@ -23,7 +23,7 @@ export const homeTextSchema = exactly<HomeText>()(
 )
 
 /** The loss of a version on a site's validation set. */
-export type HomeLoss = Parsed<typeof lossSchema>
+export type SiteLoss = Parsed<typeof lossSchema>
 const lossSchema = z.strictObject({
   peer: peerIdSchema,
   /** The revision of the site's dataset. */
@@ -33,7 +33,7 @@ const lossSchema = z.strictObject({
   /** The first loss that this leader heard from the site. It may have come too late to be part of any mean. */
   first: z.number(),
 })
-export const homeLossesSchema = z.array(lossSchema).max(maxHomes).readonly()
+export const siteLossesSchema = z.array(lossSchema).max(maxSites).readonly()
 
 const rowSchema = z.strictObject({
   name,
@@ -55,8 +55,8 @@ const rowSchema = z.strictObject({
   loss: z.number().nullable(),
 })
 
-export const homesTableFields = {
-  homes: z.array(rowSchema).max(maxHomes).readonly(),
+export const sitesTableFields = {
+  homes: z.array(rowSchema).max(maxSites).readonly(),
   /** Why nobody trains: how many more sites the run needs to start, or the names of the sites that have to return. */
-  awaited: z.union([index, z.array(name).max(maxHomes).readonly()]).nullable(),
+  awaited: z.union([index, z.array(name).max(maxSites).readonly()]).nullable(),
 }

@@ -1,16 +1,16 @@
 // The sites of a federated run: how much of the training each has had, and what the model has gained for it.
-import { awaitedText, homeColumns, remarkOn } from '../../format/homes-text.js'
+import { awaitedText, remarkOn, siteColumns } from '../../format/sites-text.js'
 import type { SwarmState } from '../../state/swarm-state.js'
 import { Scroll } from './scroll.js'
 
-export const Homes = ({ table }: { readonly table: NonNullable<SwarmState['homes']> }) => (
+export const Sites = ({ table }: { readonly table: NonNullable<SwarmState['homes']> }) => (
   <>
     {table.awaited !== null && <p>The run {awaitedText(table)}.</p>}
     <Scroll label="sites">
       <table>
         <thead>
           <tr>
-            {['site', ...Object.keys(homeColumns), 'remark'].map((title) => (
+            {['site', ...Object.keys(siteColumns), 'remark'].map((title) => (
               <th key={title} scope="col" class={title === 'remark' ? 'words' : ''}>
                 {title}
               </th>
@@ -18,13 +18,13 @@ export const Homes = ({ table }: { readonly table: NonNullable<SwarmState['homes
           </tr>
         </thead>
         <tbody>
-          {table.homes.map((home, at) => (
-            <tr key={`${at} ${home.name}`}>
-              <th scope="row">{home.name}</th>
-              {Object.entries(homeColumns).map(([title, text]) => (
-                <td key={title}>{text(home)}</td>
+          {table.homes.map((site, at) => (
+            <tr key={`${at} ${site.name}`}>
+              <th scope="row">{site.name}</th>
+              {Object.entries(siteColumns).map(([title, text]) => (
+                <td key={title}>{text(site)}</td>
               ))}
-              <td class="words">{remarkOn(home)}</td>
+              <td class="words">{remarkOn(site)}</td>
             </tr>
           ))}
         </tbody>

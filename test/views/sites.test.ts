@@ -1,14 +1,14 @@
 // How the views show the homes of a private run.
 import assert from 'node:assert/strict'
 import pc from 'picocolors'
-import type { HomeRow, HomesTable } from '../../src/protocol/core/messages.js'
+import type { SiteRow, SitesTable } from '../../src/protocol/core/messages.js'
 import { frameLines } from '../../src/views/terminal/frame.js'
-import { homeLines } from '../../src/views/terminal/homes-table.js'
 import { PlainView } from '../../src/views/terminal/plain.js'
+import { siteLines } from '../../src/views/terminal/sites-table.js'
 import { at, runRecords, stateAfter } from './records.js'
 import { Paper, show } from './terminal/paper.js'
 
-const anser: HomeRow = {
+const anser: SiteRow = {
   name: 'anser',
   isPresent: true,
   tokens: 5400,
@@ -17,14 +17,14 @@ const anser: HomeRow = {
   before: 2.5,
   loss: 0.5,
 }
-const branta: HomeRow = { ...anser, name: 'branta', isPresent: false, share: 0.25, loss: 3 }
-const told = (second: number, homes: readonly HomeRow[], awaited: HomesTable['awaited'] = null) =>
-  at(second, 'anser', { type: 'homes', homes, awaited })
+const branta: SiteRow = { ...anser, name: 'branta', isPresent: false, share: 0.25, loss: 3 }
+const told = (second: number, sites: readonly SiteRow[], awaited: SitesTable['awaited'] = null) =>
+  at(second, 'anser', { type: 'homes', homes: sites, awaited })
 
 describe('The homes of a private run', () => {
   it('are a table that says who is away or worse off', () => {
     assert.deepEqual(
-      homeLines([anser, branta], 100).map((line) => line.trim().split(/ {2,}/)),
+      siteLines([anser, branta], 100).map((line) => line.trim().split(/ {2,}/)),
       [
         ['site', 'tokens', 'share', 'epochs', 'loss before', 'loss now'],
         ['anser', '5400', '75 %', '2.0', '2.500', '0.500'],

@@ -6,7 +6,7 @@ import { release } from './contents.js'
 /**
  * Entries are reference-counted, so a file is closed only once it has been evicted and its last reader has closed it.
  */
-export class Shelf {
+export class ContentCache {
   readonly #entries = new Map<Hash, { readonly content: Fetched; users: number }>()
 
   constructor(private readonly capacity: number) {}
