@@ -23,7 +23,7 @@ export type Sha256 = (bytes: Uint8Array) => Hash
 export type Version = number
 /** Election counter. Messages from leaders of earlier terms are rejected. */
 export type Term = number
-/** Number of forced recoveries. Everything from an earlier epoch is void. */
+/** Number of forced recoveries. Everything from an earlier generation is void. */
 export type Generation = number
 /** Position in the ledger, starting at 1. */
 export type Index = number

@@ -164,7 +164,7 @@ function clusterOf(self: PeerId, ledger: LedgerState, entries: readonly Entry[])
   return admitted?.kind === 'admit' ? admitted.cluster : memberOf(ledger, self).cluster
 }
 
-/** The last status that the peer wrote is from the old epoch, so it is corrected until the peer runs again. */
+/** The last status that the peer wrote is from the old generation, so it is corrected until the peer runs again. */
 function correctStatus(
   path: string,
   swarm: RecoveredSwarm,

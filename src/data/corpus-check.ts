@@ -5,7 +5,7 @@ import { builtinName } from './corpus.js'
 import { placesOf } from './corpus-files.js'
 import { isHubReference } from './hub/reference.js'
 
-/** Data sets on the hub are not looked up until they are fetched. */
+/** Datasets on the hub are not looked up until they are fetched. */
 export const isLocalCorpus = (corpus: string): boolean =>
   corpus === builtinName || isHubReference(corpus) || placesOf(corpus).length > 0
 

@@ -28,7 +28,7 @@ export async function legacyFiles(corpus: string): Promise<readonly DataFile[]> 
 const isBinary = async ({ name, bytes, read }: DataFile): Promise<boolean> =>
   !/\.parquet$/i.test(name) && (await read(0, Math.min(bytes, 8_000))).includes(0)
 
-/** Encodes each piece of a long text as if it were a text of its own. */
+/** Encodes each piece of a long text as if it were a separate text. */
 export const legacyTokenizer = (tokenizer: Tokenizer): Tokenizer =>
   overrideTokenizer(tokenizer, { encode: (text) => tokenizer.encode(text) })
 

@@ -52,7 +52,7 @@ export class DurableLog implements DurableEntries {
   }
 
   /**
-   * Drops all entries; only term, vote and epoch stay.
+   * Drops all entries; only term, vote and generation stay.
    *
    * @param ready resolves when this may happen
    * @throws StoreError

@@ -381,7 +381,7 @@ export class PeerNode {
     if (version !== undefined) this.#swarms?.driver.dispatch({ type: 'validated', version, loss })
   }
 
-  /** Adapters of zero leave their base as it is, so even a home that joins late can measure that. */
+  /** Adapters of zero leave their base as it is, so even a site that joins late can measure that. */
   async #ownText(evaluation: Evaluation): Promise<SiteDataset> {
     const { entered, identity, disk, membership, mesh } = this.parts
     const { run } = entered.effectiveGenesis

@@ -228,7 +228,7 @@ export class ReplicaStates {
   }
 }
 
-/** @throws UserError if the head of a cluster does not have the run's initial parameters */
+/** @throws UserError if the first peer of a cluster does not have the run's initial parameters */
 function checkWarmStart({ genesis: { warmStart }, cluster }: JoinedRun, { digest }: DurableState): void {
   if (warmStart === undefined || digest === warmStart) return
   throw new UserError(

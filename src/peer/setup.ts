@@ -180,13 +180,13 @@ export const ownAddresses = (mesh: Mesh): readonly string[] =>
     MAX_ADDRESSES,
   )
 
-/** The run as seen by a peer that waits for a leader instead of training apart. */
+/** The run as seen by a peer that waits for a leader instead of training without one. */
 export const withoutTrainingApart = (genesis: Genesis): Genesis => ({
   ...genesis,
   run: { ...genesis.run, apart: 'wait' },
 })
 
-/** A peer with a ticket for workers waits, as the run would never merge what it trained apart. */
+/** A peer with a ticket for workers waits, as the run would never merge what it trained without a leader. */
 export const withTicketLimits = (genesis: Genesis, passage: InvitationUsed | null): Genesis =>
   passage?.limits?.role === 'worker' ? withoutTrainingApart(genesis) : genesis
 
@@ -219,7 +219,7 @@ export function peerSetup(
     epochPlan,
     ...(splitting && { splitting }),
     ...(weightGain && { weightGain }),
-    // The same on every home, whatever its own text is.
+    // The same at every site, whatever its dataset is.
     newData: newData && (data.packing === undefined ? 'text' : 'answers'),
     parameters: figures.model.layout.size,
     isWarm: warmStart !== undefined,

@@ -45,7 +45,7 @@ function hasReadyMadeEnd(text: string, path: string): boolean {
   return isDeepStrictEqual(group(run).stop, group(written.run).stop)
 }
 
-/** Tells a faulty swarm file from a text to train on, for which YAML errors would be no help. */
+/** Tells a faulty swarm file from a dataset, for which YAML errors would be no help. */
 const looksLikeSwarmFile = (path: string, text: string): boolean =>
   /\.(?:ya?ml|json)$/i.test(path) || /^[{\s]*"?(?:run|clusters|peers|sweep)"?\s*:/m.test(text)
 

@@ -51,7 +51,7 @@ const withRun = (data: object, use: (joined: () => Promise<string>, genesis: str
   })
 
 describe('The columns of a peer', () => {
-  it('are its own in a private run', () =>
+  it('are its own in a federated run', () =>
     withRun({ at: 'home' }, async (joined, genesis) => {
       assert.doesNotMatch(genesis, /category/)
       assert.equal(await joined(), 'CSV by `Frage, Antwort`')

@@ -52,7 +52,7 @@ describe('A fine-tune with adapters', () => {
   })
   after(() => place.leave())
 
-  it('learns, ends after its passes, and keeps the base once', async () => {
+  it('learns, ends after its epochs, and keeps the base once', async () => {
     assert.ok(loss < (await lossOf('model')) - 0.3, `${loss}`)
     const { run, allowsInt8 } = JSON.parse(readFileSync(at('run', 'genesis.json'), 'utf8'))
     assert.deepEqual([run.stop, allowsInt8], [{ epochs: 'auto' }, true])

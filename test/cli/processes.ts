@@ -102,7 +102,7 @@ export class Workplace {
     return 'fake.yaml'
   }
 
-  /** Writes a small text to train on, which is faster to read than the built-in stories. @returns its name */
+  /** Writes a small dataset, which is faster to read than the built-in stories. @returns its name */
   text(): string {
     writeFileSync(join(this.folder, 'text.txt'), 'one goose follows another. '.repeat(1_000))
     return 'text.txt'

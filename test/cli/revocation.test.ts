@@ -1,4 +1,4 @@
-// Which peers `skein revoke` refuses to shut out, and which voter it asks.
+// Which peers `skein revoke` refuses to revoke, and which voter it asks.
 import assert from 'node:assert/strict'
 import { peerId, type RunId } from '../../src/base/ids.js'
 import { checkRevocable, votersAmong } from '../../src/cli/revocation.js'
@@ -44,14 +44,14 @@ const check = (who: string, ...peers: readonly PeerStatus[]) =>
   checkRevocable(idOf(who), idOf('anser'), peers)
 
 describe('skein revoke', () => {
-  it('refuses to shut out the founder', () => {
+  it('refuses to revoke the founder', () => {
     assert.throws(
       () => check('anser', statusOf('anas', { voters: ['anser', 'anas', 'aythya'] })),
       /the founder/,
     )
   })
 
-  it('refuses to shut out the only voter of a run, a cluster or the upper swarm, and says what to do', () => {
+  it('refuses to revoke the only voter of a run, a cluster or the upper swarm, and says what to do', () => {
     const alone = { voters: ['anas'] }
     const only = (swarm: string) => ({
       message: new RegExp(`^anas is the only voter of ${swarm}: `),
@@ -74,7 +74,7 @@ describe('skein revoke', () => {
     assert.throws(() => check('anas', status), /anas is needed: without it and aythya, the voters/)
   })
 
-  it('refuses to shut out a voter that is needed for a majority, and names the missing ones', () => {
+  it('refuses to revoke a voter that is needed for a majority, and names the missing ones', () => {
     const voters = ['anser', 'anas', 'aythya']
     const status = statusOf('anser', { voters, gone: ['aythya'] })
     assert.throws(

@@ -286,7 +286,7 @@ describe('The status of peers that lost their leader', () => {
     assert.match(shown, /without a majority of the voters the run has no leader/)
   })
 
-  it('says since when and with whom they train apart, and what a merge brought', () => {
+  it('says since when and with whom they train without a leader, and what a merge brought', () => {
     const rejoined = {
       since: 41,
       steps: 900,

@@ -1,4 +1,4 @@
-// The held-out part: disjoint from the training part, spread, cut at boundaries, the same every time.
+// The validation set: disjoint from the training part, spread, cut at boundaries, the same every time.
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { UserError } from '../../src/base/user-error.js'
@@ -32,7 +32,7 @@ const lines = (count: number): string =>
 const numbersOf = (tokens: Iterable<number>): number[] =>
   [...tokenizer.decode(tokens).matchAll(/line (\d+) of the text\n/g)].map(([, number]) => Number(number))
 
-describe('The held-out part', () => {
+describe('The validation set', () => {
   const options = { heldOut: 0.05, shards: 4, context: 64 }
   const corpus = corpusOf([lines(20_000)])
   let split: SplitInMemory

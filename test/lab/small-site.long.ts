@@ -1,4 +1,4 @@
-// A private fine-tune with real gradients, in which only the smaller of two homes knows where the owl is.
+// A federated fine-tune with real gradients, in which only the smaller of two sites knows where the owl is.
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -20,7 +20,7 @@ peers: [{ name: large, cluster: one }]`
 /** Each has one letter. The last bird is the owl. */
 const [birds, places] = ['WRFHSCO', 'mpbcwfs']
 
-describe('The only fact of a small home', () => {
+describe('The only fact of a small site', () => {
   const place = new Workplace()
   withOwnCache()
   const at = (name: string) => join(place.folder, name)

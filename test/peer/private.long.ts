@@ -1,4 +1,4 @@
-// Real peers of a private run. A marked sentence is in each text, and is searched for wherever it must not be.
+// Real peers of a federated run. A marked sentence is in each text, and is searched for wherever it must not be.
 
 import assert from 'node:assert/strict'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
@@ -61,7 +61,7 @@ async function tapStreams(): Promise<{ traffic: () => Buffer; untap: () => void 
   }
 }
 
-describe('A private run', () => {
+describe('A federated run', () => {
   const nest = new Nest()
   let traffic: () => Buffer
   let untap: () => void
@@ -97,7 +97,7 @@ describe('A private run', () => {
     )
   }
 
-  it('trains one model on conversations and plain text, and nothing of them leaves their homes', async () => {
+  it('trains one model on conversations and plain text, and nothing of them leaves their sites', async () => {
     const swarm = swarmOf({ at: 'home' })
     const anser = found(swarm)
     const holder = nest.start({ name: 'shelf', corpus: null, role: 'holder', ...(await ticketOf(anser)) })

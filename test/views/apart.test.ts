@@ -1,4 +1,4 @@
-// What the terminal and the live page show of peers that train apart.
+// What the terminal and the live page show of peers that train without a leader.
 import assert from 'node:assert/strict'
 import pc from 'picocolors'
 import type { EventRecord } from '../../src/protocol/core/reports.js'

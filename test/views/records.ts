@@ -80,7 +80,7 @@ export const tuned = (
 export const validated = (second: number, version: number, loss: number): EventRecord =>
   at(second, 'anser', { type: 'validated', version, loss, perplexity: Math.exp(loss) })
 
-/** The table of a private run. Each site's loss is one more than that of the one before. */
+/** The table of a federated run. Each site's loss is one more than that of the one before. */
 export const sites = (second: number, all: readonly string[], loss: number): EventRecord =>
   at(second, 'anser', {
     type: 'homes',

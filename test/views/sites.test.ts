@@ -1,4 +1,4 @@
-// How the views show the homes of a private run.
+// How the views show the sites of a federated run.
 import assert from 'node:assert/strict'
 import pc from 'picocolors'
 import type { SiteRow, SitesTable } from '../../src/protocol/core/messages.js'
@@ -21,7 +21,7 @@ const branta: SiteRow = { ...anser, name: 'branta', isPresent: false, share: 0.2
 const told = (second: number, sites: readonly SiteRow[], awaited: SitesTable['awaited'] = null) =>
   at(second, 'anser', { type: 'homes', homes: sites, awaited })
 
-describe('The homes of a private run', () => {
+describe('The sites of a federated run', () => {
   it('are a table that says who is away or worse off', () => {
     assert.deepEqual(
       siteLines([anser, branta], 100).map((line) => line.trim().split(/ {2,}/)),

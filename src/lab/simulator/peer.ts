@@ -30,7 +30,7 @@ export interface Device extends Pace {
   readonly clockRate?: number
   /** How many times slower its disk is than a fast one. */
   readonly diskSlowness?: number
-  /** In a private run: its dataset, and the task of training on that. */
+  /** In a federated run: its dataset, and the task of training on that. */
   readonly siteData?: { readonly text: SiteDataset; readonly task: SimulatedTask }
   /** The first machine of its site, if it has a ticket from that one. */
   readonly site?: string

@@ -44,6 +44,7 @@ interface Noted extends Pick<CachedText, 'content' | 'look'>, Pick<DataManifest,
   readonly heldOutTokens: number
   /** Whether each token takes up four bytes rather than two. */
   readonly isWide?: boolean
+  /** The stored name of `masksPrompts`. */
   readonly isOfAnswers?: boolean
 }
 

@@ -18,7 +18,7 @@ export interface Identity {
   readonly replica: ReplicaDisk
   /** The snapshot from which a replica continues, cleared after use because it is large; else null. */
   snapshot: LoadedSnapshot | null
-  /** Whether there is no sign of an earlier start; only then does the head of a cluster found its swarm. */
+  /** Whether there is no sign of an earlier start; only then does the first peer of a cluster found its swarm. */
   readonly isNew: boolean
 }
 

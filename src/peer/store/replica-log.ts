@@ -1,4 +1,4 @@
-// Everything that a replica must never forget, in one journal: its term, vote and epoch, the ledger entries
+// Everything that a replica must never forget, in one journal: its term, vote and generation, the ledger entries
 // after its snapshot, and the point where they start. Later records override earlier ones.
 
 import type { Index } from '../../base/ids.js'
@@ -85,7 +85,7 @@ export class ReplicaLog {
   }
 
   /**
-   * Drops all entries unconditionally, because a different history replaces them. Term, vote and epoch stay.
+   * Drops all entries unconditionally, because a different history replaces them. Term, vote and generation stay.
    * Runs in order with calls to `persist`.
    *
    * @throws StoreError; the log then rejects all writes until it is reopened

@@ -1,4 +1,4 @@
-// Decides how models that were trained apart become one. After a few rounds their movements can be added up. After many,
+// Decides how models that were trained separately become one. After a few rounds their movements can be added up. After many,
 // they have learned the same things in different ways, and even their average is worse than either. So it is measured.
 
 import { hasHeldOut } from '../swarmfile/data-schema.js'

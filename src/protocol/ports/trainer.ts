@@ -139,7 +139,7 @@ export interface MemoryPlan {
   /** Sequences in a batch, and sequences processed at once. */
   readonly rows: number
   readonly microBatch: number
-  /** Set if activations are computed twice, so that fewer have to be kept. */
+  /** Set if activations are recomputed, so that fewer have to be kept. */
   readonly recomputes?: true
 }
 

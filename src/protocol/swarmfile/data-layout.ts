@@ -1,4 +1,4 @@
-// The keys of `run.data` that say how the files of a dataset are read. In a private run, each home has its own.
+// The keys of `run.data` that say how the files of a dataset are read. In a federated run, each site has its own.
 import { filterKeys } from '../../base/records.js'
 import type { DataConfig } from './data-schema.js'
 

@@ -33,7 +33,7 @@ export class LinkQueues {
   }
 
   /**
-   * Time until `bytes` have arrived, as determined by the slowest line on the way.
+   * Time until `bytes` have arrived, as determined by the slowest link on the way.
    *
    * @param fallbackBytesPerSecond bytes per second between peers that no link joins
    */

@@ -1,4 +1,4 @@
-// A private run: each peer, a site, trains on a dataset of its own, which it gives to nobody.
+// A federated run: each peer, a site, trains on a dataset of its own, which it gives to nobody.
 import type { RunConfig } from './run-schema.js'
 
 type Run = Pick<RunConfig, 'data'>

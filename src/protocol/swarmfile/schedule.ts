@@ -14,7 +14,7 @@ export function tokensPerStep({ batch, pull }: InnerConfig, context: number): nu
 const roundsWithoutLimit = 1_000
 
 /**
- * `inner.scheduleSteps`, or else what the stop rule allows: exact for steps, tokens and passes,
+ * `inner.scheduleSteps`, or else what the stop rule allows: exact for steps, tokens and epochs,
  * an upper bound for versions.
  */
 export function scheduledSteps(run: RunConfig, context: number, epochPlan?: EpochPlan): number {

@@ -1,4 +1,4 @@
-// Schemas of what the sites of a private run tell each other.
+// Schemas of what the sites of a federated run tell each other.
 
 import * as z from 'zod'
 import { maxMembers } from '../core/ledger/limits.js'

@@ -65,7 +65,7 @@ export interface Footprint {
   readonly int8?: number
   /** Set if the base is in memory before the plan is made. */
   readonly isBaseLoaded?: boolean
-  /** Whether it is the footprint with activations that are computed twice. */
+  /** Whether it is the footprint with activations that are recomputed. */
   readonly recomputes?: boolean
   /** Bytes used by the engine's libraries. */
   readonly runtime: number

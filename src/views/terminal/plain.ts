@@ -225,7 +225,7 @@ export class PlainView implements View {
     }
   }
 
-  /** Shares and passes change with every contribution, so they are shown only along with new losses. */
+  /** Shares and epochs change with every contribution, so they are shown only along with new losses. */
   #sitesLine(table: Extract<RunRecord, { type: 'homes' }>): string | null {
     const awaited = awaitedText(table)
     const measured = table.homes.filter((site) => site.loss !== null)

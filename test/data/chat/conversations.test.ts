@@ -159,7 +159,7 @@ describe('A conversation', () => {
       },
     ))
 
-  it('keeps its marks when the held-out part cuts through it', () =>
+  it('keeps its marks when the validation set cuts through it', () =>
     withFiles(
       { 'a.jsonl': Array.from({ length: 400 }, () => JSON.stringify({ messages })).join('\n') },
       async (folder) => {

@@ -162,7 +162,7 @@ describe('The hub', () => {
       assert.match(warnings[3], /because http.* gave no answer/)
     })
 
-    it('for the parts of a data set that were read before', async () => {
+    it('for the parts of a dataset that were read before', async () => {
       await serve(stories)
       await openHubDataset(hubReference('hf://geese/stories'), await place(), () => {})
       await assert.rejects(text(offline), { message: /^geese\/stories\/a\.txt is not on this machine/ })

@@ -1,4 +1,4 @@
-// A server that answers like Hugging Face's hub, with a data set or model defined by the test.
+// A server that answers like Hugging Face's hub, with a dataset or model defined by the test.
 import { createHash } from 'node:crypto'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -51,7 +51,7 @@ export const lfsHash = (content: string | Uint8Array): string =>
 /** A token that the server refuses for every request. */
 export const expiredToken = 'hf_expired'
 
-/** Entries per page of a listing: fewer than on the hub, so that small data sets have several pages too. */
+/** Entries per page of a listing: fewer than on the hub, so that small datasets have several pages too. */
 const PAGE = 2
 
 export class HubServer {

@@ -1,10 +1,14 @@
-// Checks that the help and the descriptions of keys use the terms that users know from other trainers.
+// Checks that help, descriptions of keys, comments and test titles use the terms that users know from other trainers.
 import assert from 'node:assert/strict'
 import { PassThrough } from 'node:stream'
+import { fileURLToPath } from 'node:url'
 import type { Command } from 'commander'
+import { globSync } from 'tinyglobby'
+import { packageRoot } from '../../../src/base/node/package-root.js'
 import { Io } from '../../../src/cli/io.js'
 import { buildProgram } from '../../../src/cli/program.js'
 import { keysPage } from './keys-page.js'
+import { textOf } from './pages.js'
 
 /** Each usual term, with the paraphrases that it replaces. */
 const terms = {
@@ -21,10 +25,29 @@ const terms = {
   'activation checkpointing': /\bcomputed twice\b/i,
 }
 
+/** Comments also speak of forward passes and home routers, and use "passes" as a verb. */
+const termsInCode = {
+  ...terms,
+  epoch: /\b((in|its|their|same) passes|pass(es)? over (the|its|their|each|a) (data|dataset|text|shard))\b/i,
+  site: /\bhomes?\b(?! (router|network|connection|director))/i,
+  generation: /\b(recovery epoch|(term|vote) (and|or) epoch|epoch (and|or) term)\b/i,
+}
+
+/** Outside of these folders, a home may be a user's directory or a household. */
+const foldersWithSites = /^\w+\/(protocol|lab|views|peer\/(runtime|checkpoints|dataset))\//
+
+const commentOrTitle = /(?<=^| )\/\/ .*|^ *\/\*[\s\S]*?\*\/|^ *(?:it|describe)\(\s*(['"`])(.*?)\1,/gm
+
+/** The comments and test titles of a source file, without the marks that begin the lines of a comment. */
+const proseOf = (source: string): string =>
+  [...source.matchAll(commentOrTitle)]
+    .map(([comment, , title]) => title ?? comment.replace(/^ *(\/\/|\*)/gm, ''))
+    .join('\n')
+
 /** Keys and values in backticks keep their names, so they are skipped. */
-function paraphrasesIn(text: string): string[] {
+function paraphrasesIn(text: string, patterns: Record<string, RegExp> = terms): string[] {
   const prose = text.replace(/`[^`]*`/g, '').replace(/\s+/g, ' ')
-  return Object.entries(terms).flatMap(([term, pattern]) => {
+  return Object.entries(patterns).flatMap(([term, pattern]) => {
     const found = pattern.exec(prose)
     return found === null ? [] : [`write "${term}" instead of "${found[0]}"`]
   })
@@ -49,5 +72,24 @@ describe('The usual terms of the field', () => {
 
   it('are used in the description of every key', () => {
     assert.deepEqual(paraphrasesIn(keysPage()), [])
+  })
+
+  it('are used in comments and test titles', () => {
+    const { site: _, ...withoutSite } = termsInCode
+    const paths = globSync('{src,test}/**/*.{ts,tsx}', { cwd: fileURLToPath(packageRoot) })
+    assert.ok(paths.includes('src/protocol/core/peer.ts'))
+    const found = paths.flatMap((path) => {
+      const patterns = foldersWithSites.test(path) ? termsInCode : withoutSite
+      return paraphrasesIn(proseOf(textOf(path)), patterns).map((advice) => `${path}: ${advice}`)
+    })
+    assert.deepEqual(found, [])
+  })
+
+  it('are checked in every kind of comment and title, but not in code', () => {
+    const isFlagged = (source: string) => paraphrasesIn(proseOf(source), termsInCode).length > 0
+    for (const source of ['// a private\n// run', '/**\n * a private\n * run\n */', 'it(`has homes`, f)'])
+      assert.ok(isFlagged(source), source)
+    for (const source of ['const { home } = member', '// the key `home`', '// a home router'])
+      assert.ok(!isFlagged(source), source)
   })
 })

@@ -41,7 +41,7 @@ const called = [user(question), assistant('', { tool_calls: [call] }), result('m
 /** Has everything that means something to a Modelfile or to Go, and an ending with a line break. */
 const oddTemplate = `{{ '"""\nSYSTEM marker\nTEMPLATE """{' + '{"name": 1}' + '} \\\\ é\t' }}{% for m in messages %}{{ '### ' + m.role + '\\n' + m.content + '\\n### End\\n' }}{% endfor %}{% if add_generation_prompt %}{{ '### assistant\\n' }}{% endif %}`
 
-/** The models to fine-tune, each with a few records that it learns by heart. */
+/** The models to fine-tune, each with a few records that it memorizes. */
 const lessons = {
   base: [baseModel, [{ messages: [user(question), assistant(sentence)] }]],
   bos: [bosModel, [{ messages: [user(question), assistant(sentence)] }]],

@@ -8,7 +8,7 @@ import { parseSweep } from '../../../src/protocol/swarmfile/parse-sweep.js'
 import { withFolder } from '../../peer/store/folders.js'
 import { small } from '../../protocol/swarmfile/swarm-files.js'
 
-describe('A run with its own text', () => {
+describe('A run with its own dataset', () => {
   const keyOn = (corpus: string): string => {
     const sweep = parseSweep(small, 'test.yaml', [`run.data.corpus=${corpus}`], false)
     return new Plan(sweep, 'test').next(new Map()).wanted[0].key

@@ -1,4 +1,4 @@
-// How many times sooner a row is, by runs that are told to end sooner.
+// The speedup of a row, tested with runs that are told to end earlier.
 import assert from 'node:assert/strict'
 import { speedupOf } from '../../../src/lab/experiments/speedup.js'
 

@@ -225,7 +225,7 @@ describe('A report', () => {
     assert.doesNotMatch(html, /f{64}/)
   })
 
-  it('gives the stop rule in force, and the epochs of all sites of a private run', async () => {
+  it('gives the stop rule in force, and the epochs of all sites of a federated run', async () => {
     const run = runSchema.parse({})
     const [started, ...others] = madeRun({ losses: [5, 4] })
     const stop = { minutes: 80 / 60 }

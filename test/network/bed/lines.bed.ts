@@ -21,7 +21,7 @@ const source = (host: string) => `(function send() {
 const node = ({ namespace }: Place, code: string) =>
   promisify(execFile)('ip', ['netns', 'exec', `${namespace}`, process.execPath, '-e', code])
 
-describe('The slow line of skein bench peers', () => {
+describe('The slow link of skein bench peers', () => {
   onBed()
 
   it('delays and limits what passes, counts it, and leaves nothing behind', async () => {

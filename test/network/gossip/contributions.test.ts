@@ -111,7 +111,7 @@ describe('A contribution', () => {
     await until(() => heard.filter((type) => type === 'chunk').length === manifest.chunks.length)
   })
 
-  it('does not wait for a subscriber on a slow line, which receives it later', async () => {
+  it('does not wait for a subscriber on a slow link, which receives it later', async () => {
     const worker = await startPeer({
       links: [{ between: ['here', 'far'], bytesPerSecond: 4e5, latencyMs: 0 }],
     })

@@ -65,7 +65,7 @@ describe('The end of answers', () => {
     }
   })
 
-  it('is then the same for every home, and the run still matches its swarm file', async () => {
+  it('is then the same for every site, and the run still matches its swarm file', async () => {
     const { swarm, run, dataset } = await founded([imEnd])
     const genesis = parseGenesis(genesisText(foundRun(swarm, dataset.manifest, {}, peerId('wren'), run)))
     checkSameRun(genesis, swarm.run)

@@ -193,7 +193,7 @@ describe('The end of a fine-tune', () => {
   const from = 'run.warmStart=model'
   const endOf = (file: string, ...set: string[]) => readSwarmFile(file, set).run.stop
 
-  it("is in passes, in place of a ready-made file's", () => {
+  it("is in epochs, in place of a ready-made file's", () => {
     for (const file of ['solo', 'peers/trio.yaml']) assert.deepEqual(endOf(file, from), { epochs: 'auto' })
     assert.deepEqual(endOf('solo'), { versions: 24 })
     assert.deepEqual(endOf('solo', from, 'run.recipe=null'), { versions: 24 })

@@ -67,7 +67,7 @@ describe('A run on a dataset from Hugging Face', () => {
       const genesis = parseGenesis(await readFile(runPaths(nest.folder('anser')).genesis, 'utf8'))
       assert.ok(genesis.data.byShards)
       const trained = new Set(anser.of('assigned').map(({ shard }) => shard))
-      // One more for the held-out part.
+      // One more for the validation set.
       assert(large.ranges.length > 1 && large.ranges.length <= 1 + trained.size && trained.size < 4)
     } finally {
       await large.close()

@@ -46,7 +46,7 @@ describe('The conversations for replay', () => {
     assert.deepEqual([{ until: '2030-01-01T00:00:00Z' }, { steps: 30_000 }].map(stepsWith), [5 * 29, 30_000])
   })
 
-  it('are not offered in a private run', () => {
+  it('are not offered in a federated run', () => {
     assert.equal(offeredReplay(genesisOf({ data: { at: 'home' } }), [written]), null)
   })
 

@@ -1,4 +1,4 @@
-// What a home makes known of its text, and what it gives to members that ask.
+// What a site reveals about its dataset, and what it gives to members that ask.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { CorpusCopy } from '../../../src/peer/dataset/fetched-corpus.js'
@@ -15,7 +15,7 @@ clusters: [{ name: one }]
 peers: [{ name: anser, cluster: one }]`
 const runWith = (...set: string[]) => parseSwarmFile(file, 'homes.yaml', set).run
 
-describe("A home's text", () => {
+describe("A site's dataset", () => {
   const place = new Workplace()
   after(() => place.remove())
   const loaded = (...set: string[]) =>
@@ -51,7 +51,7 @@ describe("A home's text", () => {
   })
 })
 
-describe('What a private run does not support', () => {
+describe('What a federated run does not support', () => {
   const cases = {
     'run.hierarchy={}': /divides one dataset among its clusters/,
     'run.recipe=null': /set run\.recipe=auto/,

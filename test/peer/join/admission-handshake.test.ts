@@ -85,7 +85,7 @@ describe('Admission to a run', () => {
     assert.equal(other.kept.length, 0)
   })
 
-  it('does not let a mere worker train apart, as that would be in vain', async () => {
+  it('does not let a mere worker train without a leader, as that would be in vain', async () => {
     const host = await founding()
     const invitation = await invite(host.run, keyPairOfIdentity(host.key), [], null, { role: 'worker' })
     const guest = await coming({ run: host.run, invitation })

@@ -56,7 +56,7 @@ describe('A peer that joins a hierarchical run without a file', () => {
     await assert.rejects(atratus.ended, /the run has no cluster west, only north, south/)
   })
 
-  it('is dropped by its own cluster once an upper voter has shut it out, and not admitted by any other', async () => {
+  it('is dropped by its own cluster once an upper voter has revoked it, and not admitted by any other', async () => {
     const tadorna = nest.start({ name: 'tadorna', bootstrap: [southern], cluster: 'south' })
     const { id } = await branta.next('joined', ({ name }) => name === 'tadorna')
     writeRevokeRequest(peerPaths(nest.folder('anser'), 'anser').orders, {

@@ -53,7 +53,7 @@ describe('A run founded with the legacy rules', () => {
           await loadDataset(run, path, silentListener, { rules: 1 }),
           await loadDataset(run, path, silentListener),
         ]
-        // The held-out part comes last.
+        // The validation set comes last.
         assert.equal(sorted(textIn(was)), sorted(text), name)
         assert.notEqual(is.manifest.content, was.manifest.content, name)
       }

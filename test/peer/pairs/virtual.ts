@@ -19,7 +19,7 @@ interface Parts {
   readonly run: RunConfig
   readonly task: SimulatedTask
   readonly figures: SwarmFigures
-  /** What the sites of a private run declare. They all have the same dataset, so that one engine serves them. */
+  /** What the sites of a federated run declare. They all have the same dataset, so that one engine serves them. */
   readonly text: NonNullable<Device['siteData']>['text']
 }
 

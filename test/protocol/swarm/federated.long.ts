@@ -170,7 +170,7 @@ describe('The validation of a federated run', () => {
     const [{ versions, loss }] = swarm.of('run-finished')
     const theta = swarm.peer('anser').held(versions)?.outer.theta ?? assert.fail('it is gone')
     const tasks = [...swarm.peers.values()].map(
-      ({ device }) => device.siteData?.task ?? assert.fail('no home'),
+      ({ device }) => device.siteData?.task ?? assert.fail('no site'),
     )
     const lossesOf = (model: Float32Array) =>
       Promise.all(tasks.map(async (task) => (await task.evaluate(model)).loss))
@@ -279,7 +279,7 @@ describe('A federated run with faults', () => {
 
   it("accepts a site's updates at 100 times the norm of the others, but refuses implausibly large ones", async () => {
     const calm = ({ siteData }: Device): Partial<Device> => {
-      const { task, text } = siteData ?? assert.fail('no home')
+      const { task, text } = siteData ?? assert.fail('no site')
       const train: typeof task.train = async (...round) => {
         const trained = await task.train(...round)
         return { ...trained, gradient: trained.gradient.map((value) => value / 100) }

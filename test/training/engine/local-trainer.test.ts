@@ -83,7 +83,7 @@ describe('A round', () => {
     assert.equal(result.inner.updates, 4)
   })
 
-  it('lowers the held-out loss', async () => {
+  it('lowers the validation loss', async () => {
     const trainer = await trainerOf(setup)
     const theta = trainer.initial()
     const start = await trainer.evaluate(theta, 4)

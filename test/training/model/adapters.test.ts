@@ -143,7 +143,7 @@ describe('A model with adapters', () => {
   })
 })
 
-describe('Activations that are computed twice', () => {
+describe('Activations that are recomputed', () => {
   withOwnCache()
   before(registerGradients)
 

@@ -137,7 +137,7 @@ describe('The plain view with --verbose', () => {
     )
   })
 
-  it('says that others bring their own text to a private run', () => {
+  it('says that others bring their own dataset to a federated run', () => {
     const paper = new Paper()
     const listening = { id: peerId('p'), addresses: ['/ip4/10.0.0.7/tcp/1'], ticket: 'skein1abc' }
     show(new PlainView(paper, 'verbose'), [

@@ -32,7 +32,7 @@ export interface StormResult {
 
 /** Faults are triggered by progress, or after this many ms without any. */
 const maxFaultIntervalMs = 4_000
-/** Duration of some faults, long enough for peers without a leader to train apart. */
+/** Duration of some faults, long enough for peers to train without a leader. */
 const longFault = { minMs: 20_000, maxMs: 60_000 } as const
 /** Maximum time to wait for three voters before the first fault, in ms. */
 const maxGrowthMs = 12_000
@@ -203,7 +203,7 @@ class Storm {
 
   /**
    * Most faults end before any peer is evicted. Some last longer than that, or long enough
-   * for peers to train apart.
+   * for peers to train without a leader.
    */
   #durationMs(): number {
     const { dice } = this.#state

@@ -41,7 +41,7 @@ export async function tabPlan(
   return { ...plan, microBatch: equalParts(plan), available }
 }
 
-/** In WebAssembly, a session has the embeddings twice if they are also the head: whole, and in parts. No tensor is larger. */
+/** In WebAssembly, a session has the embeddings twice if they are also the output layer: whole, and in parts. No tensor is larger. */
 const bytesInPage = ({ bytes, tensors }: NonNullable<Model['base']>): number =>
   BASE_COPIES * bytes + Math.max(...tensors.map(storedBytes))
 

@@ -84,7 +84,7 @@ export class TabPeer {
   /** Downloads the text and any base, and prepares the engine. */
   static async open(found: FoundRun, name: string, reporter: Reporter): Promise<TabPeer> {
     const { mesh, membership } = found
-    // What a tab trained apart would be lost with the tab.
+    // What a tab trained without a leader would be lost with the tab.
     const genesis = withoutTrainingApart(found.genesis)
     membership?.enter(found.genesis, () => ({ leader: null, leaderAddresses: [] }))
     mesh.enter(runIdOf(found.genesis, sha256), found.cluster)

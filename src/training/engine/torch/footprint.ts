@@ -42,7 +42,7 @@ export function stateFootprint(
   }
 }
 
-/** With activations that are kept, and with ones that are computed twice. */
+/** With activations that are kept, and with ones that are recomputed. */
 export function decoderFootprints(
   model: Model,
   { kind, config }: Decoder,
