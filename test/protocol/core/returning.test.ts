@@ -97,6 +97,6 @@ describe('Merging a model that was trained without a leader', () => {
     const problemForNorm = (norm: number) =>
       mergeProblem(returning(500, 100, norm), assignment, ledger(500, { moved }), setup)
     assert.equal(problemForNorm(10), null)
-    assert.match(problemForNorm(1e6) ?? '', /times as problemForNorm as usual/)
+    assert.match(problemForNorm(1e6) ?? '', /times as far as usual/)
   })
 })
