@@ -6,8 +6,8 @@ import { isIndispensable } from '../protocol/core/ledger/configuration.js'
 import type { NamedPeer, PeerStatus, SwarmStatus } from '../protocol/ports/status.js'
 
 /**
- * The voters among these peers. Voters of the upper swarm of a hierarchical run come first, because they can shut a
- * peer out of every cluster.
+ * The voters among these peers. Voters of the upper swarm of a hierarchical run come first, because they can revoke a
+ * peer of every cluster.
  */
 export function votersAmong(peers: readonly PeerStatus[]): readonly PeerStatus[] {
   const above = peers.filter(isUpperVoter)
