@@ -7,7 +7,7 @@ import type { NamedPeer, PeerStatus, SwarmStatus } from '../protocol/ports/statu
 
 /**
  * The voters among these peers. Voters of the upper swarm of a hierarchical run come first, because they can revoke a
- * peer of every cluster.
+ * peer in every cluster.
  */
 export function votersAmong(peers: readonly PeerStatus[]): readonly PeerStatus[] {
   const above = peers.filter(isUpperVoter)
