@@ -284,6 +284,6 @@ describe('Adapters on packed rows', () => {
     const { model } = await withAdapters(llama(resolveLlama({ preset: 'nano', context: 12 }, 64), size))
     const { sizesFor } = await traceTrimmedGradient(model, size, 2)
     assert.deepEqual(maxRowUse(batchOf(size), size), { slots: 14, targets: 9, replayed: 0 })
-    assert.deepEqual(sizesFor(batchOf(size)), productsOf([14 / 2, 9, 1]))
+    assert.deepEqual(sizesFor(batchOf(size)), productsOf([14 / 2, 9, 1, 9 + 1]))
   })
 })
