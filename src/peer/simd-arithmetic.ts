@@ -1,5 +1,5 @@
-// The arithmetic of steps ahead in WebAssembly SIMD, for runs with short rounds. It gives the same bits as plain loops, in a
-// third of the time.
+// The arithmetic of steps ahead in WebAssembly SIMD, for runs that split batches, whose rounds are short, and for peers
+// whose GPU waits for it. It gives the same bits as plain loops, in a third of the time.
 
 import { sliceValues } from '../base/slices.js'
 import { compileFlatKernels, flatKernels, LANES } from '../training/engine/onnx/flat-kernels.js'

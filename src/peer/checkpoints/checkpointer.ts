@@ -251,8 +251,9 @@ export class Checkpointer implements BestStore {
   }
 
   /**
-   * Takes the folder's write lock. Returns null if another writer holds it, at once or after the
-   * timeout if `waits` is set.
+   * Takes the folder's write lock. Returns null if another writer holds it.
+   *
+   * @param waits whether to keep trying until the timeout
    */
   async #lock(waits: boolean): Promise<FolderLock | null> {
     const endMs = this.#now() + lockTimeoutMs

@@ -1,6 +1,6 @@
 // Receives, checks, stores and serves the payloads of contributions.
 //
-// The core sees only manifests and hashes. It is told that a valid payload is here only once the payload is durable, so
+// The core never sees a payload's bytes. It is told that a valid payload is here only once the payload is durable, so
 // a replica never acknowledges an entry whose payload a crash could lose. An invalid payload is reported with its
 // problem and is not written to disk. A failed write stops the peer.
 

@@ -234,8 +234,8 @@ export class Executor {
     mesh
       .publishContribution(topic, manifest, payload)
       .catch((error: Error) => {
-        // This is harmless: a sole leader has no receivers, and a worker offers the contribution again
-        // directly to its leader.
+        // Having no subscribers is harmless: a sole leader needs none, and a worker whose leader has not subscribed
+        // offers the contribution again directly.
         if (error instanceof NoSubscribers) return
         const message = `The contribution could not be sent by gossip (${error.message}); the leader can still fetch it.`
         report({ type: 'warning', message })

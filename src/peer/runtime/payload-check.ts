@@ -46,7 +46,10 @@ export function formatProblem(
 export const vectorBytes = ({ parameters }: Pick<PayloadFormat, 'parameters'>): number =>
   parameters * Float32Array.BYTES_PER_ELEMENT
 
-/** Returns the size limit for a run's payloads. It allows for uncompressed parameters, which merges use as payloads. */
+/**
+ * Returns the size limit for a run's payloads. It allows for a whole vector in fp32, which is the payload when a cluster
+ * merges a version of the upper swarm, or a worker merges what it trained without a leader.
+ */
 export const maxPayloadBytes = ({ parameters, codecs }: PayloadFormat): number =>
   Math.max(
     vectorBytes({ parameters }),

@@ -74,7 +74,7 @@ export interface RoundParts extends GradientEncoder {
   readonly trainer: Pick<Trainer, 'train' | 'abort' | 'cutShort'>
   readonly records: WorkerRecords
   readonly run: RoundRules
-  /** Whether the trainer runs on a GPU, which should not wait while the host copies and encodes parameters. */
+  /** Whether a GPU trains so many parameters that it should not wait while the host copies and encodes them. */
   readonly hasSlowHost?: boolean
   readonly arithmetic?: SliceArithmetic
   readonly time: TimeTracker

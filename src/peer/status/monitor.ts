@@ -370,7 +370,7 @@ export class Monitor {
     this.#ticksLone = lone === null ? 0 : this.#ticksLone + 1
     if (lone === null || this.#ticksLone !== settlingTicks) return
     const who = lone === state.setup.self.name ? 'This peer' : lone
-    // Two machines cannot have more voters, so nothing is wrong with them.
+    // A single voter is normal for a run with two members, so it only gets a note.
     const isPair = state.replica !== null && presentMembers(state.replica.ledger).length === 2
     const why = isPair
       ? ' until there are three replicas'

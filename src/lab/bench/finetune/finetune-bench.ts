@@ -1,4 +1,4 @@
-// Fine-tunes a model with skein's defaults, and then with TRL for the same epochs at the same rate.
+// Fine-tunes a model with skein's defaults, and then with TRL for as many epochs at the same rate.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'

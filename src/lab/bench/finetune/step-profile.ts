@@ -85,7 +85,7 @@ const operatorsOf = {
   ],
 }
 
-/** @param ofHead the shapes of the head's parts */
+/** @param ofHead the shapes of the output layer's parts */
 function partOf(
   { args: { op_name: operator, input_type_shape: inputs } }: ProfileEvent,
   ofHead: readonly string[],
