@@ -126,6 +126,8 @@ describe('Int8 products', () => {
     const matricesIn = (one: Graph) =>
       [...storedOf(one).values()].filter(({ type }) => type === 'int8').length
     assert.deepEqual([matricesIn(graph), Math.max(...segmentsOf(graph, 1_000).map(matricesIn))], [4, 1])
+    const passedOn = segmentsOf(graph, 1).flatMap(({ inputs }) => inputs.map(({ value }) => value.type))
+    assert.ok(!passedOn.includes('float16'), 'Node 24 cannot pass on float16')
 
     const batch = Int32Array.from({ length: model.rowLength }, (_, i) => i)
     const evaluated = async (one: Model) => (await hostEngine(one, options, 1)).infer(theta).evaluate(batch)
