@@ -2,7 +2,7 @@
 //
 // Unlike plain Raft, a run has members that are not trusted: a plain worker may falsely claim to lead, or report a term
 // that never began. Votes are not signed, so such a claim cannot be verified directly. Instead, a peer accepts terms
-// and leaders only from peers that it knows as replicas (`mayLead`).
+// and leaders only from peers that it knows as replicas (`mayLead`). Until it knows a replica, it accepts any peer.
 
 import type { PeerId, Term } from '../../base/ids.js'
 import { electionTimeoutMs } from './deadlines.js'
@@ -13,7 +13,7 @@ import { entriesFrom } from './ledger/log.js'
 import type { PeerState, Replica } from './state.js'
 import { change, changeReplica, emit, report, type StepContext } from './step-context.js'
 
-/** Whether this peer may be a candidate: a voter of the current generation with a usable state that is not leaving. */
+/** Whether this peer may be a candidate: it votes in the current generation, has a usable state and is not leaving. */
 export function isElectable({ replica, setup, installing, leaving, generation }: PeerState): boolean {
   if (replica === null || installing || leaving) return false
   if (replica.healing !== null || replica.configuration.epoch !== generation) return false

@@ -151,7 +151,7 @@ export function heldOutRows(availableRows: number, max: number, batches: number)
 
 /**
  * Returns validation batches of shape [rows, context + 1], which are spread evenly over the validation set and
- * are the same on every call. Their windows do not overlap. A small validation set gives fewer batches, or a
+ * are the same on every call. No two windows share a target. A small validation set gives fewer batches, or a
  * single batch with fewer rows.
  *
  * @throws UserError if the validation set is shorter than one sequence

@@ -56,9 +56,9 @@ export const smallestBatch = (splitting: Splitting): BatchShare =>
  * Divides the global batch in proportion to speed. A share holds at least one conversation, and a machine that would
  * not help gets a share of 0.
  *
- * With n machines, a global batch G and a fixed cost f, a step takes f + (1 - f) G / n. Reaching a given loss takes 1 +
- * C / G times the minimum number of steps, where C is the critical batch size (arXiv 1812.06162). The product of the
- * two is smallest at G = sqrt(C n f / (1 - f)).
+ * With n machines, a global batch G and a fixed cost f, a step takes f + (1 - f) G / n. Reaching a given loss takes
+ * 1 + C / G times the minimum number of steps, where C is the critical batch size (arXiv 1812.06162). The product of
+ * the two is smallest at G = sqrt(C n f / (1 - f)).
  *
  * @param speeds each machine's speed with full batches, in any unit. Earlier machines have priority.
  * @param batches the total number of full batches in the run

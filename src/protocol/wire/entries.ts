@@ -68,7 +68,7 @@ const roundPlanSchema = exactly<RoundPlan>()(
 const planSchema = roundPlanSchema.extend({
   /** The round's expected steps, as a share of the steps that the fastest worker takes in a whole round. */
   share: z.number().positive(),
-  /** The grace window that waits for this round; absent if the round takes longer, or if rounds are not timed. */
+  /** The grace window that waits for this round; absent if the round takes longer, or the pacing has no windows. */
   window: whole.optional(),
   /** Set if the site is to validate the version that the round starts from. */
   validates: z.literal(true).optional(),
@@ -99,7 +99,7 @@ const broadcastSchema = exactly<Broadcast>()(
   }),
 )
 
-/** Machines of one cluster that start from the same version, and send one average of their pseudo-gradients. */
+/** Machines of one cluster or site that start from the same version, and send one average of their pseudo-gradients. */
 export type Team = Parsed<typeof teamSchema>
 const teamSchema = z.strictObject({
   /** The rounds with their relative weights in the average. The team head's own round comes first. */
@@ -218,7 +218,7 @@ const entrySchemas = [
     /** Describes the dataset of the peer's site. Set in a federated run, unless the peer is a holder. */
     home: siteDatasetSchema.optional(),
   }),
-  // Marks a member as absent until it is admitted again. It has announced its departure (`left`), or fallen silent.
+  // Marks a member as absent until it is admitted again. `left` says whether it announced its departure.
   entry('evict', { peer: peerIdSchema, left: z.boolean(), reason: entryText }),
   // Permanently revokes a peer, whose messages are then refused, or an invitation, so that nobody can join by it.
   entry('revoke', {

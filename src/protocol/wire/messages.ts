@@ -126,7 +126,8 @@ const fromLeader = [
   fenced('dismiss', {}),
   // Asks a member to time a few steps, or a download from the leader. The member answers with `benchmarked`.
   fenced('benchmark', { of: benchmarkKindSchema }),
-  // Asks the voters for their digests of a version on which two of them disagree. They answer with `digest-of`.
+  // Asks the voters for their digests of a version on which a replica and the leader disagree. They answer with
+  // `digest-of`.
   fenced('want-digest', { version: whole }),
   // Tells a replica that its outer state differs from the majority's, so it must restore itself from a snapshot.
   fenced('heal', { version: whole, stateDigest: hashSchema }),
@@ -137,7 +138,7 @@ export type MemberMessage = Parsed<(typeof toLeader)[number]>
 const toLeader = [
   // Answers a heartbeat with what the member holds and what it is doing.
   fenced('pulse', {
-    /** The `beat` of that heartbeat. */
+    /** The `beat` of that heartbeat; -1 if a replica sends the pulse unasked, to report a different digest. */
     beat: z.number(),
     /** The last entry of a replica's log that the leader need not send again. A plain worker sends 0. */
     index: whole,
@@ -195,7 +196,7 @@ const toLeader = [
   message('kept', { version: whole }),
   // Announces that the sender is leaving the run.
   message('leave', { reason: text }),
-  // A voter asks the leader to revoke a peer, or an invitation and all who joined by it. `who` is the id or the key.
+  // A replica asks the leader to revoke a peer, or an invitation and all who joined by it. `who` is the id or the key.
   message('shut-out', { who: peerIdSchema, reason: text }),
   // A replica asks the leader to replace the run's stop rule.
   message('ask-limit', { stop: stopSchema }),

@@ -58,6 +58,7 @@ const votersSchema = z.array(namedSchema).max(16).readonly()
 /** The state of one swarm, as known to a peer. */
 export type SwarmStatus = Parsed<typeof swarmSchema>
 const swarmSchema = z.strictObject({
+  /** The recovery generation, which counts forced recoveries. */
   epoch: whole,
   term: whole,
   /** Null while no leader is known. */

@@ -50,7 +50,8 @@ function announce(ctx: StepContext): void {
 
 /**
  * Records a companion and its copies. Its model gets a large weight, so a peer that the run would not trust, because it
- * is revoked or has a ticket for workers, is ignored.
+ * is revoked or has a ticket for workers, is ignored. If the certificates of a revoked peer stay valid, only replicas
+ * remember its revocation.
  */
 export function onBranching(ctx: StepContext, from: PeerId, { copies, through }: Branching): void {
   const { worker, replica, pendingRevocations } = ctx.state

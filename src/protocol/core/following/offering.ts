@@ -101,7 +101,7 @@ export function onReofferDue(ctx: StepContext): void {
 
 /**
  * Deletes applied contributions. If another round is about to start, a contribution is kept until the held version
- * includes it, because that round would otherwise have to subtract it from its base version.
+ * includes it, because a round that starts from an earlier version has to subtract it from that version.
  *
  * @param held the version that this peer starts its rounds from; null if it holds none itself
  */

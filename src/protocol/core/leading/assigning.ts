@@ -116,7 +116,8 @@ export function removeIdleWorker(ctx: StepContext, worker: PeerId): void {
 
 /**
  * Whether every active worker has failed so often in a row that the run should end. The limit is higher while a worker
- * is paused or has fallen silent, because that worker may come back.
+ * is paused or has fallen silent, because that worker may come back. Without active workers, the result is false, as a
+ * worker on standby may still be recalled.
  */
 function haveAllFailed(proposed: LedgerState, { roundsAhead }: RunConfig): boolean {
   const mayReturn = proposed.members.some(

@@ -100,7 +100,7 @@ function sendHeartbeats(ctx: StepContext): void {
 }
 
 /**
- * Evicts members that have fallen silent. Nobody is evicted after the run has finished, so that a peer that was cut off
+ * Evicts members that have fallen silent. This stops once the run has finished, so that a peer that was cut off
  * can still learn of the end while the leader waits for its totals.
  */
 function evictSilent(ctx: StepContext): void {

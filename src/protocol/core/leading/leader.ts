@@ -230,7 +230,7 @@ function resumePending(ctx: StepContext): void {
   assignIfDue(ctx)
 }
 
-/** When a round was assigned. Rounds of earlier leaders count from the start of this term. */
+/** When a round was assigned. Rounds of earlier leaders count from the start of this term, plus any stalls. */
 function assignmentTime(lead: LeaderState, id: AssignmentId): number {
   return lead.times.assignedAt.get(id) ?? lead.times.inheritedAt
 }

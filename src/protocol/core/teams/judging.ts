@@ -39,7 +39,8 @@ export function stepsProblem(steps: number, assignment: Assignment, run: RunConf
 
 /**
  * Returns the checked parts of an average, or why it is refused. A member is never blamed for what its team head
- * reports: after a refusal, each member sends its own contribution, which is checked separately.
+ * reports: after a refusal, each member sends its own contribution, which is checked separately. In a site, the
+ * members' rounds expire instead.
  */
 export function judgeTeam(
   { parts = [], norm }: Manifest,

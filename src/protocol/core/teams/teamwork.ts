@@ -1,7 +1,8 @@
 // A team member's side of a round.
 //
 // The member gets the base version from the team head, and hands its contribution to the head. If the head is lost or
-// has sent the average without it, the member finishes the round like a worker without a team.
+// has sent the average without it, the member finishes the round like a worker without a team. A machine of a site
+// gives the round up instead, because its part must not leave the site.
 
 import { type AssignmentId, type Index, indexOf, type PeerId } from '../../../base/ids.js'
 import { headFor, onPublished, publish, sendPart, unsettled } from '../following/offering.js'
