@@ -286,7 +286,10 @@ async function byTime(candidates: readonly Candidate[], { model, options, batch 
     } catch (error) {
       // A mistake in the model fails on every engine.
       if (error instanceof UserError && error.kind === 'config') throw error
-      ruleOut(name, error as Error)
+      ruleOut(
+        name,
+        error instanceof UserError ? error : new Error(`failed a trial step: ${(error as Error).message}`),
+      )
     }
     await make.release?.()
   }

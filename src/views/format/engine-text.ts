@@ -15,9 +15,11 @@ export function engineLines(record: RecordOf<'engine'>, isVerbose: boolean): rea
   if (engine === 'external' || stepsPerSecond === null) return [`trains with ${reason}`, ...plan]
   const trains = `trains on ${engine} with ${several(threads, 'thread')}, ${speed(stepsPerSecond)} steps/s`
   if (isVerbose) return [`${trains} (${reason})`, ...plan]
-  // A GPU that was found but cannot be used has a warning of its own.
-  const [ofChosen] = reason.split('; ruled out: ')
+  const [ofChosen, others] = reason.split('; ruled out: ')
   const facts = ofChosen.split('; ').filter((part) => !howChosen.test(part))
+  // Missing engines are normal, but broken ones are not. A GPU that cannot be used also has a warning of its own.
+  if (others !== undefined && (engine === 'wasm' || others.includes('(failed')))
+    facts.push(`ruled out: ${others}`)
   const needs = memory ? `, in ${bytes(Math.round(memory.total))} of memory` : ''
   return [`${trains}${needs}${facts.length === 0 ? '' : ` (${facts.join('; ')})`}`]
 }

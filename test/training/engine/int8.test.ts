@@ -165,7 +165,7 @@ describe('Int8 products', () => {
       assertRounded(actual, expected[i])
   })
 
-  it('give the gradient of replay in the same pass over the head as that of the data', async () => {
+  it('give the gradient of replay together with that of the data', async () => {
     const batch = batchWith((await generateReplay(exact, script, () => {})).slice(-1))
     const ofReplay = async (engine: typeof fast) =>
       subtract(await gradientOn(engine, theta, batch), await gradientOn(engine, theta, batchWith([])))

@@ -172,7 +172,7 @@ describe('The engine auto', () => {
     }
     const { name, reason } = await open({ 'onnx-cuda': small })
     assert.equal(name, 'onnx-cpu')
-    assert.match(reason, /ruled out: .*onnx-cuda \(out of memory\)/)
+    assert.match(reason, /ruled out: .*onnx-cuda \(failed a trial step: out of memory\)/)
   })
 
   it('is wasm if no compiled engine works', async () => {

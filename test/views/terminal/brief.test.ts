@@ -55,6 +55,20 @@ describe('The plain view without --verbose', () => {
     assert.ok(printed(records, 'verbose')[1].includes(reason))
   })
 
+  it('says why it fell back to wasm, and which engine is broken', () => {
+    for (const [engine, other] of [
+      ['wasm', 'onnx-cpu (ONNX Runtime failed to load)'],
+      ['onnx-cpu', 'torch (failed its self-check)'],
+      ['onnx-cpu', 'torch (failed a trial step: out of memory)'],
+    ]) {
+      const reason = `passed its self-check; ruled out: ${other}`
+      const [line] = printed([
+        at(2, 'anser', { type: 'engine', engine, reason, threads: 2, stepsPerSecond: 1 }),
+      ])
+      assert.ok(line.includes(other), line)
+    }
+  })
+
   it('shows a long preparation as progress, and a long search as a warning', () => {
     const [busy, lost] = ['Still preparing the engine (10 s so far).', 'Still looking for the run.']
     assert.deepEqual(printed([busy, lost].map(warning)), [busy, `warning: ${lost}`])
