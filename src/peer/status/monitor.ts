@@ -114,6 +114,7 @@ export class Monitor {
   #stranded = { missing: '', ticks: 0 }
   #hasNoticedTime = false
   #ticksLone = 0
+  #wasPair = false
   #ticksFinished = 0
   /** Clusters that others cannot reach, with the number of ticks since then. */
   readonly #ticksUnreachable = new Map<string, number>()
@@ -367,11 +368,13 @@ export class Monitor {
         ...(state.replica === null && { isWorker: true }),
       })
     const lone = missing.length > 0 ? null : loneVoter(state)
+    // A single voter is normal for a run with two members, so it only gets a note. A third member may still cause the warning.
+    const isPair = state.replica !== null && presentMembers(state.replica.ledger).length === 2
+    if (this.#wasPair && !isPair) this.#ticksLone = 0
+    this.#wasPair = isPair
     this.#ticksLone = lone === null ? 0 : this.#ticksLone + 1
     if (lone === null || this.#ticksLone !== settlingTicks) return
     const who = lone === state.setup.self.name ? 'This peer' : lone
-    // A single voter is normal for a run with two members, so it only gets a note.
-    const isPair = state.replica !== null && presentMembers(state.replica.ledger).length === 2
     const why = isPair
       ? ' until there are three replicas'
       : ', because fewer than three replicas keep up with the run and can reach one another'

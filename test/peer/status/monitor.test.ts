@@ -131,6 +131,17 @@ describe('A watch over the voters', () => {
     ])
   })
 
+  it('still warns after that note if a third machine joins but cannot vote', () => {
+    const [pair, trio] = [[other], [other, third]].map(
+      (learners) => voter(other, [founder], { learners }).state,
+    )
+    const driven = { state: pair }
+    const joining = setInterval(() => Object.assign(driven, { state: trio }), 60_000)
+    const notes = toldBy(driven, 130).flatMap((report) => (report.type === 'warning' ? [report.isNote] : []))
+    clearInterval(joining)
+    assert.deepEqual(notes, [true, undefined])
+  })
+
   it('warns that the run depends on a peer that is the only voter, if no others could vote', () => {
     const messages = toldBy(voter(other, [founder], { learners: [other, third] }), 60).flatMap((report) =>
       report.type === 'warning' && !report.isNote ? [report.message] : [],
