@@ -69,7 +69,9 @@ export class Server {
   }
 
   async stop(): Promise<void> {
-    if (this.child.kill()) await once(this.child, 'exit')
+    // llama.cpp's handler for SIGTERM takes a lock that the interrupted thread may hold. Ollama has children to end.
+    const signal = this.child.spawnfile === programOf('llama.cpp') ? 'SIGKILL' : 'SIGTERM'
+    if (this.child.kill(signal)) await once(this.child, 'exit')
   }
 }
 
