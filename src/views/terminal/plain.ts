@@ -22,7 +22,7 @@ import {
 } from '../format/format.js'
 import { JoinHints } from '../format/join-hints.js'
 import { modelFacts } from '../format/model-text.js'
-import { countsText } from '../format/numbers.js'
+import { countsText, several } from '../format/numbers.js'
 import { isWaitNotice, preparation } from '../format/preparation.js'
 import { batchShareText, recipeText } from '../format/recipe-text.js'
 import { awaitedText, siteText } from '../format/sites-text.js'
@@ -322,7 +322,7 @@ function appliedLine(
       : ''
   const returned =
     record.apart === undefined ? '' : `; includes ${count(record.apart)} steps taken without a leader`
-  return `${place}: ${localStepsIn(record)} ${isClusterRecord(state, record) ? 'contributions' : 'steps'} of ${workersText(record)}${part}${ifReported(trainingLossOf(record))}${isVerbose ? pace : left}${returned}`
+  return `${place}: ${several(localStepsIn(record), isClusterRecord(state, record) ? 'contribution' : 'step')} of ${workersText(record)}${part}${ifReported(trainingLossOf(record))}${isVerbose ? pace : left}${returned}`
 }
 
 /** The first line explains the situation; later ones show the progress. */

@@ -17,6 +17,7 @@ const patternsFor = (block: string): RegExp[] =>
       literal
         .replaceAll('\\.\\.\\.', '.*')
         .replace(/\d+(\\\.\d+)?/g, '[\\d.]+')
+        .replace(' steps of', ' steps? of')
         .replace(/ +/g, ' +'),
     )
   })

@@ -27,7 +27,7 @@ describe('A run with slower machines', () => {
     assert.ok(seconds <= alone + downloadSeconds(10), `${seconds} s, and ${alone} s alone`)
   })
 
-  it('takes at most 5 % and one download longer with three slow machines on links of 10 Mbit/s', async () => {
+  it('takes at most 5 % and one download longer with three slow machines and a fast one on links of 10 Mbit/s', async () => {
     for (const machines of [together(18, 1, 18, 18), together(300, 300, 300, 1)]) {
       const seconds = await secondsToEnd(fineTune(machines, 10))
       assert.ok(seconds <= 1.05 * alone + downloadSeconds(10), `${seconds} s, and ${alone} s alone`)

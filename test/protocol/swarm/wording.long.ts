@@ -22,7 +22,7 @@ function assertNoGaps(lines: readonly string[]): void {
 
 function inTerminal(records: readonly EventRecord[]): readonly string[] {
   const paper = new Paper()
-  show(new PlainView(paper, 'verbose'), records)
+  for (const detail of ['brief', 'verbose'] as const) show(new PlainView(paper, detail), records)
   return paper.lines
 }
 

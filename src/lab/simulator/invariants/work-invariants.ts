@@ -48,7 +48,7 @@ export class WorkInvariants {
     const { id, worker, after } = assignment
     const shard = this.#shardOf(assignment)
     if (assignment.merge === undefined && assignment.steps < (this.#owners.get(worker) ?? 0))
-      violated(`${id} of ${worker} has fewer tokens than a home's round must have`)
+      violated(`${id} of ${worker} has fewer tokens than a site's round must have`)
     this.#checkSite(assignment)
     const open = this.#openOf.get(worker) ?? []
     if ((open.at(-1) ?? null) !== after)
