@@ -5,8 +5,15 @@ import type { Io } from '../../src/cli/io.js'
 import { type OnProgress, withProgress } from '../../src/cli/output/progress.js'
 
 describe('The progress of a task', () => {
-  beforeEach(() => mock.timers.enable({ apis: ['setInterval'] }))
-  afterEach(() => mock.timers.reset())
+  let now = 0
+  beforeEach(() => {
+    mock.timers.enable({ apis: ['setInterval'] })
+    mock.method(performance, 'now', () => now)
+  })
+  afterEach(() => {
+    mock.timers.reset()
+    mock.restoreAll()
+  })
 
   /** The output while `task` is running. */
   async function shown(isTTY: boolean, task: (progress: OnProgress) => void): Promise<string> {
@@ -36,10 +43,8 @@ describe('The progress of a task', () => {
       mock.timers.tick(1000)
       progress(1, 'reading')
       progress(0, 'tokenizing')
-      const now = performance.now()
-      mock.method(performance, 'now', () => now + 60_000)
+      now += 60_000
       progress(0.5, 'tokenizing')
-      mock.restoreAll()
     })
     assert.match(text, /reading {2}█{20} 0:00 left.*tokenizing {2}█{10}░{10} 1:00 left/s)
   })
@@ -59,14 +64,13 @@ describe('The progress of a task', () => {
   })
 
   it('is printed with the share done every ten seconds without a terminal', async () => {
-    let seconds = 0
-    const clock = mock.method(performance, 'now', () => seconds * 1000)
     const text = await shown(false, (progress) => {
-      for (seconds = 1; seconds <= 25; seconds++) {
+      for (let seconds = 1; seconds <= 25; seconds++) {
+        now += 1000
         progress(seconds / 44)
         mock.timers.tick(1000)
       }
-    }).finally(() => clock.mock.restore())
+    })
     assert.deepEqual(text.trimEnd().split('\n'), [
       'counting geese ...',
       'counting geese: 25 %, about 0:33 left ...',

@@ -92,6 +92,7 @@ describe('From a run folder', () => {
   })
 
   it('skein ticket prints only a ticket, signed with the key in the folder', async () => {
+    const before = Date.now()
     const { code, stdout, stderr } = await skein('ticket', 'runs/trio', '--expires', '30m')
     assert.equal(code, 0)
     assert.match(stdout, /^skein1\w+\n$/)
@@ -101,8 +102,8 @@ describe('From a run folder', () => {
     )
     const { run: of, name, invitation, addresses: told } = readTicket(stdout)
     assert.deepEqual([of, name, told], [runIdOf(genesis, sha256), 'trio', addresses])
-    const minutes = ((invitation?.chain[0].expires ?? 0) - Date.now()) / 60_000
-    assert(minutes > 25 && minutes <= 30)
+    const issued = (invitation?.chain[0].expires ?? 0) - 30 * 60_000
+    assert(issued >= before && issued <= Date.now())
   })
 
   it('skein ticket and skein status tell a peer that is still starting from one that is not running', async () => {

@@ -37,7 +37,8 @@ describe('skein bench engine (extended)', () => {
     assert.equal(rows.length, 1)
     assert.deepEqual([row.engine, row.size, row.threads, row.steps], ['onnx-cpu', 'nano', 1, 1])
     assert.deepEqual([row.failure, row.void], [null, null])
-    assert.ok(row.msPerStep! > 0 && row.gflops! > 0 && row.sgemmShare! > 0 && row.sgemmShare! < 1)
+    assert.ok(row.msPerStep! > 0 && row.gflops! > 0 && row.sgemmShare! > 0)
+    assert.equal(row.sgemmShare, row.gflops! / row.sgemmGflops!)
     assert.ok(row.peakBytes! > 3e7, `${row.peakBytes}`)
     assert.equal(row.torchPeakBytes, 12345)
     // The fake reports 1000 and 1001 ms; the first step of each turn is not counted.

@@ -37,7 +37,7 @@ describe('A hub that is busy', () => {
       assert.equal(Buffer.from(await train[0].read(0, 5)).toString(), 'geese')
       assert.equal(waits.length, 3)
       assert.deepEqual([waits[0], waits[2]], [7_000, 56_000])
-      assert(waits[1] > 25_000 && waits[1] <= 30_000, `${waits[1]}`)
+      assert(waits[1] >= Date.parse(date) - Date.now() && waits[1] <= 30_000, `${waits[1]}`)
       assert.match(warnings[0], /^127\.0\.0\.1:\d+ is busy: trying again in 7 s\.$/)
       assert.equal(warnings.length, 3)
     }))

@@ -1,5 +1,7 @@
 // How `skein bench peers` turns the events of a contestant into measurements.
 import assert from 'node:assert/strict'
+import { mock } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import {
   NotMeasured,
   type Timing,
@@ -35,7 +37,7 @@ const stepping =
     setTimeout(() => {
       listener({ type: 'began', atMs: Date.now() })
       listener({ type: 'settled' })
-    })
+    }, 1)
     return {
       kill: async (victim) => {
         killed(victim)
@@ -89,20 +91,32 @@ describe('The time to a loss', () => {
 })
 
 describe('The time to the next step after a kill', () => {
+  afterEach(() => {
+    mock.timers.reset()
+    mock.restoreAll()
+  })
+
+  async function inVirtualTime(start: Start, victim: Victim): Promise<number | null> {
+    let now = 0
+    mock.timers.enable({ apis: ['setTimeout', 'setInterval'] })
+    mock.method(Date, 'now', () => now)
+    const measured = timeToNextStep(start, victim, timing, signal)
+    while (++now < timing.startMs) {
+      mock.timers.tick(1)
+      await setImmediate()
+    }
+    return measured
+  }
+
   it('is measured from the kill, which happens once training is steady', async () => {
     const victims: Victim[] = []
-    const seconds = await timeToNextStep(
-      stepping(80, (victim) => victims.push(victim)),
-      'coordinator',
-      timing,
-      signal,
-    )
-    assert(seconds !== null && seconds >= 0.07 && seconds < 0.2, String(seconds))
+    const start = stepping(80, (victim) => victims.push(victim))
+    assert.equal(await inVirtualTime(start, 'coordinator'), 0.08)
     assert.deepEqual(victims, ['coordinator'])
   })
 
   it('is null if the others never continue', async () =>
-    assert.equal(await timeToNextStep(stepping(null), 'worker', timing, signal), null))
+    assert.equal(await inVirtualTime(stepping(null), 'worker'), null))
 })
 
 describe('The turn of a contestant', () => {

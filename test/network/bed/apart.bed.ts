@@ -1,5 +1,5 @@
 // Peers that are cut off from their leader keep training by themselves. Each runs as a process on its own
-// machine.
+// machine. How soon and how much they train is checked in virtual time, in protocol/swarm/apart.long.ts.
 import assert from 'node:assert/strict'
 import type { RecordOf } from '../../../src/protocol/records.js'
 import { flockOn, onBed } from './on-bed.js'
@@ -29,7 +29,6 @@ describe('Two friends, one of whom has the only voter, which dies and comes back
     const diedAt = Date.now()
     await flock().kill('anser')
     const first = await flock().next('apart', ({ rounds }) => rounds === 1)
-    assert(ms(first) - diedAt < 30_000)
     await passes(10)
 
     const since = flock().records.length
@@ -87,7 +86,7 @@ describe('Two friends who lose the only voter together', () => {
   })
 })
 
-describe('Three homes that are disconnected from each other for a minute', () => {
+describe('Three friends who are disconnected from each other for 20 rounds', () => {
   const bed = onBed()
   const flock = flockOn(bed)
   const stepMs = 200
@@ -102,7 +101,7 @@ describe('Three homes that are disconnected from each other for a minute', () =>
     for (const host of hosts) flock().start(host, host.name, ['peer', file])
     await flock().next('voters', ({ voters, next }) => voters.length === 3 && next === null)
     for (const host of hosts) bed().cut(host)
-    await passes(60)
+    for (const name of names) await flock().next('apart', ({ peer, rounds }) => peer === name && rounds >= 20)
     const since = flock().records.length
     const taken = new Map(names.map((name) => [name, roundsOf(name)]))
     for (const host of hosts) bed().heal(host)
@@ -116,9 +115,9 @@ describe('Three homes that are disconnected from each other for a minute', () =>
       const [first, last] = [rounds[0], rounds.at(-1)] as const
       if (last === undefined) assert.fail(`${name} did not train`)
       const share = ((last.steps - first.steps) * stepMs) / (ms(last) - ms(first))
-      const text = `${name} trained for ${(100 * share).toFixed(1)} % of the time`
-      console.log(`      ${text}`)
-      assert(share > 0.9, text)
+      console.log(`      ${name} trained for ${(100 * share).toFixed(1)} % of the time`)
+      const merged = returned[names.indexOf(name)].apart ?? 0
+      assert(merged >= last.steps, `${merged} of the ${last.steps} steps of ${name} were merged`)
     }
     const version = Math.max(...returned.map((record) => record.version))
     await Promise.all(

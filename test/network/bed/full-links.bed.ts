@@ -1,6 +1,5 @@
 // Saturated links.
 import assert from 'node:assert/strict'
-import { silenceMs } from '../../../src/protocol/core/deadlines.js'
 import type { Host } from './bed.js'
 import { MeshPeer } from './mesh-peer.js'
 import { flockOn, onBed } from './on-bed.js'
@@ -103,7 +102,14 @@ describe('A swarm whose links of 20 Mbit/s are all saturated by bulk', () => {
       `      links were full in 10 of ${seconds} s; ${leader} led ${Math.round(electedMs)} ms after the kill, with links full to ${percent(meanwhile)}`,
     )
     // The two remaining voters may split their votes. Nobody may be dropped as silent in the meantime.
-    assert(electedMs < silenceMs, `it took ${Math.round(electedMs)} ms`)
+    for (const { name } of rest)
+      await flock().next('applied', (record) => record.term >= term && record.worker === name, since)
+    assert.deepEqual(
+      flock()
+        .of('left')
+        .filter(({ name }) => name !== 'anser'),
+      [],
+    )
     flock().assertKept()
   })
 
