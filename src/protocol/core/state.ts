@@ -227,8 +227,10 @@ export interface Worker {
    * announcement may arrive before the assignment that names the team head, so all senders are recorded.
    */
   readonly baseAtHead?: Readonly<Record<PeerId, AssignmentId>>
-  /** The latest team head whose certificates proved that it belongs to this peer's site. */
-  readonly headInSite?: PeerId
+  /** The team heads whose certificates proved that they belong to this peer's site. */
+  readonly headsInSite?: Readonly<Record<PeerId, true>>
+  /** The peers that it saw being revoked, and that can still connect because their certificates stay valid. */
+  readonly distrusted?: Readonly<Record<PeerId, true>>
   /** Set on a team head from its assignment until it has computed the team's average. */
   readonly collecting?: TeamCollection
 }

@@ -8,8 +8,9 @@ import { noBranch } from '../../../src/protocol/core/apart/state.js'
 import { silenceMs } from '../../../src/protocol/core/deadlines.js'
 import { applyEntry } from '../../../src/protocol/core/ledger/apply-entry.js'
 import type { Entry } from '../../../src/protocol/core/ledger/entries.js'
-import { type LedgerState, revocationOf } from '../../../src/protocol/core/ledger/ledger.js'
+import { type LedgerState, type Member, revocationOf } from '../../../src/protocol/core/ledger/ledger.js'
 import type { Redirect } from '../../../src/protocol/core/messages.js'
+import { sitesIn } from '../../../src/protocol/core/sites/progress.js'
 import { end, three } from './ballots.js'
 import {
   admission,
@@ -23,7 +24,7 @@ import {
   third,
   voter,
 } from './driven.js'
-import { heartbeat, welcome } from './joined.js'
+import { entries, heartbeat, member, start, welcome } from './joined.js'
 
 const worker = peerId('id-worker')
 const promotion: Entry = { ...admission(worker), index: end.index + 1, term: 1 }
@@ -140,13 +141,35 @@ describe('A revoked peer whose certificates stay valid', () => {
     assert.deepEqual(leaders, [claimant, null, null])
   })
 
-  it('is no companion for a replica that trains without a leader', () => {
-    const driven = voterWith(revoking(worker))
+  it('is no companion for a replica or a worker that trains without a leader', () => {
+    const entry = {
+      kind: 'revoke',
+      who: worker,
+      reason: 'faulty',
+      alone: true,
+      index: start + 1,
+      term: 1,
+    } as const
     const trained = { since: 0, ran: 0, steps: 12, rounds: 2 }
     const apart = { trained, phase: 'training', failures: 0, branch: noBranch } as const
-    driven.state = { ...driven.state, worker: { ...driven.state.worker, apart } }
-    for (const peer of [worker, claimant]) driven.from(peer, { type: 'branching', copies: [], through: null })
-    assert.deepEqual(Object.keys(driven.state.worker.apart?.branch.companions ?? {}), [claimant])
+    for (const driven of [voterWith(revoking(worker)), entries(member(false), entry)]) {
+      driven.state = { ...driven.state, worker: { ...driven.state.worker, apart } }
+      for (const peer of [worker, claimant])
+        driven.from(peer, { type: 'branching', copies: [], through: null })
+      assert.deepEqual(Object.keys(driven.state.worker.apart?.branch.companions ?? {}), [claimant])
+    }
+  })
+
+  it('no longer decides which dataset its site trains on', () => {
+    const inSite = (one: Member) => {
+      const home = { text: { revision: one.id }, changedAt: one.id === worker ? 2 : 1 }
+      return { ...one, home, through: { limits: { site: worker } } } as unknown as Member
+    }
+    const training = [admitted, revoking(worker)].map((ledger) => {
+      const members = ledger.members.filter(({ id }) => id === worker || id === claimant).map(inSite)
+      return sitesIn({ ...ledger, members })[0].machines.map(({ id }) => id)
+    })
+    assert.deepEqual(training, [[worker], [claimant]])
   })
 
   it('stays revoked in the next stage of the run', () => {

@@ -50,13 +50,14 @@ function announce(ctx: StepContext): void {
 
 /**
  * Records a companion and its copies. Its model gets a large weight, so a peer that the run would not trust, because it
- * is revoked or has a ticket for workers, is ignored. If the certificates of a revoked peer stay valid, only replicas
- * remember its revocation.
+ * is revoked or has a ticket for workers, is ignored. If the certificates of a revoked peer stay valid, a plain worker
+ * knows of its revocation only if it was running at the time.
  */
 export function onBranching(ctx: StepContext, from: PeerId, { copies, through }: Branching): void {
   const { worker, replica, pendingRevocations } = ctx.state
   if (worker.apart?.phase !== 'training' || through?.limits?.role === 'worker') return
   if (from in pendingRevocations || (through !== null && through.invitation in pendingRevocations)) return
+  if (worker.distrusted?.[from]) return
   if (replica !== null && revocationOf(replica.ledger, from, through) !== undefined) return
   changeBranch(ctx, {
     companions: { ...worker.apart.branch.companions, [from]: { heardAt: ctx.at, copies } },

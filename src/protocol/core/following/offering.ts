@@ -54,7 +54,7 @@ function giveUpPart(ctx: StepContext, { assignment }: Manifest): void {
  * only to a peer whose certificates show that it belongs to the site.
  */
 export function sendPart(ctx: StepContext, head: PeerId, manifest: Manifest): void {
-  if (!manifest.staysInSite || ctx.state.worker.headInSite === head)
+  if (!manifest.staysInSite || ctx.state.worker.headsInSite?.[head])
     send(ctx, head, { type: 'part-ready', manifest })
 }
 

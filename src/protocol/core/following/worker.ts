@@ -76,7 +76,9 @@ export function workerOnEntry(ctx: StepContext, entry: Entry): void {
       if (entry.peer === self && isStaying(ctx)) rejoin(ctx, entry.reason)
       break
     case 'revoke':
-      if (!entry.alone) emit(ctx, { type: 'shut-out', who: entry.who })
+      if (entry.alone)
+        changeWorker(ctx, { distrusted: { ...ctx.state.worker.distrusted, [entry.who]: true } })
+      else emit(ctx, { type: 'shut-out', who: entry.who })
       // A revoked peer asks to join again, so that the leader turns it away with the reason.
       if (entry.who === self && isStaying(ctx)) scheduleRejoin(ctx)
       break

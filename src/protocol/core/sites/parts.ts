@@ -13,7 +13,7 @@ import { changeWorker, type StepContext } from '../step-context.js'
  */
 export function acceptTeamHead(ctx: StepContext, from: PeerId, { through }: BaseReady): void {
   if (siteOf({ id: from, through }) !== siteOf(ctx.state.setup.self)) return
-  changeWorker(ctx, { headInSite: from })
+  changeWorker(ctx, { headsInSite: { ...ctx.state.worker.headsInSite, [from]: true } })
   for (const { manifest } of unsettled(ctx.state))
     if (headFor(ctx.state, manifest.assignment) === from) sendPart(ctx, from, manifest)
 }

@@ -38,6 +38,10 @@ export interface Site
   readonly outdated: readonly SiteMember[]
 }
 
+/** A site trains on the newest dataset of its machines, unless only a revoked machine has it. */
+const datasetRank = ({ home, revokedAlone }: SiteMember): number =>
+  revokedAlone === undefined ? (home.changedAt ?? 0) : -1
+
 /** All sites of the run, including absent ones. Machines whose certificates were revoked are left out. */
 export function sitesIn({ members, revoked }: LedgerState): readonly Site[] {
   const bySite = new Map<PeerId, SiteMember[]>()
@@ -46,7 +50,7 @@ export function sitesIn({ members, revoked }: LedgerState): readonly Site[] {
   for (const member of memberList(members).filter(counts))
     bySite.set(siteOf(member), [...(bySite.get(siteOf(member)) ?? []), member])
   return [...bySite].map(([id, all]) => {
-    const { home } = all.reduce((a, b) => ((b.home.changedAt ?? 0) > (a.home.changedAt ?? 0) ? b : a))
+    const { home } = all.reduce((a, b) => (datasetRank(b) > datasetRank(a) ? b : a))
     const current = all.filter((one) => one.home.text.revision === home.text.revision)
     const machines = current.filter(({ present, paused }) => present && !paused)
     return {
