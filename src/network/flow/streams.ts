@@ -11,10 +11,7 @@ export const BUDGET_BYTES = 256 * 1024
 /** Bytes of a stream that have not reached the transport yet. */
 export const backlog = (stream: Stream): number => stream.writeBufferLength + emulatedBacklog(stream)
 
-/**
- * Resolves when the stream has room again or is closed. It listens to the events because libp2p's own
- * `onDrain()` resolves immediately after the first drain.
- */
+/** Resolves when the stream has room again or is closed. Unlike libp2p's `onDrain()`, it counts the whole backlog. */
 export async function waitForRoom(stream: Stream, budgetBytes = BUDGET_BYTES): Promise<void> {
   while (stream.writeStatus === 'writable' && (stream.writableNeedsDrain || backlog(stream) > budgetBytes)) {
     await new Promise<void>((resolve) => {
@@ -106,10 +103,7 @@ export function pause(stream: Stream): void {
   else if (stream.readStatus === 'readable') stream.pause()
 }
 
-/**
- * libp2p delivers buffered data first and then lets the sender continue, even if the stream was paused in the
- * meantime. Such a pause is therefore applied afterwards.
- */
+/** Delivers buffered data, and lets the sender continue. A pause during the delivery is applied afterwards. */
 export function resume(stream: Stream): void {
   if (stream.readStatus !== 'paused' || resuming.has(stream)) return
   const now = { isFull: false }

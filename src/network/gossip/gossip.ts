@@ -293,8 +293,8 @@ export class Gossip {
 }
 
 /**
- * Makes a broken stream end normally. Otherwise gossipsub would forget its peer, even if it has had another
- * stream for a long time.
+ * Makes a broken stream end normally. Otherwise gossipsub would forget its peer, even if that is still
+ * connected.
  */
 function endingGracefully(stream: Stream): Stream {
   stream.addEventListener('close', () => stream.dispatchEvent(new Event('remoteCloseWrite')))

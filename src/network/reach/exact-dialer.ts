@@ -1,5 +1,5 @@
-// Opens a new connection at exactly the addresses that it is given. libp2p's dial queue merges all dials of one
-// peer, even forced ones: each gets the result of whichever came first, at whatever address, and waits for it.
+// Opens a new connection at exactly the addresses that it is given, in their order, and without waiting in
+// libp2p's dial queue.
 import type { Connection, Startable } from '@libp2p/interface'
 import type { ConnectionManager, TransportManager } from '@libp2p/interface-internal'
 import type { Multiaddr } from '@multiformats/multiaddr'

@@ -85,6 +85,28 @@ describe('Gossip', () => {
     assert.equal(far.told.filter(({ what }) => what === 'refused').length, 0)
   })
 
+  it('still reaches a connected peer whose own stream has broken', async () => {
+    const [peer, raw] = [await startPeer(), await startRaw()]
+    raw.gossip.subscribe(ledgerName)
+    const arrived: Uint8Array[] = []
+    raw.gossip.addEventListener('message', ({ detail }) => arrived.push(detail.data))
+    const delivered = (number: number) =>
+      until(() => {
+        peer.mesh.publish(ledger, numbered(number))
+        return arrived.some((bytes) => Buffer.from(bytes).equals(seal(RUN, numbered(number))))
+      })
+    const connection = await raw.dial(peer)
+    // Identifying the peer would open another stream.
+    await until(() => raw.identifiedPeers() === 1)
+    await delivered(1)
+    connection.streams
+      .find(({ protocol, direction }) => direction === 'outbound' && raw.gossip.protocols.includes(protocol))!
+      .abort(new Error('broken'))
+    // After this round trip, the peer has seen the reset.
+    await assert.rejects(raw.open(peer, '/test/unknown/1'))
+    await delivered(2)
+  })
+
   it('that is always invalid costs a peer its connection', async () => {
     const peer = await startPeer()
     peer.mesh.subscribe(ledger)
