@@ -64,6 +64,8 @@ export interface CheckpointerParts {
 
 export class Checkpointer implements BestStore {
   #newest: Model | null = null
+  /** The version that `close` wrote. A download or an outer step may still deliver another, which is not saved. */
+  #final: Model | null = null
   /** The version of the latest successful write. The newest version is not written again while it equals this one. */
   #written: Version = 0
   /** The version of the latest `checkpoint` report. */
@@ -143,21 +145,24 @@ export class Checkpointer implements BestStore {
     )
   }
 
-  /** Returns the parameters of the newest offered version, from memory or else from disk. @throws StoreError */
+  /** Returns the parameters of the version that `close` wrote, from memory or else from disk. @throws StoreError */
   async newest(): Promise<Vector | undefined> {
-    const model = this.#newest
+    const model = this.#final
     return model === null ? undefined : ((await model.theta()) ?? this.read(model.version))
   }
 
   /** Writes the newest version before the peer stops, and ends background writes. @throws StoreError */
   async close(): Promise<void> {
     this.#isClosed = true
-    await this.#queue.take(() => this.#writeNewest(true))
+    await this.#queue.take(() => {
+      this.#final = this.#newest
+      return this.#writeNewest(true)
+    })
   }
 
-  /** Reports the newest version's checkpoint if it exists but is unreported, as it is after a background write. */
+  /** After `close`, reports the final checkpoint if it exists but is unreported, as it is after a background write. */
   reportNewest(): void {
-    const version = this.#newest?.version ?? 0
+    const version = this.#final?.version ?? 0
     const path = versionPath(this.parts.folder, version)
     if (version !== this.#reported && existsSync(path)) this.#report(version, path)
   }
@@ -201,8 +206,9 @@ export class Checkpointer implements BestStore {
       if (loss !== null || !(await isOnDisk())) {
         if (isApproximate) this.#approximate = version
         const path = await this.#save(model, loss, firstLoss())
+        if (path === null) return
         if (!isApproximate) this.#approximate = null
-        if (isRequired && path !== null) this.#report(version, path)
+        if (isRequired) this.#report(version, path)
       }
       // If the exact parameters arrived while their broadcast was being written, they still have to be written.
       if (!isApproximate || this.#newest === model) this.#written = version

@@ -78,6 +78,23 @@ describe('The checkpointer', () => {
     assert.equal(written.length, 2)
   })
 
+  it('returns the version that it saved last, even if a download ends while the peer stops', async () => {
+    const { kept } = newCheckpointer()
+    kept.offer(3, async () => values)
+    await kept.close()
+    kept.offer(4, async () => Float32Array.of(3, 4))
+    assert.deepEqual([await kept.newest(), await versions()], [values, [3]])
+  })
+
+  it('saves a version that was gone from memory at the first attempt, once it is back', async () => {
+    const { kept } = newCheckpointer()
+    for (const theta of [undefined, values]) {
+      kept.offer(3, async () => theta)
+      await kept.close()
+    }
+    assert.deepEqual(await versions(), [3])
+  })
+
   it('does not save version 0', async () => {
     const { kept } = newCheckpointer()
     kept.offer(0, async () => values)
