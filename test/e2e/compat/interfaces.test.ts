@@ -1,11 +1,11 @@
-// Programs that were written for an earlier release must keep working, so public names are only ever added.
+// Programs that were written for an earlier release must keep working, so public interfaces only ever grow.
 
 import assert from 'node:assert/strict'
 import { packageVersion } from '../../../src/base/node/program-version.js'
 import { PROTOCOL_VERSION } from '../../../src/protocol/wire/envelope.js'
 import { PageServer, routes } from '../../../src/views/web/server.js'
 import { pages, textOf } from '../docs/pages.js'
-import { currentInterfaces, storedInterfaces } from './interfaces.js'
+import { brokenPromises, currentInterfaces, storedInterfaces } from './interfaces.js'
 
 describe('The public interfaces', () => {
   const stored = new Set(storedInterfaces())
@@ -14,14 +14,24 @@ describe('The public interfaces', () => {
     current = await currentInterfaces()
   })
 
-  it('still have every name in the stored list', () => {
-    const removed = [...stored].filter((name) => !current.has(name))
-    assert.deepEqual(removed, [], 'programs rely on these names: keep them beside any new ones')
+  it('keep every promise in the stored list', () => {
+    assert.deepEqual(
+      brokenPromises(stored, current),
+      [],
+      'programs rely on these: keep them beside any new ones',
+    )
+  })
+
+  it('may narrow the type of an output, but neither change nor widen it', () => {
+    const line = (types: string) => `event applied.loss gives ${types}`
+    const breaks = (types: string) =>
+      brokenPromises([line('null | number')], new Set([line(types)])).length > 0
+    assert.deepEqual(['number', 'null | string', 'nothing | null | number'].map(breaks), [false, true, true])
   })
 
   it('are all in the stored list', () => {
     const added = [...current].filter((name) => !stored.has(name))
-    assert.deepEqual(added, [], 'these names are new: run `npm run interfaces`')
+    assert.deepEqual(added, [], 'these are new: run `npm run interfaces`')
   })
 
   it('include only routes that the server answers', async () => {

@@ -1,4 +1,4 @@
-// `npm run interfaces`: adds new names to the stored list of public interfaces. It never removes one.
+// `npm run interfaces`: adds new lines to the stored list of public interfaces. It never removes one.
 
 import { writeFileSync } from 'node:fs'
 import { currentInterfaces, storedInterfaces, storedList } from './interfaces.js'
