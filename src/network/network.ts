@@ -8,8 +8,9 @@ import { peerId as asPeerId, type PeerId, type RunId } from '../base/ids.js'
 import { maxFullMesh } from '../protocol/core/ledger/crowd.js'
 import type { Probe } from '../protocol/ports/probe.js'
 import { addressFrom, checkRelay, withoutPeer } from './address.js'
-import { ADMISSION_PROTOCOL } from './admission/admission-control.js'
+import { ADMISSION_PROTOCOL, VISIT_PROTOCOL } from './admission/access.js'
 import { Gater } from './admission/connection-gater.js'
+import { TICKET_PROTOCOL } from './admission/ticket-protocol.js'
 import { Bulk } from './bulk/bulk.js'
 import { sweepParts } from './bulk/chunk-store.js'
 import { BULK_PROTOCOL, BULK_STREAMS } from './bulk/donor.js'
@@ -299,7 +300,9 @@ export class Network {
     const known = () => this.#reachability?.relays() ?? []
     return Reach.prepare(options, this.options, known, {
       spend: (...call) => this.flow.relayed(...call),
-      isMember: (peer) => this.peerManager.connectedPeers.connectionTo(peer) !== undefined,
+      isMember: (peer) =>
+        this.peerManager.connectedPeers.connectionTo(peer) !== undefined ||
+        this.peerManager.admissionControl?.isVisitor(peer) === true,
     })
   }
 
@@ -324,7 +327,13 @@ export class Network {
     // A peer that has just joined looks for all the others at once.
     if (typeof this.options.reach?.relayBytesPerSecond === 'number')
       await node.handle(ROUTE_PROTOCOL, this.#detours.handle, { maxInboundStreams: 2 * maxFullMesh })
-    if (admissionControl !== null) await node.handle(ADMISSION_PROTOCOL, admissionControl.handle, FEW_STREAMS)
+    if (admissionControl === null) return
+    await node.handle([ADMISSION_PROTOCOL, VISIT_PROTOCOL], admissionControl.handle, FEW_STREAMS)
+    // A whole cluster may arrive at one member at once. Tickets beyond this are unconfirmed, and shown again.
+    await node.handle(TICKET_PROTOCOL, admissionControl.tickets.handle, {
+      ...FEW_STREAMS,
+      maxInboundStreams: 64,
+    })
   }
 
   /** Follows peers and connections as they come and go. */

@@ -73,6 +73,7 @@ export class PeerManager {
             meter,
             self,
             isRelay,
+            connectionTo: (peer) => this.connectedPeers.connectionTo(peer),
             hangUp: drop,
             admitted: (peer) => this.connectedPeers.admitted(peer),
             refused: (from, reason) => handlers.refused(from, 'peer', reason),
@@ -90,7 +91,12 @@ export class PeerManager {
       peerDisconnected: (peer) => handlers.disconnected(peer),
     })
     const { attempts, reconnectQueue, admissionControl, connectedPeers } = this
-    const options = { ...heartbeats, peers: () => connectedPeers.peers(), drop }
+    // Members send a visitor neither heartbeats nor gossip.
+    const options = {
+      ...heartbeats,
+      peers: () => (admissionPolicy?.isVisitor ? [] : connectedPeers.peers()),
+      drop,
+    }
     this.#liveness = new Liveness(options, () => performance.now())
     this.joinProtocol = new JoinProtocol({
       admissionControl,

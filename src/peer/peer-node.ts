@@ -38,6 +38,7 @@ import type { Inbox } from './inbox.js'
 import { Contacts } from './join/contacts.js'
 import { type KnownLeader, saveGenesis } from './join/founding.js'
 import { baseContent } from './join/local-base.js'
+import type { Revocations } from './join/revocations.js'
 import { loadSiteKey } from './join/site-key.js'
 import { routingHandlers, serveFrom } from './message-router.js'
 import { preparingEngine, withNotices } from './notices.js'
@@ -69,6 +70,7 @@ import { type SavedRounds, SwarmMemberships } from './swarm-memberships.js'
 
 export interface NodeParts extends ReplicaStatesParts {
   readonly inbox: Inbox
+  readonly revocations: Revocations
   readonly openTrainer: typeof openTrainer
   readonly keepAwake: (isOn: boolean) => void
 }
@@ -399,7 +401,7 @@ export class PeerNode {
     corpus: CorpusCopy,
     { held, record, speed, hasUpperLog, siteDataset }: RestoredState,
   ): void {
-    const { options, disk, mesh, inbox, reporter, entered, membership } = this.parts
+    const { options, disk, mesh, inbox, reporter, entered, membership, revocations } = this.parts
     const { effectiveGenesis, run } = entered
     const through = membership?.invitationOf(mesh.self) ?? null
     const self = {
@@ -418,6 +420,7 @@ export class PeerNode {
         validatesBetweenRounds: validatesBetweenRounds(trainer.info.name),
         knowsInitialModel: this.#ownStates.knowsInitialModel,
         finishedBefore: lastEnd(disk.paths.status, run),
+        revokedBefore: revocations.all(),
       },
       ownStates: this.#ownStates,
       trainer,
@@ -430,8 +433,8 @@ export class PeerNode {
         bestStore: this.#results.checkpointer,
         checkpoint: (...checkpoint) => this.#results.checkpointer.keep(...checkpoint),
         corpus,
-        shutOut: (who) => {
-          membership?.revoke(who)
+        shutOut: (revocation) => {
+          revocations.add([revocation])
           mesh.reconsider()
         },
         beforeEffect: (_, { finishing, joined }) => {
@@ -453,6 +456,7 @@ export class PeerNode {
       },
     })
     this.#swarms = swarms
+    if (membership !== null) membership.checks.cores = swarms.drivers
     this.#history = new RunHistory({
       run,
       mesh,

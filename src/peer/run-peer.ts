@@ -29,14 +29,16 @@ import {
 import { alreadyRunning, type Identity, resolveIdentity } from './join/identity.js'
 import { joinRequestOf } from './join/join-request.js'
 import { continueRun, foundNewRun, type JoinContext, type JoinedRun, joinRun } from './join/join-run.js'
-import { Membership } from './join/membership.js'
+import { Membership, type MembershipParts } from './join/membership.js'
 import { placementAnswers } from './join/placement.js'
 import { saveAddresses, withPreviousPorts } from './join/previous-ports.js'
 import { withOriginalConfig } from './join/resuming.js'
 import { acceptSiteTicket } from './join/site-key.js'
+import { leaveSpareKey, takeSpareKey } from './join/spare-keys.js'
 import { adoptStage, previousStage } from './join/stage-folders.js'
 import { linkFor, ticketFor } from './join/startup-tickets.js'
 import { chainFromFolder, loadChain, saveChain } from './join/stored-membership.js'
+import { openRevocations } from './join/stored-revocations.js'
 import { requestedEnd } from './options/deadline.js'
 import type { PeerOptions, PeerOutcome } from './options/peer-options.js'
 import { PeerDisk } from './peer-disk.js'
@@ -134,14 +136,31 @@ async function takePart(
     const kept = resume ? await loadGenesis(disk.run.genesis) : null
     const contacts = kept === null ? [] : await loadContacts(disk.paths.contacts)
     const canAsk = contacts.length > 0 || bootstrap.length > 0
+    const hasSpareKey = kept === null && (await takeSpareKey(options, disk))
     const identity = await resolveIdentity(
       disk,
       kept,
       { resume, canAsk, wasAdmitted: contacts.length > 0 },
       warn,
     )
-    const membership = await membershipOf(options, kept, identity.key, disk.paths, warn, superseded)
-    if (membership !== null) inbox.invitationOf = (peer) => membership.invitationOf(peer)
+    const revocations = await openRevocations(disk, kept !== null, warn)
+    const membership = await membershipOf(options, kept, identity.key, disk.paths, warn, {
+      superseded,
+      revocations,
+    })
+    if (membership !== null) {
+      inbox.invitationOf = (peer) => membership.invitationOf(peer)
+      membership.checks.stored = identity.snapshot?.snapshot.ledger ?? null
+      membership.checks.contacts = contacts.map(({ peer }) => peer)
+      closing.push(async () => {
+        if (!hasSpareKey && !membership.wasAdmitted) return
+        await leaveSpareKey(options, disk, identityOf(identity.key)).catch((error) =>
+          warn(
+            `Could not keep this peer's key (${reasonOf(error)}), so another attempt may need a new ticket.`,
+          ),
+        )
+      })
+    }
     const log = options.verbose
       ? (line: string) => void process.stderr.write(`${options.name}: ${line}\n`)
       : () => {}
@@ -196,7 +215,19 @@ async function takePart(
     await introduce(mesh, membership, inbox, reporter, entered, known, options, stop)
     for (const { peer, addresses } of contacts) mesh.call(peer, addresses, 'memory')
     const started = await PeerNode.start(
-      { options, disk, identity, mesh, inbox, reporter, entered, membership, openTrainer: open, keepAwake },
+      {
+        options,
+        disk,
+        identity,
+        mesh,
+        inbox,
+        reporter,
+        entered,
+        membership,
+        revocations,
+        openTrainer: open,
+        keepAwake,
+      },
       AbortSignal.any([stop, duplicate.signal]),
     )
     node = started
@@ -227,7 +258,7 @@ async function membershipOf(
   key: Uint8Array,
   paths: PeerPaths,
   warn: (message: string) => void,
-  superseded: (next: Genesis) => void,
+  parts: Pick<MembershipParts, 'superseded' | 'revocations'>,
 ): Promise<Membership | null> {
   // A machine that stays enters each run with the certificates that it has.
   const brought = checkedStage === undefined ? null : await loadChain(paths.membership)
@@ -252,7 +283,7 @@ async function membershipOf(
       ),
     stage: kept ?? undefined,
     only: checkedStage,
-    superseded,
+    ...parts,
     now: Date.now,
   })
 }

@@ -118,7 +118,9 @@ export class SwarmMemberships {
   }
 
   /** The upper swarm comes first, because only its state covers other clusters. */
-  readonly states = (): readonly PeerState[] => [this.upper?.state ?? [], this.driver.state].flat()
+  readonly drivers = (): readonly Driver[] => [this.upper?.holder?.driver ?? [], this.driver].flat()
+
+  readonly states = (): readonly PeerState[] => this.drivers().map(({ state }) => state)
 
   /** Why the latest round failed; null if it succeeded. */
   get failure(): Error | null {

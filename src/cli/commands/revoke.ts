@@ -31,7 +31,7 @@ export function addRevoke(program: Command, context: CommandContext, exit: (code
     .argument('<who>', 'name or id of a peer; or a ticket, or the id that `skein ticket` printed for one')
     .summary('permanently removes a peer, or all who joined with a ticket')
     .description(
-      "Permanently revokes a peer's membership of a run: every other peer disconnects from it, and the tickets it issued and the certificates it signed become void. Given a ticket or its id, nobody can join with that ticket any more, and everyone who did is revoked. A voter running on this machine requests it; if the leader is to be revoked, it hands over first. The founder and the only voter cannot be revoked. In a hierarchical run, a voter of the upper swarm removes the peer from all clusters, any other voter only from its own.",
+      "Permanently revokes a peer's membership of a run: every other peer disconnects from it, and the tickets it issued and the certificates it signed become void. Everyone it invited is revoked too. Given a ticket or its id, nobody can join with that ticket any more, and everyone who did is revoked. A voter running on this machine requests it; if the leader is to be revoked, it hands over first. The founder and the only voter cannot be revoked. In a hierarchical run, a voter of the upper swarm removes the peer from all clusters, any other voter only from its own.",
     )
     .option(
       '--reason <text>',

@@ -105,7 +105,8 @@ export function admissionCheck({ answer, hasTicket }: FactAbout<'admission'>): C
       )
     case 'refused': {
       const what = `${answer.by} does not let this peer in: ${clean(answer.reason)}`
-      if (answer.later) return warn('admission', what, 'wait a few seconds, until it has entered its run')
+      if (answer.later)
+        return warn('admission', what, 'wait a few seconds, until it has entered its run and knows a leader')
       return fail('admission', what, hasTicket ? newTicket : `use a ticket: ${newTicket}`)
     }
   }

@@ -4,26 +4,26 @@
 import type { identify } from '@libp2p/identify'
 import type { Connection, PeerId as RemoteId, Stream } from '@libp2p/interface'
 import { type PeerId, peerId } from '../../base/ids.js'
-import type { AdmissionDecision, AdmissionPolicy, Refusal } from '../../protocol/ports/admission.js'
+import {
+  type AdmissionDecision,
+  type AdmissionPolicy,
+  isTemporary,
+  type Refusal,
+} from '../../protocol/ports/admission.js'
 import type { HelloAnswer } from '../../protocol/ports/mesh.js'
 import { MalformedMessage } from '../../protocol/wire/codec.js'
-import { HELLO_PROTOCOL } from '../direct/hello.js'
+import { CONTROL_PROTOCOL } from '../direct/control.js'
 import { asError } from '../errors.js'
 import type { Meter } from '../flow/meter.js'
+import { ADMISSION_PROTOCOL, OPEN_TO, VISIT_PROTOCOL } from './access.js'
 import { AdmissionExchange, OTHER_RUN } from './admission-exchange.js'
 import type { Gater } from './connection-gater.js'
+import { TicketProtocol } from './ticket-protocol.js'
 
-export const ADMISSION_PROTOCOL = '/skein/door/1'
-/** Protocols open to peers that are not admitted. Their hello is rejected at once. */
-const PUBLIC_PROTOCOLS: readonly string[] = [ADMISSION_PROTOCOL, HELLO_PROTOCOL]
-/** Protocols that a relay outside of the run needs to pass on incoming connections. */
-const RELAY_PROTOCOLS: readonly string[] = [
-  '/libp2p/circuit/relay/0.2.0/stop',
-  '/ipfs/id/1.0.0',
-  '/ipfs/ping/1.0.0',
-]
 /** How long a peer may stay connected without being admitted. Admission takes two round trips. */
 const TIMEOUT_MS = 8_000
+/** How long a visitor may stay. All checks of `skein doctor` together take under a minute. */
+const VISIT_MS = 120_000
 /** Leaves a few round trips for the final answer to arrive before the connection is closed. */
 const HANG_UP_DELAY_MS = 1_000
 /** How many streams of one peer may wait for its admission: one per protocol, and a few to spare. */
@@ -44,6 +44,7 @@ export interface AdmissionControlOptions {
   readonly self: PeerId
   /** Whether this peer was configured to use the peer as a relay. */
   readonly isRelay: (peer: PeerId) => boolean
+  readonly connectionTo: (member: PeerId) => Connection | undefined
   readonly hangUp: (peer: PeerId, reason: string) => void
   /** Called once a peer counts as connected. */
   readonly admitted: (peer: PeerId) => void
@@ -52,29 +53,42 @@ export interface AdmissionControlOptions {
 }
 
 export class AdmissionControl {
+  readonly tickets: TicketProtocol
   /** Peers that are connected and admitted. */
   readonly #admitted = new Set<PeerId>()
   /** Peers that have proved that they belong to the run. They need not prove it again when they reconnect. */
   readonly #members = new Set<PeerId>()
+  /** Connected peers with a valid ticket that only ask about the run. To the rest of this peer, they do not exist. */
+  readonly #visitors = new Set<PeerId>()
   readonly #waiting = new Map<PeerId, ((isIn: boolean) => void)[]>()
   readonly #timers = new Map<PeerId, NodeJS.Timeout>()
   #closed = false
 
-  constructor(private readonly parts: AdmissionControlOptions) {}
+  constructor(private readonly parts: AdmissionControlOptions) {
+    const members = () => [...this.#admitted].filter((peer) => this.#members.has(peer))
+    this.tickets = new TicketProtocol(parts.policy, parts.meter, members, parts.connectionTo)
+  }
 
   /** A libp2p service whose only job is to wrap the handlers of all protocols. */
   readonly service = ({ registrar }: { readonly registrar: Registrar }): object => {
     const getHandler = registrar.getHandler.bind(registrar)
     registrar.getHandler = (protocol) => {
       const { handler, options } = getHandler(protocol)
-      if (PUBLIC_PROTOCOLS.includes(protocol)) return { handler, options }
-      return { handler: this.#guarded(handler, RELAY_PROTOCOLS.includes(protocol)), options }
+      if (OPEN_TO.anyone.includes(protocol)) return { handler, options }
+      return { handler: this.#guarded(handler, protocol), options }
     }
     return {}
   }
 
   isAdmitted(peer: PeerId): boolean {
     return this.#admitted.has(peer)
+  }
+
+  readonly isMemberOrRelay = (connection: Connection): boolean =>
+    this.#members.has(idOf(connection)) || this.parts.isRelay(idOf(connection))
+
+  isVisitor(peer: PeerId): boolean {
+    return this.#visitors.has(peer)
   }
 
   /** Called for the first connection to a peer. */
@@ -105,6 +119,7 @@ export class AdmissionControl {
 
   disconnected(peer: PeerId): void {
     this.#admitted.delete(peer)
+    this.#visitors.delete(peer)
     this.#resolveWaiting(peer, false)
     this.parts.policy.left(peer)
   }
@@ -128,7 +143,7 @@ export class AdmissionControl {
   /** Resolves with whether the peer is admitted, once a pending request has been decided. */
   waitForAdmission(peer: PeerId): Promise<boolean> {
     if (this.#admitted.has(peer)) return Promise.resolve(true)
-    if (!this.#timers.has(peer)) return Promise.resolve(false)
+    if (!this.#timers.has(peer) || this.#visitors.has(peer)) return Promise.resolve(false)
     const waiting = this.#waiting.get(peer) ?? []
     if (waiting.length >= MAX_WAITING_STREAMS) return Promise.resolve(false)
     return new Promise((resolve) => this.#waiting.set(peer, [...waiting, resolve]))
@@ -139,9 +154,11 @@ export class AdmissionControl {
     const { policy, meter, self } = this.parts
     const to = idOf(connection)
     const signal = AbortSignal.timeout(TIMEOUT_MS)
+    // An older release knows only the second, and its version can be found out only after the handshake.
+    const protocols = policy.isVisitor ? [VISIT_PROTOCOL] : [ADMISSION_PROTOCOL, VISIT_PROTOCOL]
     let stream: Stream
     try {
-      stream = await connection.newStream(ADMISSION_PROTOCOL, { signal, runOnLimitedConnection: true })
+      stream = await connection.newStream(protocols, { signal, runOnLimitedConnection: true })
     } catch (error) {
       // A peer without this protocol is in a run that is open to everyone, so not in this one. A relay may be
       // in no run at all.
@@ -150,13 +167,18 @@ export class AdmissionControl {
       throw error
     }
     meter.attach(stream, to, 'control')
-    const exchange = new AdmissionExchange(stream, policy, self, to)
+    const exchange = new AdmissionExchange(stream, policy, this.tickets, self, to)
     const abort = () => stream.abort(new Error(`no answer within ${TIMEOUT_MS / 1000} s`))
     signal.addEventListener('abort', abort)
     try {
       const answer = await exchange.request()
-      if ('refusal' in answer) return this.#refusedBy(to, answer.refusal)
+      if ('refusal' in answer) {
+        // The connection may stay open for many more requests.
+        void stream.close().catch(() => {})
+        return this.#refusedBy(to, answer.refusal)
+      }
       await stream.close()
+      checkOpen(connection)
       this.#verified(to)
       return { admitted: answer.admission }
     } catch (error) {
@@ -171,12 +193,14 @@ export class AdmissionControl {
   readonly handle = async (stream: Stream, connection: Connection): Promise<void> => {
     const from = idOf(connection)
     this.parts.meter.attach(stream, from, 'control')
-    const exchange = new AdmissionExchange(stream, this.parts.policy, this.parts.self, from)
+    const exchange = new AdmissionExchange(stream, this.parts.policy, this.tickets, this.parts.self, from)
     const timer = setTimeout(() => stream.abort(new Error('no further message arrived')), TIMEOUT_MS)
     try {
-      const decision = await exchange.decide()
-      const isLater = 'refusal' in decision && decision.refusal.kind === 'later'
-      if ('admission' in decision) this.#verified(from)
+      const decision = await exchange.decide(stream.protocol === VISIT_PROTOCOL)
+      checkOpen(connection)
+      const isLater = 'refusal' in decision && isTemporary(decision.refusal)
+      if ('admission' in decision && decision.isVisitor) this.#beginVisit(from)
+      else if ('admission' in decision) this.#verified(from)
       await exchange.answer(decision)
       await stream.close()
       if (isLater) this.#startTimeout(from)
@@ -203,8 +227,12 @@ export class AdmissionControl {
     this.request(connection)
       .then((result) => {
         // This peer is looking for its run, and has found a member.
-        if ('admitted' in result && !policy.isIn) policy.arrived(peer)
-        if ('refusal' in result && ['expired', 'revoked', 'out-of-scope'].includes(result.refusal.kind))
+        if (!policy.isIn && ('admitted' in result || result.refusal.kind === 'unconfirmed'))
+          policy.arrived(peer)
+        if (
+          'refusal' in result &&
+          ['expired', 'revoked', 'used-up', 'out-of-scope'].includes(result.refusal.kind)
+        )
           refused(peer, `it does not admit this peer: ${result.words}`)
       })
       .catch((error) => {
@@ -215,7 +243,7 @@ export class AdmissionControl {
 
   #refusedBy(by: PeerId, refusal: Refusal): AdmissionResult {
     const words = this.parts.policy.explain(refusal)
-    if (refusal.kind === 'later') this.#startTimeout(by)
+    if (isTemporary(refusal)) this.#startTimeout(by)
     else {
       this.parts.gater.setForeign(by, words)
       this.parts.hangUp(by, 'it does not admit this peer')
@@ -242,18 +270,26 @@ export class AdmissionControl {
   #admit(peer: PeerId): void {
     if (this.#admitted.has(peer)) return
     this.#admitted.add(peer)
+    this.#visitors.delete(peer)
     this.#resolveWaiting(peer, true)
     this.parts.admitted(peer)
   }
 
-  #startTimeout(peer: PeerId): void {
-    if (this.#closed || this.#admitted.has(peer)) return
+  #beginVisit(peer: PeerId): void {
+    if (this.#admitted.has(peer) || this.#visitors.has(peer)) return
+    this.#resolveWaiting(peer, false)
+    this.#startTimeout(peer, VISIT_MS)
+    this.#visitors.add(peer)
+  }
+
+  #startTimeout(peer: PeerId, afterMs = TIMEOUT_MS): void {
+    if (this.#closed || this.#admitted.has(peer) || this.#visitors.has(peer)) return
     clearTimeout(this.#timers.get(peer))
     const expire = () => {
       this.#resolveWaiting(peer, false)
-      this.parts.hangUp(peer, `it was not admitted within ${TIMEOUT_MS / 1000} s`)
+      this.parts.hangUp(peer, `it was not admitted within ${afterMs / 1000} s`)
     }
-    this.#timers.set(peer, setTimeout(expire, TIMEOUT_MS))
+    this.#timers.set(peer, setTimeout(expire, afterMs))
   }
 
   #resolveWaiting(peer: PeerId, isIn: boolean): void {
@@ -268,12 +304,20 @@ export class AdmissionControl {
    * Holds back a stream whose peer is still waiting for admission: the peer may learn that it was admitted
    * before this side has finished the exchange.
    */
-  #guarded(handler: Handler, isForRelays: boolean): Handler {
+  #guarded(handler: Handler, protocol: string): Handler {
     return async (stream, connection) => {
-      if (isForRelays && this.parts.isRelay(idOf(connection))) return handler(stream, connection)
-      if (await this.waitForAdmission(idOf(connection))) return handler(stream, connection)
+      const peer = idOf(connection)
+      if (!this.#mayOpen(peer, protocol)) await this.waitForAdmission(peer)
+      if (this.#mayOpen(peer, protocol)) return handler(stream, connection)
       stream.abort(new Error('the peer was not admitted'))
     }
+  }
+
+  #mayOpen(peer: PeerId, protocol: string): boolean {
+    if (this.parts.isRelay(peer) && OPEN_TO.relay.includes(protocol)) return true
+    if (this.#visitors.has(peer)) return OPEN_TO.visitor.includes(protocol)
+    // A peer that has just been revoked may still ask the leader why.
+    return this.#admitted.has(peer) && (this.#members.has(peer) || protocol === CONTROL_PROTOCOL)
   }
 }
 
@@ -284,12 +328,20 @@ function describeRefusal(refusal: Refusal): string {
       return `its ticket expired on ${new Date(refusal.at).toISOString()}`
     case 'revoked':
       return 'it, its ticket, or the member that admitted it was revoked'
+    case 'used-up':
+      return 'its ticket has been used up'
     case 'out-of-scope':
       return 'its ticket is for another run of this founder, and not for the group'
     case 'refused':
     case 'later':
+    case 'unconfirmed':
       return 'it could not prove that it belongs to this run'
   }
+}
+
+/** A peer that has left while its ticket was with the leader must not count as connected. */
+function checkOpen({ status }: Connection): void {
+  if (status !== 'open') throw new Error('the connection was lost')
 }
 
 const idOf = ({ remotePeer }: { readonly remotePeer: RemoteId }): PeerId => peerId(remotePeer.toString())

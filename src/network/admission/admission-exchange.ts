@@ -6,7 +6,7 @@ import * as lengthPrefixed from 'it-length-prefixed'
 import { pipe } from 'it-pipe'
 import type * as z from 'zod'
 import type { PeerId } from '../../base/ids.js'
-import type { AdmissionDecision, AdmissionPolicy } from '../../protocol/ports/admission.js'
+import type { AdmissionDecision, AdmissionPolicy, ConnectedMembers } from '../../protocol/ports/admission.js'
 import {
   admissionAnswerSchema,
   admissionHelloAnswerSchema,
@@ -27,6 +27,7 @@ export class AdmissionExchange {
   constructor(
     private readonly stream: Stream,
     private readonly policy: AdmissionPolicy,
+    private readonly members: ConnectedMembers,
     private readonly self: PeerId,
     private readonly other: PeerId,
   ) {
@@ -45,12 +46,12 @@ export class AdmissionExchange {
       return { refusal: { kind: 'refused' } }
     await this.#write(packCredential(credential))
     const answer = await this.#read(admissionAnswerSchema)
-    if ('refusal' in answer || policy.accept(other, answer.admission)) return answer
-    return { refusal: { kind: 'refused' } }
+    const refusal = 'refusal' in answer ? null : await policy.accept(other, answer.admission, this.members)
+    return refusal === null ? answer : { refusal }
   }
 
   /** The side that is asked, up to its last message, which `answer` sends. */
-  async decide(): Promise<AdmissionDecision> {
+  async decide(isVisit: boolean): Promise<AdmissionDecision> {
     const { policy, self, other } = this
     const { sign } = await this.#read(admissionHelloSchema)
     const expected = policy.sign(other, self)
@@ -60,7 +61,7 @@ export class AdmissionExchange {
     if (!sameBytes(sign, expected)) return OTHER_RUN
     if (!policy.isIn) return { refusal: { kind: 'later' } }
     await this.#write({ sign: own })
-    return policy.judge(other, await this.#read(credentialSchema))
+    return policy.judge(other, await this.#read(credentialSchema), this.members, isVisit)
   }
 
   answer(decision: AdmissionDecision): Promise<void> {

@@ -2,6 +2,7 @@
 // open to everyone use hello for this; all others use the admission protocol.
 import type { Connection, IdentifyResult } from '@libp2p/interface'
 import { type PeerId, peerId } from '../../base/ids.js'
+import { isTemporary } from '../../protocol/ports/admission.js'
 import type { Hello, HelloAnswer, JoinAnswer, MeshHandlers } from '../../protocol/ports/mesh.js'
 import { PROTOCOL_VERSION, versionRefusal } from '../../protocol/wire/envelope.js'
 import type { Connections } from '../connections.js'
@@ -89,7 +90,12 @@ export class JoinProtocol {
       throw new Error(`Cannot request admission from ${peer}: it is not connected.`)
     const result = await admissionControl.request(connection)
     if ('refusal' in result)
-      return { accepted: false, reason: result.words, later: result.refusal.kind === 'later' }
+      return {
+        accepted: false,
+        reason: result.words,
+        later: isTemporary(result.refusal),
+        refusal: result.refusal.kind,
+      }
     const { genesis, leader, leaderAddresses, cluster } = result.admitted
     const placement = cluster === undefined ? {} : { cluster }
     return this.#withVersion({ accepted: true, genesis, leader, leaderAddresses, ...placement }, connection)

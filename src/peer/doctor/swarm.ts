@@ -62,7 +62,7 @@ export async function examineSwarm(
   const { addresses, listen, run, invitation, psk, log } = request
   const relays = [...new Set([...request.relays, ...addresses.flatMap(relayOn)])]
   const privateKey = await generateIdentity()
-  const policy = await Membership.ofGuest(privateKey, { run, invitation })
+  const policy = await Membership.ofGuest(privateKey, { run, invitation }, { isVisitor: true })
   const reasons = await Promise.all(listen.map(whyNotListen))
   const punches = new Punches()
   const { mesh, probe } = await watch('starting a network', () =>

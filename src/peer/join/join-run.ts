@@ -4,6 +4,7 @@ import type { RunId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { keysOf } from '../../base/records.js'
 import { UserError } from '../../base/user-error.js'
+import { type Roster, revocationsIn } from '../../protocol/core/ledger/tickets.js'
 import type { Address } from '../../protocol/core/messages.js'
 import type { Mesh } from '../../protocol/ports/mesh.js'
 import { withAggregation } from '../../protocol/recipe/fitting.js'
@@ -55,7 +56,7 @@ import { localText } from './local-text.js'
 import type { Membership } from './membership.js'
 import { announceCluster, findCluster } from './placement.js'
 import { archivedLedger, isWholeRun, previousStage } from './stage-folders.js'
-import { type Inherited, inheritedFrom } from './stages.js'
+import { inheritedFrom } from './stages.js'
 
 export interface JoinedRun {
   readonly run: RunId
@@ -71,7 +72,7 @@ export interface JoinedRun {
   /** Whether this peer founds the run. */
   readonly founds: boolean
   /** What the first ledger takes over, if this peer founds a later stage. */
-  readonly inherited?: Inherited
+  readonly inherited?: Roster
   /** Whether the folder already has the genesis. */
   readonly isKept: boolean
   /** The cluster that this peer is in. */
@@ -160,7 +161,8 @@ async function afterPreviousStage(
     revoked: { ...ledger.revoked, ...(await revokedBetweenRuns(folder)) },
   })
   const revoked = keysOf(inherited.revoked)
-  for (const who of revoked) membership.revoke(who)
+  membership.checks.stored = inherited
+  membership.revocations.add(revocationsIn(inherited))
   return { genesis: membership.continueWith(genesis, previous, { isOffer, revoked }), inherited }
 }
 

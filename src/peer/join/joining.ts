@@ -44,6 +44,9 @@ export class RunSearch {
   })
   readonly #asked = new Set<PeerId>()
   readonly #retries = new Map<PeerId, NodeJS.Timeout>()
+  #patience: NodeJS.Timeout | undefined
+  /** Whether a member has said since the last notice that the ticket waits for a leader. */
+  #awaitsLeader = false
   #over = false
   #called: PeerId | null = null
   #explainedHome = false
@@ -77,7 +80,7 @@ export class RunSearch {
   async run(mesh: Mesh, stop: AbortSignal): Promise<DiscoveredRun> {
     for (const address of this.options.bootstrap) void this.#call(mesh, address, stop)
     const notices = setInterval(() => this.#notice(), noticeMs)
-    const patience = setTimeout(() => this.#giveUp(mesh), patienceMs)
+    this.#patience = setTimeout(() => this.#giveUp(mesh), patienceMs)
     const ended = setTimeout(() => this.#giveUpIfEnded(), endedMs)
     const away = setTimeout(() => this.#explainHome(true), awayMs)
     const stopped = () => this.#reject(new DOMException('stopped', 'AbortError'))
@@ -89,7 +92,7 @@ export class RunSearch {
       this.#over = true
       for (const timer of this.#retries.values()) clearTimeout(timer)
       clearInterval(notices)
-      clearTimeout(patience)
+      clearTimeout(this.#patience)
       clearTimeout(away)
       clearTimeout(ended)
       stop.removeEventListener('abort', stopped)
@@ -142,17 +145,25 @@ export class RunSearch {
         return this.#reject(new UserError('refused', `cannot join through ${peer}: ${what}`, remedy))
     }
     if (!answer.accepted) {
+      if (answer.refusal === 'unconfirmed' && !this.#over) {
+        this.#awaitsLeader = true
+        this.#patience?.refresh()
+      }
       if (answer.later) return this.#askAgain(mesh, peer, answer.reason)
       this.#asked.delete(peer)
       this.#failures.set(peer, answer.reason)
       if (peer !== this.#called) return
+      const toReturn =
+        answer.refusal === 'used-up'
+          ? 'if this machine has used it, add --resume --out ITS-FOLDER; otherwise '
+          : ''
       this.#reject(
         new UserError(
           'refused',
           `${peer} did not admit this peer: ${answer.reason}`,
           this.options.invitation === null && this.options.swarm !== null
             ? "use that run's swarm file, seed and corpus, or start a run of your own"
-            : 'ask a member of the run for a new ticket, made with `skein ticket RUN-FOLDER`',
+            : `${toReturn}ask a member of the run for a new ticket, made with \`skein ticket RUN-FOLDER\``,
         ),
       )
       return
@@ -207,6 +218,12 @@ export class RunSearch {
   }
 
   #notice(): void {
+    if (this.#awaitsLeader) {
+      this.#awaitsLeader = false
+      return this.reporter.warn(
+        'Found the run, and waiting for a leader to confirm the ticket. The run is still starting, or too few of its voters are online.',
+      )
+    }
     const isExplained = (this.#endedRun() ?? this.#noWayOut()) !== null
     this.reporter.warn(`Still looking for the run${isExplained ? '' : this.#tried()}.`)
   }

@@ -1,8 +1,10 @@
 // This peer's membership of its run: its certificates, whom it admits, and what it presents to be admitted.
+//
+// A ticket can sign nothing. Its holder gets a certificate, with which it can invite others and return without a leader,
+// only after the leader has confirmed the ticket.
 
 import { createHash, randomBytes } from 'node:crypto'
 import type { PeerId, RunId } from '../../base/ids.js'
-import { isoMinute } from '../../base/iso-minute.js'
 import { sha256 } from '../../base/node/sha256.js'
 import {
   type KeyPair,
@@ -11,12 +13,17 @@ import {
   verifySignature,
 } from '../../network/admission/signatures.js'
 import type { InvitationUsed, Limits } from '../../protocol/core/ledger/entries.js'
-import type {
-  Admission,
-  AdmissionDecision,
-  AdmissionPolicy,
-  Credential,
-  Refusal,
+import type { Applicant, Entrant, TicketProblem } from '../../protocol/core/ledger/tickets.js'
+import {
+  type Admission,
+  type AdmissionDecision,
+  type AdmissionPolicy,
+  type ConnectedMembers,
+  type Credential,
+  isTemporary,
+  type Refusal,
+  type TicketQuery,
+  type TicketVerdict,
 } from '../../protocol/ports/admission.js'
 import {
   compareStages,
@@ -27,10 +34,10 @@ import {
   parseGenesis,
   runIdOf,
 } from '../../protocol/swarmfile/genesis.js'
+import { MAX_TICKET_HOPS } from '../../protocol/wire/admission-handshake.js'
 import {
   bearerStatement,
   type Chain,
-  CLOCK_TOLERANCE_MS,
   certify,
   covers,
   GROUP,
@@ -45,7 +52,12 @@ import {
   verifyChain,
 } from '../../protocol/wire/certificates.js'
 import { encode } from '../../protocol/wire/codec.js'
+import { MAX_REVOKED } from '../../protocol/wire/fields.js'
+import { realWorld } from '../real-world.js'
+import { TicketChecks } from '../runtime/ticket-checks.js'
 import type { KnownLeader } from './founding.js'
+import { refusalText } from './refusal-text.js'
+import { Revocations } from './revocations.js'
 import { asNextStage, isSignedByFounder, type Succession } from './stages.js'
 
 export interface MembershipParts {
@@ -64,6 +76,10 @@ export interface MembershipParts {
   readonly only?: RunId
   /** Called when a member turns out to be in a later stage of the run. */
   readonly superseded?: (next: Genesis) => void
+  /** The revocations known from an earlier start. */
+  readonly revocations?: Revocations
+  /** Whether this peer only asks about the run. */
+  readonly isVisitor?: boolean
   /** ms since 1970. */
   readonly now: () => number
 }
@@ -75,15 +91,26 @@ interface Inside {
   readonly leader: () => KnownLeader
 }
 
+/** How a peer has shown that it belongs to the run. */
+interface Proof {
+  readonly applicant: Applicant
+  /** False for a ticket that was let through without the leader's word, which earns no certificate. */
+  readonly isConfirmed: boolean
+}
+
 export class Membership implements AdmissionPolicy {
+  readonly checks = new TicketChecks(realWorld)
+  readonly revocations: Revocations
+  /** Whether a member has admitted this peer since it started. */
+  wasAdmitted = false
   /** Peers that are connected while this one still looks for its run. */
   readonly arrivals = new Set<PeerId>()
   /** Told about each arrival. */
   search: { greet(peer: PeerId): void; lost(peer: PeerId): void } | null = null
   /** For each peer that proved its membership, how it did so. */
-  readonly #proofs = new Map<PeerId, { readonly chain: Chain; readonly passage: InvitationUsed | null }>()
-  /** Peers and invitations that were revoked. */
-  readonly #revoked = new Set<PeerId>()
+  readonly #proofs = new Map<PeerId, Proof>()
+  /** How many tickets this peer has asked about. */
+  #questions = 0
   #chain: Chain | null
   #inside: Inside | null = null
 
@@ -91,7 +118,8 @@ export class Membership implements AdmissionPolicy {
     private readonly parts: MembershipParts,
     private readonly bearer: KeyPair | null,
   ) {
-    const { chain, invitation } = parts
+    const { chain, invitation, revocations = new Revocations() } = parts
+    this.revocations = revocations
     // A member that is invited to the group shows that ticket, until it gets a certificate for it.
     const joinsGroup = chain && invitation && covers(invitation.chain, GROUP) && !covers(chain, GROUP)
     this.#chain = joinsGroup ? null : chain
@@ -106,11 +134,15 @@ export class Membership implements AdmissionPolicy {
   static async ofGuest(
     privateKey: Uint8Array,
     { run, invitation }: Pick<MembershipParts, 'run' | 'invitation'>,
-    superseded?: MembershipParts['superseded'],
+    options: Pick<MembershipParts, 'superseded' | 'isVisitor'>,
   ): Promise<Membership | null> {
     if (invitation === null) return null
     const self = keyPairOfIdentity(privateKey)
-    return Membership.of({ self, run, invitation, chain: null, keep: () => {}, superseded, now: Date.now })
+    return Membership.of({ self, run, invitation, chain: null, keep: () => {}, ...options, now: Date.now })
+  }
+
+  get isVisitor(): boolean {
+    return this.parts.isVisitor === true
   }
 
   get isIn(): boolean {
@@ -121,19 +153,18 @@ export class Membership implements AdmissionPolicy {
   enter(genesis: Genesis, leader: () => KnownLeader): void {
     this.#inside = { run: originOf(genesis, sha256), genesis, leader }
     if (genesis.founder === this.parts.self.id) this.#chain = []
-    for (const who of genesis.continues?.revoked ?? []) this.revoke(who)
+    this.checks.hasFounded =
+      genesis.founder === this.parts.self.id && this.parts.stage === undefined && !this.wasAdmitted
+    this.revocations.add((genesis.continues?.revoked ?? []).map((who) => ({ who })))
     this.arrivals.clear()
     this.search = null
   }
 
-  /** A peer, or everyone who joined with an invitation, no longer belongs to the run. */
-  revoke(who: PeerId): void {
-    this.#revoked.add(who)
-  }
-
   /** The invitation by which a peer joined, from its certificates; null for the founder and for strangers. */
   invitationOf(peer: PeerId): InvitationUsed | null {
-    return peer === this.parts.self.id ? this.#ownPassage() : (this.#proofs.get(peer)?.passage ?? null)
+    return peer === this.parts.self.id
+      ? this.#ownPassage()
+      : (this.#proofs.get(peer)?.applicant.through ?? null)
   }
 
   /** As the founder, makes a new run the stage after `previous`. */
@@ -166,67 +197,64 @@ export class Membership implements AdmissionPolicy {
     return { chain: invitation.chain, bearer: this.bearer.sign(bearerStatement(run, self.id, to)) }
   }
 
-  judge(from: PeerId, credential: Credential): AdmissionDecision {
-    if (this.#inside === null) return { refusal: { kind: 'later' } }
-    const { genesis, leader } = this.#inside
-    const now = this.parts.now()
-    const proved = this.#prove(from, credential, genesis.founder, now)
-    if (isChainError(proved)) {
-      if (proved.kind === 'forged') return { refusal: { kind: 'refused' } }
-      if (proved.kind === 'expired') return { refusal: { kind: 'expired', at: proved.at, now } }
-      return { refusal: { kind: 'revoked', now } }
-    }
-    if (!covers(credential.chain, offerOf(genesis))) return { refusal: { kind: 'out-of-scope' } }
+  async judge(
+    from: PeerId,
+    credential: Credential,
+    members: ConnectedMembers,
+    isVisit = false,
+  ): Promise<AdmissionDecision> {
     const own = this.show(from)
-    if (own === null) return { refusal: { kind: 'later' } }
-    const passage = invitationOf(proved)
-    const membership = this.#certificateFor(from, credential.chain, proved.kind, passage)
-    this.#proofs.set(from, { chain: credential.chain, passage })
-    return { admission: { genesis: genesisText(genesis), ...leader(), credential: own, membership } }
+    if (this.#inside === null || own === null) return { refusal: { kind: 'later' } }
+    const { genesis, leader } = this.#inside
+    const isVisitor = isVisit && isTicket(credential)
+    const proof = await this.#examine(
+      { holder: from, credential, isVisit: isVisitor, path: [] },
+      genesis,
+      members,
+    )
+    if ('kind' in proof) return { refusal: proof }
+    const answer = { genesis: genesisText(genesis), ...leader(), credential: own }
+    if (isVisitor) return { admission: { ...answer, membership: null }, isVisitor }
+    this.#proofs.set(from, proof)
+    const membership = proof.isConfirmed ? this.#certificateFor(proof.applicant, credential) : null
+    const revoked = isTicket(credential) && { revoked: this.revocations.all().slice(-MAX_REVOKED) }
+    return { admission: { ...answer, membership, ...revoked } }
   }
 
-  accept(from: PeerId, { genesis: text, credential, membership }: Admission): boolean {
-    const genesis = this.#genesisOf(text)
-    if (genesis === null) return false
-    const { stage, only, superseded } = this.parts
-    const own = this.#inside?.genesis ?? stage ?? genesis
-    const order = compareStages(genesis, own)
-    if (order > 0) superseded?.(genesis)
-    if (order !== 0 || offerOf(genesis) !== offerOf(own)) return false
-    if (only !== undefined && only !== runIdOf(genesis, sha256)) return false
-    if (!covers(credential.chain, offerOf(genesis))) return false
-    const now = this.parts.now()
-    const proved = this.#prove(from, credential, genesis.founder, now)
-    if (isChainError(proved)) return false
-    this.#proofs.set(from, { chain: credential.chain, passage: invitationOf(proved) })
-    if (membership !== null) this.#take(membership, genesis.founder, now)
-    return true
+  async accept(from: PeerId, admission: Admission, members: ConnectedMembers): Promise<Refusal | null> {
+    const { credential, membership, revoked = [] } = admission
+    const genesis = this.#genesisOf(admission.genesis)
+    if (genesis === null || !this.#isOwnStage(genesis)) return { kind: 'refused' }
+    const proof = await this.#examine(
+      { holder: from, credential, isVisit: false, path: [] },
+      genesis,
+      members,
+    )
+    if ('kind' in proof) return isTemporary(proof) ? proof : { kind: 'refused' }
+    this.#proofs.set(from, proof)
+    if (membership !== null) this.#take(membership, genesis.founder, this.parts.now())
+    // A new peer trusts the first member anyway. Later, a revoked member could turn this one against all others.
+    if (!this.wasAdmitted && this.parts.stage === undefined && this.#mayBeReplica(from))
+      this.revocations.add(revoked)
+    this.wasAdmitted = true
+    return null
+  }
+
+  async confirm(query: TicketQuery, members: ConnectedMembers): Promise<TicketVerdict> {
+    if (this.#inside === null) return 'unconfirmed'
+    const applicant = this.#verify(query, this.#inside.genesis)
+    if (!('kind' in applicant)) return this.#askLeader(query, applicant, members)
+    return applicant.kind === 'revoked' || applicant.kind === 'used-up' ? applicant.kind : 'unconfirmed'
   }
 
   stands(peer: PeerId): boolean {
     const proof = this.#proofs.get(peer)
-    if (proof === undefined || this.#inside === null || this.#revoked.has(peer)) return false
-    // A member remains one when its invitation expires.
-    return !isChainError(verifyChain(proof.chain, this.#grounds(this.#inside.genesis.founder, 0)))
+    return proof !== undefined && this.#problemOf(proof.applicant) === null
   }
 
   explain(refusal: Refusal): string {
     const { run, invitation, now } = this.parts
-    switch (refusal.kind) {
-      case 'later':
-        return 'it has not joined a run yet'
-      case 'expired':
-        return `the ticket expired on ${isoMinute(refusal.at)}${clockNote(refusal.now, now())}`
-      case 'revoked':
-        return 'this peer, its ticket, or the member that signed it was revoked'
-      case 'out-of-scope':
-        return 'it is in another run of the same founder, for which this ticket is not valid'
-      case 'refused': {
-        if (run === null || (invitation === null && this.#chain === null))
-          return 'it only admits peers with a ticket, and this one has none'
-        return `it does not belong to run ${run.slice(0, 12)}, or that run does not accept this ticket`
-      }
-    }
+    return refusalText(refusal, (invitation ?? this.#chain) === null ? null : run, now())
   }
 
   arrived(peer: PeerId): void {
@@ -244,39 +272,107 @@ export class Membership implements AdmissionPolicy {
   }
 
   #grounds(founder: PeerId, now: number) {
-    const isRevoked = (who: PeerId) => this.#revoked.has(who)
-    return { run: this.#run() as RunId, founder, verify: verifySignature, isRevoked, now }
+    return {
+      run: this.#run() as RunId,
+      founder,
+      verify: verifySignature,
+      isRevoked: this.revocations.voids,
+      now,
+    }
+  }
+
+  /** The rule of admission, whichever side has dialed: a certificate is enough, and a ticket needs the leader's word. */
+  async #examine(query: TicketQuery, genesis: Genesis, members: ConnectedMembers): Promise<Proof | Refusal> {
+    const applicant = this.#verify(query, genesis)
+    if ('kind' in applicant) return applicant
+    const known = this.#proofs.get(applicant.id)
+    const wasConfirmed =
+      known?.isConfirmed && known.applicant.through?.invitation === applicant.through?.invitation
+    if (!isTicket(query.credential) || wasConfirmed) return { applicant, isConfirmed: true }
+    const answer = await this.#askLeader(query, applicant, members)
+    // A revocation may have arrived in the meantime.
+    const verdict = this.#problemOf(applicant) ?? answer
+    if (verdict === 'confirmed') return { applicant, isConfirmed: true }
+    // A visitor has nothing to give away, and the status of a run matters most when it has no leader.
+    const isHarmless = this.isVisitor || (query.isVisit && applicant.through?.limits?.uses === undefined)
+    const mayPass = verdict === 'unconfirmed' && (isHarmless || this.checks.isMember(applicant))
+    return mayPass ? { applicant, isConfirmed: false } : this.#refusalOf(verdict)
   }
 
   /**
-   * Verifies a chain and its owner: a member's certificate must be for the key of this connection, and an
-   * invitation's key must have signed for it.
+   * Checks all that this peer can check alone. A member's certificate must be for the holder's key, and an invitation's
+   * key must have signed for the holder and the member that it was shown to.
    */
-  #prove(from: PeerId, { chain, bearer }: Credential, founder: PeerId, now: number) {
-    const run = this.#run() as RunId
-    const proved = verifyChain(chain, this.#grounds(founder, now))
-    if (isChainError(proved) && proved.kind === 'forged') return proved
+  #verify(
+    { holder, credential: { chain, bearer }, path }: TicketQuery,
+    genesis: Genesis,
+  ): Applicant | Refusal {
+    const now = this.parts.now()
     const last = chain.at(-1)
+    const signed = bearerStatement(this.#run() as RunId, holder, path.at(0) ?? this.parts.self.id)
+    const proved = verifyChain(chain, this.#grounds(genesis.founder, now))
+    if (proved.kind === 'forged') return { kind: 'refused' }
     const isOwn =
-      last === undefined || last.kind === 'member'
-        ? (last?.holder ?? founder) === from
-        : bearer !== null &&
-          verifySignature(last.holder, bearerStatement(run, from, this.parts.self.id), bearer)
-    if (!isOwn) return { kind: 'forged' } as const
-    return this.#revoked.has(from) ? ({ kind: 'revoked', who: from } as const) : proved
+      last?.kind === 'invitation'
+        ? bearer !== null && verifySignature(last.holder, signed, bearer)
+        : (last?.holder ?? genesis.founder) === holder
+    if (!isOwn) return { kind: 'refused' }
+    if (proved.kind === 'expired') return { kind: 'expired', at: proved.at, now }
+    if (isChainError(proved)) return this.#refusalOf('revoked')
+    const applicant = applicantOf(holder, chain, proved)
+    const problem = this.#problemOf(applicant)
+    if (problem !== null) return this.#refusalOf(problem)
+    return covers(chain, offerOf(genesis)) ? applicant : { kind: 'out-of-scope' }
   }
 
-  /** Issues a membership certificate, if the resulting chain would be shorter than the peer's own. */
-  #certificateFor(
-    holder: PeerId,
-    theirs: Chain,
-    kind: VerifiedChain['kind'],
-    through: InvitationUsed | null,
-  ): Chain | null {
+  #problemOf(applicant: Applicant): TicketProblem | null {
+    const { id, through, signers } = applicant
+    const { voids } = this.revocations
+    const isVoid = (one: Entrant) => voids(one.id) || (one.through !== null && voids(one.through.invitation))
+    if (this.revocations.has(id) || [...signers, applicant].some(isVoid)) return 'revoked'
+    // The inviter is not among the signers if another member has issued the certificate.
+    if (through !== null && voids(through.by) && !this.checks.isMember(applicant)) return 'revoked'
+    return this.checks.problem(applicant)
+  }
+
+  #refusalOf(kind: Exclude<TicketVerdict, 'confirmed'>): Refusal {
+    return kind === 'revoked' ? { kind, now: this.parts.now() } : { kind }
+  }
+
+  /** A peer that knows no leader asks the founder, or else another member at each attempt. */
+  #askLeader(query: TicketQuery, applicant: Applicant, members: ConnectedMembers): Promise<TicketVerdict> {
+    const path = [...query.path, this.parts.self.id]
+    const mayAsk = (peer: PeerId) =>
+      path.length <= MAX_TICKET_HOPS && !path.includes(peer) && this.#mayBeReplica(peer)
+    const others = members.peers().filter(mayAsk)
+    const turn = this.#questions++ % others.length
+    const founder = others.filter((peer) => peer === this.#inside?.genesis.founder)
+    const candidates = [...founder, ...others.slice(turn), ...others.slice(0, turn)]
+    const ask = (member: PeerId) => members.ask(member, { ...query, path })
+    return this.checks.check({ applicant, isVisit: query.isVisit, candidates, ask })
+  }
+
+  #mayBeReplica(peer: PeerId): boolean {
+    return this.invitationOf(peer)?.limits?.role !== 'worker'
+  }
+
+  /** Whether this peer belongs in this stage of the run. A later stage is reported. */
+  #isOwnStage(genesis: Genesis): boolean {
+    const { stage, only, superseded } = this.parts
+    const own = this.#inside?.genesis ?? stage ?? genesis
+    const order = compareStages(genesis, own)
+    if (order > 0) superseded?.(genesis)
+    if (order !== 0 || offerOf(genesis) !== offerOf(own)) return false
+    return only === undefined || only === runIdOf(genesis, sha256)
+  }
+
+  /** Issues a membership certificate, for a ticket or if the resulting chain would be shorter than the peer's own. */
+  #certificateFor({ id: holder, through }: Applicant, credential: Credential): Chain | null {
     const run = this.#run()
     const { self } = this.parts
+    const theirs = credential.chain
     if (run === null || this.#chain === null || !mayVouch(this.#chain)) return null
-    if (kind === 'member' && this.#chain.length + 1 >= theirs.length) return null
+    if (!isTicket(credential) && this.#chain.length + 1 >= theirs.length) return null
     const scope = scopeOf(theirs)
     if (allowsLess(this.#chain, theirs) || !covers(this.#chain, scope)) return null
     const site = through?.limits?.site
@@ -367,15 +463,10 @@ const invitationOf = ({ kind, holder, by, through, limits }: VerifiedChain): Inv
 const limited = (passage: InvitationUsed | null, limits: Limits | undefined): InvitationUsed | null =>
   passage === null || limits === undefined ? passage : { ...passage, limits }
 
-/** A note to append if two clocks differ by more than the tolerance; otherwise empty. */
-function clockNote(theirs: number, ours: number): string {
-  const difference = Math.abs(theirs - ours)
-  if (difference <= CLOCK_TOLERANCE_MS) return ''
-  return `; its clock says ${isoMinute(theirs)} and this machine's says ${isoMinute(ours)}, a difference of ${durationText(difference)}`
-}
+const applicantOf = (id: PeerId, chain: Chain, proved: VerifiedChain): Applicant => ({
+  id,
+  through: invitationOf(proved),
+  signers: chain.slice(0, -1).map(({ holder, through }) => ({ id: holder, through })),
+})
 
-function durationText(ms: number): string {
-  const minutes = Math.round(ms / 60_000)
-  if (minutes < 120) return `${minutes} min`
-  return minutes < 48 * 60 ? `${Math.round(minutes / 60)} h` : `${Math.round(minutes / (24 * 60))} days`
-}
+const isTicket = ({ chain }: Credential): boolean => chain.at(-1)?.kind === 'invitation'

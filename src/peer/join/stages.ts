@@ -6,21 +6,20 @@ import { fromHex, toHex } from '../../base/hex.js'
 import type { PeerId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
 import { verifySignature } from '../../network/admission/signatures.js'
-import type { LedgerState, Member } from '../../protocol/core/ledger/ledger.js'
+import type { Member } from '../../protocol/core/ledger/ledger.js'
+import type { Roster } from '../../protocol/core/ledger/tickets.js'
 import { canonicalJson } from '../../protocol/swarmfile/canonical-json.js'
 import { layoutOf } from '../../protocol/swarmfile/data-layout.js'
 import { type Genesis, genesisText, originOf, stageOf } from '../../protocol/swarmfile/genesis.js'
 import type { Sign } from '../../protocol/wire/certificates.js'
 import { encode } from '../../protocol/wire/codec.js'
+import { MAX_REVOKED } from '../../protocol/wire/fields.js'
 
 export interface Succession {
   /** Whether the stage is a new run for the group, rather than a continuation. */
   readonly isOffer?: boolean
   readonly revoked?: readonly PeerId[]
 }
-
-/** The genesis has to fit in one message, so it lists only the latest. The ledger has all. */
-const MAX_REVOKED = 256
 
 /** Turns the genesis of a new run into that of the stage after `previous`. */
 export function asNextStage(
@@ -36,6 +35,7 @@ export function asNextStage(
     origin: originOf(previous, sha256),
     stage,
     ...(offer && { offer }),
+    // The genesis has to fit in one message, so it lists only the latest. The ledger has all.
     ...(revoked.length > 0 && { revoked: revoked.slice(-MAX_REVOKED) }),
     signature: '',
   }
@@ -60,10 +60,8 @@ const statement = ({ continues, ...genesis }: Genesis): Uint8Array => {
   return encode(['skein: next stage', origin, stage, genesisText(genesis), ...added])
 }
 
-export type Inherited = Pick<LedgerState, 'revoked' | 'members'>
-
 /** Revoked peers stay revoked, and a ticket for a limited number of machines stays used. */
-export function inheritedFrom({ revoked, members }: LedgerState): Inherited {
+export function inheritedFrom({ revoked, redeemed, members }: Roster): Roster {
   const kept = members.filter(
     ({ through, revokedAlone }) => revokedAlone !== undefined || through?.limits?.uses !== undefined,
   )
@@ -78,6 +76,9 @@ export function inheritedFrom({ revoked, members }: LedgerState): Inherited {
   }
   return {
     revoked,
-    members: kept.map(({ batch: _, paused: __, ...member }): Member => ({ ...member, ...absent })),
+    ...(redeemed && { redeemed }),
+    members: kept.map(
+      ({ batch: _, paused: __, evictedAt: ___, ...member }): Member => ({ ...member, ...absent }),
+    ),
   }
 }

@@ -12,6 +12,7 @@ import type { Report } from '../../protocol/core/reports.js'
 import type { ExactMatch } from '../../protocol/inner/exact-match.js'
 import { type BulkContent, type BulkName, NoSubscribers } from '../../protocol/ports/mesh.js'
 import type { Evaluation } from '../../protocol/ports/trainer.js'
+import type { Revocation } from '../../protocol/wire/fields.js'
 import type { Aggregates } from './aggregates.js'
 import type { ApartWork } from './apart/apart-work.js'
 import type { Benchmarks } from './benchmarks.js'
@@ -68,7 +69,7 @@ export interface ExecutorParts {
   /** Serves this peer's training data to peers that lack it. */
   readonly corpus: { serve(name: BulkName): Promise<Uint8Array | BulkContent | null> }
   /** Blocks a revoked peer, or all peers that joined with a revoked invitation. */
-  readonly shutOut: (who: PeerId) => void
+  readonly shutOut: (revocation: Revocation) => void
   readonly report: (report: Report) => void
   readonly dispatch: Dispatch
 }
@@ -95,7 +96,7 @@ export class Executor {
         if (effect.topic.kind === 'gradients') this.#subscribedClusters.delete(effect.topic.cluster)
         return mesh.unsubscribe(effect.topic)
       case 'shut-out':
-        return this.parts.shutOut(effect.who)
+        return this.parts.shutOut(effect)
       case 'call':
         return mesh.call(effect.peer, effect.addresses)
       case 'persist':

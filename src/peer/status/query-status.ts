@@ -40,7 +40,7 @@ export interface StatusQuery {
  */
 export async function queryStatus({ addresses, run, invitation, psk }: StatusQuery): Promise<PeerStatus> {
   const privateKey = await generateIdentity()
-  const policy = await Membership.ofGuest(privateKey, { run, invitation })
+  const policy = await Membership.ofGuest(privateKey, { run, invitation }, { isVisitor: true })
   const mesh = await createMesh({
     privateKey,
     admissionPolicy: policy,

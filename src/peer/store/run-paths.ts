@@ -42,6 +42,8 @@ export interface PeerPaths extends ReplicaPaths {
   readonly key: string
   /** The certificates that make the key's holder a member of the run. */
   readonly membership: string
+  /** The revocations that it has heard of. */
+  readonly revoked: string
   /** From its ticket, if that was for a site. */
   readonly siteKey: string
   /** What it stores for the upper swarm. */
@@ -76,6 +78,10 @@ export interface PeerPaths extends ReplicaPaths {
 /** Tokens of large texts, shared by all runs in the same folder. */
 export const textsBeside = (root: string): string => join(dirname(resolve(root)), '.texts')
 
+/** The keys of peers that took a use of this invitation, but ended before they had joined. */
+export const spareKeysBeside = (root: string, invitation: string): string =>
+  join(dirname(resolve(root)), `.ticket-${invitation}`)
+
 export function runPaths(root: string): RunPaths {
   return {
     root,
@@ -101,6 +107,7 @@ export function peerPaths(root: string, peer: string): PeerPaths {
     listening: join(own, 'listening.json'),
     key: join(own, 'key'),
     membership: join(own, 'membership'),
+    revoked: join(own, 'revoked.json'),
     siteKey: join(own, 'site-key'),
     ...replicaPaths(own),
     upper: replicaPaths(join(own, 'above')),

@@ -10,6 +10,7 @@ import type { ExactMatch } from '../inner/exact-match.js'
 import type { BatchShare } from '../inner/round-plan.js'
 import type { Gains } from '../outer/harm.js'
 import type { Round } from '../ports/trainer.js'
+import type { Revocation } from '../wire/fields.js'
 import type { Mix, TrainedApart } from './apart/state.js'
 import type { Candidate } from './ledger/best.js'
 import type { Broadcast, BroadcastLink } from './ledger/broadcast.js'
@@ -17,6 +18,7 @@ import type { Assignment, Entry, OuterBody, TeamRound, UpperRound, Verdict } fro
 import type { LedgerState } from './ledger/ledger.js'
 import type { MergeEvaluation } from './ledger/manifest.js'
 import type { Apart } from './ledger/stints.js'
+import type { Applicant } from './ledger/tickets.js'
 import type { LogPoint, Manifest, Message, Topic } from './messages.js'
 import type { Report } from './reports.js'
 
@@ -195,6 +197,8 @@ export type NewEvent =
   | { readonly type: 'run-stop-requested'; readonly by: string }
   /** This peer's user wants to revoke a peer, or an invitation with everyone who joined by it. */
   | { readonly type: 'shut-out-requested'; readonly who: PeerId; readonly reason: string }
+  /** A machine wants to join with a ticket, here or at a member that has passed the request on. */
+  | { readonly type: 'ticket-shown'; readonly applicant: Applicant }
 
 /** What a replica must never forget: its term, its vote in that term, and the recovery generation. */
 export interface HardState {
@@ -220,7 +224,7 @@ export type Effect =
   /** Dial a peer that this one has to reach, at its announced addresses. */
   | { readonly type: 'call'; readonly peer: PeerId; readonly addresses: readonly string[] }
   /** A peer or an invitation was revoked: disconnect the peers concerned and reject them from now on. */
-  | { readonly type: 'shut-out'; readonly who: PeerId }
+  | ({ readonly type: 'shut-out' } & Revocation)
   /** Raise a `timer` event after `afterMs`, plus a random delay of up to `spreadMs`. */
   | {
       readonly type: 'set-timer'

@@ -5,7 +5,6 @@
 // simulator. A crash loses the whole state; the peer then starts again from what its effects had made durable.
 
 import type { PeerId } from '../../base/ids.js'
-import { keysOf } from '../../base/records.js'
 import { onCopyFetched } from './apart/branch.js'
 import { onApartFailed, onTrainedApart, restoreApart } from './apart/training.js'
 import { onMessage } from './dispatch.js'
@@ -40,6 +39,7 @@ import {
   startNextOuterStep,
 } from './following/replica.js'
 import { onBestStored, saveIfBest } from './following/saving-best.js'
+import { shutOut } from './following/shutting-out.js'
 import { stopWithRun } from './following/stopping-run.js'
 import { subscribeAsReplica, updateSubscriptions } from './following/subscriptions.js'
 import { reportTuned } from './following/tuned.js'
@@ -66,12 +66,14 @@ import {
 } from './leading/conclusion.js'
 import { onHeartbeatTimer } from './leading/heartbeats.js'
 import { advanceCommit, announceVersion, replicateEntries } from './leading/leader.js'
+import { onTicketShown } from './leading/redeeming.js'
 import { onUploadTimed } from './leading/remeasuring.js'
 import { noteDurable } from './leading/replication.js'
 import { onRevokeRequested } from './leading/revoking.js'
 import { stopIfDue } from './leading/stop.js'
 import { onProbed } from './leading/watching.js'
 import { clustersOf } from './ledger/crowd.js'
+import { revocationsIn } from './ledger/tickets.js'
 import type { PeerSetup, PeerState } from './state.js'
 import { change, changeWorker, emit, report, type StepContext, sendToLeader } from './step-context.js'
 import { onAggregated } from './teams/heading.js'
@@ -311,6 +313,8 @@ function handleEvent(ctx: StepContext, event: PeerEvent): void {
       return onStopRequested(ctx, event.together, event.reason)
     case 'run-stop-requested':
       return stopWithRun(ctx, event.by)
+    case 'ticket-shown':
+      return onTicketShown(ctx, event.applicant)
     case 'shut-out-requested':
       return onRevokeRequested(ctx, event.who, event.reason)
     default:
@@ -336,6 +340,7 @@ function onStarted(
   change(ctx, { ready: true, heardLeaderAt: ctx.at, beganAt, restored: holding })
   addPending(ctx, holding, null)
   if (apart != null) restoreApart(ctx, apart)
+  if (!setup.isUpper) shutOut(ctx, setup.revokedBefore ?? [])
   emit(ctx, { type: 'subscribe', topic: { kind: 'assignments', cluster: setup.self.cluster } })
   if (replica !== null) {
     subscribeAsReplica(ctx, clustersOf(setup, replica.ledger))
@@ -346,7 +351,7 @@ function onStarted(
     dialKnownReplicas(ctx, replica)
     // Payloads that arrived just as the process ended were never reported, and no entry names them.
     dropPayloads(ctx, replica.payloads)
-    for (const who of keysOf(replica.ledger.revoked)) emit(ctx, { type: 'shut-out', who })
+    shutOut(ctx, revocationsIn(replica.ledger))
     if (replica.configuration.voters.length === 1) onElectionDue(ctx)
     else campaignSoon(ctx)
   }

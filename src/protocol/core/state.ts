@@ -13,6 +13,7 @@ import type { Splitting } from '../recipe/global-batch.js'
 import type { SiteDataset } from '../recipe/site-shares.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
+import type { Revocation } from '../wire/fields.js'
 import type { WorkApart } from './apart/state.js'
 import type { HardState, Model } from './events.js'
 import type { LeaderState } from './leader-state.js'
@@ -43,6 +44,8 @@ export interface PeerSetup {
   readonly requestedStop?: StopConfig
   /** Set if the run had finished when this peer last took part. */
   readonly finishedBefore?: RunEnd
+  /** The revocations that this peer knew of before it started. A plain worker has no ledger to read them from. */
+  readonly revokedBefore?: readonly Revocation[]
   /** The peer that created the run, and its first voter. */
   readonly founder: PeerId
   readonly clusters: readonly string[]
@@ -229,7 +232,7 @@ export interface Worker {
   readonly baseAtHead?: Readonly<Record<PeerId, AssignmentId>>
   /** The team heads whose certificates proved that they belong to this peer's site. */
   readonly headsInSite?: Readonly<Record<PeerId, true>>
-  /** The peers that it saw being revoked, and that can still connect because their certificates stay valid. */
+  /** The peers and invitations that it knows to be revoked. */
   readonly distrusted?: Readonly<Record<PeerId, true>>
   /** Set on a team head from its assignment until it has computed the team's average. */
   readonly collecting?: TeamCollection

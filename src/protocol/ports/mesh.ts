@@ -4,6 +4,7 @@
 import type { Hash, PeerId, RunId, Version } from '../../base/ids.js'
 import type { Address, Channel, Manifest, Message, Topic } from '../core/messages.js'
 import type { LinkEnd } from '../swarmfile/link-queues.js'
+import type { Refusal } from './admission.js'
 import type { HistoryAnswer, HistoryRequest, HistorySource } from './history.js'
 import type { AddressSource, Attempt, PeerPath } from './paths.js'
 import type { Placement, PlacementRequest, PlacementSource, Referral } from './placement.js'
@@ -35,8 +36,12 @@ export type HelloAnswer =
 
 export const maxFillerBytes = 4 * 2 ** 20
 
-/** `otherVersion` is the protocol version of the peer that answered, if it differs. Joining is then impossible. */
-export type JoinAnswer = HelloAnswer & { readonly otherVersion?: number }
+export type JoinAnswer = HelloAnswer & {
+  /** The protocol version of the peer that answered, if it differs. Joining is then impossible. */
+  readonly otherVersion?: number
+  /** The kind of refusal, in a run that requires tickets. */
+  readonly refusal?: Refusal['kind']
+}
 
 /** What can be fetched over a direct stream. */
 export type BulkName =

@@ -1,9 +1,9 @@
-// The admission handshake: two requests and two responses on one stream.
+// The admission handshake: two requests and two responses on one stream. In between, a ticket goes to the leader.
 import * as z from 'zod'
 import type { Admission, Credential, Refusal } from '../ports/admission.js'
 import { bytesOf, chainSchema, packChain, signatureSchema, unpackChain } from './certificates.js'
 import { CONTROL_CAP_BYTES } from './codec.js'
-import { addressesSchema, exactly, name, peerIdSchema } from './fields.js'
+import { addressesSchema, exactly, name, peerIdSchema, revocationsSchema } from './fields.js'
 
 const signSchema = bytesOf(32)
 const clock = z.int().nonnegative()
@@ -16,6 +16,8 @@ const refusalSchema = exactly<Refusal>()(
     z.strictObject({ kind: z.literal('refused') }),
     z.strictObject({ kind: z.literal('later') }),
     z.strictObject({ kind: z.literal('out-of-scope') }),
+    z.strictObject({ kind: z.literal('used-up') }),
+    z.strictObject({ kind: z.literal('unconfirmed') }),
     z.strictObject({ kind: z.literal('expired'), at: clock, now: clock }),
     z.strictObject({ kind: z.literal('revoked'), now: clock }),
   ]),
@@ -38,6 +40,7 @@ const admissionSchema = z
     cluster: name.optional(),
     credential: credentialSchema,
     membership: chainSchema.transform(unpackChain).nullable(),
+    revoked: revocationsSchema.optional(),
   })
   .transform((admission): Admission => admission)
 
@@ -53,3 +56,15 @@ export const packAdmission = ({ credential, membership, ...rest }: Admission) =>
     membership: membership === null ? null : packChain(membership),
   },
 })
+
+/** The longest way to a leader: from a peer that is starting, by a member and its cluster's leader, with one to spare. */
+export const MAX_TICKET_HOPS = 4
+
+export const ticketQuerySchema = z.strictObject({
+  holder: peerIdSchema,
+  credential: credentialSchema,
+  isVisit: z.boolean(),
+  path: z.array(peerIdSchema).min(1).max(MAX_TICKET_HOPS),
+})
+
+export const ticketVerdictSchema = z.enum(['confirmed', 'unconfirmed', 'revoked', 'used-up'])

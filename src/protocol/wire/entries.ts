@@ -202,6 +202,8 @@ const entrySchemas = [
     epoch: whole,
     reason: entryText,
   }),
+  // Gives a machine one of the limited uses of an invitation. No member serves it anything before this is committed.
+  entry('redeem', { invitation: peerIdSchema, peer: peerIdSchema }),
   // Admits a peer to the run.
   entry('admit', {
     peer: peerIdSchema,
@@ -220,6 +222,8 @@ const entrySchemas = [
   }),
   // Marks a member as absent until it is admitted again. `left` says whether it announced its departure.
   entry('evict', { peer: peerIdSchema, left: z.boolean(), reason: entryText }),
+  // Deletes the record of a member that has long been absent. It may still return, as a new member.
+  entry('forget', { peer: peerIdSchema }),
   // Permanently revokes a peer, whose messages are then refused, or an invitation, so that nobody can join by it.
   entry('revoke', {
     /** The id of the peer, or the key of the invitation. */

@@ -64,6 +64,14 @@ export type InvitationUsed = NonNullable<Parsed<typeof invitationUsedSchema>>
 export const invitationUsedSchema = z
   .strictObject({ invitation: peerIdSchema, by: peerIdSchema, limits: limitsSchema.optional() })
   .nullable()
+
+/** A revoked peer or invitation. With `alone`, the certificates that the peer has signed stay valid. */
+export type Revocation = Parsed<typeof revocationSchema>
+export const revocationSchema = z.strictObject({ who: peerIdSchema, alone: z.literal(true).optional() })
+/** Maximum number of revocations in one message, at up to 66 bytes each. */
+export const MAX_REVOKED = 256
+export const revocationsSchema = z.array(revocationSchema).max(MAX_REVOKED).readonly()
+
 export const votersSchema = z.array(peerIdSchema).min(1).max(MAX_VOTERS).readonly()
 export const addressesSchema = z.array(z.string().max(MAX_ADDRESS_CHARS)).max(MAX_ADDRESSES).readonly()
 

@@ -19,6 +19,7 @@ import {
   name,
   type Parsed,
   peerIdSchema,
+  revocationsSchema,
   roleSchema,
   speed,
   text,
@@ -33,8 +34,6 @@ const MAX_ENTRIES = 1024
 const MAX_ASSIGNMENTS = 64
 /** Maximum number of replicas in one message; if there are more, some of them are enough. */
 const MAX_REPLICAS = 64
-/** Maximum number of revocations in one message, at 52 bytes each. */
-const MAX_REVOKED = 256
 
 const message = <Type extends string, Fields extends z.ZodRawShape>(type: Type, fields: Fields) =>
   z.strictObject({ type: z.literal(type), ...fields })
@@ -85,7 +84,7 @@ const fromLeader = [
     replicas: replicasSchema,
     replicasAt: whole,
     /** The peers and invitations revoked so far. Later revocations arrive as entries. */
-    revoked: z.array(peerIdSchema).max(MAX_REVOKED).readonly(),
+    revoked: revocationsSchema,
     /** The outer state that a replica should fetch; null if entries are enough to bring the replica up to date. */
     snapshot: heldSchema.nullable(),
     /** Where the leader's log begins, if the offer is repeated. A replica that has reached it needs no snapshot. */

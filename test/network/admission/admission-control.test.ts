@@ -17,6 +17,7 @@ function controlWith(relay: PeerId | null = null) {
     meter: {} as never,
     self: peerId('me'),
     isRelay: (peer) => peer === relay,
+    connectionTo: () => undefined,
     hangUp: (peer) => hungUp.push(peer),
     admitted: () => assert.fail('a peer was admitted'),
     refused: () => {},

@@ -10,12 +10,14 @@ export function passwordPolicy(password: string): AdmissionPolicy {
   const credential = { chain: [], bearer: null }
   return {
     isIn: true,
+    isVisitor: false,
     sign,
     show: () => credential,
-    judge: () => ({
+    judge: async () => ({
       admission: { genesis: '{}', leader: null, leaderAddresses: [], credential, membership: null },
     }),
-    accept: () => true,
+    accept: async () => null,
+    confirm: async () => 'confirmed',
     stands: () => true,
     explain: ({ kind }) => kind,
     arrived: () => {},

@@ -22,7 +22,7 @@ import {
   scopeOf,
 } from '../../../src/protocol/wire/certificates.js'
 import { readTicket, writeTicket } from '../../../src/protocol/wire/ticket.js'
-import { genesisOf } from '../join/members.js'
+import { alone, genesisOf, lead } from '../join/members.js'
 
 const nobody = () => ({ leader: null, leaderAddresses: [] })
 const newKey = async () => keyPairOfIdentity(await generateIdentity())
@@ -64,16 +64,19 @@ const ticketWith = (scope: Scope) => invite(run, founderKey, [], null, undefined
 const holderOf = (invitation: Invitation | null) =>
   machine({ invitation: readTicket(writeTicket({ run, name: 'x', addresses: [], invitation })).invitation })
 
-function ask(guest: Machine, host: Machine): string {
-  const answer = host.membership.judge(guest.key.id, credentialOf(guest, host.key))
+async function ask(guest: Machine, host: Machine): Promise<string> {
+  const answer = await host.membership.judge(guest.key.id, credentialOf(guest, host.key), alone)
   if ('refusal' in answer) return answer.refusal.kind
-  return guest.membership.accept(host.key.id, answer.admission) ? 'admitted' : 'declined'
+  return (await guest.membership.accept(host.key.id, answer.admission, alone)) === null
+    ? 'admitted'
+    : 'declined'
 }
 
 async function memberOf(genesis: Genesis, scope: Scope): Promise<Machine> {
   const member = await holderOf(await ticketWith(scope))
-  assert.equal(ask(member, await founderIn(genesis)), 'admitted')
+  assert.equal(await ask(member, await founderIn(genesis)), 'admitted')
   member.membership.enter(genesis, nobody)
+  lead(member.membership)
   return member
 }
 
@@ -82,7 +85,8 @@ async function opened(guest: Machine): Promise<string[]> {
   const names: string[] = []
   for (const [name, genesis] of Object.entries(stages)) {
     const hosts = [await founderIn(genesis), await memberOf(genesis, GROUP)]
-    if (hosts.some((host) => ['admitted', 'declined'].includes(ask(guest, host)))) names.push(name)
+    const answers = [await ask(guest, hosts[0]), await ask(guest, hosts[1])]
+    if (answers.some((answer) => ['admitted', 'declined'].includes(answer))) names.push(name)
   }
   return names
 }
@@ -138,7 +142,7 @@ describe("Of a founder's runs", () => {
       [GROUP, GROUP],
     ]) {
       const guest = await holderOf(await ticketWith(own))
-      assert.equal(ask(guest, await memberOf(first, ofHost)), 'admitted')
+      assert.equal(await ask(guest, await memberOf(first, ofHost)), 'admitted')
       assert.equal(scopeOf(credentialOf(guest).chain), own)
     }
   })
@@ -151,7 +155,9 @@ describe("Of a founder's runs", () => {
       credential: credentialOf(ordinary),
       membership: null,
     }
-    assert.equal((await founderIn(second)).membership.accept(ordinary.key.id, claim), false)
+    assert.deepEqual(await (await founderIn(second)).membership.accept(ordinary.key.id, claim, alone), {
+      kind: 'refused',
+    })
   })
 
   it('an ordinary member gets all once it has a group ticket', async () => {
@@ -170,7 +176,7 @@ describe("Of a founder's runs", () => {
       isOffer: true,
       revoked: [member.key.id],
     })
-    assert.equal(ask(member, await memberOf(next, GROUP)), 'revoked')
+    assert.equal(await ask(member, await memberOf(next, GROUP)), 'revoked')
     const continues = next.continues ?? assert.fail()
     for (const removed of [{ revoked: undefined }, { offer: undefined }])
       assert.equal(isSignedByFounder({ ...next, continues: { ...continues, ...removed } }), false)
@@ -179,7 +185,7 @@ describe("Of a founder's runs", () => {
   it('a machine that stays enters only the one that it has checked', async () => {
     const guest = await machine({ invitation: await ticketWith(GROUP), only: runIdOf(second, sha256) })
     assert.deepEqual(
-      [ask(guest, await founderIn(third)), ask(guest, await founderIn(second))],
+      [await ask(guest, await founderIn(third)), await ask(guest, await founderIn(second))],
       ['declined', 'admitted'],
     )
   })

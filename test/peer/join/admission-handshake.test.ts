@@ -8,7 +8,18 @@ import { withTicketLimits } from '../../../src/peer/setup.js'
 import { multicastWorks } from '../../network/multicast.js'
 import { startPeer } from '../../network/peers.js'
 import { closeAll } from '../../network/raw.js'
-import { coming, enter, founding, hello, joined, knock, refusedWith, ticketOf } from './members.js'
+import {
+  alone,
+  coming,
+  enter,
+  founding,
+  hello,
+  joined,
+  knock,
+  lead,
+  refusedWith,
+  ticketOf,
+} from './members.js'
 
 const hour = 3_600_000
 
@@ -53,6 +64,7 @@ describe('Admission to a run', () => {
     const host = await founding()
     const member = await joined(host, host.genesis)
     await host.mesh.close()
+    lead(member.membership)
     const guest = await joined(member, host.genesis)
     assert.equal(guest.kept[0].length, 2)
     assert.deepEqual(member.membership.invitationOf(guest.mesh.self)?.by, member.mesh.self)
@@ -181,7 +193,7 @@ describe('Admission to a run', () => {
     await knock(guest, host)
     await host.heard('connected')
     const passage = host.membership.invitationOf(guest.mesh.self) ?? assert.fail('no passage')
-    host.membership.revoke(passage.invitation)
+    host.membership.revocations.add([{ who: passage.invitation }])
     host.mesh.reconsider()
     await host.heard('disconnected')
     await refusedWith(
@@ -195,10 +207,42 @@ describe('Admission to a run', () => {
     const host = await founding()
     const member = await joined(host, host.genesis)
     const invitation = await ticketOf(member)
-    host.membership.revoke(member.mesh.self)
+    host.membership.revocations.add([{ who: member.mesh.self }])
     host.mesh.reconsider()
     await host.heard('disconnected', ({ peer }) => peer === member.mesh.self)
     await refusedWith(await coming({ run: host.run, invitation }), host, /was revoked/)
+  })
+
+  it('is not gained by being dialed, with a ticket that is used up', async () => {
+    const host = await founding()
+    lead(host.membership)
+    const invitation = await host.membership.invite(null, { uses: 1 })
+    assert.equal((await knock(await coming({ run: host.run, invitation }), host)).accepted, true)
+    const late = await coming({ run: host.run, invitation })
+    enter(late, host.genesis)
+    await host.mesh.dial(late.mesh.addresses()[0])
+    await late.heard('disconnected')
+    assert(!host.told.some((told) => told.what === 'connected' && told.peer === late.mesh.self))
+  })
+
+  it('needs no leader for a known replica that still shows its ticket, but earns it no certificate', async () => {
+    const host = await founding()
+    const member = await joined(host, host.genesis)
+    const replica = await coming({ run: host.run, invitation: await ticketOf(host) })
+    await host.mesh.close()
+    assert.equal((await knock(replica, member)).refusal, 'unconfirmed')
+    member.membership.checks.contacts = [replica.mesh.self]
+    assert.deepEqual([(await knock(replica, member)).accepted, replica.kept], [true, []])
+  })
+
+  it('is refused to a revoked member by a newcomer that has not met the leader yet', async () => {
+    const host = await founding()
+    const faulty = await joined(host, host.genesis)
+    host.membership.revocations.add([{ who: faulty.mesh.self, alone: true }])
+    const { membership, mesh } = await joined(host, host.genesis)
+    const credential = faulty.membership.show(mesh.self) ?? assert.fail()
+    const decision = await membership.judge(faulty.mesh.self, credential, alone)
+    assert.equal('refusal' in decision && decision.refusal.kind, 'revoked')
   })
 
   it('cannot be requested again immediately after a refusal', async () => {

@@ -6,13 +6,31 @@ import { sha256 } from '../../../src/base/node/sha256.js'
 import { keyPairOfIdentity } from '../../../src/network/admission/signatures.js'
 import { generateIdentity } from '../../../src/network/identity.js'
 import { Membership } from '../../../src/peer/join/membership.js'
+import type { Core } from '../../../src/peer/runtime/ticket-checks.js'
+import type { ConnectedMembers } from '../../../src/protocol/ports/admission.js'
 import { type Genesis, runIdOf } from '../../../src/protocol/swarmfile/genesis.js'
 import { runSchema } from '../../../src/protocol/swarmfile/run-schema.js'
 import type { Chain, Invitation } from '../../../src/protocol/wire/certificates.js'
 import { type Peer, startPeer, until } from '../../network/peers.js'
+import { type Driven, leading } from '../../protocol/core/driven.js'
 
 export const hello = { run: null, config: null, name: 'x' }
 const nobody = () => ({ leader: null, leaderAddresses: [] })
+
+export const alone: ConnectedMembers = { peers: () => [], ask: () => assert.fail('there is nobody to ask') }
+
+/** Gives a member the core of a leader, so that it decides about tickets itself. */
+export function lead({ checks }: Membership): void {
+  const driven = leading()
+  checks.cores = () => [coreOf(driven)]
+}
+
+export const coreOf = (driven: Driven): Core => ({
+  get state() {
+    return driven.state
+  },
+  dispatch: (event) => void driven.event(event),
+})
 
 interface Member extends Peer {
   readonly membership: Membership

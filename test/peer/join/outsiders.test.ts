@@ -1,7 +1,7 @@
 // What an outsider can see of a run that requires a ticket.
 import assert from 'node:assert/strict'
 import type { Connection } from '@libp2p/interface'
-import { ADMISSION_PROTOCOL } from '../../../src/network/admission/admission-control.js'
+import { ADMISSION_PROTOCOL } from '../../../src/network/admission/access.js'
 import { HELLO_PROTOCOL } from '../../../src/network/direct/hello.js'
 import { encode } from '../../../src/protocol/wire/codec.js'
 import { PROTOCOL_VERSION } from '../../../src/protocol/wire/envelope.js'

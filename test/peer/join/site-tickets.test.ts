@@ -9,7 +9,7 @@ import { peerPaths } from '../../../src/peer/store/run-paths.js'
 import { genesisText } from '../../../src/protocol/swarmfile/genesis.js'
 import { certify, siteInChain } from '../../../src/protocol/wire/certificates.js'
 import { closeAll } from '../../network/raw.js'
-import { coming, enter, founding, joined, knock } from './members.js'
+import { alone, coming, enter, founding, joined, knock } from './members.js'
 
 describe('A ticket for a site', () => {
   afterEach(closeAll)
@@ -67,14 +67,19 @@ describe('A ticket for a site', () => {
       certify(host.run, id, { holder: first.mesh.self, kind: 'member', expires: null, through }, sign),
     ]
     const credential = { chain: [], bearer: null }
-    assert.ok(
-      first.membership.accept(id, {
-        genesis: genesisText(host.genesis),
-        leader: null,
-        leaderAddresses: [],
-        credential,
-        membership,
-      }),
+    assert.equal(
+      await first.membership.accept(
+        id,
+        {
+          genesis: genesisText(host.genesis),
+          leader: null,
+          leaderAddresses: [],
+          credential,
+          membership,
+        },
+        alone,
+      ),
+      null,
     )
     assert.equal(first.membership.invitationOf(first.mesh.self)?.limits, undefined)
   })

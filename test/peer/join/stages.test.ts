@@ -8,7 +8,7 @@ import { Membership } from '../../../src/peer/join/membership.js'
 import { asNextStage } from '../../../src/peer/join/stages.js'
 import { type Genesis, genesisText, runIdOf } from '../../../src/protocol/swarmfile/genesis.js'
 import { certify } from '../../../src/protocol/wire/certificates.js'
-import { genesisOf } from './members.js'
+import { alone, genesisOf } from './members.js'
 
 const nobody = () => ({ leader: null, leaderAddresses: [] })
 const newKey = async () => keyPairOfIdentity(await generateIdentity())
@@ -39,7 +39,7 @@ async function twoStages() {
   const accepts = async (own: Genesis | null, theirs: Genesis) => {
     const credential = (await memberIn(other, theirs)).show(friend.id) ?? assert.fail()
     const admission = { genesis: genesisText(theirs), ...nobody(), credential, membership: null }
-    return (await memberIn(friend, own)).accept(other.id, admission)
+    return (await (await memberIn(friend, own)).accept(other.id, admission, alone)) === null
   }
   return { founder, other, first, second, heard, accepts }
 }

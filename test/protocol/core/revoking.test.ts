@@ -78,6 +78,15 @@ describe('A leader', () => {
     assert.match(driven.sent(peerId('id-new'), 'turned-away')[0].reason, /its key was stolen/)
   })
 
+  it('revokes everyone whom a peer has invited, also through others', () => {
+    const { driven, voter, voters } = leaderWithWorkers()
+    const [child, grandchild] = [peerId('id-child'), peerId('id-grandchild')]
+    join(driven, child, { through: { invitation: peerId('id-second'), by: late } })
+    join(driven, grandchild, { through: { invitation: peerId('id-next'), by: child } })
+    acknowledge(driven.from(voter, revokeRequest(late)), ...voters)
+    assert.deepEqual(Object.keys(driven.replica.ledger.revoked), [late, child, grandchild])
+  })
+
   it('neither admits a peer nor turns it away while its revocation is uncommitted', () => {
     const { driven, voter, voters } = leaderWithWorkers()
     join(driven.from(voter, revokeRequest(late)).clear(), late)
@@ -137,10 +146,9 @@ describe('A leader', () => {
     const { driven } = leaderWithWorkers()
     driven.advanceTime(4_000, [other]).from(other, revokeRequest(other))
     assert.equal(driven.lead.proposed.members.get(third)?.present, true)
-    assert.ok(!driven.kinds().includes('revoke'))
-    assert.ok(
-      driven.advanceTime(500, [other, third]).from(other, revokeRequest(other)).kinds().includes('revoke'),
-    )
+    assert.deepEqual(Object.keys(driven.lead.proposed.revoked), [late, later], 'only those that it invited')
+    driven.advanceTime(500, [other, third]).from(other, revokeRequest(other))
+    assert.deepEqual(Object.keys(driven.lead.proposed.revoked), [late, later, other])
   })
 
   it('tells a new peer in its welcome who was revoked before', () => {
@@ -150,7 +158,7 @@ describe('A leader', () => {
     const newcomer = peerId('id-new')
     join(driven, newcomer, { name: 'new' })
     acknowledge(driven, ...voters)
-    assert.deepEqual(driven.sent(newcomer, 'welcome')[0].revoked, [late])
+    assert.deepEqual(driven.sent(newcomer, 'welcome')[0].revoked, [{ who: late }])
   })
 })
 
@@ -199,7 +207,7 @@ describe('A member', () => {
   })
 
   it('rejects peers that the welcome names as revoked, and after a restart those in its ledger', () => {
-    const driven = voter(other, three).from(founder, welcome({ replica: true, revoked: [late] }))
+    const driven = voter(other, three).from(founder, welcome({ replica: true, revoked: [{ who: late }] }))
     assert.deepEqual(driven.of('shut-out'), [{ type: 'shut-out', who: late }])
     const ledger = { ...ledgerOf(three), revoked: { [later]: reason } }
     const held = voter(other, three)

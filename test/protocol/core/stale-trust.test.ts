@@ -9,6 +9,7 @@ import { silenceMs } from '../../../src/protocol/core/deadlines.js'
 import { applyEntry } from '../../../src/protocol/core/ledger/apply-entry.js'
 import type { Entry } from '../../../src/protocol/core/ledger/entries.js'
 import { type LedgerState, type Member, revocationOf } from '../../../src/protocol/core/ledger/ledger.js'
+import { revocationsIn } from '../../../src/protocol/core/ledger/tickets.js'
 import type { Redirect } from '../../../src/protocol/core/messages.js'
 import { sitesIn } from '../../../src/protocol/core/sites/progress.js'
 import { end, three } from './ballots.js'
@@ -152,7 +153,15 @@ describe('A revoked peer whose certificates stay valid', () => {
     } as const
     const trained = { since: 0, ran: 0, steps: 12, rounds: 2 }
     const apart = { trained, phase: 'training', failures: 0, branch: noBranch } as const
-    for (const driven of [voterWith(revoking(worker)), entries(member(false), entry)]) {
+    const revoked = revocationsIn(revoking(worker))
+    const joinedLater = member(false).from(founder, welcome({ replica: false, revoked }))
+    const restarted = new Driven({ ...setupOf(other), revokedBefore: revoked }).start()
+    for (const driven of [
+      voterWith(revoking(worker)),
+      entries(member(false), entry),
+      joinedLater,
+      restarted,
+    ]) {
       driven.state = { ...driven.state, worker: { ...driven.state.worker, apart } }
       for (const peer of [worker, claimant])
         driven.from(peer, { type: 'branching', copies: [], through: null })

@@ -104,6 +104,8 @@ export const entries: fc.Arbitrary<Entry> = fc.oneof(
     left: fc.boolean(),
     reason: text,
   }),
+  record({ ...place, kind: fc.constant('redeem' as const), invitation: peers, peer: peers }),
+  record({ ...place, kind: fc.constant('forget' as const), peer: peers }),
   record({ ...place, kind: fc.constant('revoke' as const), who: peers, reason: text }),
   record({
     ...place,
@@ -183,7 +185,13 @@ export const messages: fc.Arbitrary<Message> = fc.oneof(
     replica: fc.boolean(),
     replicas,
     replicasAt: whole,
-    revoked: fc.array(peers, { maxLength: 5 }),
+    revoked: fc.array(
+      fc.record(
+        { who: peers, alone: fc.constant(true as const) },
+        { requiredKeys: ['who'], noNullPrototype: true },
+      ),
+      { maxLength: 5 },
+    ),
     snapshot: fc.option(heldVersion),
   }),
   record({ type: fc.constant('turned-away' as const), ...fence, reason: text }),

@@ -91,6 +91,8 @@ export class TraceFormatter {
         return `its user ${event.paused ? 'pauses' : 'continues'} it`
       case 'moved':
         return `now reachable at ${event.addresses.join(', ')}`
+      case 'ticket-shown':
+        return `${this.nameOf(event.applicant.id)} shows its ticket`
       case 'shut-out-requested':
         return `its user revokes ${this.nameOf(event.who)}: ${event.reason}`
       case 'upper-round':
@@ -246,6 +248,10 @@ export class TraceFormatter {
         return `${place} stop at ${JSON.stringify(entry.stop)}`
       case 'pause':
         return `${place} ${entry.paused ? 'pause' : 'continue'} ${this.nameOf(entry.peer)}`
+      case 'redeem':
+        return `${place} redeem: a use of ${entry.invitation} for ${this.nameOf(entry.peer)}`
+      case 'forget':
+        return `${place} forget ${this.nameOf(entry.peer)}`
       case 'speed':
         return `a benchmark gave ${entry.speed.toPrecision(2)} steps per second`
       case 'split':

@@ -254,9 +254,9 @@ export class UpperPeer<Whole extends { readonly ledger: LedgerState }>
       work: () => ({ rounds: noWork }),
       upperModel: null,
       // A leader does not receive what it publishes itself, so its own cluster's speaker is told here.
-      shutOut: (who) => {
-        this.parts.holder.shutOut(who)
-        this.#speaker?.shutOut(who)
+      shutOut: (revocation) => {
+        this.parts.holder.shutOut(revocation)
+        this.#speaker?.shutOut(revocation.who)
       },
     })
     this.#holder = holder

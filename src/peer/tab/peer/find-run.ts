@@ -29,20 +29,28 @@ export interface FoundRun {
   readonly cluster: string
 }
 
-/** @throws Error if no member answers, or if browsers cannot join the run */
+const askAgainMs = 1_000
+
+/**
+ * @param isLooking whether the user has yet to decide, so that a ticket must not lose one of its limited uses
+ * @throws Error if no member answers, or if browsers cannot join the run
+ */
 export async function findRun(
   text: string,
   privateKey: Uint8Array,
   reporter: Pick<Reporter, 'report'>,
+  isLooking: boolean,
 ): Promise<FoundRun> {
   const ticket = readTicket(text)
   const inbox = new Inbox(reporter)
-  const membership = await Membership.ofGuest(privateKey, ticket, () =>
+  const superseded = () =>
     reporter.report({
       type: 'warning',
       message: 'The run continues on new data. Reload this page to rejoin it.',
-    }),
-  )
+    })
+  const isVisitor = isLooking && ticket.invitation?.chain.at(-1)?.limits?.uses !== undefined
+  const membership = await Membership.ofGuest(privateKey, ticket, { superseded, isVisitor })
+  if (membership !== null) inbox.invitationOf = (peer) => membership.invitationOf(peer)
   const place = { listen: [], mdns: false, links: [], cluster: '', relays: ticket.addresses.flatMap(relayOn) }
   const mesh = await createMesh({
     ...place,
@@ -67,7 +75,12 @@ async function firstAnswer(mesh: Mesh, { run, addresses }: Ticket) {
   for (const address of inOrder(addresses, location)) {
     try {
       const member = await mesh.dial(address)
-      const answer = await mesh.hello(member, { run, config: null, name: 'browser' })
+      const ask = () => mesh.hello(member, { run, config: null, name: 'browser' })
+      let answer = await ask()
+      while (answer.refusal === 'unconfirmed') {
+        await new Promise((resolve) => setTimeout(resolve, askAgainMs))
+        answer = await ask()
+      }
       if (answer.otherVersion !== undefined) throw new Error(versionRefusal(answer.otherVersion))
       if (answer.accepted) {
         const genesis = parseGenesis(answer.genesis)

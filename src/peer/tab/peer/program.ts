@@ -24,7 +24,8 @@ globalThis.RTCPeerConnection = peerConnections((line) =>
 )
 const reporterOf = (name: string) => new Reporter(name, [(record) => tell({ is: 'record', record })])
 let reporter = reporterOf('browser')
-let found: FoundRun | null = null
+/** Returns the run that was found, with this tab admitted to it. */
+let enter: (() => Promise<FoundRun>) | null = null
 let peer: TabPeer | null = null
 
 async function carryOut(order: TabCommand): Promise<void> {
@@ -32,7 +33,7 @@ async function carryOut(order: TabCommand): Promise<void> {
     case 'find':
       return find(order.ticket, order.identity ?? (await generateIdentity()))
     case 'train':
-      return found === null ? undefined : train(found, order.name)
+      return enter === null ? undefined : train(await enter(), order.name)
     case 'stop':
       return peer?.stop()
     case 'take':
@@ -46,7 +47,10 @@ async function carryOut(order: TabCommand): Promise<void> {
 }
 
 async function find(ticket: string, identity: Uint8Array): Promise<void> {
-  found = await findRun(ticket, identity, { report: (report) => reporter.report(report) })
+  const connect = (isLooking: boolean) =>
+    findRun(ticket, identity, { report: (report) => reporter.report(report) }, isLooking)
+  const found = await connect(true)
+  enter = async () => (found.membership?.isVisitor ? found.mesh.close().then(() => connect(false)) : found)
   const { genesis } = found
   const { name, frozen } = genesis
   const base = frozen === undefined ? null : { bytes: frozen.bytes, isKept: await isKept(frozen) }

@@ -125,8 +125,9 @@ export class TabPeer {
    * @returns whether the run is over
    */
   async train(tell: (status: PeerStatus) => void): Promise<boolean> {
-    const { mesh, inbox } = this.found
+    const { mesh, inbox, membership } = this.found
     const { driver } = this.#peer
+    if (membership !== null) membership.checks.cores = () => [driver]
     mesh.serve(this.#peer.serve)
     inbox.open(
       routingHandlers({ peer: this.#peer, upper: null, swarm: this.#isFlat ? null : this.found.cluster }),
@@ -233,7 +234,10 @@ export class TabPeer {
         say(this.#account.finalStats(mesh.traffic()))
       },
       corpus: { serve: nothing },
-      shutOut: () => {},
+      shutOut: (revocation) => {
+        found.membership?.revocations.add([revocation])
+        mesh.reconsider()
+      },
       report: reporter.report,
       beforeEffect: () => {},
       observer: {},

@@ -50,8 +50,7 @@ function announce(ctx: StepContext): void {
 
 /**
  * Records a companion and its copies. Its model gets a large weight, so a peer that the run would not trust, because it
- * is revoked or has a ticket for workers, is ignored. If the certificates of a revoked peer stay valid, a plain worker
- * knows of its revocation only if it was running at the time.
+ * is revoked or has a ticket for workers, is ignored.
  */
 export function onBranching(ctx: StepContext, from: PeerId, { copies, through }: Branching): void {
   const { worker, replica, pendingRevocations } = ctx.state

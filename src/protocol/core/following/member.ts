@@ -9,7 +9,6 @@
 // that confirms the leader or, as a last resort, the leader's certificates.
 
 import type { Hash, PeerId, Version } from '../../../base/ids.js'
-import { keysOf } from '../../../base/records.js'
 import { turnRequest } from '../apart/returning.js'
 import { resetApartIfUnused, trainApartIfDue } from '../apart/training.js'
 import { beatsPerCrowdBeat, heartbeatMs, silenceMs } from '../deadlines.js'
@@ -23,6 +22,7 @@ import { isMajority, isVoter } from '../ledger/configuration.js'
 import type { Entry } from '../ledger/entries.js'
 import { type LedgerState, revocationOf } from '../ledger/ledger.js'
 import { entriesFrom, lastPoint } from '../ledger/log.js'
+import { revocationsIn } from '../ledger/tickets.js'
 import type { Address, Append, Entries, Heartbeat, Join, Redirect, Welcome } from '../messages.js'
 import type { PeerState, Replica } from '../state.js'
 import { change, emit, refuse, type StepContext, send, sendToLeader, warn } from '../step-context.js'
@@ -33,6 +33,7 @@ import { donorsOf } from './donors.js'
 import { commitUpTo, onAppend } from './following.js'
 import { assignmentsOf, pulse } from './pulse.js'
 import { fetchSnapshot, installSnapshot, logEnd, startNextOuterStep } from './replica.js'
+import { shutOut } from './shutting-out.js'
 import { subscribeAsReplica } from './subscriptions.js'
 import { getBaseVersion, rejoinIfEvicted, workerOnEntry } from './worker.js'
 
@@ -247,7 +248,7 @@ export function onWelcome(ctx: StepContext, welcome: Welcome): void {
   if (welcome.replica && snapshot === null && ctx.state.replica?.healing != null) return
   change(ctx, { joined: true, replicas, replicasAt })
   dialReplicas(ctx, replicas)
-  for (const who of revoked) emit(ctx, { type: 'shut-out', who })
+  shutOut(ctx, revoked)
   emit(ctx, { type: 'set-timer', name: 'rejoin', afterMs: silenceMs })
   if (!welcome.replica) {
     // With aggregation, a replica is routinely demoted to make room for one in another cluster, so there is no warning.
@@ -326,7 +327,7 @@ export function onSnapshotInstalled(
 ): void {
   if (!ctx.state.installing) return
   installSnapshot(ctx, ledger, digest, stateDigest)
-  for (const who of keysOf(ledger.revoked)) emit(ctx, { type: 'shut-out', who })
+  shutOut(ctx, revocationsIn(ledger))
   reportLogEnd(ctx)
   persistTerm(ctx)
   restartElectionTimer(ctx)

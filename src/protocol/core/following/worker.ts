@@ -51,6 +51,7 @@ import {
   unsettled,
 } from './offering.js'
 import { assignmentsOf } from './pulse.js'
+import { shutOut } from './shutting-out.js'
 import { onBatchShare } from './tuned.js'
 
 /** Acts on a ledger entry that concerns this worker. The same entry may arrive several times. */
@@ -76,15 +77,15 @@ export function workerOnEntry(ctx: StepContext, entry: Entry): void {
       if (entry.peer === self && isStaying(ctx)) rejoin(ctx, entry.reason)
       break
     case 'revoke':
-      if (entry.alone)
-        changeWorker(ctx, { distrusted: { ...ctx.state.worker.distrusted, [entry.who]: true } })
-      else emit(ctx, { type: 'shut-out', who: entry.who })
+      shutOut(ctx, [entry])
       // A revoked peer asks to join again, so that the leader turns it away with the reason.
       if (entry.who === self && isStaying(ctx)) scheduleRejoin(ctx)
       break
     case 'no-op':
     case 'configure':
+    case 'redeem':
     case 'admit':
+    case 'forget':
     case 'validate':
     case 'report':
     case 'merge':

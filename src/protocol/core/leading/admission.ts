@@ -6,9 +6,9 @@
 // turned away exits.
 
 import { indexOf, type PeerId } from '../../../base/ids.js'
-import { keysOf } from '../../../base/records.js'
 import { isPrivate, maxSites } from '../../swarmfile/private.js'
 import { name as nameSchema } from '../../swarmfile/values.js'
+import { MAX_REVOKED } from '../../wire/fields.js'
 import { queueMergeTurn, turnProblem } from '../apart/merge-turns.js'
 import { withholdsSnapshots } from '../following/agreement.js'
 import { type CatchingUp, chooseCatchUp } from '../following/catching-up.js'
@@ -26,6 +26,7 @@ import {
   revocationOf,
   siteOf,
 } from '../ledger/ledger.js'
+import { isUsedUp, revocationsIn } from '../ledger/tickets.js'
 import type { Address, Join, LogPoint } from '../messages.js'
 import { findSite, sitesIn } from '../sites/progress.js'
 import type { PeerSetup } from '../state.js'
@@ -35,13 +36,12 @@ import { isNeededToValidate } from '../validation/delegating.js'
 import { resendVerdict } from './arrivals.js'
 import { addIdleWorker } from './assigning.js'
 import { evict } from './evicting.js'
+import { forgetFormerMembers } from './forgetting.js'
 import { hasReplicaSlotFor, proposeAdmission } from './promoting.js'
 import { holdsLease, nameOf, sendEntries } from './proposals.js'
 import { joinsQuickly } from './quick-join.js'
 import { changeProgress, followers, initialProgress, progressOf } from './replication.js'
 
-/** The maximum number of revocations that a welcome lists. The newest come first. */
-const maxRevokedInWelcome = 256
 /** The maximum number of guests, which are peers that join a finished run to fetch its model. */
 const maxGuests = 64
 
@@ -95,9 +95,7 @@ function admissionProblem(
 ): string | null {
   const { run } = ctx.state.setup
   const uses = through?.limits?.uses
-  const usedSameTicket = (member: Member) =>
-    member.id !== from && member.through?.invitation === through?.invitation
-  if (uses !== undefined && proposed.members.count(usedSameTicket) >= uses)
+  if (isUsedUp(proposed, { id: from, through }))
     return `its ticket admits only ${uses} ${uses === 1 ? 'machine' : 'machines'} and has been used up`
   if (role === 'holder' && through?.limits?.role === 'worker')
     return 'its ticket only admits peers that train, but this one would only hold the model (--role holder)'
@@ -288,6 +286,7 @@ function admit(ctx: StepContext, peer: PeerId, join: Join): void {
       !trainsFirst &&
       hasReplicaSlotFor(ctx, { id: peer, cluster, replica: false }, replicas))
   proposeAdmission(ctx, peer, join, replica)
+  if (!lead.proposed.members.has(peer)) forgetFormerMembers(ctx)
 }
 
 /**
@@ -324,7 +323,7 @@ export function welcome(
     replica: holds,
     replicas: replicasOf(replica.ledger),
     replicasAt: replica.ledger.replicasAt,
-    revoked: keysOf(replica.ledger.revoked).reverse().slice(0, maxRevokedInWelcome),
+    revoked: revocationsIn(replica.ledger).slice(-MAX_REVOKED),
     snapshot,
     through: setup.self.through ?? null,
     ...(isRepeated && { logBase: replica.base.index }),

@@ -21,7 +21,7 @@ import {
  * Whether this leader may append to the ledger, because a majority answered its recent heartbeats. A leader
  * that was cut off or stalled may already have been replaced.
  */
-export function holdsLease(ctx: StepContext, forMs: number = leaseMs): boolean {
+export function holdsLease(ctx: Pick<StepContext, 'state' | 'at'>, forMs: number = leaseMs): boolean {
   const { lead, replica, setup } = ctx.state
   if (lead === null || replica === null) return false
   const answeredAt = quorumValue(replica.configuration, (voter) =>

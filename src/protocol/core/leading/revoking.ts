@@ -1,4 +1,4 @@
-// Permanently revokes a peer, or an invitation and everyone who joined by it.
+// Permanently revokes a peer or an invitation, with everyone who joined through it.
 //
 // The user's request goes to a voter, which keeps asking the leader until the revocation is committed. A leader that is
 // to be revoked hands over first, and a voter is not revoked while a majority depends on it. The founder is never
@@ -123,15 +123,16 @@ function revokePeer(ctx: StepContext, peer: PeerId, reason: string, alone = fals
 
 /**
  * The ids that revoking `who` covers and that are not revoked yet: `who` itself, the members that joined by it if it is
- * an invitation, and the other machines of sites that any of them started. The founder is excluded.
+ * an invitation, and in turn everyone whom any of them has invited, to the run or to a site. The founder is excluded.
  */
 function notYetRevoked({ members, revoked }: LedgerState, who: PeerId, founder: PeerId): readonly PeerId[] {
-  const invited = memberList(members).filter(({ through }) => through?.invitation === who)
-  const named = [who, ...invited.map(({ id }) => id)].filter((peer) => peer !== founder)
-  // The certificates of a site's machines depend on the site's first machine.
-  const ofSites = memberList(members).filter((member) => named.includes(siteOf(member)))
-  const all = [...new Set([...named, ...ofSites.map(({ id }) => id)])]
-  return all.filter((peer) => peer !== founder && revoked[peer] === undefined)
+  const all = new Set(who === founder ? [] : [who])
+  // The loop also visits what it adds to the set.
+  for (const cause of all)
+    for (const { id, through } of memberList(members))
+      if (id !== founder && [through?.invitation, through?.by, through?.limits?.site].includes(cause))
+        all.add(id)
+  return [...all].filter((peer) => revoked[peer] === undefined)
 }
 
 /**

@@ -39,6 +39,7 @@ import {
   withOpen,
 } from './ledger.js'
 import { stepsBeyond, unionOfStints } from './stints.js'
+import { withUse } from './tickets.js'
 
 /** If calibrations differ by more than this factor, the engine or device has changed. Load has less effect. */
 const maxSpeedRatio = 2
@@ -78,12 +79,19 @@ function applyBody(state: LedgerState, entry: Entry): LedgerState {
       const { voters, next, epoch, index } = entry
       return { ...state, configuration: { voters, next, epoch, index }, replicasAt: index }
     }
+    case 'redeem':
+      return withUse(state, entry.invitation, entry.peer)
     case 'admit':
       return admit(state, entry)
     case 'evict': {
       const member = state.members.get(entry.peer)
       if (member === undefined) return state
-      return withMember(state, { ...member, present: false, left: entry.left })
+      return withMember(state, { ...member, present: false, left: entry.left, evictedAt: entry.index })
+    }
+    case 'forget': {
+      const { id, through } = memberOf(state, entry.peer)
+      const counted = through?.limits?.uses === undefined ? state : withUse(state, through.invitation, id)
+      return { ...counted, members: state.members.delete(id) }
     }
     case 'revoke': {
       const revoked = { ...state.revoked, [entry.who]: entry.reason }

@@ -128,6 +128,8 @@ export function reportEntry(ctx: StepContext, entry: Entry, before: LedgerState)
     }
     case 'limit':
     case 'tune':
+    case 'redeem':
+    case 'forget':
     case 'speed':
     case 'split':
     case 'validate':

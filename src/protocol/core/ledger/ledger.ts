@@ -28,7 +28,7 @@ import { maxReturnedIntervals } from './limits.js'
 import type { Manifest, UpdateSize } from './manifest.js'
 import type { Stint } from './stints.js'
 
-/** A peer that has been admitted to the run. Its record stays after it has left. */
+/** A peer that has been admitted to the run. Its record stays after it has left, until a `forget` entry. */
 export interface Member {
   readonly id: PeerId
   readonly name: string
@@ -38,6 +38,8 @@ export interface Member {
   readonly role: Role
   /** False from an eviction until the next admission. */
   readonly present: boolean
+  /** The index of the entry that evicted it, while it is absent. */
+  readonly evictedAt?: Index
   /** Whether the member announced its departure or was revoked, so that nobody waits for it to return. */
   readonly left: boolean
   /** The reason for its revocation, if it was revoked while the members that it had invited could stay. */
@@ -140,6 +142,8 @@ export interface LedgerState {
   readonly clusters?: readonly string[]
   /** Permanently revoked peers and invitations, with the reason. */
   readonly revoked: Readonly<Record<PeerId, string>>
+  /** For each invitation with a limited number of uses, the machines that were given one. */
+  readonly redeemed?: Readonly<Record<PeerId, readonly PeerId[]>>
   readonly shards: readonly Shard[]
   /** The assignments without a verdict. If a worker has several, each continues the one before it. */
   readonly open: Table<AssignmentId, Assignment>
@@ -308,7 +312,7 @@ export const siteOf = ({ id, through }: Pick<Member, 'id'> & Partial<Pick<Member
 
 /** Returns the reason if a peer, its site or its invitation was revoked. */
 export const revocationOf = (
-  ledger: LedgerState,
+  ledger: Pick<LedgerState, 'members' | 'revoked'>,
   peer: PeerId,
   through: Member['through'],
 ): string | undefined =>
@@ -316,7 +320,7 @@ export const revocationOf = (
 
 /** Returns the reason if a revocation has invalidated a peer's certificates. */
 export const certificateRevocationOf = (
-  { revoked }: LedgerState,
+  { revoked }: Pick<LedgerState, 'revoked'>,
   peer: PeerId,
   through: Member['through'],
 ): string | undefined =>

@@ -1,0 +1,46 @@
+// Passes a ticket from the member that it was shown to towards the leader, and the verdict back.
+
+import type { Connection, Stream } from '@libp2p/interface'
+import { type PeerId, peerId } from '../../base/ids.js'
+import type {
+  AdmissionPolicy,
+  ConnectedMembers,
+  TicketQuery,
+  TicketVerdict,
+} from '../../protocol/ports/admission.js'
+import {
+  packCredential,
+  ticketQuerySchema,
+  ticketVerdictSchema,
+} from '../../protocol/wire/admission-handshake.js'
+import { readFrame, request, writeFrame } from '../direct/request-response.js'
+import { asError } from '../errors.js'
+import type { Meter } from '../flow/meter.js'
+
+export const TICKET_PROTOCOL = '/skein/ticket/1'
+
+export class TicketProtocol implements ConnectedMembers {
+  constructor(
+    private readonly policy: AdmissionPolicy,
+    private readonly meter: Meter,
+    readonly peers: () => readonly PeerId[],
+    private readonly connectionTo: (peer: PeerId) => Connection | undefined,
+  ) {}
+
+  async ask(peer: PeerId, query: TicketQuery): Promise<TicketVerdict> {
+    const connection = this.connectionTo(peer)
+    if (connection === undefined) throw new Error(`Cannot ask ${peer}: it is not connected.`)
+    const packed = { ...query, credential: packCredential(query.credential) }
+    return request(connection, TICKET_PROTOCOL, packed, ticketVerdictSchema, this.meter)
+  }
+
+  readonly handle = async (stream: Stream, { remotePeer }: Connection): Promise<void> => {
+    this.meter.attach(stream, peerId(remotePeer.toString()), 'control')
+    try {
+      await writeFrame(stream, await this.policy.confirm(await readFrame(stream, ticketQuerySchema), this))
+      await stream.close()
+    } catch (error) {
+      stream.abort(asError(error))
+    }
+  }
+}
