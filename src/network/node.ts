@@ -104,13 +104,24 @@ export function libp2pOptions(options: NodeOptions): Libp2pOptions {
       ...(options.admissionControl !== null && { admissionPolicy: options.admissionControl.service }),
       // Identify reveals addresses, protocols and the version, so ConnectedPeers runs it only for admitted peers.
       identify: identify({ ...identifySettings, runOnConnectionOpen: false }),
-      // Relay reservations come and go. This tells all connected peers, even while there is no leader.
-      push: identifyPush(identifySettings),
+      // Relay reservations come and go. This tells the connected peers, even while there is no leader.
+      push: pushToAdmitted(options.admissionControl),
       gossip: options.gossip.service,
       ...exactDialer,
       ...options.reach?.services,
     },
     start: false,
+  }
+}
+
+/** libp2p would also push to any stranger that has once tried to open this protocol. */
+function pushToAdmitted(admissionControl: AdmissionControl | null): ReturnType<typeof identifyPush> {
+  const push = identifyPush(identifySettings)
+  if (admissionControl === null) return push
+  return (components) => {
+    const getConnections = () =>
+      components.connectionManager.getConnections().filter(admissionControl.isMemberOrRelay)
+    return push(Object.create(components, { connectionManager: { value: { getConnections } } }))
   }
 }
 
