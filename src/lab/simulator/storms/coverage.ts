@@ -12,6 +12,7 @@ export type Coverage = Readonly<Record<string, number>>
 export const entryKinds: readonly Entry['kind'][] = [
   'no-op',
   'configure',
+  'redeem',
   'admit',
   'evict',
   'revoke',

@@ -232,8 +232,9 @@ function stop(swarm: SimulatedSwarm, peer: SimulatedPeer | undefined): Undo | nu
  */
 function revoke(swarm: SimulatedSwarm, dice: Dice, peer: SimulatedPeer | undefined): Undo | null {
   const { configuration, revoked } = swarm.invariants.ledger
+  const hasRevokedPeer = keysOf(revoked).some((who) => !who.startsWith('ticket-'))
   const by = dice.pick(running(swarm).filter((voter) => votes(swarm, voter)))
-  if (peer === undefined || by === undefined || isRevoking(swarm) || keysOf(revoked).length > 0) return null
+  if (peer === undefined || by === undefined || isRevoking(swarm) || hasRevokedPeer) return null
   if (configuration.voters.length === 1 || peer.memory?.driver.state.setup.founder === peer.id) return null
   swarm.handle(by, { type: 'shut-out-requested', who: peer.id, reason: 'revoked by a user' })
   return () => {}

@@ -42,6 +42,7 @@ export const purposes = {
   sites: 14,
   pauses: 15,
   slowdowns: 16,
+  visitors: 17,
 } as const
 
 const clusterNames = ['lake', 'meadow', 'forest'] as const

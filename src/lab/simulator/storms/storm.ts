@@ -17,6 +17,7 @@ import { faultKinds, inject, isPlainWorker, type StormState, slowdownFault, spli
 import { lie } from './lies.js'
 import { isRevoked, missingRecovery } from './recovery.js'
 import { firstSeedWithTeams, purposes, type Scenario, scenarioOf } from './scenario.js'
+import { Visitors } from './visitors.js'
 
 export interface StormResult {
   readonly seed: number
@@ -54,6 +55,9 @@ const maxEvents = 150_000
 export const firstSeedWithPauses = 900_000
 const hasPauses = (seed: number): boolean => seed % firstSeedWithTeams >= firstSeedWithPauses
 
+/** In every third storm, other machines show tickets. */
+const hasVisitors = (seed: number): boolean => seed % 3 === 0
+
 /** @param trace called for every event */
 export function storm(seed: number, trace: (line: TraceLine) => void = () => {}): Promise<StormResult> {
   return new Storm(scenarioOf(seed), trace).run()
@@ -63,6 +67,7 @@ class Storm {
   readonly #swarm: SimulatedSwarm
   readonly #state: StormState
   readonly #counter = new Counter()
+  readonly #visitors: Visitors
   readonly #sabotaged = new Map<string, TrainerFault>()
   /** Functions that undo the active faults. */
   readonly #undo = new Set<() => void>()
@@ -98,6 +103,7 @@ class Storm {
         trace(line)
       },
     })
+    this.#visitors = new Visitors(this.#swarm, new Dice(seed, purposes.visitors), this.#counter)
     this.#state = {
       swarm: this.#swarm,
       dice: new Dice(seed, purposes.faults),
@@ -115,6 +121,7 @@ class Storm {
       this.#undoFaults()
       await this.#outlastSlowdowns()
       await this.#finish()
+      this.#visitors.check()
     } catch (error) {
       broken =
         error instanceof InvariantViolation
@@ -143,6 +150,7 @@ class Storm {
         if (this.#swarm.peers.get(name)?.memory === null) this.#swarm.start(name)
       })
     this.#lieSoon(new Dice(this.scenario.seed, purposes.lies))
+    if (hasVisitors(this.scenario.seed)) this.#visitors.arriveSoon()
   }
 
   /**
