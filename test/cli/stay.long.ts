@@ -155,6 +155,13 @@ describe('A machine that joins with --stay', function () {
     assert.deepEqual([code, genesisIn(friendsFolder).name], [6, 'ducks'])
   })
 
+  it('does not get the new dataset by using its old ticket in a new folder', async () => {
+    const { code, stdout, stderr } = await place.run('join', groupTicket, '--out', 'again', ...local)
+    assert.match(stderr, /has been used up/)
+    assert.doesNotMatch(stdout + stderr, /skein1/)
+    assert.deepEqual([code, existsSync(at('again'))], [6, false])
+  })
+
   it('takes no part in a run that is too large, or outside its hours, and ends with skein stop', async () => {
     groupTicket = await succeed('ticket', 'run', '--group')
     const small = stay('small', '--out', 'small', '--max-disk', '0.001')

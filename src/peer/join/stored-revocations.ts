@@ -6,6 +6,7 @@ import { type Revocation, revocationSchema } from '../../protocol/wire/fields.js
 import { revokedBetweenRuns } from '../group/founder-files.js'
 import type { PeerDisk } from '../peer-disk.js'
 import { replaceFile } from '../status/replace-file.js'
+import { loadContacts } from './contacts.js'
 import { Revocations } from './revocations.js'
 import { readIfThere } from './stored-membership.js'
 
@@ -17,7 +18,11 @@ export async function openRevocations(
 ): Promise<Revocations> {
   const revocations = new Revocations((all) => replaceFile(paths.revoked, JSON.stringify(all)))
   if (!continues) return revocations
-  const byFounder = keysOf(await revokedBetweenRuns(run.root)).map((who) => ({ who }))
+  // These are not in the ledger yet. A replica among them is left to the leader, whose election may need its vote.
+  const replicas = (await loadContacts(paths.contacts)).map(({ peer }) => peer)
+  const byFounder = keysOf(await revokedBetweenRuns(run.root)).flatMap((who) =>
+    replicas.includes(who) ? [] : { who },
+  )
   revocations.add([...(await load(paths.revoked, warn)), ...byFounder])
   return revocations
 }
