@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import type { Browser, Page } from 'playwright-core'
+import { issueTicket } from '../../../src/peer/join/issue-ticket.js'
+import { peerPaths } from '../../../src/peer/store/run-paths.js'
 import { readSafetensors } from '../../../src/peer/store/safetensors-file.js'
 import type { EventRecord } from '../../../src/protocol/core/reports.js'
 import { readTicket } from '../../../src/protocol/wire/ticket.js'
@@ -82,6 +84,37 @@ describe('A browser that opened the link of a run', () => {
   it('does so in Firefox, too (extended)', async function () {
     const firefox = await openFirefox(this)
     await visitRun(firefox).finally(() => firefox.close())
+  })
+
+  it('takes the only use of its link when its user decides to train, and not by looking', async () => {
+    const folder = nest.folder('olor')
+    const olor = nest.start({
+      name: 'olor',
+      founder: true,
+      swarm: tinySwarm(paced, ['olor']),
+      link: true,
+      listen,
+    })
+    const { addresses } = await olor.next('listening')
+    await olor.next('leader')
+    const { ticket } = await issueTicket(
+      folder,
+      peerPaths(folder, 'olor'),
+      addresses,
+      null,
+      { uses: 1 },
+      'link',
+    )
+    const hesitant = await openPage()
+    await hesitant.goto(server.linksFor(ticket)[0])
+    const button = hesitant.getByRole('button', { name: 'Train with us' })
+    await button.waitFor()
+    const page = await trainBy(ticket)
+    await olor.next('joined', ({ name }) => name === 'maria')
+    await button.click()
+    await hesitant.getByText('has been used up').waitFor()
+    await Promise.all([page.close(), hesitant.close()])
+    await olor.stop()
   })
 
   async function visitRun(of: Browser): Promise<void> {
