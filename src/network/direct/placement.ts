@@ -31,7 +31,7 @@ const requestSchema = z.discriminatedUnion('kind', [
     machine: hashSchema,
     tried: z.array(peerIdSchema).max(maxTried),
   }),
-  z.strictObject({ kind: z.literal('found'), cluster: nameSchema }),
+  z.strictObject({ kind: z.literal('found'), cluster: nameSchema, isGranted: z.literal(true).optional() }),
 ])
 
 const candidateSchema = z.strictObject({

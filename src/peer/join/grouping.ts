@@ -43,7 +43,6 @@ export function placeNewcomer(
   clusters: readonly string[],
   usedNames: readonly string[] = [],
 ): Placement {
-  if (newcomer.cluster !== null) return { kind: 'granted', cluster: newcomer.cluster }
   const peers = candidatesFor(newcomer, residents)
   if (peers.length > 0) return { kind: 'candidates', peers }
   const taken = new Set([...clusters, ...residents.map(({ cluster }) => cluster)])

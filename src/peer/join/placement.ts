@@ -1,9 +1,13 @@
 // Both sides of placement: a joining peer asks for its cluster or to found a swarm, and the leader answers.
+//
+// The ledger records a peer's place only once the peer is ready to train, which may be minutes later. Until then the
+// peer keeps announcing its place, so that a new leader does not give its neighbour a different one.
 
 import { hostname, networkInterfaces } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { PeerId, RunId } from '../../base/ids.js'
 import { sha256 } from '../../base/node/sha256.js'
+import { heartbeatMs, maxGatherMs } from '../../protocol/core/deadlines.js'
 import { clustersInUse, ungrouped } from '../../protocol/core/ledger/crowd.js'
 import { presentMembers } from '../../protocol/core/ledger/ledger.js'
 import type { PeerState } from '../../protocol/core/state.js'
@@ -24,6 +28,9 @@ import { localSubnets, maxAutomaticClusters, placeNewcomer, type Resident } from
 const askAgainMs = 500
 /** After so many tries, a peer reports that it is still waiting. */
 const noticeTries = 20
+const announceAgainMs = 2 * heartbeatMs
+/** A new leader grants nothing for three announcements: one fails, one finds the leader, and one reaches it. */
+const listeningBeats = (3 * announceAgainMs) / heartbeatMs
 
 interface Asking {
   readonly mesh: Mesh
@@ -48,6 +55,7 @@ export async function findCluster(run: RunId, name: string, asking: Asking): Pro
   const { mesh, reporter, stop } = asking
   const chosen = (cluster: string, what: string) => {
     reporter.note(`${what}. To choose its cluster yourself, start it with --cluster NAME.`)
+    announceCluster(run, name, cluster, mesh, stop)
     return cluster
   }
   const tried: PeerId[] = []
@@ -73,15 +81,53 @@ export async function findCluster(run: RunId, name: string, asking: Asking): Pro
   }
 }
 
-/** Lets neighbours find a named cluster while its first peer still downloads. Its admission does the same later. */
-export function announceCluster(run: RunId, name: string, cluster: string, mesh: Mesh): void {
-  const request = { ...newcomerOf(run, name, mesh), cluster }
-  void Promise.allSettled(mesh.peers().map((peer) => mesh.askPlacement(peer, request)))
+/** Lets neighbours find a cluster while its first peer still downloads. Its admission does the same later. */
+export function announceCluster(
+  run: RunId,
+  name: string,
+  cluster: string,
+  mesh: Mesh,
+  stop?: AbortSignal,
+): void {
+  void announce({ ...newcomerOf(run, name, mesh), cluster }, mesh, stop)
 }
 
 /** Whether this peer is the one that founds the swarm of its cluster, in a hierarchical run. */
-export const mayFound = async (cluster: string, asking: Asking): Promise<boolean> =>
-  (await askLeader({ kind: 'found', cluster }, ['granted', 'taken'], asking)).kind === 'granted'
+export async function mayFound(cluster: string, asking: Asking): Promise<boolean> {
+  const { kind } = await askLeader({ kind: 'found', cluster }, ['granted', 'taken'], asking)
+  if (kind === 'granted') void announce({ kind: 'found', cluster, isGranted: true }, asking.mesh, asking.stop)
+  return kind === 'granted'
+}
+
+/** Tells all connected peers of this peer's place, and then whoever leads, until the ledger has it or the run is gone. */
+async function announce(place: PlacementRequest, mesh: Mesh, stop?: AbortSignal): Promise<void> {
+  let leader: PeerId | undefined
+  for (let unheardMs = 0; unheardMs < maxGatherMs && !stop?.aborted; unheardMs += announceAgainMs) {
+    const peers: readonly PeerId[] = leader === undefined ? mesh.peers() : [leader]
+    const decision = await firstDecision(mesh, peers, place, ['granted', 'taken'])
+    if (decision?.answer.kind === 'taken') return
+    leader = decision?.peer
+    if (leader !== undefined) unheardMs = 0
+    await sleep(announceAgainMs, undefined, { ref: false })
+  }
+}
+
+/** Asks these peers at once, and dials any leader that they name. Resolves to null if none of them decides. */
+function firstDecision<Kind extends Placement['kind']>(
+  mesh: Mesh,
+  peers: readonly PeerId[],
+  request: PlacementRequest,
+  kinds: readonly Kind[],
+) {
+  const ask = async (peer: PeerId) => {
+    const answer = await mesh.askPlacement(peer, request)
+    if (kinds.some((kind) => kind === answer.kind))
+      return { peer, answer: answer as Placement & { kind: Kind } }
+    if (answer.kind === 'referral' && answer.leader !== null) mesh.call(answer.leader, answer.leaderAddresses)
+    throw new Error('it does not lead')
+  }
+  return Promise.any(peers.map(ask)).catch(() => null)
+}
 
 /** Asks all connected peers until one decides. Like an admission, this waits for as long as there is no leader. */
 async function askLeader<Kind extends Placement['kind']>(
@@ -89,16 +135,10 @@ async function askLeader<Kind extends Placement['kind']>(
   kinds: readonly Kind[],
   { mesh, reporter, stop }: Asking,
 ): Promise<Placement & { readonly kind: Kind }> {
-  const ask = async (peer: PeerId) => {
-    const answer = await mesh.askPlacement(peer, request)
-    if (kinds.some((kind) => kind === answer.kind)) return answer as Placement & { kind: Kind }
-    if (answer.kind === 'referral' && answer.leader !== null) mesh.call(answer.leader, answer.leaderAddresses)
-    throw new Error('it does not lead')
-  }
   for (let tries = 1; ; tries++) {
     const peers = mesh.peers()
-    const answer = await Promise.any(peers.map(ask)).catch(() => null)
-    if (answer !== null && !stop.aborted) return answer
+    const decision = await firstDecision(mesh, peers, request, kinds)
+    if (decision !== null && !stop.aborted) return decision.answer
     // A failure does not matter, because another peer is asked next.
     if (peers.length > 0) mesh.askForPeers(peers[tries % peers.length]).catch(() => {})
     if (tries % noticeTries === 0) reporter.warn('Still looking for the leader of the run.')
@@ -119,7 +159,7 @@ export interface Answering {
   readonly leader: () => KnownLeader
 }
 
-/** What a leader grants holds while the peer is connected, which bridges the time until the ledger has it. */
+/** A place that was granted or announced holds while its peer is connected. Followers note it too, as they may lead next. */
 export function placementAnswers({
   mesh,
   run,
@@ -138,17 +178,28 @@ export function placementAnswers({
     if (request.kind === 'found' && request.cluster === cluster && hasBegun) return { kind: 'taken' }
     const ledger = isFlat || state?.setup.isUpper ? state?.lead?.proposed : undefined
     const decides = state === undefined ? founds : ledger !== undefined
-    if (!decides || isFlat !== (request.kind === 'group')) return { kind: 'referral', ...leader() }
+    const referral = () => ({ kind: 'referral', ...leader() }) as const
+    if (isFlat !== (request.kind === 'group')) return referral()
 
     const connected = new Set(mesh.peers())
     for (const id of granted.keys())
       if (id === from || !connected.has(id) || (isFlat && ledger?.members.get(id)?.present))
         granted.delete(id)
+    const grant = (place: string): Placement => {
+      granted.set(from, { name: from, addresses: [], ...request, id: from, cluster: place })
+      return { kind: 'granted', cluster: place }
+    }
+    if (request.cluster !== null && (request.kind === 'group' || request.isGranted)) {
+      if (ledger?.members.get(isFlat ? from : clusterPeer(request.cluster))?.present) return { kind: 'taken' }
+      const answer = grant(request.cluster)
+      return decides ? answer : referral()
+    }
+    const isListening = state?.lead != null && state.term > 1 && state.lead.beats <= listeningBeats
+    if (!decides || isListening) return referral()
     if (request.kind === 'found') {
       const isClaimed = [...granted.values()].some((one) => one.cluster === request.cluster)
       if (isClaimed || ledger?.members.get(clusterPeer(request.cluster))) return { kind: 'taken' }
-      granted.set(from, { id: from, name: from, cluster: request.cluster, addresses: [] })
-      return { kind: 'granted', cluster: request.cluster }
+      return grant(request.cluster)
     }
     const self = { id: mesh.self, name, cluster, addresses: ownAddresses(mesh), machine: machineIn(run) }
     const members =
@@ -160,7 +211,6 @@ export function placementAnswers({
       clusters,
       ledger?.clusters,
     )
-    if (placement.kind === 'granted') granted.set(from, { ...request, id: from, cluster: placement.cluster })
-    return placement
+    return placement.kind === 'granted' ? grant(placement.cluster) : placement
   }
 }

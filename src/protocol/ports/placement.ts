@@ -5,7 +5,7 @@ import type { PeerId } from '../../base/ids.js'
 export interface Newcomer {
   readonly kind: 'group'
   readonly name: string
-  /** Null if its user named none. */
+  /** Null until its user or a leader has named one. */
   readonly cluster: string | null
   readonly addresses: readonly string[]
   /** Its local networks, as in 192.168.0.7/24. */
@@ -16,8 +16,10 @@ export interface Newcomer {
   readonly tried: readonly PeerId[]
 }
 
-/** With `found`, a peer of a hierarchical run offers to found the swarm of its cluster. */
-export type PlacementRequest = Newcomer | { readonly kind: 'found'; readonly cluster: string }
+/** With `found`, a peer of a hierarchical run offers to found the swarm of its cluster, or says that a leader has let it. */
+export type PlacementRequest =
+  | Newcomer
+  | { readonly kind: 'found'; readonly cluster: string; readonly isGranted?: true }
 
 export interface PlacedPeer {
   readonly id: PeerId
@@ -30,7 +32,7 @@ export type Placement =
   /** These peers may be on the newcomer's network, or on another that uses the same addresses. */
   | { readonly kind: 'candidates'; readonly peers: readonly PlacedPeer[] }
   | { readonly kind: 'granted'; readonly cluster: string }
-  /** Another peer founds that swarm, or has done so. */
+  /** Another peer founds that swarm, or has done so. To a peer that announces its place: the ledger has it now. */
   | { readonly kind: 'taken' }
 
 /** The answer of a peer that cannot decide. */

@@ -1,6 +1,7 @@
 // Both sides of placement, over a scripted mesh.
 
 import assert from 'node:assert/strict'
+import { EventEmitter, once } from 'node:events'
 import { type PeerId, peerId, runId } from '../../../src/base/ids.js'
 import {
   type Answering,
@@ -64,6 +65,7 @@ function answering(changes: Partial<Answering> = {}, hierarchy?: object) {
       ...more,
     })
   return {
+    source,
     connected,
     ask,
     group,
@@ -161,6 +163,73 @@ describe('The swarm of a cluster in a hierarchy', () => {
   })
 })
 
+for (const hierarchy of [undefined, {}])
+  describe(`A place that an earlier leader granted in a ${hierarchy ? 'hierarchy' : 'flat run'}`, () => {
+    const elected = (beats: number): PeerState => {
+      const { state } = leading()
+      const lead = { ...(state.lead ?? assert.fail()), beats }
+      return { ...state, term: 2, lead, setup: { ...state.setup, isUpper: hierarchy !== undefined } }
+    }
+    const respected = hierarchy ? 'taken' : ['attic']
+    const askAsNeighbour = ({ found, group }: ReturnType<typeof answering>) =>
+      hierarchy ? found(third, 'south') : group(third, '10.0.2.2')
+    let stopping: AbortController
+    beforeEach(() => {
+      stopping = new AbortController()
+    })
+    afterEach(() => stopping.abort())
+
+    /** Gets a place from these peers. The emitter reports each later request that one of them has answered. */
+    async function place(peers: ReturnType<typeof answering>[]): Promise<EventEmitter> {
+      const asked = new EventEmitter()
+      const mesh = meshWith({
+        addresses: () => [at('10.0.2.1')],
+        peers: () => peers.map((_, i) => peerId(`${i}`)),
+        askPlacement: async (peer, request) => {
+          const answer = peers[Number(peer)].source(other, request)
+          asked.emit('answered')
+          return answer
+        },
+        answersAt: async () => false,
+        call: () => {},
+      })
+      const asking = { mesh, reporter: { note: () => {}, warn: () => {} }, stop: stopping.signal }
+      assert.ok(await (hierarchy ? mayFound('south', asking) : findCluster(RUN, 'attic', asking)))
+      return asked
+    }
+
+    it('is known to the follower that leads next', async () => {
+      let state = following()
+      const next = answering({ states: () => [state] }, hierarchy)
+      await place([answering({}, hierarchy), next])
+      state = elected(100)
+      assert.deepEqual(askAsNeighbour(next), respected)
+    })
+
+    it('reaches a restarted leader, which grants nothing at first', async () => {
+      const peers = [answering({}, hierarchy)]
+      const asked = await place(peers)
+      let state = elected(1)
+      peers[0] = answering({ states: () => [state] }, hierarchy)
+      assert.equal(askAsNeighbour(peers[0]), 'referral')
+      await once(asked, 'answered')
+      state = elected(100)
+      assert.deepEqual(askAsNeighbour(peers[0]), respected)
+    })
+
+    it('need not be announced once the ledger has it', () => {
+      const { state, setup } = leading({}, [clusterPeer('south'), other])
+      const { ask, group } = answering(
+        { states: () => [{ ...state, setup: { ...setup, isUpper: true } }] },
+        hierarchy,
+      )
+      const answer = hierarchy
+        ? ask(other, { kind: 'found', cluster: 'south', isGranted: true })
+        : group(other, '10.0.2.1', { cluster: 'south' })
+      assert.equal(answer, 'taken')
+    })
+  })
+
 /** A newcomer's mesh, which gives these answers in turn. Only the peers in `near` answer on its network. */
 function scripted(answers: (Placement | Referral)[], near: readonly string[] = []) {
   const [requests, told, calls] = [[] as Newcomer[], [] as string[], [] as string[]]
@@ -169,7 +238,7 @@ function scripted(answers: (Placement | Referral)[], near: readonly string[] = [
     peers: () => [other],
     askPlacement: async (_, request) => {
       if (request.kind === 'group') requests.push(structuredClone(request))
-      return answers.shift() ?? granted('unscripted')
+      return answers.shift() ?? { kind: 'taken' }
     },
     answersAt: async (peer) => near.includes(peer),
     call: (peer) => void calls.push(`call ${peer}`),
@@ -199,7 +268,7 @@ describe('A peer that asks for its cluster', () => {
     const { find, told, requests } = scripted([candidates('a', 'b'), candidates('c'), granted('attic-lan')])
     assert.equal(await find(), 'attic-lan')
     assert.deepEqual(
-      requests.map(({ tried }) => tried.join('')),
+      requests.filter(({ cluster }) => cluster === null).map(({ tried }) => tried.join('')),
       ['', 'ab', 'abc'],
     )
     assert.match(told.join(), /starts cluster attic-lan/)
