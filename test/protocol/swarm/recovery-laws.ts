@@ -17,7 +17,11 @@ const shortRounds = {
   data: { leastTokens: 6_000 },
 }
 
-async function within(swarm: SimulatedSwarm, seconds: number, condition: () => boolean): Promise<void> {
+export async function within(
+  swarm: SimulatedSwarm,
+  seconds: number,
+  condition: () => boolean,
+): Promise<void> {
   await swarm.runUntil(condition, swarm.clock.now + 1_000 * seconds)
   assert.ok(condition(), `not within ${seconds} s: ${condition}`)
 }
@@ -137,6 +141,19 @@ export const recoveryLaws = {
     swarm.pause(machine)
     swarm.stop(head)
     await within(swarm, 3, () => !open().has(part.id))
+  },
+
+  // Storm 27182817629 found this: the run ended while the worker still refused its leader.
+  'a worker that believed a false term returns to its leader before it is evicted': async () => {
+    const swarm = await simulate({ devices: equalDevices(4, 0.5), changes: { ...endless, replicas: 3 } })
+      .startAll()
+      .run(10_000)
+    const worker = [...swarm.peers.keys()].find((name) => swarm.state(name).replica === null) ?? assert.fail()
+    swarm.inject(votersOf(swarm)[1], worker, heartbeat({ term: 1_000 }))
+    await within(swarm, 1, () => swarm.state(worker).term === 1_000)
+    await within(swarm, 5, () => swarm.state(worker).leader === swarm.peer('peer-0').id)
+    await swarm.run(30_000)
+    assert.ok(swarm.invariants.committed.every(({ kind }) => kind !== 'evict'))
   },
 
   'a worker without a round forgets that it could not train without a leader': async () => {

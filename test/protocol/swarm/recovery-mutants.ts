@@ -4,6 +4,13 @@ import type { recoveryLaws } from './recovery-laws.js'
 
 export const recoveryMutants: readonly LawMutant<typeof recoveryLaws>[] = [
   {
+    rule: 'a worker gives up a term whose leader is silent',
+    law: 'a worker that believed a false term returns to its leader before it is evicted',
+    file: 'following/leader-claims.js',
+    code: 'heardLeaderAt > unresponsiveMs',
+    instead: 'heardLeaderAt > Infinity',
+  },
+  {
     rule: 'a worker on standby forgets that it could not train without a leader',
     law: 'a worker without a round forgets that it could not train without a leader',
     file: 'following/member.js',

@@ -1,7 +1,7 @@
 // Decides whether a message comes from the leader, and moves to that leader's term if it does.
 
 import type { PeerId } from '../../../base/ids.js'
-import { silenceMs } from '../deadlines.js'
+import { silenceMs, unresponsiveMs } from '../deadlines.js'
 import { restartConclusion } from '../leading/conclusion.js'
 import { nameOf } from '../leading/proposals.js'
 import { isVoter } from '../ledger/configuration.js'
@@ -28,6 +28,10 @@ export function acceptFromLeader(ctx: StepContext, from: PeerId, message: Leader
   if (isStuckInDeadTerm(ctx, from, message)) {
     if (message.type === 'welcome') continueAsWorker(ctx)
     else giveUpReplica(ctx)
+    forgetTerm(ctx)
+  }
+  if (isInFalseTerm(ctx, from, message)) {
+    change(ctx, { leader: null })
     forgetTerm(ctx)
   }
   const { state } = ctx
@@ -127,6 +131,17 @@ function isStuckInDeadTerm(ctx: StepContext, from: PeerId, message: LeaderMessag
   if (message.epoch !== generation || message.term >= term || ctx.at - heardLeaderAt <= silenceMs)
     return false
   return message.term >= replica.ledger.term && mayLead(ctx, from)
+}
+
+/**
+ * Whether a plain worker should give up its term, because that term's leader is silent while the leader of an earlier
+ * one still sends heartbeats. A former replica may have made the term up, and the real leader would evict this worker.
+ */
+function isInFalseTerm(ctx: StepContext, from: PeerId, message: LeaderMessage): boolean {
+  const { replica, installing, generation, term, heardLeaderAt } = ctx.state
+  if (replica !== null || installing || message.type !== 'heartbeat' || message.epoch !== generation)
+    return false
+  return message.term < term && ctx.at - heardLeaderAt > unresponsiveMs && mayLead(ctx, from)
 }
 
 /** Moves to a later recovery generation. A replica discards its log, which may contradict the recovered run's. */
