@@ -52,6 +52,8 @@ const singleSampleFactor = 3
 const allowanceMs = 5_000
 /** Added to the deadline of an external trainer, which may validate, save or restart in any round. */
 export const externalPauseMs = 5 * 60_000
+/** A worker does not keep in step with others if that would make its rounds over this many times as long. */
+export const maxStretch = 4
 /** The maximum number of times that a deadline is doubled. A factor of 64 is enough for any device. */
 const maxDoublings = 6
 /** Longest pause for a worker whose rounds keep failing, so that a repaired machine is back within a minute. */
@@ -83,9 +85,12 @@ export interface RoundExpectation {
   readonly failures: number
 }
 
+/** The factor by which consecutive failures extend a worker's deadline, as its machine may have become slower. */
+export const deadlineFactor = (failures: number): number => 2 ** Math.min(failures, maxDoublings)
+
 /** How long a worker may take for a round, in ms, based on the median and spread of recent rounds. */
 export function deadlineMs({ steps, speeds, overheads, transferMs = 0, failures }: RoundExpectation): number {
-  const backoff = 2 ** Math.min(failures, maxDoublings)
+  const backoff = deadlineFactor(failures)
   if (speeds.length === 0) return unmeasuredDeadlineMs * backoff
   const rounds = speeds.map((speed) => (steps / speed) * 1000)
   const expectedMs = median(rounds) + median(overheads)

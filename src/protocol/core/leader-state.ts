@@ -21,6 +21,8 @@ export interface ReplicaProgress {
   readonly match: Index
   /** When entries were last sent to the replica; -1 if none have been sent in this term. */
   readonly sentAt: number
+  /** An entry that the replica has not acknowledged yet, and since when the leader has been waiting for that. */
+  readonly awaited?: { readonly index: Index; readonly since: number }
   /** The send time of the latest heartbeat that the replica answered. The leader's lease is computed from it. */
   readonly answeredBeatAt: number
   /** When the replica's current streak of answered heartbeats began. It needs a long streak to become a voter. */
@@ -140,6 +142,8 @@ interface Consensus {
 export interface RoundsState {
   /** Workers waiting for an assignment, in the order they became idle. */
   readonly idle: readonly PeerId[]
+  /** The first heartbeat since the latest assignments at which a worker was idle; null if there has been none. */
+  readonly waitingSince: number | null
   /** The current grace window; null if there is none. `closesAt` is infinite if the window waits for all workers. */
   readonly window: { readonly closesAt: number } | null
   /**
@@ -260,4 +264,6 @@ export interface Cadence {
   readonly everyMs: number
   /** The number of steps that the fastest worker takes between two deadlines. */
   readonly steps: number
+  /** The steps per second of that worker when the deadline was set. */
+  readonly speed: number
 }

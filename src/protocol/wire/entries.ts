@@ -150,6 +150,8 @@ const assignmentSchema = z
     head: peerIdSchema.optional(),
     /** Set if the member may not be connected to the team head yet. */
     headAddresses: addressesSchema.optional(),
+    /** How long the member waits for the team head to announce the base version. */
+    headWaitMs: z.number().nonnegative().optional(),
     /** Set for a team head. */
     team: teamSchema.optional(),
   })

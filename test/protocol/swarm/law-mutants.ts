@@ -84,6 +84,13 @@ export const placementMutants: readonly LawMutant<typeof placementLaws>[] = [
     code: 'ctx.at - answeredBeatAt >= unresponsiveMs',
     instead: 'false',
   },
+  {
+    rule: 'entries do not wait for a receiver that stores nothing',
+    law: 'a receiver whose disk hangs does not hold up the other replicas',
+    file: 'leading/replication.js',
+    code: 'transferDeadlineMs(lead, setup, peer)',
+    instead: 'Infinity',
+  },
 ]
 
 export const lawMutants: readonly LawMutant[] = [
@@ -161,7 +168,7 @@ export const lawMutants: readonly LawMutant[] = [
     rule: 'machines of a cluster wait for each other',
     law: 'machines that join at different times fall into step',
     file: 'leading/assigning.js',
-    code: 'awaitingTeam(ctx, split, idle)',
+    code: 'awaitingTeam(ctx, split, ready)',
     instead: '[]',
   },
   {

@@ -12,6 +12,7 @@ import { storm as unchangedStorm } from '../../../src/lab/simulator/storms/storm
 import { lawMutants, placementMutants } from './law-mutants.js'
 import { type Mutant, mutants } from './mutants.js'
 import { recoveryMutants } from './recovery-mutants.js'
+import { waitingMutants } from './waiting-mutants.js'
 
 /** Most mutants are found within twenty seeds, and the rarest within a few hundred. */
 const mostSeeds = 2_000
@@ -41,7 +42,12 @@ describe('Storms', () => {
       assert.fail(`none of ${mostSeeds} seeds broke a promise`)
     }).timeout(mostSeeds * 1_000)
 
-  const lawsOf = { team: lawMutants, placement: placementMutants, recovery: recoveryMutants }
+  const lawsOf = {
+    team: lawMutants,
+    placement: placementMutants,
+    recovery: recoveryMutants,
+    waiting: waitingMutants,
+  }
   for (const [topic, ofTopic] of Object.entries(lawsOf))
     for (const [i, mutant] of ofTopic.entries())
       it(`leave it to a ${topic} law to detect that this rule is disabled: ${mutant.rule}`, async () => {

@@ -71,7 +71,7 @@ async function outlivesReceiver(fault: 'crash' | 'pause'): Promise<void> {
   const swarm = await joined(['n1', 's1', 's2'], {}, slowLink())
   swarm[fault]('s1')
   const { now } = swarm.clock
-  await pass(swarm, 9)
+  await pass(swarm, 5)
   assert.ok(appliedSince(swarm, now + 100).has('n1'))
   await assertTrain(swarm, ['n1', 's2'])
   assert.deepEqual(listeners(swarm, 'n'), ['n1', 's2'])
@@ -161,6 +161,13 @@ export const placementLaws = {
       heard.filter(([cluster]) => cluster === leader[0]),
       [leader],
     )
+  },
+
+  async 'a receiver whose disk hangs does not hold up the other replicas'() {
+    const swarm = await joined(['n1', 's1', 's2'], {}, slowLink())
+    swarm.peer('s1').disk.slowness = 1e9
+    await pass(swarm, 20)
+    await assertTrain(swarm, ['n1', 's2'])
   },
 
   'three voters survive the loss of the first cluster': () => survivesLoss(north, 3),

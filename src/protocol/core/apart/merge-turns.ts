@@ -9,6 +9,7 @@ import { sum } from '../../../base/statistics.js'
 import { scheduledRate } from '../../inner/learning-rate.js'
 import { mergeBatches, mergeChoices } from '../../outer/apart.js'
 import { deadlineMs, silenceMs, slowestTransferMs, steadyMs } from '../deadlines.js'
+import { removeIdleWorker } from '../leading/assigning.js'
 import { normProblem } from '../leading/plausible.js'
 import { propose } from '../leading/proposals.js'
 import { overheadsOf, speedsMeasured } from '../leading/round-times.js'
@@ -26,7 +27,7 @@ export function turnProblem(worker: PeerId, { members }: LedgerState, { run }: P
   return 'its ticket is for workers, whose training without a leader is not trusted'
 }
 
-/** Queues a worker that asks for a merge turn. It gets no further rounds until it has had its turn. */
+/** Queues a worker that asks for a merge turn. It gets no rounds before that, unless an earlier turn takes long. */
 export function queueMergeTurn(ctx: StepContext, worker: PeerId): void {
   const { lead, setup } = ctx.state
   if (
@@ -83,6 +84,8 @@ export function giveTurnIfDue(ctx: StepContext): void {
   }
   propose(ctx, { kind: 'assign', assignment, speed: null, fastest: null, window: proposed.window })
   changeTimes(ctx, { assignedAt: lead.times.assignedAt.set(id, ctx.at) })
+  changeRounds(ctx, { waitingSince: null })
+  removeIdleWorker(ctx, worker)
 }
 
 /** Returns why a merge must be refused, or null to apply it. */

@@ -16,6 +16,7 @@ import { endTurn, mergeProblem, mergeRecord } from '../apart/merge-turns.js'
 import { onPayloadHeld } from '../following/following.js'
 import { dropPayloads } from '../following/payloads.js'
 import { isSettled } from '../following/replica.js'
+import type { LeaderState } from '../leader-state.js'
 import {
   type AppliedRound,
   type ApplyEntry,
@@ -43,6 +44,7 @@ import { failRound, onRoundSettled } from './assigning.js'
 import { holdsLease, nameOf, propose, sendEntries } from './proposals.js'
 import { laterTransferFactor } from './quick-join.js'
 import { revokeIfBroken } from './revoking.js'
+import { assignmentTime } from './round-times.js'
 import { stopIfDue } from './stop.js'
 import { outerStepFor } from './tuning.js'
 import { checkForHarm, compareTeammates, isProbing } from './watching.js'
@@ -303,10 +305,14 @@ export function onOffer(ctx: StepContext, from: PeerId, manifest: Manifest): voi
   const { lead } = ctx.state
   if (lead === null || lead.proposed.finished !== null) return
   if (!isAwaited(ctx, from, manifest) || lead.rounds.pulling.includes(manifest.assignment)) return
-  if (comesWithTeam(lead.proposed, manifest.assignment)) return
+  if (comesWithTeam(lead.proposed, manifest.assignment) && !isHeadLate(lead, manifest, ctx.at)) return
   changeRounds(ctx, { pulling: [...lead.rounds.pulling, manifest.assignment] })
   emit(ctx, { type: 'pull-contribution', from, manifest })
 }
+
+/** Whether a team member has used half its deadline. The other half is for sending its contribution itself. */
+const isHeadLate = (lead: LeaderState, { assignment }: Manifest, at: number): boolean =>
+  at - assignmentTime(lead, assignment) > (lead.proposed.open.get(assignment)?.deadlineMs ?? 0) / 2
 
 /** Marks a pull as finished. If it failed, the worker's next offer starts another one. */
 export function onPullEnded(ctx: StepContext, { assignment }: Manifest): void {

@@ -21,7 +21,6 @@ import {
   deadlineMs,
   externalPauseMs,
   failureBackoffMs,
-  firstTransferMs,
   gatherMs,
   maxConsecutiveFailures,
   maxGatherMs,
@@ -57,10 +56,11 @@ import {
   windowMs,
 } from './planning.js'
 import { mayPropose, propose } from './proposals.js'
-import { expectedEnd, overheadsOf, speedOf, speedsMeasured, timingsOf } from './round-times.js'
+import { assignmentTime, expectedEnd, speedOf, timingsOf } from './round-times.js'
 import { awaitsLoneRound, splitIfDue } from './splitting.js'
 import { isWindingUp, stopIfDue } from './stop.js'
 import { tuneIfDue } from './tuning.js'
+import { expectationOf, haveWaitedEnough, isInOvertime, transferDeadlineMs } from './waiting.js'
 import { keepBaseIfSuspect } from './watching.js'
 
 /**
@@ -185,6 +185,17 @@ export function onGraceOver(ctx: StepContext): void {
   assignIfDue(ctx)
 }
 
+/** Ends the waits that have lasted too long. It runs with every heartbeat, as a late worker causes no other event. */
+export function endLongWaits(ctx: StepContext): void {
+  const { lead } = ctx.state
+  if (lead === null) return
+  const waitingSince = lead.rounds.idle.length === 0 ? null : (lead.rounds.waitingSince ?? ctx.at)
+  if (waitingSince !== lead.rounds.waitingSince) return changeRounds(ctx, { waitingSince })
+  if (haveWaitedEnough(ctx)) changeRounds(ctx, { closing: true })
+  else if (!lead.proposed.open.some((round) => isInOvertime(lead, round, ctx.at))) return
+  assignIfDue(ctx)
+}
+
 /** Handles the timeout for `startPeers` workers to join. It is extended while a connected peer is still starting. */
 export function onGatherOver(ctx: StepContext): void {
   const { lead, connected, setup } = ctx.state
@@ -256,17 +267,26 @@ export function assignIfDue(ctx: StepContext): void {
   const { lead, replica, setup } = ctx.state
   if (lead === null || replica === null || lead.rounds.idle.length === 0 || !mayAssign(ctx)) return
   if (!mayBegin(ctx)) return
-  if (!lead.rounds.closing && (isWindowAwaited(lead, setup.run) ?? othersMayArrive(lead, ctx.at))) return
+  if (!lead.rounds.closing && (isWindowAwaited(lead, setup.run, ctx.at) ?? othersMayArrive(lead, ctx.at)))
+    return
   if (!lead.rounds.closing) changeRounds(ctx, { closing: true })
   if (replica.applied < lead.proposed.version) return
   // A synchronous round may have ended the run without an arrival, because its last worker was lost.
   stopIfDue(ctx)
   if (!mayAssign(ctx) || isWindingUp(ctx)) return
   const undecided = splitIfDue(ctx)
-  if (awaitsLoneRound(ctx)) return
+  const mayWait = !haveWaitedEnough(ctx)
+  if (mayWait && awaitsLoneRound(ctx)) return
   const split = ctx.state.lead ?? lead
-  const idle = split.rounds.idle.filter((worker) => !lead.rounds.mergeQueue.includes(worker))
-  const held = [...undecided, ...awaitingTeam(ctx, split, idle)]
+  const { idle, mergeQueue } = split.rounds
+  const merging = mayWait ? mergeQueue : []
+  const ready = idle.filter((worker) => !merging.includes(worker))
+  // A site never has two rounds at once, however long its machines have waited.
+  const held = [
+    ...merging,
+    ...undecided,
+    ...(mayWait || isPrivate(setup.run) ? awaitingTeam(ctx, split, ready) : []),
+  ]
   const waiting = idle.filter((worker) => held.includes(worker))
   const workers = idle.filter((worker) => !waiting.includes(worker))
   if (waiting.length > 0 && workers.length === 0) return closeWindow(ctx)
@@ -285,7 +305,7 @@ export function assignIfDue(ctx: StepContext): void {
   const conditions = beginRounds(ctx, ctx.state.lead ?? lead, workers)
   const rests = (worker: PeerId) =>
     conditions.stepsByMachine !== undefined && !conditions.stepsByMachine.get(worker)
-  changeRounds(ctx, { idle: [...waiting, ...workers.filter(rests)] })
+  changeRounds(ctx, { idle: [...waiting, ...workers.filter(rests)], waitingSince: null })
   closeWindow(ctx)
   for (const team of teams)
     assignTeam(
@@ -323,6 +343,7 @@ function othersMayArrive(lead: LeaderState, at: number): boolean {
   const { proposed } = lead
   const { window } = lead.rounds
   return proposed.open.some((round) => {
+    if (isInOvertime(lead, round, at)) return false
     const endsAt = expectedEnd(lead, round, at)
     return endsAt === null || window === null || endsAt <= window.closesAt
   })
@@ -354,6 +375,7 @@ function assignTeam(ctx: StepContext, workers: readonly PeerId[], conditions: Ro
   const asMember = (round: Assignment): Assignment => ({
     ...round,
     head,
+    headWaitMs: transferDeadlineMs(lead, setup, head),
     ...(round.inCrowd && !replica && { headAddresses: addresses }),
     // If the team head's round expires, the member still has time to send its contribution itself.
     deadlineMs: 2 * (round.deadlineMs + waitMs),
@@ -390,16 +412,7 @@ function assign(
   const { window, fastest, team = [worker] } = conditions
   const round = planRound(ctx, lead, worker, shard, conditions)
   const { failures } = memberOf(proposed, worker)
-  const expected = {
-    steps: round.steps,
-    speeds: speedsMeasured(memberOf(proposed, worker)),
-    overheads: overheadsOf(lead, worker),
-    transferMs:
-      lead.times.overheadsByWorker.get(worker) === undefined
-        ? firstTransferMs(setup.realParameters ?? setup.parameters)
-        : 0,
-    failures,
-  }
+  const expected = { ...expectationOf(lead, setup, worker, round.steps), failures }
   const mayPause =
     isExternal(run) ||
     worker === delegateOf(ctx.state) ||
@@ -474,7 +487,7 @@ export function expireOverdue(ctx: StepContext): void {
   if (lead === null || lead.proposed.finished !== null) return
   for (const assignment of lead.proposed.open.values()) {
     const { id, worker, base, deadlineMs: allowedMs } = assignment
-    const elapsed = ctx.at - (lead.times.assignedAt.get(id) ?? lead.times.inheritedAt)
+    const elapsed = ctx.at - assignmentTime(lead, id)
     const isBaseWrong = hasWrongBase(ctx.state, assignment)
     if (elapsed <= allowedMs && !isBaseWrong) continue
     const reason = isBaseWrong

@@ -8,18 +8,24 @@ import type { PeerId } from '../../../base/ids.js'
 import { maxOverrunShare, stepsIn } from '../../inner/round-plan.js'
 import { shareOfAlignedRound } from '../../outer/grace.js'
 import { minTrainingShare } from '../../recipe/worker-weights.js'
+import { maxStretch } from '../deadlines.js'
 import type { Cadence, LeaderState } from '../leader-state.js'
 import { memberOf } from '../ledger/ledger.js'
 import { fastestOf, medianOverheadMs, speedOf } from './round-times.js'
+import { isInOvertime } from './waiting.js'
 
 /** Whether a round that the current window waits for is still open. */
-export const hasOpenRoundInWindow = ({ proposed }: LeaderState): boolean =>
-  proposed.open.some(({ plan }) => plan?.window === proposed.window)
+export const hasOpenRoundInWindow = (lead: LeaderState, at: number): boolean =>
+  lead.proposed.open.some(
+    (round) => round.plan?.window === lead.proposed.window && !isInOvertime(lead, round, at),
+  )
 
 /** The cadence that rounds starting now have to follow; null if they start a new window with a new deadline. */
 export function runningCadence(lead: LeaderState, at: number): Cadence | null {
   const { cadence } = lead.rounds
-  if (cadence === null || !hasOpenRoundInWindow(lead)) return null
+  if (cadence === null || !hasOpenRoundInWindow(lead, at)) return null
+  // A far faster worker has joined or recovered since the deadline was set.
+  if ((fastestOf(lead.proposed) ?? 0) > maxStretch * cadence.speed) return null
   return at < cadence.dueAt + (shareOfAlignedRound / 2) * cadence.everyMs ? cadence : null
 }
 

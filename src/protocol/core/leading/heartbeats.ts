@@ -18,7 +18,13 @@ import { stepDown } from '../terms.js'
 import { advanceUpperRound } from '../upper/rounds.js'
 import { welcome } from './admission.js'
 import { expireStrandedParts, orderArrived } from './arrivals.js'
-import { assignIfDue, expireOverdue, reportStartPeers, resumeAfterBackoff } from './assigning.js'
+import {
+  assignIfDue,
+  endLongWaits,
+  expireOverdue,
+  reportStartPeers,
+  resumeAfterBackoff,
+} from './assigning.js'
 import { configureIfDue } from './configuring.js'
 import { evict } from './evicting.js'
 import { notePause } from './pauses.js'
@@ -43,6 +49,7 @@ export function onHeartbeatTimer(ctx: StepContext): void {
   expireStrandedParts(ctx)
   reportStartPeers(ctx)
   resumeAfterBackoff(ctx)
+  endLongWaits(ctx)
   benchmarkIfDue(ctx)
   // A suspect's contribution may be waiting for a control from another round that has just expired.
   if (ctx.state.lead !== null && suspectsPresent(ctx.state.lead) > 0) orderArrived(ctx)

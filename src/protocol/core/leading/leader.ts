@@ -8,7 +8,7 @@
 // Members answer heartbeats with pulses, which say what they hold and what they are working on. The leader resends
 // whatever a pulse shows to be missing. This repairs lost messages, and tells a new leader which workers are idle.
 
-import type { AssignmentId, PeerId, Version } from '../../../base/ids.js'
+import type { PeerId, Version } from '../../../base/ids.js'
 import { tableOf } from '../../../base/table.js'
 import { queueMergeTurn } from '../apart/merge-turns.js'
 import { gatherMs, heartbeatMs } from '../deadlines.js'
@@ -52,6 +52,7 @@ import {
   sendMissing,
 } from './replication.js'
 import { announceResult, warnOfRisingLoss } from './result.js'
+import { assignmentTime } from './round-times.js'
 import { applyRequestedStopRule, setTimeLimit, stopIfDue } from './stop.js'
 import { noWatch } from './watching.js'
 
@@ -81,6 +82,7 @@ export function becomeLeader(ctx: StepContext, { askedAt, granted }: Campaign, r
     replicaConnections: {},
     rounds: {
       idle: [],
+      waitingSince: null,
       window: null,
       closing: false,
       gatherOver: false,
@@ -228,11 +230,6 @@ function resumePending(ctx: StepContext): void {
   orderArrived(ctx)
   stopIfDue(ctx)
   assignIfDue(ctx)
-}
-
-/** When a round was assigned. Rounds of earlier leaders count from the start of this term, plus any stalls. */
-function assignmentTime(lead: LeaderState, id: AssignmentId): number {
-  return lead.times.assignedAt.get(id) ?? lead.times.inheritedAt
 }
 
 /** Evicts a member that has announced its departure, tells it the current model, and updates the voters. */

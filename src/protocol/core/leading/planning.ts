@@ -63,8 +63,8 @@ export const windowMs = (lead: LeaderState, run: RunConfig, at: number): number 
       : waitMs(lead.rounds.cadence, at, run.inner.overlap)
 
 /** Whether rounds of the current window are still open; null if the run's pacing does not tie rounds to windows. */
-export const isWindowAwaited = (lead: LeaderState, run: RunConfig): boolean | null =>
-  hasWindows(pacingOf(run)) ? hasOpenRoundInWindow(lead) : null
+export const isWindowAwaited = (lead: LeaderState, run: RunConfig, at: number): boolean | null =>
+  hasWindows(pacingOf(run)) ? hasOpenRoundInWindow(lead, at) : null
 
 /**
  * Returns the conditions for the rounds that these workers start now. If the rounds are timed and start a new window,
@@ -90,7 +90,7 @@ export function beginRounds(
   }
   if (pacingOf(run) === 'timed' && fastest !== null) {
     const everyMs = roundDurationMs(lead, run, (1000 * localSteps) / fastest)
-    changeRounds(ctx, { cadence: { dueAt: ctx.at + everyMs, everyMs, steps: localSteps } })
+    changeRounds(ctx, { cadence: { dueAt: ctx.at + everyMs, everyMs, steps: localSteps, speed: fastest } })
   }
   const pace = paceOf(lead, { ...tunedConfig(run, lead), localSteps }, workers, ctx.at)
   return { ...pace, schedule, window: proposed.window + 1, localSteps }
@@ -106,6 +106,24 @@ export const conditionsAhead = (ctx: StepContext, lead: LeaderState): RoundCondi
   },
   localSteps: tunedConfig(ctx.state.setup.run, lead).localSteps,
 })
+
+/** The steps of a worker's next round, unless that is timed. */
+export function fixedStepsFor(
+  lead: LeaderState,
+  run: RunConfig,
+  worker: PeerId,
+  conditions: RoundConditions,
+): number {
+  const { stepsByMachine, localSteps } = conditions
+  const text = memberOf(lead.proposed, worker).home?.text
+  return (
+    stepsByMachine?.get(worker) ??
+    Math.max(
+      text === undefined ? 0 : leastSteps(text, run),
+      stepsFor(lead, { ...tunedConfig(run, lead), localSteps }, worker, conditions),
+    )
+  )
+}
 
 /** A timed round reserves data for this many times its expected steps, in case the worker is faster than expected. */
 const dataReserveFactor = 1.5
@@ -128,12 +146,7 @@ export function planRound(
   const member = memberOf(proposed, worker)
   const text = member.home?.text
   const shard = shardsFor(proposed, worker)[shardIndex]
-  const fixedSteps =
-    conditions.stepsByMachine?.get(worker) ??
-    Math.max(
-      text === undefined ? 0 : leastSteps(text, run),
-      stepsFor(lead, { ...tunedConfig(run, lead), localSteps }, worker, conditions),
-    )
+  const fixedSteps = fixedStepsFor(lead, run, worker, conditions)
   if (schedule === null) return nextInterval(shard, fixedSteps)
   // A single worker takes a fixed number of steps, so that a seed gives the same model regardless of timing.
   const isAlone = presentWorkers(proposed).length === 1 && timeLimitOf(ctx) === null

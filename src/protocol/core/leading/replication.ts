@@ -15,6 +15,7 @@ import { entriesFrom, lastPoint, termAt } from '../ledger/log.js'
 import { receiverOf } from '../ledger/receivers.js'
 import type { Appended, Pulse } from '../messages.js'
 import { changeLead, type StepContext, send } from '../step-context.js'
+import { transferDeadlineMs } from './waiting.js'
 
 /** Entries per message: 100 of them stay well below the 64 KiB limit of a control message. */
 export const entriesPerMessage = 100
@@ -68,7 +69,7 @@ export function changeProgress(ctx: StepContext, peer: PeerId, changes: Partial<
 export function sendMissing(ctx: StepContext, peer: PeerId, evenIfNone: boolean): void {
   const { lead, replica, generation } = ctx.state
   if (lead === null || replica === null || !ctx.state.connected.includes(peer)) return
-  const { next } = progressOf(ctx, peer)
+  const { next, awaited } = progressOf(ctx, peer)
   const last = (firstWithheldIndex(ctx, peer) ?? lastPoint(replica).index + 1) - 1
   if (next <= replica.base.index || (next > last && !evenIfNone)) return
   let from = next
@@ -80,13 +81,16 @@ export function sendMissing(ctx: StepContext, peer: PeerId, evenIfNone: boolean)
     from += entries.length
     if (from > last) break
   }
-  changeProgress(ctx, peer, { next: from, ...(from > next && { sentAt: ctx.at }) })
+  changeProgress(ctx, peer, {
+    next: from,
+    ...(from > next && { sentAt: ctx.at, awaited: awaited ?? { index: from - 1, since: ctx.at } }),
+  })
 }
 
 /**
  * The index of the first entry to withhold from a replica, because its payload has not reached the receiver of the
  * replica's cluster yet. Otherwise the replica would fetch a second copy over the slow link. Nothing is withheld if the
- * receiver is silent or needs a snapshot.
+ * receiver is silent, needs a snapshot, or takes longer to store an entry than the replica's own transfers may take.
  */
 function firstWithheldIndex(ctx: StepContext, peer: PeerId): Index | undefined {
   const { lead, replica, setup, connected } = ctx.state
@@ -95,8 +99,10 @@ function firstWithheldIndex(ctx: StepContext, peer: PeerId): Index | undefined {
   const member = lead.proposed.members.get(peer)
   const receiver = member && receiverOf(lead.proposed, member)
   if (receiver === undefined || receiver === peer || !connected.includes(receiver)) return undefined
-  const { match, answeredBeatAt, versionsBehind } = progressOf(ctx, receiver)
+  const { match, answeredBeatAt, versionsBehind, awaited } = progressOf(ctx, receiver)
   if (ctx.at - answeredBeatAt >= unresponsiveMs || versionsBehind === null || match < replica.base.index)
+    return undefined
+  if (awaited !== undefined && ctx.at - awaited.since > transferDeadlineMs(lead, setup, peer))
     return undefined
   const unsent = entriesFrom(replica, Math.max(match + 1, progressOf(ctx, peer).next))
   return unsent.find((entry) => payloadsOf(entry).length > 0)?.index
@@ -109,12 +115,14 @@ function firstWithheldIndex(ctx: StepContext, peer: PeerId): Index | undefined {
 export function onAppended(ctx: StepContext, from: PeerId, { ok, index }: Appended): boolean {
   // A plain worker's claim is not recorded, because it would still count after the worker's promotion.
   if (!followers(ctx).includes(from)) return false
-  const { match, next } = progressOf(ctx, from)
+  const { match, next, awaited } = progressOf(ctx, from)
   if (!ok) {
     changeProgress(ctx, from, { next: Math.max(match, Math.min(index, lastIndex(ctx))) + 1 })
     return false
   }
   changeProgress(ctx, from, { catchingUp: null })
+  if (awaited !== undefined && index >= awaited.index)
+    changeProgress(ctx, from, { awaited: index < next - 1 ? { index: next - 1, since: ctx.at } : undefined })
   if (index <= match) return false
   changeProgress(ctx, from, { match: index, next: Math.max(next, index + 1) })
   return true

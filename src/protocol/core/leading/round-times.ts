@@ -1,12 +1,13 @@
 // Estimates how long rounds take from the leader's measurements: when they end, how many steps they get (Eq.
 // 6), and how long the grace window should be.
 
-import type { PeerId } from '../../../base/ids.js'
+import type { AssignmentId, PeerId } from '../../../base/ids.js'
 import { memoized } from '../../../base/memoized.js'
 import { median, spread } from '../../../base/statistics.js'
 import { alignedSteps, type Ends, fastestSpeed, localSteps, robustSpeed } from '../../outer/dylu.js'
 import { graceMs } from '../../outer/grace.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
+import { maxStretch } from '../deadlines.js'
 import type { LeaderState, Timing } from '../leader-state.js'
 import type { Assignment } from '../ledger/entries.js'
 import {
@@ -40,7 +41,9 @@ export function stepsFor(lead: LeaderState, run: RunConfig, worker: PeerId, { fa
   const speed = speedOf(memberOf(lead.proposed, worker))
   const due = dyluSteps(run, speed, fastest)
   if (ends === null || speed === null) return due
-  return alignedSteps(due, speed, roundMs(lead, worker, due, speed), ends)
+  const usualMs = roundMs(lead, worker, due, speed)
+  const aligned = alignedSteps(due, speed, usualMs, ends)
+  return roundMs(lead, worker, aligned, speed) > maxStretch * usualMs ? due : aligned
 }
 
 /**
@@ -83,6 +86,10 @@ const dyluSteps = (
   speed: number | null,
   fastest: number | null,
 ): number => (dylu && speed !== null && fastest !== null ? localSteps(speed, fastest, most) : most)
+
+/** When a round was assigned. Rounds of earlier leaders count from the start of this term, plus any stalls. */
+export const assignmentTime = ({ times }: LeaderState, id: AssignmentId): number =>
+  times.assignedAt.get(id) ?? times.inheritedAt
 
 /** When a round's contribution is expected to arrive; null if its worker's speed is unknown. */
 export function expectedEnd(lead: LeaderState, { id, worker, steps }: Assignment, at: number): number | null {

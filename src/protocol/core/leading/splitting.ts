@@ -135,8 +135,11 @@ function expireRounds(ctx: StepContext, { proposed }: LeaderState, worker: PeerI
 /**
  * Whether a formerly single worker is cutting its long round short because others have joined. They wait for its
  * current step to end. If they trained alongside the whole round, one outer step would use up much of a short run's
- * data.
+ * data. Once they have made a version without it, they do not wait again.
  */
 export const awaitsLoneRound = ({ state: { lead, setup } }: StepContext): boolean =>
   setup.splitting !== undefined &&
-  !!lead?.proposed.open.some((round) => isCutShort(round, memberOf(lead.proposed, round.worker)))
+  !!lead?.proposed.open.some(
+    (round) =>
+      round.base === lead.proposed.version && isCutShort(round, memberOf(lead.proposed, round.worker)),
+  )

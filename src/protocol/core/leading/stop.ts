@@ -8,6 +8,7 @@ import { canonicalJson } from '../../swarmfile/canonical-json.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import type { StopConfig } from '../../swarmfile/stop-schema.js'
 import { awaitsMerges } from '../apart/merge-turns.js'
+import type { LeaderState } from '../leader-state.js'
 import { type LedgerState, presentWorkers, sequentialSteps } from '../ledger/ledger.js'
 import type { AskLimit } from '../messages.js'
 import { epochPlanOfSites, sitesProgress, tokensPerStepIn, unreachableSites } from '../sites/progress.js'
@@ -15,6 +16,7 @@ import type { PeerState } from '../state.js'
 import { change, emit, refuse, type StepContext, sendToLeader, warn } from '../step-context.js'
 import { mayPropose, nameOf, propose } from './proposals.js'
 import { overfitReason } from './result.js'
+import { isInOvertime } from './waiting.js'
 
 /** Ends the run if one of its limits is reached. */
 export function stopIfDue(ctx: StepContext): void {
@@ -23,7 +25,7 @@ export function stopIfDue(ctx: StepContext): void {
   // An earlier leader ended the run, but was lost before the summary. Each new term needs its own `finish` entry.
   const { finishing } = ctx.state
   if (finishing !== null) return propose(ctx, { kind: 'finish', reason: finishing.reason, ok: finishing.ok })
-  if (waitsForAll(pacingOf(setup.run)) && isPartlyApplied(lead.proposed)) return
+  if (waitsForAll(pacingOf(setup.run)) && isPartlyApplied(lead, ctx.at)) return
   const reason = limitReached(ctx)
   if (reason === null || awaitsMerges(ctx)) return
   const atElection = { ...ctx, at: lead.since, date: ctx.date - (ctx.at - lead.since) }
@@ -158,7 +160,8 @@ export function timeLimitOf(ctx: StepContext): { elapsedMs: number; leftMs: numb
  * Whether a synchronous round is only partly applied. It counts as a whole: ending the run after its first
  * arrivals would waste the steps of the others.
  */
-const isPartlyApplied = ({ open, version }: LedgerState): boolean => open.some(({ base }) => base < version)
+const isPartlyApplied = (lead: LeaderState, at: number): boolean =>
+  lead.proposed.open.some((round) => round.base < lead.proposed.version && !isInOvertime(lead, round, at))
 
 export interface RunProgress {
   readonly ledger: Pick<LedgerState, 'version' | 'steps'>

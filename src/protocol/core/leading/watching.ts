@@ -25,6 +25,7 @@ import {
   suspectShare,
 } from '../../outer/harm.js'
 import { cosine } from '../../vectors/sketch.js'
+import { lateBeatMs } from '../deadlines.js'
 import type { NewEvent } from '../events.js'
 import type { Finding, LeaderState, SketchedContribution, WatchState } from '../leader-state.js'
 import { memberOf } from '../ledger/ledger.js'
@@ -35,6 +36,7 @@ import { changeWatch, emit, type StepContext, warn } from '../step-context.js'
 import type { JudgedPart } from '../teams/judging.js'
 import { validationSetOf } from '../validation/measuring.js'
 import { nameOf } from './proposals.js'
+import { isInOvertime } from './waiting.js'
 
 export const noWatch: WatchState = {
   recent: [],
@@ -152,7 +154,10 @@ function probeIfSuspect(
   const spent = refusals > 0 ? 0 : spentMs / Math.max(1, ctx.at - lead.since)
   if (agreement === null || !isWorthProbe(agreement, spent)) return 'sound'
   const control = closestInSteps(concurrent, manifest)
-  if (control === undefined) return mayGetControl(lead, worker) ? 'undecided' : 'sound'
+  if (control === undefined)
+    return mayGetControl(lead, worker) && (refusals > 0 || hasTimeToWait(lead, manifest, ctx.at))
+      ? 'undecided'
+      : 'sound'
   if (isProbing(lead))
     return refusals > 0 || isWorthWaiting(agreement, suspectsPresent(lead)) ? 'undecided' : 'sound'
   changeWatch(ctx, {
@@ -179,6 +184,12 @@ function closestInSteps(
 /** Whether an unsuspected worker has an open round, whose contribution could serve as the control. */
 const mayGetControl = ({ proposed, watch }: LeaderState, suspect: PeerId): boolean =>
   proposed.open.some(({ worker }) => worker !== suspect && !watch.suspects.includes(worker))
+
+/** Whether a contribution can wait any longer for a control, without missing the usual deadline of its round. */
+function hasTimeToWait(lead: LeaderState, { assignment }: Manifest, at: number): boolean {
+  const round = lead.proposed.open.get(assignment)
+  return round !== undefined && !isInOvertime(lead, round, at + lateBeatMs)
+}
 
 /** Records the result of a probe. A probe that could not be run does not count against the worker. */
 export function onProbed(

@@ -4,6 +4,7 @@
 // absent catches up when it returns. The formulas are in recipe/site-shares.ts.
 
 import { indexOf, type PeerId } from '../../../base/ids.js'
+import { memoized } from '../../../base/memoized.js'
 import { sum } from '../../../base/statistics.js'
 import type { EpochPlan } from '../../recipe/epochs.js'
 import { pacingOf } from '../../recipe/pacing.js'
@@ -43,7 +44,7 @@ const datasetRank = ({ home, revokedAlone }: SiteMember): number =>
   revokedAlone === undefined ? (home.changedAt ?? 0) : -1
 
 /** All sites of the run, including absent ones. Machines whose certificates were revoked are left out. */
-export function sitesIn({ members, revoked }: LedgerState): readonly Site[] {
+export const sitesIn = memoized(({ members, revoked }: LedgerState): readonly Site[] => {
   const bySite = new Map<PeerId, SiteMember[]>()
   const counts = (member: Member): member is SiteMember =>
     member.home !== undefined && !(member.id in revoked)
@@ -65,7 +66,7 @@ export function sitesIn({ members, revoked }: LedgerState): readonly Site[] {
       outdated: all.filter((one) => one.present && !current.includes(one)),
     }
   })
-}
+})
 
 export const findSite = (ledger: LedgerState, id: PeerId): Site | undefined =>
   sitesIn(ledger).find((site) => site.id === id)

@@ -4,9 +4,9 @@ import type { PeerId } from '../../../base/ids.js'
 import { pacingOf, waitsForAll } from '../../recipe/pacing.js'
 import { isPrivate } from '../../swarmfile/private.js'
 import type { RunConfig } from '../../swarmfile/run-schema.js'
-import { heartbeatMs, silenceMs } from '../deadlines.js'
+import { heartbeatMs, maxStretch, silenceMs } from '../deadlines.js'
 import type { LeaderState } from '../leader-state.js'
-import type { RoundConditions } from '../leading/planning.js'
+import { fixedStepsFor, type RoundConditions } from '../leading/planning.js'
 import { progressOf } from '../leading/replication.js'
 import { expectedEnd, fastestOf, medianOverheadMs, speedOf } from '../leading/round-times.js'
 import { isDoubted } from '../leading/watching.js'
@@ -67,7 +67,7 @@ export function teamsAmong(
 ): readonly (readonly PeerId[])[] {
   const groups = new Map<string, Member[]>()
   for (const id of workers) {
-    const group = keepsUp(lead, id) ? eligibleGroup(ctx, lead, id) : null
+    const group = keepsUp(lead, ctx.state.setup.run, id, workers) ? eligibleGroup(ctx, lead, id) : null
     const key = group === null ? id : `group ${group}`
     groups.set(key, [...(groups.get(key) ?? []), memberOf(lead.proposed, id)])
   }
@@ -83,9 +83,24 @@ export function teamsAmong(
   })
 }
 
-/** Whether a machine is fast enough for a team, which it would delay if one step took far longer than a timed round. */
-const keepsUp = ({ proposed, rounds: { cadence } }: LeaderState, id: PeerId): boolean =>
-  cadence === null || 1000 / (speedOf(memberOf(proposed, id)) ?? Infinity) <= lateFactor * cadence.everyMs
+/** Whether a machine is fast enough for a team, which it would delay if its shortest round took far longer than theirs. */
+function keepsUp(lead: LeaderState, run: RunConfig, id: PeerId, workers: readonly PeerId[]): boolean {
+  if (!run.outer.aggregate || isPrivate(run) || waitsForAll(pacingOf(run))) return true
+  const {
+    proposed,
+    rounds: { cadence },
+  } = lead
+  const member = memberOf(proposed, id)
+  const stepMs = 1000 / (speedOf(member) ?? Infinity)
+  if (cadence !== null && stepMs > lateFactor * cadence.everyMs) return false
+  const { localSteps } = proposed.tuned?.tuning ?? run
+  const delays = (speed: number | null) =>
+    speed !== null && stepMs * (run.dylu ? 1 : localSteps) > (maxStretch * 1000 * localSteps) / speed
+  if (!delays(fastestOf(proposed))) return true
+  return !workers
+    .map((worker) => memberOf(proposed, worker))
+    .some((mate) => mate.cluster === member.cluster && delays(speedOf(mate)))
+}
 
 /** The members of a team that get the exact theta instead of the broadcast, because their team head is a replica. */
 export const servedByReplica = (
@@ -101,10 +116,11 @@ export function teamWaitMs(
   lead: LeaderState,
   run: RunConfig,
   team: readonly PeerId[],
-  { localSteps, fastest, stepsByMachine }: RoundConditions,
+  conditions: RoundConditions,
 ): number {
+  const { localSteps, fastest } = conditions
   const ownMs = (id: PeerId) =>
-    (1000 * (stepsByMachine?.get(id) ?? localSteps)) / (speedOf(memberOf(lead.proposed, id)) || Infinity)
+    (1000 * fixedStepsFor(lead, run, id, conditions)) / (speedOf(memberOf(lead.proposed, id)) || Infinity)
   // A site waits longer, as a late part is lost.
   if (isPrivate(run)) return Math.ceil(lateFactor * Math.max(...team.map(ownMs)) + silenceMs)
   const roundMs = (1000 * localSteps) / (fastest ?? Infinity)

@@ -13,7 +13,7 @@ import type { PeerState } from '../state.js'
 import { changeWorker, emit, type StepContext } from '../step-context.js'
 import { onPartReady } from './heading.js'
 
-/** The fraction of its deadline for which a member waits for the team head's download, before it starts its own. */
+/** A member waits for the team head's download for at most this fraction of its deadline, and then starts its own. */
 const waitingShare = 0.25
 
 /** Takes the role in a team that a new assignment gives this worker, and forgets the previous round's team. */
@@ -32,7 +32,9 @@ export function joinTeam(ctx: StepContext, round: Assignment): void {
   if (head === undefined) return
   if (addresses !== undefined && !ctx.state.connected.includes(head))
     emit(ctx, { type: 'call', peer: head, addresses })
-  emit(ctx, { type: 'set-timer', name: 'team', afterMs: waitingShare * round.deadlineMs })
+  // The head's announcement may never come: it is lost if this peer was disconnected, or has restarted since.
+  const afterMs = Math.min(round.headWaitMs ?? Infinity, waitingShare * round.deadlineMs)
+  emit(ctx, { type: 'set-timer', name: 'team', afterMs })
 }
 
 /** Whether this member still waits for its team head to announce the base version of a round. */
