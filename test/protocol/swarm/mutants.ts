@@ -314,4 +314,11 @@ export const mutants: readonly Mutant[] = [
     code: 'ledger.open.get(part.assignment)',
     instead: 'ledger.open.get(part.assignment) ?? own.round',
   },
+  {
+    rule: "a member's own speed does not decide how long it waits for its head's announcement",
+    seed: 20_819_001_692,
+    file: 'teams/teamwork.js',
+    code: 'round.headWaitMs ?? Infinity',
+    instead: 'Infinity',
+  },
 ]

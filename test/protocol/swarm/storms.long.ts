@@ -7,7 +7,7 @@ import { faultKinds, slowdownFault } from '../../../src/lab/simulator/storms/fau
 import { lieKinds } from '../../../src/lab/simulator/storms/lies.js'
 import { replay } from '../../../src/lab/simulator/storms/replay.js'
 import { firstSeedWithTeams } from '../../../src/lab/simulator/storms/scenario.js'
-import { firstSeedWithPauses, storm } from '../../../src/lab/simulator/storms/storm.js'
+import { firstSeedWithPauses, hangingFault, storm } from '../../../src/lab/simulator/storms/storm.js'
 import { type StormsResult, storms } from '../../../src/lab/simulator/storms/storm-pool.js'
 
 describe('600 storms, in half of which each cluster is one worker', () => testStorms(300))
@@ -45,7 +45,7 @@ function testStorms(count: number): void {
 
   const all: readonly [string, readonly string[]][] = [
     ['entry', entryKinds],
-    ['fault', [...faultKinds, slowdownFault]],
+    ['fault', [...faultKinds, slowdownFault, hangingFault]],
     ['lie', lieKinds],
     ['role', roleChanges],
     ['applied', ['all at once', 'fragment 0', 'fragment 1', 'as an average', 'without its head']],
@@ -66,7 +66,7 @@ describe('Storms in which users pause their peers', () => {
 describe('Storms that reach rare states of clusters and sites', () => {
   const seeds = [
     1_001_037, 1_001_145, 1_001_473, 1_001_676, 20_818_000_233, 20_818_001_326, 20_818_002_897,
-    27_182_812_628,
+    20_819_001_692, 27_182_812_628, 27_182_817_629,
   ]
   for (const seed of seeds)
     it(`violate no invariant with seed ${seed}`, async () => assert.equal((await storm(seed)).broken, null))

@@ -43,6 +43,7 @@ export const purposes = {
   pauses: 15,
   slowdowns: 16,
   visitors: 17,
+  hangs: 18,
 } as const
 
 const clusterNames = ['lake', 'meadow', 'forest'] as const

@@ -15,6 +15,7 @@ import { Counter, type Coverage } from './coverage.js'
 import { Dice } from './dice.js'
 import { faultKinds, inject, isPlainWorker, type StormState, slowdownFault, split } from './faults.js'
 import { lie } from './lies.js'
+import { ProgressInvariant } from './progress.js'
 import { isRevoked, missingRecovery } from './recovery.js'
 import { firstSeedWithTeams, purposes, type Scenario, scenarioOf } from './scenario.js'
 import { Visitors } from './visitors.js'
@@ -51,6 +52,10 @@ const maxRecoveryMs = 300_000
 /** More events than a storm of this size needs, unless peers keep each other busy for no reason. */
 const maxEvents = 150_000
 
+export const hangingFault = 'a trainer hangs'
+/** The share of the storms with that fault. */
+const hangingShare = 0.1
+
 /** In the last tenth of every million seeds, users also pause their peers. */
 export const firstSeedWithPauses = 900_000
 const hasPauses = (seed: number): boolean => seed % firstSeedWithTeams >= firstSeedWithPauses
@@ -66,6 +71,7 @@ export function storm(seed: number, trace: (line: TraceLine) => void = () => {})
 class Storm {
   readonly #swarm: SimulatedSwarm
   readonly #state: StormState
+  readonly #progress: ProgressInvariant
   readonly #counter = new Counter()
   readonly #visitors: Visitors
   readonly #sabotaged = new Map<string, TrainerFault>()
@@ -76,6 +82,8 @@ class Storm {
   #faults = 0
   /** A worker that fails permanently. */
   #broken: string | null = null
+  /** A worker whose steps never end, although it answers heartbeats. */
+  #hanging: string | null = null
 
   constructor(
     private readonly scenario: Scenario,
@@ -101,9 +109,12 @@ class Storm {
       trace: (line) => {
         this.#counter.see(line, () => this.#swarm.leader() !== null)
         trace(line)
+        const faulty = this.#hanging ?? this.#broken
+        this.#progress.check(this.#state.isCalm(), faulty === null ? null : this.#swarm.peer(faulty))
       },
     })
     this.#visitors = new Visitors(this.#swarm, new Dice(seed, purposes.visitors), this.#counter)
+    this.#progress = new ProgressInvariant(this.#swarm)
     this.#state = {
       swarm: this.#swarm,
       dice: new Dice(seed, purposes.faults),
@@ -120,6 +131,7 @@ class Storm {
       await this.#injectFaults()
       this.#undoFaults()
       await this.#outlastSlowdowns()
+      await this.#outlastHangingTrainer()
       await this.#finish()
       this.#visitors.check()
     } catch (error) {
@@ -232,6 +244,24 @@ class Storm {
   async #outlastSlowdowns(): Promise<void> {
     if (this.#slowUntilMs > 0) this.#counter.count('fault', slowdownFault)
     if (this.#swarm.clock.now < this.#slowUntilMs) await this.#until(() => false, this.#slowUntilMs)
+  }
+
+  /** In some storms, one machine's trainer hangs until the others have made two versions each. Then it is restarted. */
+  async #outlastHangingTrainer(): Promise<void> {
+    const swarm = this.#swarm
+    const { seed, devices } = this.scenario
+    const dice = new Dice(seed, purposes.hangs)
+    const peer = dice.pick([...swarm.peers.values()].filter(({ running }) => running))
+    if (peer === undefined || !dice.chance(hangingShare)) return
+    this.#counter.count('fault', hangingFault)
+    this.#hanging = peer.name
+    Object.assign(peer.device, { changes: [{ atMs: swarm.clock.now, factor: 1e6 }] })
+    const due = swarm.invariants.ledger.version + 2 * devices.length
+    await this.#until(() => swarm.invariants.ledger.version >= due, swarm.clock.now + maxRecoveryMs)
+    Object.assign(peer.device, { changes: [] })
+    if (peer.running) swarm.start(peer.name)
+    this.#progress.check(false, peer)
+    this.#hanging = null
   }
 
   /**
