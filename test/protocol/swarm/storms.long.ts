@@ -11,14 +11,15 @@ import { firstSeedWithPauses, hangingFault, storm } from '../../../src/lab/simul
 import { type StormsResult, storms } from '../../../src/lab/simulator/storms/storm-pool.js'
 
 describe('600 storms, in half of which each cluster is one worker', () => testStorms(300))
-describe('1,800 storms, in half of which each cluster is one worker (extended)', () => testStorms(900))
+describe('1,200 further storms, in half of which each cluster is one worker (extended)', () =>
+  testStorms(600, 300))
 
 /** @param count the storms in each half */
-function testStorms(count: number): void {
+function testStorms(count: number, skipped = 0): void {
   const halves: StormsResult[] = []
   const coverage = () => halves.map((half) => half.coverage).reduce(added)
   before(async () => {
-    for (const first of [1, firstSeedWithTeams]) {
+    for (const first of [1 + skipped, firstSeedWithTeams + skipped]) {
       const began = performance.now()
       const half = await storms({ first, count, threads: 2 })
       const seconds = (performance.now() - began) / 1000
