@@ -135,21 +135,30 @@ export const waitingLaws = {
     assert.equal(swarm.invariants.ledger.open.find(isWithSlow)?.team?.waitMs, 1.5 * 2_000 + silenceMs)
   },
 
+  async "a site's head does not wait in vain for a machine that has restarted"() {
+    const swarm = sites({ run: siteRounds }).startAll()
+    await within(swarm, 10, () => swarm.state('lab-2').worker.now.phase === 'training')
+    swarm.start('lab-2')
+    await contributes(swarm, 'lab-2', 5)
+  },
+
   async 'workers train while the merge before theirs takes long'() {
-    const swarm = labs(
-      { ...flat, apart: 'train', merge: 'auto' },
-      { 'north-1': { secondsPerStep: 4, ...hangsAt(100) }, 'north-0': { role: 'holder' } },
-    )
-    await startInTurn(swarm, ['north-0', 'north-1'], 0, 'south-0')
-    await swarm.run(5_000)
-    for (const name of ['north-1', 'south-0']) swarm.cut(name)
-    await swarm.run(100_000)
-    swarm.mend('north-1')
-    await within(swarm, 5, () => swarm.invariants.ledger.open.some(({ merge }) => merge !== undefined))
-    swarm.mend('south-0')
-    await contributes(swarm, 'south-0', 50)
-    swarm.crash('north-1')
-    await within(swarm, 40, () => swarm.state('south-0').worker.apart === null)
+    for (const grace of ['auto', 'all']) {
+      const swarm = labs(
+        { outer: {}, startPeers: 2, grace, apart: 'train', merge: 'auto' },
+        { 'north-1': { secondsPerStep: 4, ...hangsAt(100) }, 'north-0': { role: 'holder' } },
+      )
+      await startInTurn(swarm, ['north-0', 'north-1'], 0, 'south-0')
+      await swarm.run(5_000)
+      for (const name of ['north-1', 'south-0']) swarm.cut(name)
+      await swarm.run(100_000)
+      swarm.mend('north-1')
+      await within(swarm, 5, () => swarm.invariants.ledger.open.some(({ merge }) => merge !== undefined))
+      swarm.mend('south-0')
+      await contributes(swarm, 'south-0', 50)
+      swarm.crash('north-1')
+      await within(swarm, 40, () => swarm.state('south-0').worker.apart === null)
+    }
   },
 
   async 'a suspect that was never refused does not lose its round for lack of a control'() {

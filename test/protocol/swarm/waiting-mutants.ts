@@ -4,6 +4,13 @@ import type { waitingLaws } from './waiting-laws.js'
 
 export const waitingMutants: readonly LawMutant<typeof waitingLaws>[] = [
   {
+    rule: "a site's head repeats its announcement",
+    law: "a site's head does not wait in vain for a machine that has restarted",
+    file: 'teams/heading.js',
+    code: 'isPrivate(setup.run)',
+    instead: 'false',
+  },
+  {
     rule: "the wait for an announcement follows from the head's link",
     law: 'a restarted member does not wait long for an announcement that it has missed',
     file: 'teams/teamwork.js',

@@ -3,6 +3,7 @@
 // The longest allowed gap follows from the true speeds of the machines. It does not use the leader's estimates or
 // deadlines, which could be wrong.
 
+import { pacingOf, waitsForAll } from '../../../protocol/recipe/pacing.js'
 import { leastSteps } from '../../../protocol/recipe/site-shares.js'
 import { violated } from '../invariants/invariant-violation.js'
 import type { SimulatedPeer } from '../peer.js'
@@ -21,6 +22,8 @@ const restMs = (failures: number): number => (failures < 2 ? 0 : Math.min(60_000
 export class ProgressInvariant {
   /** A full round of the slowest machine at its usual speed. */
   readonly #roundMs: number
+  /** The same at its lowest speed, if the run waits for all workers: one that hangs looks like one that is still slow. */
+  readonly #faultyRoundMs: number
   #version = 0
   #since = 0
 
@@ -31,6 +34,8 @@ export class ProgressInvariant {
         secondsPerStep * Math.max(run.localSteps, siteData ? leastSteps(siteData.text, run) : 0),
     )
     this.#roundMs = 1000 * Math.max(...seconds)
+    const slowed = devices.flatMap(({ changes = [] }, i) => changes.map(({ factor }) => factor * seconds[i]))
+    this.#faultyRoundMs = 1000 * Math.max(...seconds, ...(waitsForAll(pacingOf(run)) ? slowed : []))
   }
 
   /**
@@ -49,10 +54,9 @@ export class ProgressInvariant {
     const healthy = [...peers.values()].filter((peer) => peer.running && peer !== faulty)
     const failures = Math.max(...healthy.map(({ id }) => members.get(id)?.failures ?? 0))
     // The last fault may have cost a round. A faulty worker loses two before others take over, the second twice as long.
-    const lostRounds = faulty === null ? 1 : 3
+    const lostMs = faulty === null ? lostRoundMs(this.#roundMs) : 3 * lostRoundMs(this.#faultyRoundMs)
     // The round that makes the version may follow a grace window, or wait for its team, for up to another round.
-    const boundMs =
-      timeoutsMs + restMs(failures) + lostRounds * lostRoundMs(this.#roundMs) + 2 * this.#roundMs
+    const boundMs = timeoutsMs + restMs(failures) + lostMs + 2 * this.#roundMs
     if (healthy.length === 0 || gapMs <= boundMs) return
     const rounds = [...open.values()].map(({ id, worker }) => `${id} of ${members.get(worker)?.name}`)
     violated(

@@ -2,7 +2,7 @@
 //
 // A late worker's deadline is no such limit. It follows from that worker's own speed, which may be low or outdated, and
 // it doubles with every failure. So a worker waits only for as long as a round of its own may take. The exception is a
-// run whose user has asked to wait for all workers.
+// run whose user has asked to wait for the rounds of all workers.
 
 import type { PeerId } from '../../../base/ids.js'
 import { pacingOf, waitsForAll } from '../../recipe/pacing.js'
@@ -38,7 +38,9 @@ export const transferDeadlineMs = (lead: LeaderState, setup: PeerSetup, member: 
 /** Whether the idle workers have waited for as long as a round of the fastest of them may take. */
 export function haveWaitedEnough({ state: { lead, setup }, at }: StepContext): boolean {
   const { run } = setup
-  if (lead?.rounds.waitingSince == null || waitsForAll(pacingOf(run))) return false
+  if (lead?.rounds.waitingSince == null) return false
+  const isAwaited = (round: Assignment) => round.merge === undefined && !isInOvertime(lead, round, at)
+  if (waitsForAll(pacingOf(run)) && lead.proposed.open.some(isAwaited)) return false
   const {
     proposed,
     rounds: { idle, waitingSince },

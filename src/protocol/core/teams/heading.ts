@@ -5,8 +5,9 @@
 // itself if the head is lost.
 
 import type { AssignmentId, PeerId } from '../../../base/ids.js'
+import { isPrivate } from '../../swarmfile/private.js'
 import { isUnsettled, publish } from '../following/offering.js'
-import type { Assignment } from '../ledger/entries.js'
+import type { Assignment, TeamRound } from '../ledger/entries.js'
 import type { Manifest } from '../ledger/manifest.js'
 import { redactSiteManifest } from '../sites/parts.js'
 import type { TeamCollection } from '../state.js'
@@ -14,9 +15,11 @@ import { changeWorker, emit, type StepContext, send } from '../step-context.js'
 
 /** Tells the team's members that they can fetch the base version from this peer. */
 export function announceBase(ctx: StepContext, { team }: Assignment): void {
-  for (const { worker, assignment } of team?.rounds.slice(1) ?? [])
-    send(ctx, worker, { type: 'base-ready', assignment, through: ctx.state.setup.self.through ?? null })
+  for (const round of team?.rounds.slice(1) ?? []) announceTo(ctx, round)
 }
+
+const announceTo = (ctx: StepContext, { worker, assignment }: TeamRound): void =>
+  send(ctx, worker, { type: 'base-ready', assignment, through: ctx.state.setup.self.through ?? null })
 
 /** Records a finished part. The team head's own part starts the timeout for the others. */
 export function onPartReady(ctx: StepContext, from: PeerId, manifest: Manifest): void {
@@ -62,7 +65,12 @@ export function aggregateIfDue(ctx: StepContext, isOverdue = false): void {
       allowedNorm: manifest.steps * collecting.allowedStepNorm,
     }
   })
-  if (parts.length < awaited.length && !isOverdue) return
+  if (parts.length < awaited.length && !isOverdue) {
+    // A machine of a site sends no part without the announcement, which it has lost if it has restarted.
+    if (isPrivate(setup.run))
+      for (const round of awaited) if (!findReadyPart(collecting, round.assignment)) announceTo(ctx, round)
+    return
+  }
   changeWorker(ctx, { collecting: { ...collecting, isClosed: true } })
   emit(ctx, { type: 'cancel-timer', name: 'team' }, { type: 'aggregate', parts })
 }
