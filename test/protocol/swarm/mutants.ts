@@ -9,6 +9,8 @@ export interface Mutant {
   readonly file: string
   readonly code: string
   readonly instead: string
+  /** What the storm has to report, if one invariant in particular should detect this. */
+  readonly reported?: RegExp
 }
 
 export const mutants: readonly Mutant[] = [
@@ -320,5 +322,20 @@ export const mutants: readonly Mutant[] = [
     file: 'teams/teamwork.js',
     code: 'round.headWaitMs ?? Infinity',
     instead: 'Infinity',
+    reported: /^no version has followed/,
+  },
+  {
+    rule: "a ticket's use is committed before it is confirmed",
+    seed: 3,
+    file: 'leading/redeeming.js',
+    code: '!needsUse(replica.ledger, applicant)',
+    instead: '!needsUse(lead.proposed, applicant)',
+  },
+  {
+    rule: "a ticket's last use goes to one machine",
+    seed: 3,
+    file: 'leading/redeeming.js',
+    code: 'ticketProblem(lead.proposed, applicant) === null && needsUse',
+    instead: 'ticketProblem(ctx.state.replica.ledger, applicant) === null && needsUse',
   },
 ]

@@ -35,7 +35,9 @@ describe('Storms', () => {
         join(folder, 'storms', `${i}.mjs`),
       )
       for (const seed of seedsLike(mutant.seed)) {
-        if ((await storm(seed)).broken === null || !(await passesUnchanged(seed))) continue
+        const { broken } = await storm(seed)
+        if (broken === null || mutant.reported?.test(broken) === false || !(await passesUnchanged(seed)))
+          continue
         if (seed !== mutant.seed) replaceSeed(mutant, seed)
         return
       }

@@ -9,6 +9,7 @@ import { replay } from '../../../src/lab/simulator/storms/replay.js'
 import { firstSeedWithTeams } from '../../../src/lab/simulator/storms/scenario.js'
 import { firstSeedWithPauses, hangingFault, storm } from '../../../src/lab/simulator/storms/storm.js'
 import { type StormsResult, storms } from '../../../src/lab/simulator/storms/storm-pool.js'
+import { verdictKinds } from '../../../src/lab/simulator/storms/visitors.js'
 
 describe('600 storms, in half of which each cluster is one worker', () => testStorms(300))
 describe('1,200 further storms, in half of which each cluster is one worker (extended)', () =>
@@ -48,6 +49,7 @@ function testStorms(count: number, skipped = 0): void {
     ['entry', entryKinds],
     ['fault', [...faultKinds, slowdownFault, hangingFault]],
     ['lie', lieKinds],
+    ['ticket', verdictKinds],
     ['role', roleChanges],
     ['applied', ['all at once', 'fragment 0', 'fragment 1', 'as an average', 'without its head']],
   ]
