@@ -232,7 +232,7 @@ async function clusterOfJoiner(
   const run = runIdOf(genesis, sha256)
   enterAt(entering, genesis, cluster)
   if (isUnplaced(options)) return findCluster(run, options.name, entering)
-  announceCluster(run, options.name, cluster, entering.mesh)
+  announceCluster(run, options.name, cluster, entering.mesh, entering.stop)
   return cluster
 }
 
