@@ -21,6 +21,7 @@ import { localDiscovery } from './reach/local-discovery.js'
 import { isLoopback, isRelayed } from './reach/paths.js'
 import type { Reach } from './reach/reach.js'
 import { MAX_RESERVATIONS } from './reach/relays/relay-budget.js'
+import { roundTrips } from './reach/round-trips.js'
 import { dialTimeoutMs, transports } from './transports.js'
 import { userAgent } from './user-agent.js'
 
@@ -59,8 +60,8 @@ export async function createNode(options: NodeOptions): Promise<Libp2p> {
 /** Connection settings that avoid the pitfalls of libp2p's defaults. */
 export const connectionSettings = {
   // The monitor would kill connections that are healthy but busy: 67 % of a mesh was lost. We check liveness
-  // ourselves.
-  connectionMonitor: { abortConnectionOnPingFailure: false },
+  // and measure round trips ourselves, and yamux keeps idle connections open.
+  connectionMonitor: { enabled: false },
   connectionManager: {
     // A leader has a connection to each member, a relay to each peer with a reservation or that dials through it.
     // libp2p's default limit is 300.
@@ -108,6 +109,7 @@ export function libp2pOptions(options: NodeOptions): Libp2pOptions {
       push: pushToAdmitted(options.admissionControl),
       gossip: options.gossip.service,
       ...exactDialer,
+      ...roundTrips,
       ...options.reach?.services,
     },
     start: false,

@@ -44,7 +44,7 @@ async function nodeOptions(): Promise<NodeOptions> {
 describe('The libp2p settings', () => {
   it('keep busy connections open, as we handle liveness and reconnecting ourselves', async () => {
     const { connectionMonitor, connectionManager } = libp2pOptions(await nodeOptions())
-    assert.equal(connectionMonitor?.abortConnectionOnPingFailure, false)
+    assert.equal(connectionMonitor?.enabled, false)
     assert.equal(connectionManager?.reconnectRetries, 0)
   })
 

@@ -3,7 +3,7 @@ import type { CircuitRelayService } from '@libp2p/circuit-relay-v2'
 import type { Connection, Libp2pEvents, TypedEventTarget } from '@libp2p/interface'
 import type { AddressManager, NodeAddress, TransportManager } from '@libp2p/interface-internal'
 import { type KadDHT, kadDHT, passthroughMapper } from '@libp2p/kad-dht'
-import { type Ping, ping } from '@libp2p/ping'
+import { ping } from '@libp2p/ping'
 import type { uPnPNAT } from '@libp2p/upnp-nat'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { Libp2pOptions } from 'libp2p'
@@ -59,8 +59,6 @@ export interface Parts {
 }
 
 export class Reach {
-  /** Measures round trips. Null until the node exists. */
-  ping: Ping | null = null
   dht: KadDHT | null = null
   parts: Parts | null = null
   #relay: CircuitRelayService | null = null
@@ -106,10 +104,7 @@ export class Reach {
   get services(): Services {
     const { relayBytesPerSecond } = this.options
     return {
-      ping: (components: Parameters<ReturnType<typeof ping>>[0]) => {
-        this.ping = ping()(components)
-        return this.ping
-      },
+      ping: ping(),
       dht: (components: Parameters<ReturnType<typeof kadDHT>>[0]) => {
         this.dht = this.#hashTable(components)
         return this.dht
