@@ -1,5 +1,6 @@
-// Run folders that an earlier version stored with the recipe, with adapters and with private data still work. They were
-// stopped and moved. The leader of `recipe` has only its first snapshot, so it has to apply its whole log again.
+// Run folders that earlier versions stored with the recipe, with adapters, with private data and with a hierarchy still work.
+// They were stopped and moved. The leader of `recipe` has only its first snapshot, so it has to apply its whole log again.
+// In `hierarchy`, each of two clusters has journals, and so has the upper swarm, whose last version is in no snapshot.
 import assert from 'node:assert/strict'
 import { cpSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,16 +8,19 @@ import { fileURLToPath } from 'node:url'
 import { packageRoot } from '../../../src/base/node/package-root.js'
 import type { RunRecord } from '../../../src/protocol/records.js'
 import { Workplace } from '../../cli/processes.js'
+import { assertSameDigests } from '../../peer/same-digests.js'
 import { withOwnCache } from '../../support/own-cache.js'
 
 const samples = fileURLToPath(new URL('test/e2e/compat/features/', packageRoot))
 const chats = ['--corpus', 'chats.jsonl']
+const text = ['--corpus', 'text.txt']
 
 /** `last` is the version at which a run was stopped, `loss` that of its chosen checkpoint in `skein eval`. */
 const runs = [
   { folder: 'recipe', dataset: [], last: 6, chosen: 'version 6', loss: 4.7125 },
   { folder: 'adapters', dataset: chats, last: 3, chosen: 'version 2', loss: 4.7856 },
   { folder: 'private', dataset: chats, last: 6, chosen: 'version 6', loss: 4.4446 },
+  { folder: 'hierarchy', dataset: text, last: 17, chosen: 'version 17', loss: 4.085 },
 ]
 
 const recordsIn = <T extends RunRecord['type']>(log: string, type: T): (RunRecord & { type: T })[] =>
@@ -33,6 +37,7 @@ for (const { folder, dataset, last, chosen, loss } of runs)
     beforeEach(() => {
       place = new Workplace()
       cpSync(samples, place.folder, { recursive: true })
+      place.text()
     })
     afterEach(() => place.leave())
 
@@ -43,7 +48,7 @@ for (const { folder, dataset, last, chosen, loss } of runs)
     }
 
     it('has a model that keeps its loss, also when it is exported', async () => {
-      const corpus = dataset.length > 0 ? dataset : ['--corpus', place.text()]
+      const corpus = dataset.length > 0 ? dataset : text
       const evaluate = async (model: string) => JSON.parse(await skein('eval', model, ...corpus, '--json'))
       await skein('export', folder, '--out', 'exported')
       const results = [await evaluate(folder), await evaluate('exported')]
@@ -66,15 +71,17 @@ for (const { folder, dataset, last, chosen, loss } of runs)
       )
       assert.equal(recordsIn(log, 'run-started')[0].run, recordsIn(stored, 'run-started')[0].run)
 
-      const digests = recordsIn(log, 'digest')
-      assert.ok(digests.some(({ version }) => version === last))
-      const all = [...recordsIn(stored, 'digest'), ...digests]
-      for (const { version, peer, stateDigest } of digests) {
-        const first = all.find((record) => record.version === version)
-        assert.equal(stateDigest, first?.stateDigest, `version ${version} on ${peer}`)
-      }
+      const [before, after] = [stored, log].map((lines) => recordsIn(lines, 'digest'))
+      for (const [swarm, version] of new Map(
+        before.map((one) => [one.swarm, one.swarm ? one.version : last]),
+      ))
+        assert.ok(
+          after.some((one) => one.swarm === swarm && one.version === version),
+          `version ${version} of ${swarm ?? 'the run'}`,
+        )
+      assertSameDigests([...before, ...after])
 
-      const [finished] = recordsIn(log, 'run-finished')
+      const [finished] = recordsIn(log, 'run-finished').filter(({ swarm }) => swarm === undefined)
       // Sites complete a round together. If one missed a round as it started late, their last begins a version later.
       const lastRound = recordsIn(log, 'assigned').filter(({ version }) => version === end - 1)
       assert.equal(finished.versions, folder === 'private' && lastRound.length === 2 ? end + 1 : end)

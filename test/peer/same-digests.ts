@@ -1,0 +1,13 @@
+// Checks that replicas hold the same bits.
+import assert from 'node:assert/strict'
+import { type RunRecord, recordsOf } from '../../src/protocol/records.js'
+
+/** All records of one version of a swarm have the same digests of the parameters and of the outer state. */
+export function assertSameDigests(records: readonly RunRecord[]): void {
+  const all = recordsOf(records, 'digest')
+  for (const { swarm, version, peer, digest, stateDigest } of all) {
+    const first = all.find((record) => record.swarm === swarm && record.version === version)!
+    const where = `version ${version} of ${swarm ?? 'the run'} on ${peer} and on ${first.peer}`
+    assert.deepEqual([digest, stateDigest], [first.digest, first.stateDigest], where)
+  }
+}
