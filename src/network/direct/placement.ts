@@ -1,7 +1,7 @@
 // Placement: a joining peer asks which cluster it belongs to, or whether it may found the swarm of one.
 
 import type { Connection, Stream } from '@libp2p/interface'
-import { z } from 'zod'
+import * as z from 'zod'
 import { peerId } from '../../base/ids.js'
 import {
   maxCandidates,

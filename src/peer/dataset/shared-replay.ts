@@ -1,6 +1,6 @@
 // Peers pass their conversations for replay on to each other, as they take far longer to write than to download.
 
-import { z } from 'zod'
+import * as z from 'zod'
 import type { PeerId } from '../../base/ids.js'
 import { idOf } from '../../base/tokens.js'
 import { int8Ranges, type ReplaySample, targetsIn } from '../../protocol/inner/packed-row.js'

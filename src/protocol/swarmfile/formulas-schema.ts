@@ -1,7 +1,7 @@
 // The keys of `run.outer.formulas`. They also arrive in the genesis of other people's runs, so the schema itself
 // bounds and parses them.
 
-import { z } from 'zod'
+import * as z from 'zod'
 import { FormulaError } from '../outer/formulas.js'
 import { namesIn } from '../outer/rule.js'
 import { isReserved, userRule } from '../outer/user-rule.js'

@@ -1,6 +1,6 @@
 // Schemas of a run's history: how peers ask for it, and the records that belong in it.
 
-import { z } from 'zod'
+import * as z from 'zod'
 import type { EventRecord } from '../core/reports.js'
 import type { HistoryAnswer, HistoryRequest } from '../ports/history.js'
 import type { RecordOf, RunRecord } from '../records.js'
