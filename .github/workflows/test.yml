@@ -1,4 +1,4 @@
-# Runs `npm test` on the supported versions of Node. It needs no root: the tests that mount a small disk skip themselves.
+# Runs every *.test.ts on the supported versions of Node. It needs no root: the tests that mount a small disk skip themselves.
 # The other suites are run by .ci/run.
 name: Test
 
@@ -30,3 +30,4 @@ jobs:
           cache: npm
       - run: npm ci
       - run: npm test
+      - run: npm run test:slow

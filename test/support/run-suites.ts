@@ -1,4 +1,4 @@
-// Runs suites of .mocharc.cjs: run-suites.js SUITES [MOCHA OPTION...]. In SUITES, `a,b` run in turn and `a+b` at once.
+// Runs suites of suites.cjs: run-suites.js SUITES [MOCHA OPTION...]. In SUITES, `a,b` run in turn and `a+b` at once.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 
