@@ -3,7 +3,8 @@ passed=0
 failed=0
 declare -A started
 rm -f .ci/*.log
-touch .ci/skipped.log .ci/failures.log .ci/suites.log
+touch .ci/skipped.log .ci/failures.log .ci/suites.log .ci/parts.log .ci/times.log
+export SKEIN_TIMES=$PWD/.ci/times.log
 
 fail() { # fail NAME [DETAILS]: the summary repeats both
   failed=$((failed + 1))
@@ -30,11 +31,13 @@ finish_installing() { # finish_installing NAME
   return 1
 }
 
+idle_seconds() { awk '{ print int($2) }' /proc/uptime; } # of all cores together
+
 run_logged() { # run_logged NAME COMMAND...: the command has to pass further options to mocha
-  local began=$SECONDS
+  local began=$SECONDS idle=$(idle_seconds)
   "${@:2}" --reporter ./.ci/reporter.cjs --no-color 2>&1 | tee ".ci/test-$1.log"
   # In a file, because a lane in the background cannot change this shell's counts.
-  echo "$1 ${PIPESTATUS[0]} $((SECONDS - began))" >>.ci/suites.log
+  echo "$1 ${PIPESTATUS[0]} $began $((SECONDS - began)) $(($(idle_seconds) - idle))" >>.ci/suites.log
 }
 
 sum_of() { # sum_of WORD LOG: the number that mocha prints before this word
@@ -54,10 +57,6 @@ count_tests() { # count_tests NAME STATUS: adds what mocha has counted, and a fa
   fi
 }
 
-run_suite() { # run_suite SUITE OPTION...: uses the build that `npm test` has made
-  run_logged "$1" node dist/test/support/run-suites.js "$@"
-}
-
 start_lane() { # start_lane NAME COMMAND...: runs suites in the background
   "${@:2}" >".ci/lane-$1.log" 2>&1 &
   started[$1]=$!
@@ -69,15 +68,17 @@ finish_lane() { # finish_lane NAME: waits for its suites, and shows their output
 }
 
 summarize() { # repeats every failure, for whoever reads only the last lines
-  local unexpected suite status seconds
-  while read -r suite status seconds; do
-    echo "$suite took $seconds s"
+  local unexpected suite status began seconds idle
+  node .ci/times.mjs "$SKEIN_TIMES" || fail "adding up the times"
+  while read -r suite status began seconds idle; do
+    echo "$suite began at $began s and took $seconds s, in which cores were idle for $idle s"
     count_tests "$suite" "$status"
   done <.ci/suites.log
   sed 's/^/skipped: /' .ci/skipped.log
   cat .ci/failures.log
   unexpected=$(grep -vFf <(grep '^[^#]' .ci/allowed-skips) .ci/skipped.log)
   [ -z "$unexpected" ] || fail "these tests were skipped, but are not in .ci/allowed-skips" "$unexpected"
+  describe_share
   echo "$(wc -l <.ci/skipped.log) skipped, after $SECONDS s"
   echo "$passed passed, $failed failed"
   [ "$failed" -eq 0 ]

@@ -30,7 +30,7 @@ describe('On Windows', function () {
   })
   after(() => windows?.remove())
 
-  it('a run is stopped in order after twenty versions, and goes on to the thirtieth', async () => {
+  it('a run is stopped in order after twenty versions, and goes on to the thirtieth (extended)', async () => {
     const up = ['up', '--stop-after', '30', '--out', 'runs\\trio', '--json']
     const message = JSON.stringify(interruptMessage)
     const stopped = await windows.run('interrupting.mjs', '20', message, skein, ...up)
@@ -55,7 +55,7 @@ describe('On Windows', function () {
     assert.deepEqual([...(await wholeOf((await checkpointVector(checkpoint ?? '')) ?? assert.fail()))], theta)
   })
 
-  it('the model continues a text', async () => {
+  it('the model continues a text (extended)', async () => {
     const { code, stdout, stderr } = await windows.run(skein, 'sample', 'runs\\trio', 'The goose')
     assert.equal(code, 0, stderr)
     assert.match(stdout, /The goose/)

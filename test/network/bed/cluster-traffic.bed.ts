@@ -1,4 +1,4 @@
-// Counts the bytes between two labs. Heartbeats make them depend on how long a round takes, so CI does not run this.
+// Counts the bytes between two labs. Heartbeats make them depend on how long a round takes, so it needs an idle machine.
 
 import assert from 'node:assert/strict'
 import { Labs } from './labs.js'

@@ -1,5 +1,5 @@
-// Counts the bytes on a login node's outside link. Heartbeats make them depend on how long a round takes, so CI does not
-// run this.
+// Counts the bytes on a login node's outside link. Heartbeats make them depend on how long a round takes, so it needs an
+// idle machine.
 import assert from 'node:assert/strict'
 import { statSync } from 'node:fs'
 import { sum } from '../../../src/base/statistics.js'
