@@ -30,4 +30,4 @@ jobs:
           cache: npm
       - run: npm ci
       - run: npm test
-      - run: npm run test:slow
+      - run: npm run test:suite -- slow,slow-simulated
