@@ -38,6 +38,11 @@ export class ProgressInvariant {
     this.#faultyRoundMs = 1000 * Math.max(...seconds, ...(waitsForAll(pacingOf(run)) ? slowed : []))
   }
 
+  /** Called when a fault ends. While all peers are down, there is no event that would show the fault. */
+  faultEnded(): void {
+    this.#since = this.swarm.clock.now
+  }
+
   /**
    * Called after every event.
    *

@@ -233,12 +233,13 @@ class Storm {
   }
 
   #end(undo: () => void): void {
-    if (this.#undo.delete(undo)) undo()
+    if (!this.#undo.delete(undo)) return
+    this.#progress.faultEnded()
+    undo()
   }
 
   #undoFaults(): void {
-    for (const undo of this.#undo) undo()
-    this.#undo.clear()
+    for (const undo of this.#undo) this.#end(undo)
   }
 
   async #outlastSlowdowns(): Promise<void> {
@@ -260,7 +261,7 @@ class Storm {
     await this.#until(() => swarm.invariants.ledger.version >= due, swarm.clock.now + maxRecoveryMs)
     Object.assign(peer.device, { changes: [] })
     if (peer.running) swarm.start(peer.name)
-    this.#progress.check(false, peer)
+    this.#progress.faultEnded()
     this.#hanging = null
   }
 
