@@ -24,6 +24,8 @@ export interface Host {
   readonly env?: NodeJS.ProcessEnv
   /** Starts each program in its own session, as `skein up` does with its peer. Linux shares the processor among sessions. */
   readonly detached?: boolean
+  /** How a flock starts skein here, if not with the Node and the build of the tests. */
+  readonly skein?: readonly [node: string, main: string]
 }
 
 interface Network {

@@ -93,7 +93,9 @@ export class Flock {
 
   /** Starts any command. */
   run(host: Host, name: string, args: readonly string[], line: (text: string) => void = () => {}): Command {
-    const child = this.bed.node(host, realMain, args)
+    const child = host.skein
+      ? this.bed.start(host, host.skein[0], [host.skein[1], ...args])
+      : this.bed.node(host, realMain, args)
     let stderr = ''
     child.stderr?.on('data', (text) => {
       stderr += text
