@@ -49,6 +49,8 @@ describe('A swarm whose links of 20 Mbit/s are all saturated by bulk', () => {
   const MBIT = 20
   /** The share of a link that bulk must fill at least. The rest is lost between requests. */
   const FULL = 0.8
+  /** Two voters split their votes if they campaign at the same moment. Their random delays make each repeat unlikely. */
+  const MAX_TERMS = 4
 
   it('misses no heartbeat, and elects a new leader when the first one is killed', async () => {
     bed().network('lan', '192.168.5')
@@ -99,7 +101,7 @@ describe('A swarm whose links of 20 Mbit/s are all saturated by bulk', () => {
     const meanwhile = filled(rest, atKill, killedMs)
     await flock().next('applied', (record) => record.term === term, since)
     console.log(
-      `      links were full in 10 of ${seconds} s; ${leader} led ${Math.round(electedMs)} ms after the kill, with links full to ${percent(meanwhile)}`,
+      `      links were full in 10 of ${seconds} s; ${leader} led term ${term} ${Math.round(electedMs)} ms after the kill, with links full to ${percent(meanwhile)}`,
     )
     // The two remaining voters may split their votes. Nobody may be dropped as silent in the meantime.
     for (const { name } of rest)
@@ -110,6 +112,10 @@ describe('A swarm whose links of 20 Mbit/s are all saturated by bulk', () => {
         .filter(({ name }) => name !== 'anser'),
       [],
     )
+    const terms = flock()
+      .of('leader')
+      .map((record) => record.term)
+    assert(Math.max(...terms) - terms[0] <= MAX_TERMS, `the leaders had the terms ${terms.join(', ')}`)
     flock().assertKept()
   })
 
