@@ -3,7 +3,11 @@
 import assert from 'node:assert/strict'
 import { appendFileSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Running, realMain, run } from '../../cli/processes.js'
+import { recordsOfRun } from '../../../src/lab/report/run-records.js'
+import { type RunRecord, recordsOf } from '../../../src/protocol/records.js'
+import type { Running } from '../../cli/processes.js'
+import { assertSameDigests } from '../../peer/same-digests.js'
+import { downloadOrSkip } from '../reference/hub.js'
 import { programOf, whyNoProgram } from '../reference/programs.js'
 import { shell } from './installed.js'
 import { blocksIn, tutorial, typedIn } from './pages.js'
@@ -21,6 +25,24 @@ const patternsFor = (block: string): RegExp[] =>
         .replace(/ +/g, ' +'),
     )
   })
+
+/**
+ * One peer gives 37 or 38 right answers, with a drift of 0.19. Two give about as many, with a drift of 0.25. They get wider
+ * margins, because their rounds depend on timing.
+ */
+const bounds = { alone: { answers: 33, drift: 0.25 }, together: { answers: 31, drift: 0.35 } }
+
+function assertAnswers(evaluation: string, least: number): void {
+  const answers = Number(/(\d+) of 40/.exec(evaluation)?.[1])
+  console.log(`      ${answers} of 40 answers are right`)
+  assert.ok(answers >= least, evaluation)
+}
+
+function assertDrift(records: readonly RunRecord[], most: number): void {
+  const { changed } = recordsOf(records, 'drift').at(-1) ?? assert.fail('the drift was not measured')
+  console.log(`      the drift is ${changed.toFixed(3)}`)
+  assert.ok(changed <= most, `the drift is ${changed}`)
+}
 
 describe('The tutorial with the published model', function () {
   this.timeout(30 * 60_000)
@@ -46,10 +68,7 @@ describe('The tutorial with the published model', function () {
     assert.deepEqual(unknown, [], 'the page has commands that this test does not run')
     for (const folder of [mine, friends]) mkdirSync(folder, { recursive: true })
     // The terminal has no route to the hub, so the model is first downloaded into the cache that it shares.
-    const { code, stderr } = await run(realMain, ['export', /hf:\S+/.exec(train[0])![0]], shell.home)
-    if (code !== 4) return assert.equal(code, 0, stderr)
-    console.log(`    skipped, the model cannot be fetched here: ${stderr}`)
-    this.skip()
+    await downloadOrSkip(this, /(?<=hf:\/\/)\S+/.exec(train[0])![0], shell.home)
   })
   afterEach(() => shell.interrupt())
 
@@ -58,16 +77,35 @@ describe('The tutorial with the published model', function () {
   it('fine-tunes without a warning', async () =>
     assert.doesNotMatch(await assertPrints(train, trained), /warning/))
 
-  it('answers most of the test questions', async () => {
-    const output = await assertPrints(test, tested)
-    assert.ok(Number(/(\d+) of 40/.exec(output)?.[1]) >= 28, output)
-  })
+  it('forgets little', async () =>
+    assertDrift(await recordsOfRun(join(mine, 'runs/finetune')), bounds.alone.drift))
 
-  it('trains with a second peer', async () => {
-    const founder = start(invite[0])
+  it('answers most of the test questions', async () =>
+    assertAnswers(await assertPrints(test, tested), bounds.alone.answers))
+
+  it('trains in int8 with a second peer, and both end with the same good model', async () => {
+    // The two share this machine. If each took all its cores, their threads would spin while they wait for each other.
+    const founder = start(`${invite[0]} --threads 1`)
     const [ticket] = /skein1\w+/.exec(await founder.shows(invited[0]))!
-    const friend = start(accept[0].replace('skein1...', ticket), friends)
-    await Promise.all([friend.shows('enters run'), ...joined.map(founder.shows)])
+    const friend = start(`${accept[0].replace('skein1...', ticket)} --threads 1`, friends)
+    await Promise.all([
+      friend.shows('enters run'),
+      ...joined.map(founder.shows),
+      ...[founder, friend].map(succeeds),
+    ])
+
+    const friendsRun = join(friends, 'runs/finetune')
+    const records = (await Promise.all([join(mine, 'runs/pair'), friendsRun].map(recordsOfRun))).flat()
+    const [{ versions }] = recordsOf(records, 'run-finished')
+    for (const name of ['wren', 'attic']) {
+      const own = records.filter(({ peer }) => peer === name)
+      assert.match(recordsOf(own, 'engine')[0].reason, /^int8 products/, name)
+      assert.equal(recordsOf(own, 'digest').at(-1)?.version, versions, name)
+    }
+    assertSameDigests(records)
+    const evaluation = await assertPrints([`skein eval '${friendsRun}' --corpus test.jsonl`], [])
+    assertAnswers(evaluation, bounds.together.answers)
+    assertDrift(records, bounds.together.drift)
   })
 
   it('answers in Ollama', async () => {

@@ -5,6 +5,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Workplace } from '../../cli/processes.js'
 import { textOf } from '../docs/pages.js'
+import { downloadOrSkip } from './hub.js'
 import { runPython, whyNoLlamaCpp, whyNoPython } from './python.js'
 
 /** Tolerance in nats per token, because only three decimals are printed. */
@@ -51,14 +52,7 @@ describe('A published model', function () {
       const folder = name.split('/')[1]
       let theirs: Theirs
       before(async function () {
-        const { code, stderr } = await place.run('export', `hf://${name}`)
-        if (code === 4) {
-          console.log(
-            `        skipped, it cannot be fetched here: ${stderr.split('\n').find((line) => /^error/.test(line))}`,
-          )
-          this.skip()
-        }
-        assert.equal(code, 0, stderr)
+        await downloadOrSkip(this, name, place.folder)
         const given = join(place.folder, `${folder}.json`)
         writeFileSync(given, JSON.stringify({ text, context, prompts, questions, length }))
         theirs = JSON.parse(runPython('published.py', join(place.folder, folder), given))
