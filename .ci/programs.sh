@@ -24,6 +24,8 @@ install_tools() { # for the test bed of network namespaces, the commands that er
   local packages=(iproute2 nftables procps miniupnpd-nftables bzip2 xz-utils sqlite3 curl chromium
     openssh-client openssh-server tinyproxy-bin zsh tcsh fish)
   install_debian "${packages[@]}" $(packages_of_share)
+  # The suite arm downloads packages itself, so it needs current lists even if nothing was missing.
+  [[ "${parts[*]}" != *" arm "* ]] || apt-get update -qq || true
 }
 
 # The newest Node that the project supports.

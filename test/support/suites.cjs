@@ -75,6 +75,7 @@ const suites = {
   families: bed(['e2e/reference/{families,vocabularies}.bed.ts']),
   manual: bed(['e2e/docs/*.bed.ts']),
   windows: bed(['e2e/windows/*.bed.ts']),
+  arm: bed(['e2e/arm/*.bed.ts']),
   friends: bed(['e2e/friends/*.bed.ts'], { require: ['./dist/test/network/bed/bundle.js'] }),
   slurm: bed(['e2e/slurm/*.bed.ts'], { timeout: 20 * minutes }),
   soak: bed(['e2e/soak/*.bed.ts'], { timeout: 45 * minutes }),
