@@ -122,7 +122,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     rule: 'in a new term, only committed entries are sure to match the log of the leader',
-    seed: 231,
+    seed: 237,
     file: 'terms.js',
     code: 'changeReplica(ctx, { matched: replica.ledger.index, waiting: null })',
     instead: '0',

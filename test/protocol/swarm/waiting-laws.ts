@@ -110,6 +110,8 @@ export const waitingLaws = {
   async 'synchronous rounds do not wait ever longer for a worker that hangs'() {
     const swarm = labs({ grace: 'all', outer: {} }, { 'south-1': hangsAt(1) }).startAll()
     for (let round = 0; round < 8; round++) await contributes(swarm, 'north-0', 40)
+    // The others have their usual pace until the extended deadline has passed.
+    await contributes(swarm, 'north-0', 11)
   },
 
   async 'a synchronous run ends on time although a worker hangs'() {
@@ -118,7 +120,10 @@ export const waitingLaws = {
   },
 
   async 'sites do not wait ever longer for one that hangs'() {
-    const swarm = sites({ run: siteRounds, changes: { 'lab-1': hangsAt(0.5) } })
+    const swarm = sites({
+      run: siteRounds,
+      changes: { clinic: { secondsPerStep: 0.4 }, 'lab-1': hangsAt(0.5) },
+    })
     await startInTurn(swarm, ['clinic'], 0, 'lab-1')
     while (swarm.clock.now < 80_000) await contributes(swarm, 'clinic', 20)
   },
