@@ -47,6 +47,7 @@ import { changeRounds, changeTimes, emit, type StepContext, warn } from '../step
 import { awaitingTeam, servedByReplica, teamRoundOf, teamsAmong, teamWaitMs } from '../teams/forming.js'
 import { delegateOf } from '../validation/delegating.js'
 import { broadcastFor, prepareBroadcast } from './broadcasting.js'
+import { closeWindow } from './idle-workers.js'
 import {
   beginRounds,
   conditionsAhead,
@@ -103,15 +104,6 @@ export function addIdleWorker(ctx: StepContext, worker: PeerId): void {
   const isAtOnce = lead.rounds.window === null && !waitsForAll(pacingOf(ctx.state.setup.run))
   changeRounds(ctx, { idle: [...lead.rounds.idle, worker], closing: lead.rounds.closing || isAtOnce })
   assignIfDue(ctx)
-}
-
-/** Removes a worker from those waiting for a round. The window closes if none are left. */
-export function removeIdleWorker(ctx: StepContext, worker: PeerId): void {
-  const { lead } = ctx.state
-  if (lead === null) return
-  const idle = lead.rounds.idle.filter((id) => id !== worker)
-  changeRounds(ctx, { idle })
-  if (idle.length === 0) closeWindow(ctx)
 }
 
 /**
@@ -347,11 +339,6 @@ function othersMayArrive(lead: LeaderState, at: number): boolean {
     const endsAt = expectedEnd(lead, round, at)
     return endsAt === null || window === null || endsAt <= window.closesAt
   })
-}
-
-function closeWindow(ctx: StepContext): void {
-  if (ctx.state.lead?.rounds.window != null) emit(ctx, { type: 'cancel-timer', name: 'grace' })
-  changeRounds(ctx, { window: null, closing: false })
 }
 
 /**

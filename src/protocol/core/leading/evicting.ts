@@ -3,8 +3,9 @@
 import type { PeerId } from '../../../base/ids.js'
 import { openAssignmentsOf } from '../ledger/ledger.js'
 import type { StepContext } from '../step-context.js'
-import { assignIfDue, removeIdleWorker } from './assigning.js'
+import { assignIfDue } from './assigning.js'
 import { concludeIfReady } from './conclusion.js'
+import { removeIdleWorker } from './idle-workers.js'
 import { holdsLease, propose } from './proposals.js'
 
 /**

@@ -3,7 +3,8 @@
 import type { PeerId } from '../../../base/ids.js'
 import { openAssignmentsOf } from '../ledger/ledger.js'
 import type { StepContext } from '../step-context.js'
-import { addIdleWorker, assignIfDue, removeIdleWorker } from './assigning.js'
+import { addIdleWorker, assignIfDue } from './assigning.js'
+import { removeIdleWorker } from './idle-workers.js'
 import { mayPropose, propose } from './proposals.js'
 
 /**
