@@ -1,13 +1,20 @@
 # How .ci/run chooses and runs a share of .ci/shares.
 
-# From the commit's code rather than its id, because git refuses to read a clone that belongs to another user.
 code_hash=$(find src test -name '*.ts' -print0 | LC_ALL=C sort -z | xargs -0 cat | sha256sum)
+# The shares take turns by the day of the commit. With a hash, any edit would get past a share that has just failed.
+# The clone may belong to another user, and its scripts are running already.
+if committed=$(git -c safe.directory="$(pwd -P)" log -1 --format=%ct 2>/dev/null); then
+  turn=$((committed / 86400))
+else
+  echo "git cannot tell the day of the commit, so today's share runs"
+  turn=$(($(date +%s) / 86400))
+fi
 export SKEIN_STORMS_FROM=${SKEIN_STORMS_FROM:-$((16#${code_hash:8:8}))}
 export SKEIN_SOAK_SEEDS=${SKEIN_SOAK_SEEDS:-1} SKEIN_SOAK_MINUTES=${SKEIN_SOAK_MINUTES:-15}
 
 choose_share() { # choose_share [NAMES]: sets $share, and $parts to its lines
   local name names=($(awk '/^[a-z]/ && !seen[$1]++ { print $1 }' .ci/shares))
-  share=${1:-${names[16#${code_hash:0:8} % ${#names[@]}]}}
+  share=${1:-${names[turn % ${#names[@]}]}}
   for name in ${share//,/ }; do
     [[ " all ${names[*]} " == *" $name "* ]] || { echo "there is no share $name; choose from ${names[*]}" >&2; exit 2; }
   done
