@@ -63,7 +63,8 @@ export const recoveryLaws = {
     const swarm = sites({
       run: { ...endless, replicas: 1 },
       sabotage: (peer) => (peer === 'lab-1' ? 'wrong-norm' : null),
-      trace: ({ effects }) => assert.ok(effects.every(({ type }) => type !== 'shut-out')),
+      // The certificates that it has signed stay valid.
+      trace: ({ effects }) => assert.ok(effects.every((one) => one.type !== 'shut-out' || one.alone)),
     })
     await within(swarm.startAll(), 400, () => isTurnedAway(swarm, 'lab-1'))
     const before = stepsOf(swarm, 'lab-2')
