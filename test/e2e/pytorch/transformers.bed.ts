@@ -72,6 +72,8 @@ describe('A model of transformers', () => {
   it('is trained on torch beside a peer without Python, if skein has its family', async () => {
     const here = ['--threads', '1', '--listen', '127.0.0.1', '--json']
     const asked = ['--from', 'native', '--corpus', 'chats.jsonl', '--set', 'run.startPeers=2']
+    // On so tiny a model, ONNX Runtime could finish the whole run during PyTorch's first round.
+    asked.push('--set', 'peers.0.slowdown=3')
     const founder = place.start('up', 'finetune', ...asked, '--engine', 'onnx-cpu', '--out', 'mixed', ...here)
     const [, ticket] = /"ticket":"(\w+)"/.exec(await founder.shows('"type":"engine"')) ?? []
     const joined = recordsIn(await skein('join', ticket, '--engine', 'torch', '--out', 'with-torch', ...here))
