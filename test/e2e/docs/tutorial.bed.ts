@@ -1,7 +1,7 @@
 // Follows the tutorial in an empty folder, with the installed package, the real model and Ollama. Every command runs as
 // printed, and has to give the output that the page shows, apart from its numbers.
 import assert from 'node:assert/strict'
-import { appendFileSync, mkdirSync } from 'node:fs'
+import { appendFileSync, existsSync, mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { recordsOfRun } from '../../../src/lab/report/run-records.js'
 import { type RunRecord, recordsOf } from '../../../src/protocol/records.js'
@@ -49,6 +49,7 @@ describe('The tutorial with the published model', function () {
   const [, example, train, test, invite, accept, ollama, ...unknown] = blocksIn(tutorial, 'sh').map(typedIn)
   const [written, trained, tested, invited, joined, answered] = blocksIn(tutorial, 'text').map(patternsFor)
   const [mine, friends] = ['mine', 'friends'].map((whose) => join(shell.home, 'tutorial', whose))
+  const [foundersRun, friendsRun] = [join(mine, 'runs/pair'), join(friends, 'runs/finetune')]
 
   const start = (line: string, folder = mine): Running =>
     shell.start(`HF_HUB_OFFLINE=1 exec ${line.replace(/^ollama /, `'${programOf('ollama')}' `)}`, folder)
@@ -83,19 +84,23 @@ describe('The tutorial with the published model', function () {
   it('answers most of the test questions', async () =>
     assertAnswers(await assertPrints(test, tested), bounds.alone.answers))
 
-  it('trains in int8 with a second peer, and both end with the same good model', async () => {
+  /** Resolves once the second peer has contributed. */
+  async function startPair(): Promise<readonly Running[]> {
+    for (const run of [foundersRun, friendsRun]) rmSync(run, { recursive: true, force: true })
     // The two share this machine. If each took all its cores, their threads would spin while they wait for each other.
     const founder = start(`${invite[0]} --threads 1`)
     const [ticket] = /skein1\w+/.exec(await founder.shows(invited[0]))!
     const friend = start(`${accept[0].replace('skein1...', ticket)} --threads 1`, friends)
-    await Promise.all([
-      friend.shows('enters run'),
-      ...joined.map(founder.shows),
-      ...[founder, friend].map(succeeds),
-    ])
+    await Promise.all([friend.shows('enters run'), ...joined.map(founder.shows)])
+    return [founder, friend]
+  }
 
-    const friendsRun = join(friends, 'runs/finetune')
-    const records = (await Promise.all([join(mine, 'runs/pair'), friendsRun].map(recordsOfRun))).flat()
+  it('trains with a second peer', startPair)
+
+  it('ends in int8 on two peers, with the same good model (extended)', async () => {
+    if (!existsSync(join(mine, 'test.jsonl'))) await assertPrints(example, written)
+    await Promise.all((await startPair()).map(succeeds))
+    const records = (await Promise.all([foundersRun, friendsRun].map(recordsOfRun))).flat()
     const [{ versions }] = recordsOf(records, 'run-finished')
     for (const name of ['wren', 'attic']) {
       const own = records.filter(({ peer }) => peer === name)
