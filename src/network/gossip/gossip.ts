@@ -8,6 +8,7 @@ import {
 } from '@chainsafe/libp2p-gossipsub'
 import type { ComponentLogger, Connection, PrivateKey, PeerId as RemoteId, Stream } from '@libp2p/interface'
 import { peerId as asPeerId, type PeerId, type RunId } from '../../base/ids.js'
+import { SerialQueue } from '../../base/serial-queue.js'
 import { FRAME_CAP_BYTES } from '../../protocol/wire/frames.js'
 import type { Budget } from '../flow/budget.js'
 import type { Meter } from '../flow/meter.js'
@@ -22,6 +23,7 @@ type Components = Parameters<ReturnType<typeof gossipsub>>[0]
 /** The implementation has options and methods that its interface omits. */
 type Pubsub = Omit<GossipSub, 'publish'> & {
   readonly streamsOutbound: Map<string, unknown>
+  createOutboundStream(peer: RemoteId, connection: Connection): Promise<void>
   publish(topic: string, bytes: Uint8Array, options: { floodPublish: boolean }): Promise<PublishResult>
   selectPeersToPublish(topic: string, floodPublish?: boolean): { readonly tosend: Set<string> }
 }
@@ -44,14 +46,12 @@ const everyone = () => true
 
 export class Gossip {
   readonly #streams = new Map<PeerId, Stream>()
-  /** Makes gossipsub open its stream to a peer. */
-  #onConnect: ((peer: RemoteId, connection: Connection) => unknown) | undefined
   readonly #frames = new WeakMap<Message, unknown>()
   #pubsub!: Pubsub
   /** Gossipsub's own choice of recipients, before we filter it. */
   #select!: Pubsub['selectPeersToPublish']
   /** Keeps messages in the order in which they were published, although signing is asynchronous. */
-  #lastPublish: Promise<unknown> = Promise.resolve()
+  readonly #turns = new SerialQueue()
   /** Which peers may receive the message that is being published right now. */
   #mayReceive: (peer: PeerId) => boolean = everyone
 
@@ -211,12 +211,10 @@ export class Gossip {
       )
     }
     const options = { floodPublish: reach === 'everyone' }
-    const sent = this.#lastPublish.then(async () => {
+    return this.#turns.take(async () => {
       this.#mayReceive = mayReceive
       return (await this.#pubsub.publish(topic, bytes, options)).recipients.length
     })
-    this.#lastPublish = sent.catch(() => {})
-    return sent
   }
 
   /** Resolves when more may be sent to a peer, or when it is gone. */
@@ -234,15 +232,25 @@ export class Gossip {
     return this.#streams.get(peer)?.status === 'open'
   }
 
-  /** Moves gossip with a peer to another connection. Data in flight on the old one still arrives. */
+  /**
+   * Moves gossip with a peer to another connection. Gossipsub drops what is published while it has no stream, so the old
+   * one stays in use until the new one is open. Data in flight on it still arrives.
+   */
   async move(connection: Connection): Promise<void> {
     const peer = asPeerId(connection.remotePeer.toString())
-    const old = this.#streams.get(peer)
-    if (old === undefined || this.#onConnect === undefined) return
-    await old.close().catch(() => {})
-    // As long as the old stream is listed, gossipsub would go on using it.
-    this.#pubsub.streamsOutbound.delete(peer)
-    await this.#onConnect(connection.remotePeer, this.#meteredConnection(connection))
+    const protocol = this.#streams.get(peer)?.protocol
+    if (protocol === undefined) return
+    const stream = await connection.newStream(protocol, { runOnLimitedConnection: true })
+    const withStream = this.#meteredConnection(overlay(connection, { newStream: async () => stream }))
+    await this.#turns.take(() => {
+      void this.#streams
+        .get(peer)
+        ?.close()
+        .catch(() => {})
+      // As long as the old stream is listed, gossipsub would go on using it.
+      this.#pubsub.streamsOutbound.delete(peer)
+      return this.#pubsub.createOutboundStream(connection.remotePeer, withStream)
+    })
   }
 
   /** Wraps the registrar, so that every stream that gossipsub opens or accepts is metered. */
@@ -262,9 +270,8 @@ export class Gossip {
             ),
           options,
         ),
-      register: (protocol, topology, options) => {
-        this.#onConnect = topology.onConnect
-        return registrar.register(
+      register: (protocol, topology, options) =>
+        registrar.register(
           protocol,
           {
             ...topology,
@@ -272,8 +279,7 @@ export class Gossip {
               topology.onConnect?.(peer, this.#meteredConnection(connection)),
           },
           options,
-        )
-      },
+        ),
     }
     return overlay(registrar, metered)
   }

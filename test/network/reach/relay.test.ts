@@ -1,5 +1,6 @@
 // Relays on loopback: the traffic they forward, their reservations, and what failed attempts leave behind.
 import assert from 'node:assert/strict'
+import { setImmediate } from 'node:timers/promises'
 import { circuitRelayServer } from '@libp2p/circuit-relay-v2'
 import type { Stream } from '@libp2p/interface'
 import type { TransportManager } from '@libp2p/interface-internal'
@@ -10,7 +11,16 @@ import type { RelayNode } from '../../../src/network/reach/relays/relay-node.js'
 import { PAUSE_MS, RECORDS_MS } from '../../../src/network/reach/run-discovery.js'
 import type { BulkName } from '../../../src/protocol/ports/mesh.js'
 import { isLoopbackOnly } from '../../../src/protocol/ports/paths.js'
-import { closePeers, contributionOf, gossips, numbered, payloadOf, startPeer, until } from '../peers.js'
+import {
+  closePeers,
+  contributionOf,
+  gossips,
+  numbered,
+  numberOf,
+  payloadOf,
+  startPeer,
+  until,
+} from '../peers.js'
 import { startBare, startRelay, stopAll } from './relays.js'
 
 const PROTOCOL = '/test/relay/1'
@@ -79,6 +89,27 @@ describe('A relay', () => {
     await gossips(donor, topic, [asker])
     await donor.mesh.publishContribution(topic, contributionOf(bytes), bytes)
     assert.equal((await asker.heard('contribution')).payload.length, bytes.length)
+  })
+
+  it('is replaced by a direct connection without a loss of gossip', async () => {
+    const relay = await startRelay()
+    const reach = { relays: relay.addresses(), relayBytesPerSecond: null, upnp: false }
+    const [publisher, listener] = [await startPeer({ reach }), await startPeer({ listen: [], reach })]
+    const topic = { kind: 'assignments', cluster: 'here' } as const
+    listener.mesh.subscribe(topic)
+    await publisher.mesh.dial(`${relay.addresses()[0]}/p2p-circuit/p2p/${listener.mesh.self}`)
+    await gossips(publisher, topic, [listener])
+    const dialed = listener.mesh.dial(publisher.mesh.addresses().find((one) => !one.includes('circuit'))!)
+    // Several messages are always on their way, and a lost one ends this loop with a timeout.
+    const inFlight = 8
+    for (let sent = 0, direct = 0; direct < 10 * inFlight; sent++) {
+      publisher.mesh.publish(topic, numbered(sent))
+      await setImmediate()
+      if (sent >= inFlight)
+        await listener.heard('message', ({ message }) => numberOf(message) === sent - inFlight)
+      if (publisher.mesh.paths()[0].kind !== 'relayed') direct++
+    }
+    await dialed
   })
 
   it('releases the reservation of a peer that disconnects', async () => {
