@@ -219,6 +219,13 @@ describe('Int8 products', () => {
     assert.equal(await reasonWith({ ...int8Checks, exactRange: () => assert.fail() }), exact.reason)
   })
 
+  it("are timed with the run's threads", async () => {
+    const make = async (file?: Int8File) => (file ? fast : exact)
+    const checks = { ...passing, measureSpeedup: async (threads: number) => threads / 2 }
+    assert.equal((await openWithInt8({ model, threads: 1 }, make, checks)).int8, undefined)
+    assert.equal((await openWithInt8({ model, threads: 4 }, make, checks)).int8, fast.int8)
+  })
+
   it('use the widest range that does not saturate', async () => {
     /** A processor that adds so many products in 16 bits. Ones are quantized to 255, with a zero point of 128. */
     const adding =

@@ -49,7 +49,7 @@ export async function openWithInt8(
     if (onlyReads && !(await isWritten(file))) return open()
     // Generation reads only the forward matrices, and always gains, as it saves widening the base for every token.
     if (onlyReads && availableMemory() < file.bytes / 2) return open()
-    if (!onlyReads && (await checks.measureSpeedup()) < MIN_SPEEDUP)
+    if (!onlyReads && (await checks.measureSpeedup(threads, MIN_SPEEDUP)) < MIN_SPEEDUP)
       return without('float32 is about as fast or faster here')
     const engine = await open(file)
     if (engine.int8 === undefined)
