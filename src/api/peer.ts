@@ -1,6 +1,6 @@
 // Runs a peer inside your own program: one from a swarm file, or one that joins a run with a ticket.
 
-import { availableCores } from '../base/node/cores.js'
+import { computeThreads } from '../base/node/compute-threads.js'
 import { UserError } from '../base/user-error.js'
 import { checkDeadline } from '../peer/options/deadline.js'
 import type { PeerOptions, PeerOutcome } from '../peer/options/peer-options.js'
@@ -18,7 +18,7 @@ import { type SwarmDescription, swarmOf } from './swarm.js'
 
 /**
  * Options of `createPeer`. The inherited ones are as in `skein peer --help` and `skein join --help`. By default there is
- * one thread per core, and peers of a swarm listen on this machine only, others on all interfaces. `for: '8h'`
+ * one thread per performance core, and peers of a swarm listen on this machine only, others on all interfaces. `for: '8h'`
  * and `until: '07:00'` end the run or, without `swarm`, only this peer's part.
  */
 export interface PeerRequest extends GivenOptions {
@@ -103,7 +103,7 @@ function optionsOf(request: PeerRequest, swarm: SwarmFile | null): PeerOptions {
     invitation: invited?.invitation ?? null,
     ...(swarm === null || own === undefined ? { slowdown: 1 } : emulated(swarm, own)),
     folder: folderOf(request, founder, swarm?.name ?? invited?.name ?? name),
-    threads: resolved.threads ?? availableCores(),
+    threads: resolved.threads ?? computeThreads(),
     mdns: true,
     relays: [...(swarm?.relays ?? []), ...resolved.relays],
     role: 'replica',

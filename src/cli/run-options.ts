@@ -1,7 +1,7 @@
 // The options that `up`, `peer` and `join` share, each with an example.
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { availableCores } from '../base/node/cores.js'
+import { computeThreads } from '../base/node/compute-threads.js'
 import { keysOf } from '../base/records.js'
 import { UserError } from '../base/user-error.js'
 import { devicesOf } from '../peer/options/resolve.js'
@@ -149,7 +149,7 @@ export function assignmentsOf({
 
 /** Number of compute threads for each peer if several share this machine. */
 export function threadsFor(asked: number | undefined, localPeers: number): number {
-  return asked ?? Math.max(1, Math.floor(availableCores() / Math.max(1, localPeers)))
+  return asked ?? Math.max(1, Math.floor(computeThreads() / Math.max(1, localPeers)))
 }
 
 /** A hierarchical run has only the clusters of its file. */

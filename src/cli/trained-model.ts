@@ -2,7 +2,7 @@
 
 import { existsSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { availableCores } from '../base/node/cores.js'
+import { computeThreads } from '../base/node/compute-threads.js'
 import { UserError } from '../base/user-error.js'
 import { isBuiltinTokenizer } from '../data/open-tokenizer.js'
 import { withSpecialTokens } from '../data/special-tokens.js'
@@ -227,7 +227,7 @@ export function openTrained(
   options: ReadOptions,
   heldOut: TokenSplit['heldOut'],
   warn: (message: string) => void,
-  threads = availableCores(),
+  threads = computeThreads(),
 ): Promise<Trainer> {
   const setup = { ...setupToRead(trained, options, heldOut), threads }
   if (trained.transformers === undefined) return openTrainer(setup, warn)
@@ -252,7 +252,7 @@ export function setupToRead(
     scheduleSteps: [1],
     engine: options.engine,
     device: deviceOf(options),
-    threads: availableCores(),
+    threads: computeThreads(),
     slowdown: 1,
   }
 }

@@ -1,6 +1,7 @@
 // `skein bench engine`: measures training steps for each engine, size and number of threads,
 // optionally compared with PyTorch.
 import { type Command, Option } from 'commander'
+import { computeThreads } from '../../base/node/compute-threads.js'
 import { availableCores } from '../../base/node/cores.js'
 import { exitCodes, UserError } from '../../base/user-error.js'
 import type { Watcher } from '../../lab/bench/engine/engine-bench.js'
@@ -29,7 +30,7 @@ import {
 
 interface BenchEngineOptions extends OutputOptions {
   readonly size: readonly Size[]
-  readonly threads: readonly number[]
+  readonly threads?: readonly number[]
   readonly engine: readonly EngineName[]
   readonly steps?: number
   readonly against?: 'torch'
@@ -38,8 +39,9 @@ interface BenchEngineOptions extends OutputOptions {
   readonly device?: number
 }
 
-/** One thread, and also two if there are at least two cores. */
-const defaultThreads = [1, 2].filter((threads) => threads <= availableCores())
+/** One thread, two, and as many as a peer would use. */
+const defaultThreads = (): number[] =>
+  [...new Set([1, 2, computeThreads()])].filter((threads) => threads <= availableCores())
 
 export function addBenchEngine(
   bench: Command,
@@ -61,9 +63,10 @@ export function addBenchEngine(
         .default(['a', 'b', 'c'].map(parseSize), 'a,b,c'),
     )
     .addOption(
-      new Option('--threads <counts>', 'numbers of compute threads; example: --threads 1,2')
-        .argParser(listOf(wholeNumber(1)))
-        .default(defaultThreads, defaultThreads.join()),
+      new Option(
+        '--threads <counts>',
+        'numbers of compute threads; example: --threads 1,2 (default: 1, 2 and as many as a peer uses)',
+      ).argParser(listOf(wholeNumber(1))),
     )
     .addOption(
       new Option(
@@ -122,7 +125,7 @@ async function benchEngine({ io }: CommandContext, options: BenchEngineOptions):
 /** Ctrl-C ends the measurement early. The result then has the finished rows, or is null if there are none yet. */
 async function measure(
   io: CommandContext['io'],
-  { size, engine, threads, steps, against, python, device, json }: BenchEngineOptions,
+  { size, engine, threads = defaultThreads(), steps, against, python, device, json }: BenchEngineOptions,
 ): Promise<{ result: BenchResult<EngineRow> | null; interrupted: boolean }> {
   const progress = new BenchProgress(json ? null : io.stderr)
   const bench = {

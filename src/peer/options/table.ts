@@ -107,7 +107,7 @@ export const commonOptions = {
   threads: {
     argument: 'n',
     parse: whole(1),
-    help: 'compute threads of each peer; example: --threads 2 (default: cores shared among the local peers)',
+    help: 'compute threads of each peer; example: --threads 2 (default: the physical performance cores, shared among the local peers)',
   },
   microBatch: {
     argument: 'n',
