@@ -2,37 +2,21 @@
 // singular values near 1 (Jordan et al., "Muon: An optimizer for hidden layers in neural networks").
 // Shapes: G matrices of R rows and C columns, n the smaller of R and C.
 import { newtonSchulzGroups } from '../../protocol/inner/muon-work.js'
+import { inStacks, normalized } from './stacks.js'
 import { tf } from './tensorflow.js'
 
 const [a, b, c] = [3.4445, -4.775, 2.0315]
 
-/** A matrix of zeros stays zero. */
-const MIN_NORM = 1e-7
-
 /** AdamW's updates have about this root mean square, so its learning rate fits (arXiv 2502.16982, Eq. 4). */
 const UPDATE_RMS = 0.2
 
-/** Values of the matrices that are processed together. More would only take memory. */
-const VALUES_AT_ONCE = 2 ** 18
-
-/** The orthogonalized matrices, each scaled by 0.2 sqrt(its larger side). Those of one shape share their products. */
+/** The orthogonalized matrices, each scaled by 0.2 sqrt(its larger side). */
 export function orthogonalized(matrices: readonly tf.Tensor2D[]): tf.Tensor2D[] {
-  const results: tf.Tensor2D[] = []
-  for (const shape of new Set(matrices.map((matrix) => String(matrix.shape)))) {
-    const alike = [...matrices.keys()].filter((i) => String(matrices[i].shape) === shape)
-    const [R, C] = matrices[alike[0]].shape
-    const polynomial = polynomialOf(Math.min(R, C))
-    const atOnce = Math.ceil(VALUES_AT_ONCE / (R * C))
-    while (alike.length > 0) {
-      const batch = alike.splice(0, atOnce)
-      tf.tidy(() => {
-        const x_GRC = tf.reshape(tf.concat(batch.map((i) => matrices[i])), [-1, R, C])
-        const stacked = tf.reshape(iterated(x_GRC, polynomial), [-1, C]) as tf.Tensor2D
-        return batch.map((i, place) => (results[i] = tf.slice(stacked, [place * R, 0], [R, C])))
-      })
-    }
-  }
-  return results
+  const sides = new Set(matrices.map(({ shape }) => Math.min(...shape)))
+  const polynomials = new Map(Array.from(sides, (n) => [n, polynomialOf(n)]))
+  return inStacks([matrices], (x_GRC) => [
+    iterated(x_GRC, polynomials.get(Math.min(...x_GRC.shape.slice(1)))!),
+  ])[0]
 }
 
 type Polynomial = (gram_Gnn: tf.Tensor) => tf.Tensor
@@ -49,8 +33,7 @@ function polynomialOf(n: number): Polynomial {
 
 function iterated(matrices_GRC: tf.Tensor, polynomial: Polynomial): tf.Tensor {
   const [, R, C] = matrices_GRC.shape
-  const norms = tf.sqrt(tf.sum(tf.sum(tf.square(matrices_GRC), 2, true), 1, true))
-  let x_GRC = tf.div(matrices_GRC, tf.maximum(norms, MIN_NORM))
+  let x_GRC = normalized(matrices_GRC)
   for (const steps of newtonSchulzGroups(Math.min(R, C), Math.max(R, C))) {
     const before = x_GRC
     x_GRC = tf.tidy(() => stretch(before, steps, polynomial))
