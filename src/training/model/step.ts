@@ -59,25 +59,25 @@ export function update(
   const part = muonPart(model, options)
   if (part === null) return adamw(inputs, g, norm, inputs, decayed, options)
   const { first, end } = part
+  if (end - first === size) return muon(inputs, clippedTo(options.clip, g, norm), inputs, part, options)
   const inside = (x: tf.Tensor1D) => tf.slice(x, first, end - first)
   const outside = (x: tf.Tensor1D) => tf.concat([tf.slice(x, 0, first), tf.slice(x, end, size - end)])
   const joined = (outer: tf.Tensor1D, inner: tf.Tensor1D) =>
     tf.concat([tf.slice(outer, 0, first), inner, tf.slice(outer, first, size - end)])
 
-  const { theta, m, v, learningRate } = inputs
+  const { theta, m, v } = inputs
   const others = { theta: outside(theta), m: outside(m), v: outside(v) }
   const rest = tf.tidy(() => ({
     ...adamw(others, outside(g), norm, inputs, decayed - (end - first), options),
   }))
   const blocks = tf.tidy(() => {
     const clipped = clippedTo(options.clip, inside(g), norm)
-    return muon({ theta: inside(theta), m: inside(m) }, clipped, learningRate, part, options)
+    return { ...muon({ theta: inside(theta), m: inside(m), v: inside(v) }, clipped, inputs, part, options) }
   })
-  // Muon has no second moment.
   return {
     theta: joined(rest.theta, blocks.theta),
     m: joined(rest.m, blocks.m),
-    v: joined(rest.v, inside(v)),
+    v: joined(rest.v, blocks.v),
   }
 }
 

@@ -120,6 +120,9 @@ describe('The engine torch on a GPU', () => {
       withBase(qwen(2, { slots: 512, targets: 256, replay: { targets: 32, width: 2048 } }), 4),
     ))
 
+  it('keeps to its plan with adapters and Muon', () =>
+    keepsToPlan(rtx, withBase(qwen(2, { slots: 512, targets: 256 })), 'muon'))
+
   it('keeps to its plan with all weights of a GPT, and Muon', () =>
     keepsToPlan(
       rtx,

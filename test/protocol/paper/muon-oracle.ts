@@ -22,10 +22,10 @@ export const muonModels: readonly Model[] = [
   gpt(resolveModel({ preset: 'nano', width: 15, heads: 3, layers: 1, context: 8 }, 31)),
 ]
 
-type Matrix = number[][]
+export type Matrix = number[][]
 
-const transposed = (x: Matrix): Matrix => x[0].map((_, j) => x.map((row) => row[j]))
-const times = (x: Matrix, y: Matrix): Matrix =>
+export const transposed = (x: Matrix): Matrix => x[0].map((_, j) => x.map((row) => row[j]))
+export const times = (x: Matrix, y: Matrix): Matrix =>
   x.map((row) => y[0].map((_, j) => row.reduce((sum, value, k) => sum + value * y[k][j], 0)))
 
 export function newtonSchulz(matrix: Matrix): Matrix {

@@ -22,9 +22,10 @@ import { llama } from '../../../src/training/model/llama.js'
 import { resolveLlama } from '../../../src/training/model/llama-sizes.js'
 import { initialParameters, layoutOf } from '../../../src/training/model/parameters.js'
 import { distanceFromMuon, muonModels, muonOptions } from '../../protocol/paper/muon-oracle.js'
+import { assertWhitens } from '../../protocol/paper/whitening-oracle.js'
 import { withOwnCache } from '../../support/own-cache.js'
 import { relativeDifference } from '../model/backend.js'
-import { smallDecoders } from '../model/with-adapters.js'
+import { smallDecoders, smallLlama } from '../model/with-adapters.js'
 import { assertAsAlone, longConversationsOf } from './packed-rows.js'
 import { assertReplays } from './replayed.js'
 import { batchOf, bitsOf, copyOf, freshState, stateOf } from './sessions.js'
@@ -132,7 +133,8 @@ for (const name of engineNames) {
     continue
   }
   describe(`The engine ${name}`, () => suite(loaded.make))
-  if (/^(onnx|torch)/.test(name)) describe(`The engine ${name} with replay`, () => replaying(loaded.make))
+  if (/^(onnx|torch)/.test(name))
+    describe(`The engine ${name} with adapters`, () => trainingAdapters(loaded.make))
   if (name === 'torch') describe('The engine torch in bf16', inBf16)
   if (name === 'torch') describe('The engine torch with long conversations', () => inSegments(loaded.make))
 }
@@ -146,12 +148,18 @@ function inSegments(load: () => Promise<MakeEngine>): void {
   })
 }
 
-function replaying(load: () => Promise<MakeEngine>): void {
+function trainingAdapters(load: () => Promise<MakeEngine>): void {
   withOwnCache()
   it('adds the gradient of weight * KL(base || model) on what the base wrote, also in micro-batches', async () => {
     const make = await load()
     await assertReplays(make, smallDecoders['a Llama with a head of its own'])
     await assertReplays(make, smallDecoders['a GPT-2'], 1)
+  })
+
+  it('takes the whitened steps of Muon on adapters, also from micro-batches and with rank 1', async () => {
+    const make = await load()
+    await assertWhitens(make, smallDecoders['a GPT-2'], 4, 1)
+    await assertWhitens(make, smallLlama({ layers: 1 }), 1)
   })
 }
 

@@ -17,6 +17,7 @@ import { gpt } from '../../../src/training/model/gpt.js'
 import { initialParameters } from '../../../src/training/model/parameters.js'
 import { tf } from '../../../src/training/model/tensorflow.js'
 import { computesAsCompiled } from '../../e2e/reference/beside-compiled.js'
+import { assertWhitens } from '../../protocol/paper/whitening-oracle.js'
 import { withOwnCache } from '../../support/own-cache.js'
 import { smallDecoders, withAdapters } from '../model/with-adapters.js'
 import {
@@ -82,6 +83,8 @@ describe('Adapters on WebGPU', () => {
     it(`train a ${family} as on the CPU`, async () => agreesWithCpu(make, await packedAdapters(16, family)))
 
   it('replay what the base wrote', () => assertReplays(make, smallDecoders['a Qwen3']))
+
+  it('take the whitened steps of Muon', () => assertWhitens(make, smallDecoders['a GPT-2'], 4))
 
   it('pass the self-check, and compute plain rows of a GPT-2 as on the CPU', async () =>
     computesAsCompiled('onnx-webgpu', (await withAdapters(smallDecoders['a GPT-2'])).model))

@@ -19,7 +19,7 @@ import type { Graph } from '../trace/graph.js'
 import type { HostAddition } from '../trace/scatter.js'
 import type { FlatBuffers } from './flat-buffers.js'
 import type { HostPrograms, Tensors } from './host-programs.js'
-import { directionName, gradientName } from './programs.js'
+import { gradientName, muonPrefixes } from './programs.js'
 import { tensorFor } from './runtime.js'
 
 /**
@@ -159,17 +159,24 @@ export class HostTraining implements TrainingSession {
       kernels.mix(pointers[THETA], pointers[GRADIENT], length, shrinkAt(offset), -learningRate)
   }
 
-  /** In place: a direction depends on all of its momentum, so that has been read before it is overwritten. */
+  /** In place: each result depends on all that is read from its memory, so that is read before it is overwritten. */
   async #orthogonalize(part: MuonPart): Promise<void> {
     const { run, graph } = await this.programs.directions(part)
-    const views = (nameOf: (parameter: string) => string): Tensors => {
-      const named = part.tensors.map((tensor) => {
-        const name = nameOf(tensor.name)
-        return [name, tensorFor(this.programs.runtime, graph, name, this.buffers.view(GRADIENT, tensor))]
+    const views = (ofGradient: string, ofSketch: string): Tensors => {
+      const named = part.tensors.flatMap((tensor) => {
+        const view = (prefix: string, buffer: number) => {
+          const name = prefix + tensor.name
+          return [name, tensorFor(this.programs.runtime, graph, name, this.buffers.view(buffer, tensor))]
+        }
+        return [
+          view(ofGradient, GRADIENT),
+          ...(part.whitened.includes(tensor.name) ? [view(ofSketch, V)] : []),
+        ]
       })
       return Object.fromEntries(named)
     }
-    this.#muonTensors ??= [views((name) => name), views(directionName)]
+    const { momentum, sketch, direction, nextSketch } = muonPrefixes
+    this.#muonTensors ??= [views(momentum, sketch), views(direction, nextSketch)]
     await run(...this.#muonTensors)
   }
 

@@ -81,16 +81,32 @@ export function traceUpdate(model: Model, options: InnerOptions): Promise<Graph>
   })
 }
 
-/** Name of the output with the direction in which Muon moves a parameter. */
-export const directionName = (parameter: string): string => `direction.${parameter}`
+/** The inputs and outputs of `traceDirections` are named after a parameter, with one of these prefixes. */
+export const muonPrefixes = {
+  momentum: 'momentum.',
+  sketch: 'sketch.',
+  direction: 'direction.',
+  nextSketch: 'nextSketch.',
+} as const
 
-/** Maps the momenta of Muon's tensors, by the names of those, to their directions. */
+/** Maps the momenta and sketches of Muon's tensors to their directions and next sketches. */
 export function traceDirections(part: MuonPart): Promise<Graph> {
-  const names = part.tensors.map(({ name }) => name)
-  return trace(leavesOf({ layout: part }), (inputs) => {
-    const momenta = names.map((name) => inputs[name])
-    return Object.fromEntries(directions(momenta, part).map((one, i) => [directionName(names[i]), one]))
-  })
+  const { momentum, sketch, direction, nextSketch } = muonPrefixes
+  const prefixed = <Value>(
+    prefix: string,
+    values: Readonly<Record<string, Value>>,
+    names = Object.keys(values),
+  ) => Object.fromEntries(names.map((name) => [prefix + name, values[name]]))
+  const leaves = leavesOf({ layout: part })
+  return trace(
+    { ...prefixed(momentum, leaves), ...prefixed(sketch, leaves, [...part.whitened]) },
+    (inputs) => {
+      const given = (prefix: string, names: readonly string[]) =>
+        Object.fromEntries(names.map((name) => [name, inputs[prefix + name] as tf.Tensor2D]))
+      const next = directions(given(momentum, Object.keys(leaves)), given(sketch, part.whitened), part)
+      return { ...prefixed(direction, next.directions), ...prefixed(nextSketch, next.sketches) }
+    },
+  )
 }
 
 /** Renames the state, because outputs cannot have the names of inputs. */

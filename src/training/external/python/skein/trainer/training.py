@@ -1,6 +1,7 @@
 """The inner optimizer, on flat vectors that stay on the device. Ranks divide the rows of each batch."""
 
 import math
+import re
 
 import torch
 from torch import Tensor
@@ -8,17 +9,7 @@ from torch import Tensor
 from skein.link import Message
 from skein.trainer.device import summed, together
 from skein.trainer.model import Model
-
-
-def orthogonalized(x: Tensor) -> Tensor:
-    """Five Newton-Schulz steps on matrices [G, rows, columns]: src/training/model/newton-schulz.ts, unscaled."""
-    if x.shape[1] > x.shape[2]:
-        return orthogonalized(x.mT).mT
-    x = x / torch.linalg.matrix_norm(x, keepdim=True).clamp(min=1e-7)
-    for _ in range(5):
-        gram = x @ x.mT
-        x = torch.baddbmm(x, torch.baddbmm(gram, gram, gram, beta=-4.775, alpha=2.0315), x, beta=3.4445)
-    return x
+from skein.trainer.muon import orthogonalized, whitened
 
 
 class Training:
@@ -59,7 +50,7 @@ class Training:
             self.adamw(slice(None), o)
         else:
             self.adamw(slice(muon["first"]), o)
-            self.muon(slice(muon["first"], muon["end"]), muon["tensors"], o["rate"])
+            self.muon(muon, o)
             self.adamw(slice(muon["end"], None), o)
         return metrics
 
@@ -69,16 +60,21 @@ class Training:
         deviation = torch.div(v, 1 - o["beta2"] ** o["update"], out=gradient).sqrt_().add_(o["epsilon"])
         self.theta[part].addcdiv_(self.m[part], deviation, value=-o["rate"] / (1 - o["beta1"] ** o["update"]))
 
-    def muon(self, part: slice, tensors: list[Message], rate: float) -> None:
+    def muon(self, part: Message, o: Message) -> None:
         """Each matrix is processed together with its like in the other blocks."""
-        self.gradient[part].lerp_(self.m[part], self.model.options["beta1"])
-        views = self.model.tensors(self.theta), self.model.tensors(self.gradient)
-        groups: dict[tuple[str, int], list[tuple[Tensor, ...]]] = {}
-        for tensor in tensors:
+        inside = slice(part["first"], part["end"])
+        self.gradient[inside].lerp_(self.m[inside], o["beta1"])
+        views = [self.model.tensors(flat) for flat in (self.theta, self.gradient, self.v)]
+        groups: dict[tuple[str, int, bool], list[tuple[Tensor, ...]]] = {}
+        for tensor in part["tensors"]:
             name = tensor["name"]
-            for index, pair in enumerate(zip(*(one[name].split(tensor["columns"], 1) for one in views), strict=True)):
-                groups.setdefault((name.split(".", 2)[2], index), []).append(pair)
-        for pairs in groups.values():
-            weights, momenta = zip(*pairs, strict=True)
-            directions = orthogonalized(torch.stack(momenta)).unbind()
-            torch._foreach_sub_(weights, directions, alpha=rate * 0.2 * math.sqrt(max(weights[0].shape)))
+            matrices = zip(*(one[name].split(tensor["columns"], 1) for one in views), strict=True)
+            for index, matrix in enumerate(matrices):
+                groups.setdefault((re.sub(r"\.\d+\.", ".", name), index, name in part["whitened"]), []).append(matrix)
+        for (_, _, is_whitened), group in groups.items():
+            weights, momenta, sketches = zip(*group, strict=True)
+            stack, rate = torch.stack(momenta), o["rate"] * 0.2 * math.sqrt(max(weights[0].shape))
+            if is_whitened:
+                stack, next_sketches = whitened(stack, torch.stack(sketches))
+                torch._foreach_copy_(sketches, next_sketches.unbind())
+            torch._foreach_sub_(weights, orthogonalized(stack).unbind(), alpha=rate)
