@@ -2,9 +2,9 @@
 // is in src/training/model/muon.ts.
 import { sum } from '../../base/statistics.js'
 import { gptPresets } from '../swarmfile/gpt-presets.js'
-import type { InnerConfig } from '../swarmfile/inner-schema.js'
 import { type LlamaSizes, llamaPresets } from '../swarmfile/llama-presets.js'
 import type { ModelChoice } from '../swarmfile/model-schema.js'
+import type { RunConfig } from '../swarmfile/run-schema.js'
 
 /** Muon has to know which tensors are the blocks' matrices and which are fused. Only these kinds define that. */
 export const supportsMuon = ({ kind }: { readonly kind: string }): boolean =>
@@ -67,11 +67,11 @@ const OVERHEAD = {
  * @param vocabulary the vocabulary size, by default that of the byte tokenizer
  */
 export function stepCost(
-  model: ModelChoice,
-  { method, batch }: Pick<InnerConfig, 'method' | 'batch'>,
+  { model, adapter, inner: { method, batch } }: Pick<RunConfig, 'model' | 'adapter' | 'inner'>,
   vocabulary = 256,
 ): number {
-  if (method !== 'muon') return 1
+  // The matrices of adapters are so thin that their update takes little of a step.
+  if (method !== 'muon' || adapter !== undefined) return 1
   const sizes = sizesOf(model)
   const { width, layers, context } = sizes
   const weights = blockWeights(sizes)

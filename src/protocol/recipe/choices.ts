@@ -19,6 +19,10 @@ export const recipeChooses = ({ recipe, given = [] }: RunConfig, key: RecipeKey)
 export const isFineTune = (run: RunConfig, isWarm = run.warmStart !== undefined): boolean =>
   run.recipe !== undefined && isWarm
 
+/** Whether the run trains adapters with Muon, which then whitens their inputs. */
+export const whitensAdapters = ({ adapter, inner }: RunConfig): boolean =>
+  adapter !== undefined && inner.method === 'muon'
+
 /** Whether the run trains adapters as a classifier. A federated run never does, as its sites' datasets may differ. */
 export const trainsClassifier = (run: RunConfig, packing: { readonly labels?: true } | undefined): boolean =>
   packing?.labels === true && run.adapter !== undefined && !isPrivate(run)
@@ -47,10 +51,15 @@ export function withRecipe(run: RunConfig, written: unknown): RunConfig {
     key.split('.').reduce((at, part) => group(at)[part], written) !== undefined
   const stop = isFineTune(run) && !isWritten('stop') ? ({ epochs: 'auto' } as const) : run.stop
   const listed = { ...run, stop, given: run.given ?? recipeKeys.filter(isWritten) }
+  if (whitensAdapters(run) && recipeChooses(listed, 'inner.beta1'))
+    return { ...listed, inner: { ...run.inner, beta1: adapterMomentum } }
   return recipeChooses(listed, 'inner.method') && prefersMuon(run)
     ? { ...listed, inner: { ...run.inner, method: 'muon' } }
     : listed
 }
+
+/** Muon's momentum for adapters. Their runs have so few steps that the default would delay gradients too much. */
+const adapterMomentum = 0.6
 
 /**
  * Muon is chosen if its step costs at most this many AdamW steps. In all trials, AdamW needed over twice as many steps.
@@ -75,8 +84,10 @@ function prefersMuon({ model, inner, data, warmStart, adapter }: RunConfig): boo
   )
     return false
   return (
-    stepCost(model, { ...inner, method: 'muon' }, data.tokenizer === 'byte' ? 256 : assumedVocabulary) <=
-    maxMuonStepCost
+    stepCost(
+      { model, inner: { ...inner, method: 'muon' } },
+      data.tokenizer === 'byte' ? 256 : assumedVocabulary,
+    ) <= maxMuonStepCost
   )
 }
 

@@ -39,6 +39,15 @@ export function planEpochs(
   }
 }
 
+/** With Muon, adapters learn facts in two epochs, if those have about this many steps. */
+const whitenedSteps = 50
+
+/** Shortens a plan for adapters that are trained with Muon. */
+export const withWhitening = ({ steps, auto }: EpochPlan): EpochPlan => ({
+  steps,
+  auto: Math.min(auto, Math.max(textEpochs, Math.round(whitenedSteps / steps))),
+})
+
 /** A classifier's accuracy still rises when its loss no longer falls, so it gets more epochs. */
 const classifierLimits = { most: 6, singleEpochSteps: 10_000 }
 

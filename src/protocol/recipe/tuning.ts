@@ -14,7 +14,7 @@ import { sizesOf } from '../inner/muon-work.js'
 import { isExternal, isLoop } from '../swarmfile/external.js'
 import { isPrivate } from '../swarmfile/private.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
-import { recipeChooses } from './choices.js'
+import { recipeChooses, whitensAdapters } from './choices.js'
 import { epochFactorFor, minSequentialSteps, minSplitRounds } from './global-batch.js'
 import type { Horizon } from './horizon.js'
 import { pacingOf } from './pacing.js'
@@ -282,6 +282,8 @@ const maxCustomModelRate = 3e-3
 const fineTune = { rates: { answers: 1e-3, text: 3.5e-4 }, parameters: -1 / 3, length: 150, machines: 4 }
 /** The learning rates of adapters at a reference width, and the exponent by which they scale with the width. */
 const adapters = { rates: { answers: 1e-3, text: 3.5e-4 }, width: 576, power: -0.5 }
+/** Muon's whitened steps change the outputs less than AdamW's, so its rate for adapters is this many times as high. */
+const whitenedRateFactor = 7
 
 /**
  * The adapter rates were fitted on SmolLM2, whose weights are unusually large: all its sizes have at least this gain.
@@ -320,7 +322,8 @@ export function innerRate(modelFacts: ModelFacts, length: number, machines = 1):
         ? fineTune.rates[newData] * size ** fineTune.parameters
         : adapters.rates[newData] *
           (widthOf(run) / adapters.width) ** adapters.power *
-          weightGainFactor(modelFacts)
+          weightGainFactor(modelFacts) *
+          (whitensAdapters(run) ? whitenedRateFactor : 1)
     return toTwoDigits(alone * byLength * together)
   }
   const rate = toTwoDigits(

@@ -37,7 +37,7 @@ export function emulated(
 ): Pick<TrainerSetup, 'slowdown' | 'stepMs' | 'paceChanges'> {
   const { changes, secondsPerStep: configured } = file.devices
   const slowdown = peer.slowdown / Math.min(1, ...changes.map(({ factor }) => factor))
-  const cost = stepCost(file.run.model, file.run.inner)
+  const cost = stepCost(file.run)
   const stepMs = configured === undefined ? {} : { stepMs: 1000 * cost * secondsPerStep(file, peer) }
   const fromNow = paceChanges(file, peer).map(({ atMs, factor }) => ({ atMs: atMs - ageMs, factor }))
   return { slowdown, ...stepMs, paceChanges: fromNow }

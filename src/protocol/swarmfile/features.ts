@@ -115,11 +115,7 @@ export const features = table({
       tabs,
     },
   },
-  adapters: {
-    name: 'adapters',
-    key: 'adapter',
-    refuses: { muon: 'Muon updates whole matrices, but adapters freeze them' },
-  },
+  adapters: { name: 'adapters', key: 'adapter' },
   tabs: {
     name: 'browser tabs',
     reduces: {

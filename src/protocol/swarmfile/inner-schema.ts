@@ -30,7 +30,7 @@ export const innerSchema = z.strictObject({
     .enum(['adamw', 'muon', 'gradient'])
     .default('adamw')
     .describe(
-      '`adamw` is the inner optimizer, whose state stays on the worker. `muon` updates the matrices in the blocks of a `gpt` or `llama` with Muon, and the rest with AdamW at the same learning rate; its steps take longer and learn more. With `gradient`, each round sends the clipped gradient of one batch, and the only optimizer is the outer one, `adamw` (data-parallel training).',
+      '`adamw` is the inner optimizer, whose state stays on the worker. `muon` updates the matrices in the blocks of a `gpt` or `llama` with Muon, and the rest with AdamW at the same learning rate; its steps take longer and learn more. It trains adapters too, and whitens their inputs. With `gradient`, each round sends the clipped gradient of one batch, and the only optimizer is the outer one, `adamw` (data-parallel training).',
     ),
   batch: count.default(8).describe('Batch size: sequences per local step.'),
   split: z

@@ -40,7 +40,7 @@ for (const [size, batch] of sizes) {
       ms.push((user + system) / 1000)
     }
   const [adamw, muon] = contestants.map(({ ms }) => median(ms))
-  const predicted = stepCost(choice, { method: 'muon', batch })
+  const predicted = stepCost({ model: choice, inner: innerSchema.parse({ method: 'muon', batch }) })
   console.log(
     `${JSON.stringify(size)}, ${theta.length} parameters, ${batch} rows: AdamW ${adamw.toFixed(1)} ms, Muon ${muon.toFixed(1)} ms,`,
     `${(muon / adamw).toFixed(2)} times, predicted ${predicted.toFixed(2)}`,

@@ -76,7 +76,7 @@ describe('The forecast of a run', () => {
     const { run } = read('run.inner.method=muon')
     const round = async (method: string) =>
       (await forecast(read(`run.inner.method=${method}`, 'run.stop.versions=8'), byteTokenizer)).roundSeconds
-    const [cost, told] = [stepCost(run.model, run.inner), (await round('muon')) / (await round('adamw'))]
+    const [cost, told] = [stepCost(run), (await round('muon')) / (await round('adamw'))]
     assert.ok(cost > 1.1 && difference(told, cost) < 0.03, `${told} times as long for a cost of ${cost}`)
   })
 

@@ -63,8 +63,10 @@ describe('Muon', () => {
 describe('The cost of a step', () => {
   const cost = (model: object, inner: object, vocabulary?: number) =>
     stepCost(
-      modelSchema.parse({ kind: 'llama', preset: 'mini', ...model }),
-      innerSchema.parse(inner),
+      {
+        model: modelSchema.parse({ kind: 'llama', preset: 'mini', ...model }),
+        inner: innerSchema.parse(inner),
+      },
       vocabulary,
     )
 

@@ -150,7 +150,7 @@ async function writeJob(folder: string, file: SwarmFile): Promise<void> {
     model: describeModel(model, run.inner),
     inner: run.inner,
     secondsPerStep: file.peers.map((peer) => secondsPerStep(file, peer)),
-    muonCost: stepCost(run.model, run.inner),
+    muonCost: stepCost(run),
   }
   await writeFile(join(folder, 'job.json'), JSON.stringify(job))
   await writeFile(join(folder, 'theta.f32'), model.initial(run.seed))

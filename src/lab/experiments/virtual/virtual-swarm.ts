@@ -106,7 +106,7 @@ function devicesOf(
   file: SwarmFile,
   { model, heldOutBatches = Infinity }: VirtualSwarm['figures'],
 ): readonly Device[] {
-  const cost = stepCost(file.run.model, file.run.inner, model.vocabulary)
+  const cost = stepCost(file.run, model.vocabulary)
   const { adapter, validation } = file.run
   const { jitter: spread, gpu, overheads = gpu || adapter !== undefined } = file.devices
   // A forward pass is a third of a step, or half of one that computes no gradients for the base.
