@@ -15,7 +15,7 @@ import torch
 
 sys.path.insert(0, str(pathlib.Path(__file__).parents[3] / "training" / "external" / "python"))
 from skein.trainer.decoder import Decoder
-from skein.trainer.training import orthogonalized
+from skein.trainer.muon import orthogonalized
 
 
 def say(kind: str, **fields: object) -> None:
