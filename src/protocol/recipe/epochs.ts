@@ -39,13 +39,13 @@ export function planEpochs(
   }
 }
 
-/** With Muon, adapters learn facts in two epochs, if those have about this many steps. */
-const whitenedSteps = 50
+/** With Muon, adapters learn facts in this many epochs, unless those have fewer steps than this. */
+const whitenedRun = { epochs: 3, steps: 50 }
 
 /** Shortens a plan for adapters that are trained with Muon. */
 export const withWhitening = ({ steps, auto }: EpochPlan): EpochPlan => ({
   steps,
-  auto: Math.min(auto, Math.max(textEpochs, Math.round(whitenedSteps / steps))),
+  auto: Math.min(auto, Math.max(whitenedRun.epochs, Math.round(whitenedRun.steps / steps))),
 })
 
 /** A classifier's accuracy still rises when its loss no longer falls, so it gets more epochs. */

@@ -54,11 +54,11 @@ describe('A swarm file with a recipe', () => {
       )
     })
 
-    it('gets two epochs or about 50 steps, but never more than with AdamW', () => {
+    it('gets three epochs or about 50 steps, but never more than with AdamW', () => {
       const epochs = [2, 10, 18, 29, 100, 1000].map(
         (steps) => withWhitening(planEpochs(steps, 10, true)).auto,
       )
-      assert.deepEqual(epochs, [8, 5, 3, 2, 2, 1])
+      assert.deepEqual(epochs, [8, 5, 3, 3, 3, 1])
     })
 
     it('does not emulate the cost of orthogonalizing whole matrices', () =>
