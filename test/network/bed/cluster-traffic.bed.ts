@@ -51,9 +51,7 @@ describe('The bytes per round between two labs', () => {
     assert.ok((await measure(five, true)) <= 1.3 * ofTwo)
   })
 
-  // This can hang, because of a fault in skein. If the north alone fills the link with contributions, the south's replica
-  // never finishes its snapshot, and the machines there are evicted as silent again and again.
-  it.skip('are over twice as many without run.outer.aggregate', async () => {
+  it('are over twice as many without run.outer.aggregate', async () => {
     assert.ok((await measure(five, false)) > 2 * ofTwo)
   })
 })
