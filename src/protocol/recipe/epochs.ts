@@ -39,7 +39,7 @@ export function planEpochs(
   }
 }
 
-/** With Muon, adapters learn facts in this many epochs, unless those have fewer steps than this. */
+/** To learn facts with Muon, adapters need at least this many epochs, and at least this many optimizer steps. */
 const whitenedRun = { epochs: 3, steps: 50 }
 
 /** Shortens a plan for adapters that are trained with Muon. */

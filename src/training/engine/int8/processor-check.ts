@@ -64,7 +64,7 @@ const trial = { tokens: 64, size: 768, turns: 20, maxTurns: 200 }
  * How many times as fast a product is in int8, including the quantization of its input.
  *
  * @param threads those of the run, because cores may share the units that make float32 fast on one thread
- * @param expected a smaller speedup is measured for longer, since a busy machine seldom runs all threads at once
+ * @param expected while the speedup is below this, timing goes on, because a busy machine may have disturbed it
  */
 export async function measureSpeedup(threads: number, expected: number): Promise<number> {
   const { size, turns, maxTurns } = trial

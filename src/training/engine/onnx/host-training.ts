@@ -159,7 +159,7 @@ export class HostTraining implements TrainingSession {
       kernels.mix(pointers[THETA], pointers[GRADIENT], length, shrinkAt(offset), -learningRate)
   }
 
-  /** In place: each result depends on all that is read from its memory, so that is read before it is overwritten. */
+  /** Overwrites momenta and sketches in place. That is safe, as each output is computed after its input has been read. */
   async #orthogonalize(part: MuonPart): Promise<void> {
     const { run, graph } = await this.programs.directions(part)
     const views = (ofGradient: string, ofSketch: string): Tensors => {

@@ -77,7 +77,7 @@ export function decoderFootprints(
   // A trained tensor's gradient before it is added, or a frozen one while it is widened.
   const largest = Math.max(width * hidden, ...layout.tensors.map(({ size }) => size))
   const ofWeights = 2 * FLOAT * largest + (device.hasBf16 ? narrow * layout.size : 0)
-  // Newton-Schulz holds five copies of the same matrix of all blocks, and whitening ten of the same adapter.
+  // Muon stacks one matrix from every block. It holds five copies of that stack, or ten if it whitens adapters.
   const ofUpdate = muon === null ? 0 : FLOAT * layers * hidden * (base ? 10 * base.adapter.rank : 5 * width)
 
   return [false, true].map((recomputes) => ({
