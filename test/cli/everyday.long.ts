@@ -36,23 +36,23 @@ describe('Everyday commands', function () {
   it('refuse a second join, even while the first is starting', async () => {
     writeFileSync(join(mine.folder, 'evening.yaml'), JSON.stringify(swarm))
     founder = mine.start('up', 'evening.yaml', '--verbose', ...local)
-    await founder.shows('steps of alice')
+    await founder.shows(/steps? of alice/)
     ticket = /skein1\w+/.exec((await skein(mine, 'ticket', folder)).stdout)?.[0] ?? assert.fail('no ticket')
     friend = friends.start('join', ticket, '--name', 'bob', '--set', 'slowdown=20', ...local)
     await friend.shows('bob')
     const { code, stderr } = await skein(friends, 'join', ticket, ...local)
     assert.equal(code, 8)
     assert.match(stderr, new RegExp(`bob is already running as process ${friend.process.pid}`))
-    await founder.shows('steps of bob')
+    await founder.shows(/steps? of bob/)
   })
 
   it('pause the only voter while its friend trains on, and continue it', async () => {
     assert.match((await skein(mine, 'pause', folder)).stdout, /^paused alice; .* continue runs.evening\n$/)
     assert.equal((await listed(mine)).state, 'paused')
     assert.match((await skein(mine, 'status', folder)).stdout, /alice .*leader .*paused/)
-    await founder.shows(/alice is paused(.*?steps of bob){3}/s)
+    await founder.shows(/alice is paused(.*?steps? of bob){3}/s)
     assert.equal((await skein(mine, 'continue', folder)).stdout, 'continued alice\n')
-    await founder.shows(/alice continues.*steps of alice/s)
+    await founder.shows(/alice continues.*steps? of alice/s)
     assert.equal((await listed(mine)).state, 'running')
   })
 

@@ -35,12 +35,12 @@ describe('A run that is stopped for the night', function () {
   it('cannot be stopped everywhere by a plain worker', async () => {
     writeFileSync(join(place.folder, 'night.yaml'), JSON.stringify(swarm))
     peers.alice = place.start('up', 'night.yaml', '--out', 'alice', ...local)
-    await peers.alice.shows('steps of alice')
+    await peers.alice.shows(/steps? of alice/)
     const ticket = /skein1\w+/.exec((await skein('ticket', 'alice')).stdout)?.[0] ?? assert.fail('no ticket')
     for (const [name, role] of Object.entries({ bob: 'replica', carol: 'replica', dave: 'worker' }))
       peers[name] = place.start('join', ticket, '--name', name, '--out', name, '--role', role, ...local)
     await peers.alice.shows('both sets of voters have agreed')
-    await peers.alice.shows('steps of dave')
+    await peers.alice.shows(/steps? of dave/)
     // A peer writes its first status a second after it is ready.
     while ((await skein('status', 'dave')).code !== 0) await setTimeout(100)
     const { stderr } = await skein('stop', 'dave', '--everywhere')
@@ -66,7 +66,7 @@ describe('A run that is stopped for the night', function () {
 
   it('goes on without its founder, and tells the last machine to stop that it is needed', async () => {
     for (const name of ['bob', 'carol']) resume(name)
-    await Promise.any([peers.bob.shows('steps of carol'), peers.carol.shows('steps of bob')])
+    await Promise.any([peers.bob.shows(/steps? of carol/), peers.carol.shows(/steps? of bob/)])
     await skein('stop', 'bob')
     await skein('stop', 'carol')
     assert.match((await peers.carol.ended).stdout, /The run needs the vote of carol/)

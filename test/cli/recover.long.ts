@@ -71,12 +71,12 @@ describe('skein recover in a run of real peers', () => {
 
     const carol = resumed('carol')
     await carol.shows('it was the only voter')
-    await carol.shows('steps of carol')
+    await carol.shows(/steps? of carol/)
 
     renameSync(join(place.folder, 'alice'), peerFolder('alice'))
     const alice = resumed('alice')
     await alice.shows('carol leads this run after a forced recovery that removed this peer as a voter')
-    await carol.shows('steps of alice')
+    await carol.shows(/steps? of alice/)
     const { stdout } = await place.run('status', folder, '--json')
     const { voters, leader, epoch } = JSON.parse(stdout)
     assert.deepEqual([voters, leader, epoch], [['carol'], 'carol', 1])

@@ -102,12 +102,12 @@ describe('A fine-tune whose founder sleeps, whose next leader is killed, and tha
         for (const found of `${text}`.match(/http:[^#\s]+/) ?? []) resolve(found)
       }),
     )
-    await peers.olor.shows('steps of olor')
+    await peers.olor.shows(/steps? of olor/)
     await until(async () => {
       page = await historyAt(url)
       return page.plots.training[0]?.version === 1 && page.plots.training[0].ms >= 0
     })
-    await peers[second].shows(`steps of ${second}`)
+    await peers[second].shows(new RegExp(`steps? of ${second}`))
 
     peers.anser.process.kill('SIGKILL')
     await peers.anser.ended

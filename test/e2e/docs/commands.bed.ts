@@ -55,7 +55,7 @@ const rules: readonly (readonly [RegExp, Rule])[] = [
   // The tiny fine-tune would be over before the second lab has come.
   [/^skein up finetune .*--cluster/, { append: '--for 8h', until: /step \d+ of \d+/ }],
   // A report needs a finished round.
-  [/^skein up .*--web/, { append: `${nano} --set run.localSteps=10`, until: /version \d+.* steps of / }],
+  [/^skein up .*--web/, { append: `${nano} --set run.localSteps=10`, until: /version \d+.* steps? of / }],
   // These go on beside the commands after them, and would take all cores at full speed.
   [/^skein up solo --corpus .*--for/, { append: '--set peers.0.slowdown=10', until: /step \d+ of \d+/ }],
   [/^skein join .*--name attic/, { append: '--set slowdown=10', until: /step \d+ of \d+/ }],

@@ -172,7 +172,7 @@ describe('One command', function () {
     await up.shows('lost the SSH connection to ada@hpc1')
     await up.shows('lost the SSH connection to ada@hpc2')
     // The first round of each node may have been sent before.
-    await up.shows(/lost the SSH connection to ada@hpc2(.*?steps of [^\n]*hpc){3}/s)
+    await up.shows(/lost the SSH connection to ada@hpc2(.*?steps? of [^\n]*hpc){3}/s)
     unblock()
     for (const host of ['login', 'ada@hpc1', 'ada@hpc2']) await up.shows(`connection to ${host} is back`)
     assert.deepEqual(nodePeers(), before)
