@@ -23,6 +23,8 @@ export interface ReplicaProgress {
   readonly sentAt: number
   /** An entry that the replica has not acknowledged yet, and since when the leader has been waiting for that. */
   readonly awaited?: { readonly index: Index; readonly since: number }
+  /** Where `next` last moved back to after a rejection, and when. */
+  readonly rewound?: { readonly to: Index; readonly at: number }
   /** The send time of the latest heartbeat that the replica answered. The leader's lease is computed from it. */
   readonly answeredBeatAt: number
   /** When the replica's current streak of answered heartbeats began. It needs a long streak to become a voter. */

@@ -41,7 +41,7 @@ import {
 import { onBestStored, saveIfBest } from './following/saving-best.js'
 import { shutOut } from './following/shutting-out.js'
 import { stopWithRun } from './following/stopping-run.js'
-import { subscribeAsReplica, updateSubscriptions } from './following/subscriptions.js'
+import { updateSubscriptions } from './following/subscriptions.js'
 import { reportTuned } from './following/tuned.js'
 import {
   onMergeDeclined,
@@ -72,7 +72,6 @@ import { noteDurable } from './leading/replication.js'
 import { onRevokeRequested } from './leading/revoking.js'
 import { stopIfDue } from './leading/stop.js'
 import { onProbed } from './leading/watching.js'
-import { clustersOf } from './ledger/crowd.js'
 import { revocationsIn } from './ledger/tickets.js'
 import type { PeerSetup, PeerState } from './state.js'
 import { change, changeWorker, emit, report, type StepContext, sendToLeader } from './step-context.js'
@@ -343,7 +342,7 @@ function onStarted(
   if (!setup.isUpper) shutOut(ctx, setup.revokedBefore ?? [])
   emit(ctx, { type: 'subscribe', topic: { kind: 'assignments', cluster: setup.self.cluster } })
   if (replica !== null) {
-    subscribeAsReplica(ctx, clustersOf(setup, replica.ledger))
+    emit(ctx, { type: 'subscribe', topic: { kind: 'ledger' } })
     const { applied: version, digest, stateDigest } = replica
     report(ctx, { type: 'digest', version, digest, stateDigest })
     reportStopRule(ctx, replica.ledger)

@@ -5,6 +5,8 @@ import { Labs } from './labs.js'
 import { flockOn, onBed } from './on-bed.js'
 
 const ROUNDS = 10
+/** Cheap steps and large contributions, so that one lab nearly fills the link. */
+const busyLink = ['run.model.context=8', 'run.inner.batch=1', 'run.localSteps=30', 'run.adapter.rank=512']
 
 describe('The bytes per round between two labs', () => {
   const bed = onBed()
@@ -14,13 +16,7 @@ describe('The bytes per round between two labs', () => {
 
   async function measure(names: readonly string[], aggregate: boolean): Promise<number> {
     const labs = new Labs(bed(), flock())
-    const cheapSteps = ['run.model.context=8', 'run.inner.batch=1', 'run.localSteps=30']
-    await labs.found(
-      flock().text(),
-      ...cheapSteps,
-      `run.outer.aggregate=${aggregate}`,
-      'run.adapter.rank=512',
-    )
+    await labs.found(flock().text(), ...busyLink, `run.outer.aggregate=${aggregate}`)
     await labs.join(names)
     await Promise.all(names.map((name) => flock().next('contributed', ({ peer }) => peer === name)))
     const afterRounds = async (rounds: number) => {
@@ -53,5 +49,32 @@ describe('The bytes per round between two labs', () => {
 
   it('are over twice as many without run.outer.aggregate', async () => {
     assert.ok((await measure(five, false)) > 2 * ofTwo)
+  })
+})
+
+describe('A lab behind a link that the contributions of another nearly fill', () => {
+  const bed = onBed()
+  const flock = flockOn(bed)
+
+  it('gets a replica, and all its machines train without being evicted', async () => {
+    const labs = new Labs(bed(), flock())
+    await labs.found(flock().text(), ...busyLink, 'run.outer.aggregate=false')
+    await labs.join(['north-2'])
+    // This leaves the third replica to the south.
+    await labs.join(['north-3'], '--role', 'worker')
+    await flock().next('applied', ({ worker }) => worker === 'north-2')
+    const south = ['south-1', 'south-2', 'south-3']
+    await labs.join(south)
+    const roundsOf = (name: string) =>
+      flock()
+        .of('applied')
+        .filter(({ worker }) => worker === name).length
+    await flock().next('applied', () => south.every((name) => roundsOf(name) >= 3))
+    assert.ok(
+      flock()
+        .of('joined')
+        .some(({ name, replica }) => replica && south.includes(name)),
+    )
+    assert.deepEqual(flock().of('left'), [])
   })
 })

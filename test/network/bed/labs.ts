@@ -63,10 +63,10 @@ export class Labs {
     return this.#start(founder, ['up', 'finetune', '--listen', '0.0.0.0', ...args])
   }
 
-  async join(names: readonly string[]): Promise<Command[]> {
+  async join(names: readonly string[], ...args: string[]): Promise<Command[]> {
     const ticket = await this.flock.ticketOf(founder)
     return names.map((name) =>
-      this.#start(name, ['join', ticket, '--name', name, '--set', `slowdown=${SLOWDOWN}`]),
+      this.#start(name, ['join', ticket, '--name', name, '--set', `slowdown=${SLOWDOWN}`, ...args]),
     )
   }
 

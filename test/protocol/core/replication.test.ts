@@ -125,6 +125,31 @@ describe('A replica', () => {
     assert.deepEqual(indices(driven.sent(third, 'append')[0]), [start + 5, start + 6])
   })
 
+  it('that rejects several messages in transit is sent its backlog once per heartbeat', () => {
+    const log = Array.from({ length: 5 }, (_, i) => validate(start + 1 + i, 1))
+    const driven = elect(voter(founder, three, { log }), other).clear()
+    const resentAfter = () => driven.sent(third, 'append').map(({ prev }) => prev.index - start)
+    for (const end of [2, 2, 2, 3]) acknowledged(driven, third, start + end, false)
+    assert.deepEqual(resentAfter(), [2])
+    acknowledged(driven, third, start + 1, false)
+    assert.deepEqual(resentAfter(), [2, 1], 'a conflict moves further back at once')
+    driven.at += 500
+    driven.timer('heartbeat').from(third, pulse(driven, third)).clear()
+    acknowledged(driven, third, start + 1, false)
+    assert.deepEqual(resentAfter(), [1])
+  })
+
+  it('that waits for a snapshot is not sent the log again with every heartbeat, unless it votes', () => {
+    const learner = peerId('id-learner')
+    const driven = elected(three, { learners: [learner] })
+    const { index } = driven.lead.proposed
+    addEntry(driven).at += 500
+    driven.timer('heartbeat').clear()
+    for (const peer of [learner, third]) driven.from(peer, pulse(driven, peer, { index, held: null }))
+    assert.deepEqual(driven.sent(learner, 'append'), [])
+    assert.deepEqual(driven.sent(third, 'append').map(indices), [[index + 1]])
+  })
+
   it('is sent new entries while earlier answers are still in transit', () => {
     const driven = elect(voter(founder, three), other)
     acknowledge(driven, other).clear()

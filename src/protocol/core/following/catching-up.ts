@@ -70,13 +70,21 @@ export function isNeededToCatchUp(ctx: StepContext, oldest: readonly Entry[]): b
 /** A healthy replica is at most this many versions behind, or two for every member if that is more. */
 const maxHealthyLag = 16
 
+const isHealthyLag = (versions: number, { ledger }: Replica): boolean =>
+  versions <= maxHealthyLag || versions <= 2 * presentMembers(ledger).length
+
+/** Whether more contributions wait to enter this replica's log than a healthy replica lags. */
+export const hasBacklog = (replica: Replica): boolean =>
+  replica.waiting !== null &&
+  !isHealthyLag(replica.waiting.entries.filter(({ kind }) => kind === 'apply').length, replica)
+
 /**
  * Whether a round should download its base version instead of waiting until this replica has computed it. A replica
  * that computes more slowly than the leader would otherwise miss the deadline of every round.
  */
 export function isFarBehind(ctx: StepContext, replica: Replica, base: Version): boolean {
   const lag = base - replica.applied
-  if (lag <= maxHealthyLag || lag <= 2 * presentMembers(replica.ledger).length) return false
+  if (isHealthyLag(lag, replica)) return false
   const thetaBytes = ctx.state.setup.parameters * Float32Array.BYTES_PER_ELEMENT
   // Over a slow link, even many well-compressed contributions arrive sooner than the model.
   return (

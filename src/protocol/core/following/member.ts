@@ -34,7 +34,6 @@ import { commitUpTo, onAppend } from './following.js'
 import { assignmentsOf, pulse } from './pulse.js'
 import { fetchSnapshot, installSnapshot, logEnd, startNextOuterStep } from './replica.js'
 import { shutOut } from './shutting-out.js'
-import { subscribeAsReplica } from './subscriptions.js'
 import { getBaseVersion, rejoinIfEvicted, workerOnEntry } from './worker.js'
 
 /** The maximum number of replicas that a peer remembers from redirects. */
@@ -257,7 +256,8 @@ export function onWelcome(ctx: StepContext, welcome: Welcome): void {
     return getBaseVersion(ctx)
   }
   // A worker may become a replica long after it joined.
-  if (!joined || (ctx.state.replica === null && !installing)) subscribeAsReplica(ctx, setup.clusters)
+  if (!joined || (ctx.state.replica === null && !installing))
+    emit(ctx, { type: 'subscribe', topic: { kind: 'ledger' } })
   if (installing) return
   if (snapshot !== null && !needsNoSnapshot(ctx, snapshot.version, welcome.logBase))
     return fetchSnapshot(ctx, snapshot.version, snapshot.stateDigest)

@@ -36,7 +36,6 @@ import { admittedPeer, dialIfReplica, dialKnownReplicas } from './dialing.js'
 import { donorsOf } from './donors.js'
 import { dropPayloads } from './payloads.js'
 import { saveIfBest } from './saving-best.js'
-import { followClusters } from './subscriptions.js'
 import { reportTuned } from './tuned.js'
 import { dropRound } from './worker.js'
 
@@ -94,7 +93,6 @@ export function commitToReplica(ctx: StepContext, entry: Entry): void {
   changeReplica(ctx, { ledger })
   for (const verdict of verdictsOf(entry)) settleArrival(ctx, verdict)
   if (entry.kind === 'admit') dialIfReplica(ctx, admittedPeer(entry))
-  if (entry.kind === 'admit') followClusters(ctx, replica.ledger)
   if (entry.kind === 'limit') reportStopRule(ctx, ledger)
   if (entry.kind === 'validate') saveIfBest(ctx, entry.version)
   if (entry.kind === 'tune') reportTuned(ctx)
@@ -242,7 +240,6 @@ export function installSnapshot(
       commitToReplica(ctx, entry)
   }
   if (ctx.state.replica !== null) dialKnownReplicas(ctx, ctx.state.replica)
-  followClusters(ctx)
   forgetSettled(ctx)
   reportStopRule(ctx, ledger)
   reportTuned(ctx)

@@ -63,7 +63,7 @@ const overheadsKept = 16
 export function onContribution(ctx: StepContext, { from, manifest, problem, sketch }: Arrival): void {
   const { replica, lead, setup } = ctx.state
   const { assignment, payload } = manifest
-  // A former replica still receives contributions published by gossip.
+  // A former replica still receives the contributions that were on their way.
   if (replica === null) return emit(ctx, { type: 'drop-payloads', payloads: [payload] })
   // Entries that name this payload may have arrived first and be waiting for it.
   if (problem === null) onPayloadHeld(ctx, payload)

@@ -8,7 +8,7 @@
 import type { Index, PeerId, Term } from '../../../base/ids.js'
 import { heartbeatMs, unresponsiveMs } from '../deadlines.js'
 import type { LeaderState, ReplicaProgress } from '../leader-state.js'
-import { allVoters, quorumValue } from '../ledger/configuration.js'
+import { allVoters, isVoter, quorumValue } from '../ledger/configuration.js'
 import { payloadsOf } from '../ledger/entries.js'
 import { presentReplicas } from '../ledger/ledger.js'
 import { entriesFrom, lastPoint, termAt } from '../ledger/log.js'
@@ -117,7 +117,7 @@ export function onAppended(ctx: StepContext, from: PeerId, { ok, index }: Append
   if (!followers(ctx).includes(from)) return false
   const { match, next, awaited } = progressOf(ctx, from)
   if (!ok) {
-    changeProgress(ctx, from, { next: Math.max(match, Math.min(index, lastIndex(ctx))) + 1 })
+    rewind(ctx, from, Math.max(match, Math.min(index, lastIndex(ctx))) + 1)
     return false
   }
   changeProgress(ctx, from, { catchingUp: null })
@@ -128,11 +128,25 @@ export function onAppended(ctx: StepContext, from: PeerId, { ok, index }: Append
   return true
 }
 
+/**
+ * Moves `next` back after a rejection, unless those entries are already on their way again. A replica rejects every
+ * message in transit after a gap, and resending the backlog for each would fill a slow link and hold up the heartbeats.
+ */
+function rewind(ctx: StepContext, peer: PeerId, to: Index): void {
+  const { next, rewound, answeredBeatAt } = progressOf(ctx, peer)
+  const isResent = rewound !== undefined && answeredBeatAt <= rewound.at && rewound.to <= to && to < next
+  if (!isResent) changeProgress(ctx, peer, { next: to, rewound: { to, at: ctx.at } })
+}
+
 /** Resends what a replica's pulse shows to be lost. Anything sent before a heartbeat arrives before it. */
-export function resendLost(ctx: StepContext, from: PeerId, { beat, index }: Pulse): void {
+export function resendLost(ctx: StepContext, from: PeerId, { beat, index, held }: Pulse): void {
+  const { replica } = ctx.state
   const { next, sentAt, match } = progressOf(ctx, from)
-  if (sentAt >= beat) return
-  if (index + 1 < next) return changeProgress(ctx, from, { next: Math.max(match, index) + 1 })
+  if (replica === null || sentAt >= beat) return
+  const last = Math.max(match, index)
+  // A new replica discards entries until it has its snapshot, and then says where its log ends.
+  if (held === null && last >= replica.base.index && !isVoter(replica.configuration, from)) return
+  if (index + 1 < next) return changeProgress(ctx, from, { next: last + 1 })
   // The replica has all entries, but its acknowledgement may have been lost. An empty `append` asks for another.
   if (match + 1 < next) sendMissing(ctx, from, true)
 }
