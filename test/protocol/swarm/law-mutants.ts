@@ -60,7 +60,7 @@ export const placementMutants: readonly LawMutant<typeof placementLaws>[] = [
     rule: 'only a receiver subscribes to other clusters',
     law: 'one copy of a contribution serves all replicas of a cluster',
     file: 'following/subscriptions.js',
-    code: 'isReceiver ?',
+    code: 'receivesAll ?',
     instead: 'true ?',
   },
   {
