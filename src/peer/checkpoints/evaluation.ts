@@ -6,7 +6,7 @@ import { idOf, type Tokens } from '../../base/tokens.js'
 import { type Vector, whileKept } from '../../base/vectors.js'
 import { endsOf } from '../../data/special-tokens.js'
 import type { Answered, Report } from '../../protocol/core/reports.js'
-import { accuracyAsCounts, countCorrect } from '../../protocol/inner/exact-match.js'
+import { accuracyAsCounts, countCorrect, type ExactMatch } from '../../protocol/inner/exact-match.js'
 import type { Trainer, TrainerSetup } from '../../protocol/ports/trainer.js'
 import type { RecordOf } from '../../protocol/records.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
@@ -31,6 +31,9 @@ const sampleShare = 0.04
  */
 const SHORT_ANSWER = 32
 
+/** A run's best version is usually among this many of its latest validations. */
+const KEPT_VALIDATIONS = 16
+
 /** How much of the validation set to search for a question. */
 const SEARCHED_TOKENS = 4_096
 
@@ -51,6 +54,8 @@ export class Evaluation {
   #latestSample: { readonly version: Version; readonly written: Promise<void> } | null = null
   #questions: readonly Question[] | null = null
   #hasInitialAnswers = false
+  /** The results of the latest validations, which a sample of the same version need not repeat. */
+  #exactMatches = new Map<Version, ExactMatch>()
   #lowestLoss = Number.POSITIVE_INFINITY
   /** When the next sample may be written, in terms of `now`. */
   #nextSampleMs = 0
@@ -121,7 +126,7 @@ export class Evaluation {
       for (const question of this.#sampleQuestions)
         answers.push(await answerTo(question, theta, engine, tokenizer))
       this.#hasInitialAnswers ||= version === 0
-      return this.report({ type: 'answers', version, answers, ...(await this.#exactMatch(theta)) })
+      return this.report({ type: 'answers', version, answers, ...(await this.#exactMatch(version, theta)) })
     }
     const prompt = promptIn(tokensToShow(tokens))
     const endings = endsOf(tokenizer).map((id) => [id])
@@ -137,9 +142,10 @@ export class Evaluation {
     })
   }
 
-  async #exactMatch(theta: Vector): Promise<Pick<RecordOf<'answers'>, 'exact'>> {
+  async #exactMatch(version: Version, theta: Vector): Promise<Pick<RecordOf<'answers'>, 'exact'>> {
     if (!this.#hasShortAnswers) return {}
-    const { exact } = await this.evaluate(theta, this.run.validation.batches)
+    const exact =
+      this.#exactMatches.get(version) ?? (await this.evaluate(theta, this.run.validation.batches)).exact
     return exact === undefined ? {} : { exact }
   }
 
@@ -185,10 +191,12 @@ export class Evaluation {
    * @param theta loads the parameters if a sample is due, or returns undefined if they are no longer held
    */
   async showProgress(
-    { version, loss }: { readonly version: Version; readonly loss: number },
+    { version, loss, exact }: Pick<RecordOf<'validated'>, 'version' | 'loss' | 'exact'>,
     theta: () => Promise<Vector | undefined>,
     { seed, isWarm }: { readonly seed: number; readonly isWarm: boolean },
   ): Promise<void> {
+    if (exact)
+      this.#exactMatches = new Map([...this.#exactMatches.set(version, exact)].slice(-KEPT_VALIDATIONS))
     if (version === 0 ? !isWarm || this.#sampleQuestions.length === 0 : loss >= this.#lowestLoss) return
     if (version > 0) this.#lowestLoss = loss
     const beganMs = this.now()

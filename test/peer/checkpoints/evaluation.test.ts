@@ -101,6 +101,24 @@ describe('Samples during training', () => {
     assert.deepEqual(written, [0, 2])
   })
 
+  it('take the exact match from the validation of their version, and compute it only if there was none', async () => {
+    const reported: unknown[] = []
+    const evaluate = async () => ({ loss: 1, tokens: 9, answers: { count: 3, wrong: [] } })
+    const shown = new Evaluation(
+      runSchema.parse({}),
+      { device: null } as TrainerSetup,
+      'onnx-cpu',
+      { ...dataset, tokens: { packing: { heldOut: 3, answerTokens: 3 } } } as Dataset,
+      () => [{ question: 'Who?', expected: 'Geese.', prompt: [1], length: 9, endings: [] }],
+      (one) => one.type === 'answers' && reported.push(one.exact?.right),
+      async () => ({ ...engine, evaluate }),
+    )
+    await shown.showProgress({ version: 1, loss: 1, exact: { right: 1, of: 3 } }, theta, fromScratch)
+    await shown.showProgress({ version: 2, loss: 2, exact: { right: 2, of: 3 } }, theta, fromScratch)
+    for (const version of [2, 3]) await shown.writeSample(version, await theta(), 1)
+    assert.deepEqual(reported, [1, 2, 3])
+  })
+
   it('are shorter from a large model, which takes seconds for a token', async () => {
     const lengths: number[] = []
     for (const frozen of [undefined, 135e6, 400e6, 4e9]) {
