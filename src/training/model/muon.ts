@@ -14,7 +14,7 @@ import type { Model } from './model.js'
 import { orthogonalized } from './newton-schulz.js'
 import type { Decoder } from './pretrained/decoder.js'
 import { tf } from './tensorflow.js'
-import { whitened } from './whitening.js'
+import { WHITENED_RATE, whitened } from './whitening.js'
 
 /** The options of the inner optimizer, which is AdamW unless `method` is `muon`. */
 export type InnerOptions = AdamwOptions & Partial<Pick<InnerConfig, 'method' | 'split'>>
@@ -75,7 +75,10 @@ export function directions(
     return columns.length === 1 ? [whole] : tf.split<tf.Tensor2D>(whole, [...columns], 1)
   })
   const results = orthogonalized(matrices)
-  const named = tensors.map(({ name, columns }) => [name, tf.concat(results.splice(0, columns.length), 1)])
+  const named = tensors.map(({ name, columns }) => {
+    const direction = tf.concat(results.splice(0, columns.length), 1)
+    return [name, name in white ? tf.mul(direction, WHITENED_RATE) : direction]
+  })
   return { directions: Object.fromEntries(named), sketches: next }
 }
 

@@ -16,6 +16,12 @@ const DAMPING = 0.005
 /** This much of each momentum enters the sketch in any case, since an empty sketch would otherwise stay empty. */
 const LEAK = 0.1
 
+/**
+ * The factor on A's learning rate. A whitened step changes the outputs little, and A has to outgrow its random initial
+ * value, which is not whitened.
+ */
+export const WHITENED_RATE = 5
+
 /** Returns the whitened momenta, in an arbitrary scale, and the next sketches. */
 export const whitened = (
   momenta: readonly tf.Tensor2D[],

@@ -82,7 +82,7 @@ export async function assertWhitens(
         const m = plus(of(fresh), of(before.inner.m), settings.beta1)
         const ahead = plus(of(fresh), m, settings.beta1)
         const whitened = tensor.name.includes('lora_A') ? whitening(ahead, of(before.inner.v)) : null
-        const size = 0.2 * Math.sqrt(Math.max(...tensor.shape))
+        const size = (whitened ? 1 : 0.2) * Math.sqrt(Math.max(...tensor.shape))
         const direction = plus(
           scaled(of(before.theta), settings.weightDecay),
           newtonSchulz(whitened?.white ?? ahead),

@@ -6,7 +6,7 @@ import torch
 from torch import Tensor
 
 # src/training/model/whitening.ts explains these.
-DECAY, VARIANCE_FLOOR, DAMPING, LEAK = 0.95, 0.1, 0.005, 0.1
+DECAY, VARIANCE_FLOOR, DAMPING, LEAK, WHITENED_RATE = 0.95, 0.1, 0.005, 0.1, 5
 
 
 def normalized(x: Tensor) -> Tensor:

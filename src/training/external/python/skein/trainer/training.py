@@ -9,7 +9,7 @@ from torch import Tensor
 from skein.link import Message
 from skein.trainer.device import summed, together
 from skein.trainer.model import Model
-from skein.trainer.muon import orthogonalized, whitened
+from skein.trainer.muon import WHITENED_RATE, orthogonalized, whitened
 
 
 class Training:
@@ -77,4 +77,5 @@ class Training:
             if is_whitened:
                 stack, next_sketches = whitened(stack, torch.stack(sketches))
                 torch._foreach_copy_(sketches, next_sketches.unbind())
+                rate *= WHITENED_RATE
             torch._foreach_sub_(weights, orthogonalized(stack).unbind(), alpha=rate)
