@@ -14,6 +14,7 @@ import { sizesOf } from '../../protocol/inner/muon-work.js'
 import { sharedSlots } from '../../protocol/inner/packed-row.js'
 import { MAX_REPLAYED, type ReplayScript, type ReplaySetup } from '../../protocol/inner/replay.js'
 import type { TrainerSetup } from '../../protocol/ports/trainer.js'
+import { whitensAdapters } from '../../protocol/recipe/choices.js'
 import { planEpochs } from '../../protocol/recipe/epochs.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { LANES } from '../../training/engine/generation/lanes.js'
@@ -65,6 +66,7 @@ export function replaySetup(
     script: { ...wording, count, seed },
     row: { slots: slots + added, targets, replay },
     ...(packing?.fill && { slots: added }),
+    ...(whitensAdapters(run) && { inEveryPart: true }),
   }
 }
 

@@ -51,6 +51,11 @@ export interface ReplaySetup {
   readonly row: Required<RowSize>
   /** The maximum number of slots that replay takes in a row. By default it takes all free slots. */
   readonly slots?: number
+  /**
+   * Whether every part of a split batch gets replay. Muon needs that: its steps all have the same size, so a higher
+   * weight in some cannot make up for those without any.
+   */
+  readonly inEveryPart?: boolean
 }
 
 type Rows = readonly (readonly TokenArray[])[]
@@ -64,7 +69,7 @@ type Rows = readonly (readonly TokenArray[])[]
 export function withReplay(
   data: DataLoader,
   context: number,
-  { row: size, weight, slots = size.slots }: Omit<ReplaySetup, 'script'>,
+  { row: size, weight, slots = size.slots, inEveryPart }: Omit<ReplaySetup, 'script'>,
   pool: () => readonly ReplaySample[],
 ): DataLoader {
   const windows = (batch: Int32Array): Rows => rowsOfBatch(batch, context + 1).map((row) => [row])
@@ -95,18 +100,21 @@ export function withReplay(
         weight,
       )
     },
-    // The replay samples of a row are not split: the part in which the row begins gets all of them. Their loss is
-    // scaled by 1 / batch share, so that on average they have the same weight as in an unsplit batch.
+    // The replay samples of a row are not split: by default, the part in which the row begins gets all of them. Their loss
+    // is scaled by 1 / batch share, so that on average they have the same weight as in an unsplit batch.
     part:
       part &&
       ((...step) => {
         const [count, shard, , read, seed] = step
         const { rows, startedRows } = part(...step)
-        const factor = startedRows.length / (count * sum(read.map(({ steps }) => steps)))
+        const share = sum(read.map(({ steps }) => steps))
+        const [numbers, factor] = inEveryPart
+          ? [rows.slice(0, count).map((_, i) => count * Math.round(read[0].position / share) + i), 1]
+          : [startedRows, startedRows.length / (count * share)]
         return {
           rows,
           startedRows,
-          batch: packWithReplay(rows, startedRows, hash32(seed, stream.replay, shard), weight * factor),
+          batch: packWithReplay(rows, numbers, hash32(seed, stream.replay, shard), weight * factor),
         }
       }),
     heldOut: (...which) => {

@@ -260,4 +260,19 @@ describe('Rows whose padding is skipped', () => {
     )
     assert.deepEqual(weights, [listsOf(replaying.batch(1, 0, 1, 0, 1), row).weights[0], 0, 0, 0])
   })
+
+  it('can give every part a replay sample of its own, with the usual weight relative to its data', () => {
+    const { size, reading } = readingWith(short)
+    const row = { ...size, slots: size.slots + 2, replay: { targets: 1, width: 1 } }
+    const questions = [901, 902, 903, 904]
+    const pool = questions.map((id) => ({
+      tokens: Int32Array.of(...masked([1, 2, id]), 4),
+      means: Float32Array.of(0),
+    }))
+    const replaying = withReplay(reading, 16, { row, weight: 0.5, inEveryPart: true }, () => pool)
+    const parts = [0, 1, 2, 3].map((i) => replaying.part!(1, 0, 1, [{ position: i / 4, steps: 1 / 4 }], 1))
+    const [ofWholeRow] = listsOf(replaying.batch(1, 0, 1, 0, 1), row).weights
+    for (const { batch } of parts) assert.equal(listsOf(batch, row).weights[0], ofWholeRow / 4)
+    assert.deepEqual(parts.map(({ batch }) => questions.find((id) => batch.includes(id))).sort(), questions)
+  })
 })
