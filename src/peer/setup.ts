@@ -13,8 +13,8 @@ import { createDataLoader } from '../protocol/inner/reading.js'
 import { exchangeBytes, stateBytes } from '../protocol/outer/memory.js'
 import type { Mesh } from '../protocol/ports/mesh.js'
 import type { MemoryOverhead, TrainerSetup } from '../protocol/ports/trainer.js'
-import { trainsClassifier, usesLastVersion, whitensAdapters } from '../protocol/recipe/choices.js'
-import { type EpochPlan, planEpochs, planLabelEpochs, withWhitening } from '../protocol/recipe/epochs.js'
+import { usesLastVersion } from '../protocol/recipe/choices.js'
+import { type EpochPlan, epochPlanOf } from '../protocol/recipe/epochs.js'
 import { type Splitting, splittingOf } from '../protocol/recipe/global-batch.js'
 import { allows } from '../protocol/swarmfile/combinations.js'
 import { isLoop } from '../protocol/swarmfile/external.js'
@@ -71,12 +71,7 @@ export function runFigures(
   const sizes = createDataLoader(openSplit(tokens), model.rowLength).shardSizes(run.data.shards)
   const inRow = tokens.packing === undefined ? model.predictions : tokens.train.length / tokens.packing.rows
   const steps = sum(sizes) / run.inner.batch
-  const withAdamw = planEpochs(steps, tokens.packing?.answerTokens, run.adapter !== undefined)
-  const epochPlan = trainsClassifier(run, tokens.packing)
-    ? planLabelEpochs(steps)
-    : whitensAdapters(run)
-      ? withWhitening(withAdamw)
-      : withAdamw
+  const epochPlan = epochPlanOf(run, steps, tokens.packing)
   const scheduleSteps = shardScheduleSteps(scheduledSteps(run, inRow, epochPlan), sizes)
   return {
     model,

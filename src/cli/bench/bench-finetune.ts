@@ -28,7 +28,7 @@ export function addBenchFinetune(
     .command('finetune')
     .summary('compares a fine-tune with the same one in TRL')
     .description(
-      'Runs `skein up finetune` on the CPU, and then TRL with PEFT, with the same epochs, learning rate and rank. Measures time and memory of each from start to end. TRL learns only the last answer of a conversation.',
+      'Runs `skein up finetune` on the CPU, and then TRL with PEFT, with the same rank, and the epochs and learning rate that skein chooses for AdamW. Measures time and memory of each from start to end. TRL learns only the last answer of a conversation.',
     )
     .requiredOption(
       '--corpus <file>',

@@ -51,15 +51,10 @@ export function withRecipe(run: RunConfig, written: unknown): RunConfig {
     key.split('.').reduce((at, part) => group(at)[part], written) !== undefined
   const stop = isFineTune(run) && !isWritten('stop') ? ({ epochs: 'auto' } as const) : run.stop
   const listed = { ...run, stop, given: run.given ?? recipeKeys.filter(isWritten) }
-  if (whitensAdapters(run) && recipeChooses(listed, 'inner.beta1'))
-    return { ...listed, inner: { ...run.inner, beta1: adapterMomentum } }
   return recipeChooses(listed, 'inner.method') && prefersMuon(run)
     ? { ...listed, inner: { ...run.inner, method: 'muon' } }
     : listed
 }
-
-/** Muon's momentum for adapters. Their runs have so few steps that the default would delay gradients too much. */
-const adapterMomentum = 0.6
 
 /**
  * Muon is chosen if its step costs at most this many AdamW steps. In all trials, AdamW needed over twice as many steps.
@@ -68,7 +63,7 @@ const maxMuonStepCost = 2
 /**
  * A pretrained model of at least this width was probably trained elsewhere with AdamW. Muon is untested on such models.
  */
-const minPretrainedWidth = 256
+export const minPretrainedWidth = 256
 /**
  * The vocabulary size to assume before the tokenizer is loaded. A small one is conservative, because a larger output
  * layer reduces Muon's relative cost.

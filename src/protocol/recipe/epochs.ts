@@ -1,5 +1,9 @@
 // Chooses the number of epochs for `epochs: auto`, and converts epochs to steps.
+
+import type { Packing } from '../swarmfile/genesis.js'
+import type { RunConfig } from '../swarmfile/run-schema.js'
 import type { StopConfig } from '../swarmfile/stop-schema.js'
+import { trainsClassifier, whitensAdapters } from './choices.js'
 
 /** The length of an epoch, and the number of epochs that suits the dataset. */
 export interface EpochPlan {
@@ -39,15 +43,6 @@ export function planEpochs(
   }
 }
 
-/** To learn facts with Muon, adapters need at least this many epochs, and at least this many optimizer steps. */
-const whitenedRun = { epochs: 3, steps: 50 }
-
-/** Shortens a plan for adapters that are trained with Muon. */
-export const withWhitening = ({ steps, auto }: EpochPlan): EpochPlan => ({
-  steps,
-  auto: Math.min(auto, Math.max(whitenedRun.epochs, Math.round(whitenedRun.steps / steps))),
-})
-
 /** A classifier's accuracy still rises when its loss no longer falls, so it gets more epochs. */
 const classifierLimits = { most: 6, singleEpochSteps: 10_000 }
 
@@ -58,6 +53,22 @@ export const planLabelEpochs = (steps: number): EpochPlan => ({
     Math.round(Math.min(classifierLimits.most, Math.sqrt(classifierLimits.singleEpochSteps / steps))),
   ),
 })
+
+/**
+ * With Muon, adapters need this many epochs, and at least this many optimizer steps. Two epochs are often enough, but
+ * the loss on facts first stays at chance for a time that depends on the seed.
+ */
+const whitenedRun = { epochs: 3, steps: 40 }
+
+/** Chooses the epochs of a run for its kind of data and its optimizer. @param steps those of one epoch */
+export function epochPlanOf(run: RunConfig, steps: number, packing: Packing | undefined): EpochPlan {
+  const plan = trainsClassifier(run, packing)
+    ? planLabelEpochs(steps)
+    : planEpochs(steps, packing?.answerTokens, run.adapter !== undefined)
+  if (!whitensAdapters(run)) return plan
+  const needed = Math.max(whitenedRun.epochs, Math.round(whitenedRun.steps / steps))
+  return { steps, auto: Math.min(plan.auto, needed) }
+}
 
 /** Adapters pick up the style of answers at once, but need about this many sequential steps to learn their facts. */
 const adapterSequentialSteps = 150

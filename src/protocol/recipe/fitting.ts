@@ -7,6 +7,7 @@ import { type FittedValues, withValues } from '../swarmfile/fitted.js'
 import type { Packing } from '../swarmfile/genesis.js'
 import { innerSchema, replayWeight } from '../swarmfile/inner-schema.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
+import { chooseAdapterOptimizer } from './adapter-optimizer.js'
 import { isFineTune, recipeChooses, trainsClassifier } from './choices.js'
 import { type EpochPlan, epochCount, stepsOfEpochs } from './epochs.js'
 import { adapterWeightDecay, type ModelFacts, promptDropoutFor } from './tuning.js'
@@ -33,7 +34,7 @@ interface DatasetFacts {
 }
 
 /**
- * Fits the shards, the batch size, the context length, replay, overlap and batch splitting to the dataset.
+ * Fits the optimizer, the shards, the batch size, the context length, replay, overlap and batch splitting to the dataset.
  *
  * @throws UserError if the settings contradict each other
  */
@@ -51,6 +52,7 @@ export function fitToDataset(
     'inner.minLearningRate': fitMinLearningRate(written),
     ...(usesOneShard && { 'data.shards': 1 }),
     'inner.batch': batch,
+    ...chooseAdapterOptimizer(written, packing, batch, isTimed),
     ...chooseSplitAndOverlap(written, packing),
     ...(choosesReplay(written) && { 'inner.replay': packing?.labels ? 0 : replayWeight }),
     ...(packing !== undefined && packing.context !== context && { 'model.context': packing.context }),

@@ -149,6 +149,20 @@ function nextEpochFactor(
  */
 const splitPower = 0.4
 
+/** From an outer learning rate of 2 on, the model would diverge in the directions on which all workers agree. */
+const maxOuterRate = 1.6
+
+/**
+ * Chooses the outer step of a split batch, and the factor on the inner learning rate. With Muon for adapters, the mean of
+ * n workers' updates is about sqrt(n) times too short. The outer learning rate makes up for that as far as it can,
+ * because larger local steps or outer momentum would overshoot.
+ */
+function splitStepFor(run: RunConfig, machines: number) {
+  if (!whitensAdapters(run)) return { outer: chooseOuterStep(machines), innerFactor: machines ** splitPower }
+  const rate = toTwoDigits(Math.min(machines, maxOuterRate))
+  return { outer: { rate, momentum: 0 }, innerFactor: Math.sqrt(machines) / rate }
+}
+
 /** Scales the settings so that workers that split a batch move about as far on the same data as a single worker. */
 function tuneForSplitBatch(facts: RunFacts, length: number, epochFactor: number) {
   const { run, workers } = facts
@@ -156,8 +170,8 @@ function tuneForSplitBatch(facts: RunFacts, length: number, epochFactor: number)
   const globalBatch = sum(batches)
   const alone = innerRate(facts, length * globalBatch)
   const machines = globalBatch / Math.max(...batches)
-  const factor = recipeChooses(run, 'inner.learningRate') ? machines ** splitPower : 1
-  const outer = chooseOuterStep(machines)
+  const { outer, innerFactor } = splitStepFor(run, machines)
+  const factor = recipeChooses(run, 'inner.learningRate') ? innerFactor : 1
   const stride = (factor * outer.rate) / (1 - outer.momentum)
   const { weightDecay } = run.inner
   return {
@@ -282,8 +296,12 @@ const maxCustomModelRate = 3e-3
 const fineTune = { rates: { answers: 1e-3, text: 3.5e-4 }, parameters: -1 / 3, length: 150, machines: 4 }
 /** The learning rates of adapters at a reference width, and the exponent by which they scale with the width. */
 const adapters = { rates: { answers: 1e-3, text: 3.5e-4 }, width: 576, power: -0.5 }
-/** Muon's whitened steps change the outputs less than AdamW's, so its rate for adapters is this many times as high. */
-const whitenedRateFactor = 7
+/**
+ * Muon's whitened steps change the outputs less than AdamW's, so its rate for adapters is higher by this factor, in runs
+ * of up to this length. The steps do not shrink with the gradient, and their noise adds up like a random walk. So
+ * longer runs get a rate that falls with the square root of their length.
+ */
+const whitenedRate = { factor: 5, length: 60 }
 
 /**
  * The adapter rates were fitted on SmolLM2, whose weights are unusually large: all its sizes have at least this gain.
@@ -292,10 +310,11 @@ const gains = { fitted: 4, least: 0.25 }
 
 /**
  * Scales the adapter learning rate so that updates are in proportion to the frozen weights. A LoRA update is the
- * product of two trained matrices, so the rate follows the square root of the gain.
+ * product of two trained matrices, so the rate follows the square root of the gain. With Muon, a model with small weights
+ * forgets too much at that rate, so there it follows the gain itself.
  */
-const weightGainFactor = ({ weightGain = gains.fitted }: ModelFacts): number =>
-  Math.sqrt(clamp(weightGain, gains.least, gains.fitted) / gains.fitted)
+const weightGainFactor = ({ run, weightGain = gains.fitted }: ModelFacts): number =>
+  (clamp(weightGain, gains.least, gains.fitted) / gains.fitted) ** (whitensAdapters(run) ? 1 : 0.5)
 
 /**
  * Chooses the peak inner learning rate, which applies between warm-up and decay.
@@ -309,11 +328,13 @@ export function innerRate(modelFacts: ModelFacts, length: number, machines = 1):
   if (!recipeChooses(run, 'inner.learningRate')) return run.inner.learningRate
   // Smaller models and shorter runs gain nothing from a still higher rate.
   const size = Math.max(1, parameters / referenceRun.parameters)
-  const byLength = Math.max(1, length / referenceRun.length) ** powers.length
+  const byLength = whitensAdapters(run)
+    ? whitenedRate.factor / Math.sqrt(Math.max(1, length / whitenedRate.length))
+    : Math.max(1, length / referenceRun.length) ** powers.length
   if (newData !== undefined) {
-    // Machines that share a few epochs take fewer steps each, so each step has to be larger.
+    // Machines that share a few epochs take fewer steps each, so each step has to be larger. Muon's are large already.
     const together = clamp(
-      fineTune.length / length,
+      whitensAdapters(run) ? 1 : fineTune.length / length,
       machines ** powers.tokens,
       Math.min(machines, fineTune.machines),
     )
@@ -322,8 +343,7 @@ export function innerRate(modelFacts: ModelFacts, length: number, machines = 1):
         ? fineTune.rates[newData] * size ** fineTune.parameters
         : adapters.rates[newData] *
           (widthOf(run) / adapters.width) ** adapters.power *
-          weightGainFactor(modelFacts) *
-          (whitensAdapters(run) ? whitenedRateFactor : 1)
+          weightGainFactor(modelFacts)
     return toTwoDigits(alone * byLength * together)
   }
   const rate = toTwoDigits(

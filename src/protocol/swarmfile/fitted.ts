@@ -7,6 +7,8 @@ export const fittedKeys = [
   'data.shards',
   'data.template',
   'inner.batch',
+  'inner.beta1',
+  'inner.method',
   'inner.minLearningRate',
   'inner.overlap',
   'inner.promptDropout',

@@ -27,7 +27,7 @@ const patternsFor = (block: string): RegExp[] =>
   })
 
 /**
- * One peer gives 37 or 38 right answers, with a drift of 0.19. Two give about as many, with a drift of 0.25. They get wider
+ * One peer gives about 39 right answers, with a drift of 0.21. Two give about as many, with a drift of 0.25. They get wider
  * margins, because their rounds depend on timing.
  */
 const bounds = { alone: { answers: 33, drift: 0.25 }, together: { answers: 31, drift: 0.35 } }

@@ -22,6 +22,8 @@ export interface TinyModel {
   readonly plain?: readonly string[]
   /** Whether the tokenizer puts the first special token before each text. */
   readonly addsBos?: boolean
+  /** Sizes that differ from those of the preset `nano`. */
+  readonly sizes?: object
   /** Further files, as JSON or text. config.json gets these keys besides the sizes. */
   readonly files: Readonly<Record<string, object | string>>
 }
@@ -48,7 +50,7 @@ function tokenizerJson({ special, plain = [], addsBos }: TinyModel): object {
 /** @returns the folder */
 export async function saveModel(folder: string, model: TinyModel): Promise<string> {
   const vocabulary = FIRST_ADDED + model.special.length + (model.plain?.length ?? 0)
-  const choice = modelSchema.parse({ kind: 'llama', preset: 'nano' })
+  const choice = modelSchema.parse({ kind: 'llama', preset: 'nano', ...model.sizes })
   const decoder = decoderOf(choice, vocabulary)
   const theta = architectureOf(choice, { vocabulary }).initial(1)
   const config = {

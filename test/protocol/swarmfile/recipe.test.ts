@@ -1,12 +1,8 @@
 // `run.recipe` in a swarm file: what counts as set by the user, the inner optimizer, and what is refused.
 
 import assert from 'node:assert/strict'
-import { stepCost } from '../../../src/protocol/inner/muon-work.js'
-import { planEpochs, withWhitening } from '../../../src/protocol/recipe/epochs.js'
 import { pacingOf } from '../../../src/protocol/recipe/pacing.js'
-import { innerRate } from '../../../src/protocol/recipe/tuning.js'
 import { parseSwarmFile } from '../../../src/protocol/swarmfile/parse.js'
-import type { RunConfig } from '../../../src/protocol/swarmfile/run-schema.js'
 import { problemsWith, small } from './swarm-files.js'
 
 const runWith = (...set: string[]) => parseSwarmFile(small, 'test.yaml', ['run.recipe=auto', ...set]).run
@@ -35,35 +31,6 @@ describe('A swarm file with a recipe', () => {
   ]
   for (const [what, set, method] of methods)
     it(`takes ${method} for ${what}`, () => assert.equal(runWith(...set).inner.method, method))
-
-  describe('and Muon for adapters', () => {
-    const tuned = (...set: string[]) =>
-      runWith('run.model={ kind: llama, preset: smol-135m }', 'run.warmStart=x', 'run.adapter={}', ...set)
-    const muon = 'run.inner.method=muon'
-    const settingsOf = (run: RunConfig) => [
-      run.inner.beta1,
-      innerRate({ run, parameters: 5e6, tokensPerStep: 200, newData: 'answers' }, 60),
-    ]
-
-    it('gets less momentum and a higher learning rate than with AdamW, unless the user sets them', () => {
-      assert.deepEqual(settingsOf(tuned()), [0.9, 1e-3])
-      assert.deepEqual(settingsOf(tuned(muon)), [0.6, 7e-3])
-      assert.deepEqual(
-        settingsOf(tuned(muon, 'run.inner.beta1=0.9', 'run.inner.learningRate=2e-3')),
-        [0.9, 2e-3],
-      )
-    })
-
-    it('gets three epochs or about 50 steps, but never more than with AdamW', () => {
-      const epochs = [2, 10, 18, 29, 100, 1000].map(
-        (steps) => withWhitening(planEpochs(steps, 10, true)).auto,
-      )
-      assert.deepEqual(epochs, [8, 5, 3, 3, 3, 1])
-    })
-
-    it('does not emulate the cost of orthogonalizing whole matrices', () =>
-      assert.equal(stepCost(tuned(muon)), 1))
-  })
 
   it('ends rounds at a time, unless the user asks for rounds of another kind', () => {
     assert.deepEqual([runWith(), runWith('run.align=true')].map(pacingOf), ['timed', 'timed'])

@@ -1,4 +1,4 @@
-// Fine-tunes a model with skein's defaults, and then with TRL for as many epochs at the same rate.
+// Fine-tunes a model with skein's defaults, and then with TRL at the epochs and the rate that skein chooses for AdamW.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -7,8 +7,13 @@ import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { packageRoot } from '../../../base/node/package-root.js'
 import { UserError } from '../../../base/user-error.js'
-import { epochCount } from '../../../protocol/recipe/epochs.js'
+import { loadGenesis } from '../../../peer/join/founding.js'
+import { runPaths } from '../../../peer/store/run-paths.js'
+import { whitensAdapters } from '../../../protocol/recipe/choices.js'
+import { epochCount, epochPlanOf } from '../../../protocol/recipe/epochs.js'
+import { innerRate, type ModelFacts } from '../../../protocol/recipe/tuning.js'
 import { type RunRecord, recordsOf } from '../../../protocol/records.js'
+import { withValues } from '../../../protocol/swarmfile/fitted.js'
 import { runSchema } from '../../../protocol/swarmfile/run-schema.js'
 import { pythonCommand } from '../engine/commands.js'
 import type { Command } from '../engine/contestant.js'
@@ -95,22 +100,40 @@ export async function measureFinetune(
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line))
-    const [{ config, pass }] = recordsOf(records, 'run-started')
+    const [{ config, pass, parameters, tokensPerStep = 0 }] = recordsOf(records, 'run-started')
     const { stop: rule, adapter } = runSchema.parse(config)
     const settings = { passes: epochCount(rule, pass) ?? 1, rate: recordsOf(records, 'tuned')[0].innerRate }
     const first = { trainer: 'skein', ...settings, ...own, losses: await lossesOf(ours) } as const
     began('TRL')
+    const forTrl = (await settingsWithAdamw(ours, { parameters, tokensPerStep })) ?? settings
     const { seconds, peakBytes } = await trl(
-      JSON.stringify({ model, corpus, out: theirs, ...settings, rank: adapter?.rank, alpha: adapter?.alpha }),
+      JSON.stringify({ model, corpus, out: theirs, ...forTrl, rank: adapter?.rank, alpha: adapter?.alpha }),
     )
     return {
       bench: 'finetune',
       machine: thisMachine({ onnxruntime: packageVersion('onnxruntime-node'), torch }),
-      rows: [first, { trainer: 'trl', ...settings, seconds, peakBytes, losses: await lossesOf(theirs) }],
+      rows: [first, { trainer: 'trl', ...forTrl, seconds, peakBytes, losses: await lossesOf(theirs) }],
     }
   } finally {
     await rm(folder, { recursive: true, force: true })
   }
+}
+
+/**
+ * The settings that a run with Muon would have had with AdamW, which TRL uses; null for other runs. Muon's would give
+ * TRL too few epochs at too high a rate.
+ */
+async function settingsWithAdamw(
+  folder: string,
+  sizes: Pick<ModelFacts, 'parameters' | 'tokensPerStep'>,
+): Promise<Pick<FinetuneRow, 'passes' | 'rate'> | null> {
+  const genesis = await loadGenesis(runPaths(folder).genesis)
+  if (genesis?.data.packing === undefined || !whitensAdapters(genesis.run)) return null
+  const run = withValues(genesis.run, { 'inner.method': 'adamw' })
+  const { packing } = genesis.data
+  const { steps, auto } = epochPlanOf(run, packing.rows / run.inner.batch, packing)
+  const model = { ...sizes, run, weightGain: genesis.weightGain, newData: 'answers' } as const
+  return { passes: auto, rate: innerRate(model, auto * steps) }
 }
 
 const TRL_REMEDY =
