@@ -16,12 +16,16 @@ clusters: [{ name: home }]
 peers: [{ name: wren, cluster: home }, { name: anser, cluster: home }]
 `
 
-describe('A fine-tune of a wide model on facts', () => {
+describe('A fine-tune on facts, of a model with large weights', () => {
   const place = new Workplace()
   withOwnCache()
   const job = ['--from', 'model', '--corpus', 'chats.jsonl', '--json']
   before(async () => {
-    await saveModel(join(place.folder, 'model'), { ...chatModel, sizes: { width: 256, layers: 1 } })
+    await saveModel(join(place.folder, 'model'), {
+      ...chatModel,
+      sizes: { width: 512, layers: 1 },
+      scale: 12,
+    })
     const chats = Array.from({ length: 80 }, (_, i) => ({
       messages: [user(`Bird ${i}?`), assistant(`It has ring ${i}.`)],
     }))
@@ -58,6 +62,6 @@ describe('A fine-tune of a wide model on facts', () => {
     const { code, stdout, stderr } = await place.run('bench', 'finetune', ...job, '--python', 'node trl.cjs')
     assert.equal(code, 0, stderr)
     const { passes, rate } = JSON.parse(readFileSync(join(place.folder, 'job.json'), 'utf8'))
-    assert.deepEqual([JSON.parse(stdout).rows[0].passes, passes, rate], [4, 8, 1.5e-3])
+    assert.deepEqual([JSON.parse(stdout).rows[0].passes, passes, rate], [4, 8, 1.1e-3])
   })
 })

@@ -113,6 +113,14 @@ export async function warmStartOf(
   }
 }
 
+/** Returns the weight gain of a model in the format of transformers, or undefined for adapters and checkpoints. */
+export async function gainOfPlainModel(from: string, listener?: HubListener): Promise<number | undefined> {
+  const place = await ensureLocalModel(from, listener)
+  if (!isHuggingFaceFolder(place) || (await hasAdapters(place))) return undefined
+  const { tensors, model, vocabulary } = await openStoredModel(place)
+  return weightGainOf(tensors, decoderOf(model, vocabulary))
+}
+
 /**
  * Returns the base model for model cards. It is marked as indirect if the run starts from a fine-tune of that model.
  */

@@ -5,9 +5,11 @@ import type { CorpusListener } from '../../data/corpus-source.js'
 import { dataError } from '../../data/data-error.js'
 import { shardAt } from '../../protocol/inner/batches.js'
 import { sequencesIn } from '../../protocol/inner/conversations.js'
+import { suitsMuon } from '../../protocol/recipe/adapter-optimizer.js'
 import { fitToDataset, fitToLength } from '../../protocol/recipe/fitting.js'
 import type { RunConfig } from '../../protocol/swarmfile/run-schema.js'
 import { predictionsOf } from '../../training/model/config.js'
+import { gainOfPlainModel } from '../checkpoints/warm-start.js'
 import { runFigures } from '../setup.js'
 import { type Dataset, loadDataset } from './dataset.js'
 
@@ -28,11 +30,19 @@ export async function loadCommonText(
   isTimed = false,
 ): Promise<FittedText> {
   const dataset = await loadDataset(written, corpus, listener, { texts })
-  return { dataset, run: fittedRun(written, dataset, isTimed) }
+  // A time limit may allow any number of epochs, and Muon's advantage is that it needs few.
+  const choosesOptimizer = !isTimed && dataset.tokens.packing !== undefined && suitsMuon(written)
+  const weightGain = choosesOptimizer ? await gainOfPlainModel(written.warmStart!, listener) : undefined
+  return { dataset, run: fittedRun(written, dataset, isTimed, weightGain) }
 }
 
 /** @throws UserError if the settings contradict each other, or the data is too little for them */
-export function fittedRun(written: RunConfig, dataset: Dataset, isTimed = false): RunConfig {
+export function fittedRun(
+  written: RunConfig,
+  dataset: Dataset,
+  isTimed = false,
+  weightGain?: number,
+): RunConfig {
   const { tokens, rowsPerStep, ensureShard } = dataset
   const isSmall = tokens.train.length < smallText && ensureShard === undefined
   const run = fitToDataset(written, {
@@ -40,6 +50,7 @@ export function fittedRun(written: RunConfig, dataset: Dataset, isTimed = false)
     rowsPerStep,
     isSmall,
     isTimed,
+    weightGain,
     context: predictionsOf(written.model),
   })
   if (isSmall) checkShards(dataset, run.data.shards)

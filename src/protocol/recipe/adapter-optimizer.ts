@@ -1,12 +1,12 @@
 // Chooses between AdamW and Muon for the adapters of a new run.
 
-import { sizesOf } from '../inner/muon-work.js'
 import { allows } from '../swarmfile/combinations.js'
 import type { FittedValues } from '../swarmfile/fitted.js'
 import type { Packing } from '../swarmfile/genesis.js'
 import { isPrivate } from '../swarmfile/private.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
-import { isFineTune, minPretrainedWidth, recipeChooses, whitensAdapters } from './choices.js'
+import { isFineTune, recipeChooses, whitensAdapters } from './choices.js'
+import { gains } from './tuning.js'
 
 /** Muon's momentum for adapters. Their runs have so few steps that the default would delay gradients too much. */
 const momentum = 0.6
@@ -29,22 +29,26 @@ const ranks = { least: 8, most: 32 }
 const datasetLimits = { answerTokens: 48, stepsPerEpoch: 200 }
 
 /**
+ * Muon beats AdamW on SmolLM2, whose weights are large. Granite's are small, and with Muon it recognizes fewer facts in
+ * new wordings. So Muon is chosen only for weights like SmolLM2's.
+ *
  * @param batch the batch size in rows
- * @param isTimed whether a time limit replaces the run's stop rule
+ * @param weightGain that of the base model; undefined if it was not measured
  */
 export function chooseAdapterOptimizer(
   run: RunConfig,
   packing: Packing | undefined,
   batch: number,
-  isTimed = false,
+  weightGain = 0,
 ): FittedValues {
-  const isBetter = !isTimed && suitsMuon(run) && packing !== undefined && isSmallSetOfFacts(packing, batch)
+  const isBetter =
+    weightGain >= gains.fitted && suitsMuon(run) && packing !== undefined && isSmallSetOfFacts(packing, batch)
   if (!isBetter && !whitensAdapters(run)) return {}
   return { 'inner.method': 'muon', ...(recipeChooses(run, 'inner.beta1') && { 'inner.beta1': momentum }) }
 }
 
-/** The founder of a federated run cannot know the kind of data at the other sites. */
-const suitsMuon = (run: RunConfig): boolean =>
+/** Whether a run's settings leave the choice open. The founder of a federated run cannot know the other sites' data. */
+export const suitsMuon = (run: RunConfig): boolean =>
   isFineTune(run) &&
   !isPrivate(run) &&
   run.stop.epochs !== undefined &&
@@ -52,8 +56,7 @@ const suitsMuon = (run: RunConfig): boolean =>
   run.adapter.rank >= ranks.least &&
   run.adapter.rank <= ranks.most &&
   optimizerKeys.every((key) => recipeChooses(run, key)) &&
-  allows(run, 'muon') &&
-  sizesOf(run.model).width >= minPretrainedWidth
+  allows(run, 'muon')
 
 /**
  * Muon gains by needing fewer repetitions, of which long answers and large datasets get few anyway. On labels it loses

@@ -63,7 +63,7 @@ const maxMuonStepCost = 2
 /**
  * A pretrained model of at least this width was probably trained elsewhere with AdamW. Muon is untested on such models.
  */
-export const minPretrainedWidth = 256
+const minPretrainedWidth = 256
 /**
  * The vocabulary size to assume before the tokenizer is loaded. A small one is conservative, because a larger output
  * layer reduces Muon's relative cost.

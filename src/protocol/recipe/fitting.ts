@@ -31,6 +31,8 @@ interface DatasetFacts {
   readonly context: number
   /** Set if `--for` or `--until` replaces the stop rule, so that epochs do not limit the steps. */
   readonly isTimed?: boolean
+  /** The weight gain of the base model, if the optimizer depends on it. */
+  readonly weightGain?: number
 }
 
 /**
@@ -40,7 +42,7 @@ interface DatasetFacts {
  */
 export function fitToDataset(
   written: RunConfig,
-  { tokens, rowsPerStep, isSmall, context, isTimed }: DatasetFacts,
+  { tokens, rowsPerStep, isSmall, context, isTimed, weightGain }: DatasetFacts,
 ): RunConfig {
   const { packing } = tokens
   // A small dataset gets a single shard. A round never leaves its shard, so in a tiny one it would
@@ -52,7 +54,7 @@ export function fitToDataset(
     'inner.minLearningRate': fitMinLearningRate(written),
     ...(usesOneShard && { 'data.shards': 1 }),
     'inner.batch': batch,
-    ...chooseAdapterOptimizer(written, packing, batch, isTimed),
+    ...chooseAdapterOptimizer(written, packing, batch, weightGain),
     ...chooseSplitAndOverlap(written, packing),
     ...(choosesReplay(written) && { 'inner.replay': packing?.labels ? 0 : replayWeight }),
     ...(packing !== undefined && packing.context !== context && { 'model.context': packing.context }),

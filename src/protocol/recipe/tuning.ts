@@ -306,7 +306,7 @@ const whitenedRate = { factor: 5, length: 60 }
 /**
  * The adapter rates were fitted on SmolLM2, whose weights are unusually large: all its sizes have at least this gain.
  */
-const gains = { fitted: 4, least: 0.25 }
+export const gains = { fitted: 4, least: 0.25 }
 
 /**
  * Scales the adapter learning rate so that updates are in proportion to the frozen weights. A LoRA update is the

@@ -24,6 +24,8 @@ export interface TinyModel {
   readonly addsBos?: boolean
   /** Sizes that differ from those of the preset `nano`. */
   readonly sizes?: object
+  /** Multiplies all parameters. */
+  readonly scale?: number
   /** Further files, as JSON or text. config.json gets these keys besides the sizes. */
   readonly files: Readonly<Record<string, object | string>>
 }
@@ -52,7 +54,9 @@ export async function saveModel(folder: string, model: TinyModel): Promise<strin
   const vocabulary = FIRST_ADDED + model.special.length + (model.plain?.length ?? 0)
   const choice = modelSchema.parse({ kind: 'llama', preset: 'nano', ...model.sizes })
   const decoder = decoderOf(choice, vocabulary)
-  const theta = architectureOf(choice, { vocabulary }).initial(1)
+  const theta = architectureOf(choice, { vocabulary })
+    .initial(1)
+    .map((value) => value * (model.scale ?? 1))
   const config = {
     ...configJson(decoder),
     max_position_embeddings: 2_048,

@@ -24,7 +24,7 @@ const labels: Packing = { ...facts, labels: true, rows: 100 }
 
 function fitted(packing: Packing | undefined, ...set: string[]): RunConfig {
   const run = runWith(...set)
-  return withValues(run, chooseAdapterOptimizer(run, packing, 1))
+  return withValues(run, chooseAdapterOptimizer(run, packing, 1, 4.6))
 }
 
 describe('The optimizer of adapters', () => {
@@ -47,14 +47,15 @@ describe('The optimizer of adapters', () => {
     'outer.momentum=0.5',
     'adapter.rank=4',
     'adapter.rank=64',
-    'model.preset=nano',
     'stop.versions=10',
     'data.at=home',
   ])
     it(`stays AdamW with run.${set}`, () => assert.deepEqual(fitted(facts, set), runWith(set)))
 
-  it('stays AdamW if a time limit ends the run', () =>
-    assert.deepEqual(chooseAdapterOptimizer(runWith(), facts, 1, true), {}))
+  it('stays AdamW if the frozen weights are small, or were not measured', () => {
+    for (const gain of [0.62, undefined])
+      assert.deepEqual(chooseAdapterOptimizer(runWith(), facts, 1, gain), {})
+  })
 })
 
 describe('Adapters with Muon', () => {
