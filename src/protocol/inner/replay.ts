@@ -156,3 +156,13 @@ function takeWhileFitting(
   }
   return taken
 }
+
+/** A sample of the usual size, so that a step that is timed before the real ones exist takes as long as later ones. */
+export function placeholderSample({ script: { start, length }, row }: ReplaySetup): ReplaySample {
+  const targets = Math.ceil(length / 2)
+  const prompt = [...start, ...new Array<number>(length - targets).fill(0)].map((id) => -1 - id)
+  return {
+    tokens: Int32Array.of(...prompt, ...new Int32Array(targets)),
+    means: new Float32Array(targets * row.replay.width),
+  }
+}

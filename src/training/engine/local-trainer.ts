@@ -9,7 +9,7 @@ import type { DataLoader } from '../../protocol/inner/batches.js'
 import { localStep } from '../../protocol/inner/local-step.js'
 import type { ReplaySample } from '../../protocol/inner/packed-row.js'
 import { createDataLoader } from '../../protocol/inner/reading.js'
-import { withReplay } from '../../protocol/inner/replay.js'
+import { placeholderSample, withReplay } from '../../protocol/inner/replay.js'
 import { dataAt, maxSteps, positionAt, shouldContinue } from '../../protocol/inner/round-plan.js'
 import { isLarge } from '../../protocol/outer/memory.js'
 import {
@@ -105,7 +105,8 @@ export class LocalTrainer {
     large = isLarge(model.layout.size),
   ) {
     this.#size = model.layout.size
-    this.#data = dataOf(model, setup, () => this.#replayed ?? [])
+    const placeholders = setup.replay ? [placeholderSample(setup.replay)] : []
+    this.#data = dataOf(model, setup, () => this.#replayed ?? placeholders)
     this.#pace = new Pace(setup, performance.now())
     this.#state = new TrainingState(this.#size, large)
   }
