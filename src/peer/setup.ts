@@ -81,7 +81,7 @@ export function runFigures(
     epochPlan,
     ...(weightGain && { weightGain }),
     heldOutBatches: Math.ceil((steps * tokens.heldOut.length) / tokens.train.length),
-    ...(run.inner.split && tokens.packing && { splitting: splittingOf(tokens.packing, run.inner.batch) }),
+    ...(run.inner.split && tokens.packing && { splitting: splittingOf(tokens.packing, run) }),
     ...(warmStart !== undefined &&
       !nothingToForget && { newData: tokens.packing === undefined ? 'text' : 'answers' }),
   }

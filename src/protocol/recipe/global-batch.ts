@@ -9,6 +9,8 @@ import { type BatchShare, shareUnit } from '../inner/round-plan.js'
 import type { Packing } from '../swarmfile/genesis.js'
 import { innerSchema } from '../swarmfile/inner-schema.js'
 import type { RunConfig } from '../swarmfile/run-schema.js'
+import { whitensAdapters } from './choices.js'
+import { whitenedRun } from './epochs.js'
 
 /** The properties of a dataset that limit how finely its batches can be split. */
 export interface Splitting {
@@ -16,15 +18,18 @@ export interface Splitting {
   readonly fixed: number
   /** The mean number of conversations in a full batch. */
   readonly conversations: number
+  /** Whether the optimizer is Muon, which makes good use of larger batches. */
+  readonly isWhitened?: boolean
 }
 
 /** Dequantizing the base model and updating the adapters take about as long as processing this many tokens. */
 const fixedTokens = 20
 
-export const splittingOf = ({ fill, conversations, rows }: Packing, batch: number): Splitting | undefined =>
+export const splittingOf = ({ fill, conversations, rows }: Packing, run: RunConfig): Splitting | undefined =>
   fill && {
-    fixed: (fill.shared + fixedTokens) / (fill.slots + fixedTokens) / batch,
-    conversations: (batch * conversations) / rows,
+    fixed: (fill.shared + fixedTokens) / (fill.slots + fixedTokens) / run.inner.batch,
+    conversations: (run.inner.batch * conversations) / rows,
+    ...(whitensAdapters(run) && { isWhitened: true }),
   }
 
 /**
@@ -58,22 +63,25 @@ export const smallestBatch = (splitting: Splitting): BatchShare =>
  *
  * With n machines, a global batch G and a fixed cost f, a step takes f + (1 - f) G / n. Reaching a given loss takes
  * 1 + C / G times the minimum number of steps, where C is the critical batch size (arXiv 1812.06162). The product of
- * the two is smallest at G = sqrt(C n f / (1 - f)).
+ * the two is smallest at G = sqrt(C n f / (1 - f)). With Muon, only the number of sequential steps limits G.
  *
  * @param speeds each machine's speed with full batches, in any unit. Earlier machines have priority.
  * @param batches the total number of full batches in the run
  */
 export function batchShares(speeds: readonly number[], batches: number, splitting: Splitting): BatchShare[] {
-  const { fixed } = splitting
+  const { fixed, isWhitened } = splitting
   const minShare = minShareOf(splitting)
-  const maxGlobalBatch = Math.max(minGlobalBatch, batches / minSequentialSteps)
+  const maxGlobalBatch = Math.max(
+    minGlobalBatch,
+    batches / (isWhitened ? whitenedRun.steps : minSequentialSteps),
+  )
   const fastest = Math.max(...speeds)
   let taken = 0
   const useful = speeds.map((speed) =>
     speed >= minRelativeSpeed * fastest && ++taken * minShare <= maxGlobalBatch ? speed / fastest : 0,
   )
   const machines = sum(useful)
-  const best = Math.sqrt(((batches / criticalSteps) * machines * fixed) / (1 - fixed))
+  const best = isWhitened ? machines : Math.sqrt(((batches / criticalSteps) * machines * fixed) / (1 - fixed))
   const global = Math.min(Math.max(minGlobalBatch, best), maxGlobalBatch, machines)
   return useful.map((speed) => {
     const part = Math.max(minShare, shareUnit * Math.round((global * speed) / machines / shareUnit))

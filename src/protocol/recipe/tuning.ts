@@ -168,7 +168,7 @@ function tuneForSplitBatch(facts: RunFacts, length: number, epochFactor: number)
   const { run, workers } = facts
   const batches = batchesOf(workers)
   const globalBatch = sum(batches)
-  const alone = innerRate(facts, length * globalBatch)
+  const alone = innerRate(facts, whitensAdapters(run) ? length : length * globalBatch)
   const machines = globalBatch / Math.max(...batches)
   const { outer, innerFactor } = splitStepFor(run, machines)
   const factor = recipeChooses(run, 'inner.learningRate') ? innerFactor : 1
@@ -399,6 +399,8 @@ export const promptDropoutFor = (epochs: number): number => toTwoDigits(clamp(0.
  */
 const validatingShare = 0.02
 const minValidations = 8
+/** With Muon, adapters improve until the end of their few epochs, so validation only has to show the progress. */
+const whitenedValidations = 3
 
 function validateEvery(
   { run, horizon, commitsSlowly }: RunFacts,
@@ -408,11 +410,15 @@ function validateEvery(
   const length = runLengthInSteps(horizon, localSteps)
   const { everyVersions, batches } = run.validation
   if (!recipeChooses(run, 'validation.everyVersions')) return everyVersions
+  const isWhitened = whitensAdapters(run)
   // A forward pass takes a third of a step.
-  const steps = Math.min(batches / 3 / validatingShare, length / minValidations)
+  const steps = Math.min(
+    batches / 3 / validatingShare,
+    length / (isWhitened ? whitenedValidations : minValidations),
+  )
   // The round length depends on the other machines here. Rounding up avoids validating more often than
   // a single machine.
-  if (run.inner.split && (workers > 1 || commitsSlowly))
+  if (run.inner.split && (workers > 1 || commitsSlowly || isWhitened))
     return workers * Math.ceil(Math.max(steps, localStepsByEpochs(length)) / localSteps)
   return Math.max(
     horizon?.by === 'epochs' ? workers : everyVersions,
