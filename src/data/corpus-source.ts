@@ -17,6 +17,7 @@ import { hubReference, isHubReference } from './hub/reference.js'
 import type { LegacyRequest } from './hub/splits.js'
 import { legacyDocuments, legacyFiles, withLegacyForm } from './legacy-reader.js'
 import { asLeftOut, hasRecords } from './local-splits.js'
+import { currentReaderVersion, type ReaderVersion, readerOf } from './reader-versions.js'
 import type { Tokenizer } from './tokenizer.js'
 
 export interface CorpusSource extends Splits<DataFile> {
@@ -40,14 +41,6 @@ export interface CorpusListener extends HubListener {
 
 export const silentListener: CorpusListener = { warn: () => {}, fetching: () => {} }
 
-/**
- * Version of the rules for reading text. A run keeps the rules it started with: 1 takes files byte for byte, 2 runs
- * conversations together like any text, 3 keeps them apart, 4 drops noise, and knows documents and more headings, and
- * 5 reads published datasets as they are meant: their splits, records and typography, with validation chosen by hash.
- */
-export type ReaderVersion = 1 | 2 | 3 | 4 | 5
-export const currentReaderVersion = 5 as const
-
 export interface NamedCorpus
   extends DataLayout,
     Pick<Reading, 'isForTokenizer'>,
@@ -68,7 +61,7 @@ export async function corpusSource(
   rules: ReaderVersion = currentReaderVersion,
   tokenizer?: Tokenizer,
 ): Promise<CorpusSource> {
-  if (rules === 1) return legacySource(corpus, listener)
+  if (!readerOf(rules).decodesFiles) return legacySource(corpus, listener)
   const pair = namedPair(layout)
   const column = pair?.answerColumn ?? layout.column ?? usualColumn
   const { speaker, noise } = layout
@@ -76,14 +69,14 @@ export async function corpusSource(
   const wanted = {
     splits,
     column,
-    documents: rules >= 4,
+    documents: readerOf(rules).readsDocuments,
     drawings: dropsNoise({ rules, noise }),
     hasSpeaker: speaker !== undefined,
   }
   const files = isHubReference(corpus)
     ? await hubDataset(corpus, listener, splits)
     : { ...(await corpusFiles(corpus, wanted)), revision: null }
-  const usual = rules === 2 || tokenizer === undefined ? undefined : chatmlFor(tokenizer)
+  const usual = tokenizer && readerOf(rules).usesSpecialTokens ? chatmlFor(tokenizer) : undefined
   const source: CorpusSource = {
     ...files,
     rules,
@@ -106,7 +99,9 @@ export async function corpusSource(
 
 /** Null for training in a run that began before splits had names, unless a site that joins it names its own. */
 export const splitRequest = (request: SplitRequest, rules: ReaderVersion): SplitRequest | null =>
-  rules >= 5 || request.isForEvaluation || splitKeys.some((key) => request[key] !== undefined)
+  readerOf(rules).knowsSplits ||
+  request.isForEvaluation ||
+  splitKeys.some((key) => request[key] !== undefined)
     ? request
     : null
 

@@ -5,9 +5,7 @@ import {
   type CorpusListener,
   type CorpusSource,
   corpusSource,
-  currentReaderVersion,
   type NamedCorpus,
-  type ReaderVersion,
   silentListener,
 } from './corpus-source.js'
 import { CorpusStats } from './corpus-stats.js'
@@ -16,6 +14,7 @@ import { isDocument } from './documents/read.js'
 import { isCompressed } from './formats/bytes.js'
 import { usualColumn } from './formats/columns.js'
 import { withoutText } from './formats/documents.js'
+import { currentReaderVersion, type ReaderVersion, readerOf } from './reader-versions.js'
 import { stories, storiesSeed } from './stories.js'
 import { type CollectedText, maxBytesInMemory, TextBuilder } from './text-builder.js'
 import type { Tokenizer } from './tokenizer.js'
@@ -64,7 +63,7 @@ export async function readCorpus(
 ): Promise<Corpus> {
   const found = new CorpusStats(named)
   const files = withinLimit(named, train, warn)
-  const readsAll = rules >= 5 && named.heldOut > 0
+  const readsAll = readerOf(rules).holdsOutByHash && named.heldOut > 0
   const tracked = withProgress([...files, ...(readsAll ? spreadWithinLimit(test) : [])], reading)
   const text = await textOf({ files: tracked.slice(0, files.length), documents, found, rules }, named)
   const enough = readsAll ? undefined : (text.text.length * named.heldOut) / (1 - named.heldOut)
@@ -228,7 +227,10 @@ async function textOf(
   enough = Number.POSITIVE_INFINITY,
 ): Promise<CollectedText> {
   const builder = new TextBuilder()
-  const collected = () => ({ ...builder.finish(), isApart: builder.isMarked && rules >= 3 })
+  const collected = () => ({
+    ...builder.finish(),
+    isApart: builder.isMarked && readerOf(rules).keepsConversationsApart,
+  })
   for (const file of files) {
     let needsNewline = false
     for await (const { starts, bytes, isMarked, hash } of documents(file, { column, template, found })) {

@@ -7,6 +7,7 @@ import type { SplitInMemory, TokenSplit } from '../protocol/ports/trainer.js'
 import { isMarkedAt } from './chat/loss-mask.js'
 import type { Corpus } from './corpus.js'
 import { dataError } from './data-error.js'
+import { readerOf } from './reader-versions.js'
 import type { Range } from './text-builder.js'
 import { areTokensWide, characterStart, countUpTo, fullRange, inMemory, tokensOf } from './tokenize.js'
 import type { Tokenizer } from './tokenizer.js'
@@ -64,7 +65,9 @@ export async function splitInto<Kept extends { readonly length: number }>(
   const { isApart, rules = 1 } = corpus
   const own = corpus.heldOut && { ...corpus.heldOut, isApart }
   const chosen =
-    rules >= 5 && options.heldOut > 0 ? await validationSetOf(corpus, options.heldOut, options.context) : null
+    readerOf(rules).holdsOutByHash && options.heldOut > 0
+      ? await validationSetOf(corpus, options.heldOut, options.context)
+      : null
   const { ranges: heldOut, ...facts } = chosen ?? { ranges: byPosition(corpus, options) }
   const gaps = rest(own === null ? heldOut : [], corpus.text.length)
   // An empty part gives an end-of-text token, which older runs have among their tokens.

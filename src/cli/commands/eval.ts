@@ -9,7 +9,8 @@ import { confidenceInterval } from '../../base/statistics.js'
 import type { TokenArray, TokenFile } from '../../base/tokens.js'
 import { UserError } from '../../base/user-error.js'
 import { builtinName, openTestText } from '../../data/corpus.js'
-import { currentReaderVersion, type ReaderVersion, silentListener } from '../../data/corpus-source.js'
+import { silentListener } from '../../data/corpus-source.js'
+import { currentReaderVersion, type ReaderVersion, readerOf } from '../../data/reader-versions.js'
 import { openTestSamples } from '../../data/samples/open-samples.js'
 import { maxBytesInMemory, textCacheFolder } from '../../data/text-builder.js'
 import { fullRange, inMemory, tokensOf } from '../../data/tokenize.js'
@@ -128,7 +129,7 @@ async function rulesFor(checkpoint: string, io: CommandContext['io']): Promise<R
     return null
   })
   const { learned, rules = 1 } = genesis?.data ?? {}
-  return learned === 'answers' && rules < 5 ? 4 : currentReaderVersion
+  return learned === 'answers' && !readerOf(rules).knowsLayouts ? 4 : currentReaderVersion
 }
 
 async function openText(

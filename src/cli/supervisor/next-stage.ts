@@ -3,8 +3,8 @@
 import { resolve } from 'node:path'
 import { UserError } from '../../base/user-error.js'
 import { isLocalCorpus } from '../../data/corpus-check.js'
-import type { ReaderVersion } from '../../data/corpus-source.js'
 import { withoutRevision } from '../../data/hub/reference.js'
+import { currentReaderVersion, type ReaderVersion } from '../../data/reader-versions.js'
 import { isOwnCorpus, loadGenesis, ownFile } from '../../peer/join/founding.js'
 import { archiveStage, restoreStage, storedLedger } from '../../peer/join/stage-folders.js'
 import { readStatus } from '../../peer/status/last-status.js'
@@ -50,7 +50,6 @@ async function hasNewData(
     return options.corpus !== undefined && (withoutRevision(corpus) !== data.corpus || hasOtherSplits)
   if (!isLocalCorpus(corpus)) return false
   const { loadDataset, readerVersionOf } = await import('../../peer/dataset/dataset.js')
-  const { currentReaderVersion } = await import('../../data/corpus-source.js')
   const tokenizer = data.tokenizer === ownFile ? runPaths(folder).tokenizer : data.tokenizer
   const model = { ...genesis.run.model, ...(genesis.run.model.module && { module: runPaths(folder).model }) }
   const layout = options.corpus === undefined ? data : { ...withoutLayout(data), ...layoutOf(run.data) }

@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { isObject } from '../../base/records.js'
 import { columnIn, usualColumn } from '../formats/columns.js'
 import type { Pair } from '../formats/pairs.js'
+import { type ReaderVersion, readerOf } from '../reader-versions.js'
 import { chatGptMessages, isChatGptExport } from './chatgpt.js'
 import {
   type Conversation,
@@ -81,7 +82,7 @@ export function questionAndAnswer(names: readonly string[]): Pair | null {
 export function conversationIn(
   fields: Fields,
   column: string,
-  rules?: number,
+  rules?: ReaderVersion,
 ): Conversation | UnusableConversation | null {
   return orUnusable(() => {
     if (column !== usualColumn || !isChatGptExport(fields))
@@ -96,7 +97,7 @@ export function conversationIn(
  *
  * @param isNamed whether the user chose them. In such a table, a `weight` or an `image` may mean anything.
  */
-export const conversationOfPair = (fields: Fields, pair: Pair, isNamed: boolean, rules?: number) =>
+export const conversationOfPair = (fields: Fields, pair: Pair, isNamed: boolean, rules?: ReaderVersion) =>
   orUnusable(() => new RecordReader(fields, rules).ofPair(pair, isNamed))
 
 /** The columns that `conversationOfPair` reads. */
@@ -140,7 +141,7 @@ class RecordReader {
   /** @param rules version of the rules for reading */
   constructor(
     private readonly fields: Fields,
-    private readonly rules = Number.POSITIVE_INFINITY,
+    private readonly rules?: ReaderVersion,
   ) {
     this.#names = Object.keys(fields)
     this.#left = new Set(this.#names.filter((name) => !isEmpty(fields[name]) || fields[name] === '[]'))
@@ -266,7 +267,7 @@ class RecordReader {
       this.#unused.push({ what: `answers in ${quoted(name)}`, why: onlyRead })
     const read = asked.map((one) => (one.role === 'assistant' ? { ...one, weight: 0 } : one))
     const reply = this.#messagesOf(answer, 'assistant')
-    return this.rules < 5 ? [...read, ...reply] : joined(read, reply)
+    return readerOf(this.rules).knowsLayouts ? joined(read, reply) : [...read, ...reply]
   }
 
   /** @param role who speaks if the field has no messages but a text */

@@ -8,6 +8,7 @@ import { CorpusStats } from '../corpus-stats.js'
 import { dataError, emptyCorpusError, MissingColumn, noTextIn, skippedFor } from '../data-error.js'
 import type { DataFile, FileFormat } from '../data-file.js'
 import { textsOfDocument } from '../documents/read.js'
+import { type ReaderVersion, readerOf } from '../reader-versions.js'
 import type { Tokenizer } from '../tokenizer.js'
 import { type ByteStream, openBytes } from './bytes.js'
 import { formatOf } from './detect-format.js'
@@ -35,7 +36,7 @@ export interface Reading extends Pick<DataLayout, 'speaker' | 'noise'> {
   /** Receives what is found. */
   readonly found?: CorpusStats
   /** Version of the rules for reading; the present one if omitted. */
-  readonly rules?: 2 | 3 | 4 | 5
+  readonly rules?: ReaderVersion
   /** The tokenizer that conversations are written for, if it is known. */
   readonly tokenizer?: Tokenizer
 }
@@ -111,8 +112,8 @@ async function* readFrom(file: DataFile, given: Reading): DocumentStream {
   }
 }
 
-export const dropsNoise = ({ rules = 4, noise }: Pick<Reading, 'rules' | 'noise'>): boolean =>
-  rules >= 4 && noise !== 'keep'
+export const dropsNoise = ({ rules, noise }: Pick<Reading, 'rules' | 'noise'>): boolean =>
+  readerOf(rules).dropsNoise && noise !== 'keep'
 
 function cleaned(row: Row, found: CorpusStats): Row {
   if (typeof row === 'string') return withoutNoise(row.replace(/\r\n?/g, '\n'), found)
@@ -143,7 +144,7 @@ async function documentsIn(
     template,
     tokenizer,
     found,
-    isAsBefore: isForTokenizer || rules === 2,
+    isAsBefore: isForTokenizer || !readerOf(rules).keepsConversationsApart,
   })
   if (documents.length > 0) found.row(true)
   return documents
@@ -166,10 +167,11 @@ async function* textsOf(
   { column, pair, speaker, part, found, rules }: Reading & { readonly found: CorpusStats },
 ): Rows {
   const onColumn = (name: string) => found.readsAs(file.name, { column: name })
-  const templates =
-    (rules ?? 5) < 5 ? undefined : await templatesAmong([column, ...Object.values(pair ?? {})])
+  const templates = readerOf(rules).knowsLayouts
+    ? await templatesAmong([column, ...Object.values(pair ?? {})])
+    : undefined
   const records = new Records(column, { rules, pair, templates, found, onColumn })
-  const reading = { found, keepsNotation: rules === undefined || rules >= 5 }
+  const reading = { found, keepsNotation: readerOf(rules).keepsNotation }
   switch (form.kind) {
     case 'text':
       return yield* conversationsOfChat(file.name, bytes(), speaker!, found)

@@ -15,6 +15,7 @@ import {
 import { isBookkeeping, isEmpty, plainRow, quoted } from '../chat/values.js'
 import type { CorpusStats } from '../corpus-stats.js'
 import { MissingColumn } from '../data-error.js'
+import { currentReaderVersion, type ReaderVersion, readerOf } from '../reader-versions.js'
 import { structureIn } from './cells.js'
 import { featuresIn } from './class-names.js'
 import { columnIn, listOf, usualColumn } from './columns.js'
@@ -26,7 +27,7 @@ import type { Templates } from './selectors.js'
 
 export interface RecordsOptions {
   /** Version of the rules for reading; the present one if omitted. */
-  readonly rules?: number
+  readonly rules?: ReaderVersion
   /** The columns of prompts and answers, if the user named them. */
   readonly pair?: ColumnPair
   /** The parsed templates among the column options. */
@@ -46,7 +47,7 @@ export class Records {
   readonly #found: CorpusStats | undefined
   /** Why the other fields are not used, by their names: most files have the same ones in every row. */
   #latest = { key: '', why: '' }
-  readonly #rules: number
+  readonly #rules: ReaderVersion
   readonly #templates: Templates | undefined
   #layout: { readonly key: string; readonly layout: Layout } | undefined
   #features: Fields = {}
@@ -55,11 +56,11 @@ export class Records {
   /** @param column the requested column; the default also stands for any conversation */
   constructor(
     readonly column: string,
-    { rules = Number.POSITIVE_INFINITY, pair, templates, found, onColumn = () => {} }: RecordsOptions = {},
+    { rules = currentReaderVersion, pair, templates, found, onColumn = () => {} }: RecordsOptions = {},
   ) {
-    this.isAsBefore = rules < 3
+    this.isAsBefore = !readerOf(rules).keepsConversationsApart
     this.pair = pair
-    this.#knowsHeadings = rules >= 4 && column === usualColumn
+    this.#knowsHeadings = readerOf(rules).knowsHeadings && column === usualColumn
     this.onColumn = onColumn
     this.#found = found
     this.#rules = rules
@@ -77,9 +78,9 @@ export class Records {
     this.#features = featuresIn(metadata)
   }
 
-  /** Null under the rules before the fifth, which read the columns as they are. */
+  /** Null for a reader that takes the columns as they are. */
   #layoutFor(names: readonly string[]): Layout | null {
-    if (this.#rules < 5) return null
+    if (!readerOf(this.#rules).knowsLayouts) return null
     const key = names.join('\0')
     const { column, pair } = this
     if (this.#layout?.key !== key)
@@ -95,7 +96,8 @@ export class Records {
   /** Whether a column of text among these would be read as plain text. */
   allowsText(names: readonly string[]): boolean {
     return (
-      this.pair === undefined && !(this.#rules >= 5 && this.column === usualColumn && isMessageTree(names))
+      this.pair === undefined &&
+      !(readerOf(this.#rules).knowsLayouts && this.column === usualColumn && isMessageTree(names))
     )
   }
 
@@ -112,7 +114,7 @@ export class Records {
 
   /** The conversation in the named columns, or under usual headings; null if there are none. */
   pairIn(fields: Fields): Row | null {
-    if (this.#rules >= 5) return this.conversationIn(fields)
+    if (readerOf(this.#rules).knowsLayouts) return this.conversationIn(fields)
     const pair = this.#pairIn(Object.keys(fields))
     return pair && conversationOfPair(fields, pair, this.pair !== undefined, this.#rules)
   }

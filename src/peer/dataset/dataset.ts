@@ -10,14 +10,13 @@ import {
   type CorpusListener,
   type CorpusSource,
   corpusSource,
-  currentReaderVersion,
-  type ReaderVersion,
   silentListener,
 } from '../../data/corpus-source.js'
 import { usualColumn } from '../../data/formats/columns.js'
 import { legacyTokenizer, withoutBos } from '../../data/legacy-reader.js'
 import { dataManifest, manifestDifference, nameOfTokens } from '../../data/manifest.js'
 import { openRunTokenizer, openTokenizer } from '../../data/open-tokenizer.js'
+import { currentReaderVersion, type ReaderVersion, readerOf } from '../../data/reader-versions.js'
 import { openSamples } from '../../data/samples/open-samples.js'
 import { openSharded } from '../../data/sharded-corpus.js'
 import { splitCorpus } from '../../data/split.js'
@@ -91,7 +90,7 @@ export async function loadDataset(
     texts,
   )
   const { ensureShard } = read
-  if (!read.tokens.masksPrompts || rules < 3 || known === 'none') {
+  if (!read.tokens.masksPrompts || !readerOf(rules).keepsConversationsApart || known === 'none') {
     for (const look of looks) listener.found?.(look)
     return read
   }
@@ -117,7 +116,7 @@ export async function loadDataset(
   const packing = known ?? {
     ...fit.packing,
     ...(hasLabels() && { labels: true as const }),
-    ...(rules >= 5 && { shuffled: true as const }),
+    ...(readerOf(rules).shufflesConversations && { shuffled: true as const }),
   }
   listener.found?.({ ...look, conversations: { train: packing.conversations, heldOut: packing.heldOut } })
   return {
@@ -142,12 +141,12 @@ async function readDataset(
     return { tokens: samples, tokenizer: null, manifest: dataManifest(samples, null), source }
   }
   const given = await openRunTokenizer(data)
-  const present = rules < 3 ? withoutBos(given) : given
+  const present = readerOf(rules).usesSpecialTokens ? given : withoutBos(given)
   const found =
     corpus === builtinName ? null : await corpusSource({ ...data, corpus }, listener, rules, present)
   const files = found !== null && data.heldOut === 0 ? withoutTestSet(found) : found
   // Runs on the built-in text use the first rules, and record a later version only if that gives them BOS.
-  const tokenizer = files === null || rules === 1 ? legacyTokenizer(present) : present
+  const tokenizer = files === null || !readerOf(rules).decodesFiles ? legacyTokenizer(present) : present
   if (files !== null && (data.tokens !== undefined || isTooLarge(files.train)))
     return datasetOfShards({ ...data, corpus }, files, tokenizer, listener, rules)
   const parts = { heldOut: data.heldOut, shards: data.shards, context: predictionsOf(model) }

@@ -1,7 +1,7 @@
 // Reads one document as a corpus.
 import { join } from 'node:path'
 import { openCorpus } from '../../../src/data/corpus.js'
-import type { ReaderVersion } from '../../../src/data/corpus-source.js'
+import type { ReaderVersion } from '../../../src/data/reader-versions.js'
 import { wholeText, withFiles } from '../files.js'
 
 export async function read(name: string, content: string | Buffer, rules?: ReaderVersion) {

@@ -6,7 +6,8 @@ import { join } from 'node:path'
 import { openTokens } from '../../../src/base/node/token-file.js'
 import { idOf } from '../../../src/base/tokens.js'
 import { warmStartAssignments } from '../../../src/cli/supervisor/warm-start-options.js'
-import { type ReaderVersion, silentListener } from '../../../src/data/corpus-source.js'
+import { silentListener } from '../../../src/data/corpus-source.js'
+import type { ReaderVersion } from '../../../src/data/reader-versions.js'
 import { endsOf, plainTokens } from '../../../src/data/special-tokens.js'
 import {
   type Dataset,
